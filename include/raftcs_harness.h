@@ -60,6 +60,13 @@ RAFTCS_API raftcs_status_t raftcs_harness_next_push(raftcs_harness_t* harness,
                                                     uint64_t* out_session, const void** out_data,
                                                     size_t* out_len);
 
+/* Takes the oldest of the last 100 messages that a node would log: a warning about the code or a
+ * call, or the reason and traceback of a call that has failed with one. `out_is_failure` tells
+ * which. NOT_FOUND: there is none. The UTF-8 text is not terminated, and is valid like a reply. */
+RAFTCS_API raftcs_status_t raftcs_harness_next_message(raftcs_harness_t* harness,
+                                                       uint32_t* out_is_failure,
+                                                       const char** out_text, size_t* out_len);
+
 #ifdef __cplusplus
 }
 #endif

@@ -47,7 +47,7 @@ extern "C" {
 
 enum raftcs_plugin_constants {
   RAFTCS_PLUGIN_MAGIC = 0x50534352, /* "RCSP" */
-  RAFTCS_PLUGIN_ABI_MINOR = 4,      /* minor of this header */
+  RAFTCS_PLUGIN_ABI_MINOR = 5,      /* minor of this header */
   /* raftcs_plugin_entry_t.target: bytes per pointer, plus 256 on a big-endian machine */
   RAFTCS_PLUGIN_TARGET_64LE = 8
 };

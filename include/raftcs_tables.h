@@ -44,6 +44,35 @@ typedef struct raftcs_range {
   raftcs_packed_t prefix; /* optional: the beginning of a string, or leading elements of a tuple */
 } raftcs_range_t;
 
+/* A row *by position* has each record, at any depth, as an array of all its fields in declared
+ * order, and each tuple as an array.
+ *
+ * A table may store fields that this code lacks. A row's origin lets it keep them when the method
+ * stores it under another key or in another table (docs/extend/row-contract.md). */
+typedef struct raftcs_row {
+  raftcs_packed_t value; /* by position */
+  uint64_t origin;       /* valid during this call; 0 in a query, or if the code lacks no field */
+} raftcs_row_t;
+
+enum raftcs_row_origin {
+  RAFTCS_ORIGIN_UNKNOWN = 0, /* the library compares the row with those that the call deletes */
+  RAFTCS_ORIGIN_NONE = 1     /* the method has built this row; it is not one that has moved */
+};
+
+enum raftcs_fetch_flags { RAFTCS_FETCH_KEYS = 1, RAFTCS_FETCH_ROWS = 2 };
+
+/* Consecutive rows of a scan. The method sets the first three fields, and `fetch` the others. */
+typedef struct raftcs_row_batch {
+  uint32_t struct_size;
+  uint32_t flags;    /* RAFTCS_FETCH_KEYS, RAFTCS_FETCH_ROWS or both */
+  uint32_t rows_max; /* at least 1. A batch also ends after about 64 KiB */
+  uint32_t count;
+  raftcs_packed_t values;   /* for each row its key, then the row by position, as `flags` asks */
+  raftcs_packed_t last_key; /* the `after` for the next batch */
+  uint64_t first_origin;    /* of the first row; the others count up from it. 0: all are 0 */
+  uint64_t has_ended;       /* 1: the range has no further row now. 0: it may have */
+} raftcs_row_batch_t;
+
 typedef enum raftcs_timer_clock {
   RAFTCS_TIMER_AFTER = 0, /* a delay in cluster time */
   RAFTCS_TIMER_AT = 1     /* a Unix time, by the leader's clock */
@@ -96,7 +125,29 @@ struct raftcs_txn {
   raftcs_status_t (*refuse)(raftcs_txn_t* txn, int32_t code, const char* text, size_t text_len);
   /* Discards the call's effects. The caller gets PLUGIN_FAILED, "not applied" and this reason. */
   raftcs_status_t (*fail)(raftcs_txn_t* txn, const char* reason, size_t reason_len);
+
+  /* The rest needs plugin ABI minor 5: see RAFTCS_TXN_HAS_ROWS. From then on `put` and `reply` also
+   * accept any record by position. */
+
+  /* As `get`, by position. */
+  raftcs_status_t (*get_row)(raftcs_txn_t* txn, uint32_t table, const void* key, size_t key_len,
+                             raftcs_row_t* out_row);
+  /* As `put`. `origin` is that with which the row was read, or a raftcs_row_origin. */
+  raftcs_status_t (*put_row)(raftcs_txn_t* txn, uint32_t table, const void* key, size_t key_len,
+                             const void* row, size_t row_len, uint64_t origin);
+  /* As `scan`, for many rows at once. A batch is a copy: after a write to the table, discard its
+   * rest and fetch again after the last key that was used. So that the cost stays linear, start
+   * with few rows, also after such a write, and ask for more each time. */
+  raftcs_status_t (*fetch)(raftcs_txn_t* txn, uint32_t table, const raftcs_range_t* range,
+                           const void* after, size_t after_len, raftcs_row_batch_t* batch);
+  /* Adds UTF-8 lines for the node's log and the harness, which the caller does not get: a traceback
+   * if the call fails, and otherwise a warning. A call keeps 16 KiB, and the log is rate-limited.
+   */
+  raftcs_status_t (*note)(raftcs_txn_t* txn, const char* text, size_t text_len);
 };
+
+/* False on release 0.5, whose raftcs_txn_t ends with `fail`. */
+#define RAFTCS_TXN_HAS_ROWS(txn) ((txn)->struct_size > offsetof(raftcs_txn_t, note))
 
 typedef struct raftcs_table_method {
   /* "command NAME(ARGUMENTS) -> TYPE", "query NAME(ARGUMENTS) -> TYPE", "session_start",
@@ -121,6 +172,9 @@ typedef struct raftcs_table_service {
   void* context;
   const char* doc; /* optional: a description for the service's users, in UTF-8 */
   uint64_t flags;  /* 0, or RAFTCS_TABLES_QUERY_ON_CALLER */
+  /* Optional: one UTF-8 line for each way in which this code may lose data unnoticed. The node logs
+   * them when it loads the code, and the harness and raftcs-plugin-check show them. */
+  const char* warnings;
 } raftcs_table_service_t;
 
 /* Scalars for methods that have no MessagePack library. ---------------------------------------- */

@@ -394,8 +394,8 @@ class __attribute__((visibility("hidden"))) TableService {
       tables.push_back(nullptr);
       methods.push_back({nullptr, nullptr});
       service = {
-          sizeof service,  T::kService.timeout_ms,       tables.data(), methods.data(), nullptr,
-          T::kService.doc, RAFTCS_TABLES_QUERY_ON_CALLER};
+          sizeof service,  T::kService.timeout_ms,        tables.data(), methods.data(), nullptr,
+          T::kService.doc, RAFTCS_TABLES_QUERY_ON_CALLER, nullptr};
     }
 
     // The name of an argument may be followed by its default and doc comment: "limit = 10".

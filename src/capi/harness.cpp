@@ -114,6 +114,20 @@ raftcs_status_t raftcs_harness_advance(raftcs_harness_t* harness, int64_t ms,
   return with_harness(harness, out_error, [&](auto& service) { return service.advance(ms); });
 }
 
+raftcs_status_t raftcs_harness_next_message(raftcs_harness_t* harness, uint32_t* out_is_failure,
+                                            const char** out_text, size_t* out_len) {
+  if (!out_is_failure || !out_text || !out_len) return RAFTCS_ERR_INVALID_ARGUMENT;
+  return with_harness(harness, nullptr, [&](auto& service) -> raftcs::Status {
+    auto message = service.next_message();
+    if (!message) return {RAFTCS_ERR_NOT_FOUND, {}};
+    harness->lent = std::move(message->text);
+    *out_is_failure = message->is_failure ? 1 : 0;
+    *out_text = harness->lent.view().data();
+    *out_len = harness->lent.size();
+    return raftcs::Status::ok();
+  });
+}
+
 raftcs_status_t raftcs_harness_next_push(raftcs_harness_t* harness, uint64_t* out_session,
                                          const void** out_data, size_t* out_len) {
   if (!out_session || !out_data || !out_len) return RAFTCS_ERR_INVALID_ARGUMENT;

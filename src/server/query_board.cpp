@@ -207,6 +207,7 @@ std::optional<LocalAnswer> QueryBoard::evaluate(const LocalQuery& query, Mono si
 
   if ((result.is_wrong_thread || result.reply.size() > view_.result_bytes_max) && now < until)
     return std::nullopt;
+  std::string log_text = result.is_logged() ? result.log_text() : std::string();
   LocalAnswer answer{result.has_failed ? RAFTCS_ERR_PLUGIN_FAILED : RAFTCS_OK, result.app_code,
                      std::move(result.reply)};
   if (now >= until && until == query.deadline)
@@ -214,6 +215,9 @@ std::optional<LocalAnswer> QueryBoard::evaluate(const LocalQuery& query, Mono si
   else if (now >= until)
     answer = local_failure(RAFTCS_ERR_PLUGIN_FAILED, code->deadline_missed());
   answer.index = index;
+  if (now >= until) log_text = answer.status == RAFTCS_ERR_PLUGIN_FAILED ? answer.data.str() : "";
+  if (!log_text.empty() && news_.failures.size() < kLocalFailuresMax)
+    news_.failures.push_back({num, std::move(log_text)});
   count(num, query, answer, now - since);
   return answer;
 }
@@ -235,8 +239,6 @@ void QueryBoard::count(ServiceNum service, const LocalQuery& query, const LocalA
     tally = news_.tallies.insert(tally, {service, method, ending, bucket});
   ++tally->count;
   tally->total_ns += took;
-  if (answer.status == RAFTCS_ERR_PLUGIN_FAILED && news_.failures.size() < kLocalFailuresMax)
-    news_.failures.push_back({service, answer.data.str()});
   has_news_.store(true, std::memory_order_release);
 }
 

@@ -31,6 +31,11 @@ class Tree {
   bool for_each_from(std::string_view key, const Visit& visit) const {
     return root_ == 0 || walk_from(page(root_), key, visit);
   }
+  // The same for the keys that are less than `key`, from the highest down.
+  template <class Visit>
+  bool for_each_before(std::string_view key, const Visit& visit) const {
+    return root_ == 0 || walk_before(page(root_), key, visit);
+  }
 
  private:
   const Page& page(Offset offset) const {
@@ -40,6 +45,14 @@ class Tree {
   std::optional<Row> first_from(const Page& from, std::string_view key) const;
   std::optional<Row> last_before(const Page& from, std::string_view key) const;
 
+  template <class Visit>
+  bool walk_before(const Page& from, std::string_view key, const Visit& visit) const {
+    for (size_t i = from.lower_bound(key); i-- > 0;)
+      if (!(from.height == 0 ? visit(row(from, i))
+                             : walk_before(page(from.cell(i).child()), key, visit)))
+        return false;
+    return true;
+  }
   template <class Visit>
   bool walk_from(const Page& from, std::string_view key, const Visit& visit) const {
     if (from.height == 0) return walk(from, visit, from.lower_bound(key));

@@ -76,6 +76,11 @@ bool decode(const Bytes& message, Batch* batch) {
   return in.at_end();
 }
 
+std::string CallResult::log_text() const {
+  if (!has_failed) return note.str();
+  return note.empty() ? reply.str() : reply.str() + '\n' + note.str();
+}
+
 Bytes encode(const std::vector<CallResult>& results) {
   size_t bytes = kItemHeadBytes;
   for (const CallResult& result : results) bytes += kItemHeadBytes + result.bytes();
@@ -92,6 +97,7 @@ Bytes encode(const std::vector<CallResult>& results) {
       out.blob(push.payload);
     }
     out.varint(result.growth_bytes);
+    out.blob(result.note);
   }
   return out.take_bytes();
 }
@@ -106,7 +112,10 @@ bool decode(const Bytes& message, std::vector<CallResult>* results, uint32_t pro
     read_each(in, &result.pushes, [&] {
       return rsm::Answers::Push{SessionNum(in.varint()), in.blob()};
     });
-    if (protocol != kWorkerProtocolUnmetered) result.growth_bytes = in.varint();
+    if (protocol != kWorkerProtocolUnmetered) {
+      result.growth_bytes = in.varint();
+      result.note = read_blob(in);
+    }
     if (result.growth_bytes > kGrowthPerWrittenByteMax * result.writes.size()) is_valid = false;
     is_valid = is_valid && result.app_code >= 0 && store::are_valid_writes(result.writes);
     return result;

@@ -17,7 +17,7 @@ namespace raftcs::tables {
 // A worker may have loaded another libraftcs than its node. Raise this with any change of these
 // messages or of store/page.hpp.
 constexpr uint32_t kWorkerProtocol = 2;
-// The protocol of release 0.5, which a node also speaks. It has no allowance and no growth.
+// The protocol of release 0.5, which a node also speaks. It has no allowance, growth or note.
 constexpr uint32_t kWorkerProtocolUnmetered = 1;
 // A worker starts no further call of a batch after this time.
 constexpr DurationNs kBatchSliceNs = 20 * kNsPerMs;
@@ -86,8 +86,11 @@ struct CallResult {
   std::vector<rsm::Answers::Push> pushes{};
   bool is_wrong_thread = false;  // it failed for that reason; not part of a worker's reply
   uint64_t growth_bytes = 0;     // the net growth of the tables' data; 0 if it shrinks
+  Bytes note{};  // for the node's log only: the traceback of a failure, or else a warning
 
   uint64_t bytes() const;
+  bool is_logged() const { return has_failed || !note.empty(); }
+  std::string log_text() const;
 };
 
 struct Hello {  // a worker's first message

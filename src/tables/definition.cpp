@@ -79,6 +79,8 @@ class LineParser {
       into->tables.push_back(table());
     else if (kind == "service")
       into->doc = doc();
+    else if (kind == "warning")
+      into->warnings.push_back(doc());
     else
       into->methods.push_back(method(kind));
     if (!skip_spaces().empty()) fail("expected the end");
@@ -237,12 +239,13 @@ class LineParser {
     };
     do {
       Field field{new_name()};
+      Out(&field.packed_name).text(field.name);
       while (take("was ")) field.other_names.push_back(new_name());
       expect(":");
       field.type = type(depth);
-      if (take("="))
-        field.fallback = fallback(field.type);
-      else if (field.type.kind == Type::Kind::optional)
+      if (take("=")) field.fallback = fallback(field.type);
+      field.is_computed = end == "}" && take("computed");
+      if (!field.fallback && !field.is_computed && field.type.kind == Type::Kind::optional)
         field.fallback = kNil;
       field.doc = doc();
       all.push_back(std::move(field));
@@ -360,6 +363,13 @@ std::string definition_text(const raftcs_table_service_t& service) {
   if (service.struct_size >= offsetof(raftcs_table_service_t, doc) + sizeof service.doc &&
       service.doc != nullptr)
     add_line("service @" + string_literal(service.doc));
+  const bool has_warnings = service.struct_size > offsetof(raftcs_table_service_t, warnings) &&
+                            service.warnings != nullptr;
+  for (std::string_view rest = has_warnings ? service.warnings : ""; !rest.empty();) {
+    const std::string_view line = rest.substr(0, rest.find('\n'));
+    if (!line.empty()) add_line("warning @" + string_literal(line));
+    rest.remove_prefix(std::min(rest.size(), line.size() + 1));
+  }
   return text;
 }
 

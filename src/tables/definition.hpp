@@ -18,6 +18,7 @@ struct Table {
   Type key{}, row{};
   store::Space space{};              // set by bind()
   bool has_unknown_choices = false;  // set by bind(): the code lacks a stored enum value
+  Type schema_row{};  // set by bind() if `row.has_unknown`: the type with all stored fields
 };
 
 struct Method {
@@ -34,6 +35,7 @@ struct Definition {
   std::vector<Table> tables;
   std::vector<Method> methods;
   std::string doc{};
+  std::vector<std::string> warnings{};
 
   const Method* find(Method::Kind kind, std::string_view name = {}) const;
   bool is_subscription(std::string_view name) const {

@@ -34,7 +34,8 @@ void describe_fields(const std::vector<Field>& fields, Form form, Out* out) {
     const bool has_default = field.fallback && *field.fallback != kNil;
     const bool has_format = form == Form::both && has_formats(field.type);
     const bool has_old_names = form == Form::formats && !field.other_names.empty();
-    out->map(size_t{2} + has_default + has_format + has_old_names + !field.doc.empty());
+    out->map(size_t{2} + has_default + has_format + has_old_names + field.is_computed +
+             !field.doc.empty());
     out->text("name").text(field.name);
     if (has_old_names) {
       out->text("was").array(field.other_names.size());
@@ -43,6 +44,7 @@ void describe_fields(const std::vector<Field>& fields, Form form, Out* out) {
     describe_type(field.type, form == Form::both ? Form::basic : form, &out->text("type"));
     if (has_format) describe_type(field.type, Form::formats, &out->text("format"));
     if (has_default) out->text("default").raw(*field.fallback);
+    if (field.is_computed) out->text("computed").boolean(true);
     if (!field.doc.empty()) out->text("doc").text(field.doc);
   }
 }

@@ -184,10 +184,8 @@ void Evaluator::propose(Item&& item, CallResult&& result) {
   item.proposed_bytes = result.bytes();
   proposed_bytes_ += item.proposed_bytes;
   quota_.proposed(result);
-  if (result.has_failed) {
-    item.result = rsm::Transaction::Result::failed;
-    effects_.failure = result.reply.str();
-  }
+  if (result.has_failed) item.result = rsm::Transaction::Result::failed;
+  if (result.is_logged()) effects_.log.push_back(result.log_text());
   rsm::Transaction& made = effects_.proposals.emplace_back();
   made.service = service_;
   made.number = next_number_++;

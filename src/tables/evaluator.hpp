@@ -55,7 +55,7 @@ class Evaluator {
     std::vector<rsm::Transaction> proposals;
     std::optional<BatchJob> batch;
     std::vector<rsm::Command> lookup;  // for rsm::forecast_runs()
-    std::string failure;               // of the latest call that failed
+    std::vector<std::string> log;      // failures and warnings of calls
     uint64_t discarded_sessions = 0;   // whose hooks will not run
   };
 

@@ -12,6 +12,7 @@ namespace raftcs::tables {
 namespace {
 
 constexpr int64_t kHarnessTimeMaxMs = 4'000'000'000'000;  // below the latest deadline of a timer
+constexpr size_t kHarnessMessagesMax = 100;
 
 }  // namespace
 
@@ -38,6 +39,8 @@ Status Harness::deploy(std::shared_ptr<Code> code) {
 
 Status Harness::add_to_schema(Definition definition) {
   RCS_ASSIGN(schema, bind(tables_->tree().get(store::kSchemaKey).value_or(""), &definition));
+  for (const std::string& warning : definition.warnings)
+    add_message({.text = Bytes::copy(warning)});
   return tables_->put(store::kSchemaKey, schema);
 }
 
@@ -90,6 +93,18 @@ std::optional<rsm::Answers::Push> Harness::next_push() {
   return oldest;
 }
 
+void Harness::add_message(Message message) {
+  if (messages_.size() == kHarnessMessagesMax) messages_.pop_front();
+  messages_.push_back(std::move(message));
+}
+
+std::optional<Harness::Message> Harness::next_message() {
+  if (messages_.empty()) return std::nullopt;
+  Message oldest = std::move(messages_.front());
+  messages_.pop_front();
+  return oldest;
+}
+
 // As on a node, a start hook never runs after a command of its session.
 Status Harness::settle_start_hook() {
   if (start_hook_of(tables_->tree(), session_) == StartHook::settled) return Status::ok();
@@ -134,6 +149,7 @@ Result<CallResult> Harness::run(Call call) {
   CallResult result = run_method(batch);
   RCS_TRY(apply(result.writes));
   if (!is_query) tables_->set_head(batch.first_number);
+  if (!result.note.empty()) add_message({result.has_failed, Bytes::adopt(result.log_text())});
   if (result.has_failed) return {RAFTCS_ERR_PLUGIN_FAILED, result.reply.str()};
   pushes_.insert(pushes_.end(), result.pushes.begin(), result.pushes.end());
   return result;

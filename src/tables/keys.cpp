@@ -4,6 +4,7 @@
 #include <bit>
 
 #include "tables/formats.hpp"
+#include "tables/plain_values.hpp"
 
 namespace raftcs::tables {
 namespace {
@@ -27,16 +28,47 @@ void append_escaped(std::string_view text, std::string* key) {
   key->append(text);
 }
 
+// Most elements are natural numbers or short strings in canonical form. Returns the size of such a
+// value at the front of `values`, or 0 without appending anything.
+size_t append_plain(const Type& type, std::string_view values, std::string* key) {
+  const size_t size = plain_size(type, values);
+  if (size == 0) return 0;
+  if (type.kind == Type::Kind::text) {
+    const size_t head = values[0] == '\xd9' ? 2 : 1;
+    append_escaped(values.substr(head, size - head), key);
+    key->push_back('\0');
+    key->push_back('\0');
+    return size;
+  }
+  size_t at = size == 1 ? 0 : 1;
+  while (at < size && values[at] == '\0') ++at;
+  key->push_back(static_cast<char>(kZeroTag + size - at));
+  for (; at < size; ++at) key->push_back(values[at]);
+  return size;
+}
+
+// False: the key needs the general code, and `key` may have a part of it.
+bool append_plain_key(const Type& type, std::string_view value, std::string* key) {
+  if (value.empty()) return false;
+  if (type.kind != Type::Kind::tuple) return append_plain(type, value, key) == value.size();
+  if (type.parts.size() > 15 || static_cast<uint8_t>(value[0]) != 0x90 + type.parts.size())
+    return false;
+  value.remove_prefix(1);
+  for (const Type& part : type.parts) {
+    const size_t size = append_plain(part, value, key);
+    if (size == 0) return false;
+    value.remove_prefix(size);
+  }
+  return value.empty();
+}
+
 bool append_element(const Type& type, std::string_view value, bool is_terminated,
                     std::string* key) {
-  // Most keys are plain strings, which need only a check.
-  const bool is_plain = type.kind == Type::Kind::text && type.format == Type::Format::none;
   std::string canonical;
-  if (!is_plain && !canonicalize(type, value, &canonical).is_ok()) return false;
-  In in(is_plain ? value : canonical);
+  if (!canonicalize(type, value, &canonical).is_ok()) return false;
+  In in(canonical);
   if (type.kind == Type::Kind::integer) return append_integer(in, key), true;
   const std::string_view text = in.text();
-  if (is_plain && (!in->at_end() || !is_utf8(text))) return false;
   if (type.format == Type::Format::decimal)
     *key += ordered_decimal(text);
   else
@@ -53,6 +85,12 @@ void take_element(const Type& type, std::string_view* key, Out* out) {
     const uint64_t sign = bytes == 8 ? 0 : UINT64_MAX << 8 * bytes;
     tag < 0 ? out->integer(static_cast<int64_t>(bits | sign)) : out->natural(bits);
     return key->remove_prefix(1 + bytes);
+  }
+  if (const size_t end = key->find('\0');
+      (*key)[end + 1] == '\0' && type.format != Type::Format::decimal) {
+    const std::string_view plain = key->substr(0, end);
+    type.kind == Type::Kind::text ? out->text(plain) : out->bytes(plain);
+    return key->remove_prefix(end + 2);
   }
   std::string text;
   size_t at = 0;
@@ -89,6 +127,8 @@ Result<std::string> encode_key(const Table& table, std::string_view value, KeyUs
 Status encode_key(const Table& table, std::string_view value, KeyUse use, std::string* key) {
   key->clear();
   store::append_number(key, static_cast<uint16_t>(table.space), store::kSpaceBytes);
+  if (use != KeyUse::prefix && append_plain_key(table.key, value, key)) return Status::ok();
+  key->resize(store::kSpaceBytes);
   if (append_key(table.key, value, use, key)) return Status::ok();
   return {RAFTCS_ERR_INVALID_ARGUMENT,
           "a key of table '" + table.name + "' must be of type " + text_of(table.key)};

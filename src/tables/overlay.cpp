@@ -44,7 +44,7 @@ int64_t exempt_bytes_of(std::string_view key, Overlay::Value value) {
 void Overlay::rebase(const store::Tree& applied, uint64_t head) {
   RCS_CHECK(running_ == changes_.end());
   applied_ = applied;
-  gap_high_.clear();
+  gaps_.clear();
   while (changes_.begin() < changes_.end() && changes_.at(changes_.begin()).number <= head)
     changes_.pop_front();
 }
@@ -60,55 +60,79 @@ Overlay::Value Overlay::get(std::string_view key) const {
 }
 
 std::optional<store::Row> Overlay::first(std::string_view low, std::string_view high) const {
-  const bool is_in_gap = low >= gap_low_ && low < gap_high_;
-  const std::string_view from = is_in_gap ? gap_high_ : low;
-  std::optional<store::Row> row = applied_->first_from(from);
-  const std::string* deleted = nullptr;
-  const Changes::ByKey& changes = changes_.by_key();
-  for (auto change = changes.lower_bound(from);
-       change != changes.end() && change->first < high && (!row || change->first <= row->key);
-       ++change) {
-    if (const Value value = value_at(change->second)) {
-      row = {change->first, *value};
-      break;
-    }
-    deleted = &change->first;
-    if (row && row->key == *deleted) row = applied_->first_from(*deleted + '\0');
-  }
-  if (deleted != nullptr) {
-    if (!is_in_gap) gap_low_ = low;
-    gap_high_ = *deleted + '\0';
-  }
-  return row && row->key < high ? row : std::nullopt;
+  return nearest(low, high, false);
 }
 
 std::optional<store::Row> Overlay::last(std::string_view low, std::string_view high) const {
-  const bool is_in_gap = high > gap_low_ && high <= gap_high_;
-  const std::string_view before = is_in_gap ? gap_low_ : high;
-  std::optional<store::Row> row = applied_->last_before(before);
-  const std::string* deleted = nullptr;
+  return nearest(low, high, true);
+}
+
+std::optional<store::Row> Overlay::nearest(std::string_view low, std::string_view high,
+                                           bool is_reversed) const {
+  std::optional<store::Row> found;
+  scan(low, high, is_reversed, [&found](const store::Row& row) {
+    found = row;
+    return false;
+  });
+  return found;
+}
+
+const Changes::ByKey::value_type* Overlay::next_change(std::string_view low, std::string_view high,
+                                                       bool is_reversed) const {
   const Changes::ByKey& changes = changes_.by_key();
-  for (auto change = std::make_reverse_iterator(changes.lower_bound(before));
-       change != changes.rend() && change->first >= low && (!row || change->first >= row->key);
-       ++change) {
-    if (const Value value = value_at(change->second)) {
-      row = {change->first, *value};
-      break;
+  auto change = changes.lower_bound(is_reversed ? high : low);
+  if (!is_reversed) return change != changes.end() && change->first < high ? &*change : nullptr;
+  return change != changes.begin() && (--change)->first >= low ? &*change : nullptr;
+}
+
+// Each round visits the applied rows up to the next change, and then that change.
+bool Overlay::scan(std::string_view low, std::string_view high, bool is_reversed,
+                   const Visit& visit) const {
+  std::optional<Gaps::Gap> gap;  // the deletions since the last row
+  bool wants_more = true;
+  const auto give = [&](const store::Row& row) {
+    if (gap) {
+      gaps_.add(std::move(*gap));
+      gap.reset();
     }
-    deleted = &change->first;
-    if (row && row->key == *deleted) row = applied_->last_before(*deleted);
+    wants_more = visit(row);
+    return wants_more;
+  };
+  for (std::string reached; wants_more && low < high; (is_reversed ? high : low) = reached) {
+    const Changes::ByKey::value_type* change = next_change(low, high, is_reversed);
+    if (is_reversed) {
+      applied_->for_each_before(high, [&](const store::Row& row) {
+        return (change != nullptr ? store::is_before(change->first, row.key)
+                                  : !store::is_before(row.key, low)) &&
+               give(row);
+      });
+    } else {
+      const std::string_view end = change != nullptr ? std::string_view(change->first) : high;
+      applied_->for_each_from(
+          low, [&](const store::Row& row) { return store::is_before(row.key, end) && give(row); });
+    }
+    if (change == nullptr || !wants_more) break;
+    if (const Value value = value_at(change->second)) {
+      give({change->first, *value});
+      reached = change->first;
+      if (!is_reversed) reached += '\0';
+      continue;
+    }
+    Gaps::Gap passed = gaps_.around(change->first);
+    reached = is_reversed ? passed.low : passed.high;
+    if (gap)
+      (is_reversed ? gap->low : gap->high) = reached;
+    else
+      gap = std::move(passed);
   }
-  if (deleted != nullptr) {
-    if (!is_in_gap) gap_high_ = high;
-    gap_low_ = *deleted;
-  }
-  return row && row->key >= low ? row : std::nullopt;
+  if (gap) gaps_.add(std::move(*gap));
+  return wants_more;
 }
 
 void Overlay::replace(std::string_view key, Value before, Value value) {
   net_bytes_ += data_bytes_of(key, value) - data_bytes_of(key, before);
   net_exempt_bytes_ += exempt_bytes_of(key, value) - exempt_bytes_of(key, before);
-  if (value && key >= gap_low_ && key < gap_high_) gap_high_ = key;
+  if (value && !before) gaps_.row_added(key);
   if (const Changes::Position own = running_ == changes_.end() ? 0 : changes_.newest(key);
       own >= running_) {
     Changes::Change& change = changes_.at(own);
@@ -134,7 +158,7 @@ void Overlay::commit(ByteWriter* writes) {
 }
 
 void Overlay::roll_back() {
-  gap_high_.clear();
+  gaps_.clear();
   while (changes_.end() > running_) changes_.pop_back();
   net_bytes_ = net_exempt_bytes_ = 0;
   written_bytes_ = 0;

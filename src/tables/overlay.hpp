@@ -3,12 +3,14 @@
 // Those are the writes of the transactions that this worker has produced, and of the running one.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 
 #include "base/byte_io.hpp"
 #include "store/tree.hpp"
 #include "tables/changes.hpp"
+#include "tables/gaps.hpp"
 
 namespace raftcs::tables {
 
@@ -24,6 +26,10 @@ class Overlay {
   // The lowest, or the highest, row from `low` up to but not including `high`.
   std::optional<store::Row> first(std::string_view low, std::string_view high) const;
   std::optional<store::Row> last(std::string_view low, std::string_view high) const;
+  // All rows of that range, until `visit` returns false. Returns whether it has reached the end.
+  using Visit = std::function<bool(const store::Row&)>;
+  bool scan(std::string_view low, std::string_view high, bool is_reversed,
+            const Visit& visit) const;
 
   void begin(uint64_t number) { number_ = number; }
   void set(std::string_view key, Value value) { replace(key, get(key), value); }
@@ -38,6 +44,10 @@ class Overlay {
 
  private:
   Value value_at(Changes::Position position) const;
+  std::optional<store::Row> nearest(std::string_view low, std::string_view high,
+                                    bool is_reversed) const;
+  const Changes::ByKey::value_type* next_change(std::string_view low, std::string_view high,
+                                                bool is_reversed) const;
 
   std::optional<store::Tree> applied_;
   Changes changes_;
@@ -47,8 +57,7 @@ class Overlay {
   uint64_t written_bytes_ = 0;
   int64_t net_bytes_ = 0;
   int64_t net_exempt_bytes_ = 0;  // the part of `net_bytes_` that records hooks and failures
-  // A range without rows, so that taking rows off one end does not pass the same deletions again.
-  mutable std::string gap_low_, gap_high_;
+  mutable Gaps gaps_;
 };
 
 }  // namespace raftcs::tables

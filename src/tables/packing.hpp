@@ -17,8 +17,14 @@ constexpr std::string_view kNil = "\xc0";
 class Out {
  public:
   explicit Out(std::string* to) : to_(*to) {}
-  void write(const char* data, size_t size) { to_.append(data, size); }
+  void write(const char* data, size_t size) {
+    if (size == 1)
+      to_.push_back(*data);
+    else
+      to_.append(data, size);
+  }
   size_t written_bytes() const { return to_.size(); }
+  std::string_view written_since(size_t bytes) const { return std::string_view(to_).substr(bytes); }
 
   Out& raw(std::string_view value) { return to_.append(value), *this; }
   Out& boolean(bool value) { return raw(value ? "\xc3" : "\xc2"); }
@@ -63,6 +69,12 @@ class In {
   // A string or a byte string.
   std::string_view text() {
     return in_.next_is_str() ? in_.read_str("", UINT32_MAX) : in_.read_bin_view("", UINT32_MAX);
+  }
+  std::string_view rest() const { return {bytes_.view().data() + in_.position(), in_.remaining()}; }
+  std::string_view take(size_t bytes) {  // Requires: so many remain.
+    const std::string_view taken(rest().data(), bytes);
+    in_.advance(bytes);
+    return taken;
   }
   // The next value, still encoded.
   std::string_view value() {

@@ -59,7 +59,7 @@ std::vector<CallResult> Runtime::run(const Batch& batch, const store::Tree& appl
     allowance_.spend(result.growth_bytes);
     tables_.commit(&writes);
     ends.push_back(writes.size());
-    bytes += result.bytes();
+    bytes += result.bytes() + result.note.size();
     results.push_back(std::move(result));
     if (may_be_refused) break;
   }
@@ -99,6 +99,8 @@ CallResult Runtime::run_call(const Batch& batch, const Call& call, uint64_t numb
                          text_of(method->arguments) + ")")};
   CallResult result = invoke(batch, *method, number, call.session.value, call.caller.str());
   if (result.has_failed) result.reply = failed(result.reply).reply;
+  if (!result.has_failed && !result.note.empty())
+    result.note = Bytes::adopt("method '" + method->name + "': " + result.note.str());
   return result;
 }
 
@@ -113,7 +115,8 @@ Status Runtime::read_arguments(const Method& method, In* in, size_t count) {
     const bool is_given =
         i < count && (argument.type.kind == Type::Kind::optional || !(*in)->take_nil());
     if (is_given) {
-      if (const Status valid = canonicalize(argument.type, in, &out); !valid.is_ok())
+      if (const Status valid = canonicalize(argument.type, in, &out, {Source::caller});
+          !valid.is_ok())
         return valid.with_context(argument.name);
     } else if (argument.fallback) {
       out.raw(*argument.fallback);
@@ -142,6 +145,8 @@ CallResult Runtime::run_task(const Batch& batch, const Call& call, uint64_t numb
           ? failed_call("the deployed code has no method for timers")
           : invoke(batch, *method, number, task->session, is_timer ? "" : task->name);
   if (has_lost_tables()) return result;
+  if (!result.has_failed && !result.note.empty())
+    result.note = Bytes::adopt(task->label() + ": " + result.note.str());
   if (!result.has_failed && result.app_code == 0) return result;
   tables_.roll_back();
   take_task(&tables_, call.payload.view());
@@ -149,7 +154,9 @@ CallResult Runtime::run_task(const Batch& batch, const Call& call, uint64_t numb
   schedule_retry(&tables_, *task, result.reply.str(), batch.now.cluster_ms);
   if (tables_.growth_bytes() > allowance_.reserved_bytes)
     omit_further_reason(&tables_, store::key_in(store::Space::failures, task->id()));
-  return failed_call(task->label() + " failed: " + result.reply.str());
+  CallResult failed = failed_call(task->label() + " failed: " + result.reply.str());
+  failed.note = std::move(result.note);
+  return failed;
 }
 
 CallResult Runtime::invoke(const Batch& batch, const Method& method, uint64_t number,

@@ -2,8 +2,9 @@
 #include "tables/schema.hpp"
 
 #include <algorithm>
-#include <map>
 #include <utility>
+
+#include "tables/stored_rows.hpp"
 
 namespace raftcs::tables {
 namespace {
@@ -20,13 +21,6 @@ Type outline_of(const Type& type) {
   outline.choices = type.choices;
   for (const Type& part : type.parts) outline.parts.push_back(outline_of(part));
   return outline;
-}
-
-bool has_same_outline(const Type& a, const Type& b) {
-  return a.kind == b.kind && a.name == b.name && a.format == b.format &&
-         (a.format != Type::Format::fixed_size || a.max == b.max) &&
-         std::equal(a.parts.begin(), a.parts.end(), b.parts.begin(), b.parts.end(),
-                    has_same_outline);
 }
 
 class TableBinder {
@@ -46,12 +40,9 @@ class TableBinder {
       if (std::count(stored->choices.begin(), stored->choices.end(), choice) == 0)
         stored->choices.push_back(choice);
     has_unknown_choices_ = has_unknown_choices_ || stored->choices.size() > code->choices.size();
-    code->has_records = code->has_unknown = false;
-    for (size_t i = 0; i < code->parts.size(); ++i) {
+    for (size_t i = 0; i < code->parts.size(); ++i)
       RCS_TRY(bind_type(&stored->parts[i], &code->parts[i], path, is_new));
-      code->has_records = code->has_records || code->parts[i].has_records;
-      code->has_unknown = code->has_unknown || code->parts[i].has_unknown;
-    }
+    summarize(code);
     return Status::ok();
   }
 
@@ -59,8 +50,6 @@ class TableBinder {
   Status bind_record(Type* stored, Type* code, const std::string& path, bool is_new) {
     const std::string prefix = path.empty() ? path : path + ".";
     std::vector<bool> is_bound(stored->fields.size() + code->fields.size());
-    code->has_records = true;
-    code->has_unknown = false;
     const size_t stored_before = stored->fields.size();
     for (Field& field : code->fields) {
       RCS_TRY(bind_field(&stored->fields, &field, prefix + field.name, is_new));
@@ -68,14 +57,12 @@ class TableBinder {
         return incompatible(table_, prefix + field.name,
                             "it is another name of a field that the code also declares");
       is_bound[field.slot] = true;
-      code->has_unknown = code->has_unknown || field.type.has_unknown;
     }
     code->slot_defaults.clear();
     for (size_t slot = 0; slot < stored->fields.size(); ++slot) {
       const Field& field = stored->fields[slot];
       code->slot_defaults.push_back(field.fallback.value_or(std::string(kNil)));
       if (is_bound[slot]) continue;
-      code->has_unknown = true;
       for (const Field& added : code->fields)
         if (added.slot >= stored_before && !added.other_names.empty())
           return incompatible(table_, prefix + added.name,
@@ -87,6 +74,7 @@ class TableBinder {
                             "it is missing from the code, and has no default. Declare its new name "
                             "as a rename, or deploy it with a default before you remove it");
     }
+    summarize(code);
     return Status::ok();
   }
 
@@ -105,6 +93,11 @@ class TableBinder {
     field->slot = static_cast<size_t>(std::find_if(stored->begin(), stored->end(), matches) -
                                       stored->begin());
     const bool is_added = field->slot == stored->size();
+    if (is_added && !is_new && !field->fallback && field->is_computed)
+      return incompatible(table_, path,
+                          "it is new and its default is computed, so all existing rows would share "
+                          "one value. First deploy it with a constant default, and fill it in "
+                          "commands");
     if (is_added && !is_new && !field->fallback)
       return incompatible(table_, path,
                           "it is new, so existing rows need a default for it. Give it one, or "
@@ -126,54 +119,6 @@ class TableBinder {
   const std::string& table_;
   bool has_unknown_choices_ = false;
 };
-
-// Empty if the canonical value is not a record with fields.
-std::string_view first_field(const Type& type, std::string_view value) {
-  if (type.kind != Type::Kind::record || type.fields.empty()) return {};
-  In in(value);
-  in.map();
-  in.text();
-  return in.value();
-}
-
-// List items have no identity. A new item continues an old one that looks the same to this code, or
-// else the only one with the same first field, which is usually its name. If no item has moved and
-// the length is unchanged, the others continue the items at their places.
-std::vector<std::string_view> match_items(const Type& item,
-                                          const std::vector<std::string_view>& values,
-                                          std::vector<std::string_view> old) {
-  std::vector<std::string> seen(old.size());
-  std::multimap<std::string_view, size_t> by_value;
-  std::map<std::string_view, std::optional<size_t>> by_first_field;  // nothing: several have it
-  for (size_t i = 0; i < old.size(); ++i) {
-    Out out(&seen[i]);
-    from_stored(item, old[i], &out);
-    by_value.emplace(seen[i], i);
-    if (const std::string_view first = first_field(item, seen[i]); !first.empty())
-      if (const auto [known, is_new] = by_first_field.emplace(first, i); !is_new)
-        known->second.reset();
-  }
-  std::vector<std::string_view> matched(values.size());
-  bool are_in_place = values.size() == old.size();
-  const auto match = [&](size_t i, size_t before) {
-    if (!matched[i].empty() || old[before].empty()) return;
-    matched[i] = std::exchange(old[before], {});
-    are_in_place = are_in_place && i == before;
-  };
-  for (size_t i = 0; i < values.size() && values.size() == old.size(); ++i)
-    if (seen[i] == values[i]) match(i, i);
-  for (size_t i = 0; i < values.size(); ++i)
-    for (auto same = by_value.lower_bound(values[i]);
-         matched[i].empty() && same != by_value.end() && same->first == values[i];
-         same = by_value.erase(same))
-      match(i, same->second);
-  for (size_t i = 0; i < values.size(); ++i)
-    if (const auto same = by_first_field.find(first_field(item, values[i]));
-        same != by_first_field.end() && same->second)
-      match(i, *same->second);
-  for (size_t i = 0; i < values.size() && are_in_place; ++i) match(i, i);
-  return matched;
-}
 
 size_t bytes_of_defaults(const Type& type);
 
@@ -214,6 +159,27 @@ Status check_schema_size(const std::vector<Table>& tables, uint64_t bytes,
 
 }  // namespace
 
+void summarize(Type* type) {
+  const bool is_record = type->kind == Type::Kind::record;
+  type->has_records = false;
+  type->has_tuples = type->kind == Type::Kind::tuple;
+  type->has_unknown = type->slot_defaults.size() > type->fields.size();
+  type->is_in_slot_order = !type->has_unknown;
+  const auto include = [type](const Type& inner) {
+    type->has_records |= inner.has_records;
+    type->has_tuples |= inner.has_tuples;
+    type->has_unknown |= inner.has_unknown;
+    type->is_in_slot_order &= inner.is_in_slot_order;
+  };
+  std::ranges::for_each(type->parts, include);
+  for (size_t i = 0; i < type->fields.size(); ++i) {
+    include(type->fields[i].type);
+    type->is_in_slot_order &= type->fields[i].slot == i;
+  }
+  type->is_flat = is_record && type->is_in_slot_order && !type->has_records && !type->has_tuples;
+  type->has_records |= is_record;
+}
+
 Result<std::string> bind(std::string_view schema, Definition* code, uint64_t transaction_bytes) {
   RCS_ASSIGN(stored, parse_schema(schema));
   for (Table& table : code->tables) {
@@ -229,6 +195,7 @@ Result<std::string> bind(std::string_view schema, Definition* code, uint64_t tra
     RCS_TRY(binder.bind_type(&known->key, &table.key, {}, is_new));
     RCS_TRY(binder.bind_type(&known->row, &table.row, {}, is_new));
     table.has_unknown_choices = binder.has_unknown_choices();
+    if (table.row.has_unknown) table.schema_row = known->row;
     table.space = static_cast<store::Space>(static_cast<uint16_t>(store::Space::first_table) +
                                             (known - stored.begin()));
   }
@@ -240,76 +207,6 @@ Result<std::string> bind(std::string_view schema, Definition* code, uint64_t tra
   RCS_TRY(check_schema_size(stored, text.size(), transaction_bytes));
   RCS_TRY(parse_schema(text).status());  // the number of tables is limited
   return text;
-}
-
-void from_stored(const Type& type, std::string_view stored, Out* out) {
-  if (!type.has_records || stored == kNil) return void(out->raw(stored));
-  if (type.kind == Type::Kind::optional) return from_stored(type.parts[0], stored, out);
-  In in(stored);
-  if (type.kind == Type::Kind::record) {
-    const std::vector<std::string_view> slots = in.values(in.array());
-    out->map(type.fields.size());
-    for (const Field& field : type.fields)
-      from_stored(field.type,
-                  field.slot < slots.size() ? slots[field.slot] : type.slot_defaults[field.slot],
-                  &out->text(field.name));
-    return;
-  }
-  if (type.kind == Type::Kind::tuple) {
-    out->map(in.map());
-    for (const Type& part : type.parts) {
-      out->raw(in.value());
-      from_stored(part, in.value(), out);
-    }
-    return;
-  }
-  const bool is_list = type.kind == Type::Kind::list;
-  const uint32_t count = is_list ? in.array() : in.map();
-  is_list ? out->array(count) : out->map(count);
-  for (uint32_t i = 0; i < count; ++i)
-    for (const Type& part : type.parts) from_stored(part, in.value(), out);
-}
-
-void to_stored(const Type& type, std::string_view value, std::string_view replaced, Out* out) {
-  if (!type.has_records || value == kNil) return void(out->raw(value));
-  if (!type.has_unknown || replaced == kNil) replaced = {};
-  if (type.kind == Type::Kind::optional) return to_stored(type.parts[0], value, replaced, out);
-  In in(value), before(replaced);  // an empty `before` reads as zero items
-  if (type.kind == Type::Kind::record) {
-    std::vector<std::string_view> slots = before.values(before.array());
-    for (size_t slot = slots.size(); slot < type.slot_defaults.size(); ++slot)
-      slots.emplace_back(type.slot_defaults[slot]);
-    const std::vector<std::string_view> pairs = in.values(size_t{2} * in.map());
-    std::vector<const Field*> fields(slots.size());
-    for (const Field& field : type.fields) fields[field.slot] = &field;
-    out->array(slots.size());
-    for (size_t slot = 0; slot < slots.size(); ++slot) {
-      const Field* field = fields[slot];
-      if (field == nullptr)
-        out->raw(slots[slot]);
-      else
-        to_stored(field->type, pairs[2 * static_cast<size_t>(field - type.fields.data()) + 1],
-                  slots[slot], out);
-    }
-  } else if (type.kind == Type::Kind::list) {
-    const std::vector<std::string_view> items = in.values(in.array());
-    const auto old = match_items(type.parts[0], items, before.values(before.array()));
-    out->array(items.size());
-    for (size_t i = 0; i < items.size(); ++i) to_stored(type.parts[0], items[i], old[i], out);
-  } else {
-    std::map<std::string_view, std::string_view> old;
-    for (uint32_t n = before.map(); n > 0; --n) {
-      const std::string_view key = before.value();
-      old[key] = before.value();
-    }
-    const uint32_t count = in.map();
-    out->map(count);
-    for (uint32_t i = 0; i < count; ++i) {
-      const std::string_view key = in.value();
-      const Type& part = type.parts[type.kind == Type::Kind::tuple ? i : 1];
-      to_stored(part, in.value(), old[key], &out->raw(key));
-    }
-  }
 }
 
 }  // namespace raftcs::tables

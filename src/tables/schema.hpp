@@ -1,8 +1,7 @@
-// schema.hpp: the stored schema of a service, and rows as one version of its code sees them.
+// schema.hpp: the stored schema of a service, and how one version of its code fits it.
 //
 // The schema only grows: tables, fields, names of fields, defaults and the values of enumerations
-// are added, and nothing else changes. A stored record is an array with one slot for each field,
-// in the order of their addition. It ends early if it was written before the later fields existed.
+// are added, and nothing else changes.
 #pragma once
 
 #include <string>
@@ -18,9 +17,7 @@ namespace raftcs::tables {
 Result<std::string> bind(std::string_view schema, Definition* code,
                          uint64_t transaction_bytes = store::kValueBytesMax);
 
-// These two require a bound type. `value` is canonical.
-void from_stored(const Type& type, std::string_view stored, Out* out);
-// Fields that the code does not know keep what they have in `replaced`, which may be empty.
-void to_stored(const Type& type, std::string_view value, std::string_view replaced, Out* out);
+// Sets the flags of a type whose slots are set, and whose parts and fields have theirs.
+void summarize(Type* type);
 
 }  // namespace raftcs::tables

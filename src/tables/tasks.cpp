@@ -2,6 +2,7 @@
 #include "tables/tasks.hpp"
 
 #include <algorithm>
+#include <bit>
 
 #include "base/mutant.hpp"
 #include "raftcs_tables.h"
@@ -92,10 +93,12 @@ uint64_t count_rows(const Overlay& tables, Space space) {
 }
 
 void add_to_count(Overlay* tables, Space space, int change) {
+  const std::string key = count_key(space);
+  const Overlay::Value before = tables->get(key);
+  const uint64_t rows = store::number_in(before.value_or("")) + static_cast<uint64_t>(change);
   std::string count;
-  store::append_number(&count, count_rows(*tables, space) + static_cast<uint64_t>(change));
-  count.erase(0, count.find_first_not_of('\0'));
-  tables->set(count_key(space), count);
+  store::append_number(&count, rows, (static_cast<size_t>(std::bit_width(rows)) + 7) / 8);
+  tables->replace(key, before, count);
 }
 
 void schedule(Overlay* tables, const Task& task, int32_t clock, int64_t deadline_ms) {

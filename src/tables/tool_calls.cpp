@@ -2,6 +2,7 @@
 #include "tables/tool_calls.hpp"
 
 #include "tables/schema.hpp"
+#include "tables/stored_rows.hpp"
 #include "tables/transaction.hpp"
 
 namespace raftcs::tables {
@@ -9,19 +10,16 @@ namespace {
 
 // Each field is at its own slot, and gets its default in the form that a caller would write.
 void bind_to_itself(Type* type) {
-  type->has_records = type->kind == Type::Kind::record;
-  for (Type& part : type->parts) {
-    bind_to_itself(&part);
-    type->has_records = type->has_records || part.has_records;
-  }
+  for (Type& part : type->parts) bind_to_itself(&part);
   for (Field& field : type->fields) {
     bind_to_itself(&field.type);
     field.slot = type->slot_defaults.size();
     type->slot_defaults.push_back(field.fallback.value_or(std::string(kNil)));
     if (!field.fallback) continue;
     Out out(&field.fallback.emplace());
-    from_stored(field.type, type->slot_defaults.back(), &out);
+    if (!from_stored(field.type, type->slot_defaults.back(), &out)) field.fallback.reset();
   }
+  summarize(type);
 }
 
 }  // namespace

@@ -2,7 +2,7 @@
 #include "tables/tool_import.hpp"
 
 #include "tables/keys.hpp"
-#include "tables/schema.hpp"
+#include "tables/row_access.hpp"
 
 namespace raftcs::tables {
 namespace {
@@ -11,15 +11,10 @@ namespace {
 constexpr std::string_view kImportsKey("\0\0imports", 9);
 constexpr size_t kImportBytes = 16, kImportsMax = 64;
 
-Status above_limit(const char* what, uint64_t bytes, uint64_t bytes_max) {
-  if (bytes <= bytes_max) return Status::ok();
-  return {RAFTCS_ERR_TOO_LARGE, std::string(what) + " has " + std::to_string(bytes) +
-                                    " bytes, and the limit is " + std::to_string(bytes_max)};
-}
-
-class RowWriter {
+class ImportStep {
  public:
-  RowWriter(const store::Tree& applied, const Limits& limits) : applied_(applied), limits_(limits) {
+  ImportStep(const store::Tree& applied, const Limits& limits)
+      : applied_(applied), limits_(limits) {
     rows_.rebase(applied, 0);
     rows_.begin(1);
   }
@@ -66,27 +61,21 @@ class RowWriter {
 
  private:
   Status put(const Table& table, std::string_view key, std::string_view row) {
-    std::string canonical, stored;
+    std::string canonical;
     RCS_TRY(canonicalize(table.key, key, &canonical).with_context("key"));
     RCS_ASSIGN(stored_key, encode_key(table, canonical, KeyUse::whole));
-    RCS_TRY(above_limit("the key", stored_key.size() - store::kSpaceBytes, kKeyBytesMax));
-    canonical.clear();
-    RCS_TRY(canonicalize(table.row, row, &canonical).with_context("row"));
-    Out out(&stored);
-    to_stored(table.row, canonical, {}, &out);
-    RCS_TRY(above_limit("the row", stored.size(), limits_.row_bytes));
-    if (rows_.get(stored_key))
-      ++replaced_;
-    else
-      add_to_count(&rows_, table.space, 1);
-    rows_.set(stored_key, stored);
-    return above_limit("the transaction", rows_.written_bytes() + 2 * kImportsMax * kImportBytes,
-                       limits_.transaction_bytes);
+    const RowWrite write{.stored_key = stored_key, .row = row, .source = Source::other};
+    RCS_ASSIGN(has_replaced, writer_.put(table, write, limits_, &rows_));
+    if (has_replaced) ++replaced_;
+    const uint64_t bytes = rows_.written_bytes() + 2 * kImportsMax * kImportBytes;
+    if (bytes <= limits_.transaction_bytes) return Status::ok();
+    return too_large("the transaction has", bytes, limits_.transaction_bytes);
   }
 
   const store::Tree& applied_;
   const Limits& limits_;
   Overlay rows_;
+  RowWriter writer_;
   std::string imports_;
   uint64_t done_ = 0, replaced_ = 0;
 };
@@ -99,7 +88,7 @@ CallResult run_tool_command(const store::Tree& applied, std::string_view payload
   const uint32_t count = in.array();
   const std::string_view verb = in.text();
   const uint64_t id = in->read_uint("", UINT64_MAX);
-  RowWriter writer(applied, limits);
+  ImportStep writer(applied, limits);
   const uint64_t before = writer.take_progress(id);
   if (verb == "forget" && count == 2 && in->at_end()) return writer.commit();
   if (verb != "import" || count != 4) return tool_refusal(malformed_tool_call());
@@ -112,7 +101,7 @@ CallResult run_tool_command(const store::Tree& applied, std::string_view payload
 }
 
 CallResult check_rows(const store::Tree& applied, In* rows, const Limits& limits) {
-  RowWriter writer(applied, limits);
+  ImportStep writer(applied, limits);
   const Status status = writer.put_all(rows);
   return status.is_ok() ? CallResult{false, 0, Bytes::copy(kNil)}
                         : tool_refusal(status, writer.done());

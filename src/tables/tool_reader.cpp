@@ -5,7 +5,7 @@
 
 #include "tables/description.hpp"
 #include "tables/keys.hpp"
-#include "tables/schema.hpp"
+#include "tables/row_access.hpp"
 #include "tables/tool_import.hpp"
 
 namespace raftcs::tables {
@@ -14,21 +14,13 @@ namespace {
 // A page is made in the event loop, so it must take no longer than a batch of commands.
 constexpr size_t kPageRowsMax = 2000, kPageBytesMax = 256 << 10;
 
-struct KeyRange {
-  std::string low, high;
-};
-
 // Reads a prefix, a start and a stop, each of which may be nil.
 Result<KeyRange> take_range(const Table& table, In* in) {
-  const auto take = [&](KeyUse use, const std::string& otherwise) -> Result<std::string> {
-    if ((*in)->take_nil()) return otherwise;
-    return encode_key(table, in->value(), use);
-  };
-  RCS_ASSIGN(prefix, take(KeyUse::prefix, store::key_in(table.space)));
-  const std::string end = after_prefix(prefix);
-  RCS_ASSIGN(start, take(KeyUse::bound, prefix));
-  RCS_ASSIGN(stop, take(KeyUse::bound, end));
-  return KeyRange{std::max(prefix, start), std::min(end, stop)};
+  raftcs_range_t range{};
+  for (raftcs_packed_t* part : {&range.prefix, &range.start, &range.stop})
+    if (const std::string_view value = in->value(); value != kNil)
+      *part = {value.data(), value.size()};
+  return key_range_of(table, range);
 }
 
 // The reply has [key, row] for each row, and the stored key to continue after, or nil at the end.
@@ -51,12 +43,12 @@ Status read_page(const store::Tree& tree, In* in, Out* out) {
       return Status::ok();
     }
     decode_key(*table, row->key, &page.array(2));
-    from_stored(table->row, row->value, &page);
+    RCS_TRY(append_row(*table, row->value, Layout::by_name, &rows));
     after = row->key;
   }
 }
 
-Status read_row(const store::Tree& tree, In* in, Out* out) {
+Status read_row(const store::Tree& tree, In* in, std::string* out) {
   RCS_ASSIGN(tables, stored_tables(tree));
   RCS_ASSIGN(table, find_table(tables, in->text()));
   std::string key;
@@ -64,8 +56,7 @@ Status read_row(const store::Tree& tree, In* in, Out* out) {
   RCS_ASSIGN(stored_key, encode_key(*table, key, KeyUse::whole));
   const std::optional<std::string_view> row = tree.get(stored_key);
   if (!row) return {RAFTCS_ERR_NOT_FOUND, "table '" + table->name + "' has no row with this key"};
-  from_stored(table->row, *row, out);
-  return Status::ok();
+  return append_row(*table, *row, Layout::by_name, out);
 }
 
 }  // namespace
@@ -80,7 +71,7 @@ CallResult ToolReader::answer(std::string_view payload, SessionNum session, Mono
   Status status = malformed_tool_call();
   const uint64_t holder = verb == "get" ? 0 : in->read_uint("", UINT64_MAX);
   if (verb == "get") {
-    status = read_row(applied_->tree(), &in, &out);
+    status = read_row(applied_->tree(), &in, &reply);
   } else if (verb == "list" && holder != 0 && !hold(holder, {applied_, session, now})) {
     status = {RAFTCS_ERR_RESOURCE_LIMIT, std::to_string(kPinsMax) +
                                              " scans or exports of this service are running, which "

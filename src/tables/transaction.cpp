@@ -4,37 +4,13 @@
 #include <algorithm>
 #include <new>
 
-#include "tables/keys.hpp"
-#include "tables/schema.hpp"
-
 namespace raftcs::tables {
 namespace {
 
-constexpr size_t kRefusalBytesMax = 65'536, kReasonBytesMax = 2000;
+constexpr size_t kRefusalBytesMax = 65'536, kReasonBytesMax = 2000, kNoteBytesMax = 16 << 10;
 constexpr int32_t kRefusalCodeMax = 999'999;
 constexpr size_t kTimerNameBytesMax = 1000;
 constexpr int64_t kDeadlineMaxMs = 9'000'000'000'000;
-
-std::string_view view_of(const void* data, size_t size) {
-  return {static_cast<const char*>(data), data == nullptr ? 0 : size};
-}
-
-Status too_large(const std::string& what, uint64_t bytes, uint64_t bytes_max) {
-  return {RAFTCS_ERR_TOO_LARGE, what + " " + std::to_string(bytes) + " bytes, and the limit is " +
-                                    std::to_string(bytes_max)};
-}
-
-// Other code may have stored a value of an enumeration that this code lacks.
-Status check_choices(const Table& table, const Type& type, std::string_view value) {
-  if (!table.has_unknown_choices) return Status::ok();
-  std::string canonical;
-  const Status status = canonicalize(type, value, &canonical);
-  return status.is_ok() ? status
-                        : status.with_context("table '" + table.name +
-                                              "' has an enum value that this code lacks");
-}
-
-Status no_row() { return {RAFTCS_ERR_NOT_FOUND, {}}; }
 
 }  // namespace
 
@@ -72,7 +48,7 @@ raftcs_status_t Transaction::forward(raftcs_txn_t* txn, Arguments... arguments) 
   raftcs_status_t code = RAFTCS_OK;
   try {
     const Status status = (self.*kFunction)(arguments...);
-    if (self.failure_.empty()) self.failure_ = status.text();
+    if (!status.is_ok() && self.failure_.empty()) self.failure_ = status.text();
     code = status.code();
   } catch (const std::bad_alloc&) {
     self.failure_ = "out of memory";  // fits into the string itself
@@ -95,10 +71,20 @@ CallResult Transaction::run(raftcs_txn_t txn, raftcs_status_t (*function)(raftcs
   txn.reply = &forward<&Transaction::reply>;
   txn.refuse = &forward<&Transaction::refuse>;
   txn.fail = &forward<&Transaction::fail>;
+  txn.get_row = &forward<&Transaction::get_row>;
+  txn.put_row = &forward<&Transaction::put_row>;
+  txn.fetch = &forward<&Transaction::fetch>;
+  txn.note = &forward<&Transaction::note>;
+  CallResult result = call(&txn, function);
+  if (!note_.empty()) result.note = Bytes::adopt(message_of(note_, kNoteBytesMax));
+  return result;
+}
+
+CallResult Transaction::call(raftcs_txn_t* txn, raftcs_status_t (*function)(raftcs_txn_t*)) {
   raftcs_status_t status = RAFTCS_OK;
   pause_lease();
   try {
-    status = function(&txn);
+    status = function(txn);
   } catch (const std::exception& error) {
     resume_lease();
     return failed_call(failure_.empty() ? error.what() : failure_);
@@ -113,21 +99,11 @@ CallResult Transaction::run(raftcs_txn_t txn, raftcs_status_t (*function)(raftcs
   if (!has_replied_ && method_.result.kind != Type::Kind::nil)
     if (const Status nil = reply(kNil.data(), kNil.size()); !nil.is_ok())
       return failed_call(nil.text());
+  if (origins_ != nullptr)
+    if (const Status moved = complete_moves(); !moved.is_ok()) return failed_call(moved.text());
   Bytes result =
       reply_ == kNil ? Bytes::borrow(kNil.data(), kNil.size()) : Bytes::adopt(std::move(reply_));
   return {false, 0, std::move(result), {}, std::move(pushes_)};
-}
-
-Result<const Table*> Transaction::table_at(uint32_t index) const {
-  if (deadline_.has_passed()) return {RAFTCS_ERR_TIMED_OUT, "its deadline has passed"};
-  if (index < definition_.tables.size()) return &definition_.tables[index];
-  return {RAFTCS_ERR_INVALID_ARGUMENT, "there is no table number " + std::to_string(index)};
-}
-
-Result<std::string_view> Transaction::stored_key_of(const Table& table, const void* key,
-                                                    size_t key_len) {
-  RCS_TRY(encode_key(table, view_of(key, key_len), KeyUse::whole, &buffers_.stored_key));
-  return std::string_view(buffers_.stored_key);
 }
 
 Status Transaction::check_writable() const {
@@ -140,114 +116,6 @@ Status Transaction::check_size() const {
   if (bytes <= batch_.limits.transaction_bytes) return Status::ok();
   return too_large("divide the work among several calls: its writes, pushes and result have", bytes,
                    batch_.limits.transaction_bytes);
-}
-
-// --- tables -------------------------------------------------------------------------------------
-
-Status Transaction::give_row(const Table& table, std::string_view stored,
-                             raftcs_packed_t* out_row) {
-  if (out_row == nullptr) return Status::ok();
-  buffers_.row.clear();
-  Out out(&buffers_.row);
-  from_stored(table.row, stored, &out);
-  *out_row = {buffers_.row.data(), buffers_.row.size()};
-  return check_choices(table, table.row, buffers_.row);
-}
-
-Status Transaction::get(uint32_t index, const void* key, size_t key_len, raftcs_packed_t* out_row) {
-  RCS_ASSIGN(table, table_at(index));
-  RCS_ASSIGN(stored_key, stored_key_of(*table, key, key_len));
-  const Overlay::Value stored = tables_.get(stored_key);
-  if (!stored) return no_row();
-  return give_row(*table, *stored, out_row);
-}
-
-Status Transaction::put(uint32_t index, const void* key, size_t key_len, const void* row,
-                        size_t row_len) {
-  RCS_TRY(check_writable());
-  RCS_ASSIGN(table, table_at(index));
-  RCS_ASSIGN(stored_key, stored_key_of(*table, key, key_len));
-  if (const size_t bytes = stored_key.size() - store::kSpaceBytes; bytes > kKeyBytesMax)
-    return too_large("a key of table '" + table->name + "' has", bytes, kKeyBytesMax);
-  std::string &canonical = buffers_.canonical_row, &stored = buffers_.stored_row;
-  canonical.clear();
-  stored.clear();
-  if (const Status valid = canonicalize(table->row, view_of(row, row_len), &canonical); !valid)
-    return valid.with_context("a row of table '" + table->name + "'");
-  const Overlay::Value replaced = tables_.get(stored_key);
-  const auto erased = erased_.find(stored_key);
-  Out out(&stored);
-  if (table->row.has_records)
-    to_stored(table->row, canonical,
-              erased != erased_.end() ? std::string_view(erased->second) : replaced.value_or(""),
-              &out);
-  else
-    stored.swap(canonical);
-  if (erased != erased_.end()) erased_.erase(erased);
-  if (stored.size() > batch_.limits.row_bytes)
-    return too_large("a row of table '" + table->name + "' has", stored.size(),
-                     batch_.limits.row_bytes);
-  if (!replaced) add_to_count(&tables_, table->space, 1);
-  tables_.replace(stored_key, replaced, stored);
-  return check_size();
-}
-
-Status Transaction::erase(uint32_t index, const void* key, size_t key_len) {
-  RCS_TRY(check_writable());
-  RCS_ASSIGN(table, table_at(index));
-  RCS_ASSIGN(stored_key, stored_key_of(*table, key, key_len));
-  const Overlay::Value row = tables_.get(stored_key);
-  if (!row) return no_row();
-  if (table->row.has_unknown) erased_.emplace(stored_key, *row);
-  tables_.replace(stored_key, row, std::nullopt);
-  add_to_count(&tables_, table->space, -1);
-  return check_size();
-}
-
-Status Transaction::count(uint32_t index, uint64_t* out_count) {
-  RCS_ASSIGN(table, table_at(index));
-  if (out_count != nullptr) *out_count = count_rows(tables_, table->space);
-  return Status::ok();
-}
-
-Status Transaction::scan(uint32_t index, const raftcs_range_t* range, const void* after,
-                         size_t after_len, raftcs_packed_t* out_key, raftcs_packed_t* out_row) {
-  RCS_ASSIGN(table, table_at(index));
-  if (range != nullptr && range->struct_size < sizeof *range)
-    return {RAFTCS_ERR_INVALID_ARGUMENT, "set struct_size in the range of a scan"};
-  const raftcs_range_t wanted = range != nullptr ? *range : raftcs_range_t{};
-  const auto encode = [table = table](raftcs_packed_t value, KeyUse use) {
-    return encode_key(*table, view_of(value.data, value.len), use);
-  };
-  std::string low = store::key_in(table->space);
-  if (wanted.prefix.data != nullptr) {
-    RCS_ASSIGN(prefix, encode(wanted.prefix, KeyUse::prefix));
-    low = std::move(prefix);
-  }
-  std::string high = after_prefix(low);
-  if (wanted.start.data != nullptr) {
-    RCS_ASSIGN(start, encode(wanted.start, KeyUse::bound));
-    low = std::max(low, start);
-  }
-  if (wanted.stop.data != nullptr) {
-    RCS_ASSIGN(stop, encode(wanted.stop, KeyUse::bound));
-    high = std::min(high, stop);
-  }
-  if (after != nullptr) {
-    RCS_ASSIGN(last, encode({after, after_len}, KeyUse::whole));
-    if (wanted.reverse != 0)
-      high = std::min(high, last);
-    else
-      low = std::max(low, last + '\0');
-  }
-  const auto row = wanted.reverse != 0 ? tables_.last(low, high) : tables_.first(low, high);
-  if (!row) return no_row();
-  buffers_.key.clear();
-  Out out(&buffers_.key);
-  decode_key(*table, row->key, &out);
-  if (out_key != nullptr) *out_key = {buffers_.key.data(), buffers_.key.size()};
-  RCS_TRY(check_choices(*table, table->key, buffers_.key));
-  return give_row(*table, row->value, out_row);
 }
 
 // --- timers and pushes --------------------------------------------------------------------------
@@ -291,7 +159,10 @@ Status Transaction::push(uint64_t session, const void* data, size_t len) {
 Status Transaction::reply(const void* value, size_t len) {
   if (app_code_ != 0) return Status::ok();
   std::string canonical;
-  if (const Status valid = canonicalize(method_.result, view_of(value, len), &canonical); !valid)
+  canonical.reserve(view_of(value, len).size());
+  if (const Status valid =
+          canonicalize(method_.result, view_of(value, len), &canonical, {Source::method});
+      !valid)
     return valid.with_context("its result");
   reply_ = std::move(canonical);
   has_replied_ = true;
@@ -303,6 +174,18 @@ Status Transaction::refuse(int32_t code, const char* text, size_t text_len) {
     return {RAFTCS_ERR_INVALID_ARGUMENT, "the code of a refusal must be from 1 to 999999"};
   reply_ = message_of(view_of(text, text_len), kRefusalBytesMax);
   app_code_ = code;
+  return Status::ok();
+}
+
+// A warning in a loop is kept once.
+void Transaction::add_note(std::string_view text) {
+  if (note_.size() >= kNoteBytesMax || note_.find(text) != std::string::npos) return;
+  if (!note_.empty()) note_ += '\n';
+  note_ += text.substr(0, kNoteBytesMax);
+}
+
+Status Transaction::note(const char* text, size_t text_len) {
+  add_note(view_of(text, text_len));
   return Status::ok();
 }
 

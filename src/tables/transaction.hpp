@@ -1,7 +1,7 @@
 // transaction.hpp: one run of a method, and the functions of raftcs_txn_t that it calls.
 #pragma once
 
-#include <map>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -9,6 +9,8 @@
 #include "tables/definition.hpp"
 #include "tables/lease.hpp"
 #include "tables/overlay.hpp"
+#include "tables/row_access.hpp"
+#include "tables/row_origins.hpp"
 
 namespace raftcs::tables {
 
@@ -26,7 +28,8 @@ class Transaction {
   // They outlive a transaction only so that the next one need not allocate them.
   struct Buffers {
     std::string key, row;  // lent to the method
-    std::string stored_key, canonical_row, stored_row;
+    std::string stored_key;
+    RowWriter writer;
   };
 
   // Requires: `definition` is bound.
@@ -59,14 +62,32 @@ class Transaction {
   Status reply(const void* value, size_t len);
   Status refuse(int32_t code, const char* text, size_t text_len);
   Status fail(const char* reason, size_t reason_len);
+  Status get_row(uint32_t table, const void* key, size_t key_len, raftcs_row_t* out_row);
+  Status put_row(uint32_t table, const void* key, size_t key_len, const void* row, size_t row_len,
+                 uint64_t origin);
+  Status fetch(uint32_t table, const raftcs_range_t* range, const void* after, size_t after_len,
+               raftcs_row_batch_t* batch);
+  Status note(const char* text, size_t text_len);
 
+  static std::string_view view_of(const void* data, size_t size) {
+    return {static_cast<const char*>(data), data == nullptr ? 0 : size};
+  }
+  CallResult call(raftcs_txn_t* txn, raftcs_status_t (*function)(raftcs_txn_t*));
   void pause_lease() const;
   bool resume_lease();
-  Result<const Table*> table_at(uint32_t index) const;
-  Result<std::string_view> stored_key_of(const Table& table, const void* key, size_t key_len);
   Status check_writable() const;
   Status check_size() const;
-  Status give_row(const Table& table, std::string_view stored, raftcs_packed_t* out_row);
+  void add_note(std::string_view text);
+
+  Result<const Table*> table_at(uint32_t index) const;
+  Result<const Table*> locate(uint32_t index, const void* key, size_t key_len);
+  RowOrigins* origins_of(const Table& table);  // null if its rows need none
+  Status find(uint32_t index, const void* key, size_t key_len, Layout layout,
+              raftcs_row_t* out_row);
+  Status give_row(const Table& table, const store::Row& row, Layout layout, raftcs_row_t* out_row);
+  Result<KeyRange> rest_of(const Table& table, const raftcs_range_t* range, const void* after,
+                           size_t after_len);
+  Status complete_moves();
 
   const Definition& definition_;
   const Method& method_;
@@ -75,14 +96,14 @@ class Transaction {
   Buffers& buffers_;
   const CallDeadline deadline_;
 
-  // Deleted rows that may have fields which this code does not know, for a put of the same key.
-  std::map<std::string, std::string, std::less<>> erased_;
+  std::unique_ptr<RowOrigins> origins_;
   std::string reply_{kNil};
   bool has_replied_ = false;
   int32_t app_code_ = 0;
   std::vector<rsm::Answers::Push> pushes_;
   uint64_t push_bytes_ = 0;
   std::string failure_;  // the first one
+  std::string note_;
 };
 
 // Valid UTF-8 of bounded size.

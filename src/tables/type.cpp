@@ -5,9 +5,11 @@
 #include <cmath>
 #include <cstring>
 #include <map>
+#include <utility>
 
 #include "tables/formats.hpp"
 #include "tables/keys.hpp"
+#include "tables/plain_values.hpp"
 
 namespace raftcs::tables {
 namespace {
@@ -60,10 +62,17 @@ bool canonical_integer(const Type& type, In& in, Out* out) {
   return number >= type.min && (number < 0 || static_cast<uint64_t>(number) <= type.max);
 }
 
+// Not a number if an integer would be rounded.
 double take_real(In& in) {
-  return in->next_is_float()    ? in->read_float("")
-         : in->next_is_signed() ? static_cast<double>(in->read_int("", INT64_MIN, INT64_MAX))
-                                : static_cast<double>(in->read_uint("", UINT64_MAX));
+  if (in->next_is_float()) return in->read_float("");
+  if (in->next_is_signed()) {
+    const int64_t number = in->read_int("", INT64_MIN, INT64_MAX);
+    const auto real = static_cast<double>(number);
+    return real < 0x1p63 && static_cast<int64_t>(real) == number ? real : std::nan("");
+  }
+  const uint64_t number = in->read_uint("", UINT64_MAX);
+  const auto real = static_cast<double>(number);
+  return real < 0x1p64 && static_cast<uint64_t>(real) == number ? real : std::nan("");
 }
 
 std::string integer_text(In& in) {
@@ -131,34 +140,98 @@ Status canonical_set(const Type& type, In& in, Out* out) {
   return in.failed() ? mismatch(type) : Status::ok();
 }
 
-Status canonical_tuple(const Type& type, In& in, Out* out) {
+Status canonical_tuple(const Type& type, In& in, Out* out, Conversion how) {
   const auto elements = take_tuple(type, &in);
   if (!elements || elements->size() != type.parts.size()) return mismatch(type);
   out->map(elements->size());
   for (size_t i = 0; i < elements->size(); ++i) {
     In element((*elements)[i]);
-    RCS_TRY(canonicalize(type.parts[i], &element, &out->text(tuple_field(i))));
+    RCS_TRY(canonicalize(type.parts[i], &element, &out->text(tuple_field(i)), how));
   }
   return Status::ok();
 }
 
-Status canonical_record(const Type& type, In& in, Out* out) {
+// Two keys that differ only in their spelling would be one entry in the next reader's map.
+Status canonical_map(const Type& type, In& in, Out* out, Conversion how) {
+  const uint32_t count = in.map();
+  out->map(count);
+  std::vector<std::string> keys;
+  for (uint32_t i = 0; i < count; ++i) {
+    const size_t begin = out->written_bytes();
+    RCS_TRY(canonicalize(type.parts[0], &in, out));
+    if (type.parts[0].format == Type::Format::decimal)
+      keys.push_back(ordered_decimal(In(out->written_since(begin)).text()));
+    else if (count > 1)
+      keys.emplace_back(out->written_since(begin));
+    RCS_TRY(canonicalize(type.parts[1], &in, out, how));
+  }
+  std::sort(keys.begin(), keys.end());
+  if (std::adjacent_find(keys.begin(), keys.end()) != keys.end())
+    return {RAFTCS_ERR_INVALID_ARGUMENT,
+            "two keys of a " + text_of(type) + " have the same value; keep one of them"};
+  return in.failed() ? mismatch(type) : Status::ok();
+}
+
+// Plain fields that follow each other are copied at once.
+Status record_by_position(const Type& type, In& in, Out* out, Conversion how) {
+  if (in.array() != type.fields.size() || in.failed()) return mismatch(type);
+  how.omits_field_names ? out->array(type.fields.size()) : out->map(type.fields.size());
+  size_t plain_bytes = 0;
+  for (const Field& field : type.fields) {
+    if (!how.omits_field_names) out->raw(field.packed_name);
+    const size_t bytes = plain_size(field.type, in.rest().substr(plain_bytes));
+    plain_bytes += bytes;
+    if (bytes != 0 && how.omits_field_names) continue;
+    out->raw(in.take(std::exchange(plain_bytes, 0)));
+    if (bytes != 0) continue;
+    if (const Status status = canonicalize(field.type, &in, out, how); !status.is_ok())
+      return status.with_context("field '" + field.name + "'");
+  }
+  if (plain_bytes != 0) out->raw(in.take(plain_bytes));
+  return Status::ok();
+}
+
+// The encoded value of each field, which is empty if the field is omitted.
+Result<std::vector<std::string_view>> take_fields(const Type& type, In& in) {
   std::vector<std::string_view> given(type.fields.size());
-  for (uint32_t n = in.map(); n > 0 && !in.failed(); --n) {
+  for (uint32_t count = in.map(), n = 0; n < count && !in.failed(); ++n) {
     const std::string_view name = in.text();
-    const auto field = std::find_if(type.fields.begin(), type.fields.end(),
-                                    [&](const Field& each) { return each.is_named(name); });
-    if (field == type.fields.end()) return mismatch(type);
-    given[static_cast<size_t>(field - type.fields.begin())] = in.value();
+    size_t i = n < given.size() && type.fields[n].name == name ? n : 0;
+    while (i < given.size() && !type.fields[i].is_named(name)) ++i;
+    if (i == given.size()) return mismatch(type);
+    const std::string_view value = in.value();
+    if (!given[i].empty() && given[i] != value)
+      return Status(RAFTCS_ERR_INVALID_ARGUMENT,
+                    "field '" + type.fields[i].name + "' has two values; keep one of them");
+    given[i] = value;
   }
   if (in.failed()) return mismatch(type);
-  out->map(given.size());
+  return given;
+}
+
+Status canonical_record(const Type& type, In& in, Out* out, Conversion how) {
+  if (how.source == Source::method && in.next_is_array())
+    return record_by_position(type, in, out, how);
+  RCS_ASSIGN(given, take_fields(type, in));
+  size_t count = given.size();
+  for (size_t i = 0; i < given.size(); ++i) {
+    if (!given[i].empty() || !type.fields[i].is_computed) continue;
+    if (how.source != Source::caller)
+      return {RAFTCS_ERR_INVALID_ARGUMENT,
+              "field '" + type.fields[i].name + "' is missing, and only the code can compute it"};
+    --count;
+  }
+  how.omits_field_names ? out->array(count) : out->map(count);
   for (size_t i = 0; i < given.size(); ++i) {
     const Field& field = type.fields[i];
+    if (given[i].empty() && field.is_computed) continue;
     if (given[i].empty() && out->written_bytes() > kDefaultsBytesMax)
       return {RAFTCS_ERR_TOO_LARGE, "the value exceeds 64 MiB with the defaults of its fields"};
-    In value(!given[i].empty() ? given[i] : field.fallback ? *field.fallback : kNil);
-    const Status status = canonicalize(field.type, &value, &out->text(field.name));
+    In value(!given[i].empty() ? given[i]
+             : field.fallback  ? std::string_view(*field.fallback)
+                               : kNil);
+    if (!how.omits_field_names) out->raw(field.packed_name);
+    const Status status = canonicalize(field.type, &value, out, how);
     if (!status.is_ok()) return status.with_context("field '" + field.name + "'");
   }
   return Status::ok();
@@ -213,6 +286,13 @@ std::string text_of(const Type& type, Detail detail) {
   return std::string(type.name) + (parts.empty() ? "" : "[" + parts + "]");
 }
 
+bool has_same_outline(const Type& a, const Type& b) {
+  return a.kind == b.kind && a.name == b.name && a.format == b.format &&
+         (a.format != Type::Format::fixed_size || a.max == b.max) &&
+         std::equal(a.parts.begin(), a.parts.end(), b.parts.begin(), b.parts.end(),
+                    has_same_outline);
+}
+
 std::string string_literal(std::string_view text) {
   std::string literal = "\"";
   for (const char each : text) {
@@ -239,8 +319,12 @@ std::optional<std::vector<std::string_view>> take_tuple(const Type& type, In* in
   return in->failed() ? std::nullopt : std::optional(std::move(elements));
 }
 
-Status canonicalize(const Type& type, In* from, Out* out) {
+Status canonicalize(const Type& type, In* from, Out* out, Conversion how) {
   In& in = *from;
+  if (const size_t bytes = plain_size(type, in.rest()); bytes != 0) {
+    out->raw(in.take(bytes));
+    return Status::ok();
+  }
   if (type.format == Type::Format::set) return canonical_set(type, in, out);
   if (type.format != Type::Format::none)
     return canonical_formatted(type, in, out) && !in.failed() ? Status::ok() : mismatch(type);
@@ -257,7 +341,11 @@ Status canonicalize(const Type& type, In* from, Out* out) {
       is_valid = canonical_integer(type, in, out);
       break;
     case Type::Kind::real: {
+      const bool is_integer = in.next_is_integer();
       const double real = take_real(in);
+      if (is_integer && std::isnan(real))
+        return {RAFTCS_ERR_INVALID_ARGUMENT,
+                "a float would round this integer; declare an int or a decimal, or round it first"};
       is_valid = std::isfinite(real);
       out->real(real);
       break;
@@ -272,30 +360,29 @@ Status canonicalize(const Type& type, In* from, Out* out) {
       out->bytes(in.text());
       break;
     case Type::Kind::optional:
-      if (!in->take_nil()) return canonicalize(type.parts[0], from, out);
+      if (!in->take_nil()) return canonicalize(type.parts[0], from, out, how);
       out->raw(kNil);
       break;
-    case Type::Kind::list:
-    case Type::Kind::map: {
-      const bool is_list = type.kind == Type::Kind::list;
-      const uint32_t count = is_list ? in.array() : in.map();
-      is_list ? out->array(count) : out->map(count);
-      for (uint32_t i = 0; i < count; ++i)
-        for (const Type& part : type.parts) RCS_TRY(canonicalize(part, from, out));
+    case Type::Kind::list: {
+      const uint32_t count = in.array();
+      out->array(count);
+      for (uint32_t i = 0; i < count; ++i) RCS_TRY(canonicalize(type.parts[0], from, out, how));
       break;
     }
+    case Type::Kind::map:
+      return canonical_map(type, in, out, how);
     case Type::Kind::record:
-      return canonical_record(type, in, out);
+      return canonical_record(type, in, out, how);
     case Type::Kind::tuple:
-      return canonical_tuple(type, in, out);
+      return canonical_tuple(type, in, out, how);
   }
   return is_valid && !in.failed() ? Status::ok() : mismatch(type);
 }
 
-Status canonicalize(const Type& type, std::string_view value, std::string* to) {
+Status canonicalize(const Type& type, std::string_view value, std::string* to, Conversion how) {
   In in(value);
   Out out(to);
-  RCS_TRY(canonicalize(type, &in, &out));
+  RCS_TRY(canonicalize(type, &in, &out, how));
   return in->at_end() ? Status::ok() : mismatch(type);
 }
 

@@ -58,6 +58,9 @@ struct Type {
   std::vector<std::string> slot_defaults;  // of a record: one for each stored field
   bool has_records = false;                // here or below: the stored form differs
   bool has_unknown = false;                // here or below: stored fields that the code lacks
+  bool has_tuples = false;                 // here or below: the form by position differs
+  bool is_in_slot_order = true;            // here and below: the fields are exactly the stored ones
+  bool is_flat = false;  // a record in slot order, without records or tuples in its fields
 };
 
 struct Field {  // also an argument
@@ -67,9 +70,15 @@ struct Field {  // also an argument
   std::optional<std::string> fallback{};  // its default value
   size_t slot = 0;                        // its place in the stored record; set by bind()
   std::string doc{};
+  std::string packed_name{};  // set by the parser
+  bool is_computed =
+      false;  // if a caller omits it, the code supplies it; `fallback` is for old rows
 
   bool is_named(std::string_view wanted) const;
 };
+
+// Equal, apart from the fields of records and the values of enumerations.
+bool has_same_outline(const Type& a, const Type& b);
 
 // As in a signature. A stored schema also has the other names and the defaults.
 enum class Detail : uint8_t { signature, stored };
@@ -81,10 +90,23 @@ std::string string_literal(std::string_view text);  // as a string in a declarat
 // exhausts the memory. No default is added beyond this size.
 constexpr size_t kDefaultsBytesMax = 64 << 20;
 
+enum class Layout : uint8_t { by_name, by_position };  // of records and tuples
+
+enum class Source : uint8_t {
+  other,
+  caller,  // may omit computed fields, which then stay absent
+  method   // may give records by position
+};
+struct Conversion {
+  Source source = Source::other;
+  bool omits_field_names = false;  // gives the stored form of a type that is in slot order
+};
+
 // Reads one value, and writes it in its canonical form: shortest, and with every field of a record
 // in declared order. An error names the field at fault.
-Status canonicalize(const Type& type, In* in, Out* out);
-Status canonicalize(const Type& type, std::string_view value, std::string* out);
+Status canonicalize(const Type& type, In* in, Out* out, Conversion how = {});
+Status canonicalize(const Type& type, std::string_view value, std::string* out,
+                    Conversion how = {});
 
 // The elements of a tuple, still encoded, from an array or from its canonical record. Nothing: the
 // value is neither. An array may lack trailing elements.

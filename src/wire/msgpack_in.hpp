@@ -50,6 +50,7 @@ class MsgpackIn {
   bool next_is_signed() const;  // a number in one of the forms that can hold a negative one
   bool next_is_str() const;
   void skip(const char* what);
+  void advance(size_t bytes) { at_ += bytes; }  // Requires: so many remain.
 
   void fail(const char* what, const char* why);
   void fail_type(const char* what, const char* due);  // the next value is none of what is due

@@ -57,7 +57,7 @@ bool write_example(const Type& type, tables::Out* out) {
 std::string read_row(const tables::Table& table, const std::string& stored) {
   std::string seen;
   tables::Out out(&seen);
-  from_stored(table.row, stored, &out);
+  require(from_stored(table.row, stored, &out), "a stored row is too large to read");
   std::string canonical;
   const Status status = canonicalize(table.row, seen, &canonical);
   require(status.is_ok() || table.has_unknown_choices, "a stored row is invalid", status.text());

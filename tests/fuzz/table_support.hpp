@@ -2,6 +2,7 @@
 #pragma once
 
 #include "tables/schema.hpp"
+#include "tables/stored_rows.hpp"
 #include "tests/fuzz/fuzz.hpp"
 
 namespace raftcs::fuzz {

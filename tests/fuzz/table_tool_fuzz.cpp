@@ -43,7 +43,7 @@ void check_table(const store::Tree& tree, const tables::Table& table) {
     decode_key(table, row.key, &out);
     require(encode_key(table, seen, tables::KeyUse::whole).is_ok(), "an imported key is invalid");
     seen.clear();
-    from_stored(table.row, row.value, &out);
+    require(from_stored(table.row, row.value, &out), "a stored row is too large to read");
     std::string canonical;
     require(canonicalize(table.row, seen, &canonical).is_ok(), "an imported row is invalid");
     return true;

@@ -18,7 +18,7 @@ std::optional<Table> bound_table(const std::string& key, const std::string& row)
 
 void check_row(const tables::Type& type, std::string_view value) {
   std::string canonical;
-  if (!canonicalize(type, value, &canonical).is_ok()) return;
+  if (!canonicalize(type, value, &canonical, {tables::Source::method}).is_ok()) return;
   ++accepted;
   std::string again;
   require(canonicalize(type, canonical, &again).is_ok(), "a canonical value is refused");
@@ -28,8 +28,18 @@ void check_row(const tables::Type& type, std::string_view value) {
   to_stored(type, canonical, {}, &stored_out);
   std::string seen;
   tables::Out seen_out(&seen);
-  from_stored(type, stored, &seen_out);
+  require(from_stored(type, stored, &seen_out), "a stored row is too large to read");
   require(seen == canonical, "storing a row has changed it");
+  std::string by_position;
+  tables::Out position_out(&by_position);
+  require(from_stored(type, stored, &position_out, tables::Layout::by_position),
+          "a stored row is too large to read");
+  for (const bool is_stored : {false, true}) {
+    std::string back;
+    require(canonicalize(type, by_position, &back, {tables::Source::method, is_stored}).is_ok() &&
+                back == (is_stored ? stored : canonical),
+            "a row by position differs from the row by name");
+  }
 }
 
 // Returns the stored key, or nothing if the value is no key of the table.

@@ -53,9 +53,9 @@ std::vector<std::string> TableQueries::ran(TablesRan&& done) {
     answer.item = take(id);
     answer.item.elsewhere = !has_started && !node_.leads();  // a method fails on the leader too
     answer.applied = applied;
+    if (result.is_logged()) failures.push_back(result.log_text());
     if (result.has_failed) {
       answer.result.status = {RAFTCS_ERR_PLUGIN_FAILED, result.reply.str()};
-      failures.push_back(result.reply.str());
     } else {
       answer.result.app_code = result.app_code;
       answer.result.data = std::move(result.reply);

@@ -95,7 +95,11 @@ void TableService::choose_code() {
     without_code_since_ = node_.now;
     start_failure_.clear();
     failures_ = {};
-    if (code_ != nullptr) node_.log_line(RAFTCS_LOG_INFO, label() + " runs " + code_->label);
+    if (code_ != nullptr) {
+      node_.log_line(RAFTCS_LOG_INFO, label() + " runs " + code_->label);
+      for (const std::string& warning : code_->definition.warnings)
+        node_.log_line(RAFTCS_LOG_WARNING, label() + ": " + warning);
+    }
   }
   publish_health();
 }
@@ -135,10 +139,17 @@ void TableService::publish_health() {
 }
 
 // Each method and kind of exception is counted on its own, so that one hides no other.
-void TableService::log_failure(const std::string& reason) {
+void TableService::log_failure(const std::string& text) {
+  const std::string reason = text.substr(0, text.find('\n'));
   const size_t kind_end = reason.starts_with("method") ? reason.find(':', reason.find(':') + 1) : 0;
   std::string line = failures_.tell(reason.substr(0, kind_end), label() + ": " + reason, node_.now);
-  if (!line.empty()) node_.log_line(RAFTCS_LOG_WARNING, std::move(line));
+  if (line.empty()) return;
+  node_.log_line(RAFTCS_LOG_WARNING, std::move(line));
+  for (size_t begin = reason.size() + 1; begin < text.size();) {
+    const std::string further = text.substr(begin, text.find('\n', begin) - begin);
+    node_.log_line(RAFTCS_LOG_WARNING, label() + ": | " + further);
+    begin += further.size() + 1;
+  }
 }
 
 void TableService::ran(TablesRan&& done) {
@@ -205,7 +216,7 @@ void TableService::step_commands() {
   }
   if (!effects.lookup.empty())
     node_.out.apply.push_back(ApplyLookup{service_, epoch_, std::move(effects.lookup)});
-  if (!effects.failure.empty()) log_failure(effects.failure);
+  for (const std::string& text : effects.log) log_failure(text);
   if (effects.discarded_sessions > 0)
     node_.log_line(
         RAFTCS_LOG_ERROR,

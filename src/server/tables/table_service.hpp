@@ -37,7 +37,7 @@ class TableService final : private tables::SessionView {
   void step_queries();
   Mono next() const;
 
-  void log_failure(const std::string& reason);
+  void log_failure(const std::string& text);
 
   const tables::Pinned& applied() const { return tables_; }
   const tables::Code* code() const { return code_.get(); }

@@ -75,7 +75,8 @@ struct Hooks : SessionView {
   static constexpr const char* kTables[] = {"t: int -> str", nullptr};
   static constexpr raftcs_table_method_t kMethods[] = {
       {"session_start", &run}, {"session_end", &run}, {"command run()", &run}, {nullptr, nullptr}};
-  const raftcs_table_service_t service{sizeof service, 0, kTables, kMethods, this, nullptr, 0};
+  const raftcs_table_service_t service{sizeof service, 0,       kTables, kMethods,
+                                       this,           nullptr, 0,       nullptr};
   Runtime runtime{"org.test.t", service};
   rsm::testing::Rig log;
   QuotaLedger ledger;

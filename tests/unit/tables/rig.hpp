@@ -51,7 +51,7 @@ class Rig {
                      }});
     all.push_back({nullptr, nullptr});
     const raftcs_table_service_t service{sizeof service, 0, tables.data(), all.data(), &body_,
-                                         nullptr,        0};
+                                         nullptr,        0, nullptr};
     RCS_TRY(check_service(service));
     Definition definition = parse_definition(definition_text(service)).value();
     RCS_ASSIGN(schema, bind(store->tree().get(store::kSchemaKey).value_or(""), &definition));

@@ -21,6 +21,45 @@ std::vector<std::string> scan(raftcs_txn_t* txn, const raftcs_range_t& range) {
   return keys;
 }
 
+std::vector<std::string> fetch(raftcs_txn_t* txn, const raftcs_range_t& range, uint32_t rows_max) {
+  std::vector<std::string> keys;
+  raftcs_row_batch_t batch{
+      sizeof batch, RAFTCS_FETCH_KEYS | RAFTCS_FETCH_ROWS, rows_max, 0, {}, {}, 0, 0};
+  while (batch.has_ended == 0 &&
+         txn->fetch(txn, 0, &range, batch.last_key.data, batch.last_key.len, &batch) == RAFTCS_OK) {
+    In in({static_cast<const char*>(batch.values.data), batch.values.len});
+    EXPECT_LE(batch.count, rows_max);
+    for (uint32_t i = 0; i < batch.count; ++i) keys.emplace_back(in.values(2)[0]);
+    EXPECT_TRUE(in->at_end());
+  }
+  return keys;
+}
+
+TEST(Runtime, BatchesCrossPagesInBothDirections) {
+  Rig rig;
+  ASSERT_TRUE(rig.deploy({"t: int -> str"}));
+  rig.call([](raftcs_txn_t* txn) {
+    for (int key = 0; key < 3000; ++key)
+      Rig::put(txn, V(std::to_string(key)), V(std::string(500, 'x')));
+  });
+  rig.call([start = V("77"), stop = V("2900")](raftcs_txn_t* txn) {
+    std::vector<std::string> expected;
+    for (int key = 77; key < 2900; ++key) {
+      const std::string raw = V(std::to_string(key));
+      if (key % 500 < 30)
+        txn->erase(txn, 0, raw.data(), raw.size());
+      else
+        expected.push_back(raw);
+    }
+    for (const uint32_t reverse : {0u, 1u}) {
+      EXPECT_EQ(
+          fetch(txn, {sizeof(raftcs_range_t), reverse, packed(start), packed(stop), {}}, 1000),
+          expected);
+      std::reverse(expected.begin(), expected.end());
+    }
+  });
+}
+
 TEST(Keys, SortAsTheirValuesDoAndDecodeExactly) {
   const Table table = parse_definition("table t: (bytes, int, uint64) -> int")->tables.at(0);
   const std::string texts[] = {"", {0}, {0, 0}, {0, 1}, {0, '\xff'}, "a", {'a', 0}, "aa", "\xff"};
@@ -70,6 +109,7 @@ TEST(Runtime, ScansAndCountsSeeAppliedProposedAndOwnWrites) {
       if ((bounds[0].empty() || each.first >= start) && (bounds[1].empty() || each < stop) &&
           (bounds[2].empty() || each.first == first))
         expected.insert(range.reverse != 0 ? expected.begin() : expected.end(), encode(each));
+    ASSERT_EQ(fetch(txn, range, static_cast<uint32_t>(random.between(1, 9))), expected);
     ASSERT_EQ(scan(txn, range), expected);
     uint64_t count = 0;
     txn->count(txn, 0, &count);

@@ -1,0 +1,85 @@
+// row_access.cpp: see row_access.hpp.
+#include "tables/row_access.hpp"
+
+#include <algorithm>
+
+#include "tables/keys.hpp"
+#include "tables/stored_rows.hpp"
+
+namespace raftcs::tables {
+namespace {
+
+// Other code may have stored a value of an enumeration that this code lacks.
+Status check_choices(const Table& table, const Type& type, std::string_view value) {
+  std::string canonical;
+  const Status status = canonicalize(type, value, &canonical, {.source = Source::method});
+  if (status.is_ok()) return status;
+  return status.with_context("table '" + table.name + "' has an enum value that this code lacks");
+}
+
+}  // namespace
+
+Status too_large(const std::string& what, uint64_t bytes, uint64_t bytes_max) {
+  return {RAFTCS_ERR_TOO_LARGE, what + " " + std::to_string(bytes) + " bytes, and the limit is " +
+                                    std::to_string(bytes_max)};
+}
+
+Status append_row(const Table& table, std::string_view stored, Layout layout, std::string* out) {
+  const size_t begin = out->size();
+  Out row(out);
+  if (!from_stored(table.row, stored, &row, layout))
+    return {RAFTCS_ERR_TOO_LARGE,
+            "a row of table '" + table.name +
+                "' exceeds 64 MiB with the defaults of its newer fields. Deploy code without them, "
+                "and shorten the row"};
+  if (!table.has_unknown_choices) return Status::ok();
+  return check_choices(table, table.row, std::string_view(*out).substr(begin));
+}
+
+Status append_row_key(const Table& table, std::string_view stored_key, std::string* out) {
+  const size_t begin = out->size();
+  Out key(out);
+  decode_key(table, stored_key, &key);
+  if (!table.has_unknown_choices) return Status::ok();
+  return check_choices(table, table.key, std::string_view(*out).substr(begin));
+}
+
+Result<KeyRange> key_range_of(const Table& table, const raftcs_range_t& range) {
+  const auto encode = [&table](raftcs_packed_t value, KeyUse use,
+                               const std::string& otherwise) -> Result<std::string> {
+    if (value.data == nullptr) return otherwise;
+    return encode_key(table, {static_cast<const char*>(value.data), value.len}, use);
+  };
+  RCS_ASSIGN(prefix, encode(range.prefix, KeyUse::prefix, store::key_in(table.space)));
+  const std::string end = after_prefix(prefix);
+  RCS_ASSIGN(start, encode(range.start, KeyUse::bound, prefix));
+  RCS_ASSIGN(stop, encode(range.stop, KeyUse::bound, end));
+  const bool has_both = range.start.data != nullptr && range.stop.data != nullptr;
+  return KeyRange{.low = std::max(prefix, start),
+                  .high = std::min(end, stop),
+                  .has_swapped_bounds = has_both && start > stop};
+}
+
+Result<bool> RowWriter::put(const Table& table, const RowWrite& write, const Limits& limits,
+                            Overlay* rows) {
+  if (const size_t bytes = write.stored_key.size() - store::kSpaceBytes; bytes > kKeyBytesMax)
+    return too_large("a key of table '" + table.name + "' has", bytes, kKeyBytesMax);
+  const bool is_direct = table.row.is_in_slot_order;
+  stored_.clear();
+  canonical_.clear();
+  const Status valid = canonicalize(table.row, write.row, is_direct ? &stored_ : &canonical_,
+                                    {.source = write.source, .omits_field_names = is_direct});
+  if (!valid.is_ok()) return valid.with_context("a row of table '" + table.name + "'");
+  const Overlay::Value replaced = rows->get(write.stored_key);
+  if (!is_direct) {
+    Out out(&stored_);
+    to_stored(table.row, canonical_, write.continues.value_or(replaced.value_or("")), &out);
+  }
+  if (stored_.size() > limits.row_bytes)
+    return too_large("a row of table '" + table.name + "' has", stored_.size(), limits.row_bytes);
+  if (!replaced) add_to_count(rows, table.space, 1);
+  rows->replace(write.stored_key, replaced, stored_);
+  return replaced.has_value();
+}
+
+}  // namespace raftcs::tables

@@ -1,0 +1,44 @@
+// row_access.hpp: reads and writes the rows of a table, for methods and for tools alike.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "tables/batch.hpp"
+#include "tables/definition.hpp"
+#include "tables/overlay.hpp"
+
+namespace raftcs::tables {
+
+// Both append to `out`, and fail for an enum value that the code lacks.
+Status append_row(const Table& table, std::string_view stored, Layout layout, std::string* out);
+Status append_row_key(const Table& table, std::string_view stored_key, std::string* out);
+
+// Stored keys from `low` up to but not including `high`.
+struct KeyRange {
+  std::string low, high;
+  bool has_swapped_bounds = false;  // the start is above the stop
+};
+Result<KeyRange> key_range_of(const Table& table, const raftcs_range_t& range);
+
+struct RowWrite {
+  std::string_view stored_key, row;
+  Source source = Source::method;
+  // The stored row that gives the fields which the code lacks. By default the replaced one.
+  std::optional<std::string_view> continues{};
+};
+
+// The one place that validates, counts and writes a row. It keeps only buffers.
+class RowWriter {
+ public:
+  // Returns whether a row was replaced.
+  Result<bool> put(const Table& table, const RowWrite& write, const Limits& limits, Overlay* rows);
+
+ private:
+  std::string canonical_, stored_;
+};
+
+Status too_large(const std::string& what, uint64_t bytes, uint64_t bytes_max);
+
+}  // namespace raftcs::tables

@@ -1,0 +1,213 @@
+// transaction_rows.cpp: the functions of raftcs_txn_t that read and write rows.
+#include <algorithm>
+
+#include "tables/keys.hpp"
+#include "tables/transaction.hpp"
+
+namespace raftcs::tables {
+namespace {
+
+constexpr size_t kFetchBytesMax = 64 << 10;  // a batch ends with the row that exceeds this
+
+Status no_row() { return {RAFTCS_ERR_NOT_FOUND, {}}; }
+
+raftcs_packed_t packed_of(const std::string& value) { return {value.data(), value.size()}; }
+
+}  // namespace
+
+Result<const Table*> Transaction::table_at(uint32_t index) const {
+  if (deadline_.has_passed()) return {RAFTCS_ERR_TIMED_OUT, "its deadline has passed"};
+  if (index < definition_.tables.size()) return &definition_.tables[index];
+  return {RAFTCS_ERR_INVALID_ARGUMENT, "there is no table number " + std::to_string(index)};
+}
+
+// Sets `buffers_.stored_key`.
+Result<const Table*> Transaction::locate(uint32_t index, const void* key, size_t key_len) {
+  Result<const Table*> table = table_at(index);
+  if (!table) return table;
+  RCS_TRY(encode_key(**table, view_of(key, key_len), KeyUse::whole, &buffers_.stored_key));
+  return table;
+}
+
+RowOrigins* Transaction::origins_of(const Table& table) {
+  if (!table.row.has_unknown || method_.kind == Method::Kind::query) return nullptr;
+  if (origins_ == nullptr) origins_ = std::make_unique<RowOrigins>();
+  return origins_.get();
+}
+
+// --- single rows --------------------------------------------------------------------------------
+
+Status Transaction::give_row(const Table& table, const store::Row& row, Layout layout,
+                             raftcs_row_t* out_row) {
+  buffers_.row.clear();
+  RCS_TRY(append_row(table, row.value, layout, &buffers_.row));
+  RowOrigins* origins = origins_of(table);
+  *out_row = {.value = packed_of(buffers_.row),
+              .origin = origins == nullptr ? 0 : origins->given_out(table, row)};
+  return Status::ok();
+}
+
+Status Transaction::find(uint32_t index, const void* key, size_t key_len, Layout layout,
+                         raftcs_row_t* out_row) {
+  RCS_ASSIGN(table, locate(index, key, key_len));
+  const Overlay::Value stored = tables_.get(buffers_.stored_key);
+  if (!stored) return no_row();
+  if (out_row == nullptr) return Status::ok();
+  return give_row(*table, {buffers_.stored_key, *stored}, layout, out_row);
+}
+
+Status Transaction::get(uint32_t index, const void* key, size_t key_len, raftcs_packed_t* out_row) {
+  raftcs_row_t row{};
+  RCS_TRY(find(index, key, key_len, Layout::by_name, out_row == nullptr ? nullptr : &row));
+  if (out_row != nullptr) *out_row = row.value;
+  return Status::ok();
+}
+
+Status Transaction::get_row(uint32_t index, const void* key, size_t key_len,
+                            raftcs_row_t* out_row) {
+  return find(index, key, key_len, Layout::by_position, out_row);
+}
+
+Status Transaction::put(uint32_t index, const void* key, size_t key_len, const void* row,
+                        size_t row_len) {
+  return put_row(index, key, key_len, row, row_len, RAFTCS_ORIGIN_UNKNOWN);
+}
+
+Status Transaction::put_row(uint32_t index, const void* key, size_t key_len, const void* row,
+                            size_t row_len, uint64_t origin) {
+  RCS_TRY(check_writable());
+  RCS_ASSIGN(table, locate(index, key, key_len));
+  RowWrite write{.stored_key = buffers_.stored_key, .row = view_of(row, row_len)};
+  std::string continued;
+  if (RowOrigins* origins = origins_of(*table)) {
+    // The writer reports an invalid row.
+    if (std::string named; canonicalize(table->row, write.row, &named, {write.source}).is_ok()) {
+      RCS_ASSIGN(stored, origins->continued_by(*table, write.stored_key, named, origin,
+                                               tables_.get(write.stored_key)));
+      write.continues = continued = std::move(stored);
+    }
+  }
+  if (const auto done = buffers_.writer.put(*table, write, batch_.limits, &tables_); !done)
+    return done.status();
+  return check_size();
+}
+
+Status Transaction::erase(uint32_t index, const void* key, size_t key_len) {
+  RCS_TRY(check_writable());
+  RCS_ASSIGN(table, locate(index, key, key_len));
+  const Overlay::Value row = tables_.get(buffers_.stored_key);
+  if (!row) return no_row();
+  if (RowOrigins* origins = origins_of(*table))
+    origins->erased(*table, {buffers_.stored_key, *row});
+  tables_.replace(buffers_.stored_key, row, std::nullopt);
+  add_to_count(&tables_, table->space, -1);
+  return check_size();
+}
+
+Status Transaction::count(uint32_t index, uint64_t* out_count) {
+  RCS_ASSIGN(table, table_at(index));
+  if (out_count != nullptr) *out_count = count_rows(tables_, table->space);
+  return Status::ok();
+}
+
+// Gives rows that have moved the fields that the code lacks.
+Status Transaction::complete_moves() {
+  const RowOrigins::Ending ending = origins_->finish();
+  add_note(ending.warning);
+  for (const RowOrigins::Move& move : ending.moves) {
+    std::string row;
+    RCS_TRY(append_row(*move.table, tables_.get(move.key).value_or(""), Layout::by_name, &row));
+    const RowWrite write{.stored_key = move.key, .row = row, .continues = move.continues};
+    RCS_TRY(buffers_.writer.put(*move.table, write, batch_.limits, &tables_).status());
+  }
+  return check_size();
+}
+
+// --- scans --------------------------------------------------------------------------------------
+
+// The part of the range that follows the key `after` in its direction.
+Result<KeyRange> Transaction::rest_of(const Table& table, const raftcs_range_t* range,
+                                      const void* after, size_t after_len) {
+  if (range != nullptr && range->struct_size < sizeof *range)
+    return {RAFTCS_ERR_INVALID_ARGUMENT, "set struct_size in the range of a scan"};
+  const raftcs_range_t wanted = range != nullptr ? *range : raftcs_range_t{};
+  RCS_ASSIGN(keys, key_range_of(table, wanted));
+  if (keys.has_swapped_bounds && wanted.reverse != 0)
+    add_note("a reversed scan of table '" + table.name +
+             "' is empty, because its start is above its stop. Give the lower bound first, as in a "
+             "forward scan");
+  if (after == nullptr) return std::move(keys);
+  RCS_ASSIGN(last, encode_key(table, view_of(after, after_len), KeyUse::whole));
+  if (wanted.reverse != 0)
+    keys.high = std::min(keys.high, last);
+  else
+    keys.low = std::max(keys.low, last + '\0');
+  return std::move(keys);
+}
+
+Status Transaction::scan(uint32_t index, const raftcs_range_t* range, const void* after,
+                         size_t after_len, raftcs_packed_t* out_key, raftcs_packed_t* out_row) {
+  RCS_ASSIGN(table, table_at(index));
+  RCS_ASSIGN(keys, rest_of(*table, range, after, after_len));
+  const bool is_reversed = range != nullptr && range->reverse != 0;
+  const auto row =
+      is_reversed ? tables_.last(keys.low, keys.high) : tables_.first(keys.low, keys.high);
+  if (!row) return no_row();
+  buffers_.key.clear();
+  RCS_TRY(append_row_key(*table, row->key, &buffers_.key));
+  if (out_key != nullptr) *out_key = packed_of(buffers_.key);
+  if (out_row == nullptr) return Status::ok();
+  raftcs_row_t given{};
+  RCS_TRY(give_row(*table, *row, Layout::by_name, &given));
+  *out_row = given.value;
+  return Status::ok();
+}
+
+// A row that this code cannot read ends the batch, so it fails only a method that gets that far.
+Status Transaction::fetch(uint32_t index, const raftcs_range_t* range, const void* after,
+                          size_t after_len, raftcs_row_batch_t* batch) {
+  RCS_ASSIGN(table, table_at(index));
+  constexpr uint32_t kParts = RAFTCS_FETCH_KEYS | RAFTCS_FETCH_ROWS;
+  if (batch == nullptr || batch->struct_size < sizeof *batch || batch->rows_max == 0 ||
+      batch->flags == 0 || (batch->flags & ~kParts) != 0)
+    return {RAFTCS_ERR_INVALID_ARGUMENT, "set struct_size, flags and rows_max in a batch of rows"};
+  RCS_ASSIGN(keys, rest_of(*table, range, after, after_len));
+  const bool has_keys = (batch->flags & RAFTCS_FETCH_KEYS) != 0;
+  const bool has_rows = (batch->flags & RAFTCS_FETCH_ROWS) != 0;
+  RowOrigins* const origins = has_rows ? origins_of(*table) : nullptr;
+  std::string& values = buffers_.row;
+  values.clear();
+  batch->count = 0;
+  batch->first_origin = 0;
+  const auto append = [&, &of = *table](const store::Row& row) -> Status {
+    if (has_keys) {
+      RCS_TRY(append_row_key(of, row.key, &values));
+    } else if (std::string unused; of.has_unknown_choices) {
+      RCS_TRY(append_row_key(of, row.key, &unused));
+    }
+    return has_rows ? append_row(of, row.value, Layout::by_position, &values) : Status::ok();
+  };
+  Status unreadable;
+  std::string_view last_key;
+  const auto take = [&, &of = *table](const store::Row& row) {
+    const size_t before = values.size();
+    if (Status status = append(row); !status.is_ok()) {
+      unreadable = std::move(status);
+      values.resize(before);
+      return false;
+    }
+    if (origins != nullptr) batch->first_origin = origins->given_out(of, row) - batch->count;
+    last_key = row.key;
+    return ++batch->count < batch->rows_max && values.size() < kFetchBytesMax;
+  };
+  const bool is_reversed = range != nullptr && range->reverse != 0;
+  batch->has_ended = tables_.scan(keys.low, keys.high, is_reversed, std::cref(take)) ? 1 : 0;
+  batch->values = packed_of(values);
+  if (batch->count == 0) return unreadable.is_ok() ? no_row() : unreadable;
+  buffers_.key.clear();
+  RCS_TRY(append_row_key(*table, last_key, &buffers_.key));
+  batch->last_key = packed_of(buffers_.key);
+  return Status::ok();
+}
+
+}  // namespace raftcs::tables

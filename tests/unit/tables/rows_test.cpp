@@ -1,0 +1,177 @@
+// rows_test.cpp: the library's part of docs/extend/row-contract.md.
+#include "rig.hpp"
+#include "tables/gaps.hpp"
+
+namespace raftcs::tables::test::TEST_FILE {
+namespace {
+
+std::string text_in(raftcs_packed_t value) {
+  return {static_cast<const char*>(value.data), value.len};
+}
+
+// Keys are small integers, which are one byte.
+uint64_t read(raftcs_txn_t* txn, char key, uint32_t table = 0) {
+  raftcs_row_t row{};
+  EXPECT_EQ(txn->get_row(txn, table, &key, 1, &row), RAFTCS_OK);
+  return row.origin;
+}
+void write(raftcs_txn_t* txn, char key, const char* row, uint64_t origin = 0) {
+  txn->put_row(txn, 0, &key, 1, V(row).data(), V(row).size(), origin);
+}
+uint64_t pop(raftcs_txn_t* txn, char key, uint32_t table = 0) {
+  const uint64_t origin = read(txn, key, table);
+  txn->erase(txn, table, &key, 1);
+  return origin;
+}
+
+TEST(Rows, ByPositionFollowsTheOrderOfTheCode) {
+  Rig rig;
+  const auto row_at = [&rig](char key) {
+    std::string seen;
+    rig.call([&](raftcs_txn_t* txn) {
+      if (raftcs_row_t row{}; txn->get_row(txn, 0, &key, 1, &row) == RAFTCS_OK)
+        seen = text_in(row.value);
+    });
+    return seen;
+  };
+  ASSERT_TRUE(rig.deploy({"t: int -> {a: int, b: list[(str, {c: int})]}"}));
+  ASSERT_EQ(rig.failure_of_put("1", "[-5,[[x,[300]]]]"), "");
+  EXPECT_EQ(rig.get("1"), V("{a:-5,b:[{_0:x,_1:{c:300}}]}"));
+  EXPECT_EQ(row_at(1), V("[-5,[[x,[300]]]]"));
+  EXPECT_PRED2(has, rig.failure_of_put("1", "[1,[[x,[y]]]]"), "field 'b': field 'c': expected int");
+  EXPECT_PRED2(has, rig.failure_of_put("1", "[1]"), "expected {a: int");
+  ASSERT_TRUE(rig.deploy({"t: int -> {b: list[(str, {c: int, e: int = 8})], d: int = 7, a: int}"}));
+  EXPECT_EQ(row_at(1), V("[[[x,[300,8]]],7,-5]"));
+  ASSERT_EQ(rig.failure_of_put("2", "[[],1,2]"), "");
+  EXPECT_EQ(rig.get("2"), V("{b:[],d:1,a:2}"));
+}
+
+TEST(Rows, NothingIsRoundedOrMerged) {
+  Rig rig;
+  ASSERT_TRUE(rig.deploy({"t: int -> {f was g: float = 0, m: map[decimal, int] = {}}"}));
+  EXPECT_EQ(rig.failure_of_put("1", "{f:9007199254740994}"), "");
+  for (const char* row : {"{f:9007199254740993}", "{f:-9007199254740993}"})
+    EXPECT_PRED2(has, rig.failure_of_put("1", row), "field 'f': a float would round");
+  EXPECT_PRED2(has, rig.failure_of_put("1", "{m:{+1.5:1,+1.50:2}}"), "field 'm': two keys");
+  EXPECT_PRED2(has, rig.failure_of_put("1", "{f:1,g:2}"), "field 'f' has two values");
+}
+
+TEST(Rows, OnlyTheCodeSuppliesAComputedDefault) {
+  Rig rig;
+  ASSERT_TRUE(rig.deploy({"t: int -> {id: int = 1 computed}"},
+                         {"command run()", "command f(a: {id: int = 1 computed, n: int = 2})"}));
+  std::string seen;
+  rig.call([&](raftcs_txn_t* txn) { seen = text_in(txn->arguments[0]); }, "[f,{}]");
+  EXPECT_EQ(seen, V("{n:2}"));
+  EXPECT_PRED2(has, rig.failure_of_put("1", "{}"), "field 'id' is missing");
+  EXPECT_PRED2(has, rig.deploy({"t: int -> {id: int, token: uuid computed}"}).text(),
+               "field 'token': it is new and its default is computed");
+}
+
+TEST(Rows, ANewDefaultInALongListCannotExhaustTheMemory) {
+  const char* older = "t: int -> list[{}]";
+  const std::string newer = "t: int -> list[{a: str = \"" + std::string(200'000, 'x') + "\"}]";
+  std::string items;
+  Out(&items).array(100'000).raw(std::string(100'000, '\x80'));
+  const auto put = [&items](raftcs_txn_t* txn) { Rig::put(txn, V("1"), items); };
+  Rig rig;
+  ASSERT_TRUE(rig.deploy({older}));
+  ASSERT_FALSE(rig.call(put).has_failed);
+  ASSERT_TRUE(rig.deploy({newer.c_str()}));
+  EXPECT_EQ(rig.get("1"), "none");
+  ASSERT_TRUE(rig.deploy({older}));
+  EXPECT_EQ(rig.get("1"), items);
+  EXPECT_PRED2(has, rig.call(put).reply.str(), "and the limit is");
+}
+
+TEST(Rows, AReversedScanWithSwappedBoundsWarns) {
+  Rig rig;
+  ASSERT_TRUE(rig.deploy({"t: int -> int"}));
+  const CallResult result = rig.call([](raftcs_txn_t* txn) {
+    const raftcs_range_t range{sizeof range, 1, {"\5", 1}, {"\1", 1}, {}};
+    txn->scan(txn, 0, &range, nullptr, 0, nullptr, nullptr);
+  });
+  EXPECT_FALSE(result.has_failed);
+  EXPECT_PRED2(has, result.log_text(), "method 'run': a reversed scan of table 't' is empty");
+}
+
+TEST(Gaps, AreKeptForSeveralRanges) {
+  Gaps gaps;
+  gaps.add({"a", "c"});
+  gaps.add({"x", "z"});
+  gaps.add({"b", "f"});
+  EXPECT_EQ(gaps.around("a").high, "f");
+  EXPECT_EQ(gaps.around("y").low, "x");
+  gaps.row_added("d");
+  EXPECT_EQ(gaps.around("a").high, "d");
+  EXPECT_EQ(gaps.around("e").low, std::string("d\0", 2));
+}
+
+// Runs `body` under code that lacks the field x. Returns the x of rows 1 to 3, and what is logged.
+std::string after_rollback(const Rig::Body& body) {
+  const std::vector newer{"t: int -> {name: str, n: int, x: str = \"o\"}",
+                          "u: int -> {x: str = \"o\", name: str, n: int}"};
+  Rig rig;
+  EXPECT_TRUE(rig.deploy(newer));
+  rig.call([](raftcs_txn_t* txn) {
+    write(txn, 1, "[ann,0,A]");
+    write(txn, 2, "[cy,0,C]");
+    txn->put(txn, 1, "\1", 1, V("[U,uma,0]").data(), V("[U,uma,0]").size());
+  });
+  EXPECT_TRUE(rig.deploy({"t: int -> {name: str, n: int}", "u: int -> {name: str, n: int}"}));
+  const CallResult result = rig.call(body);
+  EXPECT_TRUE(rig.deploy(newer));
+  std::string seen;
+  for (const char* key : {"1", "2", "3"})
+    seen += rig.get(key) == "none" ? '-' : rig.get(key).back();
+  if (!result.is_logged()) return seen;
+  EXPECT_PRED2(has, result.log_text(), "field 'x'");
+  return seen + (result.has_failed ? " failed" : " warned");
+}
+
+TEST(Rows, UnknownFieldsFollowTheOrigin) {
+  using Txn = raftcs_txn_t*;
+  EXPECT_EQ(after_rollback([](Txn t) { write(t, 3, "[bo,1]", pop(t, 1)); }), "-CA");
+  EXPECT_EQ(after_rollback([](Txn t) { write(t, 1, "[bo,1]", pop(t, 1)); }), "AC-");
+  EXPECT_EQ(after_rollback([](Txn t) { write(t, 3, "[bo,1]", pop(t, 1, 1)); }), "ACU");
+  EXPECT_EQ(after_rollback([](Txn t) {
+              const uint64_t first = read(t, 1);
+              write(t, 1, "[cy,0]", read(t, 2));
+              write(t, 2, "[ann,0]", first);
+            }),
+            "CA-");
+  EXPECT_EQ(after_rollback([](Txn t) {
+              write(t, 3, "[ann,0]", pop(t, 1));
+              write(t, 1, "[bo,0]", RAFTCS_ORIGIN_NONE);
+            }),
+            "oCA");
+}
+
+TEST(Rows, WithoutAnOriginTheValuesDecide) {
+  using Txn = raftcs_txn_t*;
+  const auto pop_and_write = [](char key, const char* row) {
+    return after_rollback([=](Txn t) {
+      pop(t, 1);
+      write(t, key, row);
+    });
+  };
+  EXPECT_EQ(pop_and_write(1, "[ann,1]"), "AC-");
+  EXPECT_EQ(pop_and_write(1, "[bo,0]"), "AC- failed");
+  EXPECT_EQ(pop_and_write(3, "[ann,0]"), "-CA");
+  EXPECT_EQ(pop_and_write(3, "[ann,1]"), "-Co warned");
+  EXPECT_EQ(after_rollback([](Txn t) { write(t, 1, "[bo,0]"); }), "AC-");
+  EXPECT_EQ(after_rollback([](Txn t) {
+              t->erase(t, 0, "\1", 1);
+              write(t, 1, "[bo,0]");
+            }),
+            "oC-");
+  EXPECT_EQ(after_rollback([](Txn t) {
+              write(t, 3, "[uma,0]");
+              pop(t, 1, 1);
+              write(t, 3, "[uma,9]");
+            }),
+            "ACU");
+}
+
+}  // namespace
+}  // namespace raftcs::tables::test::TEST_FILE

@@ -243,8 +243,10 @@ class LineParser {
       while (take("was ")) field.other_names.push_back(new_name());
       expect(":");
       field.type = type(depth);
-      if (take("=")) field.fallback = fallback(field.type);
-      field.is_computed = end == "}" && take("computed");
+      const bool is_argument = end == ")";
+      if (take("="))
+        field.fallback = fallback(field.type, is_argument ? Source::caller : Source::other);
+      field.is_computed = !is_argument && take("computed");
       if (!field.fallback && !field.is_computed && field.type.kind == Type::Kind::optional)
         field.fallback = kNil;
       field.doc = doc();
@@ -254,10 +256,10 @@ class LineParser {
     return all;
   }
 
-  std::string fallback(const Type& of) {
+  std::string fallback(const Type& of, Source source) {
     std::string given = literal(), canonical;
     if (detail_ == Detail::stored || !error_.empty()) return given;
-    if (const Status status = canonicalize(of, given, &canonical); !status.is_ok())
+    if (const Status status = canonicalize(of, given, &canonical, {source}); !status.is_ok())
       fail("the default is wrong: " + status.text());
     default_bytes_ += canonical.size();
     if (default_bytes_ > kDefaultsBytesMax) fail("the defaults of the service exceed 64 MiB");

@@ -136,13 +136,13 @@ Result<KeyRange> Transaction::rest_of(const Table& table, const raftcs_range_t* 
     add_note("a reversed scan of table '" + table.name +
              "' is empty, because its start is above its stop. Give the lower bound first, as in a "
              "forward scan");
-  if (after == nullptr) return std::move(keys);
+  if (after == nullptr) return keys;
   RCS_ASSIGN(last, encode_key(table, view_of(after, after_len), KeyUse::whole));
   if (wanted.reverse != 0)
     keys.high = std::min(keys.high, last);
   else
     keys.low = std::max(keys.low, last + '\0');
-  return std::move(keys);
+  return keys;
 }
 
 Status Transaction::scan(uint32_t index, const raftcs_range_t* range, const void* after,

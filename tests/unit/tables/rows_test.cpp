@@ -58,10 +58,13 @@ TEST(Rows, NothingIsRoundedOrMerged) {
 
 TEST(Rows, OnlyTheCodeSuppliesAComputedDefault) {
   Rig rig;
-  ASSERT_TRUE(rig.deploy({"t: int -> {id: int = 1 computed}"},
-                         {"command run()", "command f(a: {id: int = 1 computed, n: int = 2})"}));
+  ASSERT_TRUE(
+      rig.deploy({"t: int -> {id: int = 1 computed}"},
+                 {"command run()", "command f(a: {id: int = 1 computed, n: int = 2} = {})"}));
   std::string seen;
-  rig.call([&](raftcs_txn_t* txn) { seen = text_in(txn->arguments[0]); }, "[f,{}]");
+  rig.call([&](raftcs_txn_t* txn) { seen = text_in(txn->arguments[0]); }, "[f,{n:3}]");
+  EXPECT_EQ(seen, V("{n:3}"));
+  rig.call([&](raftcs_txn_t* txn) { seen = text_in(txn->arguments[0]); }, "[f]");
   EXPECT_EQ(seen, V("{n:2}"));
   EXPECT_PRED2(has, rig.failure_of_put("1", "{}"), "field 'id' is missing");
   EXPECT_PRED2(has, rig.deploy({"t: int -> {id: int, token: uuid computed}"}).text(),

@@ -2,10 +2,23 @@
 
 package service
 
-// #include <raftcs_harness.h>
+/*
+#cgo LDFLAGS: -ldl
+#define _GNU_SOURCE
+#include <dlfcn.h>
+#include <raftcs_harness.h>
+
+// Linking this function would keep clients from starting with the library of release 0.5.
+static int next_message(raftcs_harness_t *harness, uint32_t *is_failure, const char **text,
+                        size_t *len) {
+	__typeof__(raftcs_harness_next_message) *next = dlsym(RTLD_DEFAULT, "raftcs_harness_next_message");
+	return next != NULL && next(harness, is_failure, text, len) == RAFTCS_OK;
+}
+*/
 import "C"
 
 import (
+	"log"
 	"time"
 	"unsafe"
 
@@ -14,6 +27,8 @@ import (
 
 // Harness runs methods on the caller's goroutine, with the checks and transactions of a node but
 // without a deadline. Its clock moves only in Advance. Use it from one goroutine at a time.
+//
+// Warnings, and the causes and stacks of failures, go to the standard logger of the package log.
 type Harness struct {
 	handle *C.raftcs_harness_t
 	code   *offer
@@ -46,6 +61,7 @@ func (h *Harness) Deploy(s *TableService) error {
 	})
 	if err == nil {
 		h.code, unused = unused, h.code
+		h.logMessages()
 	}
 	if unused != nil {
 		unused.release()
@@ -67,10 +83,24 @@ func (h *Harness) call(run func(failure **C.raftcs_error_t) C.raftcs_status_t) e
 		return errorOf(C.RAFTCS_ERR_CLOSED)
 	}
 	err := check(run)
+	h.logMessages()
 	if failed, ok := err.(*raftcs.Error); ok && failed.Status == raftcs.PluginFailed {
 		failed.Outcome = raftcs.NotApplied
 	}
 	return err
+}
+
+func (h *Harness) logMessages() {
+	var isFailure C.uint32_t
+	var text *C.char
+	var size C.size_t
+	for C.next_message(h.handle, &isFailure, &text, &size) != 0 {
+		prefix := "raftcs: warning: "
+		if isFailure != 0 {
+			prefix = "raftcs: "
+		}
+		log.Print(prefix, C.GoStringN(text, C.int(size)))
+	}
 }
 
 // Run is Call for a Harness. If the method fails, the error has the status PluginFailed.

@@ -3,21 +3,24 @@
 package service
 
 import (
-	"bytes"
 	"fmt"
 	"reflect"
 	"strings"
 
+	"raftcs/internal/msgpack"
 	"raftcs/internal/values"
 )
 
 // Table is a table of a TableService, ordered by key. A struct as the key is a tuple of its fields.
 //
 // Its methods return no errors. A mistake, such as a write in a query, fails the whole call.
-type Table[K, V any] struct {
-	owner  *TableService
-	name   string
-	number int
+type Table[K, V any] struct{ *untypedTable }
+
+type untypedTable struct {
+	owner      *TableService
+	name       string
+	number     int
+	keys, rows *values.Codec
 	// The decimals 1.5 and 1.50 are one key, so only the library knows which keys are equal.
 	hasDecimalKey bool
 }
@@ -26,46 +29,62 @@ type Table[K, V any] struct {
 func NewTable[K, V any](s *TableService, name string) *Table[K, V] {
 	key := values.DeclareKey(typeOf[K]())
 	s.tables = append(s.tables, name+": "+key+" -> "+values.Declare(typeOf[V]()))
-	return &Table[K, V]{s, name, len(s.tables) - 1, strings.Contains(key, "decimal")}
+	s.warn(values.Warnings(typeOf[K](), true))
+	s.warn(values.Warnings(typeOf[V](), false))
+	return &Table[K, V]{&untypedTable{owner: s, name: name, number: len(s.tables) - 1,
+		keys: values.NewCodec(typeOf[K]()), rows: values.NewCodec(typeOf[V]()),
+		hasDecimalKey: strings.Contains(key, "decimal")}}
 }
 
 // Get returns nil if there is no such row. In a command, changes through the pointer are written
 // back when the method returns.
 func (t *Table[K, V]) Get(tx *Tx, key K) *V {
 	raw := t.encodeKey(tx, key)
-	stored := tx.get(t.number, raw, true)
+	stored, origin := tx.get(t.number, raw)
 	if stored == nil {
 		return nil
 	}
-	return t.read(tx, t.identify(tx, raw), stored)
+	in := msgpack.NewReader(stored)
+	return t.read(tx, t.canonical(tx, raw), &in, origin != originUnknown)
 }
 
 // Has reports whether there is such a row, without reading it.
-func (t *Table[K, V]) Has(tx *Tx, key K) bool {
-	return tx.get(t.number, t.encodeKey(tx, key), false) != nil
-}
+func (t *Table[K, V]) Has(tx *Tx, key K) bool { return tx.has(t.number, t.encodeKey(tx, key)) }
 
-// Put adds or replaces a row. Pointers from Get and Scan then show the new row.
+// Put adds or replaces a row. If the new row differs, earlier pointers from Get and Scan keep the
+// old one, and no longer lead to the table.
 func (t *Table[K, V]) Put(tx *Tx, key K, row V) {
-	raw, encoded := t.encodeKey(tx, key), t.encodeRow(&row)
-	tx.put(t.number, raw, encoded)
-	id := t.identify(tx, raw)
-	kept, found := tx.rows[id].(*trackedRow[K, V])
-	if !found {
-		kept = &trackedRow[K, V]{table: t, key: raw}
-		tx.rows[id] = kept
-	}
-	kept.row, kept.stored = row, encoded
+	raw, value := t.encodeKey(tx, key), reflect.ValueOf(&row).Elem()
+	encoded := t.encodeRow(tx, value)
+	replaces := tx.hasUnknownFields && tx.has(t.number, raw)
+	tx.put(t.number, raw, encoded, originUnknown)
+	tx.trackPut(putRow{t.identify(tx, raw), encoded, replaces}, value)
 }
 
 // Delete removes a row, and reports whether there was one.
 func (t *Table[K, V]) Delete(tx *Tx, key K) bool {
 	raw := t.encodeKey(tx, key)
-	if t.hasDecimalKey && tx.get(t.number, raw, false) == nil {
-		return tx.erase(t.number, raw)
-	}
-	delete(tx.rows, t.identify(tx, raw))
+	tx.trackDelete(t.identify(tx, raw))
 	return tx.erase(t.number, raw)
+}
+
+// Swap exchanges two rows, including the stored fields that this code lacks. Pointers follow their
+// rows. The call fails unless both rows exist.
+func (t *Table[K, V]) Swap(tx *Tx, a, b K) {
+	rawA, rawB := t.encodeKey(tx, a), t.encodeKey(tx, b)
+	rowA, rowB := t.lift(tx, rawA), t.lift(tx, rawB)
+	t.place(tx, rawA, rowB)
+	t.place(tx, rawB, rowA)
+}
+
+// Rename moves a row as Swap does, and replaces any row at its new key. The call fails unless the
+// row exists.
+func (t *Table[K, V]) Rename(tx *Tx, from, to K) {
+	rawFrom, rawTo := t.encodeKey(tx, from), t.encodeKey(tx, to)
+	row := t.lift(tx, rawFrom)
+	delete(tx.rows, t.identify(tx, rawFrom))
+	tx.erase(t.number, rawFrom)
+	t.place(tx, rawTo, row)
 }
 
 // Len returns the number of rows, in constant time.
@@ -74,116 +93,85 @@ func (t *Table[K, V]) Len(tx *Tx) int {
 	return tx.count(t.number)
 }
 
-// Range selects the keys of a scan. Its zero value selects all. For a tuple key, a bound may be
-// the first element alone, or a []any of the leading elements.
-type Range struct {
-	Start   any // the lowest key, inclusive
-	Stop    any // the highest key, exclusive
-	Prefix  any // the beginning of a string, or leading elements of a tuple
-	Reverse bool
-}
-
-// Rows is a lazy scan. The table may change between two of its steps.
-type Rows[K, V any] struct {
-	Key K
-	Row *V // as from Get
-
-	table   *Table[K, V]
-	tx      *Tx
-	bounds  [3][]byte
-	reverse bool
-	after   []byte
-}
-
-// Scan starts before the first row of the range:
-//
-//	for rows := accounts.Scan(tx, service.Range{}); rows.Next(); { total += rows.Row.Cents }
-func (t *Table[K, V]) Scan(tx *Tx, keys Range) *Rows[K, V] {
-	t.checkOwner(tx)
-	rows := &Rows[K, V]{table: t, tx: tx, reverse: keys.Reverse}
-	for i, bound := range []any{keys.Start, keys.Stop, keys.Prefix} {
-		if bound != nil {
-			rows.bounds[i] = t.encodeKey(tx, bound)
-		}
-	}
-	return rows
-}
-
-// Next sets Key and Row, and returns false after the last row.
-func (r *Rows[K, V]) Next() bool {
-	key, stored := r.tx.scan(r.table.number, r.bounds, r.reverse, r.after)
-	if key == nil {
-		return false
-	}
-	must(values.DecodeKey(parse(key), reflect.ValueOf(&r.Key).Elem()))
-	r.after, r.Row = key, r.table.read(r.tx, rowID{r.table.number, string(key)}, stored)
-	return true
-}
-
-func (t *Table[K, V]) checkOwner(tx *Tx) {
-	if tx.check(); tx.service != t.owner {
-		panic(fmt.Sprintf("the table '%s' belongs to another service", t.name))
-	}
-}
-
-func (t *Table[K, V]) encodeKey(tx *Tx, key any) []byte {
-	t.checkOwner(tx)
-	data, err := values.EncodeKey(key)
-	if err != nil {
-		panic(fmt.Errorf("a key of table '%s': %w", t.name, err))
-	}
-	return data
-}
-
-func (t *Table[K, V]) encodeRow(row *V) []byte {
-	data, err := values.EncodeTyped(reflect.ValueOf(row).Elem())
-	if err != nil {
-		panic(fmt.Errorf("a row of table '%s': %w", t.name, err))
-	}
-	return data
-}
-
-type rowID struct {
-	table int
-	key   string
-}
-
-// identify requires that the row exists.
-func (t *Table[K, V]) identify(tx *Tx, key []byte) rowID {
-	if t.hasDecimalKey {
-		key, _ = tx.scan(t.number, [3][]byte{key}, false, nil)
-	}
-	return rowID{t.number, string(key)}
-}
-
 // read returns the same pointer for a row throughout a command.
-func (t *Table[K, V]) read(tx *Tx, id rowID, stored []byte) *V {
-	kept, found := tx.rows[id].(*trackedRow[K, V])
-	if !found {
-		kept = &trackedRow[K, V]{table: t, key: []byte(id.key), stored: stored}
-		must(values.DecodeTyped(parse(stored), reflect.ValueOf(&kept.row).Elem()))
-		if tx.rows != nil {
-			tx.rows[id] = kept
-		}
+func (t *Table[K, V]) read(tx *Tx, key []byte, in *msgpack.Reader, hasUnknownFields bool) *V {
+	if tx.rows == nil {
+		row := new(V)
+		readValue(in, t.rows, reflect.ValueOf(row).Elem())
+		return row
 	}
-	return &kept.row
+	id := rowID{t.untypedTable, string(key)}
+	kept := tx.rows[id]
+	if kept == nil {
+		kept = &trackedRow{rowID: id, value: reflect.ValueOf(new(V)).Elem()}
+		kept.stored = readValue(in, t.rows, kept.value)
+		tx.rows[id] = kept
+	} else {
+		in.Parsed() // skips the stored row
+	}
+	kept.isRead, kept.hasUnknownFields = true, hasUnknownFields
+	tx.hasUnknownFields = tx.hasUnknownFields || hasUnknownFields
+	return kept.value.Addr().Interface().(*V)
 }
 
-// trackedRow is a row that a command may change in place.
-type trackedRow[K, V any] struct {
-	table       *Table[K, V]
-	key, stored []byte
-	row         V
+type movingRow struct {
+	stored  []byte
+	origin  uint64
+	tracked *trackedRow // may be nil
 }
 
-func (r *trackedRow[K, V]) writeBack(tx *Tx) {
-	encoded := r.table.encodeRow(&r.row)
-	if bytes.Equal(encoded, r.stored) {
-		return
+func (t *untypedTable) lift(tx *Tx, key []byte) movingRow {
+	stored, origin := tx.get(t.number, key)
+	if stored == nil {
+		tx.abort(fmt.Errorf("table '%s' has no such row to move: check with Has first", t.name))
 	}
-	var original V // the library writes some values in another form, such as tuples
-	must(values.DecodeTyped(parse(r.stored), reflect.ValueOf(&original).Elem()))
-	if !bytes.Equal(encoded, r.table.encodeRow(&original)) {
-		tx.put(r.table.number, r.key, encoded)
+	return movingRow{stored, origin, tx.rows[t.identify(tx, key)]}
+}
+
+func (t *untypedTable) place(tx *Tx, key []byte, row movingRow) {
+	tx.put(t.number, key, row.stored, row.origin)
+	id := t.identify(tx, key)
+	delete(tx.rows, id)
+	if row.tracked != nil {
+		row.tracked.rowID = id
+		tx.rows[id] = row.tracked
 	}
+}
+
+func (t *untypedTable) checkOwner(tx *Tx) {
+	if tx.check(); tx.service != t.owner {
+		tx.abort(fmt.Errorf("the table '%s' belongs to another service", t.name))
+	}
+}
+
+func (t *untypedTable) checkValue(tx *Tx, role string, err error) {
+	if err != nil {
+		tx.abort(fmt.Errorf("a %s of table '%s': %w", role, t.name, err))
+	}
+}
+
+func (t *Table[K, V]) encodeKey(tx *Tx, key K) []byte {
+	t.checkOwner(tx)
+	data, err := t.keys.Append(nil, reflect.ValueOf(key))
+	t.checkValue(tx, "key", err)
+	return data
+}
+
+func (t *untypedTable) encodeRow(tx *Tx, row reflect.Value) []byte {
+	var err error
+	tx.buffer, err = t.rows.Append(tx.buffer[:0], row)
+	t.checkValue(tx, "row", err)
+	return clone(tx.buffer)
+}
+
+// canonical returns the key of an existing row as a scan gives it.
+func (t *untypedTable) canonical(tx *Tx, key []byte) []byte {
+	if t.hasDecimalKey && tx.has(t.number, key) {
+		return tx.firstKey(t.number, key)
+	}
+	return key
+}
+
+func (t *untypedTable) identify(tx *Tx, key []byte) rowID {
+	return rowID{t, string(t.canonical(tx, key))}
 }

@@ -32,6 +32,9 @@ static __thread raftcs_txn_t *running;
 static raftcs_txn_t *running_txn(void) { return running; }
 
 static raftcs_status_t run(raftcs_txn_t *txn) {
+	static const char too_old[] = "this program's table services need a libraftcs after release "
+		"0.5: upgrade raftcs, or build the program with the Go binding of 0.5";
+	if (!RAFTCS_TXN_HAS_ROWS(txn)) return txn->fail(txn, too_old, sizeof too_old - 1);
 	raftcs_txn_t *outer = running;
 	running = txn;
 	raftcsGoRunMethod(txn);
@@ -40,13 +43,13 @@ static raftcs_status_t run(raftcs_txn_t *txn) {
 }
 
 static raftcs_sm_type_t *fill_slot(size_t n, char *id, char *doc, uint32_t timeout_ms,
-                                   char **tables, raftcs_table_method_t *methods) {
+                                   char **tables, raftcs_table_method_t *methods, char *warnings) {
 	static const void *(*const extensions[])(void *, const char *) = {ALL(NAME)};
 	for (raftcs_table_method_t *each = methods; each->declaration; ++each) each->run = run;
 	slots[n].service = (raftcs_table_service_t){
 		.struct_size = sizeof(raftcs_table_service_t), .timeout_ms = timeout_ms, .doc = doc,
 		.tables = (const char *const *)tables, .methods = methods, .context = &slots[n],
-		.flags = RAFTCS_TABLES_QUERY_ON_CALLER};
+		.flags = RAFTCS_TABLES_QUERY_ON_CALLER, .warnings = warnings};
 	slots[n].type = (raftcs_sm_type_t){
 		.struct_size = sizeof(raftcs_sm_type_t), .flags = RAFTCS_SM_TABLES, .id = id,
 		.apply_version_min = 1, .apply_version_max = 1, .extension = extensions[n]};
@@ -57,7 +60,9 @@ static size_t slot_of(raftcs_txn_t *txn) { return (slot_t *)txn->context - slots
 
 typedef struct {
 	raftcs_status_t status;
-	raftcs_packed_t key, row;
+	raftcs_packed_t key;
+	raftcs_row_t row;
+	raftcs_row_batch_t batch;
 	uint64_t count;
 } found_t;
 
@@ -66,7 +71,7 @@ typedef struct {
 
 static found_t txn_get(raftcs_txn_t *t, uint32_t table, _GoString_ key, int wants_row) {
 	found_t found = {0};
-	found.status = t->get(t, table, BYTES(key), wants_row ? &found.row : NULL);
+	found.status = t->get_row(t, table, BYTES(key), wants_row ? &found.row : NULL);
 	return found;
 }
 static found_t txn_count(raftcs_txn_t *t, uint32_t table) {
@@ -74,16 +79,23 @@ static found_t txn_count(raftcs_txn_t *t, uint32_t table) {
 	found.status = t->count(t, table, &found.count);
 	return found;
 }
-static found_t txn_scan(raftcs_txn_t *t, uint32_t table, _GoString_ start, _GoString_ stop,
-                        _GoString_ prefix, uint32_t reverse, _GoString_ after) {
-	const raftcs_range_t range = {
-		sizeof range, reverse, {OPTIONAL(start)}, {OPTIONAL(stop)}, {OPTIONAL(prefix)}};
+static found_t txn_first_key(raftcs_txn_t *t, uint32_t table, _GoString_ start) {
+	const raftcs_range_t range = {.struct_size = sizeof range, .start = {BYTES(start)}};
 	found_t found = {0};
-	found.status = t->scan(t, table, &range, OPTIONAL(after), &found.key, &found.row);
+	found.status = t->scan(t, table, &range, NULL, 0, &found.key, NULL);
 	return found;
 }
-static raftcs_status_t txn_put(raftcs_txn_t *t, uint32_t table, _GoString_ key, _GoString_ row) {
-	return t->put(t, table, BYTES(key), BYTES(row));
+static found_t txn_fetch(raftcs_txn_t *t, uint32_t table, _GoString_ start, _GoString_ stop,
+                         _GoString_ prefix, uint32_t reverse, _GoString_ after, uint32_t rows_max) {
+	const raftcs_range_t range = {
+		sizeof range, reverse, {OPTIONAL(start)}, {OPTIONAL(stop)}, {OPTIONAL(prefix)}};
+	found_t found = {.batch = {sizeof found.batch, RAFTCS_FETCH_KEYS | RAFTCS_FETCH_ROWS, rows_max}};
+	found.status = t->fetch(t, table, &range, OPTIONAL(after), &found.batch);
+	return found;
+}
+static raftcs_status_t txn_put(raftcs_txn_t *t, uint32_t table, _GoString_ key, _GoString_ row,
+                               uint64_t origin) {
+	return t->put_row(t, table, BYTES(key), BYTES(row), origin);
 }
 static raftcs_status_t txn_erase(raftcs_txn_t *t, uint32_t table, _GoString_ key) {
 	return t->erase(t, table, BYTES(key));
@@ -102,6 +114,7 @@ static void txn_refuse(raftcs_txn_t *t, int64_t code, _GoString_ text) {
 	t->refuse(t, code == (int32_t)code ? code : 0, BYTES(text));
 }
 static void txn_fail(raftcs_txn_t *t, _GoString_ reason) { t->fail(t, BYTES(reason)); }
+static void txn_note(raftcs_txn_t *t, _GoString_ text) { t->note(t, BYTES(text)); }
 */
 import "C"
 
@@ -116,10 +129,14 @@ import (
 	"time"
 	"unsafe"
 
+	"raftcs/internal/msgpack"
 	"raftcs/internal/values"
 )
 
-const flagTables = C.RAFTCS_SM_TABLES
+const (
+	flagTables    = C.RAFTCS_SM_TABLES
+	originUnknown = C.RAFTCS_ORIGIN_UNKNOWN
+)
 
 // offer is a TableService in the form that the library reads.
 type offer struct {
@@ -153,7 +170,7 @@ func newOffer(s *TableService) (*offer, error) {
 	}
 	timeoutMs := math.Max(0, math.Min(float64(roundUpToMs(s.Timeout)), math.MaxUint32))
 	o.native = C.fill_slot(C.size_t(o.slot), o.text(s.ID), o.text(s.Doc), C.uint32_t(timeoutMs),
-		&tables[0], &methods[0])
+		&tables[0], &methods[0], o.text(s.warnings))
 	return o, nil
 }
 
@@ -225,7 +242,9 @@ type Tx struct {
 	service *TableService
 	txn     *C.raftcs_txn_t
 	state   atomic.Int32
-	rows    map[rowID]interface{ writeBack(tx *Tx) } // nil in a query
+	mistake error  // see abort
+	buffer  []byte // for encoding rows
+	commandRows
 }
 
 const (
@@ -242,7 +261,8 @@ func beginTx(address unsafe.Pointer) (tx *Tx, method *tableMethod, arguments []b
 	tx = &Tx{Index: uint64(txn.index), Session: uint64(txn.session), NowMs: int64(txn.now_ms),
 		Caller: C.GoString(txn.caller), service: offered.service, txn: txn}
 	if method = offered.methods[txn.method]; !method.isQuery {
-		tx.rows = map[rowID]interface{ writeBack(tx *Tx) }{}
+		tx.rows = map[rowID]*trackedRow{}
+		tx.writeCounts = map[int]int{}
 	}
 	return tx, method, bytesOf(txn.argument_array)
 }
@@ -282,39 +302,64 @@ func flag(isSet bool) C.uint32_t {
 	return 0
 }
 
-// get returns nil if there is no such row.
-func (tx *Tx) get(table int, key []byte, wantsRow bool) []byte {
-	found := C.txn_get(tx.check(), C.uint32_t(table), view(key), C.int(flag(wantsRow)))
-	if !isOK(found.status) {
-		return nil
-	}
-	return bytesOf(found.row)
+// The functions on rows require that the caller has called check.
+
+func (tx *Tx) has(table int, key []byte) bool {
+	return isOK(C.txn_get(tx.txn, C.uint32_t(table), view(key), 0).status)
 }
 
-func (tx *Tx) put(table int, key, row []byte) {
-	isOK(C.txn_put(tx.check(), C.uint32_t(table), view(key), view(row)))
+// get returns nil if there is no such row.
+func (tx *Tx) get(table int, key []byte) (row []byte, origin uint64) {
+	found := C.txn_get(tx.txn, C.uint32_t(table), view(key), 1)
+	if !isOK(found.status) {
+		return nil, originUnknown
+	}
+	return bytesOf(found.row.value), uint64(found.row.origin)
+}
+
+func (tx *Tx) put(table int, key, row []byte, origin uint64) {
+	isOK(C.txn_put(tx.txn, C.uint32_t(table), view(key), view(row), C.uint64_t(origin)))
+	tx.writeCounts[table]++
 }
 
 func (tx *Tx) erase(table int, key []byte) bool {
-	return isOK(C.txn_erase(tx.check(), C.uint32_t(table), view(key)))
+	existed := isOK(C.txn_erase(tx.txn, C.uint32_t(table), view(key)))
+	if existed {
+		tx.writeCounts[table]++
+	}
+	return existed
 }
 
 func (tx *Tx) count(table int) int {
-	found := C.txn_count(tx.check(), C.uint32_t(table))
+	found := C.txn_count(tx.txn, C.uint32_t(table))
 	isOK(found.status)
 	return int(found.count)
 }
 
-// scan takes the start, the stop and the prefix as bounds, and returns nil after the last row.
-func (tx *Tx) scan(table int, bounds [3][]byte, reverse bool, after []byte) (key, row []byte) {
-	found := C.txn_scan(tx.check(), C.uint32_t(table), view(bounds[0]), view(bounds[1]),
-		view(bounds[2]), flag(reverse), view(after))
-	if !isOK(found.status) {
-		return nil, nil
-	}
-	return bytesOf(found.key), bytesOf(found.row)
+func (tx *Tx) firstKey(table int, start []byte) []byte {
+	found := C.txn_first_key(tx.txn, C.uint32_t(table), view(start))
+	isOK(found.status)
+	return bytesOf(found.key)
 }
 
+// fetch takes the start, the stop and the prefix as bounds.
+func (tx *Tx) fetch(table int, bounds [3][]byte, reverse bool, after []byte, rowsMax int) rowBatch {
+	found := C.txn_fetch(tx.txn, C.uint32_t(table), view(bounds[0]), view(bounds[1]),
+		view(bounds[2]), flag(reverse), view(after), C.uint32_t(rowsMax))
+	if !isOK(found.status) {
+		return rowBatch{isLast: true}
+	}
+	return rowBatch{values: msgpack.NewReader(bytesOf(found.batch.values)),
+		hasUnknownFields: found.batch.first_origin != originUnknown, isLast: found.batch.has_ended != 0}
+}
+
+// abort leaves the method. The call cannot commit, even if the method recovers from the panic.
+func (tx *Tx) abort(err error) {
+	tx.mistake = err
+	panic(err)
+}
+
+func (tx *Tx) note(text string)   { C.txn_note(tx.txn, text) }
 func (tx *Tx) reply(value []byte) { C.txn_reply(tx.txn, view(value)) }
 func (tx *Tx) refuse(r *Refused)  { C.txn_refuse(tx.txn, C.int64_t(r.Code), r.Text) }
 
@@ -350,6 +395,8 @@ func (tx *Tx) Cancel(name string) { isOK(C.txn_cancel_timer(tx.check(), name)) }
 func (tx *Tx) Push(session uint64, name string, items ...any) bool {
 	txn := tx.check()
 	payload, err := values.EncodeList(append([]any{name}, items...))
-	must(err)
+	if err != nil {
+		tx.abort(err)
+	}
 	return isOK(C.txn_push(txn, C.uint64_t(session), view(payload)))
 }

@@ -10,6 +10,7 @@ import (
 	"path"
 	"reflect"
 	"runtime"
+	"runtime/debug"
 	"strings"
 	"time"
 	"unsafe"
@@ -32,20 +33,30 @@ type TableService struct {
 	OnSessionStart func(tx *Tx) error
 	OnSessionEnd   func(tx *Tx) error
 
-	tables  []string
-	methods []*tableMethod
-	offered *offer // for nodes; guarded by offersMutex
+	tables   []string
+	methods  []*tableMethod
+	warnings string // one on each line
+	offered  *offer // for nodes; guarded by offersMutex
 }
 
 type tableMethod struct {
 	declaration, doc string
 	isQuery          bool
+	result           *values.Codec
 	// run returns an invalid value if the method has no result.
 	run func(tx *Tx, arguments []any) (reflect.Value, error)
 }
 
 func (s *TableService) id() string   { return s.ID }
 func (s *TableService) hello() []any { return []any{s.ID, 0, flagTables, 1, 1, 1, 1, 0} }
+
+func (s *TableService) warn(lines []string) {
+	for _, line := range lines {
+		if !strings.Contains(s.warnings, line) {
+			s.warnings += line + "\n"
+		}
+	}
+}
 
 // TableCommand adds a method that runs as a transaction. It panics if A or R is not supported. A
 // program that only calls the method passes nil for run.
@@ -68,6 +79,8 @@ func declareTableMethod[A, R any](s *TableService, name, kind string,
 	}
 	added := &tableMethod{isQuery: kind == "query", declaration: fmt.Sprintf("%s %s(%s) -> %s",
 		kind, name, values.DeclareFields(typeOf[A]()), resultType)}
+	added.result = values.NewCodec(typeOf[R]())
+	s.warn(values.Warnings(typeOf[A](), false))
 	added.run = func(tx *Tx, given []any) (reflect.Value, error) {
 		var args A
 		for i, field := range fields {
@@ -113,6 +126,8 @@ func raftcsGoRunMethod(txn unsafe.Pointer) {
 	defer func() {
 		if cause := recover(); !hasReturned {
 			tx.fail(fmt.Sprint("panic: ", cause, placeOfPanic()))
+			err, _ := cause.(error)
+			tx.note(causesOf(err) + string(debug.Stack()))
 		}
 		if !tx.state.CompareAndSwap(txRunning, txEnded) {
 			tx.fail(misuseText)
@@ -124,6 +139,7 @@ func raftcsGoRunMethod(txn unsafe.Pointer) {
 		tx.refuse(refused)
 	} else if err != nil {
 		tx.fail(err.Error())
+		tx.note(causesOf(err))
 	}
 	hasReturned = true
 }
@@ -133,18 +149,39 @@ func (tx *Tx) run(method *tableMethod, arguments []byte) error {
 	if err != nil {
 		return err
 	}
-	for _, row := range tx.rows {
-		row.writeBack(tx)
+	if tx.mistake != nil {
+		return tx.mistake
+	}
+	if err := tx.finishRows(); err != nil {
+		return err
 	}
 	if !result.IsValid() {
 		return nil
 	}
-	data, err := values.EncodeTyped(result)
+	data, err := method.result.Append(tx.buffer[:0], result)
 	if err != nil {
 		return fmt.Errorf("its result: %w", err)
 	}
 	tx.reply(data)
 	return nil
+}
+
+// causesOf lists an error and those that it wraps, with the stacks that they have recorded.
+func causesOf(err error) (text string) {
+	const causesMax = 16
+	causes := []error{err}
+	for i := 0; i < len(causes) && i < causesMax; i++ {
+		switch cause := causes[i].(type) {
+		case nil:
+			continue
+		case interface{ Unwrap() error }:
+			causes = append(causes, cause.Unwrap())
+		case interface{ Unwrap() []error }:
+			causes = append(causes, cause.Unwrap()...)
+		}
+		text += fmt.Sprintf("caused by %T: %+[1]v\n", causes[i])
+	}
+	return text
 }
 
 func parse(data []byte) any {

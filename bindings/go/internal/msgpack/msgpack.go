@@ -32,12 +32,12 @@ func Append(out []byte, item any) []byte {
 		}
 		return append(out, 0xc2)
 	case int:
-		return appendInteger(out, int64(value))
+		return AppendInteger(out, int64(value))
 	case int64:
-		return appendInteger(out, value)
+		return AppendInteger(out, value)
 	case uint64:
 		if value <= math.MaxInt64 {
-			return appendInteger(out, int64(value))
+			return AppendInteger(out, int64(value))
 		}
 		return binary.BigEndian.AppendUint64(append(out, 0xcf), value)
 	case float64:
@@ -98,8 +98,8 @@ func AppendShortestText(out []byte, text string) []byte {
 	return append(appendLength(out, 0xd9, len(text)), text...)
 }
 
-// appendInteger writes the shortest form.
-func appendInteger(out []byte, value int64) []byte {
+// AppendInteger writes the shortest form.
+func AppendInteger(out []byte, value int64) []byte {
 	if value >= -32 && value < 128 {
 		return append(out, byte(value))
 	}
@@ -203,8 +203,7 @@ func (r *Reader) value(depth int) any {
 	case code >= 0xcc && code <= 0xcf:
 		return int64(r.number(1 << (code - 0xcc)))
 	case code >= 0xd0 && code <= 0xd3:
-		unused := 64 - 8<<(code-0xd0)
-		return r.integer(int64(r.number(1<<(code-0xd0))) << unused >> unused)
+		return r.integer(r.signed(code))
 	case code >= 0xd9 && code <= 0xdb:
 		return r.text(r.number(1 << (code - 0xd9)))
 	case code == 0xc1 || !r.isTyped:
@@ -262,4 +261,46 @@ func (r *Reader) Array() int {
 	}
 	r.failed = true
 	return 0
+}
+
+// Rest returns the bytes that have not been read.
+func (r *Reader) Rest() []byte { return r.data }
+
+// Parsed reads a value in the form of Parse.
+func (r *Reader) Parsed() any {
+	r.isTyped = true
+	value := r.value(DepthMax)
+	r.isTyped = false
+	return value
+}
+
+// Int reads an integer that is known to fit an int64.
+func (r *Reader) Int() int64 {
+	switch code := r.number(1); {
+	case code < 0x80 || code >= 0xe0:
+		return int64(int8(code))
+	case code >= 0xcc && code <= 0xcf:
+		return int64(r.number(1 << (code - 0xcc)))
+	case code >= 0xd0 && code <= 0xd3:
+		return r.signed(code)
+	}
+	r.failed = true
+	return 0
+}
+
+// Text reads a string.
+func (r *Reader) Text() string {
+	switch code := r.number(1); {
+	case code>>5 == 0x5:
+		return string(r.take(code & 31))
+	case code >= 0xd9 && code <= 0xdb:
+		return string(r.take(r.number(1 << (code - 0xd9))))
+	}
+	r.failed = true
+	return ""
+}
+
+func (r *Reader) signed(code uint64) int64 {
+	unused := 64 - 8<<(code-0xd0)
+	return int64(r.number(1<<(code-0xd0))) << unused >> unused
 }

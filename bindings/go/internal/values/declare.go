@@ -111,7 +111,7 @@ func declareDefault(field Field) string {
 	}
 	value := reflect.New(field.Type).Elem()
 	var data []byte
-	err := readDefault(text, value)
+	err := readDefault(text, value, readJSON)
 	if err == nil {
 		data, err = EncodeTyped(value)
 	}
@@ -122,13 +122,13 @@ func declareDefault(field Field) string {
 }
 
 // readDefault reads types that have a usual text from that text, and all others from JSON.
-func readDefault(text string, out reflect.Value) error {
+func readDefault(text string, out reflect.Value, fromJSON func([]byte, reflect.Value) error) error {
 	switch format := formatOf(out.Type()); {
 	case text == "":
 		return nil
 	case out.Kind() == reflect.Pointer:
 		out.Set(reflect.New(out.Type().Elem()))
-		return readDefault(text, out.Elem())
+		return readDefault(text, out.Elem(), fromJSON)
 	case format == "duration":
 		span, err := time.ParseDuration(text)
 		out.SetInt(int64(span))
@@ -136,5 +136,5 @@ func readDefault(text string, out reflect.Value) error {
 	case out.Kind() == reflect.String, format == "timestamp", format == "date", format == "uuid":
 		return DecodeTyped([]byte(text), out)
 	}
-	return readJSON([]byte(text), out)
+	return fromJSON([]byte(text), out)
 }

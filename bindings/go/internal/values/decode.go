@@ -27,9 +27,11 @@ func Parse(data []byte, depthMax int) (any, error) { return msgpack.Parse(data, 
 // Decode stores a parsed value of a call, a reply or a push in out.
 func Decode(parsed any, out reflect.Value) error { return decoder{}.value(parsed, out) }
 
-type decoder struct{ isState, hasFormats bool }
+type decoder struct{ isState, hasFormats, isByPosition bool }
 
 func mismatch(out reflect.Value) error { return fmt.Errorf("not a valid %v", out.Type()) }
+
+func inField(name string, err error) error { return fmt.Errorf("%s: %w", name, err) }
 
 func (d decoder) value(parsed any, out reflect.Value) error {
 	if d.hasFormats {
@@ -52,6 +54,8 @@ func (d decoder) basic(parsed any, out reflect.Value) error {
 		return d.libraryValue(parsed, out)
 	case isList && kind == reflect.Slice && !isBytes(out.Type()):
 		return d.list(items, out)
+	case isList && kind == reflect.Struct && d.isByPosition:
+		return d.tuple(parsed, out)
 	case isMap && kind == reflect.Map:
 		return d.entries(pairs, out)
 	case isMap && kind == reflect.Struct:
@@ -72,6 +76,10 @@ func (d decoder) scalar(parsed any, out reflect.Value) bool {
 		out.SetBytes(append([]byte{}, data...))
 		return true
 	case out.CanFloat() && (in.CanInt() || in.CanUint()):
+		// A deterministic service rounds, as it did when its log was written.
+		if d.hasFormats && !fitsFloat(in, out.Type()) {
+			return false
+		}
 	case out.CanFloat() && in.CanFloat() && (d.isState || isFinite(in.Float())):
 	case in.CanFloat() && in.Float() == math.Trunc(in.Float()) && math.Abs(in.Float()) <= 1<<53:
 		if in.Float() >= 0 {
@@ -86,6 +94,10 @@ func (d decoder) scalar(parsed any, out reflect.Value) bool {
 	}
 	out.Set(in.Convert(out.Type()))
 	return true
+}
+
+func fitsFloat(integer reflect.Value, float reflect.Type) bool {
+	return fmt.Sprintf("%.0f", integer.Convert(float).Float()) == fmt.Sprint(integer)
 }
 
 func (d decoder) list(items []any, out reflect.Value) error {
@@ -118,7 +130,7 @@ func (d decoder) record(pairs Pairs, out reflect.Value) error {
 	for _, field := range Fields(out.Type()) {
 		if item, found := given[field.Name]; found || !d.isState {
 			if err := d.value(item, out.FieldByIndex(field.Index)); err != nil {
-				return fmt.Errorf("%s: %w", field.Name, err)
+				return inField(field.Name, err)
 			}
 		}
 		delete(given, field.Name)

@@ -4,6 +4,7 @@ package values
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"math"
 	"reflect"
@@ -27,8 +28,11 @@ type encoder struct {
 	memory  *memory // only for state: the memory written so far
 	isWhole bool    // a stored default: its structs have all their fields
 
-	hasFormats bool // for a table service: see formats.go
+	hasFormats   bool // for a table service: see formats.go
+	isByPosition bool // structs are arrays
 }
+
+var errNotUTF8 = errors.New("a string is not UTF-8: use []byte")
 
 func (e *encoder) array(count int)  { e.out = msgpack.AppendShortest(e.out, msgpack.Array, count) }
 func (e *encoder) pairs(count int)  { e.out = msgpack.AppendShortest(e.out, msgpack.Map, count) }
@@ -56,7 +60,7 @@ func (e *encoder) value(v reflect.Value) {
 	case v.CanFloat():
 		e.out = msgpack.Append(e.out, v.Float())
 	case isCall && kind == reflect.String && !utf8.ValidString(v.String()):
-		e.err = fmt.Errorf("a string is not UTF-8: use []byte")
+		e.err = errNotUTF8
 	case kind == reflect.String:
 		e.text(v.String())
 	case e.depth >= StateDepthMax-2: // a snapshot's header adds two levels
@@ -103,6 +107,8 @@ func (e *encoder) container(v reflect.Value) {
 		}
 	case kind == reflect.Struct && e.memory != nil:
 		e.stateFields(v)
+	case kind == reflect.Struct && e.isByPosition:
+		e.tuple(v)
 	case kind == reflect.Struct:
 		fields := Fields(v.Type())
 		e.pairs(len(fields))
@@ -119,7 +125,7 @@ func (e *encoder) container(v reflect.Value) {
 func (e *encoder) sorted(v reflect.Value, hasValues bool) {
 	entries := make([][]byte, 0, v.Len())
 	for each := v.MapRange(); e.err == nil && each.Next(); {
-		entry := encoder{hasFormats: true, depth: e.depth}
+		entry := encoder{hasFormats: true, isByPosition: e.isByPosition, depth: e.depth}
 		if entry.key(each.Key()); hasValues {
 			entry.value(each.Value())
 		}

@@ -173,14 +173,22 @@ func (e *encoder) formatted(format string, v reflect.Value) bool {
 		e.array(v.Len())
 		e.sorted(v, false)
 	case "tuple":
-		e.array(len(Fields(v.Type())))
-		for _, field := range Fields(v.Type()) {
-			e.value(v.FieldByIndex(field.Index))
-		}
+		e.tuple(v)
 	default:
 		return false
 	}
 	return true
+}
+
+func (e *encoder) tuple(v reflect.Value) {
+	fields := Fields(v.Type())
+	e.array(len(fields))
+	for _, field := range fields {
+		if e.value(v.FieldByIndex(field.Index)); e.err != nil {
+			e.err = inField(field.Name, e.err)
+			return
+		}
+	}
 }
 
 // jsonOf keeps raw text as it is, because json.Marshal would escape some of its characters.
@@ -188,17 +196,16 @@ func jsonOf(value any) ([]byte, error) {
 	if raw, ok := value.(json.RawMessage); ok && len(raw) > 0 {
 		return raw, nil
 	}
-	return json.Marshal(value)
+	text, err := json.Marshal(value)
+	if err != nil {
+		return nil, err
+	}
+	return text, checkJSON(reflect.ValueOf(value))
 }
 
 // DecodeTyped stores a parsed value in out. It reads value types, and ignores unknown fields.
 func DecodeTyped(parsed any, out reflect.Value) error {
 	return decoder{hasFormats: true}.value(parsed, out)
-}
-
-// DecodeKey is DecodeTyped for the key of a table.
-func DecodeKey(parsed any, out reflect.Value) error {
-	return decoder{hasFormats: true}.formatted(keyFormatOf(out.Type()), parsed, out)
 }
 
 func (d decoder) formatted(format string, parsed any, out reflect.Value) error {
@@ -249,7 +256,7 @@ func (d decoder) set(items []any, out reflect.Value) error {
 	out.Set(reflect.MakeMap(out.Type()))
 	item := reflect.New(out.Type().Key()).Elem()
 	for _, each := range items {
-		if err := DecodeKey(each, item); err != nil {
+		if err := d.formatted(keyFormatOf(item.Type()), each, item); err != nil {
 			return err
 		}
 		out.SetMapIndex(item, reflect.ValueOf(struct{}{}))
@@ -271,7 +278,7 @@ func (d decoder) tuple(parsed any, out reflect.Value) error {
 	}
 	for i, field := range fields {
 		if err := d.value(items[i], out.FieldByIndex(field.Index)); err != nil {
-			return fmt.Errorf("%s: %w", field.Name, err)
+			return inField(field.Name, err)
 		}
 	}
 	return nil

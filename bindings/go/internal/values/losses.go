@@ -1,0 +1,122 @@
+// losses.go: finds the data that encoding/json and struct tags drop without an error.
+
+package values
+
+import (
+	"bytes"
+	"encoding"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"reflect"
+	"regexp"
+	"unicode/utf8"
+)
+
+var (
+	quotedText = regexp.MustCompile(`"(\\.|[^"\\])*"`)
+	tagName    = regexp.MustCompile(`(?:^|[ ,;])(raftcs|was|default) *[:=]`)
+)
+
+// checkJSON requires a value that json.Marshal accepts, which therefore has no cycle.
+func checkJSON(v reflect.Value) (err error) {
+	if !v.IsValid() || marshalsItself(v) {
+		return nil
+	}
+	switch v.Kind() {
+	case reflect.String:
+		if !utf8.ValidString(v.String()) {
+			return errNotUTF8
+		}
+	case reflect.Pointer, reflect.Interface:
+		return checkJSON(v.Elem())
+	case reflect.Slice, reflect.Array:
+		for i := 0; err == nil && i < v.Len() && !isBytes(v.Type()); i++ {
+			err = checkJSON(v.Index(i))
+		}
+	case reflect.Map:
+		for each := v.MapRange(); err == nil && each.Next(); {
+			if err = checkJSON(each.Key()); err == nil {
+				err = checkJSON(each.Value())
+			}
+		}
+	case reflect.Struct:
+		for i := 0; err == nil && i < v.NumField(); i++ {
+			switch field, value := v.Type().Field(i), v.Field(i); {
+			case field.Tag.Get("json") == "-" || value.IsZero():
+			case field.IsExported(), field.Anonymous && reflect.Indirect(value).Kind() == reflect.Struct:
+				err = checkJSON(value)
+			default:
+				err = fmt.Errorf("JSON would drop the field %s of %v: export it, or give it the tag "+
+					"`json:\"-\"`", field.Name, v.Type())
+			}
+		}
+	}
+	return err
+}
+
+func marshalsItself(v reflect.Value) bool {
+	if v.CanAddr() && v.Kind() != reflect.Pointer {
+		v = v.Addr()
+	}
+	if v.CanInterface() {
+		switch v.Interface().(type) {
+		case json.Marshaler, encoding.TextMarshaler:
+			return true
+		}
+	}
+	return false
+}
+
+// Warnings describes the tags in a declared type that do not mean what they appear to. Release 0.5
+// accepted them, so they are not errors.
+func Warnings(t reflect.Type, isKey bool) (lines []string) {
+	switch kind := t.Kind(); {
+	case kind == reflect.Pointer || kind == reflect.Slice:
+		return Warnings(t.Elem(), false)
+	case kind == reflect.Map:
+		return append(Warnings(t.Key(), true), Warnings(t.Elem(), false)...)
+	case kind != reflect.Struct || t == timeType:
+		return nil
+	}
+	for i := 0; i < t.NumField(); i++ {
+		field := t.Field(i)
+		var err error
+		if field.Tag.Get("raftcs") != "-" {
+			lines = append(lines, Warnings(field.Type, isKey)...)
+			err = checkTag(field)
+		} else if isKey {
+			err = errors.New("it is omitted, so keys that differ only in it are one key: remove it")
+		}
+		if err != nil {
+			lines = append(lines, fmt.Sprintf("the field %s of %v: %v", field.Name, t, err))
+		}
+	}
+	return lines
+}
+
+func checkTag(field reflect.StructField) error {
+	unquoted := quotedText.ReplaceAllString(string(field.Tag), "")
+	for _, match := range tagName.FindAllStringSubmatch(unquoted, -1) {
+		if _, found := field.Tag.Lookup(match[1]); !found {
+			return fmt.Errorf(`its tag '%s' is malformed and has no effect: write name:"value", `+
+				"with spaces between tags", match[1])
+		}
+	}
+	text := field.Tag.Get("default")
+	if err := readDefault(text, reflect.New(field.Type).Elem(), readAllJSON); err != nil {
+		return fmt.Errorf("a part of its default %q is ignored (%w): correct the JSON", text, err)
+	}
+	return nil
+}
+
+// readAllJSON refuses what readJSON ignores, such as the end of "1,000" and "0x10".
+func readAllJSON(text []byte, out reflect.Value) error {
+	if err := json.Unmarshal(text, new(json.RawMessage)); err != nil {
+		return err
+	}
+	reader := json.NewDecoder(bytes.NewReader(text))
+	reader.UseNumber()
+	reader.DisallowUnknownFields()
+	return reader.Decode(out.Addr().Interface())
+}

@@ -1,0 +1,90 @@
+// scan.go: reads a range of a table in batches.
+
+package service
+
+import (
+	"reflect"
+
+	"raftcs/internal/msgpack"
+	"raftcs/internal/values"
+)
+
+// Batches start small and grow, so that a scan that stops or writes wastes few rows.
+const (
+	batchRowsFirst = 4
+	batchRowsMax   = 1024
+)
+
+// Range selects the keys of a scan. Its zero value selects all. For a tuple key, a bound may be
+// the first element alone, or a []any of the leading elements.
+type Range struct {
+	Start   any  // the lowest key, inclusive
+	Stop    any  // the highest key, exclusive
+	Prefix  any  // the beginning of a string, or leading elements of a tuple
+	Reverse bool // from the highest key down; Start is still the lower bound
+}
+
+// Rows is a lazy scan. The table may change between two of its steps.
+type Rows[K, V any] struct {
+	Key K
+	Row *V // as from Get
+
+	table      *Table[K, V]
+	tx         *Tx
+	bounds     [3][]byte
+	reverse    bool
+	after      []byte
+	batch      rowBatch
+	batchRows  int // for the next batch
+	writeCount int // of the table, when the batch was fetched
+}
+
+type rowBatch struct {
+	values           msgpack.Reader // keys and rows in turn
+	hasUnknownFields bool
+	isLast           bool
+}
+
+// Scan starts before the first row of the range:
+//
+//	for rows := accounts.Scan(tx, service.Range{}); rows.Next(); { total += rows.Row.Cents }
+func (t *Table[K, V]) Scan(tx *Tx, keys Range) *Rows[K, V] {
+	t.checkOwner(tx)
+	rows := &Rows[K, V]{table: t, tx: tx, reverse: keys.Reverse, batchRows: batchRowsFirst}
+	for i, bound := range []any{keys.Start, keys.Stop, keys.Prefix} {
+		if bound != nil {
+			encoded, err := values.EncodeKey(bound)
+			t.checkValue(tx, "key", err)
+			rows.bounds[i] = encoded
+		}
+	}
+	return rows
+}
+
+// Next sets Key and Row, and returns false after the last row.
+func (r *Rows[K, V]) Next() bool {
+	r.tx.check()
+	if count := r.tx.writeCounts[r.table.number]; count != r.writeCount {
+		r.batch, r.batchRows, r.writeCount = rowBatch{}, 1, count
+	}
+	in := &r.batch.values
+	if len(in.Rest()) == 0 && !r.batch.isLast {
+		r.batch = r.tx.fetch(r.table.number, r.bounds, r.reverse, r.after, r.batchRows)
+		if r.batchRows < batchRowsMax {
+			r.batchRows *= 2
+		}
+	}
+	if len(in.Rest()) == 0 {
+		return false
+	}
+	r.after = readValue(in, r.table.keys, reflect.ValueOf(&r.Key).Elem())
+	r.Row = r.table.read(r.tx, r.after, in, r.batch.hasUnknownFields)
+	return true
+}
+
+// readValue returns the bytes that it has decoded.
+func readValue(in *msgpack.Reader, codec *values.Codec, out reflect.Value) []byte {
+	start := in.Rest()
+	must(codec.Read(in, out))
+	return start[:len(start)-len(in.Rest())]
+}

@@ -1,0 +1,206 @@
+// rows_test.go: the row contract for Go's own types and pointers, and for random programs.
+
+package main
+
+import (
+	"fmt"
+	"math"
+	"math/big"
+	"math/rand"
+	"strings"
+	"testing"
+	"time"
+
+	"raftcs/service"
+)
+
+func TestChangesAfterPut(t *testing.T) {
+	f := newFixture(t, note{})
+	replace := func(tx tx, text string) *note {
+		old := f.a.Get(tx, 1)
+		f.a.Put(tx, 1, note{Text: text})
+		return old
+	}
+	f.do(func(tx tx) {
+		row := f.a.Get(tx, 1)
+		row.Text = "a"
+		f.a.Put(tx, 1, *row)
+		row.Text += "b"
+	})
+	f.fails("row.text of table 'a'", func(tx tx) { replace(tx, "c").Text = "lost" })
+	f.do(func(tx tx) {
+		old := replace(tx, "c")
+		old.Text += "!"
+		f.b.Put(tx, 2, *old)
+		f.b.Get(tx, 2).Marks["shared"] = 1
+	})
+	f.holds("1:{c map[]} 2:{ab! map[shared:1]}")
+	equal(t, strings.Contains(f.log.String(), "warning"), false)
+	f.do(func(tx tx) { replace(tx, "d").Marks["lost"] = 1 })
+	f.logged("warning", "row.marks of table 'a'")
+}
+
+func TestValuesAreReadBackOrRefused(t *testing.T) {
+	type row struct {
+		Numbers []int64
+		Large   uint64
+		Omitted int `raftcs:"-"`
+		Texts   []string
+		Ratios  []float32
+		Limit   *int `default:"5"`
+		Jobs    map[int8]*job
+		Pairs   []service.Pair[job, bool]
+		Seen    map[historyKey]struct{}
+		Empty   struct{}
+	}
+	given := row{Numbers: []int64{math.MinInt64, -129, -33, -1, 128, 65536, math.MaxInt64},
+		Large: math.MaxUint64, Texts: []string{"", strings.Repeat("é", 16), strings.Repeat("x", 70000)},
+		Ratios: []float32{0.1, math.MaxFloat32, math.SmallestNonzeroFloat32, 7.038531e-26},
+		Jobs:   map[int8]*job{-1: nil, 1: {"ann"}}, Pairs: []service.Pair[job, bool]{{Second: true}},
+		Seen: map[historyKey]struct{}{{"a", 1}: {}}}
+	f := newFixture(t, given)
+	f.do(func(tx tx) { equal(t, *f.a.Get(tx, 1), given) })
+	newFixture[any](t, []any{big.NewInt(5), time.Time{}, struct{ job }{job{"ann"}}}).
+		holds("1:[5 0001-01-01T00:00:00Z map[Owner:ann]]")
+
+	refusesRow(t, struct{ Extra any }{map[string]int{"\xff": 1}}, "extra: a string is not UTF-8")
+	refusesRow(t, struct{ Extra any }{*big.NewInt(5)}, "extra: JSON would drop")
+}
+
+func TestAScanAndGetShareARow(t *testing.T) {
+	type key struct {
+		Name  string
+		Data  []byte
+		When  time.Time
+		Large uint64
+		ID    service.UUID
+	}
+	s, given := newScript(), key{Name: strings.Repeat("x", 40), When: time.Unix(1, 2), Large: 1 << 63}
+	table := service.NewTable[key, int](s.TableService, "table")
+	s.open(t).do(func(tx tx) {
+		table.Put(tx, given, 1)
+		rows := table.Scan(tx, service.Range{})
+		equal(t, rows.Next() && rows.Row == table.Get(tx, given), true)
+		s.prices.Put(tx, "1.50", 1)
+		price := s.prices.Get(tx, "1.5")
+		s.prices.Rename(tx, "1.500", "2.0")
+		equal(t, s.prices.Get(tx, "2") == price, true)
+	})
+}
+
+type olderState string
+
+func (olderState) EnumValues() []olderState { return []olderState{"open"} }
+
+func TestAnUnreadableRowFailsOnlyWhenReached(t *testing.T) {
+	f := deploy[olderState](newFixture[state](t, "open", "sold"))
+	f.do(func(tx tx) { equal(t, f.a.Scan(tx, service.Range{}).Next(), true) })
+	f.fails("an enum value that this code lacks", func(tx tx) {
+		for rows := f.a.Scan(tx, service.Range{}); rows.Next(); {
+		}
+	})
+}
+
+func TestMisleadingTagsAreWarnedAbout(t *testing.T) {
+	type key struct {
+		ID   int
+		Zone string `raftcs:"-"`
+	}
+	type row struct {
+		Limit  int                  `default:"1,000"`
+		Seat   struct{ SeatID int } `default:"{\"seat_id\": 1}"`
+		Holder string               `default:"",was:"owner"`
+		Keys   map[key]struct{}
+	}
+	newFixture[row](t).logged("field Limit", "field Seat", "field Holder", "field Zone")
+	newFixture[extended](t)
+	newFixture[struct {
+		Cents int `doc:"It was: euros." gorm:"default:1"`
+	}](t)
+}
+
+const modelKeys = 40
+
+// A model applies each operation to a table and to a map, whose keys it visits in order.
+type model struct {
+	*fixture[[]int]
+	random *rand.Rand
+	rows   map[int]*[]int
+	held   [][2]*[]int // the pointers that this command has read from the table and the map
+	serial int
+}
+
+func (m *model) hold(found, wanted *[]int) {
+	equal(m.T, found, wanted)
+	m.held = append(m.held, [2]*[]int{found, wanted})
+}
+
+func (m *model) step(tx tx, depth int) {
+	key, other := m.random.Intn(modelKeys), m.random.Intn(modelKeys)
+	row := m.rows[key]
+	m.serial++
+	switch choice := m.random.Intn(9); {
+	case choice < 3:
+		m.a.Put(tx, key, []int{m.serial})
+		m.rows[key] = &[]int{m.serial}
+	case choice == 3:
+		equal(m.T, m.a.Delete(tx, key), row != nil)
+		delete(m.rows, key)
+	case choice == 4 && row != nil:
+		found := m.a.Get(tx, key)
+		*found, *row = append(*found, m.serial), append(*row, m.serial)
+	case choice == 5 && row != nil && m.rows[other] != nil:
+		m.a.Swap(tx, key, other)
+		m.rows[key], m.rows[other] = m.rows[other], row
+	case choice == 6 && row != nil:
+		m.a.Rename(tx, key, other)
+		delete(m.rows, key)
+		m.rows[other] = row
+	case choice == 7 && depth < 2:
+		m.scan(tx, key/2, key/2+other, depth)
+	default:
+		m.hold(m.a.Get(tx, key), row)
+	}
+}
+
+func (m *model) scan(tx tx, start, stop, depth int) {
+	isReversed := m.random.Intn(2) == 0
+	rows := m.a.Scan(tx, service.Range{Start: start, Stop: stop, Reverse: isReversed})
+	for i := start; i < stop; i++ {
+		key := i
+		if isReversed {
+			key = start + stop - 1 - i
+		}
+		if m.rows[key] != nil {
+			equal(m.T, rows.Next() && rows.Key == key, true)
+			if m.hold(rows.Row, m.rows[key]); m.random.Intn(4) == 0 {
+				m.step(tx, depth+1)
+			}
+		}
+	}
+	equal(m.T, rows.Next(), false)
+}
+
+func (m *model) runCommand(tx tx) {
+	m.held = nil
+	for i := 0; i < 20; i++ {
+		m.step(tx, 0)
+	}
+	m.scan(tx, 0, modelKeys, 0)
+	equal(m.T, m.a.Len(tx), len(m.rows))
+	for _, pair := range m.held {
+		equal(m.T, pair[0], pair[1])
+	}
+}
+
+func TestRandomProgramsMatchAMap(t *testing.T) {
+	for seed := int64(0); seed < 20; seed++ {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			m := &model{fixture: newFixture[[]int](t), random: rand.New(rand.NewSource(seed)),
+				rows: map[int]*[]int{}}
+			for i := 0; i < 15 && !t.Failed(); i++ {
+				m.do(m.runCommand)
+			}
+		})
+	}
+}

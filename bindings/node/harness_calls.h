@@ -105,6 +105,18 @@ static napi_value harness_next_push(napi_env env, napi_value* in) {
   return made;
 }
 
+// nextMessage(harness): {isFailure, data}, or undefined.
+static napi_value harness_next_message(napi_env env, napi_value* in) {
+  const harness_t* self = external_of(env, in[0]);
+  uint32_t is_failure = 0;
+  const char* data = NULL;
+  size_t length = 0;
+  if (self->handle == NULL ||
+      table_api.raftcs_harness_next_message(self->handle, &is_failure, &data, &length) != RAFTCS_OK)
+    return NULL;
+  return message_of(env, &(field_t){"isFailure", is_failure}, 1, data, length, NULL);
+}
+
 static napi_value harness_close(napi_env env, napi_value* in) {
   close_harness(external_of(env, in[0]));
   return NULL;

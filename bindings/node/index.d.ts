@@ -120,6 +120,8 @@ export class RaftcsError extends Error {
   readonly mayHaveHappened: boolean;
   /** The call had no effect and never will, and the same call again may succeed. */
   readonly safeToRetry: boolean;
+  /** From a Harness: the traceback and causes that a node would log. */
+  readonly details?: string;
 }
 
 // ---- the kv service

@@ -93,7 +93,7 @@ function decodeReply(method, { appCode, data }, keepsUnknown) {
   if (appCode === Refused.BAD_RESULT) throw badResult(isCommand, { appCode });
   if (appCode !== 0) throw new Refused(appCode, data.toString());
   try {
-    return read(method.result, parse(data, STATE_DEPTH_MAX), keepsUnknown);
+    return read(method.result, parse(data, STATE_DEPTH_MAX), { keepsUnknown });
   } catch (cause) {
     throw badResult(isCommand, { cause });
   }

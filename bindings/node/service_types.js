@@ -162,5 +162,5 @@ function definitionOf(Class) {
     version: Math.max(version, ...[...methods.values()].map(({ since }) => since)) };
 }
 
-module.exports = { Refused, checkName, convert, convertArguments, definitionOf, isBasicScalar,
-  isSubscription, sessionOf, untyped };
+module.exports = { INTEGERS, Refused, checkName, convert, convertArguments, definitionOf,
+  isBasicScalar, isSubscription, sessionOf, untyped };

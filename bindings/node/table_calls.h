@@ -21,6 +21,7 @@
 static struct {
 #define X(name) __typeof__(&name) name;
   TABLE_FUNCTIONS(X)
+  X(raftcs_harness_next_message)  // NULL in release 0.5, which also lacks rows by position
 #undef X
 } table_api;
 
@@ -73,14 +74,6 @@ static napi_value buffer(napi_env env, raftcs_packed_t value) {
 static napi_value natural(napi_env env, uint64_t value) {
   return value >> 53 == 0 ? number(env, (double)value)
                           : outcome(env, RAFTCS_OK, NULL, (void*)(uintptr_t)value);
-}
-
-static napi_value pair(napi_env env, napi_value first, napi_value second) {
-  napi_value made = NULL;
-  napi_create_array(env, &made);
-  napi_set_element(env, made, 0, first);
-  napi_set_element(env, made, 1, second);
-  return made;
 }
 
 static void* external_of(napi_env env, napi_value value) {
@@ -203,12 +196,18 @@ static void free_type(table_type_t* self) {
   free((void*)service->tables);
   free((void*)service->methods);
   free((void*)service->doc);
+  free((void*)service->warnings);
   free((void*)self->type.id);
   free(self);
 }
 
-// From [id, timeoutMs, doc, tables, methods, codeId]. NULL: it has thrown.
+// From [id, timeoutMs, doc, tables, methods, codeId, warnings]. NULL: it has thrown.
 static table_type_t* new_type(napi_env env, napi_value declared) {
+  if (table_api.raftcs_harness_next_message == NULL) {
+    fail(env,
+         "this package needs a libraftcs after 0.5 to run a table service: install a newer one");
+    return NULL;
+  }
   napi_value table_texts = element(env, declared, 3), method_texts = element(env, declared, 4);
   const uint32_t table_count = length_of(env, table_texts);
   const uint32_t method_count = length_of(env, method_texts);
@@ -228,9 +227,10 @@ static table_type_t* new_type(napi_env env, napi_value declared) {
                                            .methods = methods,
                                            .context = self,
                                            .doc = copy_text(env, element(env, declared, 2)),
-                                           .flags = RAFTCS_TABLES_QUERY_ON_CALLER};
+                                           .flags = RAFTCS_TABLES_QUERY_ON_CALLER,
+                                           .warnings = copy_text(env, element(env, declared, 6))};
   self->code_id = double_of(env, element(env, declared, 5));
-  bool is_whole = tables && methods && self->type.id && self->service.doc;
+  bool is_whole = tables && methods && self->type.id && self->service.doc && self->service.warnings;
   for (uint32_t i = 0; is_whole && i < table_count; ++i)
     is_whole = (tables[i] = copy_text(env, element(env, table_texts, i))) != NULL;
   for (uint32_t i = 0; is_whole && i < method_count; ++i) {
@@ -421,21 +421,33 @@ static napi_value if_ok(napi_env env, raftcs_status_t status, napi_value value) 
   return NULL;
 }
 
-// get(table, key, wantsRow)
-static napi_value txn_get(napi_env env, napi_value* in) {
+// has(table, key)
+static napi_value txn_has(napi_env env, napi_value* in) {
   const raftcs_packed_t key = packed_of(env, in[1]);
-  raftcs_packed_t row = {0};
-  const raftcs_status_t status = here.txn->get(here.txn, uint_of(env, in[0]), key.data, key.len,
-                                               uint_of(env, in[2]) ? &row : NULL);
-  return if_ok(env, status, row.data != NULL ? buffer(env, row) : NULL);
+  return if_ok(env, here.txn->get_row(here.txn, uint_of(env, in[0]), key.data, key.len, NULL),
+               NULL);
 }
 
-// put(table, key, row)
+// get(table, key): a Buffer, with the property `origin` unless that is 0.
+static napi_value txn_get(napi_env env, napi_value* in) {
+  const raftcs_packed_t key = packed_of(env, in[1]);
+  raftcs_row_t row = {0};
+  const raftcs_status_t status =
+      here.txn->get_row(here.txn, uint_of(env, in[0]), key.data, key.len, &row);
+  if (status != RAFTCS_OK) return if_ok(env, status, NULL);
+  napi_value made = buffer(env, row.value);
+  if (row.origin != 0)
+    napi_set_named_property(env, made, "origin", number(env, (double)row.origin));
+  return made;
+}
+
+// put(table, key, row, origin)
 static napi_value txn_put(napi_env env, napi_value* in) {
   const raftcs_packed_t key = packed_of(env, in[1]), row = packed_of(env, in[2]);
-  return if_ok(env,
-               here.txn->put(here.txn, uint_of(env, in[0]), key.data, key.len, row.data, row.len),
-               NULL);
+  const uint64_t origin = (uint64_t)double_of(env, in[3]);
+  const raftcs_status_t status = here.txn->put_row(here.txn, uint_of(env, in[0]), key.data, key.len,
+                                                   row.data, row.len, origin);
+  return if_ok(env, status, NULL);
 }
 
 // erase(table, key)
@@ -451,15 +463,25 @@ static napi_value txn_count(napi_env env, napi_value* in) {
   return if_ok(env, status, natural(env, count));
 }
 
-// scan(table, wantsRow, start, stop, prefix, reverse, after): [key, row]
-static napi_value txn_scan(napi_env env, napi_value* in) {
-  const raftcs_range_t range = {sizeof range, uint_of(env, in[5]), packed_of(env, in[2]),
-                                packed_of(env, in[3]), packed_of(env, in[4])};
-  const raftcs_packed_t after = packed_of(env, in[6]);
-  raftcs_packed_t key = {0}, row = {0};
-  const raftcs_status_t status = here.txn->scan(here.txn, uint_of(env, in[0]), &range, after.data,
-                                                after.len, &key, uint_of(env, in[1]) ? &row : NULL);
-  return if_ok(env, status, pair(env, buffer(env, key), buffer(env, row)));
+// fetch(table, flags, rowsMax, start, stop, prefix, reverse, after):
+// {count, firstOrigin, hasEnded, values, lastKey}. Only a batch without keys has `lastKey`.
+static napi_value txn_fetch(napi_env env, napi_value* in) {
+  const raftcs_range_t range = {sizeof range, uint_of(env, in[6]), packed_of(env, in[3]),
+                                packed_of(env, in[4]), packed_of(env, in[5])};
+  const raftcs_packed_t after = packed_of(env, in[7]);
+  raftcs_row_batch_t batch = {
+      .struct_size = sizeof batch, .flags = uint_of(env, in[1]), .rows_max = uint_of(env, in[2])};
+  const raftcs_status_t status =
+      here.txn->fetch(here.txn, uint_of(env, in[0]), &range, after.data, after.len, &batch);
+  if (status != RAFTCS_OK) return if_ok(env, status, NULL);
+  const field_t fields[] = {{"count", batch.count},
+                            {"firstOrigin", (double)batch.first_origin},
+                            {"hasEnded", (double)batch.has_ended}};
+  napi_value made = object_of(env, fields, sizeof fields / sizeof fields[0]);
+  napi_set_named_property(env, made, "values", buffer(env, batch.values));
+  if ((batch.flags & RAFTCS_FETCH_KEYS) == 0)
+    napi_set_named_property(env, made, "lastKey", buffer(env, batch.last_key));
+  return made;
 }
 
 // setTimer(name, clock, ms)
@@ -499,6 +521,11 @@ static napi_value txn_fail(napi_env env, napi_value* in) {
   return number(env, here.txn->fail(here.txn, reason.data, reason.len));
 }
 
+static napi_value txn_note(napi_env env, napi_value* in) {
+  const raftcs_packed_t lines = packed_of(env, in[0]);
+  return number(env, here.txn->note(here.txn, lines.data, lines.len));
+}
+
 // ---- exports
 
 #include "harness_calls.h"
@@ -518,15 +545,17 @@ static server_call_t table_call_table[] = {
     {"advance", harness_advance},
     {"endSession", harness_end_session},
     {"nextPush", harness_next_push},
+    {"nextMessage", harness_next_message},
     {"closeHarness", harness_close},
     {NULL, NULL},
 };
 
 static server_call_t txn_call_table[] = {
     {"get", txn_get},       {"put", txn_put},     {"erase", txn_erase},
-    {"count", txn_count},   {"scan", txn_scan},   {"setTimer", txn_set_timer},
+    {"count", txn_count},   {"fetch", txn_fetch}, {"setTimer", txn_set_timer},
     {"push", txn_push},     {"reply", txn_reply}, {"cancelTimer", txn_cancel_timer},
-    {"refuse", txn_refuse}, {"fail", txn_fail},   {NULL, NULL},
+    {"refuse", txn_refuse}, {"fail", txn_fail},   {"has", txn_has},
+    {"note", txn_note},     {NULL, NULL},
 };
 
 static bool has_tables;
@@ -537,6 +566,7 @@ static void load_tables(void* library) {
   TABLE_FUNCTIONS(X)
 #undef X
   has_tables = has_all;
+  *(void**)&table_api.raftcs_harness_next_message = dlsym(library, "raftcs_harness_next_message");
 }
 
 static napi_value run_table_call(napi_env env, napi_callback_info info) {

@@ -26,11 +26,23 @@ class Harness {
     try {
       const run = (_, ...call) => { cause = runner.run(...call); };
       const result = action(this.#handle, run, ...args);
-      if (Array.isArray(result)) throw new RaftcsError(...result, undefined, { cause });
-      return result;
+      const hasFailed = Array.isArray(result);
+      const details = this.#takeMessages(hasFailed);
+      if (!hasFailed) return result;
+      throw Object.assign(new RaftcsError(...result, undefined, { cause }), details && { details });
     } finally {
       this.#isBusy = false;
     }
+  }
+
+  /** Returns the details of a failure that will be thrown, and emits the rest as warnings. */
+  #takeMessages(hasFailed) {
+    const details = [];
+    for (let message; (message = native.nextMessage(this.#handle));) {
+      if (message.isFailure && hasFailed) details.push(message.data);
+      else process.emitWarning(String(message.data), 'RaftcsWarning');
+    }
+    return details.join('\n');
   }
 
   /** Replaces the code, and keeps the tables and timers. */

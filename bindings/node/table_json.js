@@ -40,6 +40,20 @@ function parseJson(text) {
   return value;
 }
 
+/** Refuses `map[key] = x` and `array[-1] = x`. A subclass or a RegExp match has own properties. */
+function checkNoProperties(container) {
+  if (![Array, Map, Set].includes(container.constructor)) return;
+  const last = Object.keys(container).at(-1); // indexes come first
+  if (last === undefined) return;
+  if (Array.isArray(container)) {
+    const isMatch = 'index' in container && 'input' in container;
+    if (isMatch || last === String(last >>> 0)) return;
+  }
+  const { name } = container.constructor;
+  throw new TypeError(`the property ${inspect(last)} of this ${name} is not an item, and would ` +
+    `be lost. Use ${{ Array: 'push()', Map: 'get() and set()', Set: 'add()' }[name]}`);
+}
+
 function textOf(value) {
   if (typeof value === 'bigint') return String(value);
   if (Object.is(value, -0)) return '-0';
@@ -47,7 +61,10 @@ function textOf(value) {
     return JSON.stringify(value);
   }
   if (numerals.has(value)) return numerals.get(value);
-  if (Array.isArray(value)) return `[${Array.from(value, textOf).join()}]`;
+  if (Array.isArray(value)) {
+    checkNoProperties(value);
+    return `[${Array.from(value, textOf).join()}]`;
+  }
   if (!isPlainObject(value) && (value === undefined || Object.getPrototypeOf(value) !== null)) {
     throw new TypeError(`${inspect(value, { depth: 0 })} is not a JSON value`);
   }
@@ -61,4 +78,4 @@ function stringifyJson(value) {
   return original && original !== text && textOf(parseNumbers(original)) === text ? original : text;
 }
 
-module.exports = { parseJson, stringifyJson };
+module.exports = { checkNoProperties, parseJson, stringifyJson };

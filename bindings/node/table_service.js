@@ -3,16 +3,22 @@
 
 const { createHash } = require('node:crypto');
 const path = require('node:path');
-const { inspect, types: { isAsyncFunction, isNativeError } } = require('node:util');
+const { inspect, types: { isAsyncFunction, isGeneratorObject, isNativeError, isPromise } } =
+  require('node:util');
 const { txn } = require('./library.js');
 const { Refused, checkName, definitionOf, isSubscription } = require('./service_types.js');
-const { STATE_DEPTH_MAX, encode, parse } = require('./msgpack.js');
-const { Call, Table, TableContext } = require('./table.js');
-const { describe, describeFields, read, spell, spellDoc, spellFields, within, write } =
+const { STATE_DEPTH_MAX, parse } = require('./msgpack.js');
+const { Call, TableContext, tableTypes } = require('./table.js');
+const { Codec } = require('./table_codec.js');
+const { runToCompletion } = require('./table_deferred.js');
+const { StateWatch, defaultWarnings, privateStateWarnings } = require('./table_doubts.js');
+const { layoutOf, note } = require('./table_rows.js');
+const { describe, describeFields, read, spell, spellDoc, spellFields, within } =
   require('./table_values.js');
 
 const HOOKS = { onTimer: 'timer', onSessionStart: 'session_start', onSessionEnd: 'session_end' };
 const REFUSAL_CODE_MAX = 999999;
+const CAUSES_MAX = 8;
 const NOT_SYNCHRONOUS = 'a method is a transaction, so it must be a synchronous function';
 
 const declared = new WeakMap(); // what command() and query() return -> its declaration
@@ -23,10 +29,16 @@ function declare(kind, { args = {}, result, doc = '', subscription, ...unknown }
     throw new TypeError(`write ${kind}({ args, result, doc }, (ctx, args) => { ... })`);
   }
   if (isAsyncFunction(body)) throw new TypeError(NOT_SYNCHRONOUS);
+  const members = describeFields(args);
+  const computed = members.find((member) => member.computed);
+  if (computed) {
+    throw new TypeError(`${computed.name}: only a field of a record can have a computed default. ` +
+      'Make the argument optional, and compute it in the method');
+  }
   function method(...given) {
     return body.apply(this, given);
   }
-  declared.set(method, { kind, arguments: describeFields(args), doc, applies_defaults: true,
+  declared.set(method, { kind, body, arguments: members, doc, applies_defaults: true,
     keyword: isSubscription(kind, subscription) ? 'subscription' : kind,
     result: result === undefined ? 'nil' : within('result', () => describe(result)) });
   return method;
@@ -35,7 +47,7 @@ function declare(kind, { args = {}, result, doc = '', subscription, ...unknown }
 const command = (declaration, body) => declare('command', declaration, body);
 const query = (declaration, body) => declare('query', declaration, body);
 
-const tablesOf = (instance) => Object.entries(instance).filter(([, x]) => x instanceof Table);
+const tablesOf = (instance) => Object.entries(instance).filter(([, x]) => tableTypes.has(x));
 const methodsOf = (instance) => Object.entries(instance).filter(([, x]) => declared.has(x))
   .map(([name, method]) => ({ name: checkName(name), ...declared.get(method) }));
 
@@ -56,6 +68,20 @@ function codeIdOf(Class, declarations) {
   return 1 + hash.digest().readUIntBE(0, 6);
 }
 
+function declareTable([name, table]) {
+  const { key, row } = tableTypes.get(table);
+  return `${checkName(name)}: ${spell(key)} -> ${spell(row)}`;
+}
+
+function warningsOf(Class, instance, methods) {
+  const hooks = hooksOf(instance).map((name) => instance[name]);
+  return [
+    tablesOf(instance).map(([name, table]) => defaultWarnings(tableTypes.get(table).row, name)),
+    methods.map((method) => defaultWarnings(['record', method.arguments], method.name)),
+    privateStateWarnings(Class, [...methods.map(({ body }) => body), ...hooks]),
+  ].flat(2).join('\n');
+}
+
 function tableDefinitionOf(Class, instance) {
   const { id, timeoutMs = 0, doc = '', ...unknown } = Class.service;
   if (Object.keys(unknown).length > 0 || timeoutMs !== timeoutMs >>> 0) {
@@ -65,12 +91,11 @@ function tableDefinitionOf(Class, instance) {
   const methods = methodsOf(instance);
   const methodTexts = methods.map((each) => `${each.keyword} ${each.name}(${
     spellFields(each.arguments)}) -> ${spell(each.result)}${spellDoc(each.doc)}`);
-  const declarations = [id, timeoutMs, String(doc),
-    tablesOf(instance).map(([name, table]) => Table.declaration(table, checkName(name))),
+  const declarations = [id, timeoutMs, String(doc), tablesOf(instance).map(declareTable),
     [...methodTexts, ...hooksOf(instance).map((name) => HOOKS[name])]];
   const codeId = codeIdOf(Class, declarations);
   return { methods: new Map(methods.map((method) => [method.name, method])), codeId,
-    declarations: [...declarations, codeId] };
+    declarations: [...declarations, codeId, warningsOf(Class, instance, methods)] };
 }
 
 /** The definition of either kind of service. Only a table service has `declarations`. */
@@ -108,31 +133,41 @@ function reasonOf(error) {
   return place ? `${error} (${path.basename(place)})` : String(error);
 }
 
+function checkSynchronous(result) {
+  if (isPromise(result)) result.catch(() => {}); // it fails when it next uses a table
+  if (isPromise(result) || isGeneratorObject(result)) throw new TypeError(NOT_SYNCHRONOUS);
+  return result;
+}
+
 /** One instance of a table service. */
 class Runner {
   #instance;
-  #places;
+  #layouts;
   #methods; // in the order of the declarations
+  #state;
 
   constructor({ Class, methods }) {
     this.#instance = lock(new Class());
-    this.#places = new Map(tablesOf(this.#instance)
-      .map(([name, table], number) => [table, { name, number }]));
-    this.#methods = [...methods.values(), ...hooksOf(this.#instance).map((name) => ({ name }))];
+    this.#layouts = new Map(tablesOf(this.#instance)
+      .map(([name, table], number) => [table, layoutOf(name, number, tableTypes.get(table))]));
+    this.#methods = [...methods.values()]
+      .map((method) => ({ ...method, codec: new Codec(method.result, 'its result') }))
+      .concat(hooksOf(this.#instance).map((name) => ({ name })));
+    this.#state =
+      new StateWatch(Object.entries(this.#instance).filter(([, x]) => !tableTypes.has(x)));
   }
 
-  #invoke({ name, kind, arguments: members, result: type }, raw, circumstances) {
+  #invoke({ name, kind, arguments: members, codec }, raw, circumstances) {
     const values = parse(raw, STATE_DEPTH_MAX);
     const args = members ? [Object.fromEntries(members.map((member, i) =>
-      [member.name, read(member.type, values[i])]))] : values;
-    const call = new Call(this.#places, kind === 'query');
+      [member.name, read(member.type, values[i], { computes: true })]))] : values;
+    const call = new Call(this.#layouts, kind === 'query');
     const ctx = new TableContext(call, ...circumstances);
-    const result = call.run(() => this.#instance[name](ctx, ...args));
-    if (result instanceof Promise) {
-      result.catch(() => {}); // it fails when it next uses a table
-      throw new TypeError(NOT_SYNCHRONOUS);
-    }
-    if (type) txn.reply(encode(within('its result', () => write(type, result))));
+    const method = () => checkSynchronous(this.#instance[name](ctx, ...args));
+    call.run(call.isQuery ? method : () => runToCompletion(method, note), (result) => {
+      if (codec) txn.reply(codec.encode(result).take());
+    });
+    if (!call.isQuery) this.#state.afterCommand(note);
   }
 
   /** Takes the arguments of run_here() in table_calls.h. Returns what the method threw. */
@@ -146,6 +181,7 @@ class Runner {
         txn.refuse(isValid ? error.code : 0, Buffer.from(String(error.message)));
       } else {
         txn.fail(Buffer.from(reasonOf(error)));
+        note(inspect(error, { depth: CAUSES_MAX }));
       }
       return error;
     }

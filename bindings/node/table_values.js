@@ -6,7 +6,7 @@
 const { inspect, types } = require('node:util');
 const { checkName, convert, isBasicScalar, untyped } = require('./service_types.js');
 const { Pairs, encode, entriesOf, isPlainObject, isText, parse } = require('./msgpack.js');
-const { parseJson, stringifyJson } = require('./table_json.js');
+const { checkNoProperties, parseJson, stringifyJson } = require('./table_json.js');
 
 const remainders = new WeakMap(); // Date -> its time when it was read, and six more decimals
 
@@ -52,12 +52,16 @@ class Field {
 const field = (type, options) => new Field(type, options);
 
 /** Says where in a value or a declaration a mistake is. */
+function placed(place, error) {
+  if (error instanceof TypeError) error.message = `${place}: ${error.message}`;
+  return error;
+}
+
 function within(place, action) {
   try {
     return action();
   } catch (error) {
-    if (error instanceof TypeError) error.message = `${place}: ${error.message}`;
-    throw error;
+    throw placed(place, error);
   }
 }
 
@@ -65,6 +69,7 @@ function describeFields(declared) {
   return Object.entries(declared).map(([name, each]) => within(checkName(name), () => {
     const { type, fallback, was, doc } = each instanceof Field ? each : new Field(each);
     const member = { name, type: describe(type), was, doc };
+    if (typeof fallback === 'function') return { ...member, computed: true, compute: fallback };
     if (fallback !== undefined) member.default = parse(encode(write(member.type, fallback)));
     return member;
   }));
@@ -88,9 +93,10 @@ const quote = (text) => `"${String(text).replace(/["\\]/g, '\\$&').replaceAll('\
 const spellDoc = (doc) => (doc ? ` @${quote(doc)}` : '');
 
 function spellFields(fields) {
-  return fields.map(({ name, was = [], type, default: fallback, doc }) => {
+  return fields.map(({ name, was = [], type, default: fallback, computed, doc }) => {
     const value = fallback === undefined ? '' : ` = #${encode(fallback).toString('hex')}`;
-    return `${[name, ...was].join(' was ')}: ${spell(type)}${value}${spellDoc(doc)}`;
+    const names = [name, ...was].join(' was ');
+    return `${names}: ${spell(type)}${computed ? ' computed' : value}${spellDoc(doc)}`;
   }).join(', ');
 }
 
@@ -120,8 +126,18 @@ function scalarOf(type) {
   return type[0] === 'enum' && [isText(type[1][0]) ? 'str' : 'int', same, same];
 }
 
-/** Whether the library has a value for an omitted field. */
-const canOmit = (member) => member.default !== undefined || member.type[0] === 'optional';
+/** Whether the service has a value for an omitted field. */
+const canOmit = (member) =>
+  member.computed || member.default !== undefined || member.type[0] === 'optional';
+
+const isStrayNull = ({ type }, item) => item === null && type[0] !== 'optional' && type !== 'json';
+
+/** A new copy of a field's default, in the form in which it is read. */
+function defaultOf({ name, type, compute, default: fallback = null }) {
+  if (!compute) return read(type, fallback);
+  const encoded = within(`the default of ${name}`, () => encode(write(type, compute())));
+  return read(type, parse(encoded), { computes: true });
+}
 
 function writeScalar(type, value, [basic, , toBasic]) {
   const plain = toBasic(value);
@@ -135,65 +151,97 @@ function writeScalar(type, value, [basic, , toBasic]) {
   throw mismatch(type, value);
 }
 
-function writeRecord(fields, value) {
-  const given = new Map(value instanceof Map ? value : Object.entries(value));
+/** Returns the value if it can be a list, set, tuple or map of this type, whatever its items. */
+function checkContainer(type, value) {
+  const [kind] = type;
+  let fits = Array.isArray(value);
+  if (kind === 'tuple') fits &&= value.length === type.length - 1;
+  if (kind === 'set') fits ||= types.isSet(value);
+  if (kind === 'map') fits = value instanceof Map || isPlainObject(value);
+  if (!fits) throw mismatch(type, value);
+  checkNoProperties(value);
+  return value;
+}
+
+/** A record as an object, which has no undeclared property. */
+function fieldsOf(type, value) {
+  if (value instanceof Map) {
+    checkNoProperties(value);
+    return fieldsOf(type, Object.fromEntries(value));
+  }
+  // These have no properties, so they would pass for a record of defaults.
+  if (!isPlainObject(value) && (typeof value !== 'object' || value === null ||
+      [Array.isArray, types.isPromise, types.isDate, types.isSet, types.isMap]
+        .some((is) => is(value)))) {
+    throw mismatch(type, value);
+  }
+  const fields = type[1];
+  const unknown = Object.keys(value).find((key, i) =>
+    key !== fields[i]?.name && !fields.some(({ name }) => name === key));
+  if (unknown !== undefined) throw new TypeError(`there is no field ${inspect(unknown)}`);
+  return value;
+}
+
+/** A field may be inherited or have a getter, but a method such as toString is not one. */
+function fieldOf(record, name) {
+  const item = record[name];
+  return typeof item === 'function' && !Object.hasOwn(record, name) ? undefined : item;
+}
+
+function writeRecord(fields, record) {
   const items = [];
   for (const member of fields) {
     const { name, type } = member;
-    const item = given.get(name);
-    given.delete(name);
-    const isOmitted = item === undefined || (item === null && type[0] !== 'optional' &&
-      type !== 'json');
+    const item = fieldOf(record, name);
+    const isOmitted = item === undefined || isStrayNull(member, item);
     if (!isOmitted || !canOmit(member)) items.push(name, within(name, () => write(type, item)));
   }
-  const [unknown] = given.keys();
-  if (given.size > 0) throw new TypeError(`there is no field ${inspect(unknown)}`);
   return new Pairs(items);
 }
 
-/** A value as encode() takes it. Throws a TypeError. */
+/** A value as encode() takes it, with records by name. Throws a TypeError. */
 function write(type, value) {
   const scalar = scalarOf(type);
   if (scalar) return writeScalar(type, value, scalar);
   const [kind, first, second] = type;
-  const isArray = Array.isArray(value);
   if (kind === 'optional') return (value ?? null) === null ? null : write(first, value);
-  if ((kind === 'list' && isArray) || (kind === 'set' && (isArray || types.isSet(value)))) {
-    return Array.from(value, (item) => write(first, item));
-  }
-  if (kind === 'tuple' && isArray && value.length === type.length - 1) {
-    return Array.from(value, (item, i) => write(type[i + 1], item));
-  }
-  if (kind === 'map' && (value instanceof Map || isPlainObject(value))) {
+  if (kind === 'record') return writeRecord(first, fieldsOf(type, value));
+  checkContainer(type, value);
+  if (kind === 'map') {
     return new Pairs(entriesOf(value).flatMap(([key, x]) => [write(first, key), write(second, x)]));
   }
-  if (kind === 'record' && typeof value === 'object' && value !== null && !isArray) {
-    return writeRecord(first, value);
-  }
-  throw mismatch(type, value);
+  return Array.from(value, (item, i) => write(kind === 'tuple' ? type[i + 1] : first, item));
 }
 
-function readRecord(fields, parsed, keepsUnknown) {
+function readRecord(fields, parsed, options) {
   const given = new Map(Array.from(parsed, ([name, item]) => [String(name), item]));
-  const entries = fields.map(({ name, type, default: fallback = null }) => {
+  // A reply may be older than a computed field, and a client must not invent its value.
+  const known =
+    fields.filter((each) => options?.computes || !each.computed || given.has(each.name));
+  const entries = known.map((member) => {
+    const { name, type, default: fallback = null } = member;
+    if (options?.computes && !given.has(name)) return [name, defaultOf(member)];
     const item = given.has(name) ? given.get(name) : fallback;
     given.delete(name);
-    return [name, read(type, item, keepsUnknown)];
+    return [name, read(type, item, options)];
   });
-  return Object.fromEntries(keepsUnknown ? [...entries, ...untyped([...given])] : entries);
+  return Object.fromEntries(options?.keepsUnknown ? [...entries, ...untyped([...given])] : entries);
 }
 
-/** The program's form of a parsed value. Throws a TypeError. */
-function read(type, parsed, keepsUnknown = false) {
+/**
+ * The program's form of a parsed value. Throws a TypeError. The options say whether it
+ * `keepsUnknown` fields, and whether it `computes` omitted ones, which only a service may do.
+ */
+function read(type, parsed, options) {
   const scalar = scalarOf(type);
   if (scalar) return scalar[1](convert(scalar[0], parsed, false));
-  const inner = (innerType, item) => read(innerType, item, keepsUnknown);
+  const inner = (innerType, item) => read(innerType, item, options);
   const [kind, first, second] = type;
   const [isArray, isMap] = [Array.isArray(parsed), parsed instanceof Pairs];
   if (kind === 'optional') return parsed === null ? null : inner(first, parsed);
   if (kind === 'list' && isArray) return parsed.map((item) => inner(first, item));
   if (kind === 'set' && isArray) return new Set(parsed.map((item) => inner(first, item)));
-  if (kind === 'record' && isMap) return readRecord(first, parsed, keepsUnknown);
+  if (kind === 'record' && isMap) return readRecord(first, parsed, options);
   if (kind === 'map' && isMap) {
     return new Map(Array.from(parsed, ([key, item]) => [inner(first, key), inner(second, item)]));
   }
@@ -202,23 +250,6 @@ function read(type, parsed, keepsUnknown = false) {
     return type.slice(1).map((part, i) => inner(part, named ? named.get(`_${i}`) : parsed[i]));
   }
   throw mismatch(type, parsed);
-}
-
-/** Adds the omitted fields to a value that write() has accepted, in place. */
-function complete(type, value) {
-  if (typeof type === 'string' || value === null || value === undefined) return;
-  const [kind, first, second] = type;
-  if (kind === 'optional') complete(first, value);
-  if (kind === 'list') for (const item of value) complete(first, item);
-  if (kind === 'tuple') value.forEach((item, i) => complete(type[i + 1], item));
-  if (kind === 'map') for (const [, item] of entriesOf(value)) complete(second, item);
-  for (const member of kind === 'record' && !(value instanceof Map) ? first : []) {
-    if (Object.hasOwn(value, member.name) && value[member.name] !== undefined) {
-      complete(member.type, value[member.name]);
-    } else {
-      Reflect.set(value, member.name, read(member.type, member.default ?? null));
-    }
-  }
 }
 
 /** A value of a push, which has no declared type, as encode() takes it. */
@@ -230,5 +261,5 @@ function writeUntyped(value) {
   return new Pairs(entriesOf(value).flat().map(writeUntyped));
 }
 
-module.exports = { complete, describe, describeFields, field, read, spell, spellDoc,
-  spellFields, within, write, writeUntyped };
+module.exports = { canOmit, checkContainer, defaultOf, describe, describeFields, field, fieldOf,
+  fieldsOf, isStrayNull, placed, read, spell, spellDoc, spellFields, within, write, writeUntyped };

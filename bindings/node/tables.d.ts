@@ -90,9 +90,12 @@ export interface FieldOptions {
   doc?: string;
 }
 
-/** A field or an argument with a default, former names or a doc comment. */
+/**
+ * A field or an argument with a default, former names or a doc comment. A function computes a
+ * field's default for each record.
+ */
 export function field<T extends Type>(type: T,
-  options: FieldOptions & { default: Input<Given<T>> }): Field<T, true>;
+  options: FieldOptions & { default: Input<Given<T>> | (() => Input<Given<T>>) }): Field<T, true>;
 export function field<T extends Type>(type: T, options: FieldOptions): Field<T, false>;
 
 /** A key; for a tuple key also its first element, or its leading elements. */
@@ -106,6 +109,7 @@ export interface Range<K> {
   stop?: Bound<K>;
   /** The beginning of a string key, or leading elements of a tuple key. */
   prefix?: Bound<K>;
+  /** From the highest key down. `start` is still the lower bound. */
   reverse?: boolean;
 }
 
@@ -118,7 +122,7 @@ export interface Table<K, R> extends Iterable<[Value<K>, Value<R>]> {
   at(key: Input<K>): Value<R>;
   set(key: Input<K>, row: Input<R>): void;
   delete(key: Input<K>): boolean;
-  clear(): void;
+  clear(range?: Range<K>): void;
   /** Scans are lazy, and a command may write during one. */
   keys(range?: Range<K>): IterableIterator<Value<K>>;
   values(range?: Range<K>): IterableIterator<Value<R>>;

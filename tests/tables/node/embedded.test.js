@@ -131,7 +131,7 @@ test('output continues, however it is written', () => {
   assert.deepEqual([status ?? signal, stdout], [0, 'aa\nbb\n'], `${signal} ${stdout} ${stderr}`);
 });
 
-test('a call that hangs or exits fails alone', async () => {
+test('a call that hangs, exits or awaits fails alone', async () => {
   const file = write('hangs.mjs', `import { command, query, table } from 'raftcs';
     export default class {
       static service = { id: 'org.test.hangs', timeoutMs: 1500 };
@@ -140,6 +140,8 @@ test('a call that hangs or exits fails alone', async () => {
         this.rows.set(how, 1);
         if (how === 'hang') Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
         if (how === 'exit') process.exit(1);
+        if (how === 'await') [1].forEach(async (n) => this.rows.set('late', await n));
+        if (how === 'reject') [1].forEach(async () => this.rows.at('none'));
       });
       keys = query({ result: ['list', 'str'] }, () => [...this.rows.keys()]);
     }`);
@@ -148,6 +150,8 @@ test('a call that hangs or exits fails alone', async () => {
     await assert.rejects(hangs.put('exit'),
       { code: 'PLUGIN_FAILED', message: /thread has exited/ });
     await assert.rejects(hangs.put('hang'), { code: 'PLUGIN_FAILED', message: /deadline of 1500/ });
+    await assert.rejects(hangs.put('await'), { code: 'PLUGIN_FAILED', message: /an await/ });
+    await assert.rejects(hangs.put('reject'), { code: 'PLUGIN_FAILED', message: /no key 'none'/ });
     await hangs.put('fine');
     assert.deepEqual(await hangs.keys(), ['fine']);
   });
@@ -265,10 +269,12 @@ test('clients convert values, and leave defaults to the service', async () => {
       [{ when, gone: 3 }, 1n]);
     await assert.rejects(client.service('shop').order({ when: 5 }), /when: expected/);
   });
-  const next = shop("gift: field('bool', { default: false })", "note: ['optional', 'str']");
+  const next = shop("gift: field('bool', { default: false })",
+    "note: ['optional', 'str'], id: field('int', { default: () => 7 })");
   await withNode('shop', [next], async (client) => {
     first[0].note = null;
     assert.deepEqual(await client.service('shop', { name: 'once' }).order({ when }), first);
+    first[0].id = 7; // the first reply is older than this computed field
     assert.deepEqual(await client.service('shop').order({ when }, undefined, true), first);
     assert.equal((await client.service('shop').order({ when }, null))[1], null);
   });

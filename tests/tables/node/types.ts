@@ -10,6 +10,9 @@ declare function is<Expected>(): <Actual>(value: Actual, ...ok: Same<Expected, A
 const Account = { owner: 'str', cents: field('int', { default: 0 }), note: ['optional', 'str'],
   state: field(['enum', ['open', 'shut']], { default: 'open' }) } as const;
 type Account = Value<typeof Account>;
+field('timestamp', { default: () => new Date() });
+// @ts-expect-error: it computes another type
+field('timestamp', { default: Date.now });
 enum Colour { Red = 'red', Blue = 'blue' }
 
 class Bank {

@@ -1,0 +1,129 @@
+// table_codec.js: converts keys, rows and results by position, with functions built once per type.
+//
+// Scalars and sets other than the most common ones are left to table_values.js.
+'use strict';
+
+const { Writer, encode, entriesOf, isPlainObject, isText } = require('./msgpack.js');
+const { INTEGERS, isBasicScalar } = require('./service_types.js');
+const { canOmit, checkContainer, defaultOf, fieldOf, fieldsOf, isStrayNull, placed, read, write } =
+  require('./table_values.js');
+
+/** A function from a parsed value, which the library has checked, to the program's form. */
+function decoderOf(type) {
+  if (isBasicScalar(type) && type !== 'bytes') return (parsed) => parsed;
+  const [kind, ...parts] = Array.isArray(type) ? type : [];
+  if (kind === 'record') return recordDecoderOf(parts[0]);
+  if (!['optional', 'list', 'tuple', 'map'].includes(kind)) return (parsed) => read(type, parsed);
+  const decoders = parts.map(decoderOf);
+  const [first, second] = decoders;
+  if (kind === 'optional') return (parsed) => (parsed === null ? null : first(parsed));
+  if (kind === 'list') return (parsed) => parsed.map(first);
+  if (kind === 'tuple') return (parsed) => parsed.map((item, i) => decoders[i](item));
+  return (parsed) => new Map(Array.from(parsed, ([key, item]) => [first(key), second(item)]));
+}
+
+function recordDecoderOf(fields) {
+  const decoders = fields.map(({ type }) => decoderOf(type));
+  const blank = Object.fromEntries(fields.map(({ name }) => [name, null]));
+  return (parsed) => {
+    const record = { ...blank };
+    for (let i = 0; i < fields.length; i++) record[fields[i].name] = decoders[i](parsed[i]);
+    return record;
+  };
+}
+
+/** An encoded value, and how it differs from the value that the program gave. */
+class Encoding extends Writer {
+  defaults = []; // { record, member, item } for each omitted field
+  isDoubtful = false; // it has undefined for a field, or an object for a map
+
+  constructor(isRow) {
+    super(true, isRow ? 256 : 32);
+    this.isRow = isRow;
+  }
+}
+
+function scalarEncoderOf(type) {
+  const general = (out, value) => out.raw(encode(write(type, value)));
+  if (type === 'str') return (out, x) => (isText(x) ? out.text(x) : general(out, x));
+  if (!INTEGERS.has(type)) return general;
+  const [low, end] = INTEGERS.get(type);
+  return (out, value) => {
+    if (Number.isSafeInteger(value) && value >= low && value < end) out.integer(value);
+    else general(out, value);
+  };
+}
+
+function recordEncoderOf(type) {
+  const fields = type[1];
+  const encoders = fields.map((member) => encoderOf(member.type));
+  return (out, value) => {
+    const record = fieldsOf(type, value);
+    out.array(fields.length);
+    for (let i = 0; i < fields.length; i++) {
+      const member = fields[i];
+      let item = fieldOf(record, member.name);
+      if ((item === undefined || (!out.isRow && isStrayNull(member, item))) && canOmit(member)) {
+        item = defaultOf(member);
+        out.defaults.push({ record, member, item });
+        out.isDoubtful ||= member.name in record;
+      }
+      try {
+        encoders[i](out, item);
+      } catch (error) {
+        throw placed(member.name, error);
+      }
+    }
+  };
+}
+
+/** A function that appends a value to an Encoding, or throws a TypeError. */
+function encoderOf(type) {
+  const [kind, ...parts] = Array.isArray(type) ? type : [];
+  if (kind === 'record') return recordEncoderOf(type);
+  if (!['optional', 'list', 'tuple', 'map'].includes(kind)) return scalarEncoderOf(type);
+  const encoders = parts.map(encoderOf);
+  const [first, second] = encoders;
+  if (kind === 'optional') return (out, x) => ((x ?? null) === null ? out.null() : first(out, x));
+  if (kind === 'map') {
+    return (out, value) => {
+      const entries = entriesOf(checkContainer(type, value));
+      out.isDoubtful ||= isPlainObject(value);
+      out.map(entries.length);
+      for (const [key, item] of entries) {
+        first(out, key);
+        second(out, item);
+      }
+    };
+  }
+  return (out, value) => {
+    out.array(checkContainer(type, value).length);
+    for (let i = 0; i < value.length; i++) encoders[kind === 'list' ? 0 : i](out, value[i]);
+  };
+}
+
+class Codec {
+  #encoder;
+  #isRow;
+
+  /** `place` begins each error message. In a row, null never stands for a default. */
+  constructor(type, place, { isRow = false } = {}) {
+    this.type = type;
+    this.place = place;
+    this.decode = decoderOf(type);
+    this.#encoder = encoderOf(type);
+    this.#isRow = isRow;
+  }
+
+  encode(value) {
+    const out = new Encoding(this.#isRow);
+    try {
+      this.#encoder(out, value);
+    } catch (error) {
+      throw placed(this.place, error);
+    }
+    return out;
+  }
+}
+
+module.exports = { Codec };

@@ -1,0 +1,96 @@
+// table_doubts.js: recognizes valid code and values that probably lose data.
+'use strict';
+
+const { inspect, isDeepStrictEqual } = require('node:util');
+const { entriesOf, isPlainObject } = require('./msgpack.js');
+const { defaultOf, fieldOf, fieldsOf } = require('./table_values.js');
+
+const GENERATED_UUID = /^[\da-f]{8}-[\da-f]{4}-[147][\da-f]{3}-[89ab][\da-f]{3}-[\da-f]{12}$/i;
+const PRIVATE_UPDATE = /(?:\+\+|--)this\.(#\w+)|this\.(#\w+)\s*(?:\+\+|--|[-+*]=)/g;
+const PRIVATE_WRITE = /this\.(#\w+)(?:(?:\[.*?\]|\.\w+)*\s*=(?!=)|\.(?:push|set|add)\()/g;
+const STATE_CHECK_PERIOD = 256; // in commands
+
+/** Compares a valid value with the one that it replaces. Throws a TypeError, or calls `warn`. */
+function checkReplacement(type, before, after, place, warn) {
+  if (typeof type === 'string' || [before, after].some((x) => (x ?? null) === null)) return;
+  const [kind, first, second] = type;
+  if (kind === 'optional') {
+    checkReplacement(first, before, after, place, warn);
+  } else if ((kind === 'list' || kind === 'tuple') && before.length === after.length) {
+    before.forEach((item, i) =>
+      checkReplacement(kind === 'list' ? first : type[i + 1], item, after[i], place, warn));
+  } else if (kind === 'map') {
+    const entries = new Map(entriesOf(after));
+    if (isPlainObject(after) && ![...before.keys()].every((key) => entries.has(key))) {
+      warn(`${place}: an object replaces a Map and lacks some of its entries. { ...map } and ` +
+        'JSON.stringify() copy no entries; use new Map(map)');
+    }
+    before.forEach((item, key) => checkReplacement(second, item, entries.get(key), place, warn));
+  } else if (kind === 'record') {
+    const record = fieldsOf(type, after);
+    for (const member of first) {
+      const { name } = member;
+      const item = fieldOf(record, name);
+      const fallback = item === undefined && Object.hasOwn(record, name) ? defaultOf(member) : null;
+      if (fallback !== null && !isDeepStrictEqual(fallback, before[name])) {
+        throw new TypeError(`${place}: ${name}: undefined would replace the stored value with ` +
+          'the default. Assign a value, or leave the field as it is');
+      }
+      checkReplacement(member.type, before[name], item, `${place}: ${name}`, warn);
+    }
+  }
+}
+
+/** Whether a default is a generated UUID, or a time since this process started. */
+function looksComputed(value) {
+  const ageMaxMs = 1000 * (process.uptime() + 2);
+  const isRecent = (ms) => Math.abs(Date.now() - ms) <= ageMaxMs;
+  if (typeof value === 'number') return isRecent(value) || isRecent(1000 * value);
+  return typeof value === 'string' && (GENERATED_UUID.test(value) || isRecent(Date.parse(value)));
+}
+
+/** Warnings about defaults such as `new Date()`, of which the binding sees only the value. */
+function defaultWarnings(type, place) {
+  if (!Array.isArray(type) || type[0] === 'enum') return [];
+  if (type[0] !== 'record') return type.slice(1).flatMap((part) => defaultWarnings(part, place));
+  return type[1].flatMap((member) => {
+    const path = `${place}.${member.name}`;
+    if (!looksComputed(member.default)) return defaultWarnings(member.type, path);
+    return `the default of '${path}' looks like a new UUID or the current time, but is computed ` +
+      'only once. To compute it for each value, write { default: () => ... }';
+  });
+}
+
+const stateWarning = (name) => `the service changes its member '${name}', which is not ` +
+  'replicated or rolled back, and is lost at a deployment or failover. Keep state in a table';
+
+/** Only the source shows #private fields. The constructor may initialize them. */
+function privateStateWarnings(Class, methods) {
+  const found = [...String(Class).matchAll(PRIVATE_UPDATE),
+    ...methods.join('\n').matchAll(PRIVATE_WRITE)];
+  return [...new Set(found.map((match) => match[1] ?? match[2]))].map(stateWarning);
+}
+
+/** Notices changes inside the members of a service. They may be caches, so they are not refused. */
+class StateWatch {
+  #unchanged;
+  #commands = 0;
+
+  /** Takes pairs of a name and a value. */
+  constructor(members) {
+    this.#unchanged = new Set(members.filter(([, value]) => typeof value === 'object')
+      .map(([name, value]) => ({ name, value, text: inspect(value) })));
+  }
+
+  /** A change lasts, so after the first commands an occasional look is enough. */
+  afterCommand(warn) {
+    if (++this.#commands > STATE_CHECK_PERIOD && this.#commands % STATE_CHECK_PERIOD !== 0) return;
+    for (const member of this.#unchanged) {
+      if (inspect(member.value) === member.text) continue;
+      this.#unchanged.delete(member);
+      warn(stateWarning(member.name));
+    }
+  }
+}
+
+module.exports = { StateWatch, checkReplacement, defaultWarnings, privateStateWarnings };

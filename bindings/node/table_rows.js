@@ -1,0 +1,193 @@
+// table_rows.js: the rows of one table during one call, kept as docs/extend/row-contract.md says.
+'use strict';
+
+const { txn } = require('./library.js');
+const { Reader, STATE_DEPTH_MAX, encode, parse } = require('./msgpack.js');
+const { Codec } = require('./table_codec.js');
+const { checkReplacement } = require('./table_doubts.js');
+const { spell, within, write } = require('./table_values.js');
+
+const FETCH = { KEYS: 1, ROWS: 2, BOTH: 3 };
+const ORIGIN_UNKNOWN = 0; // any object that was not read may be a copy, as from { ...row }
+const BATCH_GROWTH = 4;
+const BATCH_ROWS_MAX = 1024;
+
+const isObject = (value) => typeof value === 'object' && value !== null;
+const note = (text) => txn.note(Buffer.from(text));
+
+/** What all calls share about a table. */
+function layoutOf(name, number, { key, row }) {
+  return { name, number,
+    key: new Codec(key, `a key of table '${name}'`),
+    row: new Codec(row, `a row of table '${name}'`, { isRow: true }),
+    // The library encodes some values, such as JSON numerals, differently.
+    hasOtherForms: /\b(json|set)\b/.test(spell(row)),
+    // Two different values may be the same key.
+    hasAliases: [key].flat().some((part) => ['decimal', 'uuid', 'timestamp'].includes(part)) };
+}
+
+class Rows {
+  #call;
+  #tracked = new Map(); // by key: { key, row, stored, isConstant } of rows that may change in place
+  #writes = 0; // a change outdates the batches of scans
+
+  constructor(call, layout) {
+    this.#call = call;
+    this.layout = layout;
+  }
+
+  #encodeKey(key) {
+    return this.layout.key.encode(key).take();
+  }
+
+  /** The bound of a tuple key may be a shorter tuple, or its first element. */
+  #encodeBound(bound) {
+    const { type, place } = this.layout.key;
+    if (bound === undefined || bound === null) return undefined;
+    if (type[0] !== 'tuple') return this.#encodeKey(bound);
+    const elements = Array.isArray(bound) ? bound : [bound];
+    return within(place, () => encode(write(type.slice(0, 1 + elements.length), elements)));
+  }
+
+  #decode(stored) {
+    return this.layout.row.decode(parse(stored, STATE_DEPTH_MAX));
+  }
+
+  /** Equal for all forms of one key. A missing row may have none. */
+  #identify(key) {
+    const { number, hasAliases } = this.layout;
+    if (!hasAliases) return key.toString('latin1');
+    return txn.has(number, key) && txn.fetch(number, FETCH.KEYS, 1, key).values.toString('latin1');
+  }
+
+  #put(key, row, encoding, origin) {
+    const replaced = encoding.isDoubtful && this.#tracked.get(this.#identify(key));
+    if (replaced) {
+      const { type, place } = this.layout.row;
+      checkReplacement(type, this.#decode(replaced.stored), row, place, note);
+    }
+    txn.put(this.layout.number, key, encoding.take(), origin);
+    this.#writes++;
+    this.#call.fillIn(encoding.defaults);
+  }
+
+  #storeIfChanged({ key, row, stored }) {
+    const encoding = this.layout.row.encode(row);
+    const bytes = encoding.take();
+    if (bytes.equals(stored)) return;
+    if (this.layout.hasOtherForms &&
+        bytes.equals(this.layout.row.encode(this.#decode(stored)).take())) return;
+    this.#put(key, row, encoding, ORIGIN_UNKNOWN); // it continues the row that it replaces
+  }
+
+  writeBack() {
+    for (const entry of this.#tracked.values()) this.#storeIfChanged(entry);
+  }
+
+  /** Within a command, a row is the same object each time. */
+  #track(id, key, stored, parsed, origin) {
+    const known = this.#tracked.get(id);
+    if (known?.isConstant) {
+      // A frozen constant is read as a copy that can change. Its parts may have changed already.
+      this.#storeIfChanged(known);
+      this.#tracked.delete(id);
+      return this.#find(key);
+    }
+    const row = known ? known.row : this.layout.row.decode(parsed);
+    if (!isObject(row)) return row;
+    if (!known) this.#tracked.set(id, { key, row, stored, isConstant: false });
+    if (origin !== ORIGIN_UNKNOWN) this.#call.setOrigin(row, origin);
+    return row;
+  }
+
+  #find(key) {
+    const stored = txn.get(this.layout.number, key);
+    if (!stored) return undefined;
+    if (this.#call.isQuery) return this.#decode(stored);
+    return this.#track(this.#identify(key), key, stored, parse(stored, STATE_DEPTH_MAX),
+      stored.origin ?? ORIGIN_UNKNOWN);
+  }
+
+  count() {
+    return txn.count(this.layout.number);
+  }
+
+  has(key) {
+    return txn.has(this.layout.number, this.#encodeKey(key)) !== undefined;
+  }
+
+  get(key) {
+    return this.#find(this.#encodeKey(key));
+  }
+
+  set(given, row) {
+    const key = this.#encodeKey(given);
+    const encoding = this.layout.row.encode(row);
+    this.#put(key, row, encoding, this.#call.originOf(row) ?? ORIGIN_UNKNOWN);
+    if (isObject(row)) {
+      this.#tracked.set(this.#identify(key),
+        { key, row, stored: encoding.take(), isConstant: Object.isFrozen(row) });
+    } else {
+      this.#forget(key);
+    }
+  }
+
+  #forget(key) {
+    if (this.#tracked.size > 0) this.#tracked.delete(this.#identify(key));
+  }
+
+  delete(given) {
+    const key = this.#encodeKey(given);
+    this.#forget(key);
+    this.#writes++;
+    return txn.erase(this.layout.number, key) !== undefined;
+  }
+
+  /** An iterator of keys, rows or pairs of both, as `parts` says. */
+  scan(parts, range = {}) {
+    const { start, stop, prefix, reverse = false, ...unknown } = range;
+    if (!isObject(range) || range instanceof Date || Object.keys(unknown).length > 0) {
+      throw new TypeError('a scan takes { start, stop, prefix, reverse }');
+    }
+    const bounds = [start, stop, prefix].map((bound) => this.#encodeBound(bound));
+    return this.#steps(parts, [...bounds, reverse ? 1 : 0]);
+  }
+
+  * #steps(parts, range) {
+    const { isQuery } = this.#call.checkRunning();
+    const flags = isQuery ? parts : parts | FETCH.KEYS;
+    let after;
+    for (let rowsMax = 1; ;) {
+      const batch = txn.fetch(this.layout.number, flags, rowsMax, ...range, after);
+      if (!batch) return;
+      const reader = new Reader(batch.values, true);
+      const writes = this.#writes;
+      after = batch.lastKey;
+      for (let i = 0; i < batch.count && writes === this.#writes; i++) {
+        const keyAt = reader.at;
+        const key = flags & FETCH.KEYS ? reader.value() : undefined;
+        if (flags & FETCH.KEYS) after = batch.values.subarray(keyAt, reader.at);
+        if (parts === FETCH.KEYS) {
+          yield this.layout.key.decode(key);
+        } else {
+          const row = this.#rowOfBatch(batch, i, reader, after);
+          yield parts === FETCH.ROWS ? row : [this.layout.key.decode(key), row];
+        }
+        this.#call.checkRunning();
+      }
+      if (writes !== this.#writes) rowsMax = 1;
+      else if (batch.hasEnded) return;
+      else rowsMax = Math.min(rowsMax * BATCH_GROWTH, BATCH_ROWS_MAX);
+    }
+  }
+
+  #rowOfBatch({ values, firstOrigin }, i, reader, key) {
+    const rowAt = reader.at;
+    const parsed = reader.value();
+    if (this.#call.isQuery) return this.layout.row.decode(parsed);
+    return this.#track(key.toString('latin1'), key, values.subarray(rowAt, reader.at), parsed,
+      firstOrigin && firstOrigin + i);
+  }
+}
+
+module.exports = { FETCH, Rows, layoutOf, note };

@@ -15,11 +15,15 @@
 #ifndef RAFTCS_TABLES_HPP
 #define RAFTCS_TABLES_HPP
 
+#include <cxxabi.h>
+
+#include <cstdlib>
 #include <iterator>
 #include <vector>
 
 #include "raftcs_service.hpp"
-#include "raftcs_value_types.hpp"
+#include "raftcs_table_copy.hpp"
+#include "raftcs_table_declarations.hpp"
 
 // Lists the tables of a service. Their names are stored.
 #define RAFTCS_TABLES(...)                                                        \
@@ -27,23 +31,7 @@
   auto raftcs_tables() { return std::tie(__VA_ARGS__); }
 
 namespace raftcs {
-
-// In a record: static constexpr raftcs::Renamed kRenamed[] = {{"holder", "owner"}};
-struct Renamed {
-  std::string_view name, former_name;
-};
-
-// In a record: static constexpr raftcs::Doc kDocs[] = {{"holder", "Who may withdraw."}};
-struct Doc {
-  std::string_view name, text;
-};
-
 namespace detail::typed {
-
-template <class T>
-std::string packed(const T& value) {
-  return std::move(Encoder<Use::call>().put(value).bytes);
-}
 
 // Equal keys must have equal bytes, or a command could change two copies of one row.
 template <class T>
@@ -56,102 +44,70 @@ decltype(auto) canonical_key(const T& key) {
     return key;
 }
 
-// Requires: the library has checked the value against the type.
-template <class T>
-T unpacked(raftcs_packed_t from) {
-  thread_local msgpack::zone zone;
-  zone.clear();
-  T value{};
-  const auto parsed = parse({static_cast<const char*>(from.data), from.len}, zone);
-  if (!parsed || !Decoder<Use::call>().get(*parsed, value))
-    throw std::range_error(
-        "a time or a duration does not fit its std::chrono type exactly; use raftcs::Timestamp or "
-        "std::chrono::nanoseconds");
-  return value;
-}
-
-template <class T>
-constexpr bool is_key_part() {
-  if constexpr (Formatted<T>)
-    return !std::is_same_v<T, float> && !std::is_same_v<T, Json>;
-  else
-    return Integer<T> || std::is_enum_v<T> || std::is_same_v<T, std::string> ||
-           std::is_same_v<T, Bytes>;
-}
-template <class T>
-inline constexpr bool kIsKey = is_key_part<T>();
-template <class... Ts>
-inline constexpr bool kIsKey<std::tuple<Ts...>> = (is_key_part<Ts>() && ...);
-template <class A, class B>
-inline constexpr bool kIsKey<std::pair<A, B>> = kIsKey<std::tuple<A, B>>;
-
-inline std::string declared_doc(std::string_view doc) {
-  std::string text;
-  for (const char c : doc) {
-    if (c == '"' || c == '\\' || c == '\n') text += '\\';
-    text += c == '\n' ? 'n' : c;
+// Notes the type and the message of the exception that is being handled, and those of its causes.
+[[gnu::cold]] inline void note_exception(raftcs_txn_t* txn, std::string line) {
+  if (const std::type_info* const type = abi::__cxa_current_exception_type()) {
+    char* const name = abi::__cxa_demangle(type->name(), nullptr, nullptr, nullptr);
+    line += name != nullptr ? name : type->name();
+    std::free(name);
   }
-  return doc.empty() ? text : " @\"" + text + '"';
-}
-
-// A field has no default if its initial value is invalid, as that of year_month_day is.
-template <class T>
-std::string declared_default(const T& initial) {
   try {
-    std::string text = " = #";
-    for (const char byte : packed(initial)) append_hex(text, static_cast<uint8_t>(byte));
-    return text;
-  } catch (const std::out_of_range&) {
-    return {};
+    throw;
+  } catch (const std::exception& error) {
+    line.append(": ").append(error.what());
+  } catch (...) {  // It has no message.
+  }
+  txn->note(txn, line.data(), line.size());
+  try {
+    throw;
+  } catch (const std::nested_exception& outer) {
+    try {
+      if (outer.nested_ptr()) outer.rethrow_nested();
+    } catch (...) {
+      note_exception(txn, "caused by ");
+    }
+  } catch (...) {  // It has no cause.
   }
 }
 
-// A type as the library reads it: with the defaults, former names and doc comments of fields.
-template <class T>
-std::string declared() {
-  std::string text;
-  if constexpr (Formatted<T>) {
-    text = Format<T>::declared();
-  } else if constexpr (std::is_enum_v<T>) {
-    text = declared<std::underlying_type_t<T>>();
-  } else if constexpr (Sequence<T> || kIs<T, std::optional>) {
-    using Item = typename T::value_type;
-    text = !Sequence<T> ? "optional[" : kIs<T, std::set> && kIsKey<Item> ? "set[" : "list[";
-    text += declared<Item>() + "]";
-  } else if constexpr (kIs<T, std::map>) {
-    text = "map[" + declared<typename T::key_type>() + ", " + declared<typename T::mapped_type>() +
-           "]";
-  } else if constexpr (Tuple<T>) {
-    std::apply([&]<class... Ts>(const Ts&...) { ((text += ", " + declared<Ts>()), ...); }, T{});
-    text = "(" + text.substr(2) + ")";
-  } else if constexpr (Record<T>) {
-    const T sample{};
-    for_each_field(sample, [&]<class F>(std::string_view name, const F& initial) {
-      (text += text.empty() ? "" : ", ") += name;
-      if constexpr (requires { T::kRenamed; })
-        for (const Renamed& each : T::kRenamed)
-          if (each.name == name) (text += " was ") += each.former_name;
-      text += ": " + declared<F>() + declared_default(initial);
-      if constexpr (requires { T::kDocs; })
-        for (const Doc& each : T::kDocs)
-          if (each.name == name) text += declared_doc(each.text);
-    });
-    text = "{" + text + "}";
-  } else {
-    TypeWriter scalar;
-    scalar.type<T>();
-    text = scalar.text;
+[[gnu::noinline]] inline raftcs_status_t run_method(raftcs_txn_t* txn,
+                                                    void (*method)(TableCall&)) noexcept {
+  const auto fail = [txn](const char* reason) { return txn->fail(txn, reason, strlen(reason)); };
+  const auto fail_with_note = [&](const char* reason) {
+    try {
+      note_exception(txn, "it threw ");
+    } catch (const std::bad_alloc&) {  // The reason is enough.
+    }
+    return fail(reason);
+  };
+  if (!RAFTCS_TXN_HAS_ROWS(txn))
+    return fail("this service needs a libraftcs after release 0.5; upgrade the library");
+  try {
+    TableCall call(txn);
+    method(call);
+    return RAFTCS_OK;
+  } catch (const Refused& refusal) {
+    return txn->refuse(txn, refusal.code(), refusal.what(), strlen(refusal.what()));
+  } catch (const std::exception& error) {
+    return fail_with_note(error.what());
+  } catch (...) {
+    return fail_with_note("it threw something that is not a std::exception");
   }
-  return text;
 }
+
+// Its address identifies a type.
+template <class T>
+struct __attribute__((visibility("hidden"))) TypeTag {
+  static inline char tag = 0;
+};
 
 }  // namespace detail::typed
 
 // An ordered map. A key is a string, raftcs::Bytes, an integer, a value type that has an order, or
 // a std::tuple of those.
 //
-// A command may change a row through the references that at() and [] return. Everything else
-// returns constant copies, so that no change can get lost.
+// A command may change a row through the references that at() and [] return. They stay valid until
+// the method returns, even if the row is erased. get() and scan() give copies.
 template <class Key, class Row>
 class Table {
  public:
@@ -159,179 +115,188 @@ class Table {
 
   Table() = default;
   Table(const Table&) = delete;
+  Table& operator=(const Table&) = delete;
 
-  const std::optional<Row> get(const Key& key) const { return find(raw_key(key)); }
-  bool contains(const Key& key) const {
-    const std::string raw = raw_key(key);
-    return detail::typed::check_txn(txn()->get(txn_, number_, raw.data(), raw.size(), nullptr));
+  const std::optional<Row> get(const Key& key) const {
+    std::optional<Row> row;
+    const Found found = raw_.find(raw_key(key));
+    if (found.exists()) detail::typed::read_row(found, detail::typed::emplace_initial(row));
+    return row;
   }
+  // The result is a std::optional<Row> too.
+  detail::typed::CopyOf<Row> get(const Key& key) {
+    if constexpr (std::is_const_v<detail::typed::CopyOf<Row>>)
+      return std::as_const(*this).get(key);
+    else
+      return {raw_, raw_key(key)};
+  }
+  bool contains(const Key& key) const { return raw_.contains(raw_key(key)); }
   // Both throw std::out_of_range if there is no such row.
-  const Row at(const Key& key) const {
-    std::optional<Row> row = get(key);
-    if (!row) missing();
-    return std::move(*row);
+  const Row& at(const Key& key) const {
+    const std::string_view raw = raw_key(key);
+    const Found found = raw_.find(raw);
+    if (!found.exists()) raw_.throw_missing();
+    if (const auto* kept = raw_.find_snapshot(raw, found))
+      return static_cast<const Held*>(kept)->row;
+    Held& held = make_held();
+    detail::typed::read_row(found, held.row);
+    raw_.keep_snapshot(held, raw, found);
+    return held.row;
   }
-  Row& at(const Key& key) { return track(raw_key(key), false); }
+  Row& at(const Key& key) { return track(key, false).row; }
   // Inserts a default row if there is none.
-  Row& operator[](const Key& key) { return track(raw_key(key), true); }
+  Row& operator[](const Key& key) { return track(key, true).row; }
 
   void put(const Key& key, const Row& row) {
-    const std::string raw = raw_key(key);
-    std::string stored = detail::typed::packed(row);
-    write(raw, stored);
-    if (const auto at = tracked_.find(raw); at != tracked_.end())
-      at->second = {row, std::move(stored)};
+    const std::string_view bytes = raw_.call().rows.encode(row);
+    if (auto* const tracked = raw_.put(raw_key(key), bytes, std::addressof(row)))
+      static_cast<Held*>(tracked)->row = row;
   }
-  bool erase(const Key& key) {  // false: there was no such row
-    const std::string raw = raw_key(key);
-    tracked_.erase(raw);
-    return detail::typed::check_txn(txn()->erase(txn_, number_, raw.data(), raw.size()));
+  // False: there was no such row.
+  bool erase(const Key& key) { return raw_.erase(raw_key(key)); }
+
+  // Both also move the stored fields that this code lacks, and throw std::out_of_range for a
+  // missing row. They copy the keys, which may be members of the rows.
+  void swap(Key a, Key b) {
+    Held& first = track(a, false);
+    Held& second = track(b, false);
+    raw_.ensure_origin(first);
+    raw_.ensure_origin(second);
+    const detail::typed::RowCopy<Row> copy(raw_, first.key);
+    put(a, second.row);
+    put(b, *copy);
   }
-  size_t size() const {
-    uint64_t count = 0;
-    detail::typed::check_txn(txn()->count(txn_, number_, &count));
-    return count;
+  // Replaces any row of the key `to`.
+  void rename(Key from, Key to) {
+    Held& held = track(from, false);
+    if (held.key == raw_key(to)) return;
+    raw_.ensure_origin(held);
+    put(to, held.row);
+    erase(from);
   }
+
+  size_t size() const { return raw_.size(); }
   bool empty() const { return size() == 0; }
 
   // for (const auto& [key, row] : table.scan().prefix("ann").reversed())
-  Scan scan() const { return Scan(*this); }
+  Scan scan() const { return Scan(raw_); }
 
  private:
   template <class>
   friend class TableService;
-  struct Tracked {
-    Row row;
-    std::string stored;
-  };
+  using Found = detail::typed::RawTable::Found;
+  using Held = detail::typed::Held<Row>;
 
-  static std::string raw_key(const Key& key) {
-    return detail::typed::packed(detail::typed::canonical_key(key));
+  void attach(detail::typed::TableCall& call, uint32_t number, std::string_view name) {
+    raw_.attach(&call, number, name, &detail::typed::TypeTag<Row>::tag);
   }
-  static std::string declaration() {
-    return detail::typed::declared<Key>() + " -> " + detail::typed::declared<Row>();
+  [[gnu::cold]] static void declare(std::string& name, detail::typed::Declarer& declarer) {
+    const std::string place = "table '" + name + "'";
+    name.append(": ").append(declarer.type<Key>(place));
+    name.append(" -> ").append(declarer.type<Row>(place));
   }
-  raftcs_txn_t* txn() const {
-    if (txn_ == nullptr)
-      throw std::logic_error("a table works only inside a method, and if RAFTCS_TABLES lists it");
-    return txn_;
+  // Valid until the next key is encoded.
+  std::string_view raw_key(const Key& key) const {
+    return raw_.call().keys.encode(detail::typed::canonical_key(key));
   }
-  [[noreturn]] void missing() const {
-    throw std::out_of_range("table '" + std::string(name_) + "' has no such key");
+  Held& make_held() const {
+    detail::typed::TableCall& call = raw_.call();
+    Held* const held = new Held;
+    call.own(held);
+    return *held;
   }
-  Row current(const std::string& key, raftcs_packed_t stored) const {
-    const auto at = tracked_.find(key);
-    return at != tracked_.end() ? at->second.row : detail::typed::unpacked<Row>(stored);
-  }
-  std::optional<Row> find(const std::string& key) const {
-    raftcs_packed_t stored{};
-    if (!detail::typed::check_txn(txn()->get(txn_, number_, key.data(), key.size(), &stored)))
-      return std::nullopt;
-    return current(key, stored);
-  }
-  void write(const std::string& key, const std::string& row) {
-    detail::typed::check_txn(
-        txn()->put(txn_, number_, key.data(), key.size(), row.data(), row.size()));
-  }
-  Row& track(const std::string& key, bool inserts) {
-    if (const auto at = tracked_.find(key); at != tracked_.end()) return at->second.row;
-    std::optional<Row> row = find(key);
-    if (!row && !inserts) missing();
-    const bool is_new = !row;
-    if (is_new) row.emplace(Row{});
-    std::string stored = detail::typed::packed(*row);
-    if (is_new) write(key, stored);
-    return tracked_.emplace(key, Tracked{std::move(*row), std::move(stored)}).first->second.row;
-  }
-  void write_back() {
-    for (const auto& [key, tracked] : tracked_)
-      if (const std::string now = detail::typed::packed(tracked.row); now != tracked.stored)
-        write(key, now);
+  Held& track(const Key& key, bool inserts) {
+    const std::string_view raw = raw_key(key);
+    raw_.call().settle_loans(&raw_, raw);
+    const Found found = raw_.find(raw);
+    if (found.tracked != nullptr) return *static_cast<Held*>(found.tracked);
+    if (!found.exists() && !inserts) raw_.throw_missing();
+    Held& held = make_held();
+    const bool is_verbatim = found.exists() && detail::typed::read_row(found, held.row);
+    raw_.track(held, raw, found, is_verbatim);
+    return held;
   }
 
-  raftcs_txn_t* txn_ = nullptr;
-  uint32_t number_ = 0;
-  std::string_view name_;
-  std::map<std::string, Tracked> tracked_;  // by encoded key
+  mutable detail::typed::RawTable raw_;
 };
 
 // A range of keys and rows. The table may change while it is walked.
 template <class Key, class Row>
 class Table<Key, Row>::Scan {
+  using Range = detail::typed::ScanRange;
+
  public:
   // For a tuple key, each takes the leading elements. For a string key, a prefix is its beginning.
   template <class... Parts>
   Scan from(const Parts&... parts) const {  // inclusive
-    return with(&Scan::start_, parts...);
+    return with(&Range::start, parts...);
   }
   template <class... Parts>
   Scan until(const Parts&... parts) const {  // exclusive
-    return with(&Scan::stop_, parts...);
+    return with(&Range::stop, parts...);
   }
   template <class... Parts>
   Scan prefix(const Parts&... parts) const {
-    return with(&Scan::prefix_, parts...);
+    return with(&Range::prefix, parts...);
   }
+  // from() is still the lower bound.
   Scan reversed() const {
     Scan other = *this;
-    other.is_reversed_ = !is_reversed_;
+    other.range_.is_reversed = !range_.is_reversed;
     return other;
   }
 
+  // It may outlive its Scan.
   class Iterator {
    public:
     using value_type = std::pair<Key, Row>;
     using difference_type = std::ptrdiff_t;
-    const value_type& operator*() const { return *item_; }
-    const value_type* operator->() const { return &*item_; }
-    Iterator& operator++() { return item_ = scan_->step(&key_), *this; }
+
+    Iterator() = default;
+    const value_type& operator*() const { return item_; }
+    const value_type* operator->() const { return &item_; }
+    [[gnu::noinline]] Iterator& operator++() {
+      const char* const next = cursor_.peek();
+      has_item_ = next != nullptr;
+      if (!has_item_) return *this;
+      detail::typed::RowReader reader(next);
+      reader.get(item_.first);
+      const char* const key_end = reader.position();
+      reader.get(item_.second);
+      if (const auto* tracked = cursor_.advance(key_end, reader.position(), &item_.second))
+        item_.second = static_cast<const Held*>(tracked)->row;
+      return *this;
+    }
     void operator++(int) { ++*this; }
-    bool operator==(std::default_sentinel_t) const { return !item_; }
+    bool operator==(std::default_sentinel_t) const { return !has_item_; }
 
    private:
     friend Scan;
-    const Scan* scan_ = nullptr;
-    std::string key_;
-    std::optional<value_type> item_;
+    explicit Iterator(const Range& range) : cursor_(range) { ++*this; }
+
+    detail::typed::Cursor cursor_;
+    value_type item_{Key{}, Row{}};
+    bool has_item_ = false;
   };
-  Iterator begin() const {
-    Iterator first;
-    first.scan_ = this;
-    return ++first;
-  }
+  Iterator begin() const { return Iterator(range_); }
   std::default_sentinel_t end() const { return {}; }
 
  private:
   friend Table;
-  explicit Scan(const Table& table) : table_(&table) {}
+  explicit Scan(detail::typed::RawTable& table) : range_{.table = &table} {}
 
   template <class... Parts>
-  Scan with(std::string Scan::*bound, const Parts&... parts) const {
+  Scan with(std::string Range::*bound, const Parts&... parts) const {
     Scan other = *this;
+    detail::typed::RowWriter writer;
     if constexpr (sizeof...(Parts) == 1)
-      other.*bound = detail::typed::packed(parts...);
+      other.range_.*bound = writer.encode(parts...);
     else
-      other.*bound = detail::typed::packed(std::tie(parts...));
+      other.range_.*bound = writer.encode(std::tie(parts...));
     return other;
   }
-  std::optional<std::pair<Key, Row>> step(std::string* last) const {
-    const auto optional = [](const std::string& raw) {
-      return raftcs_packed_t{raw.empty() ? nullptr : raw.data(), raw.size()};
-    };
-    const raftcs_range_t range{sizeof range, is_reversed_, optional(start_), optional(stop_),
-                               optional(prefix_)};
-    raftcs_txn_t* txn = table_->txn();
-    raftcs_packed_t key{}, row{};
-    if (!detail::typed::check_txn(txn->scan(txn, table_->number_, &range, optional(*last).data,
-                                            last->size(), &key, &row)))
-      return std::nullopt;
-    last->assign(static_cast<const char*>(key.data), key.len);
-    return std::pair(detail::typed::unpacked<Key>(key), table_->current(*last, row));
-  }
 
-  const Table* table_;
-  std::string start_, stop_, prefix_;
-  bool is_reversed_ = false;
+  Range range_;
 };
 
 // The table service of the class T, for RAFTCS_PLUGIN. Each call runs on a new T.
@@ -346,7 +311,7 @@ class __attribute__((visibility("hidden"))) TableService {
                 "a table service has no versions, snapshots or reply modes of its own");
 
  public:
-  static constexpr raftcs_sm::Type kType{.id = T::kService.id, .host_minor_required = 4};
+  static constexpr raftcs_sm::Type kType{.id = T::kService.id, .host_minor_required = 5};
 
   static const raftcs_sm_type_t* table_type() {
     static const raftcs_sm_type_t type = [] {
@@ -378,13 +343,23 @@ class __attribute__((visibility("hidden"))) TableService {
     std::deque<std::string> texts;
     std::vector<const char*> tables;
     std::vector<raftcs_table_method_t> methods;
+    detail::typed::Declarer declarer;
     raftcs_table_service_t service{};
 
-    Declarations() {
+    [[gnu::cold]] Declarations() {
       T sample{};
+      size_t known_bytes = std::is_polymorphic_v<T> ? sizeof(void*) : 0;
       for_each_table(sample, [&](std::string_view name, auto& table) {
-        tables.push_back(texts.emplace_back(name).append(": " + table.declaration()).c_str());
+        table.declare(texts.emplace_back(name), declarer);
+        tables.push_back(texts.back().c_str());
+        known_bytes += sizeof table;
       });
+      if (sizeof(T) > known_bytes && !std::is_empty_v<T> &&
+          !detail::typed::AllowsUnstoredMembers<T>)
+        declarer.warn("the class of the service",
+                      "it has a member that RAFTCS_TABLES omits, whose value is lost after each "
+                      "call. Keep state in a table, make a constant static, or declare `static "
+                      "constexpr bool kHasUnstoredMembers = true;`");
       std::apply([&](const auto&... method) { (this->add(method), ...); }, T::kMethods);
       if constexpr (requires { &T::on_timer; }) methods.push_back({"timer", &run<&T::on_timer>});
       if constexpr (requires { &T::on_session_start; })
@@ -393,79 +368,82 @@ class __attribute__((visibility("hidden"))) TableService {
         methods.push_back({"session_end", &run<&T::on_session_end>});
       tables.push_back(nullptr);
       methods.push_back({nullptr, nullptr});
-      service = {
-          sizeof service,  T::kService.timeout_ms,        tables.data(), methods.data(), nullptr,
-          T::kService.doc, RAFTCS_TABLES_QUERY_ON_CALLER, nullptr};
+      service = {.struct_size = sizeof service,
+                 .timeout_ms = T::kService.timeout_ms,
+                 .tables = tables.data(),
+                 .methods = methods.data(),
+                 .context = nullptr,
+                 .doc = T::kService.doc,
+                 .flags = RAFTCS_TABLES_QUERY_ON_CALLER,
+                 .warnings = declarer.warnings.c_str()};
     }
 
-    // The name of an argument may be followed by its default and doc comment: "limit = 10".
     template <auto kFunction>
     void add(const Method<kFunction>& method) {
-      using Shape = detail::typed::ShapeOf<kFunction>;
-      const auto padded = [](std::string_view words) { return ' ' + std::string(words) + ' '; };
-      const bool subscribes =
-          padded(T::kService.subscriptions).find(padded(method.name_)) != std::string::npos;
-      std::string& text = texts.emplace_back(Shape::kIsQuery ? "query "
-                                             : subscribes    ? "subscription "
-                                                             : "command ");
-      text.append(method.name_) += '(';
-      [[maybe_unused]] const auto argument =
-          [&, next = method.arguments_.begin()](const std::string& type) mutable {
-            const std::string_view name = next->substr(0, next->find_first_of("=@"));
-            text.append(text.back() == '(' ? "" : ", ").append(name).append(": " + type);
-            text += (next++)->substr(name.size());
-          };
-      std::apply([each = argument]<class... As>(
-                     const As&...) mutable { (each(detail::typed::declared<As>()), ...); },
-                 typename Shape::Arguments{});
-      text += ") -> " + detail::typed::declared<typename Shape::Result>();
+      add(method, detail::typed::ShapeOf<kFunction>());
+    }
+    template <auto kFunction, bool kIsQuery, class Result, class... Arguments>
+    void add(const Method<kFunction>& method,
+             detail::typed::Shape<kIsQuery, Result, Arguments...>) {
+      using detail::typed::Declarer;
+      std::string& text = texts.emplace_back(kIsQuery ? "query " : command_kind(method.name_));
+      text += declarer.method(method.name_, method.arguments_.data(),
+                              {&Declarer::type<std::decay_t<Arguments>>...},
+                              &Declarer::type<std::decay_t<Result>>);
       text += detail::typed::declared_doc(method.doc_);
       methods.push_back({text.c_str(), &run<kFunction>});
+    }
+    [[gnu::cold]] static const char* command_kind(std::string_view name) {
+      const auto padded = [](std::string_view words) { return ' ' + std::string(words) + ' '; };
+      const bool subscribes =
+          padded(T::kService.subscriptions).find(padded(name)) != std::string::npos;
+      return subscribes ? "subscription " : "command ";
+    }
+  };
+
+  // The object of one call. All methods share this code.
+  struct Instance {
+    T service{};
+
+    [[gnu::noinline]] explicit Instance(detail::typed::TableCall& call) {
+      uint32_t number = 0;
+      for_each_table(
+          service, [&](std::string_view name, auto& table) { table.attach(call, number++, name); });
+    }
+    [[gnu::noinline]] ~Instance() = default;
+    [[gnu::noinline]] void write_back() {
+      for_each_table(service, [](std::string_view, auto& table) { table.raw_.write_back(); });
     }
   };
 
   template <auto kFunction>
-  static void invoke(raftcs_txn_t* txn) {
+  static void invoke(detail::typed::TableCall& call) {
     using Shape = detail::typed::ShapeOf<kFunction>;
-    T service{};
-    uint32_t number = 0;
-    for_each_table(service, [&](std::string_view name, auto& table) {
-      table.txn_ = txn;
-      table.number_ = number++;
-      table.name_ = name;
-    });
-    Context context(txn);
-    const auto call = [&](auto&&... argument) -> decltype(auto) {
+    Instance instance(call);
+    T& service = instance.service;
+    Context context(call.txn);
+    const auto method = [&](auto&&... argument) -> decltype(auto) {
       if constexpr (requires { (service.*kFunction)(context, std::move(argument)...); })
         return (service.*kFunction)(context, std::move(argument)...);
       else
         return (service.*kFunction)(std::move(argument)...);
     };
-    auto arguments = detail::typed::unpacked<typename Shape::Arguments>(txn->argument_array);
+    typename Shape::Arguments arguments{};
+    detail::typed::RowReader reader(call.txn->argument_array.data);
+    reader.get<detail::typed::Layout::by_name>(arguments);
     if constexpr (std::is_void_v<typename Shape::Result>) {
-      std::apply(call, arguments);
+      std::apply(method, arguments);
     } else {
-      const std::string result = detail::typed::packed(std::apply(call, arguments));
-      txn->reply(txn, result.data(), result.size());
+      const auto& result = std::apply(method, arguments);
+      const std::string_view bytes = call.rows.encode(result);
+      call.txn->reply(call.txn, bytes.data(), bytes.size());
     }
-    for_each_table(service, [](std::string_view, auto& table) { table.write_back(); });
+    instance.write_back();
   }
 
   template <auto kFunction>
   static raftcs_status_t run(raftcs_txn_t* txn) noexcept {
-    const auto fail = [txn](std::string_view reason) {
-      return txn->fail(txn, reason.data(), reason.size());
-    };
-    try {
-      invoke<kFunction>(txn);
-      return RAFTCS_OK;
-    } catch (const Refused& refusal) {
-      return txn->refuse(txn, refusal.code(), refusal.what(), strlen(refusal.what()));
-    } catch (const std::exception& error) {
-      return fail(error.what());
-    } catch (...) {
-      return fail("it threw something that is not a std::exception");
-    }
+    return detail::typed::run_method(txn, &invoke<kFunction>);
   }
 };
 

@@ -9,6 +9,7 @@
 #define RAFTCS_HARNESS_HPP
 
 #include <chrono>
+#include <cstdio>
 #include <memory>
 
 #include "raftcs_harness.h"
@@ -31,7 +32,7 @@ struct Push {
 
 // Runs the table service T on the calling thread, without a cluster, files or deadlines. Its clock
 // moves only in advance(). Calls throw as those of a Proxy do: Refused, or an Error with
-// RAFTCS_ERR_PLUGIN_FAILED if a method or a hook fails.
+// RAFTCS_ERR_PLUGIN_FAILED if a method or a hook fails. What a node would log goes to stderr.
 template <class T>
 class Harness {
  public:
@@ -40,6 +41,7 @@ class Harness {
     raftcs_error_t* error = nullptr;
     detail::check(raftcs_harness_open(&service_type<T>(), &made, &error), error);
     handle_.reset(made, raftcs_harness_close);
+    show_messages();
   }
   Harness(Harness&&) noexcept = default;
   Harness& operator=(Harness&&) noexcept = default;
@@ -49,11 +51,15 @@ class Harness {
     const std::string payload =
         detail::typed::encode_call<T, kFunction>(std::forward<Values>(arguments)...);
     int32_t code = 0;
-    const void* reply = nullptr;
+    const void* data = nullptr;
     size_t size = 0;
-    run(raftcs_harness_call, detail::typed::ShapeOf<kFunction>::kIsQuery, payload.data(),
-        payload.size(), &code, &reply, &size);
-    return detail::typed::decode_reply<kFunction>(code, {static_cast<const char*>(reply), size});
+    raftcs_error_t* error = nullptr;
+    const raftcs_status_t status =
+        raftcs_harness_call(handle_.get(), detail::typed::ShapeOf<kFunction>::kIsQuery,
+                            payload.data(), payload.size(), &code, &data, &size, &error);
+    const std::string reply(detail::typed::view_of({data, size}));  // Taking a message frees it.
+    finish(status, error);
+    return detail::typed::decode_reply<kFunction>(code, reply);
   }
 
   // Replaces the code, and keeps the tables and timers. Both harnesses then call the new code. If
@@ -85,6 +91,9 @@ class Harness {
     return Push{session, {static_cast<const char*>(data), size}};
   }
 
+  // Takes the warnings and the details of failures that this harness has printed.
+  std::vector<std::string> take_messages() { return std::exchange(messages_, {}); }
+
  private:
   template <class>
   friend class Harness;
@@ -94,12 +103,25 @@ class Harness {
   void run(Function* function, Arguments... arguments) {
     raftcs_error_t* error = nullptr;
     const raftcs_status_t status = function(handle_.get(), arguments..., &error);
+    finish(status, error);
+  }
+  void finish(raftcs_status_t status, raftcs_error_t* error) {
+    show_messages();
     if (status != RAFTCS_ERR_PLUGIN_FAILED) return detail::check(status, error);
     const detail::Owner<raftcs_error_t, raftcs_error_destroy> reason(error);
     throw Error(status, raftcs_error_text(error), Outcome::kNotApplied);  // as a node reports it
   }
+  void show_messages() {
+    uint32_t is_failure = 0;
+    const char* text = nullptr;
+    size_t size = 0;
+    while (raftcs_harness_next_message(handle_.get(), &is_failure, &text, &size) == RAFTCS_OK)
+      std::fprintf(stderr, "raftcs: %s: %s\n", is_failure != 0 ? "failure" : "warning",
+                   messages_.emplace_back(text, size).c_str());
+  }
 
   std::shared_ptr<raftcs_harness_t> handle_;
+  std::vector<std::string> messages_;
 };
 
 }  // namespace raftcs

@@ -1,33 +1,17 @@
-// harness_test.cpp: the C++ harness and value types. With a node's address, it calls that node's
-// service `values` through a Proxy instead.
+// harness_test.cpp: the C++ harness, value types and row contract; it runs in this folder. With a
+// node's address, it calls that node's service `values` through a Proxy instead.
 #include <cstdio>
 #include <raftcs_harness.hpp>
 
+#include "row_idioms.hpp"
+#include "row_programs.hpp"
 #include "values.hpp"
 
 namespace {
 
+using namespace row_tests;
 using namespace std::chrono;
 using raftcs::Decimal;
-
-int failures = 0;
-
-void check(bool condition, int line) {
-  if (condition) return;
-  std::fprintf(stderr, "harness_test.cpp:%d: the check has failed\n", line);
-  ++failures;
-}
-#define CHECK(...) check((__VA_ARGS__), __LINE__)
-
-template <class Exception, class Body>
-std::optional<Exception> thrown(const Body& body) {
-  try {
-    body();
-  } catch (const Exception& error) {
-    return error;
-  }
-  return std::nullopt;
-}
 
 enum class Unlisted : uint8_t { first, second };
 
@@ -152,6 +136,7 @@ void runs_timers_hooks_and_deployments() {
   const auto misfit = thrown<raftcs::Error>([&] { leases.deploy<Counts<std::string>>(); });
   CHECK(misfit && misfit->status() == RAFTCS_ERR_VERSION_MISMATCH);
   CHECK(leases.deploy<Counts<int64_t>>().call<&Counts<int64_t>::size>() == 1);
+  CHECK(leases.take_messages().size() == 1);  // the failure, and no warning
 }
 
 }  // namespace
@@ -168,6 +153,13 @@ int main(int argc, char** argv) {
     passes_values(values);
     converts_exactly();
     runs_timers_hooks_and_deployments();
+    keeps_the_idioms();
+    keeps_references_valid();
+    treats_a_copy_as_an_optional();
+    warns_of_doubtful_declarations();
+    fails_under_an_old_library();
+    encodes_every_width();
+    for (uint32_t seed = 1; seed <= 10; ++seed) behaves_like_a_map(seed);
   }
   return failures == 0 ? 0 : 1;
 }

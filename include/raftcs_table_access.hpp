@@ -1,0 +1,384 @@
+// raftcs_table_access.hpp: the part of a table that does not depend on its types.
+//
+// Used by raftcs_tables.hpp. Keys and rows are encoded here. These classes are not templates, so a
+// plugin compiles them once however many tables it has.
+#ifndef RAFTCS_TABLE_ACCESS_HPP
+#define RAFTCS_TABLE_ACCESS_HPP
+
+#include "raftcs_service.hpp"
+#include "raftcs_table_codec.hpp"
+#include "raftcs_table_origins.hpp"
+
+namespace raftcs::detail::typed {
+
+class RawTable;
+class TableCall;
+
+inline std::string_view view_of(raftcs_packed_t value) {
+  return {static_cast<const char*>(value.data), value.len};
+}
+
+// Where an object that a method can see was read.
+struct Source {
+  RawTable* table = nullptr;
+  std::string key;
+  const void* object = nullptr;
+  uint64_t origin = 0;
+};
+
+// A row to which at() or [] has returned a reference. It lives as long as the call.
+struct HeldRow : Source {
+  [[gnu::noinline]] virtual ~HeldRow() = default;
+  virtual std::string_view encode(RowWriter& writer) const = 0;
+
+  std::string stored;       // its encoding when it was last read or written
+  bool is_pending = false;  // [] has made it, and the library does not have it yet
+  HeldRow* older = nullptr;
+};
+
+// The source of a copy that the method owns. The loan ends with the copy or with the call,
+// whichever is first, and does not pass to further copies.
+class Loan : public Source {
+ public:
+  Loan() = default;
+  Loan(const Loan&) noexcept : Source() {}
+  Loan& operator=(const Loan&) noexcept {
+    end();
+    return *this;
+  }
+  [[gnu::noinline]] ~Loan() { end(); }
+
+  bool is_active() const { return link_ != nullptr; }
+  void end() {
+    if (!is_active()) return;
+    *link_ = older_;
+    if (older_ != nullptr) older_->link_ = link_;
+    link_ = nullptr;
+  }
+
+  bool is_settled = false;  // the method has stored the copy, or has turned to the row itself
+
+ private:
+  friend TableCall;
+  Loan* older_ = nullptr;
+  Loan** link_ = nullptr;  // what points to this loan in the call's list
+};
+
+// What the tables of a service share during one call.
+class TableCall {
+ public:
+  explicit TableCall(raftcs_txn_t* of) : txn(of) {}
+  TableCall(const TableCall&) = delete;
+  ~TableCall() {
+    while (loans_ != nullptr) loans_->end();
+    while (held_ != nullptr) delete std::exchange(held_, held_->older);
+  }
+
+  void note(std::string_view text) const { txn->note(txn, text.data(), text.size()); }
+
+  void own(HeldRow* row) { row->older = std::exchange(held_, row); }
+  void set_origin(HeldRow& row, uint64_t origin) {
+    if (origin == 0) return;
+    row.origin = origin;
+    with_origin_[address_bytes(row.object)] = &row;
+  }
+  void start(Loan& loan) {
+    loan.end();
+    loan.older_ = std::exchange(loans_, &loan);
+    loan.link_ = &loans_;
+    if (loan.older_ != nullptr) loan.older_->link_ = &loan.older_;
+  }
+  void settle_loans(const RawTable* table, std::string_view key, const void* object = nullptr) {
+    for (Loan* loan = loans_; loan != nullptr; loan = loan->older_)
+      if (loan->object == object || (loan->table == table && loan->key == key))
+        loan->is_settled = true;
+  }
+  // Null unless the object has an origin.
+  const Source* source_of(const void* object) const {
+    for (const Loan* loan = loans_; loan != nullptr; loan = loan->older_)
+      if (loan->object == object && loan->origin != 0) return loan;
+    const auto found = with_origin_.find(address_bytes(object));
+    return found == with_origin_.end() ? nullptr : found->second;
+  }
+
+  raftcs_txn_t* const txn;
+  RowWriter keys, rows;
+
+ private:
+  // With this as its key, the map has the type of a table's maps, and adds nothing to compile.
+  static std::string_view address_bytes(const void* const& address) {
+    return {reinterpret_cast<const char*>(&address), sizeof address};
+  }
+
+  Loan* loans_ = nullptr;
+  HeldRow* held_ = nullptr;
+  std::map<std::string_view, HeldRow*> with_origin_;
+};
+
+// A *tracked* row is one that a command can change through a reference. It is newer than the
+// library's row until the command ends.
+class RawTable {
+ public:
+  // The row of a key: a tracked one, a stored one, or none.
+  struct Found {
+    HeldRow* tracked = nullptr;
+    raftcs_row_t row{};
+    bool exists() const { return tracked != nullptr || row.value.data != nullptr; }
+  };
+
+  [[gnu::noinline]] RawTable() = default;
+  [[gnu::noinline]] ~RawTable() = default;
+
+  // Tables with the same type of row have the same `row_type`.
+  void attach(TableCall* to, uint32_t number, std::string_view table_name, const void* row_type) {
+    call_ = to;
+    number_ = number;
+    name_ = table_name;
+    row_type_ = row_type;
+  }
+  TableCall& call() const {
+    if (call_ == nullptr) throw_detached();
+    return *call_;
+  }
+  std::string name() const { return std::string(name_); }
+  [[noreturn]] void throw_missing() const {
+    throw std::out_of_range("table '" + name() + "' has no such key");
+  }
+
+  [[gnu::noinline]] Found find(std::string_view key) {
+    if (HeldRow* const row = tracked(key))
+      return {.tracked = row, .row = {.value = {}, .origin = row->origin}};
+    return {.row = read(key)};
+  }
+  bool contains(std::string_view key) const {
+    return tracked(key) != nullptr ||
+           check_txn(txn()->get_row(txn(), number_, key.data(), key.size(), nullptr));
+  }
+  size_t size() {
+    insert_pending();
+    uint64_t count = 0;
+    check_txn(txn()->count(txn(), number_, &count));
+    return count;
+  }
+
+  // Returns the tracked row of the key, if any, to which the caller must assign the object.
+  [[gnu::noinline]] HeldRow* put(std::string_view key, std::string_view row, const void* object) {
+    const uint64_t origin = follow(key, row, object);
+    write(key, row, origin);
+    call_->settle_loans(this, key, object);
+    HeldRow* const held = tracked(key);
+    if (held == nullptr) return nullptr;
+    held->stored = row;
+    held->is_pending = false;
+    call_->set_origin(*held, origin);
+    return held;
+  }
+  bool erase(std::string_view key) {
+    ++version_;
+    call_->settle_loans(this, key);
+    const auto held = tracked_.extract(key);
+    if (held && std::exchange(held.mapped()->is_pending, false)) return true;
+    if (!moves_.empty()) moves_.erased(key);
+    return check_txn(txn()->erase(txn(), number_, key.data(), key.size()));
+  }
+
+  [[gnu::noinline]] void lend(Loan& loan, std::string_view key, const void* copy, uint64_t origin) {
+    loan.table = this;
+    loan.key = key;
+    loan.object = copy;
+    loan.origin = origin;
+    call_->start(loan);
+  }
+  // `is_verbatim`: the bytes that were found are the row's encoding.
+  [[gnu::noinline]] void track(HeldRow& row, std::string_view key, const Found& found,
+                               bool is_verbatim) {
+    const std::string_view bytes = is_verbatim ? view_of(found.row.value) : row.encode(call_->rows);
+    hold(row, key, bytes, found.row.origin);
+    tracked_[row.key] = &row;
+    if (found.exists()) return;
+    // Writing it later saves a write, and lets the library recognize a row that has moved here.
+    row.is_pending = true;
+    pending_.push_back(&row);
+    ++version_;
+  }
+  // A row that this command has inserted gets an origin only when it is read back.
+  void ensure_origin(HeldRow& row) {
+    insert_pending();
+    if (row.origin == 0) call_->set_origin(row, read(row.key).origin);
+  }
+
+  // A constant table returns references to snapshots, and keeps one for each value of a row.
+  HeldRow* find_snapshot(std::string_view key, const Found& found) const {
+    const auto kept = snapshots_.find(key);
+    if (kept == snapshots_.end() || kept->second->stored != bytes_of(found)) return nullptr;
+    call_->set_origin(*kept->second, found.row.origin);
+    return kept->second;
+  }
+  void keep_snapshot(HeldRow& row, std::string_view key, const Found& found) {
+    hold(row, key, bytes_of(found), found.row.origin);
+    snapshots_[row.key] = &row;
+  }
+
+  [[gnu::noinline]] void write_back() {
+    for (const auto& [key, row] : tracked_) {
+      const std::string_view now = row->encode(call_->rows);
+      if (!row->is_pending && now == row->stored) continue;
+      if (row->origin != 0) moves_.written(key, now, row->origin);
+      write(key, now);
+    }
+    if (moves_.empty() || !moves_.has_doubtful_move()) return;
+    call_->note("it seems to swap or move rows of table '" + name() +
+                "' by value, which does not move the stored fields that this code lacks. Use the "
+                "table's swap() or rename()");
+  }
+
+ private:
+  friend class Cursor;
+  static constexpr uint64_t kUnknownOrigin = RAFTCS_ORIGIN_UNKNOWN;
+
+  [[noreturn]] static void throw_detached() {
+    throw std::logic_error("a table works only inside a method, and if RAFTCS_TABLES lists it");
+  }
+  raftcs_txn_t* txn() const { return call().txn; }
+  HeldRow* tracked(std::string_view key) const {
+    if (tracked_.empty()) return nullptr;
+    const auto found = tracked_.find(key);
+    return found == tracked_.end() ? nullptr : found->second;
+  }
+  std::string_view bytes_of(const Found& found) const {
+    return found.tracked != nullptr ? found.tracked->encode(call_->rows) : view_of(found.row.value);
+  }
+  void hold(HeldRow& row, std::string_view key, std::string_view bytes, uint64_t origin) {
+    row.table = this;
+    row.key = key;
+    row.stored = bytes;
+    call_->set_origin(row, origin);
+  }
+  raftcs_row_t read(std::string_view key) {
+    raftcs_row_t row{};
+    if (!check_txn(txn()->get_row(txn(), number_, key.data(), key.size(), &row))) return {};
+    if (row.origin != 0) moves_.read(key, view_of(row.value), row.origin);
+    return row;
+  }
+  // Records that the object is stored under the key, and returns its origin.
+  uint64_t follow(std::string_view key, std::string_view row, const void* object) {
+    const Source* const source = call_->source_of(object);
+    // The first member of a row has the row's address, but another type.
+    if (source == nullptr || source->table->row_type_ != row_type_)
+      return moves_.empty() ? kUnknownOrigin : moves_.written(key, row, kUnknownOrigin);
+    if (source->table != this)
+      moves_.erased(key);
+    else if (source->key != key)
+      moves_.moved(source->key, key);
+    else
+      moves_.written(key, row, source->origin);
+    return source->origin;
+  }
+  void write(std::string_view key, std::string_view row, uint64_t origin = kUnknownOrigin) {
+    ++version_;
+    check_txn(
+        txn()->put_row(txn(), number_, key.data(), key.size(), row.data(), row.size(), origin));
+  }
+  // Writes their initial values, because the method may not have made the present ones valid yet.
+  void insert_pending() {
+    for (HeldRow* const row : pending_)
+      if (std::exchange(row->is_pending, false)) write(row->key, row->stored);
+    pending_.clear();
+  }
+
+  TableCall* call_ = nullptr;
+  uint32_t number_ = 0;
+  std::string_view name_;
+  const void* row_type_ = nullptr;
+  uint64_t version_ = 0;  // rises with each change that outdates the batch of a scan
+  std::map<std::string_view, HeldRow*> tracked_, snapshots_;
+  std::vector<HeldRow*> pending_;
+  RowMoves moves_;
+};
+
+// The encoded bounds of a scan, which are empty if they are absent.
+struct ScanRange {
+  RawTable* table = nullptr;
+  std::string start{}, stop{}, prefix{};
+  bool is_reversed = false;
+};
+
+// A position in a scan, with a copy of the rows that follow.
+class Cursor {
+ public:
+  Cursor() = default;
+  [[gnu::noinline]] explicit Cursor(const ScanRange& range) : range_(range) {}
+
+  // The next key, followed by its row. Null at the end.
+  const char* peek() {
+    const bool has_row = next_ != batch_.size() && version_ == range_.table->version_;
+    return has_row || fetch() ? batch_.data() + next_ : nullptr;
+  }
+  // Passes that row, which the caller has read into `object`. Returns the tracked row of its key.
+  const HeldRow* advance(const char* key_end, const char* row_end, const void* object) {
+    key_begin_ = next_;
+    key_end_ = static_cast<size_t>(key_end - batch_.data());
+    next_ = static_cast<size_t>(row_end - batch_.data());
+    if (next_origin_ != 0) lend(object);
+    return range_.table->tracked(key());
+  }
+
+ private:
+  static constexpr uint32_t kFirstRows = 2, kFewRows = 32, kRowsMax = 1024;
+
+  static raftcs_packed_t packed_or_absent(std::string_view value) {
+    return {value.empty() ? nullptr : value.data(), value.size()};
+  }
+  std::string_view key() const { return {batch_.data() + key_begin_, key_end_ - key_begin_}; }
+
+  [[gnu::cold]] void lend(const void* object) {
+    range_.table->moves_.read(key(), {batch_.data() + key_end_, next_ - key_end_}, next_origin_);
+    range_.table->lend(loan_, key(), object, next_origin_++);
+  }
+  [[gnu::noinline]] bool fetch() {
+    RawTable& table = *range_.table;
+    table.insert_pending();
+    if (rows_max_ == 0)
+      rows_max_ = kFirstRows;
+    else if (version_ != table.version_)
+      rows_max_ = 1;
+    else if (has_ended_)
+      return false;
+    else if (rows_max_ < kRowsMax)
+      rows_max_ *= rows_max_ < kFewRows ? 4 : 2;
+    const raftcs_range_t range{.struct_size = sizeof range,
+                               .reverse = range_.is_reversed,
+                               .start = packed_or_absent(range_.start),
+                               .stop = packed_or_absent(range_.stop),
+                               .prefix = packed_or_absent(range_.prefix)};
+    raftcs_row_batch_t batch{};
+    batch.struct_size = sizeof batch;
+    batch.flags = RAFTCS_FETCH_KEYS | RAFTCS_FETCH_ROWS;
+    batch.rows_max = rows_max_;
+    const raftcs_packed_t after = packed_or_absent(key());
+    raftcs_txn_t* const txn = table.txn();
+    if (!check_txn(txn->fetch(txn, table.number_, &range, after.data, after.len, &batch)))
+      return false;
+    // The last key stays in front, in case reading the next row throws.
+    batch_.erase(key_end_).erase(0, key_begin_).append(view_of(batch.values));
+    key_begin_ = 0;
+    next_ = key_end_ = after.len;
+    next_origin_ = batch.first_origin;
+    has_ended_ = batch.has_ended != 0;
+    version_ = table.version_;
+    return true;
+  }
+
+  ScanRange range_;
+  std::string batch_;
+  size_t key_begin_ = 0, key_end_ = 0, next_ = 0;  // in the batch: the last key, and the next one
+  uint64_t next_origin_ = 0;
+  uint64_t version_ = 0;  // of the table when the batch was fetched
+  uint32_t rows_max_ = 0;
+  bool has_ended_ = false;
+  Loan loan_;
+};
+
+}  // namespace raftcs::detail::typed
+
+#endif

@@ -1,0 +1,276 @@
+// raftcs_table_declarations.hpp: declares C++ types to the library, and finds what they would lose.
+//
+// Used by raftcs_tables.hpp. See docs/extend/table-interface.md.
+#ifndef RAFTCS_TABLE_DECLARATIONS_HPP
+#define RAFTCS_TABLE_DECLARATIONS_HPP
+
+#include "raftcs_signatures.hpp"
+#include "raftcs_table_codec.hpp"
+
+namespace raftcs {
+
+// In a record: static constexpr raftcs::Renamed kRenamed[] = {{"holder", "owner"}};
+struct Renamed {
+  std::string_view name, former_name;
+};
+
+// In a record: static constexpr raftcs::Doc kDocs[] = {{"holder", "Who may withdraw."}};
+struct Doc {
+  std::string_view name, text;
+};
+
+namespace detail::typed {
+
+template <class T>
+std::string packed(const T& value) {
+  return std::move(Encoder<Use::call>().put(value).bytes);
+}
+
+template <class T>
+constexpr bool is_key_part() {
+  if constexpr (Formatted<T>)
+    return !std::is_same_v<T, float> && !std::is_same_v<T, Json>;
+  else
+    return Integer<T> || std::is_enum_v<T> || std::is_same_v<T, std::string> ||
+           std::is_same_v<T, Bytes>;
+}
+template <class T>
+inline constexpr bool kIsKey = is_key_part<T>();
+template <class... Ts>
+inline constexpr bool kIsKey<std::tuple<Ts...>> = (is_key_part<Ts>() && ...);
+template <class A, class B>
+inline constexpr bool kIsKey<std::pair<A, B>> = kIsKey<std::tuple<A, B>>;
+
+inline std::string declared_doc(std::string_view doc) {
+  std::string text;
+  for (const char c : doc) {
+    if (c == '"' || c == '\\' || c == '\n') text += '\\';
+    text += c == '\n' ? 'n' : c;
+  }
+  return doc.empty() ? text : " @\"" + text + '"';
+}
+
+// Empty if the value is invalid, as the initial value of year_month_day is.
+template <class T>
+std::string packed_if_valid(const void* value) {
+  try {
+    return packed(*static_cast<const T*>(value));
+  } catch (const std::out_of_range&) {
+    return {};
+  }
+}
+
+// Not every compiler can evaluate a std::string, and a declaration must not depend on that.
+template <class T>
+concept HasConstantDefaults = std::is_trivially_destructible_v<T> && requires {
+  typename std::bool_constant<(void(T{}), true)>;
+};
+
+template <class T>
+concept AllowsUnstoredMembers = T::kHasUnstoredMembers;
+
+// Writes types as the library reads them: with the defaults, former names and doc comments of
+// fields. This runs once, so it is optimized for size.
+class Declarer {
+ public:
+  using Declare = std::string (Declarer::*)(const std::string& place);
+
+  std::string warnings;  // one in each line
+
+  // `place` names the value in warnings.
+  template <class T>
+  [[gnu::cold]] std::string type(const std::string& place) {
+    if constexpr (HasOwnOrder<T>)
+      warn(place,
+           "the state of its comparator is not stored, so it may be read in another order. Use a "
+           "comparator without state, such as std::greater<>");
+    if constexpr (Formatted<T>) {
+      return Format<T>::declared();
+    } else if constexpr (std::is_enum_v<T>) {
+      return type<std::underlying_type_t<T>>(place);
+    } else if constexpr (Sequence<T> || kIs<T, std::optional>) {
+      using Item = typename T::value_type;
+      std::string text = !Sequence<T>                       ? "optional["
+                         : kIs<T, std::set> && kIsKey<Item> ? "set["
+                                                            : "list[";
+      return text.append(type<Item>(place)) += ']';
+    } else if constexpr (kIs<T, std::map>) {
+      std::string text = "map[";
+      text.append(type<typename T::key_type>(place)).append(", ");
+      return text.append(type<typename T::mapped_type>(place)) += ']';
+    } else if constexpr (Tuple<T>) {
+      return tuple<T>(place, std::make_index_sequence<std::tuple_size_v<T>>());
+    } else if constexpr (Record<T>) {
+      return record<T>(place, std::make_index_sequence<kFieldCount<T>>());
+    } else {
+      TypeWriter scalar;
+      scalar.type<T>();
+      return scalar.text;
+    }
+  }
+
+  // The name of an argument may be followed by its default and doc comment: "limit = 10".
+  [[gnu::cold]] std::string method(std::string_view name, const std::string_view* arguments,
+                                   std::initializer_list<Declare> types, Declare result) {
+    std::string text(name);
+    const std::string place = "method '" + text + "'";
+    text += '(';
+    for (const Declare declare : types) {
+      const std::string_view argument = *arguments++;
+      const std::string_view own_name = argument.substr(0, argument.find_first_of("=@"));
+      text.append(text.back() == '(' ? "" : ", ").append(own_name).append(": ");
+      text.append((this->*declare)(place)).append(argument.substr(own_name.size()));
+    }
+    return text.append(") -> ").append((this->*result)(place));
+  }
+
+  [[gnu::cold]] void warn(std::string_view place, std::string_view text) {
+    warnings.append(place).append(": ").append(text) += '\n';
+  }
+
+ private:
+  // So many initial values are compared, because a random one can repeat.
+  static constexpr int kSamples = 32;
+
+  struct FieldType {
+    Declare declare;
+    std::string (*pack)(const void* value);
+    bool (*is_zero)(const std::string& encoded);
+    size_t size;
+  };
+  struct Field {
+    std::string_view name;
+    FieldType type{};
+    size_t offset = 0;
+    std::string former_names, doc;
+    std::string initial;  // encoded; empty if it is invalid
+    bool varies = false;
+  };
+
+  // Whether a field that lacks an initializer has this value.
+  template <class F>
+  static bool is_zero(const std::string& encoded) {
+    const F zero{};
+    return encoded == packed_if_valid<F>(&zero);
+  }
+  template <class F>
+  static constexpr FieldType field_type() {
+    return {&Declarer::type<F>, &packed_if_valid<F>, &is_zero<F>, sizeof(F)};
+  }
+
+  template <class T, size_t... kAt>
+  [[gnu::cold]] std::string tuple(const std::string& place, std::index_sequence<kAt...>) {
+    std::string text = "(";
+    (text.append(kAt == 0 ? "" : ", ").append(type<std::tuple_element_t<kAt, T>>(place)), ...);
+    return text += ')';
+  }
+
+  template <class T, size_t... kAt>
+  [[gnu::cold]] std::string record(const std::string& place, std::index_sequence<kAt...>) {
+    using Members = decltype(std::declval<const T&>().raftcs_fields());
+    std::vector<Field> fields =
+        fields_of(T::raftcs_field_names(),
+                  {field_type<std::remove_cvref_t<std::tuple_element_t<kAt, Members>>>()...});
+    for (int i = 0; i < kSamples; ++i) {
+      const T sample{};
+      [[maybe_unused]] const Members members = sample.raftcs_fields();
+      add_sample(fields, &sample, {&std::get<kAt>(members)...}, i == 0);
+    }
+    if constexpr (requires { T::kRenamed; })
+      for (const Renamed& each : T::kRenamed) add_former_name(fields, each, place);
+    if constexpr (requires { T::kDocs; })
+      for (const Doc& each : T::kDocs)
+        for (Field& field : fields)
+          if (field.name == each.name) field.doc = declared_doc(each.text);
+    if constexpr (!ListsAllMembers<T> && !AllowsUnstoredMembers<T> && !std::is_empty_v<T>) {
+      if (PlainStruct<T> || has_gap<T>(fields))
+        warn(place, std::string("its struct has a member that RAFTCS_FIELDS(")
+                        .append(T::raftcs_field_names())
+                        .append(") omits, whose value is lost. List it, or declare `static "
+                                "constexpr bool kHasUnstoredMembers = true;`"));
+    }
+    return record_text(fields, place, HasConstantDefaults<T>);
+  }
+
+  [[gnu::cold]] static std::vector<Field> fields_of(std::string_view names,
+                                                    std::initializer_list<FieldType> types) {
+    std::vector<Field> fields(types.size());
+    const FieldType* next = types.begin();
+    for (Field& field : fields) {
+      names.remove_prefix(names.find_first_not_of(", "));
+      field.name = names.substr(0, names.find_first_of(", "));
+      names.remove_prefix(field.name.size());
+      field.type = *next++;
+    }
+    return fields;
+  }
+  [[gnu::cold]] static void add_sample(std::vector<Field>& fields, const void* sample,
+                                       std::initializer_list<const void*> members, bool is_first) {
+    const void* const* member = members.begin();
+    for (Field& field : fields) {
+      field.offset = reinterpret_cast<uintptr_t>(*member) - reinterpret_cast<uintptr_t>(sample);
+      const std::string value = field.type.pack(*member++);
+      if (is_first) field.initial = value;
+      if (value != field.initial) field.varies = true;
+    }
+  }
+  void add_former_name(std::vector<Field>& fields, const Renamed& renamed,
+                       const std::string& place) {
+    for (Field& field : fields) {
+      if (field.name != renamed.name) continue;
+      field.former_names.append(" was ").append(renamed.former_name);
+      return;
+    }
+    warn(place, std::string("kRenamed has no effect, because there is no field '")
+                    .append(renamed.name)
+                    .append("'. Give the new name first, and then the former one"));
+  }
+  // Whether T has more room between or after these fields than alignment explains.
+  template <class T>
+  static bool has_gap(const std::vector<Field>& fields) {
+    const auto room_before = [&fields](size_t offset) {
+      size_t end = std::is_polymorphic_v<T> ? sizeof(void*) : 0;
+      for (const Field& field : fields)
+        if (field.offset < offset) end = std::max(end, field.offset + field.type.size);
+      return offset - std::min(offset, end);
+    };
+    // A base class can end with padding, up to the alignment of T.
+    for (const Field& field : fields)
+      if (room_before(field.offset) >= alignof(T)) return true;
+    return room_before(sizeof(T)) >= alignof(T);
+  }
+  // An initializer that gives equal samples may still read a clock, so it runs for each argument.
+  [[gnu::cold]] std::string record_text(const std::vector<Field>& fields, const std::string& place,
+                                        bool has_constant_defaults) {
+    std::string text = "{";
+    for (const Field& field : fields) {
+      std::string inner = place;
+      inner.append(", field '").append(field.name) += '\'';
+      const size_t computed_before = computed_count_;
+      text.append(text.size() == 1 ? "" : ", ").append(field.name).append(field.former_names);
+      text.append(": ").append((this->*field.type.declare)(inner));
+      const bool has_default = !field.varies && !field.initial.empty();
+      if (has_default) {
+        text += " = #";
+        for (const char byte : field.initial) append_hex(text, static_cast<uint8_t>(byte));
+      }
+      // An empty container or optional has one byte, and no record inside.
+      const bool holds_computed = computed_count_ != computed_before && field.initial.size() > 1;
+      const bool may_vary = has_default && !has_constant_defaults &&
+                            (holds_computed || !field.type.is_zero(field.initial));
+      if (field.varies || may_vary) {
+        text += " computed";
+        ++computed_count_;
+      }
+      text += field.doc;
+    }
+    return text += '}';
+  }
+
+  size_t computed_count_ = 0;
+};
+
+}  // namespace detail::typed
+}  // namespace raftcs
+
+#endif

@@ -1,0 +1,79 @@
+// raftcs_table_origins.hpp: follows rows that have stored fields which the code lacks.
+//
+// Used by raftcs_tables.hpp. See docs/extend/row-contract.md. A row is recognized by its address.
+// An equal value proves nothing, because a transfer between two accounts can look like a swap.
+#ifndef RAFTCS_TABLE_ORIGINS_HPP
+#define RAFTCS_TABLE_ORIGINS_HPP
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+
+namespace raftcs::detail::typed {
+
+// What one command does to the rows of one table. It stays empty if the code lacks no field.
+class RowMoves {
+ public:
+  bool empty() const { return rows_.empty(); }
+
+  [[gnu::cold]] void read(std::string_view key, std::string_view row, uint64_t origin) {
+    Row& seen = rows_[std::string(key)];
+    if (seen.origin != 0) return;
+    seen.origin = origin;
+    seen.as_read = row;
+  }
+  [[gnu::cold]] void erased(std::string_view key) {
+    if (Row* const seen = find(key)) seen->fate = Fate::removed;
+  }
+  // The row of the key `from` is stored under `to`, with its origin.
+  [[gnu::cold]] void moved(std::string_view from, std::string_view to) {
+    Row* const replaced = find(to);
+    if (replaced == nullptr) return;
+    replaced->fate = Fate::removed;
+    if (Row* const source = find(from)) source->displaced = replaced;
+  }
+  // Any other value is stored under the key. Returns its origin if it completes a swap through a
+  // variable, and otherwise `origin`.
+  [[gnu::cold]] uint64_t written(std::string_view key, std::string_view row, uint64_t origin) {
+    Row* const seen = find(key);
+    if (seen == nullptr || seen->fate == Fate::removed) return origin;
+    if (origin == 0 && seen->displaced != nullptr && seen->displaced->as_read == row) {
+      seen->fate = Fate::removed;
+      return seen->displaced->origin;
+    }
+    seen->fate = row == seen->as_read ? Fate::kept : Fate::changed;
+    seen->as_written = row;
+    return origin;
+  }
+  // Whether a row seems to have taken the place of another one without its origin.
+  [[gnu::cold]] bool has_doubtful_move() const {
+    RowMoves lost;  // by value
+    for (const auto& [key, row] : rows_)
+      if (row.fate != Fate::kept) lost.read(row.as_read, {}, row.origin);
+    for (const auto& [key, row] : rows_)
+      if (row.fate == Fate::changed && (row.displaced != nullptr || lost.find(row.as_written)))
+        return true;
+    return false;
+  }
+
+ private:
+  enum class Fate { kept, changed, removed };  // removed: erased, or replaced by a moved row
+  struct Row {
+    uint64_t origin = 0;
+    Fate fate = Fate::kept;
+    std::string as_read, as_written;
+    const Row* displaced = nullptr;  // the row whose key this one has moved to
+  };
+
+  Row* find(std::string_view key) {
+    const auto found = rows_.find(key);
+    return found == rows_.end() ? nullptr : &found->second;
+  }
+
+  std::map<std::string, Row, std::less<>> rows_;  // by encoded key
+};
+
+}  // namespace raftcs::detail::typed
+
+#endif

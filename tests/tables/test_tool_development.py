@@ -47,6 +47,10 @@ class PluginCheck(InFolder):
         report = self.check(0, self.write('shop.so', shop()))
         self.assertRegex(report, r'calls: \d+ done, 0 refused, 0 failed\nok   state outside tables')
 
+    def test_the_warnings_of_a_binding_are_shown(self):
+        report = self.check(0, self.write('shop.so', shop(r'WARNINGS="one\ntwo"')))
+        self.assertRegex(report, 'rows: one\n.* rows: two')
+
     def test_state_that_shows_only_in_a_row(self):
         self.assertIn('FAIL state outside tables: in the stored rows, tables.counts',
                       self.check(1, self.write('shop.so', shop('COUNTS_IN_MEMORY'))))

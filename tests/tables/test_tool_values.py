@@ -6,7 +6,7 @@ import unittest
 import jsonschema
 
 from table_cluster import TableCluster
-from tools_support import SAMPLE, start_shop
+from tools_support import SAMPLE, shop, start_shop
 
 import support
 from gateway import Gateway
@@ -110,6 +110,32 @@ class Values(unittest.TestCase):
             self.assertEqual(fits(operation['requestBody'], body), answer.status == 200, body)
             self.assertTrue(fits(operation['responses'][str(answer.status)], answer.json()), answer)
         self.assertEqual(self.gateway.ask('GET', '/v1/services/kv/openapi.json').status, 404)
+
+
+class Details(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.cluster = cls.enterClassContext(TableCluster(1))
+        cls.cluster.install(1, 'shop.so', shop('HAS_DETAILS', 'WARNINGS="a doubt"'))
+        cls.cluster.found((1,))
+
+    def invoke(self, *words):
+        return self.cluster.cli('--timeout', 30_000, 'invoke', 'shop', *words)
+
+    def test_an_integer_is_not_rounded_to_a_float(self):
+        for exact in (2**53, 2**60, 1152921504606847000, 2**70, 10**23):
+            self.assertEqual(float(self.invoke('real', exact).stdout), float(exact))
+        for rounded in (2**53 + 1, 2**70 + 1):
+            self.assertIn('a float would round', self.invoke('real', rounded).stderr)
+
+    def test_computed_fields_are_left_to_the_code(self):
+        self.assertEqual(self.invoke('fields', '{}').stdout, '1\n')
+        self.assertEqual(self.invoke('fields', '{"id": 7}').stdout, '2\n')
+
+    def test_only_the_log_has_tracebacks_and_warnings(self):
+        self.assertNotIn('in inner', self.invoke('broken').stderr)
+        for line in ('a doubt', "'broken' failed: a bug", '| in inner', '| in outer'):
+            self.cluster.servers[1].says(line)
 
 
 if __name__ == '__main__':

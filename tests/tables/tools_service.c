@@ -12,6 +12,9 @@
 #ifndef ACCOUNT
 #define ACCOUNT "{owner: str, cents: int = 0}"
 #endif
+#ifndef WARNINGS
+#define WARNINGS NULL
+#endif
 
 enum { kSamples, kAccounts, kCounts };
 
@@ -58,6 +61,17 @@ static raftcs_status_t visit(raftcs_txn_t* txn) {
 }
 #endif
 
+#ifdef HAS_DETAILS
+static raftcs_status_t fields(raftcs_txn_t* txn) {
+  return reply_int(txn, *(const uint8_t*)txn->arguments[0].data & 0x0f);
+}
+
+static raftcs_status_t broken(raftcs_txn_t* txn) {
+  txn->note(txn, "in inner\nin outer", 17);
+  return txn->fail(txn, "a bug", 5);
+}
+#endif
+
 static const char* const tables[] = {"samples: decimal -> " SAMPLE, "accounts: str -> " ACCOUNT,
                                      "counts: (str, int) -> int", NULL};
 static const raftcs_table_method_t methods[] = {
@@ -70,7 +84,12 @@ static const raftcs_table_method_t methods[] = {
 #ifdef COUNTS_IN_MEMORY
     {"command visit()", visit},
 #endif
+#ifdef HAS_DETAILS
+    {"query real(value: float) -> float", echo},
+    {"query fields(order: {id: int computed, at: int = 5 computed, n: int = 1}) -> int", fields},
+    {"command broken()", broken},
+#endif
     {NULL, NULL}};
 
 RAFTCS_TABLE_PLUGIN("shop", "1", "org.test.shop", .tables = tables, .methods = methods,
-                    .doc = "A shop.")
+                    .doc = "A shop.", .warnings = WARNINGS)

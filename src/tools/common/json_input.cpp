@@ -183,6 +183,20 @@ std::optional<double> nearest_float(const Json& value) {
   return value.is_number() ? std::make_optional(value.get<double>()) : std::nullopt;
 }
 
+bool is_rounded_by_float(const Json& value) {
+  if (value.is_number_integer() ? fits_float(value) : !value.is_binary()) return false;
+  const std::string literal = written_json(value);
+  if (literal.find_first_of(".eE") != std::string::npos) return false;
+  const double real = nearest_float(value).value_or(0);
+  char text[320];
+  char* end = std::to_chars(text, std::end(text), real, std::chars_format::fixed, 0).ptr;
+  if (literal == std::string_view(text, end)) return false;
+  end = std::to_chars(text, std::end(text), real, std::chars_format::scientific).ptr;
+  std::string shortest(text, std::find(text, end, 'e'));
+  std::erase(shortest, '.');
+  return literal.substr(0, literal.find_last_not_of('0') + 1) != shortest;
+}
+
 Json read_untyped_json(std::string_view text, IntegerRange range) {
   Json value = read_json(text);
   settle_numbers(value, range);

@@ -34,6 +34,9 @@ std::string written_json(const nlohmann::ordered_json& value);
 std::optional<nlohmann::ordered_json> exact_integer(const nlohmann::ordered_json& value);
 // Nothing if the value is not a number.
 std::optional<double> nearest_float(const nlohmann::ordered_json& value);
+// Whether the value is written as an integer that a float would change. JavaScript prints a large
+// float as its shortest digits and zeros, and that is not a change.
+bool is_rounded_by_float(const nlohmann::ordered_json& value);
 
 enum class IntegerRange { int64, int64_and_uint64 };
 

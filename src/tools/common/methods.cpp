@@ -25,6 +25,7 @@ std::string fields_text(const std::vector<ValueType>& fields, bool with_defaults
     text.append(field.name).append(": ");
     text += with_defaults ? text_with_defaults(field) : field.text;
     if (with_defaults && !field.default_json.empty()) text.append(" = ").append(field.default_json);
+    if (with_defaults && field.default_json.empty() && field.is_computed) text += " = computed";
   }
   return text;
 }
@@ -73,6 +74,7 @@ std::vector<ValueType> parse_fields(const Json& fields) {
     type.name = field.at("name").get<std::string>();
     type.doc = field.value("doc", "");
     if (field.contains("was")) type.old_names = field["was"].get<std::vector<std::string>>();
+    type.may_be_left_out = type.is_computed = field.contains("computed");
     if (!field.contains("default")) continue;
     std::string encoded;
     append_typed(encoded, without_formats(type), field["default"], type.name);
@@ -214,7 +216,8 @@ std::optional<Json> scalar_of(const ValueType& type, const Json& value) {
 // requires.
 void leave_defaults_to_service(std::vector<ValueType>& types) {
   for (ValueType& type : types) {
-    type.may_be_left_out = type.encoded_default || type.kind == ValueKind::optional;
+    type.may_be_left_out =
+        type.is_computed || type.encoded_default || type.kind == ValueKind::optional;
     leave_defaults_to_service(type.parts);
   }
 }
@@ -298,6 +301,8 @@ void append_typed(std::string& out, const ValueType& type, const Json& value,
       return append_typed(out, type, *renamed, path);
     append_count(out, true, fields_to_send(type.parts, value, true).size());
     append_fields(out, type.parts, value, path + ".");
+  } else if (type.kind == ValueKind::real && is_rounded_by_float(value)) {
+    throw WrongArguments(path + " is an integer that a float would round; round it first");
   } else if (const auto scalar = scalar_of(type, value)) {
     append_scalar(out, *scalar);
   } else {

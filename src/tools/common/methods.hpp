@@ -43,6 +43,7 @@ struct ValueType {
   std::vector<nlohmann::ordered_json> choices{};  // of an enumeration
   std::string default_json{}, doc{};              // of the argument or field; may be empty
   std::vector<std::string> old_names{};
+  bool is_computed = false;  // the service computes the field if it is left out
 };
 
 struct ServiceMethod {

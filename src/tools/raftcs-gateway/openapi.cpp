@@ -58,7 +58,7 @@ Json record_schema(const std::vector<ValueType>& fields, SchemaUse use) {
     if (!field.default_json.empty() && use != SchemaUse::whole_result)
       property["default"] = Json::parse(field.default_json);
     if (use == SchemaUse::whole_result ||
-        (!field.encoded_default && field.kind != ValueType::Kind::optional))
+        (!field.encoded_default && !field.is_computed && field.kind != ValueType::Kind::optional))
       schema["required"].push_back(field.name);
   }
   // A deployment may add fields to a result.

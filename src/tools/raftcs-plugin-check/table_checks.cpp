@@ -10,6 +10,7 @@
 #include <memory>
 #include <optional>
 #include <random>
+#include <set>
 
 #include "calls.hpp"
 #include "common/api.hpp"
@@ -78,6 +79,14 @@ class Workbench {
       pushes.push_back(decoded({static_cast<const char*>(data), size}));
     return pushes;
   }
+  void take_warnings(std::set<std::string>* warnings) {
+    constexpr size_t kWarningsMax = 100;
+    uint32_t is_failure = 0;
+    const char* text = nullptr;
+    for (size_t size = 0;
+         raftcs_harness_next_message(harness_, &is_failure, &text, &size) == RAFTCS_OK;)
+      if (is_failure == 0 && warnings->size() < kWarningsMax) warnings->emplace(text, size);
+  }
   // The first page of each table.
   Document tables() {
     const auto ask = [this](const Document& words) {
@@ -109,11 +118,20 @@ class StateSearch {
     auto description = tools::parse_description(reply.code, reply.data);
     if (reply.has_failed || !description)
       throw tools::Failure(tools::kFailed, "its methods cannot be listed: " + reply.data);
+    decoy_.take_warnings(&warnings_);
     methods_ = std::move(description->methods);
     if (!methods_.empty()) plan(std::min<size_t>(options.commands, 200));
   }
 
   Findings run() {
+    Findings findings = search();
+    for (const std::string& warning : warnings_)
+      findings.push_back({"rows", true, tools::escape_controls(warning), false, true});
+    return findings;
+  }
+
+ private:
+  Findings search() {
     // The replaced run is in the middle, so a clock that has moved on shows in the last one.
     const std::vector<Leaves> first = play(steps_.size(), false);
     Findings findings = count_outcomes();
@@ -138,7 +156,6 @@ class StateSearch {
     return findings;
   }
 
- private:
   struct Step {
     enum class Kind : uint8_t { command, query, replace, tables };
     Kind kind;
@@ -192,6 +209,7 @@ class StateSearch {
         observe(step, bench.call(step.kind == Step::Kind::query, step.payload), &seen[i]);
         bench.advance(100);
         add_leaves(bench.take_pushes(), "pushes", &seen[i]);
+        bench.take_warnings(&warnings_);
       }
     }
     return seen;
@@ -267,6 +285,7 @@ class StateSearch {
   std::vector<tools::ServiceMethod> methods_;
   std::vector<Step> steps_;
   std::map<std::string, Tally> tallies_;  // of the latest run
+  std::set<std::string> warnings_;
 };
 
 Finding check_schema(const raftcs_sm_type_t* old, const raftcs_plugin_t* plugin) {

@@ -4,6 +4,8 @@
 #   scripts/bench.sh DIR [--rounds N] [--seconds S] [--plots FOLDER] [--without etcd,zookeeper]
 #   scripts/bench.sh sql DIR [--rounds N] [--seconds S]     SQL, beside PostgreSQL and dqlite
 #   scripts/bench.sh tables DIR [--rounds N] [--seconds S] [--rows N]    table services, beside kv
+#   scripts/bench.sh transactions DIR [ROUNDS]    table services, beside stored procedures
+#   scripts/bench.sh scan                         a scan in Python, beside sqlite3
 #   scripts/bench.sh embedded DIR [--rounds N] [--syncs]    beside Raft libraries; see its --help
 #
 # DIR must be on a real disk. Takes some 20 minutes, or 15 for SQL; installs what it needs from
@@ -24,6 +26,14 @@ elif [ "${1-}" = tables ]; then
   shift
   program=tables.py
   packages=(python3)
+elif [ "${1-}" = transactions ]; then
+  shift
+  program=transactions
+  packages=(libpq-dev postgresql tarantool python3 iproute2 strace)
+elif [ "${1-}" = scan ]; then
+  shift
+  program=table_scan.py
+  packages=(python3)
 elif [ "${1-}" = embedded ]; then
   shift
   program=embedded
@@ -42,4 +52,5 @@ fi
 cmake --preset release -DRAFTCS_UNITY=ON -DRAFTCS_TESTS=ON >/dev/null
 cmake --build --preset release --target raftcs raftcs-server raftcs-plugin-host raftcs-bench kv sql \
   raftcs-cli bench_tables
+[ $program != transactions ] || exec tests/bench/transactions/transactions.sh "$@"
 exec /usr/bin/python3 "tests/bench/$program" "$@"

@@ -47,7 +47,7 @@ void move_cells(Page& from, Page& to, std::string_view separator) {
 bool Store::trim() {
   if (release_pins(kBlocksReleasedPerStep)) return true;
   const uint64_t allowed_bytes = 2 * data_bytes() + kSettledSlackBytes / 2;
-  if (compaction_ || rows_ == 0 || unpinned_bytes() > allowed_bytes) allocator_.flush();
+  if (compaction_ || rows_ == 0 || unpinned_bytes() > allowed_bytes) allocator_->flush();
   if (!compaction_ && unpinned_bytes() > allowed_bytes && changes_ != changes_compacted_) {
     compaction_ = Compaction{.pins_from = version_};
     changes_compacted_ = changes_;
@@ -56,7 +56,8 @@ bool Store::trim() {
   const bool has_compacted = compact();
   const uint64_t room_bytes = 2 * data_bytes() - std::min(2 * data_bytes(), unpinned_bytes());
   const uint64_t useful_bytes = std::max(kUsefulSpareBytes, data_bytes() / 4);
-  return frames_.trim(kSettledSlackBytes / 2 + std::min(room_bytes, useful_bytes)) || has_compacted;
+  return frames_->trim(kSettledSlackBytes / 2 + std::min(room_bytes, useful_bytes)) ||
+         has_compacted;
 }
 
 // Each step waits until the blocks that the previous one replaced are free. Otherwise compacting
@@ -68,7 +69,7 @@ bool Store::compact() {
   for (uint64_t bytes = 0; bytes < kCompactedBytesPerStep;) {
     // Without room for copies it gives up, and starts again after the next change.
     if (root_ == 0 || page(root_).height < compaction_->height ||
-        !frames_.reserve(0, kChangeBytesMax).is_ok()) {
+        !frames_->reserve(0, kChangeBytesMax).is_ok()) {
       compaction_.reset();
       break;
     }
@@ -152,7 +153,7 @@ uint64_t Store::move_values_down(Page& of) {
     const Cell cell = of.cell(i);
     if (!cell.is_spilled) continue;
     const Block old = block_of(cell.spill());
-    const Offset lower = allocator_.allocate_below(old.offset, old.bytes);
+    const Offset lower = allocator_->allocate_below(old.offset, old.bytes);
     if (lower == 0) continue;
     overwrite_value(of, cell, write_spill(lower, value_of(*memory_, cell)));
     retire(old);

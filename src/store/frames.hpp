@@ -28,13 +28,13 @@ class Frames {
   // One short step of a sweep, if one is due or in progress. Returns false if there was no work.
   bool trim(uint64_t spare_bytes_max);
 
+  bool has_run(uint64_t bytes) const;
   uint64_t taken_bytes() const { return taken_bytes_; }
   uint64_t free_bytes() const { return total_bytes_ - taken_bytes_; }
 
  private:
   using Runs = std::map<Offset, uint64_t>;  // the end of each run, and its size
 
-  bool has_run(uint64_t bytes) const;
   Status add_segment();
   Offset take_from_run(uint64_t bytes);
   void add_run(Offset offset, uint64_t bytes);

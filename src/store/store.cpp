@@ -18,6 +18,7 @@ constexpr size_t kSparseBytes = Page::kRoom / 3;  // a page below this tries to 
 // A block may pass through several pins, and releasing must outpace retiring.
 constexpr size_t kReleasesPerRetired = 4;
 constexpr size_t kReleasesPerPin = 1024;
+constexpr uint64_t kLongRunBytes = 64 << 10;
 
 static_assert(kPageBytes == kFrameBytes);
 
@@ -26,6 +27,39 @@ static_assert(kPageBytes == kFrameBytes);
 Result<std::unique_ptr<Store>> Store::create() {
   RCS_ASSIGN(memory, Memory::create());
   return std::unique_ptr<Store>(new Store(std::move(memory)));
+}
+
+// --- room ---------------------------------------------------------------------------------------
+
+// Large values never move, so little data can leave no long free run, and pins can hold the rest.
+// That costs only address space, but `ulimit -f` and `-v` limit it. A small store is rebuilt
+// instead of growing, while there is still room for a second one. A large one only as the last
+// resort.
+Status Store::reserve(uint64_t run_bytes) {
+  const uint64_t needed_bytes = 2 * data_bytes() + run_bytes + kSettledSlackBytes;
+  if (run_bytes >= kLongRunBytes && data_bytes() < Memory::kSegmentBytes &&
+      frames_->free_bytes() > needed_bytes && !frames_->has_run(run_bytes))
+    (void)rebuild();
+  Status status = frames_->reserve(run_bytes, kChangeBytesMax);
+  if (status.is_ok() || frames_->taken_bytes() + frames_->free_bytes() < needed_bytes ||
+      !rebuild().is_ok())
+    return status;
+  return frames_->reserve(run_bytes, kChangeBytesMax);
+}
+
+// Pins keep the old memory, as after a snapshot is installed. A failure changes nothing.
+Status Store::rebuild() {
+  RCS_ASSIGN(fresh, create());
+  Status status;
+  tree().for_each([&, &to = *fresh](const Row& row) {
+    status = to.put(row.key, row.value);
+    return status.is_ok();
+  });
+  RCS_TRY(status);
+  fresh->set_head(head_);
+  if (fresh->digest() != digest()) return {RAFTCS_ERR_CORRUPT, "the tables are corrupt in memory"};
+  std::swap(*this, *fresh);
+  return Status::ok();
 }
 
 // --- versions -----------------------------------------------------------------------------------
@@ -83,9 +117,9 @@ void Store::keep_or_free(Block block, size_t pins) {
     pins_[pins - 1].retired.push_back(block);
     retired_bytes_ += block.bytes;
   } else if (block.is_page) {
-    frames_.release(block.offset, kPageBytes);
+    frames_->release(block.offset, kPageBytes);
   } else {
-    allocator_.release(block.offset, block.bytes);
+    allocator_->release(block.offset, block.bytes);
   }
 }
 
@@ -96,7 +130,7 @@ Spill Store::write_spill(Offset offset, std::string_view value) {
 }
 
 Offset Store::new_page(uint8_t height, std::span<const Cell> cells) {
-  const Offset offset = frames_.take(kPageBytes);
+  const Offset offset = frames_->take(kPageBytes);
   page(offset).version = version_;
   page(offset).height = height;
   fill_page(page(offset), cells);
@@ -105,7 +139,7 @@ Offset Store::new_page(uint8_t height, std::span<const Cell> cells) {
 
 Offset Store::writable(Offset offset) {
   if (pins_.empty() || page(offset).version > pins_.back().version) return offset;
-  const Offset copy = frames_.take(kPageBytes);
+  const Offset copy = frames_->take(kPageBytes);
   // The gap between the slots and the cells holds nothing.
   const Page& from = page(offset);
   std::memmove(&page(copy), &from, offsetof(Page, room) + kSlotBytes * from.count);
@@ -144,11 +178,11 @@ Status Store::put(std::string_view key, std::string_view value) {
   Spill spill{};
   if (key.size() + value.size() > kInlineBytesMax && value.size() > sizeof spill) {
     const uint64_t bytes = sizeof version_ + value.size();
-    RCS_TRY(frames_.reserve(Allocator::run_bytes_for(bytes), kChangeBytesMax));
-    spill = write_spill(allocator_.allocate(bytes), value);
+    RCS_TRY(reserve(Allocator::run_bytes_for(bytes)));
+    spill = write_spill(allocator_->allocate(bytes), value);
     cell = {key, bytes_of(spill), true};
-  } else if (frames_.free_bytes() < kChangeBytesMax) {
-    RCS_TRY(frames_.reserve(0, kChangeBytesMax));
+  } else if (frames_->free_bytes() < kChangeBytesMax) {
+    RCS_TRY(reserve(0));
   }
   begin_change();
   ++rows_;
@@ -219,7 +253,7 @@ std::optional<Store::Split> Store::add_cell(Page& to, size_t i, const Cell& cell
 
 Status Store::erase(std::string_view key) {
   if (!tree().get(key)) return Status::ok();
-  RCS_TRY(frames_.reserve(0, kChangeBytesMax));
+  RCS_TRY(reserve(0));
   begin_change();
   root_ = writable(root_);
   remove(page(root_), key);

@@ -83,7 +83,7 @@ class Store {
   bool is_pinned() const { return !unchanged_.expired(); }  // in its current version
   uint64_t digest() const;  // of the rows and the head, in constant time
   uint64_t data_bytes() const { return row_bytes_ + kRowOverheadBytes * rows_; }
-  uint64_t memory_bytes() const { return frames_.taken_bytes(); }  // without spare frames
+  uint64_t memory_bytes() const { return frames_->taken_bytes(); }  // without spare frames
   uint64_t space_bytes(Space space) const { return spaces_.of(space); }
 
  private:
@@ -115,11 +115,15 @@ class Store {
   };
 
   explicit Store(std::shared_ptr<Memory> memory)
-      : memory_(std::move(memory)), frames_(*memory_), allocator_(frames_) {}
+      : memory_(std::move(memory)),
+        frames_(std::make_unique<Frames>(*memory_)),
+        allocator_(std::make_unique<Allocator>(*frames_)) {}
   Page& page(Offset offset) const { return *reinterpret_cast<Page*>(memory_->at(offset)); }
   static Block block_of(const Spill& spill) {
     return {spill.offset, static_cast<uint32_t>(sizeof(uint64_t) + spill.size), false};
   }
+  Status reserve(uint64_t run_bytes);
+  Status rebuild();
   void begin_change();
   bool release_pins(size_t budget);
   void retire(Block block);
@@ -138,16 +142,16 @@ class Store {
   void shrink_root();
 
   // In compaction.cpp.
-  uint64_t unpinned_bytes() const { return frames_.taken_bytes() - retired_bytes_; }
+  uint64_t unpinned_bytes() const { return frames_->taken_bytes() - retired_bytes_; }
   bool compact();
   uint64_t compact_page(Compaction& at);
   bool fill_from(Page& subtree, Page& to, std::string* separator);
   void add_child(std::span<const PathStep> path, Split child);
   uint64_t move_values_down(Page& of);
 
-  const std::shared_ptr<Memory> memory_;
-  Frames frames_;
-  Allocator allocator_;
+  std::shared_ptr<Memory> memory_;
+  std::unique_ptr<Frames> frames_;
+  std::unique_ptr<Allocator> allocator_;
   Offset root_ = 0;
   uint64_t head_ = 0;
   uint64_t row_hashes_ = 0, row_bytes_ = 0;  // sums over all rows

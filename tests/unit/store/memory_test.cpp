@@ -33,6 +33,26 @@ bool are_same_file(int a, int b) {
          first.st_ino == second.st_ino;
 }
 
+TEST(Memory, SmallRowsBetweenFreeRunsDoNotExhaustTheFile) {
+  const FileSizeLimit limit(100 << 20);
+  const auto store = Store::create().value();
+  ASSERT_TRUE(store->put("a", "kept").is_ok());
+  const auto pinned = store->pin();
+  const std::string text(8 << 20, 'x');
+  const auto put = [&](const std::string& key, size_t bytes) {
+    return store->put(key, std::string_view(text).substr(0, bytes)).is_ok();
+  };
+  for (size_t round = 0, bytes = 4 << 20; round < 30; ++round, bytes += 8192) {
+    ASSERT_TRUE(put("b", bytes + 20'480) && put("c", bytes + 20'480) && store->erase("b")) << round;
+    ASSERT_TRUE(put("b", bytes) && put(std::to_string(round), 20'000)) << round;
+    ASSERT_TRUE(store->erase("b") && store->erase("c"));
+  }
+  EXPECT_NE(store->pin()->memory, pinned->memory);
+  EXPECT_EQ(store->pin()->segments, 1u);
+  EXPECT_EQ(store->pin()->rows, 31u);
+  EXPECT_EQ(pinned->tree().get("a"), "kept");
+}
+
 TEST(Memory, NoDescriptorAcceptsAStrayWrite) {
   const FileSizeLimit limit(100 << 20);
   const auto memory = Memory::create().value();

@@ -30,6 +30,14 @@ int open_retry(const std::string& path, int flags) {
   }
 }
 
+int move_to_high_number(int fd) {
+  constexpr int kDistance = 512;
+  const int moved = ::fcntl(fd, F_DUPFD_CLOEXEC, fd + kDistance);
+  if (moved < 0) return fd;
+  ::close(fd);
+  return moved;
+}
+
 void occupy_closed_standard_streams() {
   int fd = open_retry("/", O_PATH);
   while (fd >= 0 && fd <= STDERR_FILENO) fd = open_retry("/", O_PATH);

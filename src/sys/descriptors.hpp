@@ -41,6 +41,10 @@ int open_retry(const std::string& path, int flags);
 // file of the node. Using them fails as before.
 void occupy_closed_standard_streams();
 
+// A file gets the lowest free number, which is often one that the program has just closed and may
+// still write to. Returns a much higher number for the file, or `fd` if the limit allows none.
+int move_to_high_number(int fd);
+
 // Threads: any.
 class KeptDescriptors {
  public:

@@ -219,7 +219,8 @@ class PosixFileSystem final : public FileSystem {
       const Status status = failed_open(errno, create ? "creating" : "opening", path);
       return mode == OpenMode::read_write ? Status(RAFTCS_ERR_IO, status.text()) : status;
     }
-    return std::unique_ptr<File>(std::make_unique<PosixFile>(fd, path));
+    return std::unique_ptr<File>(std::make_unique<PosixFile>(
+        mode == OpenMode::read ? fd : move_to_high_number(fd), path));
   }
 
   Result<bool> exists(const std::string& path) override {

@@ -67,6 +67,15 @@ TEST_F(PosixFileSystemTest, AWriteMayBeLargerThanTheKernelTakesAtOnce) {
   ::munmap(zeros, size);
 }
 
+TEST_F(PosixFileSystemTest, AWriteToAClosedDescriptorDoesNotReachAFile) {
+  const int stale = ::dup(STDERR_FILENO);
+  ::close(stale);
+  auto file = fs_->open(path_ + "/f", OpenMode::create);
+  ASSERT_TRUE(file.is_ok());
+  EXPECT_EQ(::write(stale, "log", 3), -1);
+  EXPECT_EQ((*file)->size().value(), 0u);
+}
+
 TEST_F(PosixFileSystemTest, ErrorsNameThePath) {
   const auto missing = fs_->open(path_ + "/none", OpenMode::read);
   EXPECT_EQ(missing.status().code(), RAFTCS_ERR_IO);

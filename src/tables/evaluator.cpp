@@ -96,6 +96,7 @@ void Evaluator::session_ended(SessionNum session) {
   refused_up_to_.erase(session);
   full_sessions_.erase(session);
   failed_starts_.erase(session);
+  tasks_.session_ended(session);
   if (quota_.is_beyond_headroom()) ++ends_beyond_quota_;
 }
 
@@ -264,7 +265,9 @@ Evaluator::Effects Evaluator::step(const Conditions& conditions) {
   if (phase_ == Phase::open && batch_.empty() && waiting_.size() > 0) {
     if (code_ == nullptr && !why_no_code_.empty()) fail_waiting(why_no_code_);
     choose_batch(conditions);
-    if (batch_.empty() && needs_upkeep(conditions)) next_ = conditions.now;
+    const bool has_found_work =
+        needs_upkeep(conditions) || (code_ != nullptr && tasks_.has_retries());
+    if (batch_.empty() && has_found_work) next_ = conditions.now;
   }
   check_invariants();
   return std::exchange(effects_, {});
@@ -321,6 +324,7 @@ Bytes Evaluator::upkeep_writes() {
 bool Evaluator::waits_for_start_hook(SessionNum session) {
   if (tasks_.is_starting(session)) return !RCS_MUTANT("T4");
   const StartHook hook = RCS_MUTANT("T4-retry") ? StartHook::settled : tasks_.start_hook(session);
+  if (hook == StartHook::retrying) tasks_.expedite_retry(session);
   if (hook == StartHook::failing) failed_starts_.insert(session);
   return hook != StartHook::settled;
 }

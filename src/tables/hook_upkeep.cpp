@@ -37,6 +37,10 @@ StartHook start_hook_of(const store::Tree& tables, SessionNum session) {
                                                                   : StartHook::failing;
 }
 
+std::string start_hook_retry_key(const store::Tree& tables, SessionNum session) {
+  return due_key_of(tables.first_from(failed_start_prefix(session.value)).value_or(store::Row()));
+}
+
 void abandon_start_hook(Overlay* tables, SessionNum session) {
   const std::string prefix = failed_start_prefix(session.value);
   const std::optional<store::Row> row = tables->first(prefix, after_prefix(prefix));

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 
 #include "base/strong_id.hpp"
 #include "tables/overlay.hpp"
@@ -17,6 +18,8 @@ enum class StartHook : uint8_t {
   failing    // it must be abandoned before a command runs, or a retry could overwrite that
 };
 StartHook start_hook_of(const store::Tree& tables, SessionNum session);
+// The key by which a worker runs the next attempt. Requires: the hook is not settled.
+std::string start_hook_retry_key(const store::Tree& tables, SessionNum session);
 
 // Ends the retries of a failed start hook. Its reason stays in health until the session ends.
 void abandon_start_hook(Overlay* tables, SessionNum session);

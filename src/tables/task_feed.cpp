@@ -1,6 +1,8 @@
 // task_feed.cpp: see task_feed.hpp.
 #include "tables/task_feed.hpp"
 
+#include <utility>
+
 #include "base/check.hpp"
 
 namespace raftcs::tables {
@@ -50,11 +52,18 @@ std::vector<std::string> TaskFeed::take_timers(Clocks now) {
 }
 
 std::vector<std::string> TaskFeed::take_hooks() {
-  if (!summary_.has_hooks()) return {};
-  std::vector<std::string> keys = hooks_after(tables_->tree(), last_hook_, kHooksAtOnce - hooks_);
-  hooks_ += keys.size();
+  std::vector<std::string> keys;
+  if (summary_.has_hooks() && hooks_ < kHooksAtOnce)
+    keys = hooks_after(tables_->tree(), last_hook_, kHooksAtOnce - hooks_);
   if (!keys.empty()) last_hook_ = keys.back();
+  for (std::string& key : std::exchange(retries_, {})) keys.push_back(std::move(key));
+  hooks_ += keys.size();
   return keys;
+}
+
+void TaskFeed::expedite_retry(SessionNum session) {
+  if (expedited_.insert(session).second)
+    retries_.push_back(start_hook_retry_key(tables_->tree(), session));
 }
 
 void TaskFeed::timer_done() {

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -24,6 +25,11 @@ class TaskFeed {
   std::vector<std::string> take_hooks();
   void timer_done();
   void hook_done();
+  // A command waits for the second attempt of this start hook. take_hooks() then returns it, once,
+  // so that it does not queue behind overdue timers.
+  void expedite_retry(SessionNum session);
+  bool has_retries() const { return !retries_.empty(); }
+  void session_ended(SessionNum session) { expedited_.erase(session); }
 
   // When take_timers() will next return any. Nothing: not before the tables change.
   std::optional<int64_t> next_timer_in_ms(Clocks now) const;
@@ -45,6 +51,8 @@ class TaskFeed {
   std::string last_hook_;          // the key of the last one that was handed out
   SessionNum first_starting_;      // 0: no start hook is recorded
   std::string starts_from_;        // no start hook has a lower key
+  std::set<SessionNum> expedited_;
+  std::vector<std::string> retries_;  // their keys, until they are handed out
 };
 
 }  // namespace raftcs::tables

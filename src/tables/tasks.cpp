@@ -78,6 +78,11 @@ Task scheduled_task_of(const store::Row& row) {
   return task;
 }
 
+std::string due_key_of(const store::Row& row) {
+  return store::key_in(Space::due, row.value.substr(0, kPlaceBytes))
+      .append(row.key.substr(store::kSpaceBytes));
+}
+
 store::TaskKind kind_of_task(std::string_view key) {
   const bool is_first_attempt = key.starts_with(store::key_in(Space::hooks));
   return static_cast<store::TaskKind>(is_first_attempt ? key.back()

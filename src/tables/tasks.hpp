@@ -29,6 +29,7 @@ struct Task {
 
 Task hook_of(const store::Row& row);                 // of the space `hooks`
 Task scheduled_task_of(const store::Row& row);       // of the space `tasks`
+std::string due_key_of(const store::Row& row);       // of the space `tasks`
 store::TaskKind kind_of_task(std::string_view key);  // in `hooks` or `due`
 
 // The deadline of a start hook that will not be retried. It is later than that of any timer.

@@ -92,6 +92,7 @@ TEST(HookUpkeep, ACommandWaitsForTheSecondAttemptOfItsStartHook) {
   Hooks hooks;
   hooks.failures[Hooks::kStart] = 1;
   hooks.open_and_send();
+  EXPECT_EQ(hooks.runs, "ssc");  // at once, so not as a timer
   hooks.settle(1000);
   EXPECT_EQ(hooks.runs, "ssc");
   EXPECT_EQ(first_failure(hooks.applied()->tree()), "");

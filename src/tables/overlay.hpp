@@ -23,6 +23,8 @@ class Overlay {
   void clear() { changes_.clear(); }
 
   Value get(std::string_view key) const;
+  // False: what get() returns is valid as long as the applied tables are.
+  bool has_changed(std::string_view key) const { return changes_.newest(key) != 0; }
   // The lowest, or the highest, row from `low` up to but not including `high`.
   std::optional<store::Row> first(std::string_view low, std::string_view high) const;
   std::optional<store::Row> last(std::string_view low, std::string_view high) const;

@@ -9,6 +9,7 @@ namespace raftcs::tables {
 namespace {
 
 constexpr uint64_t kFirstOrigin = RAFTCS_ORIGIN_NONE + 1;
+constexpr uint64_t kCopiedBytesMax = 256 << 20;
 
 // Empty if the row is too large to read.
 std::string known_part_of(const Table& table, std::string_view stored) {
@@ -18,111 +19,174 @@ std::string known_part_of(const Table& table, std::string_view stored) {
   return seen;
 }
 
-std::string stored_for(const Table& from, const Table& to, const std::string& stored) {
-  return &from == &to ? stored : translate_stored(from.schema_row, to.schema_row, stored);
+std::string stored_for(const Table& from, const Table& to, std::string_view stored) {
+  if (&from == &to) return std::string(stored);
+  return translate_stored(from.schema_row, to.schema_row, stored);
+}
+
+// For messages. Empty if all fields that the code lacks have their defaults.
+std::string row_at_risk(const Table& table, std::string_view stored) {
+  const std::string field = unknown_field_in(table.row, table.schema_row, stored);
+  if (field.empty()) return {};
+  return "a row of table '" + table.name + "' with the field '" + field +
+         "', which this code lacks";
 }
 
 }  // namespace
 
 uint64_t RowOrigins::given_out(const Table& table, const store::Row& row) {
-  given_.push_back({&table, std::string(row.key), std::string(row.value)});
-  read_keys_.emplace(row.key);
-  return kFirstOrigin + given_.size() - 1;
+  Slot& slot = slot_at(row.key);
+  if (slot.row == nullptr) slot.row = &seen_.emplace_back(Seen{.table = &table});
+  if (!rows_.has_changed(row.key)) {
+    slot.row->stored = row.value;
+  } else if (slot.row->stored != row.value) {
+    slot.row->stored = copies_.emplace_back(row.value);
+    copied_bytes_ += row.value.size();
+  }
+  origins_.push_back({slot.row, slot.row->stored});
+  return kFirstOrigin + origins_.size() - 1;
 }
 
-// No later row can be made from one that the method has never seen.
-void RowOrigins::erased(const Table& table, const store::Row& row) {
-  const std::string key(row.key);
-  if (inserted_.erase(key) != 0 || !read_keys_.contains(key)) return;
-  erased_at_[key] = erased_.size();
-  erased_.push_back({&table, key, std::string(row.value)});
+void RowOrigins::erased(std::string_view key) {
+  Slot& slot = slot_at(key);
+  if (slot.placement != nullptr) std::exchange(slot.placement, nullptr)->is_open = false;
+  if (slot.row != nullptr) slot.row->is_erased = true;
 }
 
 Result<std::string> RowOrigins::continued_by(const Table& table, std::string_view key,
-                                             std::string_view row, uint64_t origin,
-                                             Overlay::Value replaced) {
-  const std::string own_key(key);
-  if (origin >= kFirstOrigin) {
-    if (origin - kFirstOrigin >= given_.size())
-      return Status(RAFTCS_ERR_INVALID_ARGUMENT, "the origin of a row is not from this call");
-    const Held& held = given_[origin - kFirstOrigin];
-    if (held.key != key) {
-      continued_keys_.insert(held.key);
-      inserted_.erase(own_key);
-      if (continued_keys_.erase(own_key) != 0) erased_at_.erase(own_key);
-    } else {
-      erased_at_.erase(own_key);
-    }
-    read_keys_.insert(own_key);
-    return stored_for(*held.table, table, held.stored);
+                                             std::string_view row, uint64_t origin) {
+  if (copied_bytes_ > kCopiedBytesMax)
+    return Status(RAFTCS_ERR_TOO_LARGE,
+                  "it has changed and read again more than 256 MiB of rows with fields that this "
+                  "code lacks. Store each row once, or divide the work among several calls");
+  Slot& slot = slot_at(key);
+  if (origin >= kFirstOrigin && origin != kOriginUnsupported)
+    return follow_origin(table, slot, origin);
+  const Overlay::Value replaced = rows_.get(key);
+  if (slot.placement == nullptr) {
+    placements_.push_back(
+        {&table, std::string(key), std::string(row), origin, slot.row, replaced.has_value()});
+    slot.placement = &placements_.back();
+    copied_bytes_ += row.size();
   }
-  if (replaced) return std::string(*replaced);
-  // The row at this key may have moved away, and then leaves nothing to its successor.
-  const auto before = erased_at_.find(key);
-  if (before != erased_at_.end() && continued_keys_.erase(own_key) != 0)
-    erased_at_.erase(before);
-  else if (before != erased_at_.end())
-    return reinserted(erased_[before->second], row);
-  inserted_[own_key] = {.table = &table,
-                        .row = std::string(origin == RAFTCS_ORIGIN_NONE ? "" : row),
-                        .order = insertions_++};
-  return std::string();
+  if (replaced) {
+    if (slot.row != nullptr) slot.row->is_overwritten = true;
+    return std::string(*replaced);
+  }
+  const Seen* before = std::exchange(slot.row, nullptr);
+  return std::string(before == nullptr || before->is_claimed ? "" : before->stored);
+}
+
+Result<std::string> RowOrigins::follow_origin(const Table& table, Slot& slot, uint64_t origin) {
+  if (origin - kFirstOrigin >= origins_.size())
+    return Status(RAFTCS_ERR_INVALID_ARGUMENT, "the origin of a row is not from this call");
+  const Origin& from = origins_[origin - kFirstOrigin];
+  std::string stored = stored_for(*from.row->table, table, from.stored);
+  if (slot.row == from.row) {
+    from.row->is_erased = false;
+    return stored;
+  }
+  from.row->is_claimed = true;
+  if (slot.placement != nullptr) slot.placement->is_open = false;
+  slot = {};
+  return stored;
+}
+
+Result<RowOrigins::Ending> RowOrigins::finish() {
+  Ending ending;
+  if (placements_.empty()) return ending;
+  for (Placement& placement : placements_) {
+    Seen* before = placement.predecessor;
+    if (!placement.is_open || before == nullptr || before->is_claimed ||
+        placement.row != known_part_of(*before->table, before->stored))
+      continue;
+    before->is_claimed = true;
+    placement.is_open = false;
+  }
+  match_equal_rows(&ending);
+  const Table* with_new_row = nullptr;
+  for (const Placement& placement : placements_) {
+    if (!placement.is_open || placement.replaces) continue;
+    if (placement.predecessor == nullptr)
+      with_new_row = placement.table;
+    else
+      RCS_TRY(decide_reinsertion(placement, &ending));
+  }
+  if (with_new_row != nullptr) warn_of_lost_rows(*with_new_row, &ending);
+  return ending;
+}
+
+// Equal rows are paired in the order in which they were read and written. A row that replaces
+// another, or equals one that was only replaced, may be equal by chance: a transfer can exchange
+// two balances. So that gives only a warning.
+void RowOrigins::match_equal_rows(Ending* ending) {
+  std::multimap<std::string, Seen*> erased_rows;
+  std::map<std::string, Seen*> overwritten_rows;
+  for (Seen& row : seen_) {
+    if (row.is_claimed || !(row.is_erased || row.is_overwritten)) continue;
+    std::string known = known_part_of(*row.table, row.stored);
+    if (row.is_erased)
+      erased_rows.emplace(std::move(known), &row);
+    else
+      overwritten_rows.emplace(std::move(known), &row);
+  }
+  for (Placement& placement : placements_) {
+    if (!placement.is_open || placement.origin == RAFTCS_ORIGIN_NONE) continue;
+    const auto same = erased_rows.lower_bound(placement.row);
+    const bool was_erased = same != erased_rows.end() && same->first == placement.row;
+    Seen* row = was_erased ? same->second : overwritten_rows[placement.row];
+    if (row == nullptr) continue;
+    if (was_erased && !placement.replaces) {
+      erased_rows.erase(same);
+      row->is_claimed = true;
+      placement.is_open = false;
+      ending->corrections.push_back(
+          {placement.table, placement.key, stored_for(*row->table, *placement.table, row->stored)});
+      continue;
+    }
+    std::string risk = row_at_risk(*row->table, row->stored);
+    if (risk.empty()) risk = row_at_risk(*placement.table, rows_.get(placement.key).value_or(""));
+    if (!risk.empty())
+      ending->warning = "it seems to move or replace " + risk +
+                        ", by copying values. That field stays at its key. Use the table's swap or "
+                        "rename, or delete the rows before you store them";
+  }
 }
 
 // As among the items of a list, the first field identifies a record.
-Result<std::string> RowOrigins::reinserted(const Held& before, std::string_view row) {
-  const Table& table = *before.table;
-  erased_at_.erase(before.key);
-  const std::string field = unknown_field_in(table.row, table.schema_row, before.stored);
-  if (field.empty() ||
-      first_field(table.row, known_part_of(table, before.stored)) == first_field(table.row, row))
-    return before.stored;
-  return Status(RAFTCS_ERR_BAD_STATE,
-                "it reads and deletes a row of table '" + table.name +
-                    "', and stores a different one under its key. The old row has the field '" +
-                    field +
-                    "', which this code lacks. To keep that field, replace the row without "
-                    "deleting it. To drop it, delete the row without reading it");
+Status RowOrigins::decide_reinsertion(const Placement& placement, Ending* ending) {
+  Seen& before = *placement.predecessor;
+  const Table& table = *placement.table;
+  if (std::exchange(before.is_claimed, true)) {
+    ending->corrections.push_back({&table, placement.key, {}});
+    return Status::ok();
+  }
+  const std::string risk = row_at_risk(table, before.stored);
+  if (risk.empty()) return Status::ok();
+  const std::string what =
+      "it reads and deletes " + risk + ", and stores a different one under its key";
+  const std::string advice =
+      ". To keep that field, replace the row without deleting it. To drop "
+      "it, delete the row without reading or scanning it";
+  if (placement.origin != kOriginUnsupported &&
+      first_field(table.row, known_part_of(table, before.stored)) !=
+          first_field(table.row, placement.row))
+    return {RAFTCS_ERR_BAD_STATE, what + advice};
+  ending->warning = what + ", which inherits the field" + advice;
+  return Status::ok();
 }
 
-// Equal rows are paired in the order of their deletion and insertion.
-RowOrigins::Ending RowOrigins::finish() const {
-  Ending ending;
-  if (erased_at_.empty() || inserted_.empty()) return ending;
-  std::multimap<std::string, const Held*> departed;
-  for (size_t i = 0; i < erased_.size(); ++i) {
-    const Held& held = erased_[i];
-    const auto latest = erased_at_.find(held.key);
-    if (latest != erased_at_.end() && latest->second == i && !continued_keys_.contains(held.key))
-      departed.emplace(known_part_of(*held.table, held.stored), &held);
+void RowOrigins::warn_of_lost_rows(const Table& inserted_into, Ending* ending) const {
+  for (const Seen& row : seen_) {
+    if (!row.is_erased || row.is_claimed) continue;
+    const std::string risk = row_at_risk(*row.table, row.stored);
+    if (risk.empty()) continue;
+    ending->warning = "it deletes " + risk + ", and inserts a different row into '" +
+                      inserted_into.name +
+                      "'. If that is the same row, it has lost the field. Move a row first, and "
+                      "change it afterwards";
+    return;
   }
-  std::map<size_t, std::string> keys;
-  for (const auto& [key, inserted] : inserted_) keys[inserted.order] = key;
-  std::set<const Table*> with_new_rows;
-  for (const auto& [order, key] : keys) {
-    const Inserted& inserted = inserted_.at(key);
-    const auto same = departed.lower_bound(inserted.row);
-    if (inserted.row.empty() || same == departed.end() || same->first != inserted.row) {
-      with_new_rows.insert(inserted.table);
-      continue;
-    }
-    const Held& held = *departed.extract(same).mapped();
-    ending.moves.push_back(
-        {inserted.table, key, stored_for(*held.table, *inserted.table, held.stored)});
-  }
-  if (with_new_rows.empty()) return ending;
-  for (const auto& [row, held] : departed) {
-    const Table& table = *held->table;
-    const std::string field = unknown_field_in(table.row, table.schema_row, held->stored);
-    if (field.empty()) continue;
-    ending.warning = "it deletes a row of table '" + table.name + "' with the field '" + field +
-                     "', which this code lacks, and inserts a different row into '" +
-                     (*with_new_rows.begin())->name +
-                     "'. If that is the same row, it has lost the field. Move a row first, and "
-                     "change it afterwards";
-    break;
-  }
-  return ending;
 }
 
 }  // namespace raftcs::tables

@@ -2,13 +2,12 @@
 //
 // This matters only for a table with stored fields that the code lacks: a row must keep those when
 // it changes or moves, and a new row must not inherit them. docs/extend/row-contract.md has the
-// rules. A binding may know the origin of a row; otherwise the values have to tell.
+// rules. A binding may know the origin of a row. Otherwise the values have to tell, and that is
+// decided when the method has returned, so that the order of its writes does not matter.
 #pragma once
 
 #include <deque>
 #include <map>
-#include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -17,48 +16,70 @@
 
 namespace raftcs::tables {
 
+// As RAFTCS_ORIGIN_UNKNOWN, from code that predates origins. Its calls never fail for a doubt.
+constexpr uint64_t kOriginUnsupported = UINT64_MAX;
+
 class RowOrigins {
  public:
+  explicit RowOrigins(const Overlay& rows) : rows_(rows) {}
+
   // Returns the row's origin. Origins are consecutive.
   uint64_t given_out(const Table& table, const store::Row& row);
-  void erased(const Table& table, const store::Row& row);
-
+  void erased(std::string_view key);
   // Call it before each write. `row` is canonical, by name. Returns the stored row that it
-  // continues, which is empty for a new row.
+  // continues for now, which is empty for a new row.
   Result<std::string> continued_by(const Table& table, std::string_view key, std::string_view row,
-                                   uint64_t origin, Overlay::Value replaced);
+                                   uint64_t origin);
 
-  // A row that was inserted with the values of one that was deleted, in either order.
-  struct Move {
+  struct Correction {
     const Table* table;
     std::string key, continues;
   };
   struct Ending {
-    std::vector<Move> moves;
-    std::string warning;  // a row may have moved and changed, which the values cannot tell
+    std::vector<Correction> corrections;
+    std::string warning;  // the values cannot tell what became of a row
   };
-  Ending finish() const;
+  Result<Ending> finish();
 
  private:
-  struct Held {
+  // A row that the method has read. It stays the same one through changes in place.
+  struct Seen {
     const Table* table;
-    std::string key, stored;
+    std::string_view stored{};  // as it was last read
+    bool is_erased = false, is_overwritten = false;
+    bool is_claimed = false;  // a written row is known to continue it
   };
-  struct Inserted {
+  struct Origin {
+    Seen* row;
+    std::string_view stored;
+  };
+  // The first write without an origin since a key got its row.
+  struct Placement {
     const Table* table;
-    std::string row;  // empty if the binding knows that it was not read
-    size_t order;
+    std::string key, row;
+    uint64_t origin;
+    Seen* predecessor;  // at this key; null if there was none, or it was not read
+    bool replaces;
+    bool is_open = true;  // it is still in its table, and finish() has to decide on it
+  };
+  struct Slot {
+    Seen* row = nullptr;  // the one at this key, or the last that was erased there
+    Placement* placement = nullptr;
   };
 
-  Result<std::string> reinserted(const Held& before, std::string_view row);
+  Slot& slot_at(std::string_view key) { return slots_[std::string(key)]; }
+  Result<std::string> follow_origin(const Table& table, Slot& slot, uint64_t origin);
+  void match_equal_rows(Ending* ending);
+  static Status decide_reinsertion(const Placement& placement, Ending* ending);
+  void warn_of_lost_rows(const Table& inserted_into, Ending* ending) const;
 
-  std::deque<Held> given_;
-  std::set<std::string, std::less<>> read_keys_;
-  std::set<std::string, std::less<>> continued_keys_;  // a written row has one as its origin
-  std::deque<Held> erased_;                            // only rows that were read before
-  std::map<std::string, size_t, std::less<>> erased_at_;
-  std::map<std::string, Inserted, std::less<>> inserted_;  // without an origin
-  size_t insertions_ = 0;
+  const Overlay& rows_;
+  std::map<std::string, Slot> slots_;
+  std::deque<Seen> seen_;
+  std::deque<Origin> origins_;
+  std::deque<Placement> placements_;
+  std::deque<std::string> copies_;  // of rows in the overlay; applied rows stay where they are
+  uint64_t copied_bytes_ = 0;
 };
 
 }  // namespace raftcs::tables

@@ -31,7 +31,7 @@ Result<const Table*> Transaction::locate(uint32_t index, const void* key, size_t
 
 RowOrigins* Transaction::origins_of(const Table& table) {
   if (!table.row.has_unknown || method_.kind == Method::Kind::query) return nullptr;
-  if (origins_ == nullptr) origins_ = std::make_unique<RowOrigins>();
+  if (origins_ == nullptr) origins_ = std::make_unique<RowOrigins>(tables_);
   return origins_.get();
 }
 
@@ -70,7 +70,7 @@ Status Transaction::get_row(uint32_t index, const void* key, size_t key_len,
 
 Status Transaction::put(uint32_t index, const void* key, size_t key_len, const void* row,
                         size_t row_len) {
-  return put_row(index, key, key_len, row, row_len, RAFTCS_ORIGIN_UNKNOWN);
+  return put_row(index, key, key_len, row, row_len, kOriginUnsupported);
 }
 
 Status Transaction::put_row(uint32_t index, const void* key, size_t key_len, const void* row,
@@ -82,8 +82,7 @@ Status Transaction::put_row(uint32_t index, const void* key, size_t key_len, con
   if (RowOrigins* origins = origins_of(*table)) {
     // The writer reports an invalid row.
     if (std::string named; canonicalize(table->row, write.row, &named, {write.source}).is_ok()) {
-      RCS_ASSIGN(stored, origins->continued_by(*table, write.stored_key, named, origin,
-                                               tables_.get(write.stored_key)));
+      RCS_ASSIGN(stored, origins->continued_by(*table, write.stored_key, named, origin));
       write.continues = continued = std::move(stored);
     }
   }
@@ -97,8 +96,7 @@ Status Transaction::erase(uint32_t index, const void* key, size_t key_len) {
   RCS_ASSIGN(table, locate(index, key, key_len));
   const Overlay::Value row = tables_.get(buffers_.stored_key);
   if (!row) return no_row();
-  if (RowOrigins* origins = origins_of(*table))
-    origins->erased(*table, {buffers_.stored_key, *row});
+  if (RowOrigins* origins = origins_of(*table)) origins->erased(buffers_.stored_key);
   tables_.replace(buffers_.stored_key, row, std::nullopt);
   add_to_count(&tables_, table->space, -1);
   return check_size();
@@ -110,11 +108,11 @@ Status Transaction::count(uint32_t index, uint64_t* out_count) {
   return Status::ok();
 }
 
-// Gives rows that have moved the fields that the code lacks.
+// Moves the fields that the code lacks to the rows that they turn out to belong to.
 Status Transaction::complete_moves() {
-  const RowOrigins::Ending ending = origins_->finish();
+  RCS_ASSIGN(ending, origins_->finish());
   add_note(ending.warning);
-  for (const RowOrigins::Move& move : ending.moves) {
+  for (const RowOrigins::Correction& move : ending.corrections) {
     std::string row;
     RCS_TRY(append_row(*move.table, tables_.get(move.key).value_or(""), Layout::by_name, &row));
     const RowWrite write{.stored_key = move.key, .row = row, .continues = move.continues};

@@ -158,7 +158,9 @@ TEST(Rows, WithoutAnOriginTheValuesDecide) {
       write(t, key, row);
     });
   };
-  EXPECT_EQ(pop_and_write(1, "[ann,1]"), "AC-");
+  EXPECT_EQ(pop_and_write(1, "[ann,1]"), "AC- warned");
+  EXPECT_EQ(pop_and_write(1, "[ann,0]"), "AC-");
+  EXPECT_EQ(pop_and_write(2, "[ann,0]"), "-C- warned");
   EXPECT_EQ(pop_and_write(1, "[bo,0]"), "AC- failed");
   EXPECT_EQ(pop_and_write(3, "[ann,0]"), "-CA");
   EXPECT_EQ(pop_and_write(3, "[ann,1]"), "-Co warned");
@@ -174,6 +176,42 @@ TEST(Rows, WithoutAnOriginTheValuesDecide) {
               write(t, 3, "[uma,9]");
             }),
             "ACU");
+}
+
+TEST(Rows, TheOrderOfWritesDoesNotMatter) {
+  using Txn = raftcs_txn_t*;
+  for (const bool has_origins : {false, true}) {
+    for (const bool moves_first : {false, true})
+      EXPECT_EQ(after_rollback([&](Txn t) {
+                  const uint64_t origin = pop(t, 1);
+                  if (!moves_first) write(t, 1, "[ann,5]");
+                  write(t, 3, "[ann,0]", has_origins ? origin : 0);
+                  if (moves_first) write(t, 1, "[ann,5]");
+                }),
+                "oCA");
+  }
+  EXPECT_EQ(after_rollback([](Txn t) {
+              pop(t, 2);
+              write(t, 3, "[cy,0]");
+              pop(t, 1);
+              write(t, 2, "[ann,0]");
+            }),
+            "-AC");
+  EXPECT_EQ(after_rollback([](Txn t) {
+              read(t, 1);
+              read(t, 2);
+              write(t, 1, "[cy,0]");
+              write(t, 2, "[ann,0]");
+            }),
+            "AC- warned");
+}
+
+TEST(Rows, CodeWithoutOriginsMayStillChangeARowThatItHasTakenOut) {
+  EXPECT_EQ(after_rollback([](raftcs_txn_t* txn) {
+              pop(txn, 1);
+              Rig::put(txn, V("1"), V("{name:bo,n:0}"));
+            }),
+            "AC- warned");
 }
 
 }  // namespace

@@ -10,6 +10,9 @@ typedef struct {
   jmethodID run;
 } slot_t;
 
+static const char kOldLibrary[] =
+    "table services in this raftcs.jar need a libraftcs after release 0.5: upgrade the library";
+
 // ServerNative synchronizes offer() and release().
 enum { kSlots = 256 };
 static slot_t slots[kSlots];
@@ -49,6 +52,7 @@ static JNIEnv* attach(JavaVM* vm) {
 }
 
 static raftcs_status_t run_method(raftcs_txn_t* txn) {
+  if (!RAFTCS_TXN_HAS_ROWS(txn)) return txn->fail(txn, kOldLibrary, strlen(kOldLibrary));
   const slot_t* slot = txn->context;
   JNIEnv* env = attach(slot->vm);
   if (env == NULL) return RAFTCS_ERR_NO_MEMORY;
@@ -74,10 +78,14 @@ static const char* next_text(const char** texts) {
   return text;
 }
 
-// `texts` are the id, the doc, the tables and the methods, each ending with a NUL. Returns a
-// raftcs_sm_type_t, or 0 if no slot is free.
+// `texts` are the id, the doc, the warnings, the tables and the methods, each ending with a NUL.
+// Returns a raftcs_sm_type_t, or 0 if no slot is free.
 SERVER(jlong, offer, jobject runner, jbyteArray texts, jint table_count, jint method_count,
        jint timeout_ms) {
+  if (server_api.next_message == NULL) {
+    throw_failure(env, declaring, RAFTCS_ERR_UNSUPPORTED, RAFTCS_OUTCOME_NONE, kOldLibrary);
+    return 0;
+  }
   size_t n = 0;
   while (n < kSlots && slots[n].runner != NULL) ++n;
   if (n == kSlots) return 0;
@@ -106,6 +114,7 @@ SERVER(jlong, offer, jobject runner, jbyteArray texts, jint table_count, jint me
                                            .context = slot,
                                            .doc = next_text(&rest),
                                            .flags = RAFTCS_TABLES_QUERY_ON_CALLER};
+  slot->service.warnings = next_text(&rest);
   for (jint i = 0; i < table_count; ++i) tables[i] = next_text(&rest);
   for (jint i = 0; i < method_count; ++i)
     methods[i] = (raftcs_table_method_t){next_text(&rest), run_method};
@@ -147,7 +156,7 @@ SERVER(jboolean, serveTables, jbyteArray address_text, jlongArray handles,
   return status != RAFTCS_ERR_UNSUPPORTED && check(env, declaring, status, &error);
 }
 
-// ---- one call. These return the status; `out` gets a key and a row.
+// ---- one call. These return the status.
 
 #define TXN(name, ...) SERVER(jint, name, jlong txn, ##__VA_ARGS__)
 #define CALL(function, ...) POINTER(raftcs_txn_t, txn)->function(HANDLE(txn), __VA_ARGS__)
@@ -164,18 +173,21 @@ static raftcs_packed_t packed_of(const bytes_t* bytes) {
   return (raftcs_packed_t){bytes->data, (size_t)bytes->length};
 }
 
-TXN(get, jint table, jbyteArray key_array, jobjectArray out) {
-  raftcs_packed_t row = {0};
+// `out` gets the row, and `numbers` its origin. Both may be NULL together.
+TXN(get, jint table, jbyteArray key_array, jobjectArray out, jlongArray numbers) {
+  raftcs_row_t row = {0};
   const bytes_t key = open_bytes(env, key_array);
-  const jint status = CALL(get, table, key.data, (size_t)key.length, out ? &row : NULL);
-  if (status == RAFTCS_OK && out != NULL) put_bytes(env, out, 1, row.data, row.len);
+  const jint status = CALL(get_row, table, key.data, (size_t)key.length, out ? &row : NULL);
+  if (status == RAFTCS_OK && out != NULL && put_bytes(env, out, 0, row.value.data, row.value.len))
+    (*env)->SetLongArrayRegion(env, numbers, 0, 1, &(jlong){(jlong)row.origin});
   close_bytes(env, &key);
   return status;
 }
 
-TXN(put, jint table, jbyteArray key_array, jbyteArray row_array) {
+TXN(put, jint table, jbyteArray key_array, jbyteArray row_array, jlong origin) {
   const bytes_t key = open_bytes(env, key_array), row = open_bytes(env, row_array);
-  const jint status = CALL(put, table, key.data, (size_t)key.length, row.data, (size_t)row.length);
+  const jint status = CALL(put_row, table, key.data, (size_t)key.length, row.data,
+                           (size_t)row.length, (uint64_t)origin);
   close_bytes(env, &key);
   close_bytes(env, &row);
   return status;
@@ -188,16 +200,21 @@ TXN(count, jint table, jlongArray out) {
   return status;
 }
 
-TXN(scan, jint table, jbyteArray start, jbyteArray stop, jbyteArray prefix, jboolean reverse,
-    jbyteArray after, jobjectArray out) {
+// `out` gets the values, and `numbers` their count, the first origin and whether the range ended.
+TXN(fetch, jint table, jbyteArray start, jbyteArray stop, jbyteArray prefix, jboolean reverse,
+    jbyteArray after, jboolean has_rows, jint rows_max, jobjectArray out, jlongArray numbers) {
   const bytes_t in[] = {open_bytes(env, start), open_bytes(env, stop), open_bytes(env, prefix),
                         open_bytes(env, after)};
   const raftcs_range_t range = {sizeof range, reverse, packed_of(&in[0]), packed_of(&in[1]),
                                 packed_of(&in[2])};
-  raftcs_packed_t key = {0}, row = {0};
-  const jint status = CALL(scan, table, &range, in[3].data, (size_t)in[3].length, &key, &row);
-  if (status == RAFTCS_OK && put_bytes(env, out, 0, key.data, key.len))
-    put_bytes(env, out, 1, row.data, row.len);
+  raftcs_row_batch_t batch = {.struct_size = sizeof batch,
+                              .flags = RAFTCS_FETCH_KEYS | (has_rows ? RAFTCS_FETCH_ROWS : 0),
+                              .rows_max = (uint32_t)rows_max};
+  const jint status = CALL(fetch, table, &range, in[3].data, (size_t)in[3].length, &batch);
+  if (status == RAFTCS_OK && put_bytes(env, out, 0, batch.values.data, batch.values.len)) {
+    const jlong found[] = {batch.count, (jlong)batch.first_origin, (jlong)batch.has_ended};
+    (*env)->SetLongArrayRegion(env, numbers, 0, 3, found);
+  }
   for (int i = 0; i < 4; ++i) close_bytes(env, &in[i]);
   return status;
 }
@@ -215,6 +232,7 @@ TXN(cancelTimer, jbyteArray name) { RETURN_WITH(name, cancel_timer); }
 TXN(push, jlong session, jbyteArray data) { RETURN_WITH(data, push, (uint64_t)session); }
 TXN(reply, jbyteArray value) { RETURN_WITH(value, reply); }
 TXN(refuse, jint code, jbyteArray text) { RETURN_WITH(text, refuse, code); }
+TXN(note, jbyteArray text) { RETURN_WITH(text, note); }
 TXN(failCall, jbyteArray reason) { RETURN_WITH(reason, fail); }
 
 // ---- harnesses
@@ -263,6 +281,16 @@ SERVER(jbyteArray, call, jlong harness, jboolean is_query, jbyteArray payload, j
   if (!is_ok) return NULL;
   (*env)->SetLongArrayRegion(env, out, 0, 1, &(jlong){code});
   return bytes_from(env, reply.data, reply.len);
+}
+
+// `out` gets whether it is about a failure. NULL if there is no message.
+SERVER(jbyteArray, nextMessage, jlong harness, jbooleanArray out) {
+  uint32_t is_failure = 0;
+  const char* text = NULL;
+  size_t length = 0;
+  if (server_api.next_message(HANDLE(harness), &is_failure, &text, &length) != 0) return NULL;
+  (*env)->SetBooleanArrayRegion(env, out, 0, 1, &(jboolean){is_failure != 0});
+  return bytes_from(env, text, length);
 }
 
 // `out` gets the session. NULL if there is no push.

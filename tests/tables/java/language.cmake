@@ -35,9 +35,11 @@ foreach(test ${java_tests})
   set_property(TEST tables_${test}_java APPEND PROPERTY LABELS full)
 endforeach()
 
-foreach(class HarnessTest EmbeddedTest NegativeSessionTest)
+foreach(class HarnessTest IdiomsTest EmbeddedTest NegativeSessionTest)
   add_test(NAME tables_java_${class} COMMAND ${java_command} -Xcheck:jni ${class})
   set_tests_properties(tables_java_${class} PROPERTIES TIMEOUT 120 LABELS full
     FAIL_REGULAR_EXPRESSION "WARNING in native method" ENVIRONMENT
     "RAFTCS_LIBRARY=$<TARGET_FILE:raftcs>;RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR}")
 endforeach()
+set_property(TEST tables_java_IdiomsTest APPEND PROPERTY ENVIRONMENT
+  RAFTCS_IDIOMS=${PROJECT_SOURCE_DIR}/tests/tables/idioms.txt)

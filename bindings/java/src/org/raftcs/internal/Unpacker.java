@@ -33,12 +33,22 @@ public final class Unpacker {
      */
     public static Object parse(byte[] bytes, int depthMax) {
         Unpacker unpacker = new Unpacker(bytes);
-        unpacker.isTyped = true;
-        Object value = unpacker.read(depthMax);
+        Object value = unpacker.parseNext(depthMax);
         if (unpacker.in.hasRemaining()) {
             throw new IllegalArgumentException("bytes follow the MessagePack value");
         }
         return value;
+    }
+
+    /** As {@link #parse}, for the next of several values. */
+    public Object parseNext(int depthMax) {
+        isTyped = true;
+        return read(depthMax);
+    }
+
+    /** The number of bytes read so far. */
+    public int position() {
+        return in.position();
     }
 
     /** Reads the header of an array and returns the number of its items, which come next. */

@@ -1,6 +1,6 @@
 package org.raftcs.service;
 
-import java.lang.reflect.Constructor;
+import java.math.BigDecimal;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -11,10 +11,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.SortedMap;
-import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Consumer;
 import org.raftcs.internal.Packer.Pairs;
 
 /** Checks parsed values against a type and converts them; throws IllegalArgumentException. */
@@ -24,12 +23,34 @@ final class Decoder {
     /** As CALLS, with the value types of table services. It ignores unknown fields. */
     static final Decoder TYPED = new Decoder(null);
 
+    /** As TYPED, with each record as an array of its fields. */
+    static final Decoder BY_POSITION = new Decoder(null);
+
     private static final double EXACT_MAX = 0x1p53;
 
+    /** A set that was read. Unlike a LinkedHashSet of the user, it promises no insertion order. */
+    @SuppressWarnings("serial")
+    private static final class StoredSet extends LinkedHashSet<Object> {}
+
     private final Constants constants; // only for state
+    private final Consumer<String> warn; // only for stored rows
 
     Decoder(Constants constants) {
+        this(constants, null);
+    }
+
+    private Decoder(Constants constants, Consumer<String> warn) {
         this.constants = constants;
+        this.warn = warn;
+    }
+
+    /** As BY_POSITION, and warns if a constructor replaces a stored value. */
+    static Decoder forRows(Consumer<String> warn) {
+        return new Decoder(null, warn);
+    }
+
+    private boolean isTyped() {
+        return this != CALLS && !isState();
     }
 
     private boolean isState() {
@@ -41,20 +62,8 @@ final class Decoder {
             return Optional.empty();
         } else if (parsed == null && isState() && !shape.raw().isPrimitive()) {
             return null;
-        } else if (this == TYPED && Formats.isNamed(shape.raw())) {
+        } else if (isTyped() && Formats.isNamed(shape.raw())) {
             return Formats.read(shape.raw(), parsed);
-        } else if (this == TYPED && shape.raw().isRecord()
-                && Tuple.class.isAssignableFrom(shape.raw())) {
-            return key(shape, parsed);
-        } else if (this == TYPED && shape.kind().equals("set")) {
-            Collection<Object> set =
-                    SortedSet.class.isAssignableFrom(shape.raw())
-                            ? new TreeSet<>()
-                            : new LinkedHashSet<>();
-            for (Object item : Wire.as(List.class, parsed)) {
-                set.add(key(shape.parts().get(0), item));
-            }
-            return set;
         }
         return switch (shape.kind()) {
             case "nil" -> null;
@@ -73,19 +82,37 @@ final class Decoder {
             case "enum" -> constant(shape.raw(), Wire.text(parsed));
             case "optional" -> Optional.of(value(shape.parts().get(0), parsed));
             case "list" -> fill(new ArrayList<>(), shape, parsed);
-            case "set" -> parsed instanceof Pairs sorted
-                    ? fill(new TreeSet<>(), shape, sorted.items().get(1))
-                    : fill(new LinkedHashSet<>(), shape, parsed);
+            case "set" -> set(shape, parsed);
             case "map" -> parsed instanceof List<?> sorted && isState()
                     ? entries(shape, sorted.get(0), true)
-                    : entries(shape, parsed, SortedMap.class.isAssignableFrom(shape.raw()));
-            default -> construct(shape.raw(), parsed);
+                    : entries(shape, parsed, shape.isSorted());
+            default -> isByPosition(shape) ? key(shape, parsed) : fromNames(shape.raw(), parsed);
         };
+    }
+
+    private boolean isByPosition(Shape shape) {
+        return this == TYPED ? Tuple.class.isAssignableFrom(shape.raw()) : isTyped();
+    }
+
+    private Object set(Shape shape, Object parsed) {
+        if (!isTyped()) {
+            return parsed instanceof Pairs sorted
+                    ? fill(new TreeSet<>(), shape, sorted.items().get(1))
+                    : fill(new LinkedHashSet<>(), shape, parsed);
+        }
+        Collection<Object> set = shape.isSorted() ? new TreeSet<>() : new StoredSet();
+        for (Object item : Wire.as(List.class, parsed)) {
+            if (!set.add(key(shape.parts().get(0), item)) && warn != null) {
+                warn.accept("two stored items of a set are equal as " + shape.parts().get(0).raw()
+                        + ", so a change of the row drops one. Compare all fields");
+            }
+        }
+        return set;
     }
 
     /** Reads a record as a tuple: from an array, or from the fields _0, _1 and so on. */
     Object key(Shape shape, Object parsed) {
-        if (!shape.raw().isRecord()) {
+        if (!shape.kind().equals("record")) {
             return value(shape, parsed);
         }
         List<Shape.Member> members = Shape.membersOf(shape.raw());
@@ -93,12 +120,21 @@ final class Decoder {
         Map<String, Object> fields = items == null ? byName(parsed) : Map.of();
         int count = items == null ? fields.size() : items.size();
         Wire.require(count == members.size(), "a tuple has the wrong length");
-        List<Object> named = new ArrayList<>();
+        Object[] values = new Object[count];
         for (int i = 0; i < count; i++) {
-            named.add(Wire.utf8(members.get(i).name()));
-            named.add(items == null ? fields.get("_" + i) : items.get(i));
+            Object item = items == null ? fields.get("_" + i) : items.get(i);
+            values[i] = value(members.get(i).shape(), item);
         }
-        return construct(shape.raw(), new Pairs(named));
+        Object made = construct(shape.raw(), values);
+        for (int i = 0; warn != null && i < count; i++) {
+            Shape.Member member = members.get(i);
+            if (!values[i].equals(member.get(made)) && !member.shape().isMutable()) {
+                warn.accept("the constructor of " + shape.raw().getSimpleName()
+                        + " replaces the stored field '" + member.name() + "' at each read, and"
+                        + " that value is not stored. Use @Default, or set the field in a command");
+            }
+        }
+        return made;
     }
 
     private static long integer(Object parsed, int bits) {
@@ -113,6 +149,10 @@ final class Decoder {
     private Double real(Object parsed) {
         double value = Wire.as(Number.class, parsed).doubleValue();
         Wire.require(isState() || Double.isFinite(value), "a double is not finite");
+        if (isTyped() && !(parsed instanceof Double)) {
+            boolean isExact = new BigDecimal(value).equals(new BigDecimal(parsed.toString()));
+            Wire.require(isExact, "a double would round an integer");
+        }
         return value;
     }
 
@@ -158,28 +198,28 @@ final class Decoder {
         }
     }
 
-    private Object construct(Class<?> type, Object parsed) {
+    private Object fromNames(Class<?> type, Object parsed) {
         Map<String, Object> given = byName(parsed);
         List<Object> values = new ArrayList<>();
-        List<Class<?>> types = new ArrayList<>();
         for (Shape.Member member : Shape.membersOf(type)) {
             Shape shape = member.shape();
             boolean isOmitted = isState() && !given.containsKey(member.name());
             values.add(isOmitted ? shape.zero() : value(shape, given.remove(member.name())));
-            types.add(shape.raw());
         }
         if (isState() ? !given.containsKey(Encoder.RECORD_MARK) : this != TYPED) {
             refuseUnknown(given, type); // a later build may have added fields to a stored default
         }
+        Object made = construct(type, values.toArray());
+        return isState() ? constants.resolve(unchanged(made, values, parsed)) : made;
+    }
+
+    private Object construct(Class<?> type, Object[] values) {
         try {
-            Constructor<?> canonical = type.getDeclaredConstructor(types.toArray(Class<?>[]::new));
-            canonical.setAccessible(true);
-            Object made = canonical.newInstance(values.toArray());
-            return isState() ? constants.resolve(unchanged(made, values, parsed)) : made;
+            return Shape.constructorOf(type).newInstance(values);
         } catch (ReflectiveOperationException error) {
             if (error.getCause() instanceof Error fatal) {
                 throw fatal; // may differ between replicas, so it must not become a refusal
-            } else if (this == TYPED && error.getCause() instanceof Refused refused) {
+            } else if (isTyped() && error.getCause() instanceof Refused refused) {
                 throw refused;
             }
             throw new IllegalArgumentException(type + " rejects its values", error);

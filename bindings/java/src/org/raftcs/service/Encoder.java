@@ -3,6 +3,7 @@ package org.raftcs.service;
 import java.lang.reflect.Field;
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
+import java.math.BigDecimal;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -27,6 +28,9 @@ final class Encoder {
 
     /** As CALLS, with the value types of table services. */
     static final Encoder TYPED = new Encoder(null, false);
+
+    /** As TYPED, with each record as an array of its fields. Only a method may send that. */
+    static final Encoder BY_POSITION = new Encoder(null, false);
 
     /** The first key of a record in a stored default. */
     static final String RECORD_MARK = "$record";
@@ -67,11 +71,17 @@ final class Encoder {
         return trial.keySet().iterator().next().equals(1);
     }
 
+    private boolean isTyped() {
+        return this == TYPED || this == BY_POSITION;
+    }
+
     Object value(Object value) {
         if (seen != null) {
             checkRestorable(value);
+        } else if (value instanceof Long || value instanceof String || value instanceof Integer) {
+            return value;
         }
-        Object formatted = this == TYPED ? formatted(value) : null;
+        Object formatted = isTyped() ? formatted(value) : null;
         if (formatted != null) {
             return formatted;
         } else if (value == null) {
@@ -107,6 +117,10 @@ final class Encoder {
         if (value instanceof Record && value instanceof Tuple) {
             return items(elementsOf(value));
         } else if (value instanceof Set<?> set) { // sorted, so that equal sets give equal bytes
+            Wire.require(
+                    set.stream().map(item -> ByteBuffer.wrap(key(item))).distinct().count()
+                            == set.size(),
+                    "two items of a set have the same value; keep one of them");
             return set.stream()
                     .map(item -> item instanceof Record ? elementsOf(item) : item)
                     .map(item -> Wire.encode(value(item)))
@@ -117,8 +131,23 @@ final class Encoder {
         return Formats.write(value);
     }
 
-    static List<Object> elementsOf(Object tuple) {
-        return Shape.membersOf(tuple.getClass()).stream().map(each -> each.get(tuple)).toList();
+    /**
+     * Encodes a key, or the leading elements of one. Equal keys get equal bytes, so decimals lose
+     * their trailing zeros as in the library.
+     */
+    static byte[] key(Object... given) {
+        boolean isTuple = given.length == 1 && given[0] instanceof Record;
+        List<Object> elements = new ArrayList<>();
+        for (Object each : isTuple ? elementsOf(given[0]) : Arrays.asList(given)) {
+            elements.add(TYPED.value(each instanceof BigDecimal d ? d.stripTrailingZeros() : each));
+        }
+        return Wire.encode(isTuple || given.length != 1 ? elements : elements.get(0));
+    }
+
+    private static List<Object> elementsOf(Object tuple) {
+        List<Object> elements = new ArrayList<>();
+        Shape.membersOf(tuple.getClass()).forEach(member -> elements.add(member.get(tuple)));
+        return elements;
     }
 
     /** UTF-8 cannot hold half of a surrogate pair. */
@@ -132,7 +161,7 @@ final class Encoder {
     }
 
     /** Whether a class is `base`, or a subclass that only fills it. */
-    private static boolean behavesAs(Class<?> type, Class<?> base) {
+    static boolean behavesAs(Class<?> type, Class<?> base) {
         return type == base
                 || type.getSuperclass() == base
                         && Arrays.stream(type.getDeclaredMethods()).allMatch(Method::isSynthetic)
@@ -185,17 +214,25 @@ final class Encoder {
         boolean isOrdered = map instanceof LinkedHashMap || map instanceof SortedMap;
         List<Object> items = new ArrayList<>();
         Map<?, ?> ordered = isOrdered ? map : new TreeMap<Object, Object>(map);
-        Wire.require(this != TYPED || ordered.size() == map.size(), "a map has two equal keys");
+        Wire.require(!isTyped() || ordered.size() == map.size(), "a map has two equal keys");
         ordered.forEach((key, item) -> Collections.addAll(items, value(key), value(item)));
         return new Pairs(items);
     }
 
-    private Pairs allFields(Object owner) {
+    private Object allFields(Object owner) {
         List<Object> items = new ArrayList<>();
         for (Shape.Member member : Shape.membersOf(owner.getClass())) {
-            Collections.addAll(items, member.name(), value(member.get(owner)));
+            if (this != BY_POSITION) {
+                items.add(member.name());
+            }
+            try {
+                items.add(value(member.get(owner)));
+            } catch (IllegalArgumentException wrong) {
+                String place = "field '" + member.name() + "': ";
+                throw isTyped() ? new IllegalArgumentException(place + wrong.getMessage()) : wrong;
+            }
         }
-        return new Pairs(items);
+        return this == BY_POSITION ? items : new Pairs(items);
     }
 
     /** Omits zero values, so that a build can add a field to a record. */

@@ -161,7 +161,7 @@ final class Formats {
     }
 
     /** The library checks the value against the type. */
-    private static Object defaultOf(Shape shape, String text) {
+    static Object defaultOf(Shape shape, String text) {
         if (isNamed(shape.raw())) {
             return parse(shape.raw(), text);
         }

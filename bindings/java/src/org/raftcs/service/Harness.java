@@ -2,7 +2,9 @@ package org.raftcs.service;
 
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.function.LongConsumer;
 import org.raftcs.Outcome;
 import org.raftcs.RaftcsException;
@@ -14,18 +16,29 @@ import org.raftcs.internal.Native;
 /**
  * Runs a table service in a unit test, without a cluster. Methods run on the caller's thread, with
  * the checks and transactions of a node but without a deadline. A method or hook that fails throws
- * a {@link RaftcsException} with the status PLUGIN_FAILED.
+ * a {@link RaftcsException} with the status PLUGIN_FAILED, which has the method's stack trace and
+ * causes in a suppressed exception.
  */
 public final class Harness implements AutoCloseable {
     /** A committed push. Read its request with {@link Services#readPush}. */
     public record Push(long session, Request request) {}
 
+    /** The text that a node would log about a failed call. */
+    @SuppressWarnings("serial")
+    private static final class Details extends Exception {
+        Details(String text) {
+            super(text, null, false, false);
+        }
+    }
+
+    private final Set<String> warnings = new LinkedHashSet<>();
     private long handle;
     private long code;
 
     /** Starts with empty tables, session 1 and a cluster time of 0. */
     public Harness(ServiceType type) {
         install(type);
+        takeMessages(null);
     }
 
     private void install(ServiceType type) {
@@ -50,8 +63,31 @@ public final class Harness implements AutoCloseable {
         try {
             call.accept(handle);
         } catch (RaftcsException error) {
-            throw RaftcsException.of(error.status(), Outcome.NOT_APPLIED, error.sentence());
+            var failure = RaftcsException.of(error.status(), Outcome.NOT_APPLIED, error.sentence());
+            takeMessages(failure);
+            throw failure;
         }
+        takeMessages(null);
+    }
+
+    private void takeMessages(RaftcsException failure) {
+        boolean[] isFailure = new boolean[1];
+        for (byte[] data; (data = ServerNative.nextMessage(handle, isFailure)) != null; ) {
+            String text = ServerNative.text(data);
+            if (isFailure[0] && failure != null) {
+                failure.addSuppressed(new Details(text));
+            } else {
+                warnings.add(text);
+                Warnings.logOnce(text);
+            }
+        }
+    }
+
+    /** Takes the distinct warnings so far. They also go to the System.Logger "org.raftcs". */
+    public synchronized List<String> warnings() {
+        List<String> taken = List.copyOf(warnings);
+        warnings.clear();
+        return taken;
     }
 
     /** Replaces the code and keeps the tables and timers, or throws VERSION_MISMATCH. */
@@ -64,10 +100,10 @@ public final class Harness implements AutoCloseable {
         return Services.proxy(api, this::send);
     }
 
-    private Reply send(Operation operation, byte[] payload) {
+    private Reply send(boolean isCommand, byte[] payload) {
         long[] appCode = new long[1];
         byte[][] data = new byte[1][];
-        withHandle(h -> data[0] = ServerNative.call(h, !operation.isCommand, payload, appCode));
+        withHandle(h -> data[0] = ServerNative.call(h, !isCommand, payload, appCode));
         return new Reply(data[0], (int) appCode[0], 0);
     }
 

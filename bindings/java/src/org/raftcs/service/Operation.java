@@ -4,12 +4,14 @@ import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.StringJoiner;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 import org.raftcs.internal.Packer.Pairs;
 
 /** A command or query of a service's interface. */
@@ -23,6 +25,7 @@ final class Operation {
     final String signature;
     final String declaration; // for a table service
     private final String[] names;
+    private final List<Integer> sortedArguments = new ArrayList<>(); // may hold a comparator
 
     private Operation(Method method) {
         Command command = method.getAnnotation(Command.class);
@@ -47,6 +50,9 @@ final class Operation {
             Shape.checkName(names[i]);
             declared.add(Formats.field(names[i], shape, method.getParameters()[i], 0));
             spelled.add(names[i] + ": " + shape.signature());
+            if (shape.contains(Shape::isSorted)) {
+                sortedArguments.add(i);
+            }
         }
         signature = spelled.toString();
         declaration =
@@ -68,15 +74,67 @@ final class Operation {
                 "result", result.describe(0));
     }
 
-    /** A null for an argument with a default becomes nil, so that the service applies its own. */
+    /**
+     * A null for an argument with a default becomes nil, so that the service applies its own. For
+     * an Optional, nil would mean that it is empty, so the client sends the default.
+     */
     byte[] encodeCall(Object[] given) {
         Object[] values = given.clone();
         for (int i = 0; i < values.length; i++) {
             if (values[i] == null && method.getParameters()[i].isAnnotationPresent(Default.class)) {
-                values[i] = Optional.empty();
+                Shape shape = arguments.get(i);
+                String text = method.getParameters()[i].getAnnotation(Default.class).value();
+                boolean isOptional = shape.raw() == Optional.class;
+                values[i] = isOptional ? Formats.defaultOf(shape, text) : Optional.empty();
             }
         }
-        return Message.encode(Encoder.TYPED, method.getName(), values);
+        byte[] call = Message.encode(Encoder.TYPED, method.getName(), values);
+        for (int i : sortedArguments) {
+            if (given[i] != null) {
+                checkOrder(i, given[i]);
+            }
+        }
+        return call;
+    }
+
+    /** It only warns, because the client cannot tell whether the service stores the argument. */
+    private void checkOrder(int i, Object given) {
+        Consumer<String> warn =
+                text -> Warnings.logOnce(
+                        "the argument '" + names[i] + "' of " + method.getName() + ": " + text);
+        try {
+            byte[] encoded = Wire.encode(Encoder.BY_POSITION.value(given));
+            ReadBack.check(arguments.get(i), given, encoded, warn);
+        } catch (IllegalArgumentException lossy) {
+            warn.accept(lossy.getMessage());
+        }
+    }
+
+    static boolean isAnnotated(Method method) {
+        return method.isAnnotationPresent(Command.class) || method.isAnnotationPresent(Query.class);
+    }
+
+    /**
+     * As allOf, with the annotated default methods. Only a table service offers them: a new method
+     * would change how a StateMachine replays its log. An invalid one stays a method of the client.
+     */
+    static Map<String, Operation> withDefaultsOf(Class<?> api) {
+        Map<String, Operation> all = allOf(api);
+        List<Method> annotated =
+                Arrays.stream(api.getMethods())
+                        .filter(method -> isAnnotated(method) && !method.isBridge())
+                        .toList();
+        List<String> names = annotated.stream().map(Method::getName).toList();
+        for (Method method : annotated) {
+            if (method.isDefault() && Collections.frequency(names, method.getName()) == 1) {
+                try {
+                    all.put(method.getName(), new Operation(method));
+                } catch (IllegalArgumentException invalid) {
+                    Warnings.logOnce(Warnings.runsInClient(method) + ": " + invalid.getMessage());
+                }
+            }
+        }
+        return all;
     }
 
     /** Sorted by name. */

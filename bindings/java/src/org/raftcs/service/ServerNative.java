@@ -113,17 +113,17 @@ final class ServerNative {
 
     static native boolean serveTables(byte[] address, long[] types, byte[] version);
 
-    static native int get(long txn, int table, byte[] key, byte[][] out);
+    static native int get(long txn, int table, byte[] key, byte[][] out, long[] numbers);
 
-    static native int put(long txn, int table, byte[] key, byte[] row);
+    static native int put(long txn, int table, byte[] key, byte[] row, long origin);
 
     static native int erase(long txn, int table, byte[] key);
 
     static native int count(long txn, int table, long[] out);
 
-    static native int scan(
+    static native int fetch(
             long txn, int table, byte[] start, byte[] stop, byte[] prefix, boolean reverse,
-            byte[] after, byte[][] out);
+            byte[] after, boolean hasRows, int rowsMax, byte[][] out, long[] numbers);
 
     static native int setTimer(long txn, byte[] name, boolean isTimeOfDay, long ms);
 
@@ -134,6 +134,8 @@ final class ServerNative {
     static native int reply(long txn, byte[] value);
 
     static native int refuse(long txn, int code, byte[] text);
+
+    static native int note(long txn, byte[] text);
 
     static native int failCall(long txn, byte[] reason);
 
@@ -148,6 +150,8 @@ final class ServerNative {
     static native void advance(long harness, long ms);
 
     static native byte[] call(long harness, boolean isQuery, byte[] payload, long[] out);
+
+    static native byte[] nextMessage(long harness, boolean[] out);
 
     static native byte[] nextPush(long harness, long[] out);
 }

@@ -84,7 +84,7 @@ public final class ServiceType {
      * @throws IllegalArgumentException if a method, table or field is not supported
      */
     public static ServiceType ofTables(Class<?> api, Supplier<? extends TableService> factory) {
-        Map<String, Operation> operations = Operation.allOf(api);
+        Map<String, Operation> operations = Operation.withDefaultsOf(api);
         return new ServiceType(api, operations, new TableType(api, operations.values(), factory));
     }
 

@@ -1,6 +1,7 @@
 package org.raftcs.service;
 
 import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -8,6 +9,8 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BiFunction;
 import org.raftcs.CallOptions;
 import org.raftcs.Client;
@@ -47,28 +50,54 @@ public final class Services {
     public static <T> T proxy(Client client, Class<T> api, String service, CallOptions options) {
         return proxy(
                 api,
-                (operation, payload) ->
-                        operation.isCommand
+                (isCommand, payload) ->
+                        isCommand
                                 ? client.submit(service, payload, options).join()
                                 : client.queryAndWait(service, payload, options));
     }
 
-    static <T> T proxy(Class<T> api, BiFunction<Operation, byte[], Reply> send) {
-        Map<String, Operation> operations = Operation.allOf(api);
+    static <T> T proxy(Class<T> api, BiFunction<Boolean, byte[], Reply> send) {
+        Map<String, Operation> operations = Operation.withDefaultsOf(api);
+        Set<String> offered = ConcurrentHashMap.newKeySet();
         Object identity = new Object();
         InvocationHandler handler =
                 (proxy, method, given) -> {
                     Object[] values = given == null ? new Object[0] : given;
                     if (method.getDeclaringClass() == Object.class) { // only equals has an argument
                         return values.length == 1 ? proxy == values[0] : method.invoke(identity);
-                    } else if (method.isDefault()) {
-                        return InvocationHandler.invokeDefault(proxy, method, values);
                     }
                     Operation operation = operations.get(method.getName());
-                    return resultOf(operation, send.apply(operation, operation.encodeCall(values)));
+                    if (method.isDefault() && !isOffered(method, operation, offered, send)) {
+                        if (Operation.isAnnotated(method) && !method.isBridge()) {
+                            Warnings.logOnce(Warnings.runsInClient(method)
+                                    + ", because the service does not offer it. Make it abstract");
+                        }
+                        return InvocationHandler.invokeDefault(proxy, method, values);
+                    }
+                    byte[] call = operation.encodeCall(values);
+                    return resultOf(operation, send.apply(operation.isCommand, call));
                 };
         Class<?>[] interfaces = {api};
         return api.cast(Proxy.newProxyInstance(api.getClassLoader(), interfaces, handler));
+    }
+
+    /**
+     * A StateMachine and a service of release 0.5 lack default methods. This reads the description,
+     * because a trial call would use up the caller's idempotency key.
+     */
+    private static boolean isOffered(
+            Method method, Operation operation, Set<String> offered,
+            BiFunction<Boolean, byte[], Reply> send) {
+        if (operation == null || !operation.method.equals(method)) {
+            return false;
+        } else if (!offered.contains(method.getName())) {
+            Reply reply = send.apply(false, Wire.encode(List.of("$methods")));
+            List<?> parts = Wire.as(List.class, Wire.parse(reply.data(), Wire.STATE_DEPTH_MAX));
+            for (Object each : Wire.as(List.class, Decoder.byName(parts.get(1)).get("methods"))) {
+                offered.add(Wire.text(Decoder.byName(each).get("name")));
+            }
+        }
+        return offered.contains(method.getName());
     }
 
     private static Object resultOf(Operation operation, Reply reply) {

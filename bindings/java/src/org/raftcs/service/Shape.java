@@ -1,6 +1,7 @@
 package org.raftcs.service;
 
 import java.lang.reflect.Array;
+import java.lang.reflect.Constructor;
 import java.lang.reflect.Field;
 import java.lang.reflect.Modifier;
 import java.lang.reflect.ParameterizedType;
@@ -34,6 +35,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.UUID;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import org.raftcs.internal.Packer.Pairs;
 
 /** A supported Java type, taken apart. `parts` are the type arguments. */
@@ -105,6 +107,14 @@ record Shape(String kind, Class<?> raw, List<Shape> parts) {
                 }
             };
 
+    private static final ClassValue<Constructor<?>> CONSTRUCTORS =
+            new ClassValue<>() {
+                @Override
+                protected Constructor<?> computeValue(Class<?> type) {
+                    return findConstructor(type);
+                }
+            };
+
     private static void register(String kind, Class<?>... types) {
         for (Class<?> type : types) {
             KINDS.put(type, kind);
@@ -148,6 +158,22 @@ record Shape(String kind, Class<?> raw, List<Shape> parts) {
     /** In declared order for a record, and by name for a state machine. */
     static List<Member> membersOf(Class<?> type) {
         return MEMBERS.get(type);
+    }
+
+    /** The canonical constructor of a record. */
+    static Constructor<?> constructorOf(Class<?> type) {
+        return CONSTRUCTORS.get(type);
+    }
+
+    private static Constructor<?> findConstructor(Class<?> type) {
+        Class<?>[] types = membersOf(type).stream().map(m -> m.shape.raw).toArray(Class<?>[]::new);
+        try {
+            Constructor<?> canonical = type.getDeclaredConstructor(types);
+            canonical.setAccessible(true);
+            return canonical;
+        } catch (NoSuchMethodException error) {
+            throw new IllegalStateException(error);
+        }
     }
 
     static List<Member> sortedMembersOf(Class<?> type) {
@@ -212,11 +238,20 @@ record Shape(String kind, Class<?> raw, List<Shape> parts) {
         return parts.isEmpty() ? kind : kind + parts.stream().map(Shape::signature).toList();
     }
 
+    /** Whether this type or one inside it matches. Requires a type that is not recursive. */
+    boolean contains(Predicate<Shape> test) {
+        return test.test(this)
+                || parts.stream().anyMatch(part -> part.contains(test))
+                || raw.isRecord() && membersOf(raw).stream().anyMatch(m -> m.shape.contains(test));
+    }
+
+    boolean isSorted() {
+        return SortedMap.class.isAssignableFrom(raw) || SortedSet.class.isAssignableFrom(raw);
+    }
+
     /** Whether a value can change in place. Requires a type that is not recursive. */
     boolean isMutable() {
-        return kind.matches("list|map|set|bytes")
-                || parts.stream().anyMatch(Shape::isMutable)
-                || raw.isRecord() && membersOf(raw).stream().anyMatch(m -> m.shape.isMutable());
+        return contains(shape -> shape.kind.matches("list|map|set|bytes"));
     }
 
     /** A restore would turn such a null into Optional.empty(). */

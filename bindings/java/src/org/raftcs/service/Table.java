@@ -1,6 +1,5 @@
 package org.raftcs.service;
 
-import java.math.BigDecimal;
 import java.nio.ByteBuffer;
 import java.util.AbstractMap;
 import java.util.AbstractSet;
@@ -10,8 +9,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.NoSuchElementException;
 import java.util.Set;
+import java.util.function.Function;
 import java.util.stream.Stream;
 import java.util.stream.StreamSupport;
+import org.raftcs.internal.Unpacker;
 
 /**
  * A table of a {@link TableService}, ordered by key. The field's name is that of the table:
@@ -25,20 +26,24 @@ public final class Table<K, V> extends AbstractMap<K, V> {
     /** What the field declares. */
     record Layout(int number, String name, Shape key, Shape row, boolean isMutable) {}
 
-    /** A row that the command may change in place. */
-    record Tracked<T>(Table<?, T> table, byte[] key, T row, byte[] stored) {
+    /** A row that the command may change in place, and its encoding when it was read or set. */
+    record Tracked<T>(Table<?, T> table, byte[] key, T row, byte[] before) {
         void writeBack() {
             byte[] encoded = table.encodeRow(row);
-            // The library writes some values in another form, such as tuples.
-            if (!Arrays.equals(encoded, stored)
-                    && !Arrays.equals(encoded, table.encodeRow(table.decodeRow(stored)))) {
-                table.write(key, encoded);
+            if (!Arrays.equals(encoded, before)) {
+                // Without an origin, the row continues the one that it replaces.
+                table.write(key, row, encoded, TableContext.ORIGIN_UNKNOWN);
             }
         }
     }
 
+    private static final int BATCH_GROWTH = 4;
+    private static final int BATCH_ROWS_MAX = 1024;
+
+    private final Decoder decoder = Decoder.forRows(this::warn);
     private TableService owner;
     private Layout layout;
+    private long writes; // a cursor discards its batch when this changes
 
     /** Assign it to a final field of the service. */
     public Table() {}
@@ -57,86 +62,122 @@ public final class Table<K, V> extends AbstractMap<K, V> {
         return TableContext.of(owner);
     }
 
-    /** Equal keys get equal bytes, so decimals lose their trailing zeros as in the library. */
+    private void warn(String text) {
+        context().note("a row of " + this + ": " + text);
+    }
+
+    private IllegalArgumentException invalid(String what, IllegalArgumentException wrong) {
+        return new IllegalArgumentException(
+                what + " of " + this + ": " + wrong.getMessage(), wrong.getCause());
+    }
+
     private byte[] encodeKey(Object... given) {
-        boolean isTuple = given.length == 1 && given[0] instanceof Record;
-        List<?> elements =
-                (isTuple ? Encoder.elementsOf(given[0]).stream() : Arrays.stream(given))
-                        .map(each -> each instanceof BigDecimal d ? d.stripTrailingZeros() : each)
-                        .toList();
-        return encode("a key", isTuple || given.length != 1 ? elements : elements.get(0));
+        try {
+            return Encoder.key(given);
+        } catch (IllegalArgumentException wrong) {
+            throw invalid("a key", wrong);
+        }
     }
 
     private byte[] encodeRow(V row) {
-        return encode("a row", row);
-    }
-
-    private byte[] encode(String what, Object value) {
         try {
-            return Wire.encode(Encoder.TYPED.value(value));
+            return Wire.encode(Encoder.BY_POSITION.value(row));
         } catch (IllegalArgumentException wrong) {
-            throw new IllegalArgumentException(what + " of " + this + ": " + wrong.getMessage());
+            throw invalid("a row", wrong);
         }
     }
 
     @SuppressWarnings("unchecked")
-    private V decodeRow(byte[] stored) {
-        return (V) Decoder.TYPED.value(layout.row, Wire.parse(stored, Wire.CALL_DEPTH_MAX));
+    private K decodeKey(Object parsed) {
+        return (K) Decoder.BY_POSITION.value(layout.key, parsed);
     }
 
     private Object idOf(byte[] key) {
         return List.of(layout.number, ByteBuffer.wrap(key));
     }
 
-    private V track(byte[] key, V row, byte[] stored) {
-        if (layout.isMutable && context().rows != null) {
-            context().rows.put(idOf(key), new Tracked<>(this, key, row, stored));
+    /** Returns the same object for a mutable row throughout a command. */
+    @SuppressWarnings("unchecked")
+    private V read(TableContext call, byte[] key, Object parsed, long origin) {
+        boolean isTracked = layout.isMutable && call.rows != null;
+        Tracked<?> known = isTracked ? call.rows.get(idOf(key)) : null;
+        V row = (V) (known != null ? known.row : decoder.value(layout.row, parsed));
+        if (isTracked && known == null) {
+            call.rows.put(idOf(key), new Tracked<>(this, key, row, encodeRow(row)));
         }
+        call.setOrigin(row, origin);
         return row;
     }
 
-    /** Returns the same object for a mutable row throughout a command. */
-    @SuppressWarnings("unchecked")
-    private V read(byte[] key, byte[] stored) {
-        Tracked<?> tracked = context().rows == null ? null : context().rows.get(idOf(key));
-        return tracked != null ? (V) tracked.row : track(key, decodeRow(stored), stored);
+    private void write(byte[] key, V row, byte[] encoded, long origin) {
+        try {
+            ReadBack.check(layout.row, row, encoded, this::warn);
+        } catch (IllegalArgumentException wrong) {
+            throw invalid("a row", wrong);
+        }
+        TableContext call = context();
+        writes++;
+        call.isOk(ServerNative.put(call.txn(), layout.number, key, encoded, origin));
     }
 
-    private void write(byte[] key, byte[] row) {
-        TableContext.isOk(ServerNative.put(context().txn(), layout.number, key, row));
+    private void store(byte[] key, V row) {
+        TableContext call = context();
+        byte[] encoded = encodeRow(row);
+        write(key, row, encoded, call.originOf(row));
+        if (layout.isMutable) {
+            call.rows.put(idOf(key), new Tracked<>(this, key, row, encoded));
+        }
+    }
+
+    private boolean erase(byte[] key) {
+        TableContext call = context();
+        writes++;
+        boolean existed = call.isOk(ServerNative.erase(call.txn(), layout.number, key));
+        call.rows.remove(idOf(key));
+        return existed;
     }
 
     @Override
     public V get(Object key) {
-        long txn = context().txn();
+        TableContext call = context();
         byte[] raw = encodeKey(key);
-        byte[][] found = new byte[2][];
-        boolean exists = TableContext.isOk(ServerNative.get(txn, layout.number, raw, found));
-        return exists ? read(raw, found[1]) : null;
+        byte[][] found = new byte[1][];
+        long[] origin = new long[1];
+        if (!call.isOk(ServerNative.get(call.txn(), layout.number, raw, found, origin))) {
+            return null;
+        }
+        return read(call, raw, Wire.parse(found[0], Wire.CALL_DEPTH_MAX), origin[0]);
     }
 
     @Override
     public boolean containsKey(Object key) {
-        long txn = context().txn();
-        return TableContext.isOk(ServerNative.get(txn, layout.number, encodeKey(key), null));
+        TableContext call = context();
+        return call.isOk(ServerNative.get(call.txn(), layout.number, encodeKey(key), null, null));
     }
 
     /** As {@link #put}, without reading the previous row. */
     public void set(K key, V row) {
         context();
         byte[] raw = encodeKey(key);
-        byte[] encoded = encodeRow(row);
-        write(raw, encoded);
-        track(raw, row, encoded);
+        if (key instanceof Record) {
+            try {
+                byte[] whole = Wire.encode(Encoder.BY_POSITION.value(key)); // with trailing zeros
+                ReadBack.check(layout.key, key, whole, this::warn);
+            } catch (IllegalArgumentException wrong) {
+                throw invalid("a key", wrong);
+            }
+        }
+        store(raw, row);
     }
 
     /** As {@link #remove}, without reading the row. Returns whether there was one. */
     public boolean delete(Object key) {
-        long txn = context().txn();
-        byte[] raw = encodeKey(key);
-        boolean existed = TableContext.isOk(ServerNative.erase(txn, layout.number, raw));
-        context().rows.remove(idOf(raw));
-        return existed;
+        return erase(encodeKey(key));
+    }
+
+    @Override
+    public void clear() {
+        keySet().clear();
     }
 
     @Override
@@ -157,7 +198,7 @@ public final class Table<K, V> extends AbstractMap<K, V> {
     @Override
     public int size() {
         long[] count = new long[1];
-        TableContext.isOk(ServerNative.count(context().txn(), layout.number, count));
+        context().isOk(ServerNative.count(context().txn(), layout.number, count));
         return Math.toIntExact(count[0]);
     }
 
@@ -167,6 +208,32 @@ public final class Table<K, V> extends AbstractMap<K, V> {
             @Override
             public Iterator<Map.Entry<K, V>> iterator() {
                 return scan().iterator();
+            }
+
+            @Override
+            public int size() {
+                return Table.this.size();
+            }
+        };
+    }
+
+    /** Reads no rows. */
+    @Override
+    public Set<K> keySet() {
+        return new AbstractSet<>() {
+            @Override
+            public Iterator<K> iterator() {
+                return new Cursor<>(scan(), false, Row::getKey);
+            }
+
+            @Override
+            public boolean contains(Object key) {
+                return key != null && containsKey(key);
+            }
+
+            @Override
+            public boolean remove(Object key) {
+                return key != null && delete(key);
             }
 
             @Override
@@ -216,7 +283,7 @@ public final class Table<K, V> extends AbstractMap<K, V> {
             return new Range(start, stop, encodeKey(bound), isReversed);
         }
 
-        /** In the opposite order. */
+        /** In the opposite order. {@link #from} is still the lower bound. */
         public Range reversed() {
             return new Range(start, stop, prefix, !isReversed);
         }
@@ -228,64 +295,96 @@ public final class Table<K, V> extends AbstractMap<K, V> {
 
         @Override
         public Iterator<Map.Entry<K, V>> iterator() {
-            return new Cursor(this);
+            return new Cursor<>(this, true, row -> row);
         }
     }
 
-    private final class Cursor implements Iterator<Map.Entry<K, V>> {
+    /** Fetches rows in growing batches, and decodes only those that the method takes. */
+    private final class Cursor<T> implements Iterator<T> {
         private final Range range;
+        private final boolean hasRows;
+        private final Function<Row, T> view;
         private final TableContext call = context();
-        private byte[] after;
-        private Map.Entry<K, V> next;
-        private K last;
+        private long writesSeen = writes;
+        private int rowsMax = 1;
+        private byte[] batch;
+        private Unpacker unread;
+        private long unreadCount;
+        private long nextOrigin;
+        private boolean isLastBatch;
+        private byte[] lastKey;
 
-        Cursor(Range range) {
+        Cursor(Range range, boolean hasRows, Function<Row, T> view) {
             this.range = range;
+            this.hasRows = hasRows;
+            this.view = view;
         }
 
         @Override
-        @SuppressWarnings("unchecked")
         public boolean hasNext() {
             long txn = call.txn();
-            byte[][] found = new byte[2][];
-            if (next == null
-                    && TableContext.isOk(
-                            ServerNative.scan(
-                                    txn, layout.number, range.start, range.stop, range.prefix,
-                                    range.isReversed, after, found))) {
-                after = found[0];
-                Object key = Decoder.TYPED.key(layout.key, Wire.parse(after, Wire.CALL_DEPTH_MAX));
-                next = new Row((K) key, read(after, found[1]));
+            if (writesSeen != writes) {
+                writesSeen = writes;
+                rowsMax = 1;
+                fetch(txn);
+            } else if (unreadCount == 0 && !isLastBatch) {
+                rowsMax = Math.min(rowsMax * BATCH_GROWTH, BATCH_ROWS_MAX);
+                fetch(txn);
             }
-            return next != null;
+            return unreadCount > 0;
+        }
+
+        private void fetch(long txn) {
+            byte[][] found = {new byte[0]};
+            long[] numbers = new long[3];
+            int status =
+                    ServerNative.fetch(
+                            txn, layout.number, range.start, range.stop, range.prefix,
+                            range.isReversed, lastKey, hasRows, rowsMax, found, numbers);
+            batch = found[0];
+            unread = new Unpacker(batch);
+            unreadCount = numbers[0];
+            nextOrigin = numbers[1];
+            isLastBatch = !call.isOk(status) || numbers[2] != 0;
         }
 
         @Override
-        public Map.Entry<K, V> next() {
+        public T next() {
             if (!hasNext()) {
                 throw new NoSuchElementException();
             }
-            Map.Entry<K, V> taken = next;
-            next = null;
-            last = taken.getKey();
-            return taken;
+            // The cursor advances before a constructor can throw.
+            int begin = unread.position();
+            Object key = unread.parseNext(Wire.CALL_DEPTH_MAX);
+            lastKey = Arrays.copyOfRange(batch, begin, unread.position());
+            Object parsed = hasRows ? unread.parseNext(Wire.CALL_DEPTH_MAX) : null;
+            long origin = nextOrigin == TableContext.ORIGIN_UNKNOWN ? nextOrigin : nextOrigin++;
+            unreadCount--;
+            V row = hasRows ? read(call, lastKey, parsed, origin) : null;
+            return view.apply(new Row(lastKey, decodeKey(key), row));
         }
 
         @Override
         public void remove() {
-            delete(last);
+            if (lastKey == null) {
+                throw new IllegalStateException("call next() before remove()");
+            }
+            erase(lastKey);
         }
     }
 
     @SuppressWarnings("serial")
     private final class Row extends AbstractMap.SimpleEntry<K, V> {
-        Row(K key, V row) {
+        private final byte[] storedKey;
+
+        Row(byte[] storedKey, K key, V row) {
             super(key, row);
+            this.storedKey = storedKey;
         }
 
         @Override
         public V setValue(V row) {
-            set(getKey(), row);
+            store(storedKey, row);
             return super.setValue(row);
         }
     }

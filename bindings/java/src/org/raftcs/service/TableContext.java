@@ -1,13 +1,21 @@
 package org.raftcs.service;
 
+import java.io.PrintWriter;
+import java.io.StringWriter;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.HashMap;
+import java.util.IdentityHashMap;
+import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.StringJoiner;
 import org.raftcs.Status;
 
 /** One call of a table service's method or hook. It is valid until the method returns. */
 public final class TableContext {
+    static final long ORIGIN_UNKNOWN = 0;
+
+    private static final int FRAMES_MAX = 25;
     private static final Duration DELAY_MAX = Duration.ofMillis(9_000_000_000_000L);
     private static final String MISUSE =
             "tables and the context work only inside a method of their service, on its thread";
@@ -20,12 +28,13 @@ public final class TableContext {
     private final long session;
     private final long nowMs;
     private final String caller;
+    private Map<Object, Long> origins; // null unless the code lacks fields of a row that it read
     private volatile Thread thread = Thread.currentThread(); // null after the call
     private volatile boolean isMisused;
 
     TableContext(long txn, boolean isQuery, long index, long session, long nowMs, String caller) {
         this.txn = txn;
-        this.rows = isQuery ? null : new HashMap<>();
+        this.rows = isQuery ? null : new LinkedHashMap<>();
         this.index = index;
         this.session = session;
         this.nowMs = nowMs;
@@ -35,7 +44,7 @@ public final class TableContext {
     static TableContext of(TableService service) {
         TableContext context = service.currentContext;
         if (context == null) {
-            throw new IllegalStateException(MISUSE);
+            throw misuse();
         }
         context.txn();
         return context;
@@ -44,9 +53,50 @@ public final class TableContext {
     long txn() {
         if (thread != Thread.currentThread()) {
             isMisused = true;
-            throw new IllegalStateException(MISUSE);
+            throw misuse();
         }
         return txn;
+    }
+
+    /** The call may have committed already, and an executor hides its tasks' exceptions. */
+    private static IllegalStateException misuse() {
+        IllegalStateException error = new IllegalStateException(MISUSE);
+        Warnings.logOnce(MISUSE + TableType.placeOf(error));
+        return error;
+    }
+
+    void setOrigin(Object row, long origin) {
+        if (origin != ORIGIN_UNKNOWN) {
+            if (origins == null) {
+                origins = new IdentityHashMap<>();
+            }
+            origins.put(row, origin);
+        }
+    }
+
+    /** Any record that was not read may be a copy of one that was. */
+    long originOf(Object row) {
+        return origins == null ? ORIGIN_UNKNOWN : origins.getOrDefault(row, ORIGIN_UNKNOWN);
+    }
+
+    /** Adds a warning, or the details of a failure, for the node's log. */
+    void note(String text) {
+        ServerNative.note(txn(), text.getBytes(StandardCharsets.UTF_8));
+    }
+
+    /** A deep stack is cut, so that the causes fit within the limit of a note. */
+    void noteTrace(Throwable error) {
+        StringWriter whole = new StringWriter();
+        error.printStackTrace(new PrintWriter(whole));
+        StringJoiner kept = new StringJoiner("\n");
+        int frames = 0;
+        for (String line : whole.toString().split("\n")) {
+            frames = line.contains("\tat ") ? frames + 1 : 0;
+            if (frames <= FRAMES_MAX) {
+                kept.add(frames == FRAMES_MAX ? "\t..." : line);
+            }
+        }
+        note(kept.toString());
     }
 
     /** A write on another thread must not vanish, even if nothing sees that thread's exception. */
@@ -63,9 +113,12 @@ public final class TableContext {
     }
 
     /** False for a missing row or a full push window. The library keeps its own reason. */
-    static boolean isOk(int status) {
+    boolean isOk(int status) {
         if (status != 0 && status != Status.NOT_FOUND.code() && status != Status.BUSY.code()) {
-            throw new IllegalStateException("the call has failed: " + Status.of(status).text());
+            String reason = "the call has failed: " + Status.of(status).text();
+            IllegalStateException error = new IllegalStateException(reason);
+            noteTrace(error); // the call fails even if the method catches this
+            throw error;
         }
         return status == 0;
     }

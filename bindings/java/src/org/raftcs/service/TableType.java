@@ -48,11 +48,17 @@ final class TableType {
         Wire.require(timeoutMs > 0, "timeoutMs must be above 0");
         texts.add(ServiceType.infoOf(api).value());
         texts.add(api.isAnnotationPresent(Doc.class) ? api.getAnnotation(Doc.class).value() : "");
+        int warningsAt = texts.size();
+        List<String> warnings = new ArrayList<>();
         for (Class<?> c = implementation; c != TableService.class; c = c.getSuperclass()) {
             for (Field field : c.getDeclaredFields()) {
                 addField(field);
+                Warnings.checkField(field, first, warnings::add);
             }
         }
+        tables.values().forEach(table -> Warnings.checkKey(table, warnings::add));
+        Warnings.checkMethods(api, implementation, operations, warnings::add);
+        texts.add(warningsAt, String.join("\n", warnings));
         for (Operation operation : operations) {
             texts.add(operation.declaration);
             entries.add(new Entry(operation.method, !operation.isCommand, operation.arguments));
@@ -137,7 +143,8 @@ final class TableType {
             service.currentContext = context;
             invoke(entry, service, (List<?>) Wire.parse(given, Wire.CALL_DEPTH_MAX));
         } catch (Throwable thrown) {
-            report(txn, thrown instanceof InvocationTargetException ? thrown.getCause() : thrown);
+            boolean isWrapped = thrown instanceof InvocationTargetException;
+            report(context, isWrapped ? thrown.getCause() : thrown);
         } finally {
             context.end();
             if (service != null) {
@@ -157,7 +164,7 @@ final class TableType {
         service.currentContext.writeBack();
         try {
             if (entry.method.getReturnType() != void.class) {
-                byte[] reply = Wire.encode(Encoder.TYPED.value(result));
+                byte[] reply = Wire.encode(Encoder.BY_POSITION.value(result));
                 ServerNative.reply(service.currentContext.txn(), reply);
             }
         } catch (IllegalArgumentException wrong) {
@@ -165,7 +172,8 @@ final class TableType {
         }
     }
 
-    private static void report(long txn, Throwable error) {
+    private static void report(TableContext context, Throwable error) {
+        long txn = context.txn();
         if (error instanceof Refused refused) {
             byte[] text = refused.getMessage().getBytes(StandardCharsets.UTF_8);
             ServerNative.refuse(txn, refused.code(), text);
@@ -181,6 +189,7 @@ final class TableType {
         }
         reason += cause == null ? "" : ", caused by " + cause + placeOf(cause);
         ServerNative.failCall(txn, reason.getBytes(StandardCharsets.UTF_8));
+        context.noteTrace(error);
     }
 
     private static boolean isOnCaller() {
@@ -189,7 +198,7 @@ final class TableType {
     }
 
     /** The innermost line of the method that is outside the JDK and this package. */
-    private static String placeOf(Throwable error) {
+    static String placeOf(Throwable error) {
         for (StackTraceElement frame : error.getStackTrace()) {
             String name = frame.getClassName();
             if (name.equals(TableType.class.getName())) {

@@ -30,7 +30,9 @@ final class Wire {
     static String text(Object parsed) {
         byte[] bytes = as(byte[].class, parsed);
         String text = new String(bytes, StandardCharsets.UTF_8);
-        require(Arrays.equals(bytes, text.getBytes(StandardCharsets.UTF_8)), "invalid UTF-8");
+        if (text.indexOf('\ufffd') >= 0) { // the replacement of each invalid sequence
+            require(Arrays.equals(bytes, text.getBytes(StandardCharsets.UTF_8)), "invalid UTF-8");
+        }
         return text;
     }
 

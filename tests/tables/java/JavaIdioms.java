@@ -1,0 +1,203 @@
+// JavaIdioms.java: the cases of the row contract that only Java has.
+import java.math.BigDecimal;
+import java.util.*;
+import java.util.logging.Logger;
+import org.raftcs.service.*;
+
+final class JavaIdioms {
+    record Book(TreeMap<Integer, String> bids) {}
+
+    record Descending(TreeMap<Integer, String> bids) {
+        Descending { bids = sorted(Comparator.reverseOrder(), bids); }
+    }
+
+    record Price(long cents) {
+        Price { cents *= 100; }
+    }
+
+    record Team(List<String> members) {
+        Team {
+            if (members.size() > 1) {
+                throw new IllegalArgumentException("too many members");
+            }
+        }
+    }
+
+    static final class Rows extends Rig.Code {
+        final Table<Integer, Book> books = new Table<>();
+        final Table<Integer, Descending> descending = new Table<>();
+        final Table<Integer, Map<Integer, String>> maps = new Table<>();
+        final Table<Integer, Set<String>> sets = new Table<>();
+        final Table<Integer, SortedSet<String>> names = new Table<>();
+        final Table<Integer, Price> prices = new Table<>();
+        final Table<Price, Integer> byPrice = new Table<>();
+        final Table<Integer, Team> teams = new Table<>();
+        final Table<BigDecimal, BigDecimal> decimals = new Table<>();
+    }
+
+    @Service("org.test.wallet")
+    public interface Wallet {
+        @Command("cents") long add(long cents);
+        @Command("book") default void offer(Book book) {}
+
+        @Query("n")
+        default Optional<Long> echo(@Default("5") Optional<Long> n) { return n; }
+
+        @Command({"first", "second"})
+        default void addBoth(long first, long second) {
+            add(first);
+            add(second);
+        }
+
+        default long balance() { return add(0); }
+    }
+
+    public interface NewerWallet extends Wallet {
+        @Command default long addOne() { return add(1); }
+    }
+
+    @Service("org.test.wallet")
+    public interface DoubtfulWallet extends Wallet {
+        @Command default long add() { return add(1); }
+        @Command default void unnamed(long cents) {}
+        @Override default void offer(Book book) {}
+    }
+
+    static class WalletCode extends TableService implements Wallet {
+        final Table<Integer, Long> sums = new Table<>();
+
+        public long add(long cents) { return sums.merge(0, cents, Math::addExact); }
+    }
+
+    private static final ServiceType WALLET = ServiceType.ofTables(Wallet.class, WalletCode::new);
+    private static final Map<Integer, String> BIDS = Map.of(1, "low", 2, "high");
+
+    private JavaIdioms() {}
+
+    private static TreeMap<Integer, String> sorted(
+            Comparator<Integer> order, Map<Integer, String> items) {
+        TreeMap<Integer, String> map = new TreeMap<>(order);
+        map.putAll(items);
+        return map;
+    }
+
+    private static void logs(String text, Runnable body) {
+        List<String> logged = new ArrayList<>();
+        Logger logger = Logger.getLogger("org.raftcs");
+        logger.setFilter(entry -> logged.add(entry.getMessage()));
+        body.run();
+        logger.setFilter(null);
+        Rig.checkWarnings(logged, text);
+    }
+
+    private static void defaultMethods() {
+        class Doubtful extends WalletCode implements DoubtfulWallet {
+            @Override public long balance() { return 0; }
+        }
+        try (Harness harness = new Harness(WALLET)) {
+            NewerWallet wallet = harness.proxy(NewerWallet.class);
+            wallet.addBoth(1, 2);
+            HarnessTest.failsWith("overflow", () -> wallet.addBoth(1, Long.MAX_VALUE));
+            Tests.equal(3L, wallet.balance());
+            logs("'addOne' runs in the client", () -> Tests.equal(4L, wallet.addOne()));
+            Rig.checkWarnings(harness.warnings());
+            harness.deploy(ServiceType.ofTables(DoubtfulWallet.class, Doubtful::new));
+            Rig.checkWarnings(harness.warnings(), "'add'", "'unnamed'", "'offer'", "'balance'");
+            Tests.equal(5L, harness.proxy(DoubtfulWallet.class).add());
+        }
+    }
+
+    private static void arguments() {
+        try (Harness harness = new Harness(WALLET)) {
+            Wallet wallet = harness.proxy(Wallet.class);
+            Tests.equal(Optional.of(5L), wallet.echo(null));
+            Tests.equal(Optional.empty(), wallet.echo(Optional.empty()));
+            logs("'bids'", () -> wallet.offer(new Book(sorted(Comparator.reverseOrder(), BIDS))));
+        }
+    }
+
+    private static void orders() throws Exception {
+        String lost = "field 'bids': a table does not store a comparator";
+        Book empty = new Book(new TreeMap<>(Comparator.reverseOrder()));
+        Comparator<String> anyCase = String.CASE_INSENSITIVE_ORDER;
+        new Rig<>(Rows::new)
+                .fails(lost, c -> c.books.set(0, empty))
+                .fails(lost, c -> c.books.set(0, new Book(sorted((a, b) -> b - a, BIDS))))
+                .fails("comparator", c -> c.names.set(0, new TreeSet<>(anyCase)))
+                .warns(lost, c -> c.books.set(0, new Book(sorted(Integer::compare, BIDS))))
+                .run(c -> c.books.set(0, new Book(sorted(Comparator.naturalOrder(), BIDS))))
+                .run(c -> c.descending.set(0, new Descending(new TreeMap<>(BIDS))))
+                .run(c -> c.descending.get(0).bids.put(3, "best"))
+                .run(c -> Tests.equal(3, c.descending.get(0).bids.firstKey()))
+                .warns("declare a SortedMap", c -> c.maps.set(0, new TreeMap<>()))
+                .warns("access order", c -> c.maps.set(0, new LinkedHashMap<>(4, 1, true)))
+                .warns("order of insertion", c -> c.sets.set(0, new LinkedHashSet<>()))
+                .run(c -> c.sets.get(0).addAll(List.of("b", "a")));
+    }
+
+    private static void constructors() throws Exception {
+        new Rig<>(Rows::new)
+                .fails("field 'cents'", c -> c.prices.set(0, new Price(1)))
+                .fails("key of table 'byPrice': field 'cents'", c -> c.byPrice.set(new Price(1), 0))
+                .run(c -> c.teams.set(0, new Team(List.of("ann"))))
+                .fails("too many members", c -> c.teams.get(0).members.add("bob"))
+                .run(c -> Tests.equal(List.of("ann"), c.teams.get(0).members));
+    }
+
+    private static void olderRows() throws Exception {
+        record Crowd(List<String> members) {}
+        record Word(String text) {}
+        record Initial(String text) implements Comparable<Initial> {
+            public int compareTo(Initial other) { return text.charAt(0) - other.text.charAt(0); }
+        }
+        class Lenient extends Rig.Code {
+            final Table<Integer, Crowd> teams = new Table<>();
+            final Table<Integer, Set<Word>> words = new Table<>();
+        }
+        class Strict extends Rig.Code {
+            final Table<Integer, Team> teams = new Table<>();
+            final Table<Integer, TreeSet<Initial>> words = new Table<>();
+        }
+        new Rig<>(Lenient::new)
+                .run(c -> c.teams.set(0, new Crowd(List.of())))
+                .run(c -> c.teams.set(1, new Crowd(List.of("ann", "bob"))))
+                .run(c -> c.words.set(0, Set.of(new Word("ab"), new Word("ac"))))
+                .deploy(Strict::new)
+                .run(c -> Tests.equal(1, c.teams.scan().stream().limit(1).toList().size()))
+                .fails("too many members", c -> List.copyOf(c.teams.values()))
+                .run(c -> c.teams.clear())
+                .warns("drops one", c -> c.words.get(0));
+    }
+
+    private static void keys() throws Exception {
+        enum Priority { LOW, HIGH }
+        record Bid(long price) implements Comparable<Bid> {
+            public int compareTo(Bid other) { return Long.compare(other.price, price); }
+        }
+        class Code extends Rig.Code {
+            final Table<Priority, String> jobs = new Table<>();
+            final Table<Bid, String> bids = new Table<>();
+        }
+        new Rig<>(Code::new).hasWarned("'jobs' is ordered by the names", "not by compareTo");
+        new Rig<>(Rows::new)
+                .run(c -> c.decimals.set(new BigDecimal("1.50"), new BigDecimal("1E+2")))
+                .run(c -> c.decimals.keySet().remove(new BigDecimal("1.50")))
+                .run(c -> Tests.equal(0, c.decimals.size()));
+    }
+
+    private static void lateWork() throws Exception {
+        List<Tests.Body> later = new ArrayList<>();
+        new Rig<>(Rows::new).run(c -> later.add(() -> c.teams.delete(0)));
+        logs("(JavaIdioms.java:", () -> Tests.fails(IllegalStateException.class, later.get(0)));
+    }
+
+    static void testAll() {
+        Tests.test("an annotated default method is a transaction", JavaIdioms::defaultMethods);
+        Tests.test("a client keeps the meaning of arguments", JavaIdioms::arguments);
+        Tests.test("a collection does not lose its order silently", JavaIdioms::orders);
+        Tests.test("a constructor must keep what is stored", JavaIdioms::constructors);
+        Tests.test("stricter code reads older rows", JavaIdioms::olderRows);
+        Tests.test("keys behave as in a TreeMap, or warn", JavaIdioms::keys);
+        Tests.test("using a table after the call is logged", JavaIdioms::lateWork);
+    }
+}

@@ -28,7 +28,8 @@ struct Source {
 
 // A row to which at() or [] has returned a reference. It lives as long as the call.
 struct HeldRow : Source {
-  [[gnu::noinline]] virtual ~HeldRow() = default;
+  // With `= default`, g++ 12 reports it as undefined in a plugin that holds no row.
+  [[gnu::noinline]] virtual ~HeldRow() {}
   virtual std::string_view encode(RowWriter& writer) const = 0;
 
   std::string stored;       // its encoding when it was last read or written

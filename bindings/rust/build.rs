@@ -10,10 +10,14 @@ fn compiler_minor() -> Option<u32> {
 }
 
 fn main() {
-    match compiler_minor().unwrap_or(0) {
-        0..=74 => println!("cargo:rustc-cfg=awaits_keep_arguments"), // see src/sql/params.rs
-        75..=79 => {}
-        _ => println!("cargo:rustc-check-cfg=cfg(awaits_keep_arguments)"),
+    let minor = compiler_minor().unwrap_or(0);
+    // See src/sql/params.rs and src/tables/traceback.rs.
+    for (name, last_minor) in [("awaits_keep_arguments", 74), ("lacks_backtraces", 64)] {
+        if minor <= last_minor {
+            println!("cargo:rustc-cfg={name}");
+        } else if minor >= 80 {
+            println!("cargo:rustc-check-cfg=cfg({name})");
+        }
     }
     for name in ["RAFTCS_LIB_DIR", "PKG_CONFIG", "PKG_CONFIG_PATH"] {
         println!("cargo:rerun-if-env-changed={}", name);

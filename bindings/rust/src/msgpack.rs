@@ -254,6 +254,12 @@ impl<'a> Reader<'a> {
         self.length(code)
     }
 
+    /// As `count`, for a map.
+    pub fn pair_count(&mut self) -> Option<u64> {
+        let code = self.code().filter(|code| matches!(code, 0x80..=0x8f | 0xde | 0xdf))?;
+        self.length(code)
+    }
+
     /// Reads the length of the array or map that starts with `code`.
     fn length(&mut self, code: u8) -> Option<u64> {
         match code {
@@ -265,6 +271,11 @@ impl<'a> Reader<'a> {
     /// Reads a value that holds no float, map or extension.
     pub fn value(&mut self) -> Option<Value<'a>> {
         self.read(DEPTH_MAX, false)
+    }
+
+    /// Reads a value of any kind.
+    pub fn typed_value(&mut self) -> Option<Value<'a>> {
+        self.read(DEPTH_MAX, true)
     }
 
     fn read(&mut self, depth: usize, is_typed: bool) -> Option<Value<'a>> {

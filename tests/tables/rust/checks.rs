@@ -265,7 +265,7 @@ fn declarations_have_defaults_and_docs() -> Result<()> {
         )
     );
     assert_eq!(Words::doc(), "Counts words.");
-    assert_eq!(Misfit::tables(), ["accounts: str -> {days: list[int8]}"]);
+    assert_eq!(Misfit::tables()[0].declaration, "accounts: str -> {days: list[int8]}");
     Ok(())
 }
 

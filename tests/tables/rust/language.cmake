@@ -6,6 +6,7 @@ set(rust_cases ${PROJECT_BINARY_DIR}/tests/bindings/cases)
 set(rust_cache ${rust_cases}/rust)
 file(GLOB_RECURSE rust_sources CONFIGURE_DEPENDS
   ${PROJECT_SOURCE_DIR}/bindings/rust/src/*.rs ${CMAKE_CURRENT_LIST_DIR}/*.rs)
+list(APPEND rust_sources ${PROJECT_SOURCE_DIR}/tests/tables/idioms.txt)
 
 # rcs_tables_cargo(NAME FOLDER PROGRAM ARGUMENT...): builds a package, and runs it as a test.
 function(rcs_tables_cargo name folder program)

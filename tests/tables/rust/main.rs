@@ -3,8 +3,11 @@
 mod bank;
 mod checks;
 mod embedded;
+mod idioms;
 mod manual;
+mod model;
 mod runner;
+mod scripted;
 mod values;
 
 use raftcs::service::{serve, Servable, ServerOptions, ServiceType};
@@ -45,6 +48,8 @@ fn main() -> raftcs::Result<()> {
         "bank_2" => run::<bank::second::Bank>(),
         "values" => run::<values::Values>(),
         "unordered" => run::<checks::Unordered>(),
-        _ => runner::run(&[checks::TESTS, manual::TESTS, embedded::TESTS].concat()),
+        _ => runner::run(
+            &[checks::TESTS, idioms::TESTS, model::TESTS, manual::TESTS, embedded::TESTS].concat(),
+        ),
     }
 }

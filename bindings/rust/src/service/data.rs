@@ -70,6 +70,7 @@ pub trait Data {
     where
         Self: Sized,
     {
+        DECLARES_OPAQUE_TYPE.with(|flag| flag.set(true));
         Self::kind().signature()
     }
     /// Adds the field names of each record type in this type.
@@ -93,6 +94,8 @@ pub fn declare_record<T>(depth: usize, fields: fn(usize) -> Vec<String>) -> Stri
 thread_local! {
     /// `Data::read`, which services implement, has no parameter that could carry this.
     static IGNORES_UNKNOWN_FIELDS: Cell<bool> = Cell::new(false);
+    /// Set by the declaration of a type that may reject its own values, or change behind a `&`.
+    pub(crate) static DECLARES_OPAQUE_TYPE: Cell<bool> = Cell::new(false);
 }
 
 /// Reads a result or a push, to whose records a newer service may have added fields.
@@ -114,6 +117,17 @@ impl Writer {
         let mut out = Writer::new(purpose);
         value.write(&mut out);
         out
+    }
+
+    #[doc(hidden)]
+    pub fn record(&mut self, fields: &[(&str, &dyn Data)]) {
+        if self.table.is_by_position {
+            self.array(fields.len());
+            fields.iter().for_each(|(_, value)| value.write(self));
+        } else {
+            self.map(fields.len());
+            fields.iter().for_each(|(name, value)| value.write(self.text(name)));
+        }
     }
 
     pub(crate) fn put(&mut self, value: &dyn Data) -> &mut Writer {
@@ -139,6 +153,9 @@ macro_rules! scalar {
         impl Data for $type {
             fn kind() -> Kind {
                 Kind::Scalar($name)
+            }
+            fn declare(_: usize) -> String {
+                $name.to_owned()
             }
             fn write(&self, out: &mut Writer) {
                 let write: fn(&Self, &mut Writer) = $write;
@@ -204,7 +221,7 @@ impl<T: Data> Data for Option<T> {
     fn write(&self, out: &mut Writer) {
         let start = out.bytes.len();
         match self {
-            Some(value) => value.write(out),
+            Some(value) => out.put(value).end_some(start),
             None => ().write(out),
         }
         out.is_valid &= self.is_none() == (out.bytes[start] == NIL);
@@ -298,11 +315,7 @@ pub trait Fields: Default {
         if out.purpose == Purpose::State {
             return state::write_record(self, out);
         }
-        let fields = self.fields();
-        out.map(fields.len());
-        for (name, value) in fields {
-            out.text(name).put(value);
-        }
+        out.record(&self.fields());
     }
 
     #[doc(hidden)]

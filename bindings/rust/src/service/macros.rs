@@ -70,7 +70,9 @@ macro_rules! record {
 /// `command` that a key with the role `read` may send.
 #[macro_export]
 macro_rules! methods {
-    (@name $name:ident) => { stringify!($name).trim_start_matches("r#") };
+    (@name $name:ident) => {
+        stringify!($name).strip_prefix("r#").unwrap_or(stringify!($name))
+    };
     (@members $($name:ident: $type:ty),*) => {
         vec![$(($crate::methods!(@name $name), <$type as $crate::service::Data>::kind())),*]
     };

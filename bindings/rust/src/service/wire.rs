@@ -36,6 +36,22 @@ pub(crate) struct Writing {
     pub(crate) omitted: BTreeMap<String, (Vec<u8>, Vec<u8>)>,
 }
 
+/// What a [`Writer`] tracks for a table service.
+#[derive(Default)]
+pub(crate) struct TableWriting {
+    /// A record may be an array of its fields.
+    pub(crate) is_by_position: bool,
+    /// A table will store the value.
+    pub(crate) is_stored: bool,
+    /// Why the value could not be read back.
+    pub(crate) loss: Option<String>,
+    /// A type whose value is read back unequal, which may be intended.
+    pub(crate) unequal_type: Option<&'static str>,
+    /// The fields that `skip_serializing_if` has omitted.
+    #[cfg(feature = "serde")]
+    pub(crate) skipped: std::collections::BTreeSet<&'static str>,
+}
+
 /// Parses `[name, value...]`.
 pub(crate) fn split_call(payload: &[u8]) -> Option<(&str, Vec<Value<'_>>)> {
     match Value::parse(payload, CALL_DEPTH_MAX)? {
@@ -51,11 +67,18 @@ pub struct Writer {
     /// False after a value that has no encoding.
     pub(crate) is_valid: bool,
     pub(crate) state: Writing,
+    pub(crate) table: TableWriting,
 }
 
 impl Writer {
     pub(crate) fn new(purpose: Purpose) -> Writer {
-        Writer { bytes: Vec::new(), purpose, is_valid: true, state: Writing::default() }
+        Writer {
+            bytes: Vec::new(),
+            purpose,
+            is_valid: true,
+            state: Writing::default(),
+            table: TableWriting::default(),
+        }
     }
 
     pub(crate) fn integer(&mut self, number: i128) {
@@ -81,6 +104,14 @@ impl Writer {
     pub(crate) fn invalid(&mut self) {
         self.is_valid = false;
         self.bytes.extend([0xd4, 0, 0]);
+    }
+
+    /// Follows the content of a `Some`, which a table would read back as `None` if it is nil.
+    pub(crate) fn end_some(&mut self, start: usize) {
+        if self.table.is_stored && self.bytes[start..] == [msgpack::NIL] {
+            self.bytes.truncate(start);
+            self.invalid();
+        }
     }
 
     pub(crate) fn binary(&mut self, data: &[u8]) {

@@ -1,6 +1,9 @@
 //! One call of a method: its transaction, its context and how it ends.
 
+use super::declare::Expression;
+use super::row::Origins;
 use super::sys::{Txn, TIMER_AFTER, TIMER_AT};
+use super::{findings, traceback};
 use crate::error::text_of;
 use crate::service::data::message;
 use crate::service::program::panic_text;
@@ -8,9 +11,9 @@ use crate::service::wire::STATE_DEPTH_MAX;
 use crate::service::{Data, Purpose, Refused, Value, Writer};
 use crate::sys::{ERR_BUSY, ERR_NOT_FOUND, OK};
 use std::any::type_name;
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::error::Error;
-use std::panic::{catch_unwind, resume_unwind, AssertUnwindSafe};
+use std::panic::{catch_unwind, resume_unwind, AssertUnwindSafe, Location};
 use std::ptr::null_mut;
 use std::rc::Rc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -18,31 +21,66 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 /// What a method returns. [`Refused`] refuses the call, and any other error fails it.
 pub type Answer<T = ()> = Result<T, Box<dyn Error>>;
 
-/// Not `Send`, so it stays on the method's thread. The pointer is null after the call.
+/// Not `Send`, so it stays on the method's thread.
 #[derive(Clone)]
-pub struct Transaction(Rc<Cell<*mut Txn>>);
+pub struct Transaction(Rc<State>);
+
+pub(super) struct State {
+    /// Null after the call.
+    txn: Cell<*mut Txn>,
+    pub tables: Vec<TableState>,
+    pub origins: RefCell<Origins>,
+    /// Why the call must not commit, and the traceback. The method may still refuse the call, as
+    /// when it changes a row first and validates it afterwards.
+    pub loss: RefCell<Option<(String, String)>>,
+}
+
+#[derive(Clone, Default)]
+pub(super) struct TableState {
+    pub writes: Cell<u64>,
+    /// The key of the table's `RowMut`, while there is one.
+    pub borrowed_key: RefCell<Option<Vec<u8>>>,
+}
 
 impl Transaction {
+    #[inline]
+    pub(super) fn state(&self) -> &State {
+        let has_ended = self.0.txn.get().is_null();
+        assert!(!has_ended, "a table, scan or context was used after its call had ended");
+        &self.0
+    }
+
     pub(super) fn raw(&self) -> *mut Txn {
-        let txn = self.0.get();
-        assert!(!txn.is_null(), "a table, scan or context was used after its call had ended");
-        txn
+        self.state().txn.get()
     }
 
     /// False for a missing row or a full push window. Unwinds if the library has failed the call.
+    #[track_caller]
     pub(super) fn ask(&self, function: impl FnOnce(*mut Txn) -> i32) -> bool {
         match function(self.raw()) {
             OK => true,
             ERR_NOT_FOUND | ERR_BUSY => false,
-            _ => resume_unwind(Box::new("the call has failed")), // the library has the reason
+            _ => self.fail("the call has failed".into()), // the library keeps its own reason
         }
     }
 
     /// Fails the call, even if the method catches the unwinding.
+    #[track_caller]
     pub(super) fn fail(&self, reason: String) -> ! {
-        let txn = self.raw();
-        unsafe { ((*txn).fail)(txn, reason.as_ptr(), reason.len()) };
+        self.report_failure(&reason, &traceback::at(Location::caller()));
         resume_unwind(Box::new(reason))
+    }
+
+    pub(super) fn report_failure(&self, reason: &str, details: &str) -> i32 {
+        self.note(details);
+        let txn = self.raw();
+        unsafe { ((*txn).fail)(txn, reason.as_ptr(), reason.len()) }
+    }
+
+    /// Logs a warning, or details of the call's failure.
+    pub(super) fn note(&self, text: &str) {
+        let txn = self.raw();
+        unsafe { ((*txn).note)(txn, text.as_ptr(), text.len()) };
     }
 }
 
@@ -66,15 +104,18 @@ pub(super) fn whole_ms(span: Duration) -> i64 {
 
 impl Context {
     /// Sets or replaces a timer, which calls [`ON_TIMER`](super::TableService::ON_TIMER) once.
+    #[track_caller]
     pub fn after(&mut self, delay: Duration, name: &str) {
         self.set_timer(name, TIMER_AFTER, delay)
     }
 
     /// As [`after`](Context::after), for a time of day by the leader's clock.
+    #[track_caller]
     pub fn at(&mut self, when: SystemTime, name: &str) {
         self.set_timer(name, TIMER_AT, when.duration_since(UNIX_EPOCH).unwrap_or_default())
     }
 
+    #[track_caller]
     fn set_timer(&mut self, name: &str, clock: i32, span: Duration) {
         self.transaction.ask(|txn| unsafe {
             ((*txn).set_timer)(txn, name.as_ptr(), name.len(), clock, whole_ms(span))
@@ -82,6 +123,7 @@ impl Context {
     }
 
     /// Removes a timer, if it is set.
+    #[track_caller]
     pub fn cancel(&mut self, name: &str) {
         self.transaction
             .ask(|txn| unsafe { ((*txn).cancel_timer)(txn, name.as_ptr(), name.len()) });
@@ -89,6 +131,7 @@ impl Context {
 
     /// Sends values to a session. False if it has too many unacknowledged pushes. A push to a
     /// session that does not exist is discarded.
+    #[track_caller]
     pub fn push(&mut self, session: u64, name: &str, values: &[&dyn Data]) -> bool {
         let Writer { bytes, is_valid, .. } = message(name, values);
         if !is_valid {
@@ -100,14 +143,33 @@ impl Context {
 }
 
 /// The library has checked the declared type, but a Rust type can be narrower, as `Duration` is.
-pub fn argument<T: Data>(name: &str, value: Option<&Value>) -> Answer<T> {
-    let read = value.and_then(|value| T::read(value, Purpose::Call));
-    read.ok_or_else(|| format!("the argument '{name}' is no valid {}", type_name::<T>()).into())
+pub fn argument<T: Data>(name: &str, value: Option<&Value>, default: Expression<T>) -> Answer<T> {
+    match (value.and_then(|value| T::read(value, Purpose::Call)), value, default) {
+        (Some(read), ..) => Ok(read),
+        (None, Some(Value::Nil), Some((code, _))) => {
+            findings::take_rejection();
+            Ok(code())
+        }
+        _ => {
+            let why = findings::take_rejection();
+            Err(format!("the argument '{name}' is no valid {}{why}", type_name::<T>()).into())
+        }
+    }
 }
 
-fn reason(error: &(dyn Error + 'static)) -> String {
+pub fn result(value: &dyn Data) -> Writer {
+    let mut out = Writer::new(Purpose::Call);
+    out.table.is_by_position = true;
+    value.write(&mut out);
+    out
+}
+
+/// The caller gets the chain's Display, and the log its Debug, which may have a backtrace.
+fn report_error(transaction: &Transaction, error: &(dyn Error + 'static)) -> i32 {
     let causes = std::iter::successors(Some(error), |&error| error.source());
-    causes.map(ToString::to_string).collect::<Vec<_>>().join(": ")
+    let (reasons, details): (Vec<_>, Vec<_>) =
+        causes.map(|cause| (cause.to_string(), format!("{cause:?}"))).unzip();
+    transaction.report_failure(&reasons.join(": "), &details.join("\ncaused by: "))
 }
 
 /// Runs a method, and reports its result, refusal, error or panic to the library.
@@ -115,9 +177,23 @@ fn reason(error: &(dyn Error + 'static)) -> String {
 /// Safety: `txn` is the argument of the `run` function that the library is calling.
 pub(super) unsafe fn run(
     txn: *mut Txn,
+    table_count: usize,
     method: &dyn Fn(&mut Context, &[Value]) -> Answer<Writer>,
 ) -> i32 {
-    let transaction = Transaction(Rc::new(Cell::new(txn)));
+    if ((*txn).struct_size as usize) < std::mem::size_of::<Txn>() {
+        let reason = "this service needs a libraftcs newer than release 0.5. Upgrade the node, or \
+                      build the service with the Rust binding of 0.5";
+        return ((*txn).fail)(txn, reason.as_ptr(), reason.len());
+    }
+    // Earlier code on this thread may have left these.
+    findings::take();
+    traceback::take_last_panic();
+    let transaction = Transaction(Rc::new(State {
+        txn: Cell::new(txn),
+        tables: vec![TableState::default(); table_count],
+        origins: RefCell::default(),
+        loss: RefCell::default(),
+    }));
     let mut context = Context {
         index: (*txn).index,
         session: (*txn).session,
@@ -129,17 +205,19 @@ pub(super) unsafe fn run(
     let ended = catch_unwind(AssertUnwindSafe(|| {
         let arguments = Value::parse((*txn).argument_array.bytes(), STATE_DEPTH_MAX);
         match method(&mut context, arguments.as_ref().and_then(Value::items).unwrap_or(&[])) {
-            Ok(out) => Ok(((*txn).reply)(txn, out.bytes.as_ptr(), out.bytes.len())),
+            Ok(out) => match transaction.0.loss.take() {
+                Some((reason, details)) => transaction.report_failure(&reason, &details),
+                None => ((*txn).reply)(txn, out.bytes.as_ptr(), out.bytes.len()),
+            },
             Err(error) => match error.downcast_ref() {
-                Some(Refused(code, text)) => {
-                    Ok(((*txn).refuse)(txn, *code, text.as_ptr(), text.len()))
-                }
-                None => Err(reason(&*error)),
+                Some(Refused(code, text)) => ((*txn).refuse)(txn, *code, text.as_ptr(), text.len()),
+                None => report_error(&transaction, &*error),
             },
         }
     }));
-    transaction.0.set(null_mut());
-    ended
-        .unwrap_or_else(|cause| Err(panic_text(&*cause)))
-        .unwrap_or_else(|text| ((*txn).fail)(txn, text.as_ptr(), text.len()))
+    let status = ended.unwrap_or_else(|cause| {
+        transaction.report_failure(&panic_text(&*cause), &traceback::take_last_panic())
+    });
+    transaction.0.txn.set(null_mut());
+    status
 }

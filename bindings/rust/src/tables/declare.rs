@@ -1,5 +1,7 @@
 //! The pieces of declarations (docs/extend/table-interface.md), and helpers of `data!`.
 
+use super::defaults::Fallback;
+use super::findings;
 use crate::service::{Data, Purpose, Value, Writer};
 use std::any::type_name;
 
@@ -27,34 +29,75 @@ fn doc_suffix(doc: &str) -> String {
     }
 }
 
-pub(super) fn default_suffix(value: &Writer) -> String {
-    value.bytes.iter().fold(" = #".to_owned(), |text, byte| text + &format!("{byte:02x}"))
+/// The code of a default, and its source text.
+pub type Expression<T> = Option<(fn() -> T, &'static str)>;
+
+fn evaluate<T: Data>(code: fn() -> T) -> Vec<u8> {
+    Writer::of(&code(), Purpose::Call).bytes
 }
 
-/// A field or an argument. `names` has its name and then its former names.
-pub fn field<T: Data>(names: &[&str], default: Option<T>, doc: &str, depth: usize) -> String {
-    let default = default.map(|value| default_suffix(&Writer::of(&value, Purpose::Call)));
+fn fallback<T: Data>(code: fn() -> T, source: &str) -> Fallback {
+    Fallback::of(evaluate(code), &evaluate(code), Some(source))
+}
+
+/// `names` has the field's name and then its former names.
+pub fn field<T: Data>(names: &[&str], default: Expression<T>, doc: &str, depth: usize) -> String {
+    let default = default.map(|(code, source)| fallback(code, source).suffix());
     let (names, default) = (names.join(" was "), default.unwrap_or_default());
     format!("{names}: {}{default}{}", T::declare(depth), doc_suffix(doc))
+}
+
+/// Only fields can be `computed`, so such an argument becomes optional, and nil means its default.
+pub fn parameter<T: Data>(method: &str, name: &str, default: Expression<T>, doc: &str) -> String {
+    let mut declared = T::declare(0);
+    if let Some((code, source)) = default {
+        match fallback(code, source) {
+            constant @ Fallback::Constant(_) => declared += &constant.suffix(),
+            _ if !declared.starts_with("optional") => declared = format!("optional[{declared}]"),
+            _ => {
+                let warning = format!(
+                    "the default of the argument '{name}' of '{method}' is computed only once, \
+                     because the argument is an Option. Compute it in the method"
+                );
+                findings::with(|it| it.warnings.insert(warning));
+                declared += &Fallback::Constant(evaluate(code)).suffix();
+            }
+        }
+    }
+    format!("{name}: {declared}{}", doc_suffix(doc))
 }
 
 pub fn method<R: Data>(kind: &str, name: &str, arguments: &[String], doc: &str) -> String {
     format!("{kind} {name}({}) -> {}{}", arguments.join(", "), R::declare(0), doc_suffix(doc))
 }
 
-pub fn write_record(fields: &[(&str, &dyn Data)], out: &mut Writer) {
-    out.map(fields.len());
-    fields.iter().for_each(|(name, value)| _ = out.text(name).put(*value));
+/// Reads the fields of a record, fastest in their declared order.
+pub struct FieldReader<'v, 'a> {
+    record: &'v Value<'a>,
+    expected: std::slice::Chunks<'v, Value<'a>>,
 }
 
-/// A client may get a record from older code, with a former name or without a field.
-pub fn read_field<T: Data>(
-    record: &Value,
-    names: &[&str],
-    default: fn() -> Option<T>,
-) -> Option<T> {
-    match record.pairs()?.find(|pair| names.iter().any(|it| pair[0].raw() == Some(it.as_bytes()))) {
-        Some(pair) => T::read(&pair[1], Purpose::Call),
-        None => default().or_else(|| T::read(&Value::Nil, Purpose::Call)),
+impl<'v, 'a> FieldReader<'v, 'a> {
+    #[inline]
+    pub fn new(record: &'v Value<'a>) -> Option<Self> {
+        Some(FieldReader { record, expected: record.pairs()? })
+    }
+
+    /// An argument may lack a computed field. A client may get a record from older code, with a
+    /// former name or without a field.
+    #[inline]
+    pub fn read<T: Data>(&mut self, names: &[&str], default: Expression<T>) -> Option<T> {
+        let is_wanted =
+            |pair: &&[Value]| names.iter().any(|it| pair[0].raw() == Some(it.as_bytes()));
+        let pair = self.expected.next().filter(is_wanted);
+        let value = match (pair.or_else(|| self.record.pairs()?.find(is_wanted)), default) {
+            (Some(pair), _) => T::read(&pair[1], Purpose::Call),
+            (None, Some((code, _))) => Some(code()),
+            (None, None) => T::read(&Value::Nil, Purpose::Call),
+        };
+        if value.is_none() {
+            findings::reject(&format!("field '{}'", names[0]));
+        }
+        value
     }
 }

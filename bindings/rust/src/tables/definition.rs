@@ -1,7 +1,8 @@
 //! The traits that declare a table service, and the structs that offer it to the library.
 
 use super::call::{self, argument, Answer, Context, Transaction};
-use super::sys;
+use super::table::TableType;
+use super::{findings, sys, traceback};
 use crate::service::program::TABLES;
 use crate::service::{Purpose, ServiceType, Value, Writer};
 use std::any::TypeId;
@@ -28,10 +29,11 @@ pub trait TableService: Declared + 'static {
 /// Implemented by [`table_service!`](crate::table_service).
 pub trait Declared: Sized {
     fn doc() -> String;
-    fn tables() -> Vec<String>;
+    fn tables() -> Vec<TableType>;
     fn methods() -> Vec<Method<Self>>;
     /// Each call gets a new value.
-    fn bind(transaction: &Transaction) -> Self;
+    fn bind(transaction: &Transaction, types: &'static [TableType]) -> Self;
+    fn check_tables(&self) -> Answer;
 }
 
 /// A declaration and its code.
@@ -45,7 +47,7 @@ fn hooks<S: TableService>() -> impl Iterator<Item = Method<S>> {
         (
             S::ON_TIMER.is_some(),
             ("timer".into(), |service, context, given| {
-                let name: String = argument("name", given.first())?;
+                let name: String = argument("name", given.first(), None)?;
                 nil(S::ON_TIMER.map(|hook| hook(service, context, &name)))
             }),
         ),
@@ -65,9 +67,21 @@ fn hooks<S: TableService>() -> impl Iterator<Item = Method<S>> {
     all.into_iter().filter_map(|(is_set, hook)| is_set.then(|| hook))
 }
 
+/// The `context` of a service.
+struct Code<S> {
+    tables: Vec<TableType>,
+    methods: Vec<Method<S>>,
+}
+
 unsafe extern "C" fn run<S: TableService>(txn: *mut sys::Txn) -> i32 {
-    let (_, method) = &*(*txn).context.cast::<Method<S>>().add((*txn).method as usize);
-    call::run(txn, &|context, given| method(&mut S::bind(&context.transaction), context, given))
+    let code = &*(*txn).context.cast::<Code<S>>();
+    let (_, method) = code.methods[(*txn).method as usize];
+    call::run(txn, code.tables.len(), &|context, given| {
+        let mut service = S::bind(&context.transaction, &code.tables);
+        let result = method(&mut service, context, given)?;
+        service.check_tables()?;
+        Ok(result)
+    })
 }
 
 unsafe extern "C" fn extension<S: TableService>(
@@ -93,18 +107,24 @@ fn leak(text: &str) -> *const c_char {
 }
 
 fn new_offer<S: TableService>() -> Offer {
+    traceback::record_panics();
+    findings::take();
+    let types = S::tables();
+    let mut warnings = findings::with(|it| it.row_warnings.clone());
     let methods: Vec<_> = S::methods().into_iter().chain(hooks()).collect();
+    warnings.extend(findings::take().warnings);
     let declarations = methods.iter().map(|(text, _)| leak(text)).chain([null()]);
     let entries = declarations.map(|declaration| sys::TableMethod { declaration, run: run::<S> });
-    let tables: Vec<_> = S::tables().iter().map(|text| leak(text)).chain([null()]).collect();
+    let tables: Vec<_> = types.iter().map(|it| leak(&it.declaration)).chain([null()]).collect();
     let service = sys::TableService {
         struct_size: size_of::<sys::TableService>() as u32,
         timeout_ms: S::TIMEOUT_MS,
         tables: tables.leak().as_ptr(),
         methods: entries.collect::<Vec<_>>().leak().as_ptr(),
-        context: methods.leak().as_ptr().cast(),
+        context: Box::into_raw(Box::new(Code { tables: types, methods })).cast(),
         doc: leak(&S::doc()),
         flags: sys::QUERY_ON_CALLER,
+        warnings: leak(&Vec::from_iter(warnings).join("\n")),
     };
     let sm_type = sys::SmType {
         struct_size: size_of::<sys::SmType>() as u32,

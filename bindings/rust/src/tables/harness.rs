@@ -8,14 +8,20 @@ use crate::service::channel::{copy, explain, Handle};
 use crate::service::data::message;
 use crate::service::{self, read_reply, Data};
 use crate::{Call, Client, Reply, Request, Result};
+use std::os::raw::c_void;
 use std::ptr::null;
 use std::rc::Rc;
+use std::sync::Mutex;
 use std::time::Duration;
+
+const MESSAGES_MAX: usize = 100;
 
 /// A service without a cluster, files or deadlines. Methods run on the caller's thread, and the
 /// clock moves only by [`advance`](Harness::advance). Clones share the service.
+///
+/// It prints warnings and the details of failures with `eprintln!`, which `cargo test` captures.
 #[derive(Clone)]
-pub struct Harness(Rc<Handle>);
+pub struct Harness(Rc<Handle>, Rc<Mutex<Vec<String>>>);
 
 impl Harness {
     /// Starts with empty tables. Call the methods with the service's client: `new(&harness)`.
@@ -23,31 +29,62 @@ impl Harness {
         let handle = Handle::new(sys::raftcs_harness_close, |out, failure| unsafe {
             sys::raftcs_harness_open(sm_type::<S>(), out, failure)
         })?;
-        Ok(Harness(Rc::new(handle)))
+        let harness = Harness(Rc::new(handle), Rc::default());
+        harness.print_messages();
+        Ok(harness)
+    }
+
+    /// Takes the last 100 messages that it has printed. Each begins with "warning: " or "error: ".
+    pub fn take_messages(&self) -> Vec<String> {
+        std::mem::take(&mut self.1.lock().unwrap())
+    }
+
+    fn run(&self, function: impl FnOnce(&mut *mut c_void) -> i32) -> Result<()> {
+        let result = explain(function);
+        self.print_messages();
+        result
+    }
+
+    fn print_messages(&self) {
+        let mut messages = self.1.lock().unwrap();
+        let (mut is_failure, mut data, mut size) = (0, null(), 0);
+        let next = sys::raftcs_harness_next_message;
+        while unsafe { next(self.0 .0, &mut is_failure, &mut data, &mut size) } == crate::sys::OK {
+            let level = if is_failure != 0 { "error" } else { "warning" };
+            let text = unsafe { copy(data, size) };
+            let message = format!("{level}: {}", String::from_utf8_lossy(&text));
+            eprintln!("{message}");
+            if messages.len() == MESSAGES_MAX {
+                messages.remove(0);
+            }
+            messages.push(message);
+        }
     }
 
     /// Replaces the code, and keeps the tables and timers. `ERR_VERSION_MISMATCH`: the new code
     /// does not fit the tables.
     pub fn deploy<S: TableService>(&self) -> Result<()> {
-        explain(|failure| unsafe { sys::raftcs_harness_deploy(self.0 .0, sm_type::<S>(), failure) })
+        self.run(|failure| unsafe {
+            sys::raftcs_harness_deploy(self.0 .0, sm_type::<S>(), failure)
+        })
     }
 
     /// Sets the session and the caller of the calls that follow. At first they are 1 and "".
     pub fn use_session(&self, session: u64, caller: &str) -> Result<()> {
         let caller = c_text(caller)?;
-        explain(|failure| unsafe {
+        self.run(|failure| unsafe {
             sys::raftcs_harness_use_session(self.0 .0, session, caller.as_ptr(), failure)
         })
     }
 
     /// Runs `ON_SESSION_END` for a session that has sent a command.
     pub fn end_session(&self, session: u64) -> Result<()> {
-        explain(|failure| unsafe { sys::raftcs_harness_end_session(self.0 .0, session, failure) })
+        self.run(|failure| unsafe { sys::raftcs_harness_end_session(self.0 .0, session, failure) })
     }
 
     /// Advances the clock, and runs the timers that become due. Stops at a timer that fails.
     pub fn advance(&self, span: Duration) -> Result<()> {
-        explain(|failure| unsafe {
+        self.run(|failure| unsafe {
             sys::raftcs_harness_advance(self.0 .0, whole_ms(span), failure)
         })
     }
@@ -83,7 +120,7 @@ impl<R: Data> Endpoint<R> for Harness {
     fn call(&self, _: &str, kind: &str, name: &str, arguments: &[&dyn Data]) -> Result<R> {
         let (call, is_query) = (message(name, arguments).bytes, kind == "query");
         let (mut app_code, mut data, mut size) = (0, null(), 0);
-        explain(|failure| unsafe {
+        let called = explain(|failure| unsafe {
             sys::raftcs_harness_call(
                 self.0 .0,
                 is_query.into(),
@@ -94,8 +131,10 @@ impl<R: Data> Endpoint<R> for Harness {
                 &mut size,
                 failure,
             )
-        })?;
+        });
+        let reply = called.map(|()| unsafe { copy(data, size) }); // a message invalidates it
+        self.print_messages();
         let read = if is_query { read_reply::<R, true> } else { read_reply::<R, false> };
-        read(Reply { data: unsafe { copy(data, size) }, app_code, index: 0 })
+        read(Reply { data: reply?, app_code, index: 0 })
     }
 }

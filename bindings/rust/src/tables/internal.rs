@@ -1,8 +1,9 @@
 //! What the macros expand to.
 
-pub use super::call::{argument, Transaction};
+pub use super::call::{argument, result, Transaction};
 pub use super::declare::*;
 pub use super::definition::{service_type, Declared, Method};
-pub use super::table::AnyTable;
+pub use super::probe::{HasEquality, HasKeyOrder, LacksTrait, Probe};
+pub use super::table::{AnyTable, TableType};
 #[cfg(feature = "serde")]
-pub use super::{serde_read::from_value, serde_trace::trace, serde_write::to_writer};
+pub use super::{serde_check::read_serde, serde_check::write_serde, serde_trace::trace};

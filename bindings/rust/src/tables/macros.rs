@@ -18,7 +18,12 @@ macro_rules! data {
         $crate::tables::internal::doc_text(&[$($crate::data!(@line $($attribute)*)),*])
     };
     (@default) => { None };
-    (@default $value:expr) => { Some($value) };
+    (@default $value:expr) => { Some((|| $value, stringify!($value))) };
+    (@probe $type:ty, $method:ident) => {{
+        #[allow(unused_imports)]
+        use $crate::tables::internal::{HasEquality as _, HasKeyOrder as _, LacksTrait as _};
+        (&$crate::tables::internal::Probe::<$type>::NEW).$method()
+    }};
     (@choice $variant:ident) => { $crate::methods!(@name $variant) };
     (@choice $variant:ident $text:literal) => { $text };
     (@impl [$($generic:tt)*] $type:ty, |$depth:pat_param| $declare:expr,
@@ -61,15 +66,16 @@ macro_rules! data {
                     depth,
                 )
             ),+]),
-            |this, out| $crate::tables::internal::write_record(
-                &[$(($crate::methods!(@name $field), &this.$field)),+], out),
-            |value| Some($name {$(
-                $field: $crate::tables::internal::read_field::<$type>(
-                    value,
-                    &[$crate::methods!(@name $field) $(, $crate::methods!(@name $former))*],
-                    || $crate::data!(@default $($default)?),
-                )?
-            ),+})
+            |this, out| out.record(&[$(($crate::methods!(@name $field), &this.$field)),+]),
+            |value| {
+                let mut fields = $crate::tables::internal::FieldReader::new(value)?;
+                Some($name {$(
+                    $field: fields.read::<$type>(
+                        &[$crate::methods!(@name $field) $(, $crate::methods!(@name $former))*],
+                        $crate::data!(@default $($default)?),
+                    )?
+                ),+})
+            }
         }
         $crate::data! { $($rest)* }
     };
@@ -139,8 +145,9 @@ macro_rules! serde_data {
             |_| $crate::tables::internal::trace::<Self>(&[$($($((
                 stringify!($record), $crate::methods!(@name $field), $crate::methods!(@name $former)
             ),)+)*)?]),
-            |this, out| $crate::tables::internal::to_writer(this, out),
-            |value| $crate::tables::internal::from_value(value)
+            |this, out| $crate::tables::internal::write_serde(
+                this, $crate::data!(@probe $type, equality), out),
+            |value| $crate::tables::internal::read_serde(value)
         }
     )+};
 }
@@ -186,25 +193,34 @@ macro_rules! table_service {
             fn doc() -> String {
                 $crate::data!(@doc $([$($attribute)*])*)
             }
-            fn tables() -> Vec<String> {
+            fn tables() -> Vec<$crate::tables::internal::TableType> {
                 vec![$(<$table_type as $crate::tables::internal::AnyTable>::declare(
-                    $crate::methods!(@name $table))),+]
+                    $crate::methods!(@name $table), $crate::data!(@probe $table_type, key_order)
+                )),+]
             }
-            fn bind(transaction: &$crate::tables::internal::Transaction) -> Self {
+            fn bind(
+                transaction: &$crate::tables::internal::Transaction,
+                types: &'static [$crate::tables::internal::TableType],
+            ) -> Self {
                 let mut count = 0;
                 $service {$($table: $crate::tables::internal::AnyTable::bind(
-                    transaction, $crate::methods!(@name $table), { count += 1; count - 1 })),+}
+                    transaction, types, { count += 1; count - 1 })),+}
+            }
+            fn check_tables(&self) -> $crate::tables::Answer {
+                $($crate::tables::internal::AnyTable::check_end(
+                    &self.$table, $crate::methods!(@name $table))?;)+
+                Ok(())
             }
             fn methods() -> Vec<$crate::tables::internal::Method<Self>> {
                 vec![$((
                     $crate::tables::internal::method::<$result>(
                         stringify!($kind),
                         $crate::methods!(@name $name),
-                        &[$($crate::tables::internal::field::<$type>(
-                            &[$crate::methods!(@name $argument)],
+                        &[$($crate::tables::internal::parameter::<$type>(
+                            $crate::methods!(@name $name),
+                            $crate::methods!(@name $argument),
                             $crate::data!(@default $($default)?),
                             &$crate::tables::internal::doc_text(&[$(Some($argument_doc)),*]),
-                            0,
                         )),*],
                         &$crate::tables::internal::doc_text(&[$(Some($doc)),*]),
                     ),
@@ -214,9 +230,12 @@ macro_rules! table_service {
                             $crate::table_service!(@borrow $kind service),
                             $crate::table_service!(@borrow $kind context),
                             $($crate::tables::internal::argument::<$type>(
-                                $crate::methods!(@name $argument), _given.next())?),*
+                                $crate::methods!(@name $argument),
+                                _given.next(),
+                                $crate::data!(@default $($default)?),
+                            )?),*
                         );
-                        Ok($crate::service::Writer::of(&answer?, $crate::service::Purpose::Call))
+                        Ok($crate::tables::internal::result(&answer?))
                     },
                 )),*]
             }

@@ -7,20 +7,29 @@
 
 mod call;
 mod declare;
+mod defaults;
 mod definition;
+mod findings;
 mod formats;
 mod harness;
 #[doc(hidden)]
 pub mod internal;
 mod macros;
+mod probe;
+mod row;
+mod scan;
+#[cfg(feature = "serde")]
+mod serde_check;
 #[cfg(feature = "serde")]
 mod serde_read;
 #[cfg(feature = "serde")]
 mod serde_trace;
 #[cfg(feature = "serde")]
 mod serde_write;
+mod shape;
 mod sys;
 mod table;
+mod traceback;
 mod values;
 
 pub use crate::service::{read_push, serve, Bytes, Refused, ServiceType};
@@ -28,4 +37,6 @@ pub use call::{Answer, Context};
 pub use definition::{SessionHook, TableService, TimerHook};
 pub use formats::{Date, Decimal, Json, Nanoseconds, ParseError, Uuid};
 pub use harness::{Endpoint, Harness};
-pub use table::{Bound, Key, Row, RowMut, Scan, Table};
+pub use row::Row;
+pub use scan::Scan;
+pub use table::{Bound, Key, RowMut, Table};

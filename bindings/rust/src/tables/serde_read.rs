@@ -11,8 +11,8 @@ use std::fmt;
 use std::marker::PhantomData;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-pub fn from_value<T: DeserializeOwned>(value: &Value) -> Option<T> {
-    T::deserialize(Decoder(value)).ok()
+pub(super) fn from_value<T: DeserializeOwned>(value: &Value) -> Result<T, Fault> {
+    T::deserialize(Decoder(value))
 }
 
 struct Decoder<'a>(&'a Value<'a>);
@@ -41,6 +41,24 @@ fn visit_pairs<'de, 'a, V: Visitor<'de>>(
 ) -> Result<V::Value, Fault> {
     MapDeserializer::new(pairs.map(|pair| (Decoder(&pair[0]), Decoder(&pair[1]))))
         .deserialize_any(visitor)
+}
+
+/// Skips unknown fields, and names the field whose value is rejected.
+fn visit_fields<'de, V: Visitor<'de>>(
+    record: &Value,
+    fields: &[Name],
+    visitor: V,
+) -> Result<V::Value, Fault> {
+    let mut pairs = record.pairs().ok_or_else(mismatch)?;
+    let mut current = None;
+    let known = std::iter::from_fn(|| {
+        current = pairs.find(|pair| fields.iter().any(|it| pair[0].raw() == Some(it.as_bytes())));
+        current
+    });
+    visit_pairs(known, visitor).map_err(|fault| match current.and_then(|pair| pair[0].text()) {
+        Some(name) => Fault::custom(format!("field '{name}': {fault}")),
+        None => fault,
+    })
 }
 
 /// Gives a `SystemTime` or a `Duration` its fields.
@@ -131,8 +149,7 @@ impl<'de, 'a> Deserializer<'de> for Decoder<'a> {
                 .and_then(|time| time.duration_since(UNIX_EPOCH).ok()),
             Some(_) => Duration::read(self.0, Purpose::Call),
             None => {
-                let is_known = |pair: &&[Value]| fields.contains(&pair[0].text().unwrap_or(""));
-                return visit_pairs(self.0.pairs().ok_or_else(mismatch)?.filter(is_known), visitor);
+                return visit_fields(self.0, fields, visitor);
             }
         };
         visit_time(span.ok_or_else(mismatch)?, visitor)

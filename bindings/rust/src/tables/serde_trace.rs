@@ -1,27 +1,38 @@
 //! Finds the declaration of a serde type. Serde has no reflection, so this deserializes samples and
 //! records what the type asks for. A field has a default if a sample without it is accepted.
 
-use super::declare::{default_suffix, quoted};
+use super::declare::quoted;
+use super::defaults::{parsed, Fallback};
+use super::findings;
 use super::serde_read::{visit_byte_array, visit_time};
-use super::serde_write::{has_data, is_byte_array, time_format, to_writer, Fault, FORMAT_MARK};
-use crate::service::data::TYPE_DEPTH_MAX;
-use crate::service::wire::STATE_DEPTH_MAX;
+use super::serde_write::{has_data, is_byte_array, serialized, time_format, Fault, FORMAT_MARK};
+use super::shape::Shape;
+use crate::service::data::{DECLARES_OPAQUE_TYPE, TYPE_DEPTH_MAX};
 use crate::service::{Data, Purpose, Value, Writer};
 use serde::de::{DeserializeOwned, DeserializeSeed, Deserializer, IntoDeserializer, Visitor};
 use serde::de::{EnumAccess, MapAccess, SeqAccess, VariantAccess};
 use serde::Serialize;
-use std::any::type_name;
+use std::alloc::Layout;
+use std::any::{type_name, TypeId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem::take;
+use std::sync::RwLock;
 use std::time::Duration;
 
 type Name = &'static str;
 /// A struct, one of its fields, and a former name of that field.
 type Renamed = (Name, Name, Name);
 
-/// The first text that a type accepts decides its format.
-const TEXTS: [(&str, &str); 8] = [
+/// The first text that a type accepts decides its format. Plain texts come first, because a type
+/// that only limits the length or the alphabet may accept a UUID or a date too.
+const TEXTS: &[(&str, &str)] = &[
     ("a", "str"),
+    ("abc", "str"),
+    ("ABC", "str"),
+    ("abcdefghij", "str"),
+    ("abcdefghij-klmnopqrs-tuvwxyz-1", "str"),
+    ("abcdefghij-klmnopqrs-tuvwxyz-1234567890", "str"),
+    ("555-123-4567", "str"),
     ("0b1e6c52-7a2f-4c1d-9e33-5f0a8d2c4b71", "uuid"),
     ("2026-01-31T08:30:00.000000000Z", "timestamp"),
     ("2026-01-31", "date"),
@@ -31,10 +42,11 @@ const TEXTS: [(&str, &str); 8] = [
     ("https://example.com", "str"),
 ];
 const NUMBERS: [u8; 2] = [1, 0];
+const CELL_TYPES: [&str; 4] = ["core::cell::", "::Mutex<", "::RwLock<", "::atomic::Atomic"];
 
 /// From a value to a part of it. The key and the value of a map are the items 0 and 1.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Step {
+pub(super) enum Step {
     Field(Name),
     Item(usize),
     /// Into an `Option`.
@@ -63,19 +75,54 @@ struct Tracer {
     fields: BTreeMap<Vec<Step>, String>,
     omitted: Vec<Step>,
     defaults: BTreeMap<Vec<Step>, String>,
+    unserialized: Vec<Vec<Step>>,
+    /// The structs that are larger than their deserialized fields.
+    with_skipped_fields: BTreeSet<Name>,
+    /// The values that have interior mutability.
+    cells: BTreeSet<Vec<Step>>,
+}
+
+/// What the checks of a type's values need to know.
+pub(super) struct Traced {
+    pub shape: Shape,
+    /// The fields with `skip_serializing` that the library would fill in.
+    pub unserialized: Vec<Vec<Step>>,
+    pub has_skipped_fields: bool,
+}
+
+static TRACED: RwLock<Vec<(TypeId, &Traced)>> = RwLock::new(Vec::new());
+
+/// None in a client, which declares no types.
+pub(super) fn traced<T: 'static>() -> Option<&'static Traced> {
+    TRACED.read().unwrap().iter().find(|it| it.0 == TypeId::of::<T>()).map(|it| it.1)
+}
+
+pub(super) fn place_of<T>(path: &[Step]) -> String {
+    path.iter().fold(type_name::<T>().to_owned(), |place, step| match step {
+        Step::Field(name) => format!("{place}.{name}"),
+        _ => place,
+    })
 }
 
 /// Panics if the type is not supported.
-pub fn trace<T: Serialize + DeserializeOwned>(renamed: &[Renamed]) -> String {
+pub fn trace<T: Serialize + DeserializeOwned + 'static>(renamed: &[Renamed]) -> String {
     let mut tracer = Tracer { renamed: renamed.iter().copied().collect(), ..Tracer::default() };
-    tracer.declare::<T>().unwrap_or_else(|fault| {
-        let place = tracer.path.iter().map(|step| match step {
-            Step::Field(name) => format!(".{name}"),
-            _ => String::new(),
+    let declaration = tracer.declare::<T>().unwrap_or_else(|fault| {
+        panic!("a table service cannot use {}: {fault}", place_of::<T>(&tracer.path))
+    });
+    findings::with(|findings| tracer.warn::<T>(findings));
+    if !tracer.cells.is_empty() {
+        DECLARES_OPAQUE_TYPE.with(|flag| flag.set(true));
+    }
+    if traced::<T>().is_none() {
+        let traced = Box::new(Traced {
+            shape: Shape::of(&declaration),
+            unserialized: tracer.unserialized,
+            has_skipped_fields: !tracer.with_skipped_fields.is_empty(),
         });
-        let (name, place) = (type_name::<T>(), place.collect::<String>());
-        panic!("a table service cannot use {name}{place}: {fault}")
-    })
+        TRACED.write().unwrap().push((TypeId::of::<T>(), Box::leak(traced)));
+    }
+    declaration
 }
 
 impl Tracer {
@@ -91,14 +138,47 @@ impl Tracer {
         }
         for (path, declared) in take(&mut self.fields) {
             self.omitted = path.clone();
-            if let Ok(sample) = self.sample::<T>() {
+            if let (Ok(first), Ok(second)) = (self.sample::<T>(), self.sample::<T>()) {
                 self.path = path.clone();
-                self.defaults.insert(path.clone(), default_at(&sample, &path, &declared)?);
+                let first = default_at(&first, &path, &declared)?;
+                let second = default_at(&second, &path, &declared)?;
+                self.defaults.insert(path.clone(), Fallback::of(first, &second, None).suffix());
+            }
+            self.omitted.clear();
+            let is_optional = self.defaults.contains_key(&path) || declared.starts_with("optional");
+            if is_optional && is_never_serialized(&self.sample::<T>()?, &path) {
+                self.unserialized.push(path);
             }
         }
-        self.omitted.clear();
         self.sample::<T>()?;
         Ok(take(&mut self.declaration))
+    }
+
+    fn warn<T>(&self, findings: &mut findings::Findings) {
+        for place in self.unserialized.iter().map(|path| place_of::<T>(path)) {
+            findings.warnings.insert(format!(
+                "{place} is never serialized, so Rust code can neither store nor send its value. \
+                 Remove skip_serializing"
+            ));
+        }
+        for name in &self.with_skipped_fields {
+            findings.row_warnings.insert(format!(
+                "{name} seems to have a field that serde skips, whose value is not stored. Remove \
+                 the attribute, or keep that value outside the row"
+            ));
+        }
+        for place in self.cells.iter().map(|path| place_of::<T>(path)) {
+            findings.row_warnings.insert(format!(
+                "{place} has interior mutability, but a change through get, at or a scan is not \
+                 stored. Use get_mut and a plain type"
+            ));
+        }
+    }
+
+    fn note_cell<T>(&mut self) {
+        if CELL_TYPES.iter().any(|cell| type_name::<T>().contains(cell)) {
+            self.cells.insert(self.path.clone());
+        }
     }
 
     fn sample<T: DeserializeOwned>(&mut self) -> Result<T, Fault> {
@@ -138,8 +218,14 @@ impl Tracer {
         visit: impl FnOnce(&mut Parts) -> Result<R, Fault>,
     ) -> Result<(R, Vec<String>), Fault> {
         self.check_depth()?;
-        let mut parts = Parts { tracer: self, record, steps, declared: Vec::new() };
-        Ok((visit(&mut parts)?, parts.declared))
+        let mut parts =
+            Parts { tracer: self, record, steps, declared: Vec::new(), layouts: Vec::new() };
+        let value = visit(&mut parts)?;
+        let is_whole_struct = !record.is_empty() && parts.tracer.omitted.is_empty();
+        if is_whole_struct && has_other_fields(Layout::new::<R>(), &parts.layouts) {
+            parts.tracer.with_skipped_fields.insert(type_name::<R>());
+        }
+        Ok((value, parts.declared))
     }
 
     fn check_depth(&self) -> Result<(), Fault> {
@@ -152,29 +238,54 @@ impl Tracer {
     }
 }
 
-/// The default of a field, from a sample that was made without it.
-fn default_at<T: Serialize>(sample: &T, path: &[Step], declared: &str) -> Result<String, Fault> {
-    let mut out = Writer::new(Purpose::Call);
-    to_writer(sample, &mut out);
-    let whole = Value::parse(&out.bytes, STATE_DEPTH_MAX).unwrap_or(Value::Nil);
-    let found = path.iter().try_fold(&whole, |value, step| match (value, *step) {
+/// Serde hides a field with `skip`, but the struct's size shows it, unless it fits into padding.
+fn has_other_fields(record: Layout, fields: &[Layout]) -> bool {
+    let aligned = |size: usize, to: &Layout| (size + to.align() - 1) / to.align() * to.align();
+    let reordered = fields.iter().map(Layout::size).sum();
+    let as_in_c = fields.iter().fold(0, |size, field| aligned(size, field) + field.size());
+    record.size() > aligned(reordered, &record) && record.size() != aligned(as_in_c, &record)
+}
+
+pub(super) fn field_of<'v, 'a>(record: &'v Value<'a>, name: &str) -> Option<&'v Value<'a>> {
+    record.pairs()?.find(|pair| pair[0].raw() == Some(name.as_bytes()))?.get(1)
+}
+
+fn part_at<'v, 'a>(whole: &'v Value<'a>, path: &[Step]) -> Option<&'v Value<'a>> {
+    path.iter().try_fold(whole, |value, step| match (value, *step) {
         (Value::Array(items) | Value::Map(items), Step::Item(i)) => items.get(i),
-        (_, Step::Field(name)) => Some(&value.pairs()?.find(|it| it[0].text() == Some(name))?[1]),
+        (_, Step::Field(name)) => field_of(value, name),
         (_, Step::Present) => Some(value),
         _ => None,
-    });
+    })
+}
+
+fn is_never_serialized<T: Serialize>(sample: &T, path: &[Step]) -> bool {
+    let out = serialized(sample);
+    let whole = parsed(&out.bytes);
+    match path {
+        [record @ .., Step::Field(name)] if !out.table.skipped.contains(name) => {
+            matches!(part_at(&whole, record), Some(Value::Map(_)))
+                && part_at(&whole, path).is_none()
+        }
+        _ => false,
+    }
+}
+
+/// The default of a field, from a sample that was made without it.
+fn default_at<T: Serialize>(sample: &T, path: &[Step], declared: &str) -> Result<Vec<u8>, Fault> {
+    let whole = serialized(sample).bytes;
     let mut default = Writer::new(Purpose::Call);
-    match (found, declared.split('[').next()) {
+    match (part_at(&parsed(&whole), path), declared.split('[').next()) {
         (Some(value), _) => copy(value, &mut default),
         (None, Some("optional")) => ().write(&mut default),
         (None, Some("list" | "set")) => _ = default.array(0),
         (None, Some("map")) => _ = default.map(0),
         _ => {
-            let text = "its default is not serialized; remove skip_serializing_if";
+            let text = "its default is not serialized; remove the attribute that skips it";
             return Err(Fault::Unsupported(text.into()));
         }
     }
-    Ok(default_suffix(&default))
+    Ok(default.bytes)
 }
 
 fn copy(value: &Value, out: &mut Writer) {
@@ -198,6 +309,7 @@ struct Parts<'a> {
     record: Name,
     steps: Vec<Step>,
     declared: Vec<String>,
+    layouts: Vec<Layout>,
 }
 
 impl<'de> SeqAccess<'de> for Parts<'_> {
@@ -228,7 +340,9 @@ impl<'de> MapAccess<'de> for Parts<'_> {
     fn next_value_seed<S: DeserializeSeed<'de>>(&mut self, seed: S) -> Result<S::Value, Fault> {
         self.tracer.path.push(self.steps[self.declared.len()]);
         let value = seed.deserialize(&mut *self.tracer)?;
+        self.tracer.note_cell::<S::Value>();
         self.tracer.path.pop();
+        self.layouts.push(Layout::new::<S::Value>());
         self.declared.push(take(&mut self.tracer.declaration));
         Ok(value)
     }
@@ -349,18 +463,18 @@ impl<'de> Deserializer<'de> for &mut Tracer {
             self.scalar(&format!("bytes[{size}]"), 1);
             return visit_byte_array(&vec![0; size], visitor);
         }
-        let steps = (0..size).map(Step::Item).collect();
-        let (value, elements) = self.parts("", steps, |parts| visitor.visit_seq(parts))?;
-        self.declaration = format!("({})", elements.join(", "));
-        Ok(value)
+        self.deserialize_tuple_struct("", size, visitor)
     }
     fn deserialize_tuple_struct<V: Visitor<'de>>(
         self,
-        _: Name,
+        name: Name,
         size: usize,
         visitor: V,
     ) -> Result<V::Value, Fault> {
-        self.deserialize_tuple(size, visitor)
+        let steps = (0..size).map(Step::Item).collect();
+        let (value, elements) = self.parts(name, steps, |parts| visitor.visit_seq(parts))?;
+        self.declaration = format!("({})", elements.join(", "));
+        Ok(value)
     }
     fn deserialize_map<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Fault> {
         let steps = vec![Step::Item(0), Step::Item(1)];

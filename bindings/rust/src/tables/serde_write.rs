@@ -77,6 +77,12 @@ pub fn to_writer<T: Serialize + ?Sized>(value: &T, out: &mut Writer) {
     }
 }
 
+pub(super) fn serialized<T: Serialize>(value: &T) -> Writer {
+    let mut out = Writer::new(Purpose::Call);
+    to_writer(value, &mut out);
+    out
+}
+
 struct Encoder<'a>(&'a mut Writer);
 
 /// An array or a map, whose length is filled in at its end.
@@ -144,7 +150,9 @@ impl<'a> Serializer for Encoder<'a> {
         self.put(&())
     }
     fn serialize_some<T: Serialize + ?Sized>(self, value: &T) -> Result<(), Fault> {
+        let start = self.0.bytes.len();
         to_writer(value, self.0);
+        self.0.end_some(start);
         Ok(())
     }
     fn serialize_unit(self) -> Result<(), Fault> {
@@ -161,7 +169,8 @@ impl<'a> Serializer for Encoder<'a> {
         _: Name,
         value: &T,
     ) -> Result<(), Fault> {
-        self.serialize_some(value)
+        to_writer(value, self.0);
+        Ok(())
     }
     fn serialize_newtype_variant<T: Serialize + ?Sized>(
         self,
@@ -262,6 +271,10 @@ impl ser::SerializeStruct for Items<'_> {
     ) -> Result<(), Fault> {
         self.out.text(name);
         self.add(value)
+    }
+    fn skip_field(&mut self, name: Name) -> Result<(), Fault> {
+        self.out.table.skipped.insert(name);
+        Ok(())
     }
     fn end(self) -> Result<(), Fault> {
         self.finish()

@@ -6,6 +6,8 @@ use std::ptr::null;
 pub const EXTENSION: &[u8] = b"raftcs.tables/1";
 pub const TIMER_AFTER: i32 = 0;
 pub const TIMER_AT: i32 = 1;
+pub const ORIGIN_UNKNOWN: u64 = 0;
+pub const FETCH_KEYS_AND_ROWS: u32 = 3;
 
 #[repr(C)]
 #[derive(Clone, Copy)]
@@ -36,6 +38,24 @@ pub struct Range {
     pub prefix: Packed,
 }
 
+#[repr(C)]
+pub struct Row {
+    pub value: Packed,
+    pub origin: u64,
+}
+
+#[repr(C)]
+pub struct RowBatch {
+    pub struct_size: u32,
+    pub flags: u32,
+    pub rows_max: u32,
+    pub count: u32,
+    pub values: Packed,
+    pub last_key: Packed,
+    pub first_origin: u64,
+    pub has_ended: u64,
+}
+
 type Buffer = *const u8;
 type Out = *mut Packed;
 
@@ -63,6 +83,12 @@ pub struct Txn {
     pub reply: unsafe extern "C" fn(*mut Txn, Buffer, usize) -> i32,
     pub refuse: unsafe extern "C" fn(*mut Txn, i32, Buffer, usize) -> i32,
     pub fail: unsafe extern "C" fn(*mut Txn, Buffer, usize) -> i32,
+    // The struct of release 0.5 ends here.
+    pub get_row: unsafe extern "C" fn(*mut Txn, u32, Buffer, usize, *mut Row) -> i32,
+    pub put_row: unsafe extern "C" fn(*mut Txn, u32, Buffer, usize, Buffer, usize, u64) -> i32,
+    pub fetch:
+        unsafe extern "C" fn(*mut Txn, u32, *const Range, Buffer, usize, *mut RowBatch) -> i32,
+    pub note: unsafe extern "C" fn(*mut Txn, Buffer, usize) -> i32,
 }
 
 #[repr(C)]
@@ -82,6 +108,7 @@ pub struct TableService {
     pub context: *const c_void,
     pub doc: *const c_char,
     pub flags: u64,
+    pub warnings: *const c_char,
 }
 
 #[repr(C)]
@@ -113,6 +140,12 @@ extern "C" {
         _: *mut Handle,
     ) -> i32;
     pub fn raftcs_harness_advance(_: Handle, _: i64, _: *mut Handle) -> i32;
+    pub fn raftcs_harness_next_message(
+        _: Handle,
+        out_is_failure: *mut u32,
+        out_text: *mut *const c_void,
+        out_len: *mut usize,
+    ) -> i32;
     pub fn raftcs_harness_next_push(
         _: Handle,
         out_session: *mut u64,

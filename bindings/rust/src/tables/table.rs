@@ -1,19 +1,49 @@
 //! An ordered map whose rows the library keeps. This file only converts values.
 
-use super::call::{Answer, Transaction};
-use super::sys::{Packed, Range};
-use crate::service::wire::STATE_DEPTH_MAX;
+use super::call::{Answer, TableState, Transaction};
+use super::defaults::parsed;
+use super::row::Row;
+use super::shape::Shape;
+use super::sys::{self, Packed, ORIGIN_UNKNOWN};
+use super::{findings, traceback};
+use crate::msgpack::Reader;
+use crate::service::data::DECLARES_OPAQUE_TYPE;
 use crate::service::{Data, Purpose, Value, Writer};
+use crate::sys::OK;
 use std::any::type_name;
+use std::cell::Cell;
+use std::cmp::Ordering;
+use std::fmt;
 use std::marker::PhantomData;
-use std::mem::size_of;
 use std::ops::{Deref, DerefMut};
+use std::panic::Location;
 use std::ptr::null_mut;
+
+/// Where the method has called the table.
+type Caller = &'static Location<'static>;
 
 /// A key of type `K`, or a `str` for a `String`.
 pub trait Key<K> {
     #[doc(hidden)]
-    fn encode(&self) -> Vec<u8>;
+    fn write_key(&self, out: &mut Writer);
+}
+
+impl<K: Data> Key<K> for K {
+    fn write_key(&self, out: &mut Writer) {
+        self.write(out)
+    }
+}
+
+impl Key<String> for str {
+    fn write_key(&self, out: &mut Writer) {
+        out.text(self);
+    }
+}
+
+fn encoded_key<K>(key: &(impl Key<K> + ?Sized)) -> Vec<u8> {
+    let mut out = Writer::new(Purpose::Call);
+    key.write_key(&mut out);
+    out.bytes
 }
 
 /// A bound or prefix of a scan: a [`Key`], or the leading elements of a tuple key, such as `(a,)`.
@@ -26,96 +56,163 @@ fn encoded(value: &dyn Data) -> Vec<u8> {
     Writer::of(value, Purpose::Call).bytes
 }
 
-macro_rules! encodings {
-    ($trait:ident: $([$($generic:ident)*] $given:ty => $key:ty),*) => {
-        $(impl<$($generic: Data),*> $trait<$key> for $given {
+macro_rules! bounds {
+    ($([$($generic:ident)*] $given:ty => $key:ty),*) => {
+        $(impl<$($generic: Data),*> Bound<$key> for $given {
             fn encode(&self) -> Vec<u8> {
                 encoded(self)
             }
         })*
-        impl $trait<String> for str {
+        impl Bound<String> for str {
             fn encode(&self) -> Vec<u8> {
                 encoded(&self.to_owned())
             }
         }
     };
 }
-encodings!(Key: [K] K => K);
-encodings!(Bound: [K] K => K, [A B] (A,) => (A, B),
+bounds!([K] K => K, [A B] (A,) => (A, B),
     [A B C] (A,) => (A, B, C), [A B C] (A, B) => (A, B, C),
     [A B C D] (A,) => (A, B, C, D), [A B C D] (A, B) => (A, B, C, D),
     [A B C D] (A, B, C) => (A, B, C, D),
     [A B C D E] (A,) => (A, B, C, D, E), [A B C D E] (A, B) => (A, B, C, D, E),
     [A B C D E] (A, B, C) => (A, B, C, D, E), [A B C D E] (A, B, C, D) => (A, B, C, D, E));
 
+/// Compares two keys by their type's `Ord`, if it has one.
+pub type KeyOrder = fn(&Value, &Value) -> Option<Ordering>;
+
+/// What all calls know about a table.
+pub struct TableType {
+    pub declaration: String,
+    pub(super) name: &'static str,
+    pub(super) key_order: KeyOrder,
+    row: Shape,
+    /// Part of the key or the row implements `Data` itself, or has interior mutability.
+    is_opaque: bool,
+}
+
 /// The only type that a field of a table service can have.
 pub trait AnyTable {
-    fn declare(name: &str) -> String;
-    fn bind(transaction: &Transaction, name: &'static str, number: u32) -> Self;
+    fn declare(name: &'static str, key_order: KeyOrder) -> TableType;
+    fn bind(transaction: &Transaction, types: &'static [TableType], number: u32) -> Self;
+    /// Fails if the method has left a change in this field that would not be stored.
+    fn check_end(&self, field: &str) -> Answer;
 }
 
 /// A table of a service, ordered by key. A query has it by `&`, and so cannot write.
 pub struct Table<K, V> {
-    transaction: Transaction,
-    name: &'static str,
-    number: u32,
+    pub(super) transaction: Transaction,
+    pub(super) declared: &'static TableType,
+    pub(super) number: u32,
     types: PhantomData<fn() -> (K, V)>,
 }
 
 impl<K: Data, V: Data> AnyTable for Table<K, V> {
-    fn declare(name: &str) -> String {
-        format!("{name}: {} -> {}", K::declare(0), V::declare(0))
+    fn declare(name: &'static str, key_order: KeyOrder) -> TableType {
+        DECLARES_OPAQUE_TYPE.with(|flag| flag.set(false));
+        let (key, row) = (K::declare(0), V::declare(0));
+        TableType {
+            declaration: format!("{name}: {key} -> {row}"),
+            name,
+            key_order,
+            row: Shape::of(&row),
+            is_opaque: DECLARES_OPAQUE_TYPE.with(Cell::get),
+        }
     }
 
-    fn bind(transaction: &Transaction, name: &'static str, number: u32) -> Self {
-        Table { transaction: transaction.clone(), name, number, types: PhantomData }
+    fn bind(transaction: &Transaction, types: &'static [TableType], number: u32) -> Self {
+        let declared = &types[number as usize];
+        Table { transaction: transaction.clone(), declared, number, types: PhantomData }
+    }
+
+    fn check_end(&self, field: &str) -> Answer {
+        let name = self.declared.name;
+        if name != field {
+            Err(format!("swapping the tables '{field}' and '{name}' is not stored. Move the rows"))?
+        }
+        if self.state().borrowed_key.borrow().is_some() {
+            Err(format!("a RowMut of table '{name}' was leaked, and so not stored. Drop it"))?
+        }
+        Ok(())
     }
 }
 
 impl<K: Data, V: Data> Table<K, V> {
     /// A copy of the row that cannot be changed by mistake.
+    #[track_caller]
     pub fn get(&self, key: &(impl Key<K> + ?Sized)) -> Option<Row<V>> {
-        self.read(&key.encode()).map(Row)
+        self.read(&encoded_key(key))
     }
 
     /// The row, which is written back when the result is dropped.
+    #[track_caller]
     pub fn get_mut(&mut self, key: &(impl Key<K> + ?Sized)) -> Option<RowMut<'_, K, V>> {
-        let key = key.encode();
-        Some(RowMut { row: self.read(&key)?, table: self, key, is_changed: false })
+        let key = encoded_key(key);
+        let row = self.read(&key)?;
+        Some(self.lend(key, row, false))
     }
 
     /// As [`get`](Table::get), with an error that fails the call if the row is missing.
+    #[track_caller]
     pub fn at(&self, key: &(impl Key<K> + ?Sized)) -> Answer<Row<V>> {
-        self.get(key).ok_or_else(|| missing(self.name))
+        Ok(self.get(key).ok_or(self.missing())?)
     }
 
     /// As [`get_mut`](Table::get_mut), with an error that fails the call if the row is missing.
+    #[track_caller]
     pub fn at_mut(&mut self, key: &(impl Key<K> + ?Sized)) -> Answer<RowMut<'_, K, V>> {
-        let name = self.name;
-        self.get_mut(key).ok_or_else(|| missing(name))
+        let missing = self.missing();
+        Ok(self.get_mut(key).ok_or(missing)?)
     }
 
     /// As [`get_mut`](Table::get_mut), and inserts `row` if the key has none.
+    #[track_caller]
     pub fn get_or_insert(&mut self, key: &(impl Key<K> + ?Sized), row: V) -> RowMut<'_, K, V> {
-        let key = key.encode();
-        let stored = self.read(&key);
-        RowMut { is_changed: stored.is_none(), row: stored.unwrap_or(row), table: self, key }
+        let key = self.key_to_store(key);
+        match self.read(&key) {
+            Some(stored) => self.lend(key, stored, false),
+            None => self.lend(key, Row::new(row), true),
+        }
     }
 
+    #[track_caller]
     pub fn contains_key(&self, key: &(impl Key<K> + ?Sized)) -> bool {
-        self.find(&key.encode(), null_mut())
+        self.find(&encoded_key(key), null_mut())
     }
 
-    /// Adds or replaces a row.
+    /// Adds or replaces a row. A [`Row`] brings along the stored fields that this code lacks.
+    #[track_caller]
     pub fn insert(&mut self, key: &(impl Key<K> + ?Sized), row: &V) {
-        self.transaction.ask(|_| self.write(&key.encode(), row));
+        let (key, caller) = (self.key_to_store(key), Location::caller());
+        self.transaction.ask(|_| self.write(&key, row, caller));
     }
 
     /// False if there was no such row.
+    #[track_caller]
     pub fn remove(&mut self, key: &(impl Key<K> + ?Sized)) -> bool {
-        let key = key.encode();
-        self.transaction
-            .ask(|txn| unsafe { ((*txn).erase)(txn, self.number, key.as_ptr(), key.len()) })
+        self.erase(&encoded_key(key))
+    }
+
+    /// Exchanges two rows, with the stored fields that this code lacks. A missing row is an error.
+    #[track_caller]
+    pub fn swap(&mut self, a: &(impl Key<K> + ?Sized), b: &(impl Key<K> + ?Sized)) -> Answer {
+        let (a, b) = (encoded_key(a), encoded_key(b));
+        let (row_a, origin_a) = self.read_encoded(&a).ok_or(self.missing())?;
+        let (row_b, origin_b) = self.read_encoded(&b).ok_or(self.missing())?;
+        self.transaction.ask(|_| self.put(&a, &row_b, origin_b));
+        self.transaction.ask(|_| self.put(&b, &row_a, origin_a));
+        Ok(())
+    }
+
+    /// Moves a row, with the stored fields that this code lacks, and replaces any row at `to`. A
+    /// missing row at `from` is an error.
+    #[track_caller]
+    pub fn rename(&mut self, from: &(impl Key<K> + ?Sized), to: &(impl Key<K> + ?Sized)) -> Answer {
+        let from = encoded_key(from);
+        let (row, origin) = self.read_encoded(&from).ok_or(self.missing())?;
+        let to = self.key_to_store(to);
+        self.erase(&from);
+        self.transaction.ask(|_| self.put(&to, &row, origin));
+        Ok(())
     }
 
     /// Takes constant time.
@@ -129,64 +226,150 @@ impl<K: Data, V: Data> Table<K, V> {
         self.len() == 0
     }
 
-    /// A lazy iterator over all keys and rows. The method may write to the table between its steps.
-    pub fn scan(&self) -> Scan<K, V> {
-        let table = Table::bind(&self.transaction, self.name, self.number);
-        Scan { table, start: None, stop: None, prefix: None, last: None, is_reversed: false }
+    pub(super) fn alias(&self) -> Self {
+        Table { transaction: self.transaction.clone(), ..*self }
     }
 
-    fn find(&self, key: &[u8], row: *mut Packed) -> bool {
+    pub(super) fn state(&self) -> &TableState {
+        &self.transaction.state().tables[self.number as usize]
+    }
+
+    #[track_caller]
+    fn missing(&self) -> MissingRow {
+        MissingRow { table: self.declared.name, caller: Location::caller() }
+    }
+
+    #[track_caller]
+    fn lend(&mut self, key: Vec<u8>, row: Row<V>, is_changed: bool) -> RowMut<'_, K, V> {
+        let before = (self.declared.is_opaque && !is_changed).then(|| encoded(&*row));
+        let leaked = self.state().borrowed_key.replace(Some(key));
+        assert!(leaked.is_none(), "a RowMut of table '{}' was leaked", self.declared.name);
+        RowMut { table: self, row, is_changed, before, caller: Location::caller() }
+    }
+
+    #[track_caller]
+    fn find(&self, key: &[u8], row: *mut sys::Row) -> bool {
         self.transaction
-            .ask(|txn| unsafe { ((*txn).get)(txn, self.number, key.as_ptr(), key.len(), row) })
+            .ask(|txn| unsafe { ((*txn).get_row)(txn, self.number, key.as_ptr(), key.len(), row) })
     }
 
-    fn read(&self, key: &[u8]) -> Option<V> {
-        let mut row = Packed::NONE;
-        self.find(key, &mut row).then(|| self.decode(unsafe { row.bytes() }.to_vec()))
+    /// A row and its origin. It is a copy, because a user's `Data::read` could call the library.
+    #[track_caller]
+    fn read_encoded(&self, key: &[u8]) -> Option<(Vec<u8>, u64)> {
+        let mut row = sys::Row { value: Packed::NONE, origin: ORIGIN_UNKNOWN };
+        self.find(key, &mut row).then(|| (unsafe { row.value.bytes() }.to_vec(), row.origin))
     }
 
-    fn write(&self, key: &[u8], row: &V) -> i32 {
-        let (row, txn) = (encoded(row), self.transaction.raw());
-        unsafe { ((*txn).put)(txn, self.number, key.as_ptr(), key.len(), row.as_ptr(), row.len()) }
+    #[track_caller]
+    fn read(&self, key: &[u8]) -> Option<Row<V>> {
+        let (row, origin) = self.read_encoded(key)?;
+        Some(self.decode_row(&mut Reader(&row), origin))
     }
 
-    /// Takes a copy, because a user's `Data::read` could call the library and so free the original.
-    fn decode<T: Data>(&self, bytes: Vec<u8>) -> T {
-        let value = Value::parse(&bytes, STATE_DEPTH_MAX);
-        value.and_then(|value| T::read(&value, Purpose::Call)).unwrap_or_else(|| {
-            let (table, name) = (self.name, type_name::<T>());
-            self.transaction.fail(format!("table '{table}' has a value that is no valid {name}"))
-        })
+    #[track_caller]
+    pub(super) fn decode_row(&self, from: &mut Reader, origin: u64) -> Row<V> {
+        let row = self.decode(self.declared.row.read(from));
+        if origin == ORIGIN_UNKNOWN {
+            return Row::new(row);
+        }
+        self.transaction.state().origins.borrow_mut().track(row, origin)
+    }
+
+    #[track_caller]
+    pub(super) fn decode<T: Data>(&self, value: Option<Value>) -> T {
+        if let Some(decoded) = value.and_then(|value| T::read(&value, Purpose::Call)) {
+            return decoded;
+        }
+        let (table, name, why) = (self.declared.name, type_name::<T>(), findings::take_rejection());
+        self.transaction.fail(format!("table '{table}' has a value that is no valid {name}{why}"))
+    }
+
+    #[track_caller]
+    fn key_to_store(&self, key: &(impl Key<K> + ?Sized)) -> Vec<u8> {
+        self.encode_checked::<K>(&|out| key.write_key(out), Location::caller())
+    }
+
+    /// Keeps the call from committing a key or row that cannot be read back. Does not unwind.
+    fn encode_checked<T: Data>(&self, write: &dyn Fn(&mut Writer), caller: Caller) -> Vec<u8> {
+        let TableType { name, is_opaque, .. } = *self.declared;
+        let mut out = Writer::new(Purpose::Call);
+        out.table.is_stored = true;
+        out.table.is_by_position = !is_opaque;
+        write(&mut out);
+        if is_opaque && out.is_valid && T::read(&parsed(&out.bytes), Purpose::Call).is_none() {
+            let why = findings::take_rejection();
+            out.table.loss.get_or_insert(format!("{} rejects it{why}", type_name::<T>()));
+        }
+        if let Some(loss) = out.table.loss {
+            let reason = format!("table '{name}' cannot store a value: {loss}");
+            let mut first = self.transaction.state().loss.borrow_mut();
+            let (reason, details) = first.get_or_insert_with(|| (reason, traceback::at(caller)));
+            if !out.is_valid {
+                // The library is about to refuse the value, with a vaguer reason.
+                self.transaction.report_failure(reason, details);
+            }
+        } else if let Some(unequal) = out.table.unequal_type {
+            self.transaction.note(&format!(
+                "a {unequal} that table '{name}' stores at {caller} is not equal when it is read \
+                 back. Serialize all of its fields exactly, or omit the others from its PartialEq"
+            ));
+        }
+        out.bytes
+    }
+
+    fn write(&self, key: &[u8], row: &V, caller: Caller) -> i32 {
+        let origin = self.transaction.state().origins.borrow().of(row);
+        self.put(key, &self.encode_checked::<V>(&|out| row.write(out), caller), origin)
+    }
+
+    fn put(&self, key: &[u8], row: &[u8], origin: u64) -> i32 {
+        self.count_write();
+        let (txn, table) = (self.transaction.raw(), self.number);
+        unsafe {
+            ((*txn).put_row)(txn, table, key.as_ptr(), key.len(), row.as_ptr(), row.len(), origin)
+        }
+    }
+
+    #[track_caller]
+    fn erase(&self, key: &[u8]) -> bool {
+        self.count_write();
+        self.transaction
+            .ask(|txn| unsafe { ((*txn).erase)(txn, self.number, key.as_ptr(), key.len()) })
+    }
+
+    fn count_write(&self) {
+        let writes = &self.state().writes;
+        writes.set(writes.get() + 1);
     }
 }
 
-fn missing(table: &str) -> Box<dyn std::error::Error> {
-    format!("table '{table}' has no row with this key").into()
+struct MissingRow {
+    table: &'static str,
+    caller: Caller,
 }
 
-/// A copy of a row. It is read-only, because a change would not reach the table.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Row<V>(V);
-
-impl<V> Row<V> {
-    pub fn into_inner(self) -> V {
-        self.0
+impl fmt::Display for MissingRow {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "table '{}' has no row with this key", self.table)
     }
 }
 
-impl<V> Deref for Row<V> {
-    type Target = V;
-    fn deref(&self) -> &V {
-        &self.0
+impl fmt::Debug for MissingRow {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{self}, at {}", self.caller)
     }
 }
+
+impl std::error::Error for MissingRow {}
 
 /// A row that is written to its table when it is dropped.
 pub struct RowMut<'a, K: Data, V: Data> {
     table: &'a mut Table<K, V>,
-    key: Vec<u8>,
-    row: V,
+    row: Row<V>,
     is_changed: bool,
+    /// The encoding of a row that may change without `deref_mut`, as through a `Cell`.
+    before: Option<Vec<u8>>,
+    caller: Caller,
 }
 
 impl<K: Data, V: Data> Deref for RowMut<'_, K, V> {
@@ -199,69 +382,17 @@ impl<K: Data, V: Data> Deref for RowMut<'_, K, V> {
 impl<K: Data, V: Data> DerefMut for RowMut<'_, K, V> {
     fn deref_mut(&mut self) -> &mut V {
         self.is_changed = true;
-        &mut self.row
+        Row::value_mut(&mut self.row)
     }
 }
 
 impl<K: Data, V: Data> Drop for RowMut<'_, K, V> {
     fn drop(&mut self) {
-        if self.is_changed {
-            self.table.write(&self.key, &self.row); // after an error, the library fails the call
+        let key = self.table.state().borrowed_key.take().unwrap_or_default();
+        let differs = |before: &Vec<u8>| *before != encoded(&*self.row);
+        let is_changed = self.is_changed || self.before.as_ref().map_or(false, differs);
+        if is_changed && self.table.write(&key, &self.row, self.caller) != OK {
+            self.table.transaction.note(&traceback::at(self.caller)); // the library fails the call
         }
-    }
-}
-
-/// The keys and rows of a table, in key order.
-pub struct Scan<K, V> {
-    table: Table<K, V>,
-    start: Option<Vec<u8>>,
-    stop: Option<Vec<u8>>,
-    prefix: Option<Vec<u8>>,
-    last: Option<Vec<u8>>,
-    is_reversed: bool,
-}
-
-impl<K, V> Scan<K, V> {
-    /// Sets the lowest key, inclusive.
-    pub fn from(self, start: &(impl Bound<K> + ?Sized)) -> Self {
-        Self { start: Some(start.encode()), ..self }
-    }
-
-    /// Sets the highest key, exclusive.
-    pub fn until(self, stop: &(impl Bound<K> + ?Sized)) -> Self {
-        Self { stop: Some(stop.encode()), ..self }
-    }
-
-    /// Keeps the keys with this beginning of a string, or these leading elements of a tuple.
-    pub fn prefix(self, prefix: &(impl Bound<K> + ?Sized)) -> Self {
-        Self { prefix: Some(prefix.encode()), ..self }
-    }
-
-    /// Goes from the highest key down.
-    pub fn reversed(self) -> Self {
-        Self { is_reversed: true, ..self }
-    }
-}
-
-impl<K: Data, V: Data> Iterator for Scan<K, V> {
-    type Item = (K, Row<V>);
-
-    fn next(&mut self) -> Option<Self::Item> {
-        let range = Range {
-            struct_size: size_of::<Range>() as u32,
-            reverse: self.is_reversed.into(),
-            start: Packed::of(&self.start),
-            stop: Packed::of(&self.stop),
-            prefix: Packed::of(&self.prefix),
-        };
-        let (table, last) = (&self.table, Packed::of(&self.last));
-        let (mut key, mut row) = (Packed::NONE, Packed::NONE);
-        let is_found = table.transaction.ask(|txn| unsafe {
-            ((*txn).scan)(txn, table.number, &range, last.data, last.len, &mut key, &mut row)
-        });
-        let (key, row) =
-            is_found.then(|| unsafe { (key.bytes().to_vec(), row.bytes().to_vec()) })?;
-        self.last = Some(key.clone());
-        Some((table.decode(key), Row(table.decode(row))))
     }
 }

@@ -1,7 +1,10 @@
 //! Rows, keys, arguments and results whose types derive Serialize and Deserialize.
 
+mod attributes;
 #[path = "../runner.rs"]
 mod runner;
+#[path = "../scripted.rs"]
+mod scripted;
 
 use raftcs::service::Data;
 use raftcs::tables::*;
@@ -146,7 +149,7 @@ fn types_are_declared() -> Result<()> {
         Lot::declare(0),
         "{id: uuid, state: enum[\"open\", \"sold\"], times: (timestamp, duration, duration, date), \
          others: (uuid, json, float32, bytes[2], bytes, uint8), tags: set[str], \
-         bids: map[int32, {currency: str = #c403455552, price: decimal}], \
+         bids: map[int32, {currency: str = #c403455552 computed, price: decimal}], \
          hashes: optional[list[bytes[1]]] = #c0}"
     );
     assert_eq!(Aliased::declare(0), "{name was label was title: uint8}");
@@ -227,5 +230,5 @@ fn unsupported_types_are_refused_at_the_start() -> Result<()> {
 }
 
 fn main() -> Result<()> {
-    runner::run(TESTS)
+    runner::run(&[TESTS, attributes::TESTS].concat())
 }

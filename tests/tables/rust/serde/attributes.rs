@@ -1,0 +1,280 @@
+//! Each attribute of serde stores the value, fails the call, or warns.
+
+use crate::runner::{assert_fails, assert_panics};
+use crate::scripted::{assert_logged, no_fields, put};
+use raftcs::service::Data;
+use raftcs::tables::*;
+use raftcs::Result;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use std::cell::Cell;
+use std::collections::{BTreeMap, HashMap};
+use std::sync::atomic::{AtomicU64, Ordering};
+
+crate::tests![
+    exact_attributes_pass_without_a_warning,
+    skip_serializing_cannot_erase_a_value,
+    a_skipped_field_warns,
+    a_value_that_would_change_is_refused,
+    one_sided_fields_are_refused,
+    a_short_string_is_no_uuid,
+    a_function_default_is_computed,
+    a_cell_is_written_back,
+    tags_and_flatten_are_refused,
+];
+
+/// Declares a row, and a service that stores it.
+macro_rules! row {
+    ($service:ident, $row:ident, $item:item) => {
+        #[derive(Default, Serialize, Deserialize)]
+        $item
+        raftcs::serde_data!($row);
+        crate::scripted!($service, i64, $row);
+    };
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(remote = "std::ops::Range<u8>")]
+struct Span {
+    start: u8,
+    end: u8,
+}
+
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[serde(transparent)]
+struct Wrapper {
+    inner: i64,
+}
+
+#[derive(Debug, Default, Serialize, Deserialize)]
+enum Colour {
+    #[default]
+    #[serde(rename = "red", alias = "rouge")]
+    Red,
+    #[serde(skip_serializing)]
+    Unwritten,
+    #[serde(rename(serialize = "green"))]
+    Unread,
+    #[serde(other)]
+    Other,
+}
+
+row! { exact, Exact,
+    #[serde(default, rename = "Renamed", rename_all = "camelCase", deny_unknown_fields)]
+    #[repr(C)]
+    struct Exact {
+        #[serde(with = "Span")]
+        first_span: std::ops::Range<u8>,
+        #[serde(rename = "w", alias = "v")]
+        wrapper: Wrapper,
+        colour: Colour,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        note: Option<String>,
+        #[serde(skip_serializing_if = "HashMap::is_empty")]
+        unordered: HashMap<u8, u8>,
+    }
+}
+
+fn exact_attributes_pass_without_a_warning() -> Result<()> {
+    let harness = Harness::new::<exact::Code>()?;
+    let unordered = (0..20).zip(0..20).collect();
+    let wrapper = Wrapper { inner: 3 };
+    put(
+        &harness,
+        &0,
+        &Exact { first_span: 1..2, wrapper, colour: Colour::Other, note: None, unordered },
+    )?;
+    put(&harness, &1, &no_fields())?;
+    exact::run(&harness, |t| {
+        let row = t.a.get(&0).unwrap().into_inner();
+        assert_eq!((row.first_span, row.wrapper.inner, row.unordered.len()), (1..2, 3, 20));
+        assert!(matches!(row.colour, Colour::Other));
+    })?;
+    assert!(harness.take_messages().is_empty());
+    Ok(())
+}
+
+row! { secret, Secret,
+    struct Secret { #[serde(skip_serializing)] hash: Option<u8>, #[serde(default)] logins: u8 }
+}
+row! { compared, Compared,
+    #[derive(PartialEq)]
+    struct Compared { #[serde(skip_serializing)] hash: Option<u8> }
+}
+raftcs::data! { struct Whole { hash: Option<u8>, logins: u8 = 0 } }
+crate::scripted!(whole, i64, Whole);
+
+fn skip_serializing_cannot_erase_a_value() -> Result<()> {
+    let harness = Harness::new::<whole::Code>()?;
+    let row = Whole { hash: Some(0), logins: 0 };
+    put(&harness, &0, &row)?;
+    harness.deploy::<secret::Code>()?;
+    assert_logged(&harness, &["warning: ", "Secret.hash is never serialized"]);
+    let update = secret::run(&harness, |t| t.a.get_mut(&0).unwrap().logins += 1);
+    assert_fails(update, "Secret.hash would be erased");
+    assert_fails(put(&harness, &1, &row), "Secret.hash would be erased");
+    put(&harness, &1, &no_fields())?;
+    secret::run(&harness, |t| assert_eq!(t.a.get_mut(&0).unwrap().hash, Some(0)))?;
+
+    harness.deploy::<compared::Code>()?;
+    let set = |hash| compared::run(&harness, move |t| t.a.get_mut(&0).unwrap().hash = hash);
+    set(None)?;
+    assert_fails(set(Some(1)), "Compared.hash would be erased");
+    Ok(())
+}
+
+row! { cached, Cached,
+    #[derive(PartialEq)]
+    struct Cached { id: u64, #[serde(skip)] total: u64 }
+}
+
+fn a_skipped_field_warns() -> Result<()> {
+    let harness = Harness::new::<cached::Code>()?;
+    assert_logged(&harness, &["warning: ", "Cached seems to have a field that serde skips"]);
+    cached::run(&harness, |t| t.a.insert(&0, &Cached { id: 1, total: 2 }))?;
+    assert_logged(&harness, &["warning: ", "is not equal when it is read back"]);
+    Ok(())
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(try_from = "String")]
+struct Login(String);
+
+impl TryFrom<String> for Login {
+    type Error = &'static str;
+    fn try_from(text: String) -> std::result::Result<Login, Self::Error> {
+        (text.len() >= 3).then_some(Login(text)).ok_or("too short")
+    }
+}
+
+fn three() -> Option<u8> {
+    Some(3)
+}
+
+fn is_three(value: &Option<u8>) -> bool {
+    *value == three()
+}
+
+fn lowercase<'de, D: Deserializer<'de>>(source: D) -> std::result::Result<String, D::Error> {
+    String::deserialize(source).map(|text| text.to_lowercase())
+}
+
+fn doubled<S: Serializer>(number: &u8, out: S) -> std::result::Result<S::Ok, S::Error> {
+    out.serialize_u8(2 * number)
+}
+
+row! { lossy, Lossy,
+    struct Lossy {
+        #[serde(default = "three", skip_serializing_if = "Option::is_none")]
+        retries: Option<u8>,
+        #[serde(default = "three", skip_serializing_if = "is_three")]
+        limit: Option<u8>,
+        #[serde(deserialize_with = "lowercase")]
+        email: String,
+        #[serde(serialize_with = "doubled")]
+        size: u8,
+        logins: Vec<Login>,
+        mark: Option<()>,
+        colour: Colour,
+    }
+}
+
+fn a_value_that_would_change_is_refused() -> Result<()> {
+    let harness = Harness::new::<lossy::Code>()?;
+    put(&harness, &0, &Lossy { retries: Some(1), ..Lossy::default() })?;
+    let change =
+        |edit: fn(&mut Lossy)| lossy::run(&harness, move |t| edit(&mut t.a.get_mut(&0).unwrap()));
+    assert_fails(change(|row| row.retries = None), "field 'retries' is not serialized");
+    assert_fails(change(|row| row.limit = Some(3)), "Lossy.limit would be read back");
+    assert_fails(change(|row| row.email = "Ann".into()), "Lossy.email would be read back");
+    assert_fails(change(|row| row.size = 1), "Lossy.size would be read back");
+    assert_fails(change(|row| row.logins.push(Login("x".into()))), "field 'logins': too short");
+    assert_fails(change(|row| row.mark = Some(())), "field 'mark'");
+    assert_fails(change(|row| row.colour = Colour::Unwritten), "field 'colour'");
+    assert_fails(change(|row| row.colour = Colour::Unread), "field 'colour'");
+    change(|row| row.logins.push(Login("ann".into())))
+}
+
+row! { one_sided, OneSided,
+    struct OneSided {
+        #[serde(skip_deserializing, skip_serializing_if = "Option::is_none")]
+        total: Option<u8>,
+        #[serde(rename(serialize = "label"), skip_serializing_if = "Option::is_none")]
+        name: Option<u8>,
+    }
+}
+
+fn one_sided_fields_are_refused() -> Result<()> {
+    let harness = Harness::new::<one_sided::Code>()?;
+    let insert =
+        |total, name| one_sided::run(&harness, move |t| t.a.insert(&0, &OneSided { total, name }));
+    assert_fails(insert(Some(1), None), "field 'total' is serialized but not deserialized");
+    assert_fails(insert(None, Some(1)), "field 'label' is serialized but not deserialized");
+    Ok(())
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(from = "Uuid")]
+struct Token(String);
+
+impl From<Uuid> for Token {
+    fn from(id: Uuid) -> Token {
+        Token(id.to_string())
+    }
+}
+
+raftcs::serde_data!(Login, Token);
+
+fn a_short_string_is_no_uuid() -> Result<()> {
+    assert_eq!([Login::declare(0), Token::declare(0)], ["str", "uuid"]);
+    Ok(())
+}
+
+fn next_id() -> u64 {
+    static LAST: AtomicU64 = AtomicU64::new(0);
+    LAST.fetch_add(1, Ordering::Relaxed)
+}
+
+row! { orders, Order, struct Order { #[serde(default = "next_id")] id: u64 } }
+
+fn a_function_default_is_computed() -> Result<()> {
+    let harness = Harness::new::<orders::Code>()?;
+    put(&harness, &0, &no_fields())?;
+    put(&harness, &1, &no_fields())?;
+    orders::run(&harness, |t| assert_ne!(t.a.get(&0).unwrap().id, t.a.get(&1).unwrap().id))?;
+    let error = Harness::new::<whole::Code>()?.deploy::<orders::Code>().unwrap_err();
+    assert!(error.text.contains("'id': it is new and its default is computed"), "{error}");
+    Ok(())
+}
+
+row! { counters, Counter, struct Counter { hits: Cell<u8> } }
+
+fn a_cell_is_written_back() -> Result<()> {
+    let harness = Harness::new::<counters::Code>()?;
+    assert_logged(&harness, &["warning: ", "Counter.hits has interior mutability"]);
+    put(&harness, &0, &Counter::default())?;
+    counters::run(&harness, |t| t.a.get_mut(&0).unwrap().hits.set(1))?;
+    counters::run(&harness, |t| assert_eq!(t.a.get(&0).unwrap().hits.get(), 1))
+}
+
+fn tags_and_flatten_are_refused() -> Result<()> {
+    #[derive(Serialize, Deserialize)]
+    struct Flat {
+        #[serde(flatten)]
+        rest: BTreeMap<String, u8>,
+    }
+    #[derive(Serialize, Deserialize)]
+    #[serde(tag = "kind")]
+    enum Internal {
+        One,
+    }
+    #[derive(Serialize, Deserialize)]
+    #[serde(tag = "kind", content = "value")]
+    enum Adjacent {
+        One(u8),
+    }
+    raftcs::serde_data!(Flat, Internal, Adjacent);
+    for declare in [Flat::declare, Internal::declare, Adjacent::declare] {
+        assert_panics(|| declare(0), "it has no fixed type");
+    }
+    Ok(())
+}

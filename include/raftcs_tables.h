@@ -59,12 +59,21 @@ enum raftcs_row_origin {
   RAFTCS_ORIGIN_NONE = 1     /* the method has built this row; it is not one that has moved */
 };
 
-enum raftcs_fetch_flags { RAFTCS_FETCH_KEYS = 1, RAFTCS_FETCH_ROWS = 2 };
+enum raftcs_fetch_flags {
+  RAFTCS_FETCH_KEYS = 1,
+  RAFTCS_FETCH_ROWS = 2,
+  /* `values` is one list in Python's pickle protocol 3, in place of MessagePack. It holds only
+   * None, bool, int, float, str, bytes, list and dict. `last_key` stays MessagePack. */
+  RAFTCS_FETCH_PICKLE = 4,
+  /* As `get_row`, with `after` as the key. The range is ignored, and there is no `last_key`. Needs
+   * RAFTCS_FETCH_ROWS without RAFTCS_FETCH_KEYS. */
+  RAFTCS_FETCH_ONE = 8
+};
 
 /* Consecutive rows of a scan. The method sets the first three fields, and `fetch` the others. */
 typedef struct raftcs_row_batch {
   uint32_t struct_size;
-  uint32_t flags;    /* RAFTCS_FETCH_KEYS, RAFTCS_FETCH_ROWS or both */
+  uint32_t flags; /* RAFTCS_FETCH_KEYS, RAFTCS_FETCH_ROWS or both, and other raftcs_fetch_flags */
   uint32_t rows_max; /* at least 1. A batch also ends after about 64 KiB */
   uint32_t count;
   raftcs_packed_t values;   /* for each row its key, then the row by position, as `flags` asks */

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "tables/keys.hpp"
+#include "tables/pickle.hpp"
 #include "tables/transaction.hpp"
 
 namespace raftcs::tables {
@@ -12,6 +13,23 @@ constexpr size_t kFetchBytesMax = 64 << 10;  // a batch ends with the row that e
 Status no_row() { return {RAFTCS_ERR_NOT_FOUND, {}}; }
 
 raftcs_packed_t packed_of(const std::string& value) { return {value.data(), value.size()}; }
+
+bool are_fetch_flags(uint32_t flags) {
+  const uint32_t parts = flags & ~uint32_t{RAFTCS_FETCH_PICKLE};
+  return parts == RAFTCS_FETCH_KEYS || parts == RAFTCS_FETCH_ROWS ||
+         parts == (RAFTCS_FETCH_KEYS | RAFTCS_FETCH_ROWS) ||
+         parts == (RAFTCS_FETCH_ONE | RAFTCS_FETCH_ROWS);
+}
+
+// Gives out `buffers->row` in the form that the batch asks for. Overwrites `buffers->key`.
+void give_values(Transaction::Buffers* buffers, raftcs_row_batch_t* batch) {
+  if ((batch->flags & RAFTCS_FETCH_PICKLE) != 0) {
+    buffers->key.clear();
+    append_pickle(buffers->row, &buffers->key);
+    buffers->row.swap(buffers->key);
+  }
+  batch->values = packed_of(buffers->row);
+}
 
 }  // namespace
 
@@ -164,19 +182,28 @@ Status Transaction::scan(uint32_t index, const raftcs_range_t* range, const void
 // A row that this code cannot read ends the batch, so it fails only a method that gets that far.
 Status Transaction::fetch(uint32_t index, const raftcs_range_t* range, const void* after,
                           size_t after_len, raftcs_row_batch_t* batch) {
-  RCS_ASSIGN(table, table_at(index));
-  constexpr uint32_t kParts = RAFTCS_FETCH_KEYS | RAFTCS_FETCH_ROWS;
   if (batch == nullptr || batch->struct_size < sizeof *batch || batch->rows_max == 0 ||
-      batch->flags == 0 || (batch->flags & ~kParts) != 0)
+      !are_fetch_flags(batch->flags))
     return {RAFTCS_ERR_INVALID_ARGUMENT, "set struct_size, flags and rows_max in a batch of rows"};
+  batch->count = 0;
+  batch->first_origin = 0;
+  if ((batch->flags & RAFTCS_FETCH_ONE) != 0) {
+    batch->has_ended = 1;
+    raftcs_row_t row{};
+    RCS_TRY(get_row(index, after, after_len, &row));
+    give_values(&buffers_, batch);
+    batch->count = 1;
+    batch->first_origin = row.origin;
+    batch->last_key = {};
+    return Status::ok();
+  }
+  RCS_ASSIGN(table, table_at(index));
   RCS_ASSIGN(keys, rest_of(*table, range, after, after_len));
   const bool has_keys = (batch->flags & RAFTCS_FETCH_KEYS) != 0;
   const bool has_rows = (batch->flags & RAFTCS_FETCH_ROWS) != 0;
   RowOrigins* const origins = has_rows ? origins_of(*table) : nullptr;
   std::string& values = buffers_.row;
   values.clear();
-  batch->count = 0;
-  batch->first_origin = 0;
   const auto append = [&, &of = *table](const store::Row& row) -> Status {
     if (has_keys) {
       RCS_TRY(append_row_key(of, row.key, &values));
@@ -200,7 +227,7 @@ Status Transaction::fetch(uint32_t index, const raftcs_range_t* range, const voi
   };
   const bool is_reversed = range != nullptr && range->reverse != 0;
   batch->has_ended = tables_.scan(keys.low, keys.high, is_reversed, std::cref(take)) ? 1 : 0;
-  batch->values = packed_of(values);
+  give_values(&buffers_, batch);
   if (batch->count == 0) return unreadable.is_ok() ? no_row() : unreadable;
   buffers_.key.clear();
   RCS_TRY(append_row_key(*table, last_key, &buffers_.key));

@@ -19,7 +19,8 @@ from ._harness import Harness, Push
 from ._library import api as _api
 from ._library import c_text as _c_text
 from ._library import text as _text
-from ._table import Table, renamed
+from ._table import Table
+from ._table_records import renamed
 from ._table_values import Float32, Format
 from ._test_cluster import TestCluster
 from ._typed_definition import Refused, command, query, service

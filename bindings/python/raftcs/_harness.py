@@ -2,7 +2,9 @@
 from __future__ import annotations
 
 import datetime
+import functools
 import operator
+import warnings
 import weakref
 from ctypes import (CFUNCTYPE, byref, c_char_p, c_int32, c_int64, c_size_t, c_uint32, c_uint64,
                     c_void_p, string_at)
@@ -28,9 +30,11 @@ _PROTOTYPES = {
     "call": CFUNCTYPE(c_int32, c_void_p, c_uint32, c_char_p, c_size_t, *[c_void_p] * 4),
     "advance": CFUNCTYPE(c_int32, c_void_p, c_int64, c_void_p),
     "next_push": CFUNCTYPE(c_int32, *[c_void_p] * 4),
+    "next_message": CFUNCTYPE(c_int32, *[c_void_p] * 4),
 }
 
 
+@functools.lru_cache(maxsize=None)
 def _function(name: str) -> Any:
     return _PROTOTYPES[name](("raftcs_harness_" + name, api.library))
 
@@ -48,6 +52,10 @@ def _in_range(name: str, number: int, end: int) -> int:
     return number
 
 
+class MethodTraceback(Exception):
+    """The __cause__ of a PluginFailed: what a node would log about the failure."""
+
+
 class Push(NamedTuple):
     """What ctx.push() has sent. The values have basic types, as a client receives them."""
 
@@ -62,7 +70,8 @@ class Harness(BlockingServices):
         harness = raftcs.Harness(Bank)
         harness.service(Bank).open("ann", 500)
 
-    Its clock moves only in advance(). A method or a hook that fails raises errors.PluginFailed."""
+    Its clock moves only in advance(). A method or a hook that fails raises errors.PluginFailed,
+    whose cause has its traceback. A warning that a node would log is a RuntimeWarning."""
 
     def __init__(self, service: type) -> None:
         self._handle, error = c_void_p(), c_void_p()
@@ -70,6 +79,7 @@ class Harness(BlockingServices):
         raise_error(_function("open")(address, byref(self._handle), byref(error)), error)
         self._finalizer = weakref.finalize(self, _function("close"), self._handle)
         self._finalizer.atexit = False
+        self._show_messages()
 
     def deploy(self, service: type) -> None:
         """Replaces the code, and keeps the tables and timers. If it does not fit them, this raises
@@ -127,12 +137,28 @@ class Harness(BlockingServices):
         except errors.PluginFailed as failure:
             raise_escaped()
             failure.outcome = _ffi.OUTCOME_NOT_APPLIED  # as a node reports it
-            raise
+            raise failure from self._show_messages()
+        if name != "call":  # which must copy its reply first
+            self._show_messages()
+
+    def _show_messages(self) -> Optional[MethodTraceback]:
+        """Issues the warnings, and returns the details of the failures."""
+        failures, is_failure, data, size = [], c_uint32(), c_void_p(), c_size_t()
+        while _function("next_message")(
+                self._handle, byref(is_failure), byref(data), byref(size)) == _ffi.OK:
+            text = string_at(data, size.value).decode()
+            if is_failure:
+                failures.append(text)
+            else:
+                warnings.warn(text, RuntimeWarning)
+        return MethodTraceback("\n".join(failures)) if failures else None
 
     def _call(self, is_query: bool, call: bytes) -> Reply:
         code, data, size = c_int32(), c_void_p(), c_size_t()
         self._run("call", is_query, call, len(call), byref(code), byref(data), byref(size))
-        return Reply(string_at(data, size.value), code.value, 0, 0)
+        reply = Reply(string_at(data, size.value), code.value, 0, 0)
+        self._show_messages()
+        return reply
 
     def __enter__(self) -> Harness:
         return self

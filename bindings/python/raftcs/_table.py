@@ -1,24 +1,30 @@
 """raftcs.Table: an ordered mapping whose rows the library keeps. This file only converts values."""
 from __future__ import annotations
 
-import dataclasses
+import functools
 import struct
 import typing
 from ctypes import byref, c_uint64, sizeof
+from operator import itemgetter
+from pickle import loads
 from threading import get_ident
 from typing import (Any, Callable, Dict, ItemsView, Iterator, MutableMapping, Optional, Tuple, Type,
                     TypeVar, ValuesView, overload)
 
 from . import _ffi
 from ._direct import MEMORY, word
-from ._table_ffi import Packed, Range, Txn
-from ._table_values import FORMER_NAMES, table_key, table_value
-from ._typed_codec import decoder_of, encoder_of
-from ._typed_values import checked_name
+from ._table_changes import Derived, check_row, watcher_of
+from ._table_codec import key_encoders_of, loader_of, value_encoder_of
+from ._table_ffi import (FETCH_KEYS, FETCH_ONE, FETCH_PICKLE, FETCH_ROWS, ORIGIN_NONE,
+                         ORIGIN_UNKNOWN, Range, RowBatch, Txn)
+from ._table_values import Role, table_key, table_value
+from ._typed_values import checked_name, parse
 
 K = TypeVar("K")
 V = TypeVar("V")
-_fields_of_packed = struct.Struct("PN").unpack_from
+_BATCH_ROWS_MAX = 128  # larger batches would start the garbage collector
+_values_and_origin = struct.Struct("16xPN16xQ").unpack_from  # of a RowBatch
+_word = functools.lru_cache(maxsize=1024)(word)
 
 
 class CallFailed(Exception):
@@ -32,21 +38,22 @@ def check(status: int) -> bool:
     return status == _ffi.OK
 
 
-def renamed(*former_names: str, **options: Any) -> Any:
-    """A dataclasses.field() with these options, which rows may have stored under another name."""
-    return dataclasses.field(metadata={FORMER_NAMES: former_names}, **options)
-
-
 class Call:
     """The call that one instance of a service is running."""
 
     def __init__(self) -> None:
         self.address: Any = None  # of its raftcs_txn_t, as a word()
-        # Rows that the method may have changed in place: each object, and its stored encoding.
-        self.tracked: Optional[Dict[Tuple[int, bytes], Tuple[Table[Any, Any], Any, bytes]]] = None
+        # Rows that a command may change in place, by table and key. One that was read has a
+        # snapshot, and one that was assigned has its encoding. None in a query.
+        self.tracked: Optional[Dict[Tuple[int, bytes],
+                                    Tuple[Table[Any, Any], Any, Any, Optional[bytes]]]] = None
+        self.derived: Derived = {}
+        self.origins: Dict[int, Tuple[Any, int]] = {}  # by id(), which holding the row keeps unique
+        # A batch is valid as long as its table has the same object here. A write removes that.
+        self.versions: Dict[int, object] = {}
         # 0 between calls. Any other thread could outlive the call, and write into the next.
         self.thread = 0
-        self.key, self.row = Packed(), Packed()
+        self.row = RowBatch(sizeof(RowBatch), FETCH_ONE | FETCH_ROWS | FETCH_PICKLE, 1)
         self.row_pointer = byref(self.row)
         self.functions: Any = None
 
@@ -64,10 +71,20 @@ class Call:
         return self.address
 
     def write_back(self) -> None:
-        for (_, key), (table, row, stored) in (self.tracked or {}).items():
+        for (_, key), (table, row, snapshot, stored) in list((self.tracked or {}).items()):
+            if stored is None and table._is_unchanged(row, snapshot):
+                continue
             encoded = table._encode_row(row)
+            if table._needs_check(row):
+                table._check_row(row)
             if encoded != stored:
-                table._put(key, encoded)
+                table._put(key, encoded, ORIGIN_UNKNOWN)  # it continues the row at its key
+
+    def end(self) -> None:
+        self.thread, self.tracked = 0, None
+        self.derived.clear()
+        self.origins.clear()
+        self.versions.clear()
 
 
 class Table(MutableMapping[K, V]):
@@ -87,10 +104,12 @@ class Table(MutableMapping[K, V]):
 
     def __init__(self, key: Any, row: Any) -> None:
         self._key = table_key(key)
-        self._row = table_value(row, is_stored=True)
-        self._key_encoder, self._row_encoder = map(encoder_of, (self._key.write, self._row.write))
-        self._key_decoder, self._row_decoder = map(decoder_of, (self._key.read, self._row.read))
-        self._is_mutable = self._row.is_mutable
+        self._row = table_value(row, Role.ROW)
+        self._key_encoder, self._pack_key = key_encoders_of(self._key)
+        self._row_encoder = value_encoder_of(self._row)
+        self._load_key, self._load_row = loader_of(self._key), loader_of(self._row)
+        self._snapshot, self._is_unchanged, self._needs_check = watcher_of(self._row)
+        self._is_tracked = self._row.is_mutable or (self._row.has_code and bool(self._row.parts))
         self._name, self._number, self._call = "", 0, Call()
 
     def _bound(self, name: str, number: int, call: Call) -> Table[K, V]:
@@ -116,37 +135,52 @@ class Table(MutableMapping[K, V]):
         except ValueError as error:
             raise TypeError(f"a row of table '{self._name}': {error}") from None
 
-    def _put(self, key: bytes, row: bytes) -> None:
+    def _check_row(self, row: Any) -> None:
         call = self._call
-        txn = call.txn()
-        if status := call.functions.put(txn, self._number, key, word(len(key)), row,
-                                        word(len(row))):
+        try:
+            for warning in check_row(self._row, row, call.derived):
+                text = f"a row of table '{self._name}': {warning}".encode()
+                call.functions.note(call.address, text, len(text))
+        except (ValueError, TypeError, AssertionError) as error:
+            raise TypeError(f"a row of table '{self._name}': {error}") from error
+
+    def _check_key(self, raw: bytes) -> None:
+        key = self._key.read(parse(raw))
+        if self._encode_key(key) != raw:
+            raise TypeError(f"a key of table '{self._name}' would be read back as {key!r}")
+
+    def _put(self, key: bytes, row: bytes, origin: int) -> None:
+        call = self._call
+        txn = call.address if call.thread == get_ident() else call.txn()
+        if call.versions:
+            call.versions.pop(self._number, None)
+        if status := call.functions.put_row(txn, self._number, key, _word(len(key)), row,
+                                            _word(len(row)), _word(origin)):
             check(status)
 
-    def _read(self, key: bytes) -> Any:
-        """The row that the library has just given out, or the object that stands for it."""
-        tracked = self._call.tracked if self._is_mutable else None
-        if tracked is not None and (self._number, key) in tracked:
-            return tracked[self._number, key][1]
-        packed = self._call.row
-        start = packed.data
-        stored = MEMORY[start:start + packed.len]
-        row = self._row_decoder(stored)
-        if tracked is not None:
-            tracked[self._number, key] = (self, row, stored)
+    def _read(self, key: bytes, values: Any, origin: int) -> Any:
+        """The object for a row that the library has given out. A command has one for each key."""
+        call = self._call
+        if call.tracked is None or not self._is_tracked:
+            row = self._load_row(values)
+        elif (place := (self._number, key)) in call.tracked:
+            row = call.tracked[place][1]
+        else:
+            row = self._load_row(values)
+            call.tracked[place] = (self, row, self._snapshot(row, call.derived), None)
+        if origin and row is not None:
+            call.origins.setdefault(id(row), (row, origin))
         return row
 
     def __getitem__(self, key: K) -> V:
         call, raw = self._call, self._encode_key(key)
         txn = call.address if call.thread == get_ident() else call.txn()
-        if status := call.functions.get(txn, self._number, raw, word(len(raw)), call.row_pointer):
+        if status := call.functions.fetch(txn, self._number, None, raw, _word(len(raw)),
+                                          call.row_pointer):
             check(status)
             raise KeyError(key)
-        if call.tracked is None:  # a query; this saves a call of _read()
-            start, size = _fields_of_packed(call.row)
-            row: V = self._row_decoder(MEMORY[start:start + size])
-        else:
-            row = self._read(raw)
+        start, size, origin = _values_and_origin(call.row)
+        row: V = self._read(raw, loads(MEMORY[start:start + size])[0], origin)
         return row
 
     def __contains__(self, key: object) -> bool:
@@ -154,15 +188,21 @@ class Table(MutableMapping[K, V]):
         return check(self._call.functions.get(txn, self._number, raw, word(len(raw)), None))
 
     def __setitem__(self, key: K, row: V) -> None:
-        raw, encoded = self._encode_key(key), self._encode_row(row)
-        self._put(raw, encoded)
-        if self._is_mutable and self._call.tracked is not None:
-            self._call.tracked[self._number, raw] = (self, row, encoded)
+        call, raw, encoded = self._call, self._encode_key(key), self._encode_row(row)
+        if self._key.has_code:
+            self._check_key(raw)
+        origin = ORIGIN_NONE
+        if call.origins:  # an object that was not read may be a copy of one that was
+            _, origin = call.origins.get(id(row), (row, ORIGIN_UNKNOWN))
+        self._put(raw, encoded, origin)
+        if self._is_tracked and call.tracked is not None:
+            call.tracked[self._number, raw] = (self, row, None, encoded)
 
     def __delitem__(self, key: K) -> None:
         txn, raw = self._call.txn(), self._encode_key(key)
         if not check(self._call.functions.erase(txn, self._number, raw, len(raw))):
             raise KeyError(key)
+        self._call.versions.pop(self._number, None)
         (self._call.tracked or {}).pop((self._number, raw), None)
 
     def __len__(self) -> int:
@@ -171,19 +211,43 @@ class Table(MutableMapping[K, V]):
         return count.value
 
     def _walk(self, wanted: Range, with_rows: bool) -> Iterator[Tuple[K, Any]]:
-        call, key = self._call, b""
+        """Builds a row only when the method reaches it, so that no other can fail the call."""
+        call, number, versions = self._call, self._number, self._call.versions
+        load_key, load_row, is_basic = self._load_key, self._load_row, self._key.is_basic
         wanted.struct_size = sizeof(wanted)
+        batch = RowBatch(sizeof(RowBatch), FETCH_PICKLE | FETCH_KEYS | FETCH_ROWS * with_rows, 2)
+        after = b""
         while True:
             txn = call.txn()
-            if not check(call.functions.scan(txn, self._number, wanted, key or None, len(key),
-                                             call.key, call.row if with_rows else None)):
+            if not check(call.functions.fetch(txn, number, byref(wanted), after or None,
+                                              _word(len(after)), byref(batch))):
                 return
-            key = MEMORY[call.key.data:call.key.data + call.key.len]
-            yield self._key_decoder(key), self._read(key) if with_rows else None
+            start, size, origin = _values_and_origin(batch)
+            values = iter(loads(MEMORY[start:start + size]))
+            version = versions.setdefault(number, object())
+            is_watched = origin or (self._is_tracked and call.tracked is not None)
+            for key in values:
+                if not with_rows:
+                    row = None
+                elif is_watched:
+                    row = self._read(self._pack_key(key), next(values), origin)
+                    origin = origin and origin + 1
+                else:
+                    row = load_row(next(values))
+                yield key if is_basic else load_key(key), row
+                if versions.get(number) is not version:
+                    batch.rows_max = 1
+                    break
+            else:
+                if batch.has_ended:
+                    return
+                batch.rows_max = min(4 * batch.rows_max, _BATCH_ROWS_MAX)
+            after = self._pack_key(key)
 
     def scan(self, start: Any = None, stop: Any = None, *, prefix: Any = None,
              reverse: bool = False) -> Iterator[Tuple[K, V]]:
-        """The keys and rows from `start` up to but not including `stop`, or down from there.
+        """The keys and rows from `start` up to but not including `stop`. With `reverse` the
+        same rows come in descending order, so `start` is still the lower bound.
 
         `prefix` is the beginning of a string key, or the leading elements of a tuple key. The
         bounds of a tuple key may be shorter tuples. The table may change during the scan."""
@@ -233,7 +297,7 @@ class _Values(ValuesView[Any]):
         self._scan: Callable[..., Iterator[Tuple[Any, Any]]] = table.scan
 
     def __iter__(self) -> Iterator[Any]:
-        return (row for _, row in self._scan())
+        return map(itemgetter(1), self._scan())
 
     def __reversed__(self) -> Iterator[Any]:
-        return (row for _, row in self._scan(reverse=True))
+        return map(itemgetter(1), self._scan(reverse=True))

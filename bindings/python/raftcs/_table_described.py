@@ -3,17 +3,33 @@ from __future__ import annotations
 
 import dataclasses
 import enum
+import functools
 from collections import abc
-from typing import Any
+from typing import Any, Callable, Optional, Sequence
 
 from ._table_formats import FORMATS, choice_of
+from ._table_records import is_pydantic, record_of
+from ._table_values import Role, table_value, unmerged
 
 
-def _fields(value: Any) -> Any:
-    """A record of any kind as a dict."""
+def _fields(value: Any, computed: Sequence[str] = ()) -> Any:
+    """A record of any kind as a dict. A model omits the `computed` fields that were not set."""
     if dataclasses.is_dataclass(value):
         return {each.name: getattr(value, each.name) for each in dataclasses.fields(value)}
+    cls: Any = type(value)
+    if is_pydantic(cls) and (record := record_of(cls)):
+        unset = set(record.unset(value)).intersection(computed)
+        return {name: item for name, item in value if name not in unset}
     return value._asdict() if hasattr(value, "_asdict") else value
+
+
+@functools.lru_cache(maxsize=1024)
+def _sender_of(cls: Any) -> Optional[Callable[[Any], Any]]:
+    """A typed client's conversion of a model, which notices one that would not arrive as it is."""
+    try:
+        return table_value(cls, Role.SENT).write if is_pydantic(cls) else None
+    except TypeError:  # so the service has another class
+        return None
 
 
 def _is_collection(value: Any) -> bool:
@@ -35,10 +51,14 @@ def write_described(kind: Any, value: Any) -> Any:
         return sorted(items, key=repr) if isinstance(value, abc.Set) else items
     if name == "tuple" and isinstance(value, (list, tuple)) and len(value) == len(parts):
         return list(map(write_described, parts, value))
-    if name in ("map", "record") and isinstance(value := _fields(value), abc.Mapping):
-        if name == "map":
-            return {write_described(parts[0], key): write_described(parts[1], item)
-                    for key, item in value.items()}
+    if name == "map" and isinstance(value := _fields(value), abc.Mapping):
+        return unmerged([(write_described(parts[0], key), write_described(parts[1], item))
+                         for key, item in value.items()])
+    if name == "record":
+        if check := _sender_of(value.__class__):
+            check(value)
+        value = _fields(value, [each["name"] for each in parts[0] if each.get("computed")])
+    if name == "record" and isinstance(value, abc.Mapping):
         kinds = {each["name"]: each["type"] for each in parts[0]}
         return {key: write_described(kinds.get(key, "unknown"), item)
                 for key, item in value.items()}

@@ -8,10 +8,15 @@ SM_TABLES = 64
 QUERY_ON_CALLER = 1
 EXTENSION = b"raftcs.tables/1"
 TIMER_AFTER, TIMER_AT = 0, 1
+ORIGIN_UNKNOWN, ORIGIN_NONE = 0, 1
+FETCH_KEYS, FETCH_ROWS, FETCH_PICKLE, FETCH_ONE = 1, 2, 4, 8
 
 
-class Packed(Structure):
-    _fields_ = [("data", c_void_p), ("len", c_size_t)]
+class RowBatch(Structure):
+    _fields_ = [("struct_size", c_uint32), ("flags", c_uint32), ("rows_max", c_uint32),
+                ("count", c_uint32), ("values", c_void_p), ("values_len", c_size_t),
+                ("last_key", c_void_p), ("last_key_len", c_size_t),
+                ("first_origin", c_uint64), ("has_ended", c_uint64)]
 
 
 class Range(Structure):
@@ -36,14 +41,17 @@ class Txn(Structure):
         ("put", _DIRECT),
         ("erase", PYFUNCTYPE(*_KEY)),
         ("count", PYFUNCTYPE(c_int32, c_void_p, c_uint32, POINTER(c_uint64))),
-        ("scan", PYFUNCTYPE(c_int32, c_void_p, c_uint32, POINTER(Range), c_char_p, c_size_t,
-                            POINTER(Packed), POINTER(Packed))),
+        ("scan", _DIRECT),
         ("set_timer", PYFUNCTYPE(c_int32, c_void_p, c_char_p, c_size_t, c_int32, c_int64)),
         ("cancel_timer", PYFUNCTYPE(c_int32, c_void_p, c_char_p, c_size_t)),
         ("push", PYFUNCTYPE(c_int32, c_void_p, c_uint64, c_char_p, c_size_t)),
         ("reply", _DIRECT),
         ("refuse", PYFUNCTYPE(c_int32, c_void_p, c_int32, c_char_p, c_size_t)),
         ("fail", PYFUNCTYPE(c_int32, c_void_p, c_char_p, c_size_t)),
+        ("get_row", _DIRECT),
+        ("put_row", _DIRECT),
+        ("fetch", _DIRECT),
+        ("note", PYFUNCTYPE(c_int32, c_void_p, c_char_p, c_size_t)),
     ]
 
 
@@ -58,7 +66,7 @@ class TableMethod(Structure):
 class TableService(Structure):
     _fields_ = [("struct_size", c_uint32), ("timeout_ms", c_uint32), ("tables", POINTER(c_char_p)),
                 ("methods", POINTER(TableMethod)), ("context", c_void_p), ("doc", c_char_p),
-                ("flags", c_uint64)]
+                ("flags", c_uint64), ("warnings", c_char_p)]
 
 
 class SmType(Structure):

@@ -10,13 +10,16 @@ from pathlib import Path
 from threading import get_ident
 from typing import Any, Callable, Dict, List, Sequence, Tuple, Union
 
-from . import _ffi, _table_ffi
+from . import _ffi, _table_ffi, errors
 from ._callback import Callback, is_interrupt
 from ._direct import MEMORY, word
+from ._library import api
 from ._table import Call, CallFailed, check
+from ._table_codec import value_encoder_of
 from ._table_described import write_untyped
 from ._table_ffi import SmType, TableMethod, TableService, Txn
 from ._table_values import TableValue, doc_bytes
+from ._table_warnings import warnings_of
 from ._typed_codec import decoder_of, encoder_of
 from ._typed_definition import Definition, Refused
 from ._typed_replica import DEADLINE_MAX_MS, Context, milliseconds
@@ -24,6 +27,7 @@ from ._typed_values import NIL, ValueType, type_of
 from .msgpack import pack
 
 HOOKS = {"on_timer": "timer", "on_session_start": "session_start", "on_session_end": "session_end"}
+_TRACEBACK_BYTES_MAX = 15_000  # the library would cut off the end, which matters most
 _txn_at = Txn.from_address
 _PACKAGE = Path(__file__).parent
 _STANDARD_LIBRARY = str(Path(traceback.__file__).parent) + "/"
@@ -79,7 +83,9 @@ class _Entry:
                  readers: Sequence[Callable[[Any], Any]],
                  result: Union[ValueType, TableValue, None]) -> None:
         self.function, self.is_query, self.has_context = function, is_query, has_context
-        self.result, self.encode_result = result, encoder_of((result or NIL).write)
+        self.result = result
+        self.encode_result = (value_encoder_of(result) if isinstance(result, TableValue)
+                              else encoder_of(NIL.write))
         # Reads the array of raftcs_packed_t. Each decoder has the position of its address in that.
         self.places = struct.Struct("PN" * len(readers)).unpack_from
         self.decoders = [(2 * i, decoder_of(read)) for i, read in enumerate(readers)]
@@ -93,6 +99,11 @@ def _reason(error: BaseException) -> str:
         each.filename.startswith(_STANDARD_LIBRARY) or "-packages/" in each.filename)]
     place = f" ({Path(frames[-1].filename).name}:{frames[-1].lineno})" if frames else ""
     return "".join(traceback.format_exception_only(type(error), error)).strip() + place
+
+
+def _traceback(error: BaseException) -> bytes:
+    lines = traceback.format_exception(type(error), error, error.__traceback__)
+    return "".join(lines).rstrip().encode(errors="replace")[-_TRACEBACK_BYTES_MAX:]
 
 
 def _refuse_assignment(self: Any, name: str, *_: Any) -> None:
@@ -112,6 +123,10 @@ class TableType:
         return cls._made[definition.cls]
 
     def __init__(self, definition: Definition) -> None:
+        # The loaded library makes every raftcs_txn_t. It got this function together with `fetch`.
+        if not hasattr(api.library, "raftcs_harness_next_message"):
+            raise errors.make(_ffi.ERR_UNSUPPORTED, f"cannot run table service '{definition.id}': "
+                              "this package needs a libraftcs newer than 0.5. Upgrade the library")
         self._definition = definition
         self._idle = [self._new_instance()]  # a failing __init__ is an error now, not later
         self._entries: List[_Entry] = []
@@ -132,7 +147,7 @@ class TableType:
             sizeof(TableService), definition.timeout_ms, (c_char_p * (len(tables) + 1))(*tables),
             (TableMethod * (len(methods) + 1))(*methods), None,
             doc_bytes(inspect.cleandoc(definition.cls.__doc__ or "")) or None,
-            _table_ffi.QUERY_ON_CALLER)
+            _table_ffi.QUERY_ON_CALLER, warnings_of(definition, self._idle[0][0]).encode() or None)
         self._type = SmType(
             sizeof(SmType), _table_ffi.SM_TABLES, definition.id.encode(), (1, 1), (1, 1),
             extension=_table_ffi.Extension(
@@ -160,17 +175,19 @@ class TableType:
             try:
                 self._invoke(instance, call, txn, address)
             finally:
-                call.thread, call.tracked = 0, None
+                call.end()
                 self._idle.append((instance, call))
         except Refused as refusal:
             text = refusal.text.encode(errors="replace")
             is_valid = isinstance(refusal.code, int) and 1 <= refusal.code <= Refused.CODE_MAX
             txn.refuse(address, refusal.code if is_valid else 0, text, len(text))
-        except CallFailed:
-            return _ffi.ERR_PLUGIN_FAILED
         except BaseException as error:  # sys.exit() in a method is a failure like any other
             if is_interrupt(error):
                 raise
+            text = _traceback(error)
+            txn.note(address, text, len(text))
+            if isinstance(error, CallFailed):
+                return _ffi.ERR_PLUGIN_FAILED
             text = _reason(error).encode(errors="replace")
             txn.fail(address, text, len(text))
         return _ffi.OK
@@ -187,6 +204,9 @@ class TableType:
                 start = places[i]
                 arguments.append(decode(MEMORY[start:start + places[i + 1]]))
         result = entry.function(*arguments)
+        if entry.result is None and (inspect.isawaitable(result) or inspect.isgenerator(result)
+                                     or inspect.isasyncgen(result)):
+            raise TypeError("a hook must finish its work before it returns: no async or yield")
         if call.tracked:
             call.write_back()
         if entry.result is None or (result is None and entry.result is NIL):

@@ -7,16 +7,16 @@ import datetime
 import enum
 import types
 import typing
+import warnings
 from collections import abc
 from typing import Annotated, Any, Callable, Dict, List, NamedTuple, Optional, Sequence, Tuple
 
+from ._table_defaults import constant_default, shared_default
 from ._table_formats import FORMATS, Conversion, choice_of, write_decimal_key
-from ._typed_hints import hints_of
-from ._typed_values import SCALARS, checked_name, default_of, expect, pairs
+from ._table_records import MISSING, Field, Record, former_names_in, record_of, without_constraints
+from ._typed_values import SCALARS, ValueType, checked_name, expect, pairs, parse
 from .msgpack import pack
 
-FORMER_NAMES = "raftcs.renamed_from"
-MISSING: Any = dataclasses.MISSING
 Convert = Callable[[Any], Any]
 _NONE = type(None)
 _UNIONS = (typing.Union, getattr(types, "UnionType", typing.Union))
@@ -39,16 +39,29 @@ class Format:
 Float32 = Annotated[float, Format("float32")]
 
 
+class Role(enum.Enum):
+    ROW = enum.auto()
+    KEY = enum.auto()
+    ARGUMENT = enum.auto()  # as the service declares and reads it
+    SENT = enum.auto()  # an argument, as a client writes it
+    RESULT = enum.auto()
+
+
 class TableValue(NamedTuple):
     """The conversions raise ValueError for a value of another type."""
 
     text: str  # for messages
     declaration: str  # for the library: also with defaults, former names and doc comments
-    read: Convert  # from the result of parse()
+    read: Convert  # from the result of parse(), or from what the library has pickled
     write: Convert  # to the argument of msgpack.pack(), in the form that the library gives out
     is_mutable: bool = False
     write_key: Optional[Convert] = None  # only of a type that has an order
-    elements: Tuple[TableValue, ...] = ()  # of a tuple
+    shape: str = ""  # list, set, map, optional, tuple or record; empty for a scalar
+    parts: Tuple[TableValue, ...] = ()
+    record: Optional[Record] = None
+    make: Any = None  # the class of a list
+    is_basic: bool = False  # a pickled value needs no conversion
+    has_code: bool = False  # reading it runs a constructor that may reject or change a value
 
 
 def _literal(text: str) -> str:
@@ -63,13 +76,15 @@ def declare_doc(doc: Optional[str]) -> str:
     return " @" + _literal(doc_bytes(doc).decode()) if doc else ""
 
 
-def declare_field(name: str, annotation: Any, kind: TableValue, default: Any) -> str:
+def declare_field(name: str, annotation: Any, kind: TableValue, default: Any,
+                  is_computed: bool = False) -> str:
     """A field or an argument. Its doc comment is a string or a Doc in its Annotated."""
     text = f"{name}: {kind.declaration}"
     try:
         text += "" if default is MISSING else f" = #{pack(kind.write(default)).hex()}"
     except ValueError as error:
         raise TypeError(f"the default of '{name}' is not of its type: {error}") from None
+    text += " computed" if is_computed else ""
     while _qualifier(annotation):
         annotation = typing.get_args(annotation)[0]
     notes = [getattr(each, "documentation", each)
@@ -88,22 +103,38 @@ def _scalar(name: str, read: Convert, write: Convert) -> TableValue:
                       write_decimal_key if name == "decimal" else write if has_order else None)
 
 
+def _exact_float(value: Any) -> Any:
+    number = SCALARS[float].write(value)
+    if number != value:
+        raise ValueError(f"a float would round {value}; declare an int or a Decimal, or round it")
+    return number
+
+
+_BASIC: Dict[type, ValueType] = {**SCALARS, float: SCALARS[float]._replace(write=_exact_float)}
+
+
 def _converted(name: str, conversion: Conversion) -> TableValue:
     basic, read = SCALARS[conversion.basic].read, conversion.read
     return _scalar(name, lambda value: read(basic(value)), conversion.write)
 
 
+def _composed(shape: str, parts: Sequence[TableValue], kind: TableValue) -> TableValue:
+    return kind._replace(shape=shape, parts=tuple(parts),
+                         has_code=kind.has_code or any(part.has_code for part in parts))
+
+
 def _generic(name: str, parts: Sequence[TableValue], read: Convert, write: Convert) -> TableValue:
-    return TableValue(f"{name}[{', '.join(part.text for part in parts)}]",
-                      f"{name}[{', '.join(part.declaration for part in parts)}]", read, write, True)
+    return _composed(name, parts, TableValue(
+        f"{name}[{', '.join(part.text for part in parts)}]",
+        f"{name}[{', '.join(part.declaration for part in parts)}]", read, write, True))
 
 
 def _optional(item: TableValue) -> TableValue:
-    if item.text.startswith("optional["):
+    if item.shape == "optional":
         return item
     return _generic("optional", [item], lambda value: None if value is None else item.read(value),
                     lambda value: None if value is None else item.write(value)
-                    )._replace(is_mutable=item.is_mutable)
+                    )._replace(is_mutable=item.is_mutable, is_basic=item.is_basic)
 
 
 def _narrowed(kind: TableValue, name: str) -> TableValue:
@@ -121,13 +152,15 @@ def _narrowed(kind: TableValue, name: str) -> TableValue:
     return _scalar(name, convert, convert)
 
 
-def _enumeration(members: Sequence[Any]) -> TableValue:
+def _enumeration(members: Sequence[Any], takes_values: bool = False) -> TableValue:
     by_choice = {choice_of(each): each for each in members}
     kinds = set(map(type, by_choice))
     if kinds not in ({str}, {int}):
         raise TypeError("an Enum or a Literal needs members, either all strings or all integers")
     basic = SCALARS[kinds.pop()]
     choices = {member: choice for choice, member in by_choice.items()}
+    if takes_values:
+        choices.update({member.value: choice for choice, member in by_choice.items()})
     text = "enum[" + ", ".join(
         _literal(each) if isinstance(each, str) else str(each) for each in by_choice) + "]"
 
@@ -150,7 +183,8 @@ def _sequence(item: TableValue, make: Convert) -> TableValue:
                              + " with a maxlen" * hasattr(value, "maxlen"))
         return [item.write(each) for each in expect(value, list, abc.Sequence, abc.MappingView)]
 
-    return _generic("list", [item], lambda value: make(map(item.read, expect(value, list))), write)
+    kind = _generic("list", [item], lambda value: make(map(item.read, expect(value, list))), write)
+    return kind._replace(make=make, is_basic=item.is_basic and make is list)
 
 
 def _set(item: TableValue, make: Convert) -> TableValue:
@@ -162,23 +196,38 @@ def _set(item: TableValue, make: Convert) -> TableValue:
         return [item.write(each) for each in sorted(items, key=item.write_key)]
 
     is_key = item.write_key is not None and not item.text.startswith("{")
-    return _generic("set" if is_key else "list", [item],
+    kind = _generic("set" if is_key else "list", [item],
                     lambda value: make(map(item.read, expect(value, list))), write)
+    return kind._replace(shape="set")
+
+
+def unmerged(entries: List[Tuple[Any, Any]]) -> Dict[Any, Any]:
+    result = dict(entries)
+    if len(result) != len(entries):
+        raise ValueError("two keys of a map have the same value; keep one of them")
+    return result
 
 
 def _map(key: TableValue, item: TableValue, make: Convert) -> TableValue:
-    if key.write_key is None or key.elements or key.text.startswith("bytes"):
+    if key.write_key is None or key.parts or key.text.startswith("bytes"):
         raise TypeError(f"{key.text} cannot be the key of a dict: use a string, an integer, a "
                         "time, a UUID, a Decimal or an enumeration")
-    return _generic("map", [key, item],
-                    lambda value: make({key.read(k): item.read(v) for k, v in pairs(value)}),
-                    lambda value: {key.write(k): item.write(v)
-                                   for k, v in expect(value, dict, abc.Mapping).items()})
+
+    def read(value: Any) -> Any:
+        entries = value.items() if type(value) is dict else pairs(value)
+        return make(unmerged([(key.read(k), item.read(v)) for k, v in entries]))
+
+    def write(value: Any) -> Any:
+        entries = expect(value, dict, abc.Mapping).items()
+        return unmerged([(key.write(k), item.write(v)) for k, v in entries])
+
+    return _generic("map", [key, item], read, write)._replace(
+        is_basic=key.is_basic and item.is_basic and make is dict)
 
 
 def _with_elements(kind: TableValue, parts: Sequence[TableValue]) -> TableValue:
     """As a key, a tuple is an array. The bound of a scan may be shorter, or one bare element."""
-    writers = [part.write_key for part in parts if part.write_key and not part.elements]
+    writers = [part.write_key for part in parts if part.write_key and not part.parts]
 
     def write_key(value: Any) -> Any:
         values = value if isinstance(value, tuple) else (value,)
@@ -186,7 +235,7 @@ def _with_elements(kind: TableValue, parts: Sequence[TableValue]) -> TableValue:
             raise ValueError("too many elements")
         return [write(each) for write, each in zip(writers, values)]
 
-    return kind._replace(is_mutable=any(part.is_mutable for part in parts), elements=tuple(parts),
+    return kind._replace(is_mutable=any(part.is_mutable for part in parts),
                          write_key=write_key if parts and len(writers) == len(parts) else None)
 
 
@@ -202,11 +251,11 @@ def _tuple(parts: Sequence[TableValue]) -> TableValue:
         given = value if isinstance(value, list) else expect(value, tuple)[1::2]
         return tuple(part.read(each) for _, part, each in elements(given))
 
-    return _with_elements(TableValue(
+    return _with_elements(_composed("tuple", parts, TableValue(
         f"({', '.join(part.text for part in parts)})",
         f"({', '.join(part.declaration for part in parts)})", read,
         lambda value: {name: part.write(each)
-                       for name, part, each in elements(expect(value, tuple, list))}), parts)
+                       for name, part, each in elements(expect(value, tuple, list))})), parts)
 
 
 def _json_union(classes: Tuple[type, ...]) -> TableValue:
@@ -221,26 +270,51 @@ def _json_union(classes: Tuple[type, ...]) -> TableValue:
                    lambda value: json.write(check(value)))
 
 
-def _class(cls: type) -> Optional[TableValue]:
+def _write_time(value: Any) -> str:
+    if expect(value, datetime.time).tzinfo is not None and value.utcoffset() is None:
+        raise ValueError("a time can keep only a fixed offset; store its zone in another field")
+    return str(value)
+
+
+def _subclass(cls: type, basic: type, role: Role) -> TableValue:
+    """Reading calls the constructor, which must accept a stored value as it is."""
+    kind = _BASIC[basic]
+
+    def write(value: Any) -> Any:
+        written = kind.write(value)
+        if role is Role.ROW:
+            stored = pack(written)
+            copy = cls(kind.read(parse(stored)))
+            if pack(copy) != stored:
+                raise ValueError(f"{value!r} would be read back as {copy!r}")
+        return written
+
+    return _converted(kind.text, Conversion(cls, basic, cls, write))._replace(has_code=True)
+
+
+def _class(cls: type, role: Role, takes_enum_values: bool) -> Optional[TableValue]:
     """A class whose values are scalars."""
     for name, conversion in FORMATS.items():
         if cls is conversion.cls:
             return _converted(name, conversion)
     if cls in SCALARS:
-        return _scalar(SCALARS[cls].text, SCALARS[cls].read, SCALARS[cls].write)
+        kind = _BASIC[cls]
+        return _scalar(kind.text, kind.read, kind.write)._replace(is_basic=True)
     if issubclass(cls, enum.Flag):
         return _converted("int", Conversion(cls, int, cls, lambda value: expect(value, cls).value))
     if issubclass(cls, enum.Enum):
-        return _enumeration(list(cls))
+        return _enumeration(list(cls), takes_enum_values)
     if cls is bytearray:
         return _converted("bytes", Conversion(cls, bytes, cls, SCALARS[bytes].write))._replace(
             is_mutable=True)
-    if cls is datetime.time or cls.__module__.split(".")[0] in ("ipaddress", "pathlib"):
-        read = getattr(cls, "fromisoformat", cls)
-        return _converted("str", Conversion(cls, str, read, lambda value: str(expect(value, cls))))
-    for basic, kind in SCALARS.items():
+    if cls is datetime.time:
+        return _converted("str", Conversion(cls, str, datetime.time.fromisoformat, _write_time))
+    if cls.__module__.split(".")[0] in ("ipaddress", "pathlib") or (
+            cls.__module__.startswith("pydantic") and hasattr(cls, "unicode_string")):  # a URL
+        return _converted("str", Conversion(cls, str, cls, lambda value: str(expect(value, cls))))
+    for basic in SCALARS:
         if issubclass(cls, basic):
-            return _converted(kind.text, Conversion(cls, basic, cls, kind.write))
+            return _subclass(cls, basic, role)
     return None
 
 
@@ -255,53 +329,126 @@ class _Field(NamedTuple):
     kind: TableValue
     declaration: str
     may_be_absent: bool  # a key of a TypedDict, which is then nil
+    is_computed: bool
 
 
-def _record(cls: Any, fields: Dict[str, _Field], is_stored: bool) -> TableValue:
-    readers = [(name, name.encode(), field.kind.read) for name, field in fields.items()]
-    writers = [(name, field.kind.write) for name, field in fields.items()]
-    absent = [name for name, field in fields.items() if field.may_be_absent]
-    is_dict, is_tuple = issubclass(cls, dict), issubclass(cls, tuple)
-    checks_names = is_stored and not hasattr(cls, "__post_init__")  # which may derive attributes
+class _RecordConversion:
+    def __init__(self, record: Record, fields: Dict[str, _Field], role: Role) -> None:
+        self._record, self._fields, self._role = record, fields, role
+        self._name = record.cls.__name__
+        self._raw_names = [(name, name.encode(), each.is_computed) for name, each in fields.items()]
+        # A constructor may normalize what a caller sends. Other values have passed it before.
+        self._is_exact = role not in (Role.ARGUMENT, Role.SENT) or record.has_other_inputs
 
-    def read(value: Any) -> Any:
-        if is_tuple and isinstance(value, list):  # a key
-            return cls(*(convert(each) for (_, _, convert), each in zip(readers, value)))
-        # A client ignores the fields that a newer service has added.
-        given = {name: item for name, item in pairs(value) if type(name) is bytes}
-        values = {name: convert(given.get(raw)) for name, raw, convert in readers}
-        for name in absent:
-            if values[name] is None:
-                del values[name]
-        return cls(**values)
+    def read(self, value: Any) -> Any:
+        fields = self._fields
+        if isinstance(value, list) and len(value) == len(fields):
+            given = dict(zip(fields, value))
+        else:  # A client ignores the fields that a newer service has added.
+            named = {name: item for name, item in pairs(value) if type(name) is bytes}
+            given = {name: named.get(raw) for name, raw, is_computed in self._raw_names
+                     if raw in named or not is_computed}
+        values = {name: fields[name].kind.read(item) for name, item in given.items()
+                  if item is not None or not fields[name].may_be_absent}
+        if self._record.has_code and self._is_exact:
+            return self._build_exactly(values, given)
+        return self._record.build(values)
 
-    def write(value: Any) -> Any:
-        names = expect(value, dict) if is_dict else getattr(expect(value, cls), "__dict__", ())
-        if is_dict or (checks_names and len(names) > len(fields)):
-            for name in names.keys() - fields.keys():
-                if is_dict or not (name.startswith("_") or hasattr(cls, name)):
-                    raise ValueError(f"{cls.__name__} has no field '{name}', so it would be lost")
-        written = {}
-        for name, convert in writers:
+    def _build_exactly(self, values: Dict[str, Any], given: Dict[str, Any]) -> Any:
+        """The constructor validates, and derives attributes. Its changes to fields are undone."""
+        fields = self._fields
+        before = {name: fields[name].kind.write(item) for name, item in values.items()
+                  if fields[name].kind.is_mutable}
+
+        def is_kept(name: str) -> bool:
+            item, write = getattr(built, name), fields[name].kind.write
             try:
-                written[name] = convert(value.get(name) if is_dict else getattr(value, name))
+                if name in before:
+                    return repr(write(item)) == repr(before[name])  # == ignores the order of a map
+                return item is values[name] or bool(write(item) == write(values[name]))
+            except ValueError:
+                return False
+
+        try:
+            built = self._record.build(values)
+        except (KeyError, StopIteration) as error:  # would pass for a missing row
+            raise ValueError(f"{self._name} rejects its values: {error!r}") from error
+        if changed := [name for name in values if not is_kept(name)]:
+            built = self._record.with_values(
+                built, {name: fields[name].kind.read(given[name]) for name in changed})
+        for name in changed:
+            if not is_kept(name):
+                raise ValueError(f"{self._name}.{name} changes each time it is set, so it cannot "
+                                 "be read back")
+        return built
+
+    def write(self, value: Any) -> Any:
+        record = self._record
+        if issubclass(record.cls, dict):
+            for name in record.extras(expect(value, dict)):
+                raise ValueError(f"{self._name} has no field '{name}', so it would be lost")
+        else:
+            generic = getattr(record.cls, "__pydantic_generic_metadata__", {}).get("origin")
+            expect(value, generic or record.cls)
+        written = {}
+        for (name, field), item in zip(self._fields.items(), record.values(value)):
+            try:
+                written[name] = field.kind.write(item)
             except ValueError as error:
-                raise ValueError(f"{cls.__name__}.{name}: {error}") from None
+                raise ValueError(f"{self._name}.{name}: {error}") from None
         return written
 
-    kind = TableValue(
+    def send(self, value: Any) -> Any:
+        written = self.write(value)
+        for name in self._record.unset(value):
+            del written[name]
+        if self._record.is_model:
+            for name in self._record.extras(value):
+                if not name.startswith("_") and type(value) is self._record.cls:
+                    raise ValueError(f"{self._name} has no field '{name}', so it would be lost")
+        if self._record.has_code and not self._is_exact:
+            self._check_arrival(written)
+        return written
+
+    def _check_arrival(self, sent: Dict[str, Any]) -> None:
+        """The service builds an argument again, which must not apply a conversion twice."""
+        def rebuilt(written: Any) -> Any:
+            try:
+                return self.write(self.read(parse(pack(written))))
+            except Exception:  # the service reports that
+                return written
+
+        once = rebuilt(sent)
+        for name in sent:
+            if once[name] != sent[name]:
+                text = (f"the constructor of {self._name} changes '{name}' again in the service. "
+                        "Convert the value outside the constructor")
+                if rebuilt(sent)[name] == once[name] != rebuilt(once)[name]:
+                    raise ValueError(text)
+                warnings.warn(text, RuntimeWarning)  # it may only normalize, or note the time
+
+
+def _record(record: Record, fields: Dict[str, _Field], role: Role) -> TableValue:
+    conversion = _RecordConversion(record, fields, role)
+    parts = [each.kind for each in fields.values()]
+    kind = _composed("record", parts, TableValue(
         "{" + ", ".join(f"{name}: {field.kind.text}" for name, field in fields.items()) + "}",
-        "{" + ", ".join(field.declaration for field in fields.values()) + "}", read, write, True)
-    return _with_elements(kind, [each.kind for each in fields.values()]) if is_tuple else kind
+        "{" + ", ".join(field.declaration for field in fields.values()) + "}",
+        conversion.read, conversion.send if role is Role.SENT else conversion.write,
+        is_mutable=True, record=record, has_code=record.has_code))
+    return _with_elements(kind, parts) if issubclass(record.cls, tuple) else kind
 
 
 class _Reflection:
     """`outer` has the records and aliases that are being converted."""
 
-    def __init__(self, is_stored: bool, outer: Tuple[Any, ...] = ()) -> None:
-        self._is_stored, self._outer = is_stored, outer
+    def __init__(self, role: Role, outer: Tuple[Any, ...] = ()) -> None:
+        self._role, self._outer = role, outer
+        self._takes_enum_values = False
 
     def of(self, annotation: Any) -> TableValue:
+        if typing.get_origin(annotation) is None:
+            annotation = without_constraints(annotation)
         origin: Any = typing.get_origin(annotation) or annotation
         parts = typing.get_args(annotation)
         if origin is Annotated:
@@ -322,7 +469,8 @@ class _Reflection:
         if origin in _UNIONS or origin is typing.Literal:
             found = self._union(parts if origin in _UNIONS else [annotation])
         elif isinstance(origin, type):
-            found = self._container(origin, parts) or self._record(origin, parts) or _class(origin)
+            found = (self._container(origin, parts) or self._record(origin, parts)
+                     or _class(origin, self._role, self._takes_enum_values))
         if found is None:
             raise TypeError(f"{annotation!r} is not supported: use a dataclass, or another of the "
                             "types in docs/extend/table-reference.md")
@@ -332,7 +480,7 @@ class _Reflection:
         if named in self._outer:
             raise TypeError(f"{named.__name__} must not be recursive; use Any for JSON, or keep "
                             "a tree in a table, with keys for its links")
-        return _Reflection(self._is_stored, (*self._outer, named))
+        return _Reflection(self._role, (*self._outer, named))
 
     def _union(self, parts: Sequence[Any]) -> Optional[TableValue]:
         literals = [each for part in parts if typing.get_origin(part) is typing.Literal
@@ -364,47 +512,47 @@ class _Reflection:
         return None
 
     def _record(self, cls: Any, parts: Tuple[Any, ...]) -> Optional[TableValue]:
-        former: Dict[str, List[str]] = {}
-        if dataclasses.is_dataclass(cls):
-            defaults = {each.name: self._default(cls, each) for each in dataclasses.fields(cls)}
-            former = {each.name: each.metadata.get(FORMER_NAMES, [])
-                      for each in dataclasses.fields(cls)}
-        elif issubclass(cls, tuple) and hasattr(cls, "_fields"):
-            defaults = {name: cls._field_defaults.get(name, MISSING) for name in cls._fields}
-        elif issubclass(cls, dict) and hasattr(cls, "__total__"):
-            defaults = dict.fromkeys(cls.__annotations__, MISSING)
-        else:
+        record = record_of(cls)
+        if record is None:
             return None
-        inner, hints, fields = self._inside(cls), hints_of(cls, extras=True), {}
+        inner, fields = self._inside(cls), {}
+        inner._takes_enum_values = record.holds_enum_values
         arguments = dict(zip(getattr(cls, "__parameters__", ()), parts))
-        for name, default in defaults.items():
-            hint = _substituted(hints.get(name, Any), arguments)
+        for field in record.fields:
+            name, hint = field.name, _substituted(field.hint, arguments)
             kind = declared = inner.of(hint)
             # With postponed annotations, __optional_keys__ reflects only `total`.
             is_listed = name in getattr(cls, "__optional_keys__", ())
             if _qualifier(hint) == "NotRequired" or (is_listed and _qualifier(hint) != "Required"):
                 kind = _optional(kind)
-            names = " was ".join(map(checked_name, [name, *former.get(name, ())]))
-            fields[name] = _Field(kind, declare_field(names, hint, kind, default),
-                                  kind is not declared)
-        return _record(cls, fields, self._is_stored)
+            names = " was ".join(
+                map(checked_name, [name, *(field.former_names or former_names_in(hint))]))
+            default, is_computed = self._default(record, field, kind)
+            fields[name] = _Field(kind, declare_field(names, hint, kind, default, is_computed),
+                                  kind is not declared, is_computed)
+        return _record(record, fields, self._role)
 
-    def _default(self, cls: type, field: dataclasses.Field[Any]) -> Any:
-        """Existing rows can share one value of any factory. Callers can only share a constant."""
-        if not field.init:
-            raise TypeError(f"{cls.__name__} must not have fields with init=False")
-        factory: Any = field.default_factory
-        return factory() if self._is_stored and factory is not MISSING else default_of(field)
+    def _default(self, record: Record, field: Field, kind: TableValue) -> Tuple[Any, bool]:
+        """The value to declare, and whether the code supplies the field if a caller omits it."""
+        default = constant_default(field)
+        varies = default is MISSING and field.default_factory is not MISSING
+        if self._role is Role.ROW:
+            return shared_default(field, kind.write) if varies else default, varies
+        if self._role in (Role.KEY, Role.RESULT):
+            return default, False
+        # A model applies all its defaults itself, and so knows which fields were set.
+        is_computed = varies or (record.is_model and default is not MISSING)
+        return MISSING if self._role is Role.SENT else default, is_computed
 
 
-def table_value(annotation: Any, is_stored: bool = False) -> TableValue:
-    return _Reflection(is_stored).of(annotation)
+def table_value(annotation: Any, role: Role = Role.RESULT) -> TableValue:
+    return _Reflection(role).of(annotation)
 
 
 def table_key(annotation: Any) -> TableValue:
-    kind = table_value(annotation)
+    kind = table_value(annotation, Role.KEY)
     if kind.write_key is None:
         raise TypeError(f"{annotation!r} cannot be a table's key: use str, bytes, int, a time, a "
                         "UUID, a Decimal, an enumeration or a tuple of those")
-    text = _tuple(kind.elements).text if kind.elements else kind.text
+    text = _tuple(kind.parts).text if kind.parts else kind.text
     return kind._replace(text=text, declaration=text, write=kind.write_key)

@@ -8,7 +8,8 @@ from typing import TYPE_CHECKING, Any, Callable, Dict, Mapping, NamedTuple, Type
 
 from . import errors
 from ._table import Table
-from ._table_values import MISSING, TableValue, declare_doc, declare_field, table_value
+from ._table_records import MISSING
+from ._table_values import Role, TableValue, declare_doc, declare_field, table_value
 from ._typed_codec import encoder_of
 from ._typed_hints import hints_of, own_annotations
 from ._typed_values import NIL, ValueType, checked_name, describe_fields, type_of
@@ -85,9 +86,11 @@ class Method:
                             "arguments": arguments, "result": result.description}
 
     def _declare(self, name: str, hints: Dict[str, Any], has_result: bool) -> None:
-        kinds = {each: table_value(hints[each]) for each in self.parameters.parameters}
+        kinds = {each: table_value(hints[each], Role.ARGUMENT)
+                 for each in self.parameters.parameters}
         self._take_arguments(name, kinds)
-        result = table_value(hints["return"]) if has_result else None
+        self.writers = [table_value(hints[each], Role.SENT).write for each in kinds]
+        result = table_value(hints["return"], Role.RESULT) if has_result else None
         self.result = result or NIL
         arguments = ", ".join(
             declare_field(checked_name(each.name), hints[each.name], kinds[each.name],

@@ -118,9 +118,11 @@ def _float(value: Any) -> float:
 
 
 def _read_string(value: Any) -> str:
-    if type(value) is not bytes:
+    if type(value) is bytes:
+        return value.decode()
+    if type(value) is not str:  # as in the rows of a table
         raise ValueError("expected a string")
-    return value.decode()
+    return value
 
 
 def _only(*kinds: type) -> Callable[[Any], Any]:

@@ -1,0 +1,120 @@
+"""Finds out whether a command has changed a row, and whether storing the row would lose anything.
+
+A snapshot holds the objects in a row, which are compared by identity. That needs no encoding, and
+tells 1 from True and Decimal("1.5") from Decimal("1.50")."""
+from __future__ import annotations
+
+from collections import abc, deque
+from itertools import chain, cycle
+from operator import is_
+from typing import Any, Callable, Dict, Iterator, List, NamedTuple, Sequence, Tuple
+
+from ._table_codec import generate, listed, variables
+from ._table_records import MISSING, slots_of
+from ._table_values import TableValue
+from ._typed_codec import pack_written, parse_trusted
+
+# By the id() of a record: that record, and its extra attributes as they were when it was read.
+Derived = Dict[int, Tuple[Any, Dict[str, Any]]]
+CONTAINERS = (list, dict, set, deque, bytearray)
+
+
+def _contents(kind: TableValue, value: Any) -> Sequence[Any]:
+    if kind.record is not None:
+        return kind.record.values(value)
+    if isinstance(value, bytearray):
+        return bytes(value)
+    return tuple(chain.from_iterable(value.items()) if isinstance(value, abc.Mapping) else value)
+
+
+def _containers(kind: TableValue, value: Any) -> Iterator[Tuple[TableValue, Any, Sequence[Any]]]:
+    """The records and collections in a valid value, each with its type and contents."""
+    kind = kind.parts[0] if kind.shape == "optional" else kind
+    if value is None or not (kind.shape or isinstance(value, (dict, list, tuple, bytearray))):
+        return
+    contents = _contents(kind, value)
+    yield kind, value, contents
+    parts = [kind] if kind.text == "json" else kind.parts
+    if any(part.is_mutable or part.has_code for part in parts):
+        for part, item in zip(cycle(parts), contents):
+            if part.is_mutable or part.has_code:
+                yield from _containers(part, item)
+
+
+def _is_equal(a: Any, b: Any) -> bool:
+    try:
+        return a is b or bool(a == b)
+    except (ValueError, TypeError, RecursionError):  # an array of numpy, or a cycle
+        return False
+
+
+class Watcher(NamedTuple):
+    snapshot: Callable[[Any, Derived], Any]
+    is_unchanged: Callable[[Any, Any], bool]  # takes a row and its snapshot
+    needs_check: Callable[[Any], bool]  # False: check_row() would find nothing
+
+
+def watcher_of(kind: TableValue) -> Watcher:
+    record = kind.record
+    if (record is None or kind.has_code or issubclass(record.cls, dict)
+            or any(part.is_mutable for part in kind.parts)
+            or not set(slots_of(record.cls)) <= set(record.names)):
+        has_records = "{" in kind.text
+        return Watcher(lambda row, derived: _snapshot(kind, row, derived), _is_unchanged,
+                       lambda row: has_records)
+    fields = [f"row.{name}" for name in record.names]
+    is_plain = "type(row) is cls"
+    if record.cls.__dictoffset__:
+        is_plain += f" and len(row.__dict__) == {len({*record.names} - {*slots_of(record.cls)})}"
+    is_same = " and ".join([*(f"{field} is v{i}" for i, field in enumerate(fields)), is_plain])
+    scope = {"cls": record.cls}
+    return Watcher(generate("row, derived", [f"return {listed(fields)}"], scope),
+                   generate("row, old", [f"{variables(kind)} = old", f"return {is_same}"], scope),
+                   generate("row", [f"return not ({is_plain})"], scope))
+
+
+def _snapshot(row_kind: TableValue, row: Any, derived: Derived) -> List[Any]:
+    snapshot = []
+    for kind, value, contents in _containers(row_kind, row):
+        extras = kind.record and kind.record.extras(value)
+        if extras:
+            extras = {name: item.copy() if isinstance(item, CONTAINERS) else item
+                      for name, item in extras.items()}
+            derived[id(value)] = (value, extras)
+        snapshot.append((kind, value, contents, extras))
+    return snapshot
+
+
+def _is_unchanged(_row: Any, snapshot: List[Any]) -> bool:
+    for kind, value, old, extras in snapshot:
+        new = _contents(kind, value)
+        if len(new) != len(old) or not all(map(is_, new, old)):
+            return False
+        if kind.record and not _is_equal(kind.record.extras(value), extras):
+            return False
+    return True
+
+
+def check_row(row_kind: TableValue, row: Any, derived: Derived) -> Iterator[str]:
+    """Raises ValueError if the row could not be read back as it is. Yields a warning where what
+    would be lost may be only a cache. Requires: the row can be encoded."""
+    for kind, value, _ in _containers(row_kind, row):
+        record = kind.record
+        if record is None or isinstance(value, dict):
+            continue
+        owner, extras = record.cls.__name__, record.extras(value)
+        if type(value).__name__ != owner and not owner.startswith(type(value).__name__ + "["):
+            yield f"a {type(value).__name__} is stored as a {owner}, and loses its class"
+        if not (record.has_code or extras):
+            continue
+        copy = kind.read(parse_trusted(pack_written(kind.write(value))))
+        as_read = derived.get(id(value), (None, {}))[1]
+        rebuilt = record.extras(copy)
+        for name, item in extras.items():
+            if (_is_equal(item, getattr(copy, name, MISSING))
+                    or _is_equal(item, as_read.get(name, MISSING))):
+                continue
+            # The constructor of a new record may have derived it from a field's earlier value.
+            if not (name.startswith("_") or (name in rebuilt and name not in as_read)):
+                raise ValueError(f"{owner} has no field '{name}', so it would be lost")
+            yield f"{owner}.{name} is not a field, so its value is not stored. Declare it as one"

@@ -29,6 +29,7 @@ full_packages=(
   python3-yaml python3-jsonschema curl openssl  # the gateway's description, its page and TLS
   librust-serde-dev librust-serde-derive-dev  # the feature "serde" of the Rust binding
   python3-sqlalchemy python3-alembic python3-django python3-pytest  # run on the SQL driver
+  python3-pydantic  # its models as rows of a table
   maven junit4 libsurefire-java  # the Java project of raftcs new, built offline
   libmaven-compiler-plugin-java libmaven-resources-plugin-java libmaven-jar-plugin-java
 )

@@ -255,6 +255,13 @@ class Records(RowTest):
                              namespace={'size': functools.cached_property(lambda row: row.cents)})
         Rig(cls).fill(cls('ann')).do('t[0].cents = t[0].size + 1')
 
+    def test_a_field_that_the_constructor_would_derive_again_warns(self):
+        cls = make_dataclass('Taxed', [('tax', int, 0)], bases=(Job,), namespace={
+            '__post_init__': lambda row: setattr(row, 'tax', row.cents // 10)})
+        rig = Rig(cls).fill(cls('ann', 10))
+        with self.warns('Taxed.tax is stored and read as it is'):
+            rig.do('t[0].cents = 50')
+
     def test_a_subclass_is_not_cut_silently(self):
         class Slotted(Job):
             __slots__ = ('token',)

@@ -10,7 +10,7 @@ from operator import is_
 from typing import Any, Callable, Dict, Iterator, List, NamedTuple, Sequence, Tuple
 
 from ._table_codec import generate, listed, variables
-from ._table_records import MISSING, slots_of
+from ._table_records import MISSING, Record, slots_of
 from ._table_values import TableValue
 from ._typed_codec import pack_written, parse_trusted
 
@@ -95,6 +95,24 @@ def _is_unchanged(_row: Any, snapshot: List[Any]) -> bool:
     return True
 
 
+def _stale_fields(record: Record, copy: Any) -> List[str]:
+    """The fields that the constructor would derive or normalize differently. One that changes
+    each time, such as a hash, was converted on purpose. May change `copy`."""
+    def rebuilt(values: List[Any]) -> List[Any]:
+        return record.values(record.build(dict(zip(record.names, values))))
+
+    if not record.has_code or record.has_other_inputs:
+        return []
+    stored = record.values(copy)
+    try:
+        once = rebuilt(stored)
+        changed = [i for i, item in enumerate(stored) if not _is_equal(item, once[i])]
+        twice = rebuilt(once) if changed else once
+    except Exception:  # it need not accept its own results
+        return []
+    return [record.names[i] for i in changed if _is_equal(once[i], twice[i])]
+
+
 def check_row(row_kind: TableValue, row: Any, derived: Derived) -> Iterator[str]:
     """Raises ValueError if the row could not be read back as it is. Yields a warning where what
     would be lost may be only a cache. Requires: the row can be encoded."""
@@ -118,3 +136,6 @@ def check_row(row_kind: TableValue, row: Any, derived: Derived) -> Iterator[str]
             if not (name.startswith("_") or (name in rebuilt and name not in as_read)):
                 raise ValueError(f"{owner} has no field '{name}', so it would be lost")
             yield f"{owner}.{name} is not a field, so its value is not stored. Declare it as one"
+        for name in _stale_fields(record, copy):
+            yield (f"{owner}.{name} is stored and read as it is, although the constructor would "
+                   "change it. Assign it yourself, or make it a property")

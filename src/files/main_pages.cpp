@@ -224,7 +224,11 @@ Status MainPages::sync(const Layer& layer) {
 // meta is written last, because it asserts that all other files are durable.
 Status MainPages::merge(const Layer& layer, const std::vector<std::string>& names,
                         const Wrote& wrote, const BadPage& bad_page) {
-  for (uint32_t number = 0; number < layer.parts(); ++number) {
+  // A failed attempt may have replaced meta. A restart then ignores the layer, so the pages must
+  // not be written again: a power cut could tear them. A layer with its parent's label is always
+  // loaded, and may be written twice.
+  const bool has_pages = label_ != layer.parent;
+  for (uint32_t number = 0; !has_pages && number < layer.parts(); ++number) {
     const Layer::Part* part = layer.part(number);
     if (part == nullptr) continue;
     while (number >= files_.size()) {
@@ -241,6 +245,7 @@ Status MainPages::merge(const Layer& layer, const std::vector<std::string>& name
   }
   if (RCS_MUTANT("PS-16-order")) RCS_TRY(write_meta(layer.label, layer.sum, &layer));
   RCS_TRY(sync(layer));
+  label_ = layer.label;
   if (!RCS_MUTANT("PS-16-order")) RCS_TRY(write_meta(layer.label, layer.sum, &layer));
   for (uint32_t number = 0; number < layer.parts(); ++number) {
     const Layer::Part* part = layer.part(number);

@@ -117,6 +117,26 @@ TEST_F(StoreRecovery, AMergeSkipsACorruptPageThatWasOverwritten) {
   EXPECT_TRUE(is_readable());
 }
 
+// Once meta may have been replaced, the layer no longer covers pages that a power cut tears.
+TEST_F(StoreRecovery, ARepeatedMergeSurvivesAPowerCut) {
+  write(0, 8, 'a');
+  ASSERT_EQ(checkpoint(1, 0), RAFTCS_OK);
+  disk_.fail_nth(sim::Call::sync_directory, 2);  // the one after meta is renamed
+  ASSERT_EQ(store_->merge({1}).code(), RAFTCS_ERR_IO);
+  ASSERT_TRUE(disk_.sync_directory(where_.directory).is_ok());  // as the log does at any time
+  disk_.before_sync([this](const std::string& path) {
+    const auto copy = disk_.clone();
+    copy->crash(std::vector<sim::Fate>(copy->pending_count(), sim::Fate::garbage));
+    const auto store = Store::open_to_read(*copy, where_, {1});
+    ASSERT_TRUE(store) << path << ": " << store.status().text();
+    std::string all(8 * kPageBytes, 0);
+    EXPECT_TRUE((*store)->read(0, 0, all.data(), all.size())) << path;
+  });
+  EXPECT_TRUE(store_->merge({1}).is_ok());
+  EXPECT_EQ(layers(), 0);
+  EXPECT_TRUE(is_readable());
+}
+
 TEST_F(StoreRecovery, AViewReportsACorruptPageButNoTransientError) {
   write(0, 8, 'a');
   ASSERT_EQ(checkpoint(1, 0), RAFTCS_OK);

@@ -31,6 +31,10 @@ std::optional<Cluster::Answer> Cluster::note_answers(const SimNode& n, const Byt
   for (const raft::Message& m : messages) {
     const auto* ack = std::get_if<raft::AppendResponse>(&m.body);
     if (ack == nullptr) continue;
+    // A leader cannot tell a delayed reply of a lost disk from a sign of life (seed 102331).
+    SimNode& sender = node(m.from);
+    if (sender.wiped && (!sender.up || sender.incarnation != envelope.incarnation))
+      sender.lost_at = now_;
     const auto sent = rounds_.find({n.id.value, m.term.value, ack->round});
     if (sent == rounds_.end()) continue;
     Mono& heard = heard_[{n.id, m.from, envelope.incarnation}];

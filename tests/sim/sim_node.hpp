@@ -66,7 +66,7 @@ struct SimNode : test::NodeProcess {
   bool in_doubt = false;      // its state machine failed in the middle of something
   Mono no_snapshot_until;     // global; its state machine failed in one
   bool wiped = false;         // out of the cluster for good
-  Mono lost_at;               // global; when its disk was lost last, or a part of it
+  Mono lost_at;               // global; its last data loss, or a later reply from before that
   Index lost_to;              // its disk held entries up to here when it was lost or damaged
   bool rotten = false;        // its data was damaged: as wiped, until it is a voter again
   bool is_cut = false;        // its log file has lost its end, and it was not opened since

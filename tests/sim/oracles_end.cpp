@@ -64,15 +64,22 @@ void Cluster::final_checks() {
 
 // X11: what a session asks for takes effect in the order of asking, over reconnections and
 // resumed tokens, and across services. (One that two processes hold may differ.)
+// The order also holds across a client's successive sessions, except that a command with an unknown
+// outcome may still run in the session that the client has left (seed 102811).
 void Cluster::check_program_order() {
-  std::map<uint32_t, uint64_t> last;
-  for (const LedgerOp& op : model_.order()) {
+  std::set<std::pair<uint32_t, uint64_t>> unknown;
+  for (const OpRecord& r : records_)
+    if (r.outcome == RAFTCS_OUTCOME_UNKNOWN) unknown.emplace(r.op.who, r.op.what);
+  std::map<uint32_t, std::map<SessionNum, uint64_t>> last;
+  for (const auto& [session, op] : model_.order()) {
     if (op.who >= kHostileWho || named_again_.contains({op.who, op.what})) continue;
-    auto [it, fresh] = last.emplace(op.who, op.what);
-    if (!fresh && op.what <= it->second)
+    for (const auto& [other, what] : last[op.who]) {
+      if (op.what > what) continue;
+      if (op.what < what && session < other && unknown.contains({op.who, op.what})) continue;
       fail("session " + std::to_string(op.who) + " was served out of order: operation " +
-           std::to_string(op.what) + " after " + std::to_string(it->second));
-    it->second = op.what;
+           std::to_string(op.what) + " after " + std::to_string(what));
+    }
+    last[op.who][session] = op.what;
   }
 }
 

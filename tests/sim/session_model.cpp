@@ -382,7 +382,7 @@ void SessionModel::run_spare(Service& spare, const rsm::Command& op, rsm::Reply*
   reply->data = spare_data(spare.name, ++spare.commands);
   if (const auto command = decode_command(op.payload.data(), op.payload.size())) {
     spare_ops_.insert({command->op.who, command->op.what});
-    order_.push_back(command->op);
+    order_.emplace_back(op.session, command->op);
   }
 }
 
@@ -405,7 +405,7 @@ void SessionModel::give_to_spare(Service& spare, const rsm::Command& op, rsm::Re
   spare.open.back().names.push_back(spare.name);
   if (const auto command = decode_command(op.payload.data(), op.payload.size())) {
     given_[{command->op.who, command->op.what}] = {op.service, index_, op.session, op.id};
-    order_.push_back(command->op);
+    order_.emplace_back(op.session, command->op);
   }
   reply->kind = kNoReplyYet;
 }
@@ -516,7 +516,7 @@ void SessionModel::run_ledger(Session& s, const rsm::Command& op, rsm::Reply* re
   }
   const auto& [line, load] = *command;
   ledger_.push_back(line);
-  order_.push_back(line);
+  order_.emplace_back(op.session, line);
   const uint64_t position = ledger_.size();
   if (load.reply > limits_.reply_bytes_max) ++kinds_["a reply was too large"];
   reply->app_code = app_code_of(line, version_);

@@ -77,7 +77,7 @@ class SessionModel {
   // The name of a service apart, and the entry that it has to answer next.
   std::optional<std::pair<std::string, Index>> next_open(ServiceNum num) const;
   // The commands of all services, in the order in which they took effect.
-  const std::vector<LedgerOp>& order() const { return order_; }
+  const std::vector<std::pair<SessionNum, LedgerOp>>& order() const { return order_; }
   // False if the reply cache refused a command at a feature level that lets others overtake it.
   bool promises_order() const { return promises_order_; }
 
@@ -159,7 +159,7 @@ class SessionModel {
   std::set<Uuid> ended_;
   std::map<SessionNum, Index> ended_at_;
   TransactionObserver* observer_ = nullptr;
-  std::vector<LedgerOp> order_;
+  std::vector<std::pair<SessionNum, LedgerOp>> order_;
   bool promises_order_ = true;
   struct Service {
     std::string name;  // empty: it was dropped

@@ -30,7 +30,8 @@ void SessionModel::on(const rsm::Transaction& op) {
   if (!is_next) ++kinds_["a transaction had read writes that were discarded"];
   expected_.back().transactions.push_back(fate);
   if (is_applied) {
-    if (const std::optional<LedgerOp> ran = observer_->applied(op, term_)) order_.push_back(*ran);
+    if (const std::optional<LedgerOp> ran = observer_->applied(op, term_))
+      order_.emplace_back(op.command.session, *ran);
   } else if (is_next) {
     observer_->rejected(op, term_);
   }

@@ -312,7 +312,11 @@ bool Cluster::is_undisturbed() {
     if (n->wiped || n->stopping || n->paused_until > now_) return false;
   for (auto& n : nodes_)  // whose slow write ends now hands leadership over (seed 7402173)
     if (n->slow_until + kNsPerSecond > now_) return false;
-  return serving_leader() != nullptr;
+  const SimNode* leader = serving_leader();
+  if (leader == nullptr) return false;
+  // A leader whose decoupled service still hangs transfers leadership (seed 107037).
+  return std::ranges::none_of(leader->aparts,
+                              [this](const auto& each) { return each.second.slow_until > now_; });
 }
 
 // L1, L7, L9: with nothing to do the leader stays, terms stand still, and what is said is

@@ -4,6 +4,7 @@
 // Each bound depends on the number of competitors, and is far below the time of their queues.
 #include <algorithm>
 
+#include "server/core/node_state.hpp"
 #include "sim/sim_world.hpp"
 
 namespace raftcs::sim {
@@ -14,6 +15,7 @@ class TablePressure {
       : cluster_(cluster), world_(cluster.tables_.world()), service_(std::move(service)) {}
 
   void run() {
+    if (cluster_.p_.disk_full) pass(std::max<DurationNs>(0, space_known_at() - cluster_.now_));
     quick_ = connect(1, kQuickTimeoutMs);
     switch (static_cast<Pressure>(cluster_.p_.pressure)) {
       case Pressure::none:
@@ -149,6 +151,13 @@ class TablePressure {
   // appends and for a group commit.
   DurationNs round_trip_ns() const {
     return 20 * cluster_.p_.delay_mean_ns + 12 * cluster_.p_.disk_mean_ns + 250 * kNsPerMs;
+  }
+
+  // A member notices free space at its next poll, and the leader refuses commands until the last
+  // report of a full disk has expired. Both may have the slowest of clocks.
+  Mono space_known_at() const {
+    const DurationNs expiry_ns = server::kReportIntervalNs + server::kReportLifetimeNs;
+    return cluster_.awake_at_ + expiry_ns * 10 / 9 + round_trip_ns();
   }
 
   // Each competitor may finish one call and have one more turn.

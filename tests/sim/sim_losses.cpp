@@ -187,7 +187,7 @@ void Cluster::wipe(SimNode& n) {
   }
   hit("a disk was wiped");
   lose_disk(n);
-  if (p_.witness != 0 && p_.nodes == 5 && faults_.chance(0.5)) lose_another();
+  if (p_.witness != 0 && p_.nodes == 5 && faults_.chance(0.8)) lose_another();
   if (n.rotten) readmit(n);
 }
 

@@ -335,7 +335,7 @@ void draw_witness(Profile* p, bool calm) {
   if ((p->nodes != 3 && p->nodes != 5) || !r.chance(0.4)) return;
   p->witness = static_cast<uint32_t>(r.between(1, p->nodes));
   p->live_rot = p->early_wipe = false;
-  if (!calm && !p->churn && !p->bit_rot) p->wipes = r.chance(0.5);
+  if (!calm && !p->churn && !p->bit_rot) p->wipes = r.chance(p->nodes == 5 ? 0.8 : 0.5);
 }
 
 // From none to longer than a heartbeat takes to come.

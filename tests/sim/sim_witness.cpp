@@ -79,8 +79,11 @@ bool Cluster::loses_in_the_end() {
 
 // Loses a second disk at the same moment as the first: two of five are a minority.
 void Cluster::lose_another() {
-  SimNode& n = any_node();
-  if (!n.up || n.wiped || n.broken) return;
+  std::vector<SimNode*> intact;
+  for (const auto& each : nodes_)
+    if (each->up && !each->wiped && !each->broken) intact.push_back(each.get());
+  if (intact.empty()) return;
+  SimNode& n = *intact[faults_.below(intact.size())];
   hit("two disks were lost at once");
   lose_disk(n);
   if (n.rotten) readmit(n);

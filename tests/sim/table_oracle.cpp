@@ -5,11 +5,22 @@
 #include <utility>
 
 #include "store/layout.hpp"
+#include "tables/tasks.hpp"
 
 namespace raftcs::sim {
 namespace {
 
 constexpr uint64_t kRerunsPerSetback = 16;
+
+bool abandons_hook(const rsm::Transaction& op) {
+  const std::string tasks = store::key_in(store::Space::tasks);
+  bool found = false;
+  store::for_each_write(op.writes, [&](std::string_view key, std::optional<std::string_view> row) {
+    found = found || (row && key.starts_with(tasks) && tables::is_abandoned(*row));
+    return true;
+  });
+  return found;
+}
 
 }  // namespace
 
@@ -27,6 +38,8 @@ std::optional<LedgerOp> TableOracle::applied(const rsm::Transaction& op, Term te
   if (run == nullptr && op.command.session && !has_failed)
     fail_("a table command has a reply that no method gave");
   if (run == nullptr || run->was_lost()) return std::nullopt;
+  // Abandoning a start hook repeats the reason of its last failure, which names that run.
+  if (run->ending == Ending::throws && is_committed(*run) && abandons_hook(op)) return std::nullopt;
   if (!committed_.insert(run->number).second) fail_("one run of a method was applied twice");
   if (run->service != op.service || run->read != service.states.rbegin()->second)  // T1
     fail_("transaction " + std::to_string(op.number) + " did not read the state before it");

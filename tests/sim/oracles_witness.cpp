@@ -15,6 +15,14 @@ namespace {
 
 constexpr double kPromisesHeld = 0.02;  // the fraction of the leader's claims that is checked
 
+// A readmitted member votes as soon as its log names its new disk, even if the entry that promotes
+// it has not arrived yet (EL-17).
+bool votes_again(const SimNode& n, const SimNode& leader) {
+  const raft::Member* member = raft::find_member(leader.node->raft().membership(), n.id);
+  return n.up && n.node->raft().disk_is_named() && member != nullptr &&
+         member->role == raft::MemberRole::voter && member->incarnation == n.incarnation;
+}
+
 }  // namespace
 
 // Returns the last position of the log on a disk, by which candidates are compared.
@@ -68,7 +76,7 @@ void Cluster::check_leads_with_confirmed(const SimNode& n, const raft::NodeStatu
 // voters, some node must be electable, and every electable node must have all committed entries.
 void Cluster::check_promise(const SimNode& n) {
   for (const auto& lost : nodes_)
-    if (lost->wiped && now_ > lost->lost_at + 2 * election_max())
+    if (lost->wiped && !votes_again(*lost, n) && now_ > lost->lost_at + 2 * election_max())
       return fail("leader " + to_string(n.id) + " says that a minority may fail, and node " +
                   to_string(lost->id) + " is lost already");
   // A claim that comes too early is wrong only at first, so a new one is always checked.

@@ -86,7 +86,9 @@ bool Cluster::may_lose(const SimNode& n, bool everything) const {
 // Corrupts or removes files on one node after another, until the fault phase ends.
 void Cluster::lose_files() {
   if (!faulty_ || !report_.ok || losses_ >= kLossesMax) return;
-  SimNode& n = *nodes_[faults_.below(p_.nodes)];
+  // Few seeds corrupt a cluster with a witness, so half of them begin with the witness.
+  const bool picks_witness = p_.witness != 0 && losses_ == 0 && p_.seed % 2 == 1;
+  SimNode& n = *nodes_[picks_witness ? p_.witness - 1 : faults_.below(p_.nodes)];
   // A repaired member counts as a voter once the new configuration is written, but that
   // configuration can be lost until it is committed (seed 92000322).
   const bool waits = losses_ > 0 && n.up && !n.node->raft_status().membership_settled;

@@ -323,7 +323,7 @@ void draw_message_sizes(Profile* p) {
 // Likewise. Of three, so that two are a majority without the one that has everything.
 void draw_early_wipe(Profile* p) {
   Prng r(p->seed * 2857 + 3);
-  p->early_wipe = p->wipes && p->nodes == 3 && r.chance(0.5);
+  p->early_wipe = p->wipes && p->nodes == 3 && r.chance(0.75);
   p->readmits = p->wipes && r.chance(0.5);
 }
 

@@ -95,7 +95,7 @@ void Cluster::lose_another() {
 // missing. (A paused node may still receive them all from its connections.)
 bool Cluster::loses_the_only_copies() {
   const SimNode* lead = leading_node();
-  if (p_.witness == 0 || p_.churn || lead == nullptr || !faults_.chance(0.3)) return false;
+  if (p_.witness == 0 || p_.churn || lead == nullptr || !faults_.chance(0.6)) return false;
   const Index last = model_.applied();
   std::vector<SimNode*> holders;
   size_t others = 0;

@@ -5,6 +5,7 @@ import unittest
 from platform_case import WORK, PlatformCase, run
 
 MEMBERS = ','.join(f'{i}=127.0.0.1:710{i}/127.0.0.1:700{i}' for i in (1, 2, 3))
+PATIENT = 'raft.election_timeout_ms=5000'  # qemu may take seconds to translate new code
 # Around the word size and the three stripes of the hardware CRC32C.
 VALUES = {f'key{size}': ('0123456789abc' * size)[:size] for size in (1, 9, 767, 769, 70_001)}
 
@@ -24,7 +25,7 @@ class MixedCluster(PlatformCase):
                        '--plugins', build / 'plugins-out']
         return self.start(*command, f'--id={node}', f'--data={self.folder}/{node}',
                           f'--client-listen=127.0.0.1:700{node}', f'--cluster={MEMBERS}',
-                          f'--peer-listen=127.0.0.1:710{node}')
+                          f'--peer-listen=127.0.0.1:710{node}', '--set', PATIENT)
 
     def test_replication_and_storage(self) -> None:
         run('install', '-Dt', self.folder / 'plugins', WORK / 'prefix/lib/raftcs/plugins/kv.so')

@@ -110,7 +110,7 @@ class Tables(unittest.TestCase):
             self.assertIn(text, done.stderr)
         done = self.cluster.cli('table', 'import', 'shop', 'samples', stdin=(
             f'{{"key":1,"row":{SAMPLE}}}\n{{"key":2,"row":{SAMPLE.replace("02-29", "02-30")}}}'))
-        self.assertIn("line 2: row: field 'day': expected date", done.stderr)
+        self.assertIn("line 2: a row of table 'samples': field 'day': expected date", done.stderr)
         self.assertEqual(self.sizes(), {'samples': 0, 'accounts': 0, 'counts': 1})
 
     def test_a_resumed_import_writes_no_row_twice(self):

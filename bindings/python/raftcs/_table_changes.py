@@ -101,7 +101,8 @@ def _stale_fields(record: Record, copy: Any) -> List[str]:
     def rebuilt(values: List[Any]) -> List[Any]:
         return record.values(record.build(dict(zip(record.names, values))))
 
-    if not record.has_code or record.has_other_inputs:
+    # A dataclass of pydantic 1 resets a field that has an alias.
+    if not record.has_code or record.has_other_inputs or hasattr(record.cls, "__pydantic_model__"):
         return []
     stored = record.values(copy)
     try:

@@ -49,10 +49,10 @@ void Node::Impl::watch_pace(Leader& lead) {
 
 // Returns the position to send to the witness, or 0. It gets no uncommitted position until a
 // configuration lists its incarnation: a disk swap would lose the acknowledgement unnoticed
-// (MB-08).
+// (MB-08). Nor does a removed witness, whose acknowledgement would not commit the position.
 Index Node::Impl::position_to_tell(const Leader& lead, const Progress& witness) const {
   const bool is_bound = options_.incarnation.is_zero() || !witness.incarnation.is_zero();
-  if (is_bound && (lead.pace.lost || RCS_MUTANT("WT-01"))) {
+  if (is_bound && voters_.contains(witness.id) && (lead.pace.lost || RCS_MUTANT("WT-01"))) {
     const Index agreed = agreed_with_witness(lead, log_.last());
     const Index here = RCS_MUTANT("WT-02") ? agreed : std::min(agreed, durable_);
     if (here > commit_ && here >= lead.first_own) return here;

@@ -175,6 +175,36 @@ TEST_F(WitnessTest, MB_08_VoterChangesWaitUntilTheWitnessIncarnationIsRecorded) 
   EXPECT_EQ(propose(), Refusal::none);
 }
 
+TEST_F(WitnessTest, WT_01_AReplacedWitnessGetsNoUncommittedPosition) {
+  lead_with_both();
+  const auto change_to = [this](const Membership& members) {
+    ASSERT_EQ(node_->propose_membership(members, now_, nullptr, nullptr), Refusal::none);
+    flush();
+    persist();
+    get(2, 2, ack(status().last.value));
+  };
+  Membership members = two_and_a_witness();
+  Member successor = members.members.back();
+  successor.id = NodeId(4);
+  members.members.pop_back();
+  change_to(members);
+  members.members.push_back(successor);
+  change_to(members);
+  write();
+  persist();
+  Index told_removed, told_successor;
+  for (const Mono end = now_ + 3 * kSecond; now_ < end;) {
+    now_ = now_ + options_.heartbeat_ns;
+    node_->tick(now_);
+    for (const Outgoing& o : flush().messages)
+      if (const auto* chunk = std::get_if<SnapshotChunk>(&o.message.body))
+        (o.message.to == successor.id ? told_successor : told_removed) = chunk->meta.index;
+    get(4, 2, ack(0));
+  }
+  EXPECT_EQ(told_successor, Index(5));
+  EXPECT_EQ(told_removed, Index(4));
+}
+
 TEST_F(WitnessTest, LT_03_LeadershipIsNotHandedToIt) {
   lead_with_both();
   EXPECT_EQ(node_->transfer_leadership(NodeId(3), now_), Refusal::invalid);

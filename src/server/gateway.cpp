@@ -149,19 +149,19 @@ void Gateway::on(Connection& c, wire::Request&& m, Mono now) {
   if (s == nullptr) return;
   sessions_.liveness.heard(*s, now);
   const auto name = take_name(c, &m.service);
+  const auto deny = [&](const Status& why) {
+    clients_.send(c, wire::RequestError{m.channel, m.id, why.code(), 0, why.text()});
+    s->order.refused(m.id);  // if the refusal is lost, a resent command may find new permissions
+  };
   if (tables::is_tool_call(m.payload.view())) {
     const Status why = authorize_call(node_, c.key, config::Role::write, m.service, m.payload);
-    if (!why.is_ok())
-      return clients_.send(c, wire::RequestError{m.channel, m.id, why.code(), 0, why.text()});
+    if (!why.is_ok()) return deny(why);
   } else if (!node_.access.has(c.key, config::Role::write, m.service)) {
     // Idempotency keys outlive the session and are limited, so a reader may store none.
     const bool may_subscribe = !name && node_.access.has(c.key, config::Role::read, m.service);
     const auto subscribes = may_subscribe ? sessions_.requests.is_subscription(c, *s, m) : false;
     if (!subscribes.has_value()) return;
-    if (!*subscribes) {
-      const Status why = node_.access.to_use(c.key, config::Role::write, m.service);
-      return clients_.send(c, wire::RequestError{m.channel, m.id, why.code(), 0, why.text()});
-    }
+    if (!*subscribes) return deny(node_.access.to_use(c.key, config::Role::write, m.service));
   }
   sessions_.requests.command(c, *s, m, name, now);
 }

@@ -93,7 +93,7 @@ void Requests::command(Connection& c, Session& s, const wire::Request& m,
                        const std::shared_ptr<const rsm::CommandName>& name, Mono now) {
   ++node_.counters.requests;
   auto refuse = [&](raftcs_status_t status, uint64_t retry_after_ms, const std::string& text) {
-    clients_.send(c, wire::RequestError{m.channel, m.id, status, retry_after_ms, text});
+    refuse_for_now(c, s, {m.channel, m.id, status, retry_after_ms, text}, Verdict::accepted);
   };
   const auto not_now = [&](const Decision& why) {
     refuse_for_now(c, s, {m.channel, m.id, RAFTCS_ERR_BUSY, why.retry_after_ms, busy_reason(why)},
@@ -114,11 +114,6 @@ void Requests::command(Connection& c, Session& s, const wire::Request& m,
                    Verdict::accepted);
   };
   const bool is_next = s.order.lets(m.id, m.lowest_pending);
-  if (!is_next && !has_space) return no_space();
-  if (!is_next)
-    return not_now(s.refused_for == Verdict::accepted
-                       ? Decision{Verdict::accepted, kRetrySoonMs}
-                       : admission_.behind(s.refused_for, m.payload.size(), now));
   auto service = node_.services.find(m.service);
   if (service == node_.services.end() && node_.is_creating_service(m.service))
     return not_now({Verdict::accepted, kRetrySoonMs});
@@ -127,13 +122,19 @@ void Requests::command(Connection& c, Session& s, const wire::Request& m,
   if (service == node_.services.end() && !node_.services_changed)
     return refuse(RAFTCS_ERR_NOT_FOUND, 0, no_service(m.service));
   const ServiceNum num = service == node_.services.end() ? ServiceNum() : service->second.num;
+  if (is_new && node_.backlog_full.contains(num))
+    return refuse(RAFTCS_ERR_PLUGIN_FAILED, 0, kBacklogFullText);
+  // Final refusals come first, or a pipeline of them would end at one command per retry.
+  if (!is_next && !has_space) return no_space();
+  if (!is_next)
+    return not_now(s.refused_for == Verdict::accepted
+                       ? Decision{Verdict::accepted, kRetrySoonMs}
+                       : admission_.behind(s.refused_for, m.payload.size(), now));
   // If a service lags, the log may declare it stalled and reject the command permanently.
   if (is_new && node_.catching_up.contains(num)) return not_now({Verdict::accepted, kRetrySoonMs});
   if (is_new && now < node_.paused_until && num && !service->second.tables &&
       (service->second.apart || !plugin::is_builtin_type(service->second.type)))
     return not_now({Verdict::accepted, kRetrySoonMs});
-  if (is_new && node_.backlog_full.contains(num))
-    return refuse(RAFTCS_ERR_PLUGIN_FAILED, 0, kBacklogFullText);
   if (is_new && node_.throttled.contains(num) && now - s.last_command < kSeldomNs)
     return not_now({Verdict::accepted, kRetrySoonMs});
   if (!has_space) return no_space();
@@ -171,7 +172,8 @@ std::optional<bool> Requests::is_subscription(Connection& c, Session& s, const w
   return std::nullopt;
 }
 
-// Every refusal of the leader after which a client may resend the command must pass through here.
+// Every refusal that is not in the log must hold back later commands. That includes a final one: if
+// it is lost, the client resends the command, and the cause may be gone by then.
 void Requests::refuse_for_now(Connection& c, Session& s, const wire::RequestError& error,
                               Verdict why) {
   clients_.send(c, error);

@@ -84,6 +84,11 @@ TEST(Access, PermissionChangesApplyImmediately) {
   EXPECT_EQ(refused->status, RAFTCS_ERR_PERMISSION_DENIED);
   EXPECT_EQ(refused->text,
             "the key 'bob' may not write to service 'ledger': security.allow gives it read");
+  // X11: bob may have missed the refusal, so the next command must not overtake that one.
+  w.cluster.node(1).set_access(list(line('c', "bob read,write")));
+  w.bob.command(1, 3);
+  w.cluster.settle();
+  EXPECT_EQ(w.bob.last<wire::RequestError>()->status, RAFTCS_ERR_BUSY);
   // alice's keys are no longer listed, so her frames are ignored.
   w.alice.clear();
   w.alice.command(1, 1);

@@ -191,6 +191,25 @@ TEST_F(BadInput, IdsFarAheadServicesThatAreNotThereAndLargePayloads) {
   ++expected_ops_;
 }
 
+// X11. If a refusal is lost, the client resends the command, which may then be accepted.
+TEST_F(BadInput, ACommandWaitsUntilTheClientHasSeenEarlierRefusals) {
+  ASSERT_TRUE(bad_.create(1, 20));
+  for (const uint64_t id : {1, 2}) {
+    wire::Request lost = request(id, 1);
+    lost.service = "nobody";
+    refused(lost, RAFTCS_ERR_NOT_FOUND);
+  }
+  refused(request(3, 1), RAFTCS_ERR_BUSY);
+  send(request(3, 1));
+  EXPECT_EQ(ops(), ++expected_ops_);
+  wire::Request large = request(4, 4);
+  large.payload = Bytes::copy(std::string(4097, 'x'));
+  refused(large, RAFTCS_ERR_TOO_LARGE);
+  refused(request(5, 4), RAFTCS_ERR_BUSY);
+  send(request(6, 6));
+  ++expected_ops_;
+}
+
 TEST_F(BadInput, QueriesOfServicesThatAreNotThere) {
   send(wire::Query{0, 5, "nobody", {}, wire::Consistency::linearizable});
   ASSERT_TRUE(bad_.last<wire::QueryResponse>());
@@ -257,8 +276,9 @@ TEST_F(BadInput, NamesOfCommands) {
     m.service = text;
     refused(m, RAFTCS_ERR_INVALID_ARGUMENT);
   }
+  const uint64_t lowest = id + 1;  // the client has seen the refusals
   for (int copy = 0; copy < 2; ++copy) {
-    wire::Request m = request(++id, 1, 77);
+    wire::Request m = request(++id, lowest, 77);
     m.service = wire::join_name("ledger", 0, longest);
     bad_.clear();
     send(m);

@@ -116,7 +116,7 @@ TEST(Overload, LimitsHaveTheirOwnAnswers) {
   ASSERT_TRUE(rejected);
   EXPECT_EQ(rejected->reason, wire::RejectReason::limit);
   EXPECT_GT(rejected->retry_after_ms, 0u);
-  client.command(1, 1, 2'000);
+  client.command(1, 2, 2'000);  // the id is not used up
   cluster.run(kMs);
   EXPECT_EQ(client.last<wire::RequestError>()->status, RAFTCS_ERR_TOO_LARGE);
   for (uint64_t id = 2; id <= 12; ++id) client.command(1, id);

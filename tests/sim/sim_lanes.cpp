@@ -244,7 +244,9 @@ void Cluster::run_beside(SimNode& n, ServiceNum service, server::ReadBeside&& re
     done[0].applied = apart->second.lane->begun();
     if (done[0].result.status.code() != RAFTCS_ERR_BUSY) {
       hit("a query ran beside commands");
-      return n.node->read_beside(std::move(done), n.clock.local(now_));
+      return with_node(n, life, [this, &n, done]() mutable {
+        n.node->read_beside(std::move(done), n.clock.local(now_));
+      });
     }
     hit("a query beside commands became a call");
     server::ApplyQueries again;

@@ -123,6 +123,9 @@ void Node::Impl::peer_frame(const Bytes& frame, Mono now) {
   members_.filter(envelope.from, &messages);
   for (raft::Message& m : messages) {
     if (m.from != envelope.from || m.to != node_.identity.node || m.term.value > kTermMax) continue;
+    const auto* append = std::get_if<raft::AppendRequest>(&m.body);
+    const bool has_entries = append != nullptr && !append->entries.empty();
+    if (has_entries && services_.transfers.is_completing_install()) continue;  // they are resent
     members_.standing.look_at(m);
     node_.raft.receive(std::move(m), now);
   }
@@ -298,6 +301,8 @@ void Node::Impl::chunk_written(const SnapshotChunkWritten& done, Mono now) {
     node_.log_line(RAFTCS_LOG_WARNING,
                    "a chunk of a received snapshot was not stored: " + done.status.text());
     if (!done.storage.is_ok()) return fail(done.storage);
+    if (services_.transfers.is_completing_install())
+      services_.transfers.installed(done.meta, false);
     return node_.raft.snapshot_chunk_lost(done.meta, now);  // the sender tries again
   }
   if (!done.lacks.empty())

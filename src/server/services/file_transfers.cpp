@@ -105,7 +105,16 @@ void FileTransfers::took(ServiceNum service, Wanted&& wanted) {
     if (!wanted.least) corrupt_.erase(service);
     return replicas_.took_files(service, wanted.at, Bytes::adopt(std::move(wanted.rest)));
   }
-  if (install_ && --install_->lacking == 0) write_chunk(SnapshotWriteChunk(install_->last).write);
+  if (!install_ || --install_->lacking > 0) return;
+  // A new leader may have sent the entries instead. The services then keep their own checkpoints,
+  // so this snapshot must not replace the one that references those (SN-13).
+  const raft::SnapshotMeta snapshot = install_->last.write.chunk.meta;
+  const raft::Entry* entry = node_.raft.entry(snapshot.index);
+  const bool is_in_log = snapshot.index <= node_.raft.commit_index() ||
+                         (entry != nullptr && entry->term == snapshot.term);
+  if (!is_in_log) return write_chunk(SnapshotWriteChunk(install_->last).write);
+  end_install();
+  node_.raft.snapshot_chunk_lost(snapshot, node_.now);
 }
 
 void FileTransfers::backlog_changed(Mono now) {

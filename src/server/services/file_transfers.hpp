@@ -55,6 +55,9 @@ class FileTransfers {
   // snapshot.
   void install(SnapshotWriteChunk&& last, const std::map<ServiceNum, Index>& lacks, Mono now);
   void installed(const raft::SnapshotMeta& snapshot, bool is_restored);
+  // True while the snapshot whose files have arrived is being stored. The log must not reach it
+  // meanwhile: it would not be restored, and the services would delete its files.
+  bool is_completing_install() const { return install_ && install_->lacking == 0; }
   // Holds the checkpoints of a snapshot that is being sent. False: they may be merged already.
   bool chunk_read(NodeId to, const std::map<ServiceNum, Index>& checkpoints, Mono now);
   // Holds or releases those of a backup or export. Fails the part if they may be merged already.

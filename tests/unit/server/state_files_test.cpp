@@ -339,6 +339,29 @@ TEST_F(StateFilesTest, AreFetchedFromTheNextLeaderIfTheFirstFails) {  // kUnansw
   }
 }
 
+// The next leader has a longer log, and sends it while the first one's state files are in transit.
+TEST_F(StateFilesTest, ASnapshotThatTheLogOvertakesIsAbandoned) {
+  const uint64_t first = leader(), away = follower(), next = 6 - first - away;
+  c().kill(away);
+  note(30);
+  ASSERT_TRUE(c().admin(first, "snapshot").status.is_ok());
+  c().limit_bandwidth(away, 1'000'000);
+  c().start(away);
+  const auto is_fetching = [&] {
+    return std::ranges::any_of(c().lines(away), [](const std::string& line) {
+      return line.ends_with("; fetching its state files");
+    });
+  };
+  ASSERT_TRUE(c().run_until(is_fetching, 10 * kNsPerSecond));
+  ASSERT_TRUE(c().admin(first, "transfer", json{{"to", next}}.dump()).status.is_ok());
+  expect_all_the_same();
+  c().run(5 * kNsPerSecond);
+  const auto findings = server::check_state_files(c().disk(away), "/data");
+  ASSERT_TRUE(findings);
+  EXPECT_TRUE(findings->empty()) << findings->front().text;
+  EXPECT_EQ(status(away).at("snapshot_index"), 0);
+}
+
 TEST_F(StateFilesTest, AreDeletedWithTheirService) {
   note(40);
   EXPECT_FALSE(file_names(1).empty());

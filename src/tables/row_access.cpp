@@ -13,7 +13,7 @@ namespace {
 Status check_choices(const Table& table, const Type& type, std::string_view value) {
   std::string canonical;
   const Status status = canonicalize(type, value, &canonical, {.source = Source::method});
-  if (status.is_ok()) return status;
+  if (status.is_ok()) return Status::ok();
   return status.with_context("table '" + table.name + "' has an enum value that this code lacks");
 }
 

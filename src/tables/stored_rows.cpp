@@ -50,6 +50,11 @@ std::vector<std::string_view> match_items(const Type& item,
   return matched;
 }
 
+// A default may be large, and is usually compared with itself.
+bool is_same(std::string_view value, std::string_view fallback) {
+  return value.data() == fallback.data() || value == fallback;
+}
+
 // The number of slots of a stored record.
 size_t slot_count(std::string_view stored) {
   const auto tag = static_cast<uint8_t>(stored.empty() ? 0 : stored[0]);
@@ -183,6 +188,11 @@ void to_stored(const Type& type, std::string_view value, std::string_view replac
     const std::vector<std::string_view> pairs = in.values(size_t{2} * in.map());
     std::vector<const Field*> fields(slots.size());
     for (const Field& field : type.fields) fields[field.slot] = &field;
+    // After a rollback, rows must not pay for the defaults of the newer code.
+    while (!slots.empty() && slots.size() <= type.slot_defaults.size() &&
+           fields[slots.size() - 1] == nullptr &&
+           is_same(slots.back(), type.slot_defaults[slots.size() - 1]))
+      slots.pop_back();
     out->array(slots.size());
     for (size_t slot = 0; slot < slots.size(); ++slot) {
       const Field* field = fields[slot];

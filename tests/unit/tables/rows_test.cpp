@@ -84,6 +84,10 @@ TEST(Rows, ANewDefaultInALongListCannotExhaustTheMemory) {
   EXPECT_EQ(rig.get("1"), "none");
   ASSERT_TRUE(rig.deploy({older}));
   EXPECT_EQ(rig.get("1"), items);
+  const CallResult rolled_back = rig.call(put);
+  EXPECT_FALSE(rolled_back.has_failed);
+  EXPECT_LT(rolled_back.writes.size(), items.size() + 100);
+  ASSERT_TRUE(rig.deploy({"t: int -> list[{b: int = 0}]"}));
   EXPECT_PRED2(has, rig.call(put).reply.str(), "and the limit is");
 }
 

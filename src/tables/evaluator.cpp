@@ -235,6 +235,7 @@ void Evaluator::note_answer(const Item& item, const rsm::TransactionEnded& ended
   push_retry_.reset();
   if (item.flow == kTimerFlow) tasks_.timer_done();
   if (item.flow == kHookFlow) tasks_.hook_done();
+  if (item.flow == kAwaitedHookFlow) tasks_.awaited_done();
   const RequestId id = item.request.command.id;
   if (ended.will_be_resent && !RCS_MUTANT("T11-replies") && sessions_.is_open(item.session())) {
     RequestId& last = refused_up_to_[item.session()];
@@ -266,7 +267,7 @@ Evaluator::Effects Evaluator::step(const Conditions& conditions) {
     if (code_ == nullptr && !why_no_code_.empty()) fail_waiting(why_no_code_);
     choose_batch(conditions);
     const bool has_found_work =
-        needs_upkeep(conditions) || (code_ != nullptr && tasks_.has_retries());
+        needs_upkeep(conditions) || (code_ != nullptr && tasks_.has_awaited());
     if (batch_.empty() && has_found_work) next_ = conditions.now;
   }
   check_invariants();
@@ -322,9 +323,12 @@ Bytes Evaluator::upkeep_writes() {
 
 // A start hook that ran after a command of its session could overwrite that command's writes.
 bool Evaluator::waits_for_start_hook(SessionNum session) {
-  if (tasks_.is_starting(session)) return !RCS_MUTANT("T4");
+  if (tasks_.is_starting(session) && !RCS_MUTANT("T4")) {
+    tasks_.await_start(session);
+    return true;
+  }
   const StartHook hook = RCS_MUTANT("T4-retry") ? StartHook::settled : tasks_.start_hook(session);
-  if (hook == StartHook::retrying) tasks_.expedite_retry(session);
+  if (hook == StartHook::retrying) tasks_.await_start(session);
   if (hook == StartHook::failing) failed_starts_.insert(session);
   return hook != StartHook::settled;
 }
@@ -338,6 +342,7 @@ void Evaluator::queue_tasks(const Conditions& conditions) {
     }
   };
   queue(kHookFlow, tasks_.take_hooks());
+  queue(kAwaitedHookFlow, tasks_.take_awaited());
   queue(kTimerFlow, tasks_.take_timers(conditions.clocks));
   if (const std::optional<int64_t> due_in_ms = tasks_.next_timer_in_ms(conditions.clocks))
     next_ = conditions.now + std::clamp<int64_t>(*due_in_ms, 1, kTimerWaitMaxMs) * kNsPerMs;
@@ -354,7 +359,8 @@ bool Evaluator::can_run_methods(const Conditions& conditions) const {
   if (code_ == nullptr) return false;
   if (conditions.worker != WorkerState::Phase::failed)
     return conditions.worker == WorkerState::Phase::idle;
-  return !batch_.empty() || waiting_.size() > waiting_.size(kTimerFlow) + waiting_.size(kHookFlow);
+  return !batch_.empty() || waiting_.size() > waiting_.size(kTimerFlow) + waiting_.size(kHookFlow) +
+                                                  waiting_.size(kAwaitedHookFlow);
 }
 
 void Evaluator::choose_batch(const Conditions& conditions) {

@@ -81,7 +81,7 @@ class Evaluator {
  private:
   // The flow of a command is its session's number. The node's own writes never wait in a flow.
   static constexpr FlowId kNodeFlow = UINT64_MAX, kTimerFlow = kNodeFlow - 1,
-                          kHookFlow = kNodeFlow - 2;
+                          kHookFlow = kNodeFlow - 2, kAwaitedHookFlow = kNodeFlow - 3;
 
   enum class Phase : uint8_t {
     open,      // the worker's overlay has exactly the proposed transactions

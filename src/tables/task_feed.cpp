@@ -1,43 +1,47 @@
 // task_feed.cpp: see task_feed.hpp.
 #include "tables/task_feed.hpp"
 
-#include <utility>
-
 #include "base/check.hpp"
 
 namespace raftcs::tables {
 namespace {
 
 constexpr size_t kTimersAtOnce = 256, kHooksAtOnce = 4096;
+constexpr size_t kAwaitedAtOnce = 4;  // these still run if their sessions end
 
 }  // namespace
 
 TaskFeed::TaskFeed(const Pinned& tables)
-    : tables_(tables), summary_(tables->tree()), starts_from_(store::key_in(store::Space::hooks)) {
-  find_first_starting();
+    : tables_(tables), summary_(tables->tree()), searched_to_(store::key_in(store::Space::hooks)) {
+  find_starts();
 }
 
 void TaskFeed::set_tables(const Pinned& tables) {
   tables_ = tables;
   summary_ = TaskSummary(tables_->tree());
-  find_first_starting();
+  find_starts();
 }
 
-// Session numbers rise with the log, and hooks run in its order. So the first start hook divides
-// the sessions, and a new one comes after all rows that were searched before.
-void TaskFeed::find_first_starting() {
-  first_starting_ = {};
-  if (!summary_.has_hooks()) return;
-  const store::Tree tree = tables_->tree();
+// Session numbers rise with the log, so a new start hook comes after all rows that were searched.
+void TaskFeed::find_starts() {
+  if (!summary_.has_hooks()) return start_keys_.clear();
   const std::string space = store::key_in(store::Space::hooks);
-  while (const std::optional<store::Row> row = tree.first_from(starts_from_)) {
-    if (!row->key.starts_with(space)) return;
-    if (const Task hook = hook_of(*row); hook.kind == store::TaskKind::session_start) {
-      first_starting_ = SessionNum(hook.session);
-      return;
-    }
-    starts_from_ = std::string(row->key) + '\0';
-  }
+  std::string_view last;
+  tables_->tree().for_each_from(searched_to_, [&](const store::Row& row) {
+    if (!row.key.starts_with(space)) return false;
+    if (const Task hook = hook_of(row); hook.kind == store::TaskKind::session_start)
+      start_keys_[SessionNum(hook.session)] = row.key;
+    else
+      start_keys_.erase(SessionNum(hook.session));
+    last = row.key;
+    return true;
+  });
+  if (!last.empty()) searched_to_ = std::string(last) + '\0';
+}
+
+bool TaskFeed::is_starting(SessionNum session) const {
+  const auto key = start_keys_.find(session);
+  return key != start_keys_.end() && tables_->tree().get(key->second).has_value();
 }
 
 std::optional<int64_t> TaskFeed::next_timer_in_ms(Clocks now) const {
@@ -52,18 +56,39 @@ std::vector<std::string> TaskFeed::take_timers(Clocks now) {
 }
 
 std::vector<std::string> TaskFeed::take_hooks() {
-  std::vector<std::string> keys;
-  if (summary_.has_hooks() && hooks_ < kHooksAtOnce)
-    keys = hooks_after(tables_->tree(), last_hook_, kHooksAtOnce - hooks_);
-  if (!keys.empty()) last_hook_ = keys.back();
-  for (std::string& key : std::exchange(retries_, {})) keys.push_back(std::move(key));
+  if (!summary_.has_hooks()) return {};
+  std::vector<std::string> keys = hooks_after(tables_->tree(), last_hook_, kHooksAtOnce - hooks_);
   hooks_ += keys.size();
+  if (!keys.empty()) last_hook_ = keys.back();
   return keys;
 }
 
-void TaskFeed::expedite_retry(SessionNum session) {
-  if (expedited_.insert(session).second)
-    retries_.push_back(start_hook_retry_key(tables_->tree(), session));
+// Behind few hooks, a first attempt keeps its place and saves the second transaction.
+void TaskFeed::await_start(SessionNum session) {
+  if (hooks_ > kAwaitedAtOnce || !is_starting(session)) awaited_.insert(session);
+}
+
+std::vector<std::string> TaskFeed::take_awaited() {
+  std::vector<std::string> keys;
+  while (has_awaited() && keys.size() < kAwaitedAtOnce) {
+    const SessionNum session = awaited_.extract(awaited_.begin()).value();
+    if (is_starting(session))
+      keys.push_back(start_keys_.at(session));
+    else if (start_hook(session) == StartHook::retrying)
+      keys.push_back(start_hook_retry_key(tables_->tree(), session));
+  }
+  awaited_out_ += keys.size();
+  return keys;
+}
+
+void TaskFeed::awaited_done() {
+  RCS_CHECK(awaited_out_ > 0);
+  --awaited_out_;
+}
+
+void TaskFeed::session_ended(SessionNum session) {
+  start_keys_.erase(session);
+  awaited_.erase(session);
 }
 
 void TaskFeed::timer_done() {

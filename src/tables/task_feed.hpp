@@ -4,6 +4,7 @@
 // out once, and only a bounded number at a time. No I/O, clock or thread.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -25,34 +26,36 @@ class TaskFeed {
   std::vector<std::string> take_hooks();
   void timer_done();
   void hook_done();
-  // A command waits for the second attempt of this start hook. take_hooks() then returns it, once,
-  // so that it does not queue behind overdue timers.
-  void expedite_retry(SessionNum session);
-  bool has_retries() const { return !retries_.empty(); }
-  void session_ended(SessionNum session) { expedited_.erase(session); }
+
+  // A command waits for this session's start hook. So that it waits neither for the hooks of other
+  // sessions nor for overdue timers, take_awaited() also returns the hook. Running it twice is
+  // harmless, because the first run deletes its row.
+  void await_start(SessionNum session);
+  bool has_awaited() const { return !awaited_.empty() && awaited_out_ == 0; }
+  std::vector<std::string> take_awaited();
+  void awaited_done();
+  void session_ended(SessionNum session);
 
   // When take_timers() will next return any. Nothing: not before the tables change.
   std::optional<int64_t> next_timer_in_ms(Clocks now) const;
   // The first attempt of the session's start hook is not applied yet.
-  bool is_starting(SessionNum session) const {
-    return first_starting_ && session >= first_starting_;
-  }
+  bool is_starting(SessionNum session) const;
   StartHook start_hook(SessionNum session) const {
     if (!summary_.has_failed_starts()) return StartHook::settled;
     return start_hook_of(tables_->tree(), session);
   }
 
  private:
-  void find_first_starting();
+  void find_starts();
 
   Pinned tables_;
-  TaskSummary summary_;            // every event-loop iteration steps every service
-  size_t timers_ = 0, hooks_ = 0;  // handed out and not done
-  std::string last_hook_;          // the key of the last one that was handed out
-  SessionNum first_starting_;      // 0: no start hook is recorded
-  std::string starts_from_;        // no start hook has a lower key
-  std::set<SessionNum> expedited_;
-  std::vector<std::string> retries_;  // their keys, until they are handed out
+  TaskSummary summary_;                           // every event-loop iteration steps every service
+  size_t timers_ = 0, hooks_ = 0;                 // handed out and not done
+  std::string last_hook_;                         // the key of the last one that was handed out
+  std::string searched_to_;                       // the key from which find_starts() continues
+  std::map<SessionNum, std::string> start_keys_;  // of open sessions; their rows may be gone
+  std::set<SessionNum> awaited_;
+  size_t awaited_out_ = 0;  // handed out and not done
 };
 
 }  // namespace raftcs::tables

@@ -53,8 +53,10 @@ struct Hooks : SessionView {
       if (!effects.proposals.empty()) apply({effects.proposals.begin(), effects.proposals.end()});
       if (!effects.batch) continue;
       const BatchJob& job = *effects.batch;
-      evaluator->batch_done(
-          {.results = runtime.run(job.batch, job.tables->tree(), [](size_t) { return true; })}, {});
+      // Each call takes a second, so it ends its batch.
+      const auto is_first = [](size_t call) { return call == 0; };
+      evaluator->batch_done({.results = runtime.run(job.batch, job.tables->tree(), is_first)},
+                            Mono() + kNsPerSecond);
     }
   }
 
@@ -110,6 +112,18 @@ TEST(HookUpkeep, AStartHookNeverRunsAfterACommandAndStaysInHealth) {
   EXPECT_EQ(hooks.runs, "ssce");
   EXPECT_EQ(first_failure(hooks.applied()->tree()), "");
   EXPECT_FALSE(next_deadline_ms(hooks.applied()->tree(), RAFTCS_TIMER_AT));
+}
+
+TEST(HookUpkeep, ANewSessionDoesNotWaitForTheHooksOfAllOthers) {
+  Hooks hooks;
+  while (hooks.sessions < 50) {
+    hooks.apply({rsm::testing::new_session(++hooks.sessions)});
+    hooks.apply({rsm::CloseSession{SessionNum(hooks.sessions)}});
+  }
+  hooks.open_and_send();
+  EXPECT_LT(hooks.runs.find('c'), 6u);
+  EXPECT_EQ(std::ranges::count(hooks.runs, 's'), 51);
+  EXPECT_EQ(std::ranges::count(hooks.runs, 'e'), 50);
 }
 
 TEST(HookUpkeep, StartHooksExceedTheQuotaOnlyByTheirHeadroom) {

@@ -50,6 +50,10 @@ def with_factory(kind, factory):
     return make_dataclass('Added', [('id', kind, field(default_factory=factory))], bases=(Job,))
 
 
+def with_post_init(function, *fields):
+    return make_dataclass('Row', fields, bases=(Job,), namespace={'__post_init__': function})
+
+
 def seconds():
     return int(time.time())
 
@@ -261,6 +265,89 @@ class Records(RowTest):
         rig = Rig(cls).fill(cls('ann', 10))
         with self.warns('Taxed.tax is stored and read as it is'):
             rig.do('t[0].cents = 50')
+
+    def test_a_list_that_the_constructor_would_sort_warns(self):
+        cls = with_post_init(lambda row: row.bids.sort(),
+                             ('bids', list[int], field(default_factory=list)))
+        rig = Rig(cls).fill(cls('ann', 0, [2]))
+        with self.warns('Row.bids is stored and read as it is'):
+            rig.do('t[0].bids.append(1)')
+
+    def test_reading_an_outdated_derived_field_warns(self):
+        rig = Rig(Job).fill(BOB)
+        rig.deploy(with_post_init(lambda row: setattr(row, 'tax', row.cents), ('tax', int, 0)))
+        with self.warns('Row.tax is stored and read as it is'):
+            self.assertEqual(rig.rows()[0].tax, 0)
+
+    def test_the_constructor_fills_in_an_added_field(self):
+        def fill(row):
+            row.tags, row.title = row.tags or [], row.title or row.owner
+
+        cls = with_post_init(fill, ('tags', Optional[list[str]], None), ('title', str, ''))
+        rig = Rig(Job).fill(ANN, BOB)
+        rig.deploy(cls)
+        rig.do('t[0].tags.append("x")')
+        self.assertEqual(rig.rows(), {0: cls('ann', 1, ['x'], 'ann'), 1: cls('bob', 2, [], 'bob')})
+        with self.warns('Row.title is empty'):
+            rig.do('t[0].title = ""')
+
+    def test_the_constructor_does_not_invent_a_value_for_each_read(self):
+        counter = itertools.count(1)
+        for fill in (lambda row: setattr(row, 'id', row.id or seconds()),
+                     lambda row: setattr(row, 'id', row.id or min(itertools.islice(counter, 1)))):
+            rig = Rig(Job).fill(ANN)
+            rig.deploy(with_post_init(fill, ('id', Optional[int], None)))
+            with self.warns('Row.id is stored and read as it is'):
+                self.assertIsNone(rig.rows()[0].id)
+
+    def test_a_fixed_time_is_a_constant_default(self):
+        rig = Rig(Job).fill(ANN)
+        rig.deploy(with_factory(datetime.time, lambda: datetime.time(9)))
+        self.assertEqual(rig.rows()[0].id, datetime.time(9))
+
+    def test_a_derived_float_may_be_kept_up_to_date(self):
+        rig = Rig(Checked).fill(Checked('ann', 10))
+        rig.do('t[0].cents += 20; t[0].euros += 0.2')
+        self.assertEqual(rig.rows()[0].euros, 0.3)
+
+    def test_an_outer_constructor_may_derive_an_attribute(self):
+        def link(row):
+            for job in row.jobs:
+                job.parent = row
+
+        cls = with_post_init(link, ('jobs', list[Checked], field(default_factory=list)))
+        with self.warns('Checked.parent is not a field'):
+            rig = Rig(cls).fill(cls('ann', 0, [Checked('bob')]))
+        rig.do('t[0].jobs[0].parent.cents = 5')
+        self.assertEqual(rig.rows()[0].cents, 5)
+
+    def test_a_late_change_to_a_row_that_was_copied_warns(self):
+        for kind, make in (bytes, bytearray), (tuple[int, int], list):
+            rig = Rig(kind)
+            rig.do('t[0] = row = make([1, 2]); row[0] = 3; t[0] = row; hash(t[0])', make=make)
+            rig.do('t[1] = row = make([1, 2]); del t[1]; row[0] = 3', make=make)
+            with self.warns("table 't'.*changed after it was stored"):
+                rig.do('t.setdefault(1, make([1, 2]))[0] = 3', make=make)
+
+    def test_a_client_warns_of_an_attribute_that_it_does_not_send(self):
+        for cls in Job, Checked:
+            rig = Rig(cls)
+            for client in rig.typed, rig.named:
+                client.put(0, row := cls('ann'))
+                row.is_done = True
+                with self.warns('is_done is not a field'):
+                    client.put(0, row)
+        with self.warns('token is not a field'):
+            Rig(Job).typed.put(0, NEWER_ANN)
+
+    def test_a_client_by_name_warns_of_a_second_conversion(self):
+        cls = with_post_init(lambda row: setattr(row, 'cents', row.cents * 100))
+        with self.warns("changes 'cents' again"):
+            self.assertEqual(Rig(Job).named.put(0, cls('ann', 1))['cents'], 100)
+        loose = make_dataclass('Loose', [('owner', int)])
+        unresolved = make_dataclass('Unresolved', [('owner', 'Unknown')])
+        for cls in loose, unresolved:
+            self.assertEqual(Rig(Job).named.put(0, cls('ann'))['owner'], 'ann')
 
     def test_a_subclass_is_not_cut_silently(self):
         class Slotted(Job):

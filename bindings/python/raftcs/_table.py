@@ -8,12 +8,12 @@ from ctypes import byref, c_uint64, sizeof
 from operator import itemgetter
 from pickle import loads
 from threading import get_ident
-from typing import (Any, Callable, Dict, ItemsView, Iterator, MutableMapping, Optional, Tuple, Type,
-                    TypeVar, ValuesView, overload)
+from typing import (Any, Callable, Dict, ItemsView, Iterator, MutableMapping, Optional, Set, Tuple,
+                    Type, TypeVar, ValuesView, overload)
 
 from . import _ffi
 from ._direct import MEMORY, word
-from ._table_changes import Derived, check_row, watcher_of
+from ._table_changes import Derived, check_row, stale_fields_in, watcher_of
 from ._table_codec import key_encoders_of, loader_of, value_encoder_of
 from ._table_ffi import (FETCH_KEYS, FETCH_ONE, FETCH_PICKLE, FETCH_ROWS, ORIGIN_NONE,
                          ORIGIN_UNKNOWN, Range, RowBatch, Txn)
@@ -72,6 +72,9 @@ class Call:
 
     def write_back(self) -> None:
         for (_, key), (table, row, snapshot, stored) in list((self.tracked or {}).items()):
+            if not table._is_tracked:
+                table._check_copied(row, snapshot)
+                continue
             if stored is None and table._is_unchanged(row, snapshot):
                 continue
             encoded = table._encode_row(row)
@@ -104,7 +107,9 @@ class Table(MutableMapping[K, V]):
 
     def __init__(self, key: Any, row: Any) -> None:
         self._key = table_key(key)
-        self._row = table_value(row, Role.ROW)
+        self._undone: Set[str] = set()
+        self._examined: Set[str] = set()  # each of those fields is examined once
+        self._row = table_value(row, Role.ROW, self._undone)
         self._key_encoder, self._pack_key = key_encoders_of(self._key)
         self._row_encoder = value_encoder_of(self._row)
         self._load_key, self._load_row = loader_of(self._key), loader_of(self._row)
@@ -117,6 +122,8 @@ class Table(MutableMapping[K, V]):
         for attribute, value in vars(self).items():  # faster to read than an updated __dict__
             setattr(table, attribute, value)
         table._name, table._number, table._call = name, number, call
+        if self._row.has_code:
+            table._load_row = functools.partial(table._load_and_examine, self._load_row)
         return table
 
     def _declaration(self, name: str) -> str:
@@ -135,12 +142,30 @@ class Table(MutableMapping[K, V]):
         except ValueError as error:
             raise TypeError(f"a row of table '{self._name}': {error}") from None
 
+    def _warn(self, warning: str) -> None:
+        text = f"a row of table '{self._name}': {warning}".encode()
+        self._call.functions.note(self._call.txn(), text, len(text))
+
+    def _load_and_examine(self, load: Callable[[Any], Any], values: Any) -> Any:
+        self._undone.clear()  # concurrent calls share it, which at worst loses a warning
+        row = load(values)
+        if not self._undone <= self._examined:
+            self._examined.update(self._undone)
+            for warning in stale_fields_in(self._row, row):
+                self._warn(warning)
+        return row
+
+    def _check_copied(self, row: Any, as_stored: Any) -> None:
+        """Only a warning, because the method may be reusing a buffer."""
+        if row != as_stored:
+            name = type(row).__name__
+            self._warn(f"a {name} was changed after it was stored, but the table keeps an "
+                       f"immutable copy. Store it again, or declare the row as a {name}")
+
     def _check_row(self, row: Any) -> None:
-        call = self._call
         try:
-            for warning in check_row(self._row, row, call.derived):
-                text = f"a row of table '{self._name}': {warning}".encode()
-                call.functions.note(call.address, text, len(text))
+            for warning in check_row(self._row, row, self._call.derived):
+                self._warn(warning)
         except (ValueError, TypeError, AssertionError) as error:
             raise TypeError(f"a row of table '{self._name}': {error}") from error
 
@@ -195,8 +220,14 @@ class Table(MutableMapping[K, V]):
         if call.origins:  # an object that was not read may be a copy of one that was
             _, origin = call.origins.get(id(row), (row, ORIGIN_UNKNOWN))
         self._put(raw, encoded, origin)
-        if self._is_tracked and call.tracked is not None:
+        if call.tracked is None:
+            return
+        if self._is_tracked:
             call.tracked[self._number, raw] = (self, row, None, encoded)
+        elif type(row) is list or type(row) is bytearray:  # read back as a tuple or bytes
+            call.tracked[self._number, raw] = (self, row, row[:], encoded)
+        elif call.tracked:
+            call.tracked.pop((self._number, raw), None)
 
     def __delitem__(self, key: K) -> None:
         txn, raw = self._call.txn(), self._encode_key(key)

@@ -6,8 +6,9 @@ from __future__ import annotations
 
 from collections import abc, deque
 from itertools import chain, cycle
+from math import isclose
 from operator import is_
-from typing import Any, Callable, Dict, Iterator, List, NamedTuple, Sequence, Tuple
+from typing import Any, Callable, Dict, Iterator, List, NamedTuple, Sequence, Set, Tuple
 
 from ._table_codec import generate, listed, variables
 from ._table_records import MISSING, Record, slots_of
@@ -95,28 +96,53 @@ def _is_unchanged(_row: Any, snapshot: List[Any]) -> bool:
     return True
 
 
-def _stale_fields(record: Record, copy: Any) -> List[str]:
-    """The fields that the constructor would derive or normalize differently. One that changes
-    each time, such as a hash, was converted on purpose. May change `copy`."""
-    def rebuilt(values: List[Any]) -> List[Any]:
-        return record.values(record.build(dict(zip(record.names, values))))
+def _read_back(kind: TableValue, value: Any) -> Any:
+    return kind.read(parse_trusted(pack_written(kind.write(value))))
+
+
+def _is_close(a: Any, b: Any) -> bool:
+    """A running total and a new sum differ by rounding."""
+    return isclose(a, b, rel_tol=1e-14) if type(a) is type(b) is float else _is_equal(a, b)
+
+
+def _stale_fields(kind: TableValue, record: Record, copy: Any) -> List[str]:
+    """Warnings about the fields that the constructor would derive or normalize differently. One
+    that changes each time, such as a hash, was converted on purpose. May change `copy`."""
+    def rebuilt(value: Any) -> Any:
+        return record.build(dict(zip(record.names, record.values(value))))
 
     # A dataclass of pydantic 1 resets a field that has an alias.
     if not record.has_code or record.has_other_inputs or hasattr(record.cls, "__pydantic_model__"):
         return []
-    stored = record.values(copy)
+    stored = kind.write(copy)  # the constructor may change a list in place
     try:
-        once = rebuilt(stored)
-        changed = [i for i, item in enumerate(stored) if not _is_equal(item, once[i])]
-        twice = rebuilt(once) if changed else once
+        once = kind.write(copy := rebuilt(copy))
+        twice = once if once == stored else kind.write(rebuilt(copy))
     except Exception:  # it need not accept its own results
         return []
-    return [record.names[i] for i in changed if _is_equal(once[i], twice[i])]
+    return [f"{record.cls.__name__}.{name} is stored and read as it is, although the constructor "
+            "would change it. Assign it yourself, or make it a property"
+            for name in record.names if stored[name] != once[name] == twice[name]]
+
+
+def stale_fields_in(row_kind: TableValue, row: Any) -> Iterator[str]:
+    """Warnings about a row that was read, which older code may have stored."""
+    for kind, value, _ in _containers(row_kind, row):
+        if kind.record and kind.record.has_code:
+            yield from _stale_fields(kind, kind.record, _read_back(kind, value))
+
+
+def _derived_in(row_kind: TableValue, row: Any) -> Set[Tuple[Record, str]]:
+    """The attributes that reading the row creates, also by the constructor of an outer record."""
+    return {(kind.record, name)
+            for kind, value, _ in _containers(row_kind, _read_back(row_kind, row)) if kind.record
+            for name in kind.record.extras(value)}
 
 
 def check_row(row_kind: TableValue, row: Any, derived: Derived) -> Iterator[str]:
     """Raises ValueError if the row could not be read back as it is. Yields a warning where what
     would be lost may be only a cache. Requires: the row can be encoded."""
+    rebuilt: Set[Tuple[Record, str]] = set()
     for kind, value, _ in _containers(row_kind, row):
         record = kind.record
         if record is None or isinstance(value, dict):
@@ -126,17 +152,21 @@ def check_row(row_kind: TableValue, row: Any, derived: Derived) -> Iterator[str]
             yield f"a {type(value).__name__} is stored as a {owner}, and loses its class"
         if not (record.has_code or extras):
             continue
-        copy = kind.read(parse_trusted(pack_written(kind.write(value))))
+        copy = _read_back(kind, value)
         as_read = derived.get(id(value), (None, {}))[1]
-        rebuilt = record.extras(copy)
         for name, item in extras.items():
-            if (_is_equal(item, getattr(copy, name, MISSING))
+            if (_is_close(item, getattr(copy, name, MISSING))
                     or _is_equal(item, as_read.get(name, MISSING))):
                 continue
             # The constructor of a new record may have derived it from a field's earlier value.
-            if not (name.startswith("_") or (name in rebuilt and name not in as_read)):
-                raise ValueError(f"{owner} has no field '{name}', so it would be lost")
+            if not name.startswith("_"):
+                rebuilt = rebuilt or _derived_in(row_kind, row)
+                if name in as_read or (record, name) not in rebuilt:
+                    raise ValueError(f"{owner} has no field '{name}', so it would be lost")
             yield f"{owner}.{name} is not a field, so its value is not stored. Declare it as one"
-        for name in _stale_fields(record, copy):
-            yield (f"{owner}.{name} is stored and read as it is, although the constructor would "
-                   "change it. Assign it yourself, or make it a property")
+        for name in record.placeholders:
+            if (record.is_placeholder(name, getattr(value, name))
+                    and not record.is_placeholder(name, getattr(copy, name))):
+                yield (f"{owner}.{name} is empty, so the constructor fills it in when the row is "
+                       "read. To keep it empty, fill it in outside the constructor")
+        yield from _stale_fields(kind, record, copy)

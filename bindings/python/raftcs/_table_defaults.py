@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import collections
 import decimal
+import dis
 import functools
 import re
 import types
@@ -26,7 +27,13 @@ def constant_default(field: Any) -> Any:
     return default_of(field)
 
 
-def _is_impure(source: Any, seen: List[Any]) -> bool:
+def _names_in(code: types.CodeType) -> List[str]:
+    """Omits attributes: the `time` of datetime.time is not the module of that name."""
+    return [each.argval for each in dis.get_instructions(code)
+            if each.opname in ("LOAD_GLOBAL", "IMPORT_NAME")]
+
+
+def is_impure(source: Any, seen: List[Any]) -> bool:
     """Whether it uses a clock or random numbers. Two samples of those can be equal."""
     if any(source is each for each in seen):
         return False
@@ -44,16 +51,16 @@ def _is_impure(source: Any, seen: List[Any]) -> bool:
         for code in codes:
             names += code.co_names
             codes += [each for each in code.co_consts if isinstance(each, types.CodeType)]
-        used = [source.__globals__.get(name) for name in names]
+        used = [source.__globals__.get(name) for code in codes for name in _names_in(code)]
     return (getattr(source, "__module__", None) in _IMPURE_MODULES
             or any(map(_IMPURE_NAME.fullmatch, names))
-            or any(_is_impure(each, seen) for each in used))
+            or any(is_impure(each, seen) for each in used))
 
 
 def shared_default(field: Field, write: Callable[[Any], Any]) -> Any:
     """A value of the field's factory that existing rows can share, or MISSING if it varies."""
     try:
-        if _is_impure(field.default_factory, []):
+        if is_impure(field.default_factory, []):
             return MISSING
         first, second = field.default_factory(), field.default_factory()
         return first if write(first) == write(second) else MISSING

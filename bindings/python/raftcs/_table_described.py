@@ -4,12 +4,13 @@ from __future__ import annotations
 import dataclasses
 import enum
 import functools
+import warnings
 from collections import abc
 from typing import Any, Callable, Optional, Sequence
 
 from ._table_formats import FORMATS, choice_of
 from ._table_records import is_pydantic, record_of
-from ._table_values import Role, table_value, unmerged
+from ._table_values import ConvertedTwice, Role, table_value, unmerged
 
 
 def _fields(value: Any, computed: Sequence[str] = ()) -> Any:
@@ -25,11 +26,23 @@ def _fields(value: Any, computed: Sequence[str] = ()) -> Any:
 
 @functools.lru_cache(maxsize=1024)
 def _sender_of(cls: Any) -> Optional[Callable[[Any], Any]]:
-    """A typed client's conversion of a model, which notices one that would not arrive as it is."""
-    try:
-        return table_value(cls, Role.SENT).write if is_pydantic(cls) else None
-    except TypeError:  # so the service has another class
+    """A typed client's conversion of a record, which notices one that would arrive changed."""
+    if not (is_pydantic(cls) or dataclasses.is_dataclass(cls)):
         return None
+    try:
+        send = table_value(cls, Role.SENT).write
+    except Exception:  # its annotations are unusable, so the service has another class
+        return None
+
+    def only_warn(value: Any) -> None:
+        try:
+            send(value)
+        except ConvertedTwice as error:
+            warnings.warn(f"if the service uses the same class, {error}", RuntimeWarning)
+        except (ValueError, TypeError):  # the service's types apply, not those of this class
+            pass
+
+    return send if is_pydantic(cls) else only_warn
 
 
 def _is_collection(value: Any) -> bool:

@@ -78,6 +78,17 @@ class Record:
             for each in list(inspect.signature(self.cls.__init__).parameters.values())[1:])
 
     @functools.cached_property
+    def placeholders(self) -> Dict[str, Any]:
+        """The defaults that a constructor may fill in, as with `self.tags = self.tags or []`."""
+        if type(self) is not Record or self.has_other_inputs:
+            return {}
+        return {each.name: each.default for each in self.fields
+                if each.default is None or (type(each.default) is str and not each.default)}
+
+    def is_placeholder(self, name: str, value: Any) -> bool:
+        return name in self.placeholders and bool(value == self.placeholders[name])
+
+    @functools.cached_property
     def _takes_fields(self) -> bool:
         try:
             inspect.signature(self.cls.__init__).bind(None, **dict.fromkeys(self.names))

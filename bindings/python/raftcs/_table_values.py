@@ -5,13 +5,14 @@ import collections
 import dataclasses
 import datetime
 import enum
+import functools
 import types
 import typing
 import warnings
 from collections import abc
-from typing import Annotated, Any, Callable, Dict, List, NamedTuple, Optional, Sequence, Tuple
+from typing import Annotated, Any, Callable, Dict, List, NamedTuple, Optional, Sequence, Set, Tuple
 
-from ._table_defaults import constant_default, shared_default
+from ._table_defaults import constant_default, is_impure, shared_default
 from ._table_formats import FORMATS, Conversion, choice_of, write_decimal_key
 from ._table_records import MISSING, Field, Record, former_names_in, record_of, without_constraints
 from ._typed_values import SCALARS, ValueType, checked_name, expect, pairs, parse
@@ -45,6 +46,10 @@ class Role(enum.Enum):
     ARGUMENT = enum.auto()  # as the service declares and reads it
     SENT = enum.auto()  # an argument, as a client writes it
     RESULT = enum.auto()
+
+
+class ConvertedTwice(ValueError):
+    """The constructor of an argument would convert its own result again in the service."""
 
 
 class TableValue(NamedTuple):
@@ -333,8 +338,9 @@ class _Field(NamedTuple):
 
 
 class _RecordConversion:
-    def __init__(self, record: Record, fields: Dict[str, _Field], role: Role) -> None:
-        self._record, self._fields, self._role = record, fields, role
+    def __init__(self, record: Record, fields: Dict[str, _Field], role: Role,
+                 undone: Set[str]) -> None:
+        self._record, self._fields, self._role, self._undone = record, fields, role, undone
         self._name = record.cls.__name__
         self._raw_names = [(name, name.encode(), each.is_computed) for name, each in fields.items()]
         # A constructor may normalize what a caller sends. Other values have passed it before.
@@ -354,8 +360,31 @@ class _RecordConversion:
             return self._build_exactly(values, given)
         return self._record.build(values)
 
+    @functools.cached_property
+    def _is_impure(self) -> bool:
+        cls = self._record.cls
+        try:
+            return is_impure(getattr(cls, "__post_init__", cls.__init__), [])
+        except Exception:  # it uses a global proxy object, which cannot be inspected
+            return True
+
+    def _is_filled_in(self, name: str, built: Any, given: Dict[str, Any]) -> bool:
+        """Whether the constructor replaces a placeholder, with the same value in every read."""
+        kind, item = self._fields[name].kind, getattr(built, name)
+        if not self._record.is_placeholder(name, kind.read(given[name])):
+            return False
+        again = self._record.build(
+            {each: self._fields[each].kind.read(raw) for each, raw in given.items()})
+        try:
+            written = kind.write(item)
+            is_repeatable = bool(written == kind.write(getattr(again, name)))
+        except ValueError:
+            return False
+        return is_repeatable and not (item and self._is_impure)
+
     def _build_exactly(self, values: Dict[str, Any], given: Dict[str, Any]) -> Any:
-        """The constructor validates, and derives attributes. Its changes to fields are undone."""
+        """The constructor validates, derives attributes and fills in placeholders. Its other
+        changes to fields are undone."""
         fields = self._fields
         before = {name: fields[name].kind.write(item) for name, item in values.items()
                   if fields[name].kind.is_mutable}
@@ -373,7 +402,9 @@ class _RecordConversion:
             built = self._record.build(values)
         except (KeyError, StopIteration) as error:  # would pass for a missing row
             raise ValueError(f"{self._name} rejects its values: {error!r}") from error
-        if changed := [name for name in values if not is_kept(name)]:
+        if changed := [name for name in values
+                       if not (is_kept(name) or self._is_filled_in(name, built, given))]:
+            self._undone.update([f"{self._name}.{name}" for name in changed])
             built = self._record.with_values(
                 built, {name: fields[name].kind.read(given[name]) for name in changed})
         for name in changed:
@@ -402,13 +433,23 @@ class _RecordConversion:
         written = self.write(value)
         for name in self._record.unset(value):
             del written[name]
-        if self._record.is_model:
-            for name in self._record.extras(value):
-                if not name.startswith("_") and type(value) is self._record.cls:
-                    raise ValueError(f"{self._name} has no field '{name}', so it would be lost")
+        for name in self._record.extras(value):
+            if name.startswith("_"):
+                continue
+            if self._record.is_model and type(value) is self._record.cls:
+                raise ValueError(f"{self._name} has no field '{name}', so it would be lost")
+            if not self._is_derived(name, written):  # it may be meant only for the client
+                warnings.warn(f"{self._name}.{name} is not a field, so its value is not sent. "
+                              "Declare it as one, or begin its name with '_'", RuntimeWarning)
         if self._record.has_code and not self._is_exact:
             self._check_arrival(written)
         return written
+
+    def _is_derived(self, name: str, sent: Dict[str, Any]) -> bool:
+        try:
+            return name in self._record.extras(self.read(parse(pack(sent))))
+        except Exception:  # the service reports that
+            return True
 
     def _check_arrival(self, sent: Dict[str, Any]) -> None:
         """The service builds an argument again, which must not apply a conversion twice."""
@@ -424,12 +465,12 @@ class _RecordConversion:
                 text = (f"the constructor of {self._name} changes '{name}' again in the service. "
                         "Convert the value outside the constructor")
                 if rebuilt(sent)[name] == once[name] != rebuilt(once)[name]:
-                    raise ValueError(text)
+                    raise ConvertedTwice(text)
                 warnings.warn(text, RuntimeWarning)  # it may only normalize, or note the time
 
 
-def _record(record: Record, fields: Dict[str, _Field], role: Role) -> TableValue:
-    conversion = _RecordConversion(record, fields, role)
+def _record(record: Record, fields: Dict[str, _Field], role: Role, undone: Set[str]) -> TableValue:
+    conversion = _RecordConversion(record, fields, role, undone)
     parts = [each.kind for each in fields.values()]
     kind = _composed("record", parts, TableValue(
         "{" + ", ".join(f"{name}: {field.kind.text}" for name, field in fields.items()) + "}",
@@ -442,8 +483,8 @@ def _record(record: Record, fields: Dict[str, _Field], role: Role) -> TableValue
 class _Reflection:
     """`outer` has the records and aliases that are being converted."""
 
-    def __init__(self, role: Role, outer: Tuple[Any, ...] = ()) -> None:
-        self._role, self._outer = role, outer
+    def __init__(self, role: Role, undone: Set[str], outer: Tuple[Any, ...] = ()) -> None:
+        self._role, self._undone, self._outer = role, undone, outer
         self._takes_enum_values = False
 
     def of(self, annotation: Any) -> TableValue:
@@ -480,7 +521,7 @@ class _Reflection:
         if named in self._outer:
             raise TypeError(f"{named.__name__} must not be recursive; use Any for JSON, or keep "
                             "a tree in a table, with keys for its links")
-        return _Reflection(self._role, (*self._outer, named))
+        return _Reflection(self._role, self._undone, (*self._outer, named))
 
     def _union(self, parts: Sequence[Any]) -> Optional[TableValue]:
         literals = [each for part in parts if typing.get_origin(part) is typing.Literal
@@ -530,7 +571,7 @@ class _Reflection:
             default, is_computed = self._default(record, field, kind)
             fields[name] = _Field(kind, declare_field(names, hint, kind, default, is_computed),
                                   kind is not declared, is_computed)
-        return _record(record, fields, self._role)
+        return _record(record, fields, self._role, self._undone)
 
     def _default(self, record: Record, field: Field, kind: TableValue) -> Tuple[Any, bool]:
         """The value to declare, and whether the code supplies the field if a caller omits it."""
@@ -545,8 +586,10 @@ class _Reflection:
         return MISSING if self._role is Role.SENT else default, is_computed
 
 
-def table_value(annotation: Any, role: Role = Role.RESULT) -> TableValue:
-    return _Reflection(role).of(annotation)
+def table_value(annotation: Any, role: Role = Role.RESULT,
+                undone: Optional[Set[str]] = None) -> TableValue:
+    """Reading adds to `undone` each field that it restores after a constructor has changed it."""
+    return _Reflection(role, set() if undone is None else undone).of(annotation)
 
 
 def table_key(annotation: Any) -> TableValue:

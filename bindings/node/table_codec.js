@@ -8,7 +8,10 @@ const { INTEGERS, isBasicScalar } = require('./service_types.js');
 const { canOmit, checkContainer, defaultOf, fieldOf, fieldsOf, isStrayNull, placed, read, write } =
   require('./table_values.js');
 
-/** A function from a parsed value, which the library has checked, to the program's form. */
+/**
+ * A function from a parsed value, which the library has checked, to the program's form. It appends
+ * the records that it builds to the array `made`, if it gets one.
+ */
 function decoderOf(type) {
   if (isBasicScalar(type) && type !== 'bytes') return (parsed) => parsed;
   const [kind, ...parts] = Array.isArray(type) ? type : [];
@@ -16,30 +19,31 @@ function decoderOf(type) {
   if (!['optional', 'list', 'tuple', 'map'].includes(kind)) return (parsed) => read(type, parsed);
   const decoders = parts.map(decoderOf);
   const [first, second] = decoders;
-  if (kind === 'optional') return (parsed) => (parsed === null ? null : first(parsed));
-  if (kind === 'list') return (parsed) => parsed.map(first);
-  if (kind === 'tuple') return (parsed) => parsed.map((item, i) => decoders[i](item));
-  return (parsed) => new Map(Array.from(parsed, ([key, item]) => [first(key), second(item)]));
+  if (kind === 'optional') return (parsed, made) => (parsed === null ? null : first(parsed, made));
+  if (kind === 'list') return (parsed, made) => parsed.map((item) => first(item, made));
+  if (kind === 'tuple') return (parsed, made) => parsed.map((item, i) => decoders[i](item, made));
+  return (parsed, made) =>
+    new Map(Array.from(parsed, ([key, item]) => [first(key), second(item, made)]));
 }
 
 function recordDecoderOf(fields) {
   const decoders = fields.map(({ type }) => decoderOf(type));
   const blank = Object.fromEntries(fields.map(({ name }) => [name, null]));
-  return (parsed) => {
+  return (parsed, made) => {
     const record = { ...blank };
-    for (let i = 0; i < fields.length; i++) record[fields[i].name] = decoders[i](parsed[i]);
+    for (let i = 0; i < fields.length; i++) record[fields[i].name] = decoders[i](parsed[i], made);
+    made?.push(record);
     return record;
   };
 }
 
 /** An encoded value, and how it differs from the value that the program gave. */
 class Encoding extends Writer {
-  defaults = []; // { record, member, item } for each omitted field
-  isDoubtful = false; // it has undefined for a field, or an object for a map
+  defaults = []; // { record, member, item, isNull } for each omitted field
+  isDoubtful = false; // it has undefined or null for a field, or an object for a map
 
   constructor(isRow) {
     super(true, isRow ? 256 : 32);
-    this.isRow = isRow;
   }
 }
 
@@ -63,9 +67,10 @@ function recordEncoderOf(type) {
     for (let i = 0; i < fields.length; i++) {
       const member = fields[i];
       let item = fieldOf(record, member.name);
-      if ((item === undefined || (!out.isRow && isStrayNull(member, item))) && canOmit(member)) {
+      if ((item === undefined || isStrayNull(member, item)) && canOmit(member)) {
+        const isNull = item === null;
         item = defaultOf(member);
-        out.defaults.push({ record, member, item });
+        out.defaults.push({ record, member, item, isNull });
         out.isDoubtful ||= member.name in record;
       }
       try {
@@ -106,7 +111,7 @@ class Codec {
   #encoder;
   #isRow;
 
-  /** `place` begins each error message. In a row, null never stands for a default. */
+  /** `place` begins each error message. */
   constructor(type, place, { isRow = false } = {}) {
     this.type = type;
     this.place = place;

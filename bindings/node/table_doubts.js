@@ -3,12 +3,19 @@
 
 const { inspect, isDeepStrictEqual } = require('node:util');
 const { entriesOf, isPlainObject } = require('./msgpack.js');
-const { defaultOf, fieldOf, fieldsOf } = require('./table_values.js');
+const { defaultOf, fieldOf, fieldsOf, isStrayNull } = require('./table_values.js');
 
 const GENERATED_UUID = /^[\da-f]{8}-[\da-f]{4}-[147][\da-f]{3}-[89ab][\da-f]{3}-[\da-f]{12}$/i;
 const PRIVATE_UPDATE = /(?:\+\+|--)this\.(#\w+)|this\.(#\w+)\s*(?:\+\+|--|[-+*]=)/g;
 const PRIVATE_WRITE = /this\.(#\w+)(?:(?:\[.*?\]|\.\w+)*\s*=(?!=)|\.(?:push|set|add)\()/g;
 const STATE_CHECK_PERIOD = 256; // in commands
+
+/** The first field identifies a record in a list. */
+function isOtherItem(type, before, after) {
+  if (type[0] !== 'record') return false;
+  const [{ name }] = type[1];
+  return !isDeepStrictEqual(before[name], fieldOf(fieldsOf(type, after), name) ?? before[name]);
+}
 
 /** Compares a valid value with the one that it replaces. Throws a TypeError, or calls `warn`. */
 function checkReplacement(type, before, after, place, warn) {
@@ -17,8 +24,14 @@ function checkReplacement(type, before, after, place, warn) {
   if (kind === 'optional') {
     checkReplacement(first, before, after, place, warn);
   } else if ((kind === 'list' || kind === 'tuple') && before.length === after.length) {
-    before.forEach((item, i) =>
-      checkReplacement(kind === 'list' ? first : type[i + 1], item, after[i], place, warn));
+    before.forEach((item, i) => {
+      try {
+        checkReplacement(kind === 'list' ? first : type[i + 1], item, after[i], place, warn);
+      } catch (error) {
+        if (kind !== 'list' || !isOtherItem(first, item, after[i])) throw error;
+        warn(error.message);
+      }
+    });
   } else if (kind === 'map') {
     const entries = new Map(entriesOf(after));
     if (isPlainObject(after) && ![...before.keys()].every((key) => entries.has(key))) {
@@ -31,9 +44,10 @@ function checkReplacement(type, before, after, place, warn) {
     for (const member of first) {
       const { name } = member;
       const item = fieldOf(record, name);
-      const fallback = item === undefined && Object.hasOwn(record, name) ? defaultOf(member) : null;
+      const isBlank = item === undefined ? Object.hasOwn(record, name) : isStrayNull(member, item);
+      const fallback = isBlank ? defaultOf(member) : null;
       if (fallback !== null && !isDeepStrictEqual(fallback, before[name])) {
-        throw new TypeError(`${place}: ${name}: undefined would replace the stored value with ` +
+        throw new TypeError(`${place}: ${name}: ${item} would replace the stored value with ` +
           'the default. Assign a value, or leave the field as it is');
       }
       checkReplacement(member.type, before[name], item, `${place}: ${name}`, warn);
@@ -41,10 +55,21 @@ function checkReplacement(type, before, after, place, warn) {
   }
 }
 
-/** Whether a default is a generated UUID, or a time since this process started. */
+/** Math.random() gives multiples of 2^-53, which are rarely short decimals or simple fractions. */
+function looksRandom(value) {
+  if (value <= 1e-6 || value >= 1 || !Number.isInteger(value * 2 ** 53)) return false;
+  if ([Math.LN2, Math.SQRT1_2, Number(value.toFixed(12))].includes(value)) return false;
+  for (let denominator = 2; denominator <= 1000; denominator++) {
+    if (Math.abs(value - Math.round(value * denominator) / denominator) < 1e-14) return false;
+  }
+  return true;
+}
+
+/** Whether a default is a generated UUID, a random number, or a time since this process started. */
 function looksComputed(value) {
   const ageMaxMs = 1000 * (process.uptime() + 2);
   const isRecent = (ms) => Math.abs(Date.now() - ms) <= ageMaxMs;
+  if (typeof value === 'number' && looksRandom(value)) return true;
   if (typeof value === 'number') return isRecent(value) || isRecent(1000 * value);
   return typeof value === 'string' && (GENERATED_UUID.test(value) || isRecent(Date.parse(value)));
 }
@@ -56,8 +81,8 @@ function defaultWarnings(type, place) {
   return type[1].flatMap((member) => {
     const path = `${place}.${member.name}`;
     if (!looksComputed(member.default)) return defaultWarnings(member.type, path);
-    return `the default of '${path}' looks like a new UUID or the current time, but is computed ` +
-      'only once. To compute it for each value, write { default: () => ... }';
+    return `the default of '${path}' looks like a random value or the current time, but is ` +
+      'computed only once. To compute it for each value, write { default: () => ... }';
   });
 }
 

@@ -60,12 +60,22 @@ class Rows {
     return txn.has(number, key) && txn.fetch(number, FETCH.KEYS, 1, key).values.toString('latin1');
   }
 
+  /** The method may mean to reset such a field, or only to hide it in a result. */
+  #warnOfDefaults(defaults) {
+    for (const { record, member, item, isNull } of defaults) {
+      if (!isNull && (item === null || !this.#call.wasRead(record))) continue;
+      note(`${this.layout.row.place}: ${member.name}: ${isNull ? 'null' : 'a deleted field'} is ` +
+        'stored as the default. Assign the value that you mean');
+    }
+  }
+
   #put(key, row, encoding, origin) {
     const replaced = encoding.isDoubtful && this.#tracked.get(this.#identify(key));
     if (replaced) {
       const { type, place } = this.layout.row;
       checkReplacement(type, this.#decode(replaced.stored), row, place, note);
     }
+    this.#warnOfDefaults(encoding.defaults);
     txn.put(this.layout.number, key, encoding.take(), origin);
     this.#writes++;
     this.#call.fillIn(encoding.defaults);
@@ -93,7 +103,7 @@ class Rows {
       this.#tracked.delete(id);
       return this.#find(key);
     }
-    const row = known ? known.row : this.layout.row.decode(parsed);
+    const row = known ? known.row : this.layout.row.decode(parsed, this.#call.decoded);
     if (!isObject(row)) return row;
     if (!known) this.#tracked.set(id, { key, row, stored, isConstant: false });
     if (origin !== ORIGIN_UNKNOWN) this.#call.setOrigin(row, origin);

@@ -280,6 +280,38 @@ test('a patch does not reset a field to its default', () => {
   assert.deepEqual(run.column('note'), [null]);
 });
 
+test('null stands for the default in a new row', () => {
+  const run = bank();
+  warns(() => run((t) => t.set(2, { name: 'eve', n: null })), /table 't': n: null/);
+  assert.deepEqual(run.column('n'), [500, 7, 0]);
+  using({ id: ID }, {}).fails((t) => { t.at(0).id = null; }, /id: null would replace/);
+});
+
+test('a new item of a list is not a patch of the item that had its index', () => {
+  const run = using(['list', Row], [{ name: 'ann', n: 5 }]);
+  run.fails((t) => { t.at(0)[0].n = undefined; }, /n: undefined/);
+  warns(() => run((t) => {
+    t.at(0).shift();
+    t.at(0).push({ name: 'bob', n: undefined });
+  }), /n: undefined/);
+  assert.deepEqual(run.rows(), [[{ name: 'bob', n: 0, tags: [] }]]);
+});
+
+test('deleting a field that has a default warns', () => {
+  warns(() => bank()((t) => delete t.at(0).n), /table 't': n: .*deleted/);
+  const run = using({ note: ['optional', 'str'], rows: ['map', 'str', ['list', Row]] },
+    { note: 'x', rows: { a: [{ name: 'ann', n: 5 }] } });
+  warns(() => run(([[, row]]) => delete row.rows.get('a')[0].n), /n: .*deleted/);
+  run((t) => { delete t.at(0).note; t.at(0).rows.set('a', [{ name: 'bob' }]); });
+  assert.deepEqual(run.column('note'), [null]);
+});
+
+test('a default from Math.random() warns', () => {
+  const declare = (value) => using({ x: field('float', { default: value }) });
+  warns(() => declare(0.7390851332151607), /'t.x'.*only once/);
+  [0, 0.5, 0.999999, 2 / 3, 0.7 + 0.1, 2 ** -30, Number.EPSILON, Math.LN2].forEach(declare);
+});
+
 test('getters, inherited fields and parts of frozen rows are stored', () => {
   const run = using({ n: Row.n }, new (class { get n() { return 1; } })(), Object.create({ n: 2 }));
   assert.deepEqual(run.column('n'), [1, 2]);

@@ -263,21 +263,39 @@ class Records(RowTest):
         cls = make_dataclass('Taxed', [('tax', int, 0)], bases=(Job,), namespace={
             '__post_init__': lambda row: setattr(row, 'tax', row.cents // 10)})
         rig = Rig(cls).fill(cls('ann', 10))
-        with self.warns('Taxed.tax is stored and read as it is'):
+        with self.warns('Taxed.tax is stored as it is, but the constructor changes it'):
             rig.do('t[0].cents = 50')
+        self.assertEqual(rig.rows()[0].tax, 5)
+        rig.do('t[0].cents, t[0].tax = 70, 7')
 
-    def test_a_list_that_the_constructor_would_sort_warns(self):
+    def test_a_list_that_the_constructor_sorts_is_read_sorted(self):
         cls = with_post_init(lambda row: row.bids.sort(),
                              ('bids', list[int], field(default_factory=list)))
         rig = Rig(cls).fill(cls('ann', 0, [2]))
-        with self.warns('Row.bids is stored and read as it is'):
+        with self.warns('Row.bids is stored as it is'):
             rig.do('t[0].bids.append(1)')
+        self.assertEqual(rig.rows()[0].bids, [1, 2])
 
-    def test_reading_an_outdated_derived_field_warns(self):
+    def test_an_added_derived_field_is_computed_for_old_rows(self):
         rig = Rig(Job).fill(BOB)
         rig.deploy(with_post_init(lambda row: setattr(row, 'tax', row.cents), ('tax', int, 0)))
-        with self.warns('Row.tax is stored and read as it is'):
-            self.assertEqual(rig.rows()[0].tax, 0)
+        self.assertEqual(rig.rows()[0].tax, 2)
+
+    def test_a_change_that_the_constructor_would_overwrite_fails(self):
+        def reset(row):
+            row.left, row.tags = row.cents, []
+
+        cls = with_post_init(reset, ('left', int, 0), ('tags', Optional[list[str]], None))
+        rig = Rig(cls).fill(cls('ann', 10))
+        for name, change in ('left', ' -= 3'), ('tags', '.append("x")'):
+            with self.fails(f'overwrites Row.{name}'):
+                rig.do(f't[0].{name}{change}')
+
+    def test_a_change_deep_inside_a_derived_attribute_fails(self):
+        cls = with_post_init(lambda row: setattr(row, 'groups', {'a': []}))
+        rig = Rig(cls).fill(cls('ann'))
+        with self.fails("has no field 'groups'"):
+            rig.do('t[0].groups["a"].append(1)')
 
     def test_the_constructor_fills_in_an_added_field(self):
         def fill(row):
@@ -288,7 +306,7 @@ class Records(RowTest):
         rig.deploy(cls)
         rig.do('t[0].tags.append("x")')
         self.assertEqual(rig.rows(), {0: cls('ann', 1, ['x'], 'ann'), 1: cls('bob', 2, [], 'bob')})
-        with self.warns('Row.title is empty'):
+        with self.warns('Row.title is stored as it is'):
             rig.do('t[0].title = ""')
 
     def test_the_constructor_does_not_invent_a_value_for_each_read(self):

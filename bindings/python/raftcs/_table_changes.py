@@ -8,14 +8,14 @@ from collections import abc, deque
 from itertools import chain, cycle
 from math import isclose
 from operator import is_
-from typing import Any, Callable, Dict, Iterator, List, NamedTuple, Sequence, Set, Tuple
+from typing import Any, Callable, Dict, Iterable, Iterator, List, NamedTuple, Sequence, Set, Tuple
 
 from ._table_codec import generate, listed, variables
 from ._table_records import MISSING, Record, slots_of
 from ._table_values import TableValue
 from ._typed_codec import pack_written, parse_trusted
 
-# By the id() of a record: that record, and its extra attributes as they were when it was read.
+# By the id() of a record: that record, and its attributes as they were when it was read.
 Derived = Dict[int, Tuple[Any, Dict[str, Any]]]
 CONTAINERS = (list, dict, set, deque, bytearray)
 
@@ -74,14 +74,32 @@ def watcher_of(kind: TableValue) -> Watcher:
                    generate("row", [f"return not ({is_plain})"], scope))
 
 
+def _copy_of(item: Any, depth: int = 4) -> Any:
+    """Copies nested containers, but not the objects in them. The depth ends a cycle."""
+    if depth == 0 or not isinstance(item, CONTAINERS):
+        return item
+    if type(item) is list:
+        return [_copy_of(each, depth - 1) for each in item]
+    copy = item.copy()
+    if isinstance(copy, dict):
+        for key, each in list(copy.items()):
+            copy[key] = _copy_of(each, depth - 1)
+    return copy
+
+
+def _copied(attributes: Iterable[Tuple[str, Any]]) -> Dict[str, Any]:
+    return {name: _copy_of(item) for name, item in attributes}
+
+
 def _snapshot(row_kind: TableValue, row: Any, derived: Derived) -> List[Any]:
     snapshot = []
     for kind, value, contents in _containers(row_kind, row):
         extras = kind.record and kind.record.extras(value)
         if extras:
-            extras = {name: item.copy() if isinstance(item, CONTAINERS) else item
-                      for name, item in extras.items()}
+            extras = _copied(extras.items())
             derived[id(value)] = (value, extras)
+        if kind.record and kind.record.may_derive_fields:
+            derived[id(value)] = (value, _copied(zip(kind.record.names, contents)) | (extras or {}))
         snapshot.append((kind, value, contents, extras))
     return snapshot
 
@@ -139,6 +157,32 @@ def _derived_in(row_kind: TableValue, row: Any) -> Set[Tuple[Record, str]]:
             for name in kind.record.extras(value)}
 
 
+def _is_overwritten(kind: TableValue, record: Record, value: Any, name: str) -> bool:
+    """Whether the constructor sets this field without regard to the value that it gets."""
+    values = dict(zip(record.names, record.values(_read_back(kind, value))))
+    try:
+        return _is_equal(getattr(record.build({**values, name: object()}), name), values[name])
+    except Exception:  # so it uses the value
+        return False
+
+
+def _check_derived_fields(kind: TableValue, record: Record, value: Any, copy: Any,
+                          as_read: Dict[str, Any]) -> Iterator[str]:
+    """`copy` is the value as a later call will read it."""
+    stored, later = kind.write(value), kind.write(copy)
+    for name, part in zip(record.names, kind.parts):
+        item, place = getattr(value, name), f"{record.cls.__name__}.{name}"
+        if (_is_close(stored[name], later[name])
+                or repr(part.write(_read_back(part, item))) == repr(later[name])):
+            continue
+        is_assigned = not _is_equal(item, as_read.get(name, item))
+        if is_assigned and _is_overwritten(kind, record, value, name):
+            raise ValueError(f"the constructor overwrites {place} in each read, so its new value "
+                             "would be lost. Set the first value outside the constructor")
+        yield (f"{place} is stored as it is, but the constructor changes it when the row is read. "
+               "Assign it yourself, or make it a property")
+
+
 def check_row(row_kind: TableValue, row: Any, derived: Derived) -> Iterator[str]:
     """Raises ValueError if the row could not be read back as it is. Yields a warning where what
     would be lost may be only a cache. Requires: the row can be encoded."""
@@ -164,9 +208,6 @@ def check_row(row_kind: TableValue, row: Any, derived: Derived) -> Iterator[str]
                 if name in as_read or (record, name) not in rebuilt:
                     raise ValueError(f"{owner} has no field '{name}', so it would be lost")
             yield f"{owner}.{name} is not a field, so its value is not stored. Declare it as one"
-        for name in record.placeholders:
-            if (record.is_placeholder(name, getattr(value, name))
-                    and not record.is_placeholder(name, getattr(copy, name))):
-                yield (f"{owner}.{name} is empty, so the constructor fills it in when the row is "
-                       "read. To keep it empty, fill it in outside the constructor")
+        if record.may_derive_fields:
+            yield from _check_derived_fields(kind, record, value, copy, as_read)
         yield from _stale_fields(kind, record, copy)

@@ -78,15 +78,13 @@ class Record:
             for each in list(inspect.signature(self.cls.__init__).parameters.values())[1:])
 
     @functools.cached_property
-    def placeholders(self) -> Dict[str, Any]:
-        """The defaults that a constructor may fill in, as with `self.tags = self.tags or []`."""
-        if type(self) is not Record or self.has_other_inputs:
-            return {}
-        return {each.name: each.default for each in self.fields
-                if each.default is None or (type(each.default) is str and not each.default)}
+    def may_derive_fields(self) -> bool:
+        """Whether a read keeps what the constructor derives, as in `self.total = self.a + self.b`.
 
-    def is_placeholder(self, name: str, value: Any) -> bool:
-        return name in self.placeholders and bool(value == self.placeholders[name])
+        Programs of release 0.5 rely on that. It had no models, and the other exceptions would reset
+        fields: a read has no InitVar, and a dataclass of pydantic 1 ignores aliased fields."""
+        return self.has_code and not (
+            self.is_model or self.has_other_inputs or hasattr(self.cls, "__pydantic_model__"))
 
     @functools.cached_property
     def _takes_fields(self) -> bool:

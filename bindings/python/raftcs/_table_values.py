@@ -368,23 +368,25 @@ class _RecordConversion:
         except Exception:  # it uses a global proxy object, which cannot be inspected
             return True
 
-    def _is_filled_in(self, name: str, built: Any, given: Dict[str, Any]) -> bool:
-        """Whether the constructor replaces a placeholder, with the same value in every read."""
-        kind, item = self._fields[name].kind, getattr(built, name)
-        if not self._record.is_placeholder(name, kind.read(given[name])):
-            return False
-        again = self._record.build(
-            {each: self._fields[each].kind.read(raw) for each, raw in given.items()})
+    def _settled(self, names: List[str], built: Any, given: Dict[str, Any]) -> List[str]:
+        """Those fields to which the constructor gives the same value in every read, also after the
+        record has been stored again. A conversion such as `self.cents *= 100` never settles."""
+        def rebuilt(raw: Dict[str, Any]) -> Any:
+            return self.write(self._record.build(
+                {name: self._fields[name].kind.read(item) for name, item in raw.items()}))
+
+        if not self._record.may_derive_fields:
+            return []
         try:
-            written = kind.write(item)
-            is_repeatable = bool(written == kind.write(getattr(again, name)))
-        except ValueError:
-            return False
-        return is_repeatable and not (item and self._is_impure)
+            once, again = self.write(built), rebuilt(given)
+            twice = rebuilt({name: parse(pack(item)) for name, item in once.items()})
+        except Exception:  # it need not accept its own results
+            return []
+        return [name for name in names if once[name] == again[name] == twice[name]
+                and not (self._is_impure and (given[name] or once[name]))]
 
     def _build_exactly(self, values: Dict[str, Any], given: Dict[str, Any]) -> Any:
-        """The constructor validates, derives attributes and fills in placeholders. Its other
-        changes to fields are undone."""
+        """The constructor validates, derives and normalizes. Its other changes are undone."""
         fields = self._fields
         before = {name: fields[name].kind.write(item) for name, item in values.items()
                   if fields[name].kind.is_mutable}
@@ -402,8 +404,13 @@ class _RecordConversion:
             built = self._record.build(values)
         except (KeyError, StopIteration) as error:  # would pass for a missing row
             raise ValueError(f"{self._name} rejects its values: {error!r}") from error
-        if changed := [name for name in values
-                       if not (is_kept(name) or self._is_filled_in(name, built, given))]:
+        changed = [name for name in values if not is_kept(name)]
+        for name in changed and self._settled(changed, built, given):
+            changed.remove(name)
+            if self._role is not Role.ROW:  # a row was checked when it was stored
+                warnings.warn(f"the constructor of {self._name} changes the '{name}' that was "
+                              "received. Keep it up to date, or make it a property", RuntimeWarning)
+        if changed:
             self._undone.update([f"{self._name}.{name}" for name in changed])
             built = self._record.with_values(
                 built, {name: fields[name].kind.read(given[name]) for name in changed})

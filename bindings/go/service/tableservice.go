@@ -158,7 +158,7 @@ func (tx *Tx) run(method *tableMethod, arguments []byte) error {
 	if !result.IsValid() {
 		return nil
 	}
-	data, err := method.result.Append(tx.buffer[:0], result)
+	data, err := method.result.AppendResult(tx.buffer[:0], result)
 	if err != nil {
 		return fmt.Errorf("its result: %w", err)
 	}

@@ -67,6 +67,24 @@ func TestValuesAreReadBackOrRefused(t *testing.T) {
 	refusesRow(t, struct{ Extra any }{*big.NewInt(5)}, "extra: JSON would drop")
 }
 
+func TestOnlyARowRefusesUnexportedFields(t *testing.T) {
+	type user struct{ Name, password string }
+	type args struct{ Filter any }
+	ann, wanted := user{"ann", "secret"}, map[string]any{"Name": "ann"}
+	refusesRow(t, map[string]any{"user": ann}, "JSON would drop the field password")
+
+	f, s := newFixture[int](t), newScript()
+	find := service.TableCommand(s.TableService, "find", func(tx tx, given args) ([]any, error) {
+		tx.Push(tx.Session, "found", map[string]any{"user": ann})
+		return []any{ann, given.Filter}, nil
+	})
+	s.open(t)
+	equal(t, must(find.Run(s.harness, args{})), []any{wanted, nil})
+	equal(t, f.log.String(), "")
+	equal(t, must(find.Run(s.harness, args{ann})), []any{wanted, wanted})
+	f.logged("warning", "an argument of 'find'", "the field password")
+}
+
 func TestAScanAndGetShareARow(t *testing.T) {
 	type key struct {
 		Name  string

@@ -43,8 +43,15 @@ func NewCodec(t reflect.Type) *Codec {
 	return &Codec{}
 }
 
-// Append encodes a value. Equal values give equal bytes.
+// Append encodes a key or a row. Equal values give equal bytes.
 func (c *Codec) Append(out []byte, v reflect.Value) ([]byte, error) {
+	e := encoder{out: out, hasFormats: true, isByPosition: true, checkJSON: checkJSON}
+	c.encode(&e, v)
+	return e.out, e.err
+}
+
+// AppendResult is Append for a value that is not stored, so its JSON may omit unexported fields.
+func (c *Codec) AppendResult(out []byte, v reflect.Value) ([]byte, error) {
 	e := encoder{out: out, hasFormats: true, isByPosition: true}
 	c.encode(&e, v)
 	return e.out, e.err

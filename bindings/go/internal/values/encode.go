@@ -30,6 +30,8 @@ type encoder struct {
 
 	hasFormats   bool // for a table service: see formats.go
 	isByPosition bool // structs are arrays
+
+	checkJSON func(reflect.Value) error // nil for a value that no table will store
 }
 
 var errNotUTF8 = errors.New("a string is not UTF-8: use []byte")
@@ -125,7 +127,8 @@ func (e *encoder) container(v reflect.Value) {
 func (e *encoder) sorted(v reflect.Value, hasValues bool) {
 	entries := make([][]byte, 0, v.Len())
 	for each := v.MapRange(); e.err == nil && each.Next(); {
-		entry := encoder{hasFormats: true, isByPosition: e.isByPosition, depth: e.depth}
+		entry := encoder{hasFormats: true, isByPosition: e.isByPosition, depth: e.depth,
+			checkJSON: e.checkJSON}
 		if entry.key(each.Key()); hasValues {
 			entry.value(each.Value())
 		}

@@ -132,6 +132,10 @@ func EncodeList(items []any) ([]byte, error) {
 // EncodeArguments writes the call of a method, whose arguments are the fields of a struct.
 func EncodeArguments(name string, args reflect.Value, hasFormats bool) ([]byte, error) {
 	e, fields := encoder{hasFormats: hasFormats, depth: 1}, Fields(args.Type())
+	e.checkJSON = func(v reflect.Value) error {
+		warnOfArgument(name, v)
+		return nil
+	}
 	e.array(1 + len(fields))
 	e.text(name)
 	for _, field := range fields {
@@ -162,6 +166,9 @@ func (e *encoder) formatted(format string, v reflect.Value) bool {
 		e.text("0")
 	case "json":
 		text, err := jsonOf(v.Interface())
+		if err == nil && e.checkJSON != nil {
+			err = e.checkJSON(reflect.ValueOf(v.Interface()))
+		}
 		if e.text(string(text)); err != nil {
 			e.err = err
 		}
@@ -196,11 +203,7 @@ func jsonOf(value any) ([]byte, error) {
 	if raw, ok := value.(json.RawMessage); ok && len(raw) > 0 {
 		return raw, nil
 	}
-	text, err := json.Marshal(value)
-	if err != nil {
-		return nil, err
-	}
-	return text, checkJSON(reflect.ValueOf(value))
+	return json.Marshal(value)
 }
 
 // DecodeTyped stores a parsed value in out. It reads value types, and ignores unknown fields.

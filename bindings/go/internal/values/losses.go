@@ -8,8 +8,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log"
 	"reflect"
 	"regexp"
+	"sync"
 	"unicode/utf8"
 )
 
@@ -17,6 +19,18 @@ var (
 	quotedText = regexp.MustCompile(`"(\\.|[^"\\])*"`)
 	tagName    = regexp.MustCompile(`(?:^|[ ,;])(raftcs|was|default) *[:=]`)
 )
+
+var loggedWarnings sync.Map
+
+// warnOfArgument only warns, because a client cannot tell whether the service stores the argument.
+func warnOfArgument(method string, v reflect.Value) {
+	if err := checkJSON(v); err != nil {
+		text := fmt.Sprintf("raftcs: warning: an argument of '%s': %v", method, err)
+		if _, isLogged := loggedWarnings.LoadOrStore(text, true); !isLogged {
+			log.Print(text)
+		}
+	}
+}
 
 // checkJSON requires a value that json.Marshal accepts, which therefore has no cycle.
 func checkJSON(v reflect.Value) (err error) {

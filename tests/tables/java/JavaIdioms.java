@@ -144,6 +144,52 @@ final class JavaIdioms {
                 .run(c -> Tests.equal(List.of("ann"), c.teams.get(0).members));
     }
 
+    private static void derivedFields() throws Exception {
+        record Cart(List<Integer> items, int count) {
+            Cart { count = items.size(); }
+        }
+        record Best(List<Integer> times) {
+            Best { times = new ArrayList<>(times.stream().sorted().limit(2).toList()); }
+        }
+        record Trail(List<Integer> steps) {
+            Trail { steps.add(0); }
+        }
+        class Code extends Rig.Code {
+            final Table<Integer, Cart> carts = new Table<>();
+            final Table<Integer, Best> best = new Table<>();
+            final Table<Integer, Trail> trails = new Table<>();
+        }
+        new Rig<>(Code::new)
+                .run(c -> c.carts.set(0, new Cart(List.of(), 0)))
+                .warns("field 'count'", c -> c.carts.get(0).items.add(7))
+                .warns("field 'count'", c -> Tests.equal(1, c.carts.get(0).count))
+                .run(c -> c.best.set(0, new Best(List.of(5, 9))))
+                .warns("field 'times'", c -> c.best.get(0).times.add(1))
+                .run(c -> Tests.equal(List.of(1, 5), c.best.get(0).times))
+                .fails("field 'steps'", c -> c.trails.set(0, new Trail(new ArrayList<>())));
+    }
+
+    private static void incomparableArgument() {
+        record Tag(String name) {}
+        @Service("org.test.tags")
+        interface Tags {
+            @Query("tags") int count(Set<Tag> tags);
+        }
+        interface SortedTags {
+            @Query("tags") int count(SortedSet<Tag> tags);
+        }
+        class Code extends TableService implements Tags {
+            final Table<Tag, Long> uses = new Table<>();
+
+            public int count(Set<Tag> tags) { return tags.size(); }
+        }
+        SortedSet<Tag> tags = new TreeSet<>(Comparator.comparing(Tag::name));
+        tags.add(new Tag("a"));
+        try (Harness harness = new Harness(ServiceType.ofTables(Tags.class, Code::new))) {
+            logs("'tags'", () -> Tests.equal(1, harness.proxy(SortedTags.class).count(tags)));
+        }
+    }
+
     private static void olderRows() throws Exception {
         record Crowd(List<String> members) {}
         record Word(String text) {}
@@ -196,6 +242,8 @@ final class JavaIdioms {
         Tests.test("a client keeps the meaning of arguments", JavaIdioms::arguments);
         Tests.test("a collection does not lose its order silently", JavaIdioms::orders);
         Tests.test("a constructor must keep what is stored", JavaIdioms::constructors);
+        Tests.test("a constructor may derive from a changed list", JavaIdioms::derivedFields);
+        Tests.test("a client sends a set with any comparator", JavaIdioms::incomparableArgument);
         Tests.test("stricter code reads older rows", JavaIdioms::olderRows);
         Tests.test("keys behave as in a TreeMap, or warn", JavaIdioms::keys);
         Tests.test("using a table after the call is logged", JavaIdioms::lateWork);

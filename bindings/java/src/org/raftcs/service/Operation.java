@@ -105,7 +105,7 @@ final class Operation {
         try {
             byte[] encoded = Wire.encode(Encoder.BY_POSITION.value(given));
             ReadBack.check(arguments.get(i), given, encoded, warn);
-        } catch (IllegalArgumentException lossy) {
+        } catch (IllegalArgumentException | ClassCastException lossy) {
             warn.accept(lossy.getMessage());
         }
     }

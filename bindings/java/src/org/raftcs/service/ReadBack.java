@@ -25,8 +25,16 @@ final class ReadBack {
                     + " method, and store only values that the constructor keeps";
     private static final String RESTORE = "Rebuild the collection in the record's constructor";
 
+    @SuppressWarnings("serial")
+    private static final class Changed extends IllegalArgumentException {
+        Changed(String text) {
+            super(text);
+        }
+    }
+
     private final Consumer<String> warn;
     private final List<String> path = new ArrayList<>();
+    private Changed derived; // in a record whose collections may have changed since it was made
 
     private ReadBack(Consumer<String> warn) {
         this.warn = warn;
@@ -34,8 +42,22 @@ final class ReadBack {
 
     /** Throws an IllegalArgumentException if data would be lost, and warns if it might be. */
     static void check(Shape shape, Object given, byte[] byPosition, Consumer<String> warn) {
-        Object read = Decoder.BY_POSITION.value(shape, Wire.parse(byPosition, Wire.CALL_DEPTH_MAX));
-        new ReadBack(warn).compare(shape, given, read);
+        Object read = decoded(shape, byPosition);
+        ReadBack check = new ReadBack(warn);
+        check.compare(shape, given, read);
+        if (check.derived != null) {
+            // A constructor that sorts or sums a list changes nothing when it runs once more.
+            ReadBack again = new ReadBack(text -> {});
+            again.compare(shape, read, decoded(shape, encoded(read).array()));
+            if (again.derived != null) {
+                throw again.derived;
+            }
+            warn.accept(check.derived.getMessage());
+        }
+    }
+
+    private static Object decoded(Shape shape, byte[] byPosition) {
+        return Decoder.BY_POSITION.value(shape, Wire.parse(byPosition, Wire.CALL_DEPTH_MAX));
     }
 
     private String located(String problem) {
@@ -48,25 +70,39 @@ final class ReadBack {
         }
     }
 
+    private void requireKept(boolean isEqual) {
+        if (!isEqual) {
+            throw new Changed(located(CHANGED));
+        }
+    }
+
     private static ByteBuffer encoded(Object value) {
         return ByteBuffer.wrap(Wire.encode(Encoder.BY_POSITION.value(value)));
     }
 
     /** A record's own equals() may skip fields, and compares arrays by identity. */
     private void compare(Shape shape, Object given, Object read) {
-        require(read != null, CHANGED);
+        requireKept(read != null);
         switch (shape.kind()) {
             case "record" -> {
                 require(given.getClass() == shape.raw(), "it is not of the declared class");
                 for (Shape.Member member : Shape.membersOf(shape.raw())) {
                     path.add(member.name());
-                    compare(member.shape(), member.get(given), member.get(read));
-                    path.remove(path.size() - 1);
+                    try {
+                        compare(member.shape(), member.get(given), member.get(read));
+                    } catch (Changed changed) {
+                        if (!shape.isMutable()) {
+                            throw changed;
+                        }
+                        derived = changed;
+                    } finally {
+                        path.remove(path.size() - 1);
+                    }
                 }
             }
             case "optional" -> {
                 Optional<?> other = (Optional<?>) read;
-                require(((Optional<?>) given).isPresent() == other.isPresent(), CHANGED);
+                requireKept(((Optional<?>) given).isPresent() == other.isPresent());
                 if (other.isPresent()) {
                     compare(shape.parts().get(0), ((Optional<?>) given).get(), other.get());
                 }
@@ -74,13 +110,13 @@ final class ReadBack {
             case "list" -> compareLists(shape, (List<?>) given, (List<?>) read);
             case "map" -> compareMaps(shape, (Map<?, ?>) given, (Map<?, ?>) read);
             case "set" -> compareSets(shape, (Set<?>) given, (Set<?>) read);
-            default -> require(given.equals(read) || encoded(given).equals(encoded(read)), CHANGED);
+            default -> requireKept(given.equals(read) || encoded(given).equals(encoded(read)));
         }
     }
 
     private void compareLists(Shape shape, List<?> given, List<?> read) {
         checkClass(given, read);
-        require(given.size() == read.size(), CHANGED);
+        requireKept(given.size() == read.size());
         Iterator<?> other = read.iterator();
         given.forEach(item -> compare(shape.parts().get(0), item, other.next()));
     }
@@ -92,7 +128,7 @@ final class ReadBack {
         } else if (Encoder.isInAccessOrder(given) && !Encoder.isInAccessOrder(read)) {
             warn.accept(located("the map is read back without its access order. " + RESTORE));
         }
-        require(given.size() == read.size(), CHANGED);
+        requireKept(given.size() == read.size());
         Map<ByteBuffer, Object> byKey = new HashMap<>();
         read.forEach((key, item) -> byKey.put(encoded(key), item));
         given.forEach((key, item) -> compare(shape.parts().get(1), item, byKey.get(encoded(key))));
@@ -106,7 +142,7 @@ final class ReadBack {
             warn.accept(located("a LinkedHashSet is read back in key order. Use a List if the order"
                     + " of insertion matters, and otherwise a HashSet in a field of type Set"));
         }
-        require(encoded(given).equals(encoded(read)), CHANGED);
+        requireKept(encoded(given).equals(encoded(read)));
     }
 
     /** Null unless the collection is sorted. */

@@ -69,7 +69,8 @@ fn read_back<T: Serialize + DeserializeOwned + 'static>(
     // A difference means nothing if each encoding differs, as with encryption.
     let rewritten = serialized(&copy).bytes;
     if rewritten != written && serialized(value).bytes == written {
-        if let Some(path) = difference(&parsed(written), &parsed(&rewritten)) {
+        let path = difference(&parsed(written), &parsed(&rewritten));
+        if let Some(path) = path.filter(|_| !differs_by_hash_order::<T>(&stored, written)) {
             return Err(format!(
                 "{name}{path} would be read back as another value. Make its Serialize and \
                  Deserialize agree"
@@ -80,6 +81,20 @@ fn read_back<T: Serialize + DeserializeOwned + 'static>(
         out.table.unequal_type = Some(name);
     }
     Ok(())
+}
+
+/// A hash table inside a string, as in JSON text, has another order in each copy that is read.
+fn differs_by_hash_order<T: Serialize + DeserializeOwned>(stored: &Value, written: &[u8]) -> bool {
+    const COPIES_MAX: usize = 64; // two items keep their order in half of the copies
+    let rewrite = || from_value::<T>(stored).map_or(Vec::new(), |copy| serialized(&copy).bytes);
+    let sorted = |bytes: &[u8]| {
+        let mut bytes = bytes.to_vec();
+        bytes.sort_unstable();
+        bytes
+    };
+    let first = rewrite();
+    sorted(&first) == sorted(written)
+        && (0..COPIES_MAX).any(|_| digest(&parsed(&rewrite())) != digest(&parsed(&first)))
 }
 
 /// Fills in omitted fields as the library does, and fails where the library would.

@@ -7,7 +7,7 @@ use raftcs::tables::*;
 use raftcs::Result;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::cell::Cell;
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::atomic::{AtomicU64, Ordering};
 
 crate::tests![
@@ -15,6 +15,7 @@ crate::tests![
     skip_serializing_cannot_erase_a_value,
     a_skipped_field_warns,
     a_value_that_would_change_is_refused,
+    a_string_may_have_hash_order,
     one_sided_fields_are_refused,
     a_short_string_is_no_uuid,
     a_function_default_is_computed,
@@ -192,6 +193,34 @@ fn a_value_that_would_change_is_refused() -> Result<()> {
     assert_fails(change(|row| row.colour = Colour::Unwritten), "field 'colour'");
     assert_fails(change(|row| row.colour = Colour::Unread), "field 'colour'");
     change(|row| row.logins.push(Login("ann".into())))
+}
+
+row! { tags, Tags,
+    #[derive(Clone)]
+    #[serde(from = "String", into = "String")]
+    struct Tags(HashSet<char>);
+}
+
+impl From<String> for Tags {
+    fn from(text: String) -> Tags {
+        Tags(text.to_lowercase().chars().collect())
+    }
+}
+
+impl From<Tags> for String {
+    fn from(tags: Tags) -> String {
+        tags.0.into_iter().collect()
+    }
+}
+
+fn a_string_may_have_hash_order() -> Result<()> {
+    let harness = Harness::new::<tags::Code>()?;
+    let insert =
+        |text: &'static str| tags::run(&harness, |t| t.a.insert(&0, &Tags(text.chars().collect())));
+    (0..20).try_for_each(|_| insert("ab"))?;
+    insert("abcdefgh")?;
+    assert_fails(insert("Abcdefgh"), "Tags would be read back");
+    tags::run(&harness, |t| assert_eq!(t.a.get(&0).unwrap().into_inner().0.len(), 8))
 }
 
 row! { one_sided, OneSided,

@@ -34,6 +34,7 @@ crate::tests![
     swapped_bounds,
     failure_details,
     defaults_are_classified,
+    a_string_in_a_default_is_no_call,
     nested_records_pass_by_position,
     an_unreadable_value_is_not_stored,
     a_scan_fails_only_at_a_row_that_it_reaches,
@@ -377,6 +378,16 @@ fn defaults_are_classified() -> Result<()> {
         "{a: optional[str] = #a161, b: list[uint8] = #90, c: int = #01 computed, \
          d: uint64 computed}"
     );
+    Ok(())
+}
+
+fn a_string_in_a_default_is_no_call() -> Result<()> {
+    raftcs::data! {
+        struct Offer { label: String = "A 7\" disc: buy now (free)".into() }
+        struct Stamp { age: bool = "(".is_empty() || std::time::UNIX_EPOCH.elapsed().is_ok() }
+    }
+    assert!(!Offer::declare(0).contains("computed"));
+    assert_eq!(Stamp::declare(0), "{age: bool computed}");
     Ok(())
 }
 

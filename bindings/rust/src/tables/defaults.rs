@@ -20,7 +20,8 @@ pub enum Fallback {
 impl Fallback {
     /// Judges by two evaluations, and by the source text if that is known.
     pub fn of(first: Vec<u8>, second: &[u8], source: Option<&str>) -> Fallback {
-        let calls = called_functions(source.unwrap_or("default()"));
+        let code = without_strings(source.unwrap_or("default()"));
+        let calls = called_functions(&code);
         let mut words = calls.iter().flat_map(|name| name.split('_'));
         if words.any(|word| IMPURE_WORDS.contains(&word))
             || digest(&parsed(&first)) != digest(&parsed(second))
@@ -46,6 +47,21 @@ impl Fallback {
             Fallback::Computed => " computed".to_owned(),
         }
     }
+}
+
+/// Keeps a source with a raw string or a `'"'` whole, because its quotes may not come in pairs.
+fn without_strings(source: &str) -> String {
+    let (mut code, mut rest, mut is_quoted) = (String::new(), source.chars(), false);
+    while let Some(next) = rest.next() {
+        match next {
+            '"' if code.ends_with(['r', '#', '\'', '\\']) => return source.to_owned(),
+            '"' => is_quoted = !is_quoted,
+            '\\' if is_quoted => _ = rest.next(),
+            _ if !is_quoted => code.push(next),
+            _ => {}
+        }
+    }
+    code
 }
 
 /// The names before parentheses, apart from constructors such as `Some`.

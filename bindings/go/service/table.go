@@ -109,7 +109,7 @@ func (t *Table[K, V]) read(tx *Tx, key []byte, in *msgpack.Reader, hasUnknownFie
 	} else {
 		in.Parsed() // skips the stored row
 	}
-	kept.isRead, kept.hasUnknownFields = true, hasUnknownFields
+	kept.reads, kept.hasUnknownFields = kept.reads+1, hasUnknownFields
 	tx.hasUnknownFields = tx.hasUnknownFields || hasUnknownFields
 	return kept.value.Addr().Interface().(*V)
 }

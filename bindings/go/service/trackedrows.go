@@ -21,7 +21,8 @@ type trackedRow struct {
 	rowID
 	value            reflect.Value
 	stored           []byte // what the library has
-	isRead           bool   // the method has a pointer to value
+	reads            int    // how often the method has got a pointer to value
+	formerReads      int    // the same for the row that Put has replaced with this one
 	hasUnknownFields bool   // the table stores fields that this code lacks
 }
 
@@ -76,7 +77,15 @@ func (r *trackedRow) writeBack(tx *Tx) {
 // trackPut detaches the row that was read, unless the method stores that same row again.
 func (tx *Tx) trackPut(put putRow, value reflect.Value) {
 	tx.puts = append(tx.puts, put)
-	if old := tx.rows[put.rowID]; old != nil && old.isRead {
+	old, row := tx.rows[put.rowID], &trackedRow{rowID: put.rowID, value: value, stored: put.encoded}
+	// This is how a transfer to the same account looks, which was right in release 0.5.
+	if old != nil && old.reads == 0 && old.formerReads > 1 {
+		tx.note(fmt.Sprintf("it reads a row of table '%s' twice and then replaces it twice, so the "+
+			"second Put may undo the first. Call Get again after Put, or change the row in place",
+			put.table.name))
+	}
+	if old != nil && old.reads > 0 {
+		row.formerReads = old.reads
 		encoded := old.peek(tx)
 		if bytes.Equal(encoded, put.encoded) {
 			old.value.Set(value)
@@ -87,7 +96,7 @@ func (tx *Tx) trackPut(put putRow, value reflect.Value) {
 		shallow.Set(old.value)
 		tx.former = append(tx.former, formerRow{old, clone(encoded), shallow})
 	}
-	tx.rows[put.rowID] = &trackedRow{rowID: put.rowID, value: value, stored: put.encoded}
+	tx.rows[put.rowID] = row
 }
 
 func (tx *Tx) trackDelete(id rowID) {

@@ -85,6 +85,27 @@ func TestOnlyARowRefusesUnexportedFields(t *testing.T) {
 	f.logged("warning", "an argument of 'find'", "the field password")
 }
 
+func TestTwoPutsFromOneRowWarn(t *testing.T) {
+	f := newFixture(t, 100, 100)
+	transfer := func(from, to int) {
+		f.do(func(tx tx) {
+			source, target := f.a.Get(tx, from), f.a.Get(tx, to)
+			f.a.Put(tx, from, *source-10)
+			f.a.Put(tx, to, *target+10)
+		})
+	}
+	transfer(1, 2)
+	f.do(func(tx tx) {
+		f.a.Get(tx, 1)
+		f.a.Put(tx, 1, *f.a.Get(tx, 1)-10)
+		f.a.Put(tx, 1, *f.a.Get(tx, 1)+10)
+	})
+	f.holds("1:90 2:110")
+	equal(t, f.log.String(), "")
+	transfer(1, 1)
+	f.logged("warning", "table 'a'", "undo the first")
+}
+
 func TestAScanAndGetShareARow(t *testing.T) {
 	type key struct {
 		Name  string
@@ -146,10 +167,14 @@ type model struct {
 	rows   map[int]*[]int
 	held   [][2]*[]int // the pointers that this command has read from the table and the map
 	serial int
+
+	reads, formerReads map[*[]int]int // in this command, of a row and of the one that it replaced
+	expectsWarning     bool
 }
 
 func (m *model) hold(found, wanted *[]int) {
 	equal(m.T, found, wanted)
+	m.reads[wanted]++
 	m.held = append(m.held, [2]*[]int{found, wanted})
 }
 
@@ -160,12 +185,16 @@ func (m *model) step(tx tx, depth int) {
 	switch choice := m.random.Intn(9); {
 	case choice < 3:
 		m.a.Put(tx, key, []int{m.serial})
-		m.rows[key] = &[]int{m.serial}
+		if m.rows[key] = &[]int{m.serial}; row != nil {
+			m.formerReads[m.rows[key]] = m.reads[row]
+			m.expectsWarning = m.expectsWarning || (m.reads[row] == 0 && m.formerReads[row] > 1)
+		}
 	case choice == 3:
 		equal(m.T, m.a.Delete(tx, key), row != nil)
 		delete(m.rows, key)
 	case choice == 4 && row != nil:
 		found := m.a.Get(tx, key)
+		m.reads[row]++
 		*found, *row = append(*found, m.serial), append(*row, m.serial)
 	case choice == 5 && row != nil && m.rows[other] != nil:
 		m.a.Swap(tx, key, other)
@@ -200,7 +229,7 @@ func (m *model) scan(tx tx, start, stop, depth int) {
 }
 
 func (m *model) runCommand(tx tx) {
-	m.held = nil
+	m.held, m.reads, m.formerReads = nil, map[*[]int]int{}, map[*[]int]int{}
 	for i := 0; i < 20; i++ {
 		m.step(tx, 0)
 	}
@@ -218,6 +247,10 @@ func TestRandomProgramsMatchAMap(t *testing.T) {
 				rows: map[int]*[]int{}}
 			for i := 0; i < 15 && !t.Failed(); i++ {
 				m.do(m.runCommand)
+			}
+			if log := m.log.String(); m.expectsWarning {
+				equal(t, strings.Count(log, "warning"), strings.Count(log, "undo the first"))
+				m.logged("undo the first")
 			}
 		})
 	}

@@ -235,6 +235,9 @@ Mono TableService::next() const {
 // --- queries ------------------------------------------------------------------------------------
 
 void TableService::step_queries() {
+  // An entry that failed half-way leaves no new pin, so `tables_` may lack applied entries.
+  if (node_.has(Trouble::halted))
+    queries_.refuse_waiting({RAFTCS_ERR_BUSY, node_.why(Trouble::halted).text()});
   queries_.step(code_, tables_);
   if (code_ != nullptr || is_loading() || queries_.empty()) return;
   const bool is_final = node_.now >= fails_calls_at();

@@ -78,7 +78,16 @@ void TableServices::applied(ApplyDone& done) {
   for (const LookedUp& each : done.looked_up)
     if (const auto at = services_.find(each.service); at != services_.end())
       at->second.looked_up(each);
-  for (QueryItem& item : done.table_queries) ask(std::move(item));
+  for (QueryItem& item : done.table_queries) {
+    if (done.halted.is_ok()) {
+      ask(std::move(item));
+      continue;
+    }
+    // The tables may not have been pinned again. The retry is redirected to another member.
+    std::vector<QueryDone> refusal{
+        {std::move(item), {{RAFTCS_ERR_BUSY, done.halted.text()}, 0, {}}, {}}};
+    sessions_.requests.answer_queries(refusal);
+  }
   if (!done.restored && done.output.services_dropped.empty()) return;
   for (auto next = services_.begin(); next != services_.end();) {
     if (info_of((next++)->first) != node_.services.end()) continue;

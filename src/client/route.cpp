@@ -29,6 +29,9 @@ Way Route::choose(const Addresses& all, const Way& leader) {
   const auto was_tried = [&](const std::string& address) {
     return std::find(tried_.begin(), tried_.end(), address) != tried_.end();
   };
+  // A hint may have led to the address whose turn it is. Postponing that turn would start the next
+  // round behind it, and the addresses before it would wait for almost two rounds.
+  if (at(turn_) == last && !was_tried(last)) tried_.push_back(last);
   size_t turn = turn_;
   while (turn < turn_ + all.size() && (at(turn) == last || was_tried(at(turn)))) ++turn;
   if (turn == turn_ + all.size()) {

@@ -314,9 +314,12 @@ bool Cluster::is_undisturbed() {
     if (n->slow_until + kNsPerSecond > now_) return false;
   const SimNode* leader = serving_leader();
   if (leader == nullptr) return false;
-  // A leader whose decoupled service still hangs transfers leadership (seed 107037).
-  return std::ranges::none_of(leader->aparts,
-                              [this](const auto& each) { return each.second.slow_until > now_; });
+  // A leader whose decoupled service still hangs, or waits for its retry after an injected failure,
+  // transfers leadership (seeds 107037 and 120641).
+  const bool is_healthy = leader->node->info().health.is_ok();
+  return std::ranges::none_of(leader->aparts, [&](const auto& each) {
+    return each.second.slow_until > now_ || (!is_healthy && each.second.fails_until != Mono());
+  });
 }
 
 // L1, L7, L9: with nothing to do the leader stays, terms stand still, and what is said is

@@ -85,7 +85,8 @@ void Cluster::check_node(SimNode& n) {
   n.led_term = s.term;
   n.led_last = s.last;
   if (oracle_.chance(0.02)) check_leader(n, s);
-  if (s.minority_may_fail) check_promise(n);
+  // After a disk failure the Raft state is frozen, and the node reports no such claim.
+  if (s.minority_may_fail && !n.broken) check_promise(n);
   n.promised = s.minority_may_fail;
 }
 

@@ -27,7 +27,7 @@ class RowOrigins {
   uint64_t given_out(const Table& table, const store::Row& row);
   void erased(std::string_view key);
   // Call it before each write. `row` is canonical, by name. Returns the stored row that it
-  // continues for now, which is empty for a new row.
+  // continues, which is empty for a new row. finish() may correct that choice.
   Result<std::string> continued_by(const Table& table, std::string_view key, std::string_view row,
                                    uint64_t origin);
 

@@ -21,10 +21,13 @@ constexpr size_t kWindowFirst = 16;
 constexpr DurationNs kFullForNs = 250 * kNsPerMs;  // then a push to the session is tried again
 // Cluster time can stand still, and the time of day can jump.
 constexpr int64_t kTimerWaitMaxMs = 1000;
-// A search for excess hooks reads all that are kept, so it waits until many sessions have ended.
-constexpr uint64_t kHooksSearchedPerEnd = 64;
+// A search for excess hooks reads all that are kept, so it waits until many may have changed.
+constexpr uint64_t kHooksSearchedPerEvent = 64;
 
 constexpr const char* kUnappliableText = "its writes exceed what members can store";
+constexpr const char* kTooManyHooksText =
+    "the service accepts no new session, because the tables exceed their memory quota and too many "
+    "of its end hooks are waiting or failing. Correct the hook, or see 'raftcs table quota'";
 
 uint64_t fingerprint_of(const rsm::Command& command) {
   return rsm::hash64(rsm::mix(command.session.value, command.id.value), command.payload.data(),
@@ -97,7 +100,7 @@ void Evaluator::session_ended(SessionNum session) {
   full_sessions_.erase(session);
   failed_starts_.erase(session);
   tasks_.session_ended(session);
-  if (quota_.is_beyond_headroom()) ++ends_beyond_quota_;
+  count_hook_event();
 }
 
 // The last answers are those for the batch's commands.
@@ -236,6 +239,7 @@ void Evaluator::note_answer(const Item& item, const rsm::TransactionEnded& ended
   if (item.flow == kTimerFlow) tasks_.timer_done();
   if (item.flow == kHookFlow) tasks_.hook_done();
   if (item.flow == kAwaitedHookFlow) tasks_.awaited_done();
+  if (item.is_task() && item.flow != kNodeFlow) count_hook_event();
   const RequestId id = item.request.command.id;
   if (ended.will_be_resent && !RCS_MUTANT("T11-replies") && sessions_.is_open(item.session())) {
     RequestId& last = refused_up_to_[item.session()];
@@ -265,6 +269,7 @@ Evaluator::Effects Evaluator::step(const Conditions& conditions) {
   if (code_ != nullptr) queue_tasks(conditions);
   if (phase_ == Phase::open && batch_.empty() && waiting_.size() > 0) {
     if (code_ == nullptr && !why_no_code_.empty()) fail_waiting(why_no_code_);
+    if (exceeds_hook_limit(owed_hooks_.failing + owed_hooks_.waiting)) refuse_unseen_sessions();
     choose_batch(conditions);
     const bool has_found_work =
         needs_upkeep(conditions) || (code_ != nullptr && tasks_.has_awaited());
@@ -298,9 +303,7 @@ void Evaluator::reopen(const Conditions& conditions) {
 }
 
 bool Evaluator::needs_upkeep(const Conditions& conditions) const {
-  return conditions.has_disk_space &&
-         (!failed_starts_.empty() ||
-          ends_beyond_quota_ * kHooksSearchedPerEnd > limits_.pending_hooks);
+  return conditions.has_disk_space && (!failed_starts_.empty() || is_hook_search_due());
 }
 
 Bytes Evaluator::upkeep_writes() {
@@ -310,15 +313,39 @@ Bytes Evaluator::upkeep_writes() {
   rows.rebase(applied, 0);
   for (const SessionNum session : std::exchange(failed_starts_, {}))
     if (rows.written_bytes() < bytes_max) abandon_start_hook(&rows, session);
-  if (ends_beyond_quota_ * kHooksSearchedPerEnd > limits_.pending_hooks) {
+  if (is_hook_search_due()) {
+    HookSearch found;
     if (quota_.is_beyond_headroom())
-      effects_.discarded_sessions =
-          discard_excess_hooks(applied, limits_.pending_hooks, bytes_max, &rows);
-    if (rows.written_bytes() < bytes_max) ends_beyond_quota_ = 0;
+      found = skip_unseen_sessions(applied, limits_.pending_hooks, bytes_max, &rows);
+    effects_.skipped_sessions = found.skipped_sessions;
+    owed_hooks_ = found.owed;
+    if (rows.written_bytes() < bytes_max) events_since_search_ = 0;
   }
   ByteWriter writes;
   rows.commit(&writes);
   return writes.take_bytes();
+}
+
+void Evaluator::count_hook_event() {
+  if (quota_.is_beyond_headroom() || owed_hooks_.failing + owed_hooks_.waiting > 0)
+    ++events_since_search_;
+}
+
+bool Evaluator::is_hook_search_due() const {
+  return events_since_search_ * kHooksSearchedPerEvent > limits_.pending_hooks;
+}
+
+bool Evaluator::exceeds_hook_limit(uint64_t hooks) const {
+  return hooks >= limits_.pending_hooks && quota_.is_beyond_headroom();
+}
+
+// Once a session has had any effect, its end hook must run, and there is no room to keep that.
+void Evaluator::refuse_unseen_sessions() {
+  const auto is_unseen = [this](const Item& item) {
+    return !item.is_task() && !item.is_tool() && tasks_.is_starting(item.session());
+  };
+  for (Item& item : waiting_.take_while(is_unseen))
+    propose(std::move(item), failed_call(kTooManyHooksText));
 }
 
 // A start hook that ran after a command of its session could overwrite that command's writes.
@@ -375,6 +402,8 @@ void Evaluator::choose_batch(const Conditions& conditions) {
     if (running_alone.contains(item.session())) return Pick::skip_flow;
     if (item.is_tool()) return proposed_.empty() ? Pick::take_alone : Pick::stop;
     if (!has_worker) return Pick::skip_flow;
+    if (item.flow == kHookFlow && item.is_start_hook() && exceeds_hook_limit(owed_hooks_.failing))
+      return Pick::skip_flow;
     if (item.is_task() ? !conditions.has_disk_space : waits_for_start_hook(item.session()))
       return Pick::skip_flow;
     return item.crashes != 0 ? Pick::take_alone : Pick::take;

@@ -56,7 +56,7 @@ class Evaluator {
     std::optional<BatchJob> batch;
     std::vector<rsm::Command> lookup;  // for rsm::forecast_runs()
     std::vector<std::string> log;      // failures and warnings of calls
-    uint64_t discarded_sessions = 0;   // whose hooks will not run
+    uint64_t skipped_sessions = 0;     // of which no hook or command has run or will
   };
 
   // Requires: every entry of earlier terms is applied in `tables`.
@@ -124,6 +124,10 @@ class Evaluator {
   void reopen(const Conditions& conditions);
   bool needs_upkeep(const Conditions& conditions) const;
   Bytes upkeep_writes();
+  void count_hook_event();
+  bool is_hook_search_due() const;
+  bool exceeds_hook_limit(uint64_t hooks) const;
+  void refuse_unseen_sessions();
   bool waits_for_start_hook(SessionNum session);
   void queue_tasks(const Conditions& conditions);
   void fail_waiting(const std::string& reason);
@@ -162,7 +166,8 @@ class Evaluator {
   std::map<SessionNum, Mono> full_sessions_;  // pushes to them are refused until then
   std::optional<PushRetry> push_retry_;
   std::set<SessionNum> failed_starts_;  // their commands wait until their hooks are abandoned
-  uint64_t ends_beyond_quota_ = 0;      // of sessions, since excess hooks were last discarded
+  OwedHooks owed_hooks_;                // at the last search
+  uint64_t events_since_search_ = 0;    // ends of sessions and runs of tasks that may change that
   Mono next_ = Mono::never();
   Effects effects_;
 };

@@ -1,7 +1,6 @@
 // hook_upkeep.cpp: see hook_upkeep.hpp.
 #include "tables/hook_upkeep.hpp"
 
-#include <algorithm>
 #include <map>
 #include <string>
 
@@ -52,39 +51,30 @@ void abandon_start_hook(Overlay* tables, SessionNum session) {
   tables->set(reason_key, reason);
 }
 
-// A session loses all its hooks or none, so no start hook runs whose end hook is gone.
-uint64_t discard_excess_hooks(const store::Tree& applied, uint64_t kept, uint64_t bytes_max,
-                              Overlay* tables) {
-  uint64_t seen = 0;
-  uint64_t last_kept_session = 0;
-  const auto is_kept = [&](const Task& hook) {
-    if (++seen <= kept) last_kept_session = std::max(last_kept_session, hook.session);
-    return hook.session <= last_kept_session;
-  };
-  uint64_t sessions = 0;
+HookSearch skip_unseen_sessions(const store::Tree& applied, uint64_t kept, uint64_t bytes_max,
+                                Overlay* tables) {
+  HookSearch found;
   const std::string failed_ends =
       store::key_in(store::Space::tasks) + static_cast<char>(store::TaskKind::session_end);
-  visit_prefix(applied, failed_ends, [&](const store::Row& row) {
-    if (const Task hook = scheduled_task_of(row); !is_kept(hook)) {
-      unschedule(tables, hook);
-      ++sessions;
-    }
-    return tables->written_bytes() < bytes_max;
-  });
+  visit_prefix(applied, failed_ends,
+               [&](const store::Row&) { return ++found.owed.failing < kept; });
+  uint64_t hooks = found.owed.failing;
   std::map<uint64_t, std::string_view> start_keys;
   visit_prefix(applied, store::key_in(store::Space::hooks), [&](const store::Row& row) {
+    ++hooks;
     const Task hook = hook_of(row);
-    if (is_kept(hook)) return true;
     if (hook.kind == store::TaskKind::session_start) {
       start_keys.emplace(hook.session, row.key);
-      return true;
+    } else if (const auto start = start_keys.extract(hook.session); !start) {
+      ++found.owed.waiting;
+    } else if (hooks > kept) {
+      take_task(tables, start.mapped());
+      take_task(tables, row.key);
+      ++found.skipped_sessions;
     }
-    if (const auto start = start_keys.extract(hook.session)) take_task(tables, start.mapped());
-    take_task(tables, row.key);
-    ++sessions;
     return tables->written_bytes() < bytes_max;
   });
-  return sessions;
+  return found;
 }
 
 }  // namespace raftcs::tables

@@ -24,10 +24,21 @@ std::string start_hook_retry_key(const store::Tree& tables, SessionNum session);
 // Ends the retries of a failed start hook. Its reason stays in health until the session ends.
 void abandon_start_hook(Overlay* tables, SessionNum session);
 
-// Members record a hook for every session, whether or not it can run. This keeps the oldest `kept`
-// hooks, and deletes those of later sessions that have ended, until the writes reach `bytes_max`.
-// Returns the number of those sessions. Requires: `tables` has the same hooks as `applied`.
-uint64_t discard_excess_hooks(const store::Tree& applied, uint64_t kept, uint64_t bytes_max,
-                              Overlay* tables);
+// The end hooks that must run, because the service has seen their sessions start.
+struct OwedHooks {
+  uint64_t failing = 0;
+  uint64_t waiting = 0;
+};
+struct HookSearch {
+  OwedHooks owed{};
+  uint64_t skipped_sessions = 0;
+};
+
+// Members record hooks for every session, whether or not they can run. After the oldest `kept`
+// hooks, this deletes both hooks of each session that ended before its start hook ran, and so
+// before any of its commands did. The search stops when the writes reach `bytes_max`.
+// Requires: `tables` has the same hooks as `applied`.
+HookSearch skip_unseen_sessions(const store::Tree& applied, uint64_t kept, uint64_t bytes_max,
+                                Overlay* tables);
 
 }  // namespace raftcs::tables

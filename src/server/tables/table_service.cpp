@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.hpp"
+#include "tables/schema.hpp"
 
 namespace raftcs::server {
 namespace {
@@ -97,7 +98,9 @@ void TableService::choose_code() {
     failures_ = {};
     if (code_ != nullptr) {
       node_.log_line(RAFTCS_LOG_INFO, label() + " runs " + code_->label);
-      for (const std::string& warning : code_->definition.warnings)
+      tables::Definition bound = code_->definition;  // binding adds warnings about the schema
+      (void)tables::bind(schema_, &bound);
+      for (const std::string& warning : bound.warnings)
         node_.log_line(RAFTCS_LOG_WARNING, label() + ": " + warning);
     }
   }
@@ -217,11 +220,11 @@ void TableService::step_commands() {
   if (!effects.lookup.empty())
     node_.out.apply.push_back(ApplyLookup{service_, epoch_, std::move(effects.lookup)});
   for (const std::string& text : effects.log) log_failure(text);
-  if (effects.discarded_sessions > 0)
+  if (effects.skipped_sessions > 0)
     node_.log_line(
         RAFTCS_LOG_ERROR,
-        label() + " discards the hooks of " + std::to_string(effects.discarded_sessions) +
-            " ended sessions: the tables exceed their memory quota, and " +
+        label() + " runs no hooks for " + std::to_string(effects.skipped_sessions) +
+            " sessions that ended without a command: the tables exceed their memory quota, and " +
             std::to_string(limits_.pending_hooks) +
             " older hooks are waiting or failing. Correct the hooks, or see 'raftcs table quota'");
 }

@@ -48,7 +48,8 @@ struct Hooks : SessionView {
     now.cluster_ms += after_ms;
     for (bool is_busy = true; is_busy;) {
       const Evaluator::Effects effects = evaluator->step({.clocks = now});
-      discarded += effects.discarded_sessions;
+      skipped += effects.skipped_sessions;
+      if (!effects.log.empty()) logged = effects.log.back();
       is_busy = effects.batch || !effects.proposals.empty() || evaluator->next() == Mono();
       if (!effects.proposals.empty()) apply({effects.proposals.begin(), effects.proposals.end()});
       if (!effects.batch) continue;
@@ -64,6 +65,11 @@ struct Hooks : SessionView {
     apply({rsm::testing::new_session(++sessions)});
     evaluator->submit({.command = rsm::testing::cmd(sessions, 1, V("[run]"), 1)});
     settle();
+  }
+  void fill() {  // beyond the headroom of a tiny quota
+    row_bytes[kCommand] = 2 << 20;
+    open_and_send();
+    row_bytes[kCommand] = 0;
   }
   void churn(int count) {
     for (; count > 0; --count) {
@@ -84,10 +90,10 @@ struct Hooks : SessionView {
   QuotaLedger ledger;
   std::optional<Evaluator> evaluator;
   Clocks now;
-  uint64_t sessions = 0, discarded = 0;
+  uint64_t sessions = 0, skipped = 0;
   int failures[3]{};
   size_t row_bytes[3]{};
-  std::string runs;
+  std::string runs, logged;
 };
 
 TEST(HookUpkeep, ACommandWaitsForTheSecondAttemptOfItsStartHook) {
@@ -151,21 +157,44 @@ TEST(HookUpkeep, AnEndHookCannotSpendItsOwnRecord) {
   EXPECT_EQ(last_key(), before);
 }
 
-TEST(HookUpkeep, HooksThatCannotRunAreDiscardedOnlyBeyondTheQuota) {
-  for (const bool has_code : {true, false}) {
-    Hooks hooks;
-    hooks.row_bytes[Hooks::kCommand] = 2 << 20;
-    hooks.open_and_send();
-    hooks.failures[Hooks::kEnd] = INT32_MAX;
-    if (!has_code) hooks.evaluator->set_code(nullptr);
-    hooks.churn(100);
-    EXPECT_EQ(hooks.discarded, 0u);
-    const uint64_t before_bytes = hooks.applied()->data_bytes();
-    hooks.ledger.set_quota(1);
-    hooks.churn(100);
-    EXPECT_LT(hooks.applied()->data_bytes(), before_bytes);
-    EXPECT_EQ(hooks.discarded, has_code ? 200u - 64 : 200u - 32);
-  }
+TEST(HookUpkeep, SessionsAreSkippedOnlyBeyondTheQuota) {
+  Hooks hooks;
+  hooks.fill();
+  hooks.evaluator->set_code(nullptr);
+  hooks.churn(100);
+  EXPECT_EQ(hooks.skipped, 0u);
+  const uint64_t before_bytes = hooks.applied()->data_bytes();
+  hooks.ledger.set_quota(1);
+  hooks.churn(100);
+  EXPECT_LT(hooks.applied()->data_bytes(), before_bytes);
+  EXPECT_EQ(hooks.skipped, 200u - 32);
+}
+
+TEST(HookUpkeep, EverySessionThatHasStartedGetsItsEndHookAndTheBacklogIsBounded) {
+  Hooks hooks;
+  hooks.fill();
+  hooks.failures[Hooks::kEnd] = INT32_MAX;
+  hooks.ledger.set_quota(1);
+  hooks.churn(100);
+  const uint64_t before_bytes = hooks.applied()->data_bytes();
+  hooks.churn(100);
+  EXPECT_EQ(hooks.applied()->data_bytes(), before_bytes);
+
+  hooks.open_and_send();
+  EXPECT_TRUE(has(hooks.logged, "accepts no new session"));
+  EXPECT_EQ(std::ranges::count(hooks.runs, 'c'), 1);
+  hooks.evaluator->submit({.command = rsm::testing::cmd(1, 2, V("[run]"), 1)});
+  hooks.settle();
+  EXPECT_EQ(std::ranges::count(hooks.runs, 'c'), 2);
+
+  hooks.failures[Hooks::kEnd] = 0;
+  std::erase(hooks.runs, 'e');
+  hooks.settle(60'000);
+  const int open_sessions = 2;
+  EXPECT_EQ(std::ranges::count(hooks.runs, 'e') + open_sessions,
+            std::ranges::count(hooks.runs, 's'));
+  hooks.open_and_send();
+  EXPECT_TRUE(hooks.runs.ends_with("sc"));
 }
 
 TEST(Deployment, ASchemaThatHaltedAnEarlierReleaseIsIgnored) {

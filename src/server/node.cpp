@@ -50,6 +50,9 @@ Node::Impl::Impl(const Options& options, const storage::Identity& identity,
                                done(highest_of_any(offers));
                              });
   };
+  members_.changes.check_memory = [this](NodeId member, std::function<void(const Status&)> done) {
+    services_.quota.check_new_voter(member, std::move(done));
+  };
   node_.edit(Owner<Node>()).view.term = node_.raft.term();
   membership_changed(now);
   node_.update_health();

@@ -128,6 +128,7 @@ class Enforcement(unittest.TestCase):
             self.assertIn('memory quota', cluster.cli(*keyed).stderr)
             heap.put_on_timer(30_000)
             support.wait_until(lambda: 'memory quota' in str(cluster.fault(1, 'heap')), 'the timer')
+            self.assertRegex(cluster.cli('status', '--check').stdout, "80%.*timer '30000'")
 
             cluster.quota('1KiB')
             self.assertTrue(fits(heap, 1, 70_000))
@@ -219,6 +220,22 @@ class Size(unittest.TestCase):
             self.assertEqual(cluster.quota()['quota_bytes'], 20 * MIB)
             cluster.must('member', 'remove', 4)
             cluster.await_quota(40 * MIB)
+
+    def test_a_member_that_is_too_small_for_the_tables_gets_no_vote(self):
+        with QuotaCluster(2, limits={2: f'--fsize={70 * MIB}:unlimited'}) as cluster:
+            cluster.found()
+            heap = cluster.connect().service('heap')
+            for key in range(8):
+                heap.put(key, MIB)
+            cluster.start_joining(2)
+            cluster.must('member', 'add', 2, cluster.peer[2], cluster.client[2])
+            cluster.await_limits()
+            self.assertIn('its memory limit of 70 MiB',
+                          cluster.cli('member', 'promote', 2, '--wait').stderr)
+            resource.prlimit(cluster.servers[2].process.pid, resource.RLIMIT_FSIZE,
+                             (200 * MIB, 200 * MIB))
+            cluster.await_quota(20 * MIB)
+            cluster.must('member', 'promote', 2, '--wait')
 
     def test_a_new_cluster_with_a_late_member_enforces_it(self):
         with QuotaCluster(3, names=()) as cluster:

@@ -270,9 +270,9 @@ void MemberChanges::drive(Mono now) {
     op.catch_up_until =
         op.wait || op.steps.size() > 1 ? op.deadline : now + node_.options.election_timeout_ns;
     op.round_end = Index();
-    op.levels_awaited.reset();
+    op.checks_awaited.reset();
   }
-  if (plan && caught_up(op, plan->catch_up, now) && are_levels_checked(op, plan->catch_up, now)) {
+  if (plan && caught_up(op, plan->catch_up, now) && are_voters_checked(op, plan->catch_up, now)) {
     if (!plan->refusal.is_ok() && !op.force) return end(plan->refusal);
     if (propose(op, *plan, now)) return;
   }
@@ -281,23 +281,27 @@ void MemberChanges::drive(Mono now) {
 }
 
 // A member of an older release stores entries above its feature level, and so catches up, but it
-// can never apply them.
-bool MemberChanges::are_levels_checked(MemberOp& op, const std::vector<NodeId>& learners,
+// can never apply them. A member with too little memory catches up too, and fails later.
+bool MemberChanges::are_voters_checked(MemberOp& op, const std::vector<NodeId>& learners,
                                        Mono now) {
   if (learners.empty() || op.force || op.heals || node_.cluster_level <= 1) return true;
-  if (op.levels_awaited) return *op.levels_awaited == 0;
-  op.levels_awaited = learners.size();
-  op.text = "waiting for the new voters to report their feature level";
+  if (op.checks_awaited) return *op.checks_awaited == 0;
+  op.checks_awaited = 2 * learners.size();
+  op.text = "waiting for the new voters to report their feature level and memory";
   op.catch_up_until = std::max(op.catch_up_until, now + node_.options.election_timeout_ns);
   for (const NodeId id : learners) {
-    ask_level(id, [this, id, number = op.number, step = op.step](uint32_t level) {
+    const auto checked = [this, id, number = op.number, step = op.step](const Status& fit) {
       if (!running() || op_->number != number || op_->step != step) return;
-      --*op_->levels_awaited;
-      if (level == 0 || level >= node_.cluster_level) return;
-      end({RAFTCS_ERR_BAD_STATE,
-           "member " + to_string(id) + " cannot become a voter: it supports feature level " +
-               std::to_string(level) + ", but the cluster is at level " +
-               std::to_string(node_.cluster_level) + ". Upgrade raftcs on that member first"});
+      --*op_->checks_awaited;
+      if (!fit.is_ok()) end(fit.with_context("member " + to_string(id) + " cannot become a voter"));
+    };
+    check_memory(id, checked);
+    ask_level(id, [this, checked](uint32_t level) {
+      if (level == 0 || level >= node_.cluster_level) return checked(Status::ok());
+      checked({RAFTCS_ERR_BAD_STATE, "it supports feature level " + std::to_string(level) +
+                                         ", but the cluster is at level " +
+                                         std::to_string(node_.cluster_level) +
+                                         ". Upgrade raftcs on that member first"});
     });
   }
   return false;

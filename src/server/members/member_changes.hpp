@@ -30,7 +30,7 @@ struct MemberOp {
   // Stage catching_up uses the rounds of thesis 4.2.1.
   Index round_end;  // the last log index when the round began
   Mono round_began;
-  std::optional<size_t> levels_awaited;  // learners that were asked for their feature level
+  std::optional<size_t> checks_awaited;  // answers about the learners' feature levels and memory
   // Stage committing.
   Index index;
   Term term;
@@ -60,9 +60,11 @@ class MemberChanges {
 
   // Asks a member for its highest feature level. Calls back later, with 0 if it does not answer.
   std::function<void(NodeId member, std::function<void(uint32_t level)> done)> ask_level;
+  // Whether a member has the memory for the tables. An error is never reported within this call.
+  std::function<void(NodeId member, std::function<void(const Status&)> done)> check_memory;
 
  private:
-  bool are_levels_checked(MemberOp& op, const std::vector<NodeId>& learners, Mono now);
+  bool are_voters_checked(MemberOp& op, const std::vector<NodeId>& learners, Mono now);
   void begin(MemberOp op, Mono now);
   Result<std::vector<MemberPlan>> plan_all(const MemberOp& op) const;
   void tell_plans(const AdminOrigin& origin, const std::vector<MemberPlan>& plans);

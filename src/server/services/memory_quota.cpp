@@ -160,6 +160,35 @@ std::optional<uint64_t> MemoryQuota::limit_of(NodeId member) const {
   return recorded->second;
 }
 
+// The member is asked unless its recorded limit suffices, because it may just have been given more.
+void MemoryQuota::check_new_voter(NodeId member, std::function<void(const Status&)> done) {
+  const raft::Member* found = raft::find_member(node_.raft.membership(), member);
+  if (replicated_.setting.mode != rsm::QuotaMode::automatic || found == nullptr ||
+      !holds_tables(*found) || check_voter_limit(limit_of(member).value_or(0)).is_ok())
+    return done(Status::ok());
+  offers_.ask_one(member, kMemoryOffer, node_.options.election_timeout_ns / 2,
+                  [this, member, done = std::move(done)](const MemberOffers& all, Mono) {
+                    uint64_t bytes = highest_of_any(all) * kMemoryOfferUnitBytes;
+                    if (bytes == 0) bytes = limit_of(member).value_or(UINT64_MAX);
+                    done(check_voter_limit(bytes));
+                  });
+}
+
+// A full cluster must still be able to replace a machine with an equal one.
+Status MemoryQuota::check_voter_limit(uint64_t bytes) const {
+  const uint64_t quota_bytes = tables::automatic_quota_bytes(bytes);
+  if (facts_.used_bytes <= quota_bytes) return Status::ok();
+  for (const raft::Member& voter : node_.raft.membership().members) {
+    const std::optional<uint64_t> limit = limit_of(voter.id);
+    if (voter.role != raft::MemberRole::voter || !holds_tables(voter) || !limit) continue;
+    if (*limit <= bytes || is_about_equal(*limit, bytes)) return Status::ok();
+  }
+  return {RAFTCS_ERR_BAD_STATE, "the tables hold " + quota_size_text(facts_.used_bytes) +
+                                    ", and its memory limit of " + quota_size_text(bytes) +
+                                    " allows " + quota_size_text(quota_bytes) +
+                                    ". Give it more memory, or remove it"};
+}
+
 // --- size and health ----------------------------------------------------------------------------
 
 void MemoryQuota::update_size() {

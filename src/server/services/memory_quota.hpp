@@ -6,6 +6,7 @@
 // Threads: none.
 #pragma once
 
+#include <functional>
 #include <nlohmann/json_fwd.hpp>
 #include <optional>
 #include <string>
@@ -34,6 +35,7 @@ class MemoryQuota {
 
   // The verb table_quota_set. Requires: serving.
   void set(const AdminOrigin& origin, const nlohmann::json& args);
+  void check_new_voter(NodeId member, std::function<void(const Status&)> done);
   wire::TypeOffer offer();
   nlohmann::json to_json() const;
   const QuotaFacts& facts() const { return facts_; }
@@ -42,6 +44,7 @@ class MemoryQuota {
   void read_own_limit();
   std::optional<uint64_t> limit_of(NodeId member) const;
   void record_limit(NodeId member, uint64_t bytes);
+  Status check_voter_limit(uint64_t bytes) const;
   void update_size();
   void update_health();
   std::string warning() const;

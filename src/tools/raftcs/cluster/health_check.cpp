@@ -239,10 +239,19 @@ class Judge {
   }
 
   void health() {
-    for (const auto& [id, node] : answered_)
-      if (health_of(node->status) != Level::good)
-        say(Level::warning, "member " + std::to_string(id) + ": " +
-                                field_or<std::string>(node->status, "health", "is unhealthy"));
+    for (const auto& [id, node] : answered_) {
+      if (health_of(node->status) == Level::good) continue;
+      const std::string member = "member " + std::to_string(id) + ": ";
+      const auto worst = field_or<std::string>(node->status, "health", "is unhealthy");
+      say(Level::warning, member + worst);
+      // A failing timer or hook is often the reason for a full quota, which ranks higher.
+      for (const Json& trouble : node->status.value("troubles", Json::array())) {
+        const auto text = field_or<std::string>(trouble, "text", "");
+        if (field_or<std::string>(trouble, "kind", "") == "table_service" &&
+            worst.find(text) == std::string::npos)
+          say(Level::warning, member + text);
+      }
+    }
   }
 
   // Reports endpoints from the command line that do not respond and are not members.

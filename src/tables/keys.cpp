@@ -9,8 +9,6 @@
 namespace raftcs::tables {
 namespace {
 
-constexpr int kZeroTag = 0x80;  // plus the length of a natural number, or minus that and 1
-
 void append_integer(In& in, std::string* key) {
   const bool is_negative = in->next_is_signed();
   const uint64_t bits = is_negative ? static_cast<uint64_t>(in->read_int("", INT64_MIN, -1))
@@ -78,14 +76,7 @@ bool append_element(const Type& type, std::string_view value, bool is_terminated
 }
 
 void take_element(const Type& type, std::string_view* key, Out* out) {
-  if (type.kind == Type::Kind::integer) {
-    const int tag = static_cast<uint8_t>(key->front()) - kZeroTag;
-    const auto bytes = static_cast<size_t>(tag < 0 ? -1 - tag : tag);
-    const uint64_t bits = store::number_in(key->substr(1, bytes));
-    const uint64_t sign = bytes == 8 ? 0 : UINT64_MAX << 8 * bytes;
-    tag < 0 ? out->integer(static_cast<int64_t>(bits | sign)) : out->natural(bits);
-    return key->remove_prefix(1 + bytes);
-  }
+  if (type.kind == Type::Kind::integer) return key->remove_prefix(pack_key_integer(*key, out));
   if (const size_t end = key->find('\0');
       (*key)[end + 1] == '\0' && type.format != Type::Format::decimal) {
     const std::string_view plain = key->substr(0, end);

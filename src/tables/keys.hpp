@@ -29,4 +29,18 @@ void decode_key(const Table& table, std::string_view key, Out* out);
 // The lowest key above all that begin with `prefix`.
 std::string after_prefix(std::string prefix);
 
+constexpr int kZeroTag = 0x80;  // plus the length of a natural number, or minus that and 1
+
+// Writes the integer element with which `key` begins as MessagePack, and returns its size in `key`.
+template <class Writer>
+size_t pack_key_integer(std::string_view key, Writer* writer) {
+  const int tag = static_cast<uint8_t>(key.front()) - kZeroTag;
+  const auto bytes = static_cast<size_t>(tag < 0 ? -1 - tag : tag);
+  uint64_t bits = tag < 0 ? UINT64_MAX : 0;
+  for (size_t i = 1; i <= bytes; ++i) bits = bits << 8 | static_cast<uint8_t>(key[i]);
+  msgpack::packer<Writer> packer(*writer);
+  tag < 0 ? packer.pack_int64(static_cast<int64_t>(bits)) : packer.pack_uint64(bits);
+  return 1 + bytes;
+}
+
 }  // namespace raftcs::tables

@@ -1,6 +1,7 @@
 // transaction_rows.cpp: the functions of raftcs_txn_t that read and write rows.
 #include <algorithm>
 
+#include "tables/chunk.hpp"
 #include "tables/keys.hpp"
 #include "tables/pickle.hpp"
 #include "tables/transaction.hpp"
@@ -30,6 +31,63 @@ void give_values(Transaction::Buffers* buffers, raftcs_row_batch_t* batch) {
   }
   batch->values = packed_of(buffers->row);
 }
+
+// Appends the keys and rows of a batch to a string.
+class FetchedValues {
+ public:
+  FetchedValues(const Table& table, uint32_t flags, std::string* out)
+      : table_(table),
+        has_keys_((flags & RAFTCS_FETCH_KEYS) != 0),
+        has_rows_((flags & RAFTCS_FETCH_ROWS) != 0),
+        is_plain_(has_rows_ && table.row.is_flat && !table.has_unknown_choices &&
+                  table.row.fields.size() < 16 &&
+                  (!has_keys_ || table.key.kind == Type::Kind::integer)),
+        whole_row_tag_(static_cast<char>(0x90 + table.row.fields.size())),
+        out_(*out) {}
+
+  // False: this code cannot read the row, and nothing of it was added.
+  [[gnu::flatten]] bool add(const store::Row& row) {
+    constexpr size_t kIntegerBytesMax = 9;
+    if (!is_plain_ || row.value.front() != whole_row_tag_ ||
+        !copied_.has_room(kIntegerBytesMax + row.value.size()))
+      return convert(row);
+    if (has_keys_) pack_key_integer(row.key.substr(store::kSpaceBytes), &copied_);
+    copied_.write(row.value);
+    return true;
+  }
+  size_t size() const { return out_.size() + copied_.size(); }
+  void flush() {
+    if (copied_.size() != 0) out_ += copied_.take();
+  }
+  const Status& unreadable() const { return unreadable_; }
+
+ private:
+  [[gnu::noinline]] bool convert(const store::Row& row) {
+    flush();
+    const size_t before = out_.size();
+    Status status = append(row);
+    if (status.is_ok()) return true;
+    unreadable_ = std::move(status);
+    out_.resize(before);
+    return false;
+  }
+  Status append(const store::Row& row) {
+    if (has_keys_) {
+      RCS_TRY(append_row_key(table_, row.key, &out_));
+    } else if (std::string unused; table_.has_unknown_choices) {
+      RCS_TRY(append_row_key(table_, row.key, &unused));
+    }
+    return has_rows_ ? append_row(table_, row.value, Layout::by_position, &out_) : Status::ok();
+  }
+
+  const Table& table_;
+  const bool has_keys_, has_rows_;
+  const bool is_plain_;  // a row that has all its fields is only copied
+  const char whole_row_tag_;
+  std::string& out_;
+  Status unreadable_;
+  Chunk copied_;
+};
 
 }  // namespace
 
@@ -199,36 +257,22 @@ Status Transaction::fetch(uint32_t index, const raftcs_range_t* range, const voi
   }
   RCS_ASSIGN(table, table_at(index));
   RCS_ASSIGN(keys, rest_of(*table, range, after, after_len));
-  const bool has_keys = (batch->flags & RAFTCS_FETCH_KEYS) != 0;
   const bool has_rows = (batch->flags & RAFTCS_FETCH_ROWS) != 0;
   RowOrigins* const origins = has_rows ? origins_of(*table) : nullptr;
-  std::string& values = buffers_.row;
-  values.clear();
-  const auto append = [&, &of = *table](const store::Row& row) -> Status {
-    if (has_keys) {
-      RCS_TRY(append_row_key(of, row.key, &values));
-    } else if (std::string unused; of.has_unknown_choices) {
-      RCS_TRY(append_row_key(of, row.key, &unused));
-    }
-    return has_rows ? append_row(of, row.value, Layout::by_position, &values) : Status::ok();
-  };
-  Status unreadable;
+  buffers_.row.clear();
+  FetchedValues values(*table, batch->flags, &buffers_.row);
   std::string_view last_key;
   const auto take = [&, &of = *table](const store::Row& row) {
-    const size_t before = values.size();
-    if (Status status = append(row); !status.is_ok()) {
-      unreadable = std::move(status);
-      values.resize(before);
-      return false;
-    }
+    if (!values.add(row)) return false;
     if (origins != nullptr) batch->first_origin = origins->given_out(of, row) - batch->count;
     last_key = row.key;
     return ++batch->count < batch->rows_max && values.size() < kFetchBytesMax;
   };
   const bool is_reversed = range != nullptr && range->reverse != 0;
   batch->has_ended = tables_.scan(keys.low, keys.high, is_reversed, std::cref(take)) ? 1 : 0;
+  values.flush();
   give_values(&buffers_, batch);
-  if (batch->count == 0) return unreadable.is_ok() ? no_row() : unreadable;
+  if (batch->count == 0) return values.unreadable().is_ok() ? no_row() : values.unreadable();
   buffers_.key.clear();
   RCS_TRY(append_row_key(*table, last_key, &buffers_.key));
   batch->last_key = packed_of(buffers_.key);

@@ -7,6 +7,7 @@
 #include <map>
 #include <utility>
 
+#include "tables/chunk.hpp"
 #include "tables/formats.hpp"
 #include "tables/keys.hpp"
 #include "tables/plain_values.hpp"
@@ -102,8 +103,12 @@ bool canonical_formatted(const Type& type, In& in, Out* out) {
       return write_text(canonical_timestamp(in.text()), out);
     case Type::Format::date:
       return write_text(canonical_date(in.text()), out);
-    case Type::Format::uuid:
-      return write_text(canonical_uuid(in.text()), out);
+    case Type::Format::uuid: {
+      // Code that declares a str for a stored uuid must read back the text that it wrote.
+      const std::string_view text = in.text();
+      const std::optional<std::string> uuid = canonical_uuid(text);
+      return write_text(uuid, out) && (type.name != "str" || uuid == text);
+    }
     case Type::Format::decimal:
       return write_text(in.next_is_integer() ? integer_text(in) : canonical_decimal(in.text()),
                         out);
@@ -172,22 +177,39 @@ Status canonical_map(const Type& type, In& in, Out* out, Conversion how) {
   return in.failed() ? mismatch(type) : Status::ok();
 }
 
-// Plain fields that follow each other are copied at once.
+using FieldIterator = std::vector<Field>::const_iterator;
+
+// Copies plain fields at once, and returns the first one that it has left.
+[[gnu::noinline, gnu::flatten]] FieldIterator copy_plain_fields(FieldIterator field,
+                                                                FieldIterator end, In& in, Out* out,
+                                                                bool has_names) {
+  Chunk named;
+  std::string_view rest = in.rest();
+  for (; field != end; ++field) {
+    const size_t bytes = plain_size(field->type, rest);
+    if (bytes == 0) break;
+    if (has_names) {
+      if (!named.has_room(field->packed_name.size() + bytes)) break;
+      named.write(field->packed_name);
+      named.write(rest.data(), bytes);
+    }
+    rest.remove_prefix(bytes);
+  }
+  const std::string_view values = in.take(in.rest().size() - rest.size());
+  if (!values.empty()) out->raw(has_names ? named.take() : values);
+  return field;
+}
+
 Status record_by_position(const Type& type, In& in, Out* out, Conversion how) {
   if (in.array() != type.fields.size() || in.failed()) return mismatch(type);
   how.omits_field_names ? out->array(type.fields.size()) : out->map(type.fields.size());
-  size_t plain_bytes = 0;
-  for (const Field& field : type.fields) {
-    if (!how.omits_field_names) out->raw(field.packed_name);
-    const size_t bytes = plain_size(field.type, in.rest().substr(plain_bytes));
-    plain_bytes += bytes;
-    if (bytes != 0 && how.omits_field_names) continue;
-    out->raw(in.take(std::exchange(plain_bytes, 0)));
-    if (bytes != 0) continue;
-    if (const Status status = canonicalize(field.type, &in, out, how); !status.is_ok())
-      return status.with_context("field '" + field.name + "'");
+  for (auto field = type.fields.begin(); field != type.fields.end(); ++field) {
+    field = copy_plain_fields(field, type.fields.end(), in, out, !how.omits_field_names);
+    if (field == type.fields.end()) break;
+    if (!how.omits_field_names) out->raw(field->packed_name);
+    if (const Status status = canonicalize(field->type, &in, out, how); !status.is_ok())
+      return status.with_context("field '" + field->name + "'");
   }
-  if (plain_bytes != 0) out->raw(in.take(plain_bytes));
   return Status::ok();
 }
 

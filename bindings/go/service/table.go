@@ -17,10 +17,10 @@ import (
 type Table[K, V any] struct{ *untypedTable }
 
 type untypedTable struct {
-	owner      *TableService
-	name       string
-	number     int
-	keys, rows *values.Codec
+	owner             *TableService
+	name, declaration string
+	number            int
+	keys, rows        *values.Codec
 	// The decimals 1.5 and 1.50 are one key, so only the library knows which keys are equal.
 	hasDecimalKey bool
 }
@@ -28,12 +28,14 @@ type untypedTable struct {
 // NewTable adds a table. It panics if K or V is not supported.
 func NewTable[K, V any](s *TableService, name string) *Table[K, V] {
 	key := values.DeclareKey(typeOf[K]())
-	s.tables = append(s.tables, name+": "+key+" -> "+values.Declare(typeOf[V]()))
+	declaration := name + ": " + key + " -> " + values.Declare(typeOf[V]())
 	s.warn(values.Warnings(typeOf[K](), true))
 	s.warn(values.Warnings(typeOf[V](), false))
-	return &Table[K, V]{&untypedTable{owner: s, name: name, number: len(s.tables) - 1,
+	table := &untypedTable{owner: s, name: name, declaration: declaration, number: len(s.tables),
 		keys: values.NewCodec(typeOf[K]()), rows: values.NewCodec(typeOf[V]()),
-		hasDecimalKey: strings.Contains(key, "decimal")}}
+		hasDecimalKey: strings.Contains(key, "decimal")}
+	s.tables = append(s.tables, table)
+	return &Table[K, V]{table}
 }
 
 // Get returns nil if there is no such row. In a command, changes through the pointer are written
@@ -51,14 +53,11 @@ func (t *Table[K, V]) Get(tx *Tx, key K) *V {
 // Has reports whether there is such a row, without reading it.
 func (t *Table[K, V]) Has(tx *Tx, key K) bool { return tx.has(t.number, t.encodeKey(tx, key)) }
 
-// Put adds or replaces a row. If the new row differs, earlier pointers from Get and Scan keep the
-// old one, and no longer lead to the table.
+// Put adds or replaces a row. If the new row differs, an earlier pointer from Get or Scan could
+// mean either row. The method then runs again, and the call fails if its outcome depends on that,
+// except in a swap or a transfer. See also TableService.PointersFollowPut.
 func (t *Table[K, V]) Put(tx *Tx, key K, row V) {
-	raw, value := t.encodeKey(tx, key), reflect.ValueOf(&row).Elem()
-	encoded := t.encodeRow(tx, value)
-	replaces := tx.hasUnknownFields && tx.has(t.number, raw)
-	tx.put(t.number, raw, encoded, originUnknown)
-	tx.trackPut(putRow{t.identify(tx, raw), encoded, replaces}, value)
+	tx.store(t.untypedTable, t.encodeKey(tx, key), reflect.ValueOf(&row).Elem())
 }
 
 // Delete removes a row, and reports whether there was one.
@@ -109,7 +108,12 @@ func (t *Table[K, V]) read(tx *Tx, key []byte, in *msgpack.Reader, hasUnknownFie
 	} else {
 		in.Parsed() // skips the stored row
 	}
-	kept.reads, kept.hasUnknownFields = kept.reads+1, hasUnknownFields
+	if !kept.isHeld || kept.isReplaced {
+		tx.held = append(tx.held, kept)
+		kept.settleAssignments(tx)
+		kept.isHeld, kept.unusedReads = true, 0
+	}
+	kept.unusedReads, kept.hasUnknownFields = kept.unusedReads+1, hasUnknownFields
 	tx.hasUnknownFields = tx.hasUnknownFields || hasUnknownFields
 	return kept.value.Addr().Interface().(*V)
 }
@@ -152,14 +156,18 @@ func (t *untypedTable) checkValue(tx *Tx, role string, err error) {
 
 func (t *Table[K, V]) encodeKey(tx *Tx, key K) []byte {
 	t.checkOwner(tx)
-	data, err := t.keys.Append(nil, reflect.ValueOf(key))
+	data, err := t.keys.Append(nil, reflect.ValueOf(key), nil)
 	t.checkValue(tx, "key", err)
 	return data
 }
 
 func (t *untypedTable) encodeRow(tx *Tx, row reflect.Value) []byte {
 	var err error
-	tx.buffer, err = t.rows.Append(tx.buffer[:0], row)
+	tx.buffer, err = t.rows.Append(tx.buffer[:0], row, &tx.dropped)
+	for _, text := range tx.dropped {
+		tx.warn(fmt.Sprintf("a row of table '%s': %s", t.name, text))
+	}
+	tx.dropped = nil
 	t.checkValue(tx, "row", err)
 	return clone(tx.buffer)
 }

@@ -124,6 +124,7 @@ import (
 	"math"
 	"os"
 	"runtime"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -162,7 +163,7 @@ func newOffer(s *TableService) (*offer, error) {
 	}
 	tables := allocate[*C.char](o, len(s.tables)+1)
 	for i, each := range s.tables {
-		tables[i] = o.text(each)
+		tables[i] = o.text(each.declaration)
 	}
 	methods := allocate[C.raftcs_table_method_t](o, len(o.methods)+1)
 	for i, each := range o.methods {
@@ -239,11 +240,14 @@ type Tx struct {
 	NowMs   int64  // cluster time, not the time of day
 	Caller  string // the name of the caller's key; empty without keys and in OnTimer
 
-	service *TableService
-	txn     *C.raftcs_txn_t
-	state   atomic.Int32
-	mistake error  // see abort
-	buffer  []byte // for encoding rows
+	service  *TableService
+	txn      *C.raftcs_txn_t
+	state    atomic.Int32
+	mistake  error    // see abort
+	buffer   []byte   // for encoding rows
+	dropped  []string // for encoding rows: see Codec.Append
+	warnings string   // noted so far
+	rerun    *rerun   // nil in the run that takes effect
 	commandRows
 }
 
@@ -261,8 +265,7 @@ func beginTx(address unsafe.Pointer) (tx *Tx, method *tableMethod, arguments []b
 	tx = &Tx{Index: uint64(txn.index), Session: uint64(txn.session), NowMs: int64(txn.now_ms),
 		Caller: C.GoString(txn.caller), service: offered.service, txn: txn}
 	if method = offered.methods[txn.method]; !method.isQuery {
-		tx.rows = map[rowID]*trackedRow{}
-		tx.writeCounts = map[int]int{}
+		tx.beginCommand()
 	}
 	return tx, method, bytesOf(txn.argument_array)
 }
@@ -283,7 +286,7 @@ func (tx *Tx) check() *C.raftcs_txn_t {
 
 func bytesOf(value C.raftcs_packed_t) []byte { return C.GoBytes(value.data, C.int(value.len)) }
 
-// view shares the memory of data for one call of the library.
+// view shares the memory of data with a string. The data must not change while that is in use.
 func view(data []byte) string { return *(*string)(unsafe.Pointer(&data)) }
 
 // isOK returns false for a missing row or a full push window. After any other status the library
@@ -304,26 +307,37 @@ func flag(isSet bool) C.uint32_t {
 
 // The functions on rows require that the caller has called check.
 
+func responseOf(status C.raftcs_status_t) response { return response{isTrue: isOK(status)} }
+
 func (tx *Tx) has(table int, key []byte) bool {
-	return isOK(C.txn_get(tx.txn, C.uint32_t(table), view(key), 0).status)
+	return tx.perform(request{opHas, table, view(key)}, nil, func() response {
+		return responseOf(C.txn_get(tx.txn, C.uint32_t(table), view(key), 0).status)
+	}).isTrue
 }
 
 // get returns nil if there is no such row.
 func (tx *Tx) get(table int, key []byte) (row []byte, origin uint64) {
-	found := C.txn_get(tx.txn, C.uint32_t(table), view(key), 1)
-	if !isOK(found.status) {
-		return nil, originUnknown
-	}
-	return bytesOf(found.row.value), uint64(found.row.origin)
+	got := tx.perform(request{opGet, table, view(key)}, nil, func() response {
+		found := C.txn_get(tx.txn, C.uint32_t(table), view(key), 1)
+		if !isOK(found.status) {
+			return response{}
+		}
+		return response{data: bytesOf(found.row.value), number: uint64(found.row.origin)}
+	})
+	return got.data, got.number
 }
 
 func (tx *Tx) put(table int, key, row []byte, origin uint64) {
-	isOK(C.txn_put(tx.txn, C.uint32_t(table), view(key), view(row), C.uint64_t(origin)))
+	tx.perform(request{opWrite, table, view(key)}, row, func() response {
+		return responseOf(C.txn_put(tx.txn, C.uint32_t(table), view(key), view(row), C.uint64_t(origin)))
+	})
 	tx.writeCounts[table]++
 }
 
 func (tx *Tx) erase(table int, key []byte) bool {
-	existed := isOK(C.txn_erase(tx.txn, C.uint32_t(table), view(key)))
+	existed := tx.perform(request{opWrite, table, view(key)}, nil, func() response {
+		return responseOf(C.txn_erase(tx.txn, C.uint32_t(table), view(key)))
+	}).isTrue
 	if existed {
 		tx.writeCounts[table]++
 	}
@@ -331,26 +345,38 @@ func (tx *Tx) erase(table int, key []byte) bool {
 }
 
 func (tx *Tx) count(table int) int {
-	found := C.txn_count(tx.txn, C.uint32_t(table))
-	isOK(found.status)
-	return int(found.count)
+	return int(tx.perform(request{opCount, table, ""}, nil, func() response {
+		found := C.txn_count(tx.txn, C.uint32_t(table))
+		isOK(found.status)
+		return response{number: uint64(found.count)}
+	}).number)
 }
 
 func (tx *Tx) firstKey(table int, start []byte) []byte {
-	found := C.txn_first_key(tx.txn, C.uint32_t(table), view(start))
-	isOK(found.status)
-	return bytesOf(found.key)
+	return tx.perform(request{opFirstKey, table, view(start)}, nil, func() response {
+		found := C.txn_first_key(tx.txn, C.uint32_t(table), view(start))
+		isOK(found.status)
+		return response{data: bytesOf(found.key)}
+	}).data
 }
 
 // fetch takes the start, the stop and the prefix as bounds.
 func (tx *Tx) fetch(table int, bounds [3][]byte, reverse bool, after []byte, rowsMax int) rowBatch {
-	found := C.txn_fetch(tx.txn, C.uint32_t(table), view(bounds[0]), view(bounds[1]),
-		view(bounds[2]), flag(reverse), view(after), C.uint32_t(rowsMax))
-	if !isOK(found.status) {
-		return rowBatch{isLast: true}
+	key := strconv.AppendBool(make([]byte, 0, 64), reverse)
+	for _, part := range [][]byte{bounds[0], bounds[1], bounds[2], after} {
+		key = msgpack.AppendShortestText(key, view(part))
 	}
-	return rowBatch{values: msgpack.NewReader(bytesOf(found.batch.values)),
-		hasUnknownFields: found.batch.first_origin != originUnknown, isLast: found.batch.has_ended != 0}
+	got := tx.perform(request{opFetch, table, view(key)}, nil, func() response {
+		found := C.txn_fetch(tx.txn, C.uint32_t(table), view(bounds[0]), view(bounds[1]),
+			view(bounds[2]), flag(reverse), view(after), C.uint32_t(rowsMax))
+		if !isOK(found.status) {
+			return response{isTrue: true}
+		}
+		return response{data: bytesOf(found.batch.values), number: uint64(found.batch.first_origin),
+			isTrue: found.batch.has_ended != 0}
+	})
+	return rowBatch{values: msgpack.NewReader(got.data),
+		hasUnknownFields: got.number != originUnknown, isLast: got.isTrue}
 }
 
 // abort leaves the method. The call cannot commit, even if the method recovers from the panic.
@@ -359,9 +385,29 @@ func (tx *Tx) abort(err error) {
 	panic(err)
 }
 
-func (tx *Tx) note(text string)   { C.txn_note(tx.txn, text) }
-func (tx *Tx) reply(value []byte) { C.txn_reply(tx.txn, view(value)) }
-func (tx *Tx) refuse(r *Refused)  { C.txn_refuse(tx.txn, C.int64_t(r.Code), r.Text) }
+func (tx *Tx) note(text string) { C.txn_note(tx.txn, text) }
+
+func (tx *Tx) reply(value []byte) {
+	tx.perform(request{operation: opReply}, value, func() response {
+		C.txn_reply(tx.txn, view(value))
+		return response{}
+	})
+}
+
+func (tx *Tx) refuse(r *Refused) {
+	code := msgpack.AppendInteger(nil, int64(r.Code))
+	tx.perform(request{operation: opRefuse, key: r.Text}, code, func() response {
+		C.txn_refuse(tx.txn, C.int64_t(r.Code), r.Text)
+		return response{}
+	})
+}
+
+func (tx *Tx) setTimer(name string, clock C.int32_t, ms int64) {
+	txn := tx.check()
+	tx.perform(request{opTimer, 0, name}, msgpack.AppendInteger(nil, ms), func() response {
+		return responseOf(C.txn_set_timer(txn, name, clock, C.int64_t(ms)))
+	})
+}
 
 // fail keeps an earlier reason.
 func (tx *Tx) fail(reason string) { C.txn_fail(tx.txn, reason) }
@@ -378,17 +424,22 @@ func (tx *Tx) After(delay time.Duration, name string) { tx.AfterMs(roundUpToMs(d
 
 // AfterMs is After in milliseconds. No value overflows, so the delay may come from a client.
 func (tx *Tx) AfterMs(delayMs int64, name string) {
-	isOK(C.txn_set_timer(tx.check(), name, C.RAFTCS_TIMER_AFTER, C.int64_t(delayMs)))
+	tx.setTimer(name, C.RAFTCS_TIMER_AFTER, delayMs)
 }
 
 // At is After for a time of day, by the leader's clock.
 func (tx *Tx) At(when time.Time, name string) {
 	ms := when.Add(time.Millisecond - 1).UnixMilli()
-	isOK(C.txn_set_timer(tx.check(), name, C.RAFTCS_TIMER_AT, C.int64_t(ms)))
+	tx.setTimer(name, C.RAFTCS_TIMER_AT, ms)
 }
 
 // Cancel removes a timer, if it exists.
-func (tx *Tx) Cancel(name string) { isOK(C.txn_cancel_timer(tx.check(), name)) }
+func (tx *Tx) Cancel(name string) {
+	txn := tx.check()
+	tx.perform(request{opTimer, 0, name}, nil, func() response {
+		return responseOf(C.txn_cancel_timer(txn, name))
+	})
+}
 
 // Push sends values to a session when the command commits. It returns false and sends nothing if
 // that session has too many unacknowledged pushes.
@@ -398,5 +449,7 @@ func (tx *Tx) Push(session uint64, name string, items ...any) bool {
 	if err != nil {
 		tx.abort(err)
 	}
-	return isOK(C.txn_push(txn, C.uint64_t(session), view(payload)))
+	return tx.perform(request{opPush, 0, strconv.FormatUint(session, 10)}, payload, func() response {
+		return responseOf(C.txn_push(txn, C.uint64_t(session), view(payload)))
+	}).isTrue
 }

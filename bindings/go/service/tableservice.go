@@ -12,6 +12,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"strings"
+	"sync/atomic"
 	"time"
 	"unsafe"
 
@@ -28,15 +29,19 @@ type TableService struct {
 	Doc string
 	// Timeout is the deadline of each command, query and hook: 2 seconds by default.
 	Timeout time.Duration
+	// PointersFollowPut declares that pointers from Get and Scan always mean the new row after Put,
+	// as in release 0.5. No method then runs again to check that, and a swap needs Table.Swap.
+	PointersFollowPut bool
 
 	OnTimer        func(tx *Tx, name string) error
 	OnSessionStart func(tx *Tx) error
 	OnSessionEnd   func(tx *Tx) error
 
-	tables   []string
+	tables   []*untypedTable
 	methods  []*tableMethod
-	warnings string // one on each line
-	offered  *offer // for nodes; guarded by offersMutex
+	warnings string       // one on each line
+	offered  *offer       // for nodes; guarded by offersMutex
+	watched  atomic.Value // the *watchedRows of the latest command
 }
 
 type tableMethod struct {
@@ -134,10 +139,13 @@ func raftcsGoRunMethod(txn unsafe.Pointer) {
 		}
 	}()
 	err := tx.run(method, arguments)
-	var refused *Refused
-	if errors.As(err, &refused) {
-		tx.refuse(refused)
-	} else if err != nil {
+	if !method.isQuery {
+		tx.watchRows()
+	}
+	if err == nil {
+		err = tx.checkPointers(method, arguments)
+	}
+	if err != nil {
 		tx.fail(err.Error())
 		tx.note(causesOf(err))
 	}
@@ -147,14 +155,17 @@ func raftcsGoRunMethod(txn unsafe.Pointer) {
 func (tx *Tx) run(method *tableMethod, arguments []byte) error {
 	result, err := method.run(tx, parse(arguments).([]any))
 	if err != nil {
+		var refused *Refused
+		if errors.As(err, &refused) {
+			tx.refuse(refused)
+			return nil
+		}
 		return err
 	}
 	if tx.mistake != nil {
 		return tx.mistake
 	}
-	if err := tx.finishRows(); err != nil {
-		return err
-	}
+	tx.finishRows()
 	if !result.IsValid() {
 		return nil
 	}
@@ -164,6 +175,14 @@ func (tx *Tx) run(method *tableMethod, arguments []byte) error {
 	}
 	tx.reply(data)
 	return nil
+}
+
+// warn notes each text once in a call.
+func (tx *Tx) warn(text string) {
+	if tx.rerun == nil && !strings.Contains(tx.warnings, text) {
+		tx.warnings += text
+		tx.note(text)
+	}
 }
 
 // causesOf lists an error and those that it wraps, with the stacks that they have recorded.

@@ -20,33 +20,55 @@ type rowID struct {
 type trackedRow struct {
 	rowID
 	value            reflect.Value
-	stored           []byte // what the library has
-	reads            int    // how often the method has got a pointer to value
-	formerReads      int    // the same for the row that Put has replaced with this one
-	hasUnknownFields bool   // the table stores fields that this code lacks
+	stored           []byte     // what the library has
+	isHeld           bool       // the method has got a pointer to value
+	unusedReads      int        // how often it has, less the calls of Put that have replaced value
+	isReplaced       bool       // since it was last read
+	hasUnknownFields bool       // the table stores fields that this code lacks
+	predecessor      *formerRow // the row that Put has replaced, if its pointers still show it
 }
 
-// formerRow is a row that the method has read, as it was when it left its table.
+// formerRow is a row that the method has read, as it was when it was replaced or deleted.
 type formerRow struct {
 	*trackedRow
-	encoded []byte
-	shallow reflect.Value // shares its maps and slices with value; invalid if the row was deleted
+	encoded   []byte
+	successor *trackedRow // nil if the row was deleted
 }
 
 // putRow records a call of Put.
 type putRow struct {
 	rowID
-	encoded  []byte
-	replaces bool // known only once the command has read a row with unknown fields
+	encoded     []byte
+	replaces    bool   // known only once the command has read a row with unknown fields
+	kept        []byte // the old row, if its pointers still show it
+	isUnchanged bool   // it equals the held row that it replaces
+	isSettled   bool   // only this row can have been meant, so a rerun stores it too
+}
+
+type rowContent struct {
+	rowType reflect.Type
+	encoded string
 }
 
 // commandRows is empty in a query.
 type commandRows struct {
 	rows             map[rowID]*trackedRow
+	held             []*trackedRow              // in the order of reading
+	byContent        map[rowContent]*trackedRow // the first indexedCount of held
+	indexedCount     int
 	former           []formerRow
 	puts             []putRow
+	steps            []step      // nil if there can be no rerun
 	writeCounts      map[int]int // by table; a scan discards its batch when the count changes
 	hasUnknownFields bool        // in any row that was read
+	needsRerun       bool        // Put has replaced a held row with a different one
+}
+
+func (tx *Tx) beginCommand() {
+	tx.rows, tx.writeCounts = map[rowID]*trackedRow{}, map[int]int{}
+	if !tx.service.PointersFollowPut {
+		tx.steps = make([]step, 0, 4)
+	}
 }
 
 func (r *trackedRow) decode(data []byte) (reflect.Value, error) {
@@ -56,7 +78,7 @@ func (r *trackedRow) decode(data []byte) (reflect.Value, error) {
 
 // peek encodes a row that need not be valid. The result lasts until the next encoding.
 func (r *trackedRow) peek(tx *Tx) []byte {
-	tx.buffer, _ = r.table.rows.Append(tx.buffer[:0], r.value)
+	tx.buffer, _ = r.table.rows.Append(tx.buffer[:0], r.value, nil)
 	return tx.buffer
 }
 
@@ -74,29 +96,84 @@ func (r *trackedRow) writeBack(tx *Tx) {
 	}
 }
 
-// trackPut detaches the row that was read, unless the method stores that same row again.
-func (tx *Tx) trackPut(put putRow, value reflect.Value) {
-	tx.puts = append(tx.puts, put)
-	old, row := tx.rows[put.rowID], &trackedRow{rowID: put.rowID, value: value, stored: put.encoded}
-	// This is how a transfer to the same account looks, which was right in release 0.5.
-	if old != nil && old.reads == 0 && old.formerReads > 1 {
-		tx.note(fmt.Sprintf("it reads a row of table '%s' twice and then replaces it twice, so the "+
-			"second Put may undo the first. Call Get again after Put, or change the row in place",
-			put.table.name))
+// store lets earlier pointers show the new row, unless this may be a part of a swap. If that
+// choice matters to anything but a settled Put, checkPointers fails the call.
+func (tx *Tx) store(t *untypedTable, key []byte, value reflect.Value) {
+	put := putRow{encoded: t.encodeRow(tx, value)}
+	put.replaces = tx.hasUnknownFields && tx.has(t.number, key)
+	position := len(tx.steps)
+	tx.put(t.number, key, put.encoded, originUnknown)
+	put.rowID = t.identify(tx, key)
+	var original putRow
+	if tx.rerun != nil {
+		original, _ = takeFirst(tx.rerun.puts, put.rowID)
 	}
-	if old != nil && old.reads > 0 {
-		row.formerReads = old.reads
-		encoded := old.peek(tx)
-		if bytes.Equal(encoded, put.encoded) {
-			old.value.Set(value)
-			old.stored = put.encoded
-			return
+	if original.isSettled && !bytes.Equal(put.encoded, original.encoded) {
+		put.encoded = original.encoded
+		t.overwrite(value, put.encoded)
+		tx.steps[position].value = view(put.encoded)
+	}
+	row := tx.rows[put.rowID]
+	switch {
+	case row == nil:
+		row = &trackedRow{rowID: put.rowID, value: value}
+	case !row.isHeld:
+		row.predecessor = nil
+	case bytes.Equal(row.peek(tx), put.encoded):
+		put.isUnchanged = true
+	default:
+		old := formerRow{trackedRow: row, encoded: clone(tx.buffer)}
+		// Get, Get, Put, Put is a transfer to the same account: the second Put builds on the first.
+		put.isSettled = row.isReplaced && row.unusedReads > 0
+		row.isReplaced, row.unusedReads = true, row.unusedReads-1
+		if tx.keepsOldRow(rowContent{value.Type(), view(put.encoded)}, original) {
+			put.kept = old.encoded
+			row = &trackedRow{rowID: put.rowID, value: value, isReplaced: true, predecessor: &old}
 		}
-		shallow := reflect.New(value.Type()).Elem()
-		shallow.Set(old.value)
-		tx.former = append(tx.former, formerRow{old, clone(encoded), shallow})
+		old.successor = row
+		tx.former, tx.needsRerun = append(tx.former, old), !tx.service.PointersFollowPut
 	}
-	tx.rows[put.rowID] = row
+	row.value.Set(value)
+	row.stored = put.encoded
+	tx.rows[put.rowID], tx.puts = row, append(tx.puts, put)
+}
+
+// keepsOldRow reports whether the new row is a copy of another one that the method holds.
+func (tx *Tx) keepsOldRow(content rowContent, original putRow) bool {
+	if tx.rerun != nil {
+		return (original.kept != nil) != tx.rerun.isInverted
+	}
+	if tx.service.PointersFollowPut || len(tx.held) == 1 {
+		return false
+	}
+	if tx.byContent == nil {
+		tx.byContent = map[rowContent]*trackedRow{}
+	}
+	for _, row := range tx.held[tx.indexedCount:] {
+		tx.byContent[rowContent{row.value.Type(), string(row.peek(tx))}] = row
+	}
+	tx.indexedCount = len(tx.held)
+	source := tx.byContent[content]
+	return source != nil && string(source.peek(tx)) == content.encoded
+}
+
+// settleSwaps finds the calls of Put that exchange or rotate rows, and so lose none.
+func (tx *Tx) settleSwaps() {
+	isTaken, isPlaced := map[string]bool{}, map[string]bool{}
+	for _, put := range tx.puts {
+		if put.kept != nil {
+			isTaken[view(put.kept)], isPlaced[view(put.encoded)] = true, true
+		}
+	}
+	for i, put := range tx.puts {
+		old := put.kept
+		if put.isUnchanged {
+			old = put.encoded
+		}
+		if isTaken[view(put.encoded)] && isPlaced[view(old)] {
+			tx.puts[i].isSettled = true
+		}
+	}
 }
 
 func (tx *Tx) trackDelete(id rowID) {
@@ -106,20 +183,46 @@ func (tx *Tx) trackDelete(id rowID) {
 	delete(tx.rows, id)
 }
 
-// finishRows stores the changes that were made in place, and reports those that reach no table.
-func (tx *Tx) finishRows() error {
+// finishRows stores the changes that were made in place.
+func (tx *Tx) finishRows() {
+	for _, old := range tx.former {
+		if old.successor != nil {
+			old.successor.settleAssignments(tx)
+		}
+	}
 	for _, row := range tx.rows {
 		row.writeBack(tx)
 	}
-	var suspects []formerRow
-	for _, row := range tx.former {
-		if row.hasUnknownFields || !bytes.Equal(row.peek(tx), row.encoded) {
-			suspects = append(suspects, row)
-		}
+	if tx.hasUnknownFields {
+		tx.checkMoves()
 	}
-	if len(suspects) == 0 {
-		return nil
+}
+
+// settleAssignments accepts `Put(k, row); p.X++`, because changing the old row would be futile. A
+// rerun that has changed the old row continues with the new row of the original run.
+func (r *trackedRow) settleAssignments(tx *Tx) {
+	if !r.isReplaced {
+		return
 	}
+	original := tx.perform(request{opAssigned, r.table.number, r.key}, nil, func() response {
+		return response{data: clone(r.peek(tx))}
+	}).data
+	if old := r.predecessor; old != nil && !bytes.Equal(old.peek(tx), old.encoded) &&
+		!bytes.Equal(r.peek(tx), original) {
+		r.table.overwrite(r.value, original)
+	}
+	r.isReplaced, r.predecessor = false, nil
+}
+
+func (t *untypedTable) overwrite(row reflect.Value, encoded []byte) {
+	in := msgpack.NewReader(encoded)
+	row.Set(reflect.Zero(row.Type()))
+	readValue(&in, t.rows, row)
+}
+
+// checkMoves only warns, because the rows may be equal by chance. The library itself follows a row
+// from a deleted key to a new one.
+func (tx *Tx) checkMoves() {
 	puts := map[string]putRow{}
 	for _, put := range tx.puts {
 		puts[string(put.encoded)] = put
@@ -127,50 +230,17 @@ func (tx *Tx) finishRows() error {
 			puts[string(row.stored)] = put
 		}
 	}
-	storedParts := map[string]bool{}
-	for _, row := range tx.rows {
-		for _, part := range row.table.rows.Parts("row", row.value) {
-			storedParts[part.Encoded] = true
+	for _, old := range tx.former {
+		if old.successor != old.trackedRow {
+			old.encoded = old.peek(tx)
+		}
+		put, isStored := puts[string(old.encoded)]
+		if isStored && old.hasUnknownFields && put.rowID != old.rowID &&
+			(old.successor != nil || put.replaces) {
+			tx.warn(fmt.Sprintf("it seems to move a row of table '%s' with Put, which leaves behind "+
+				"the stored fields that this code lacks. Use Swap or Rename", old.table.name))
 		}
 	}
-	for _, row := range suspects {
-		if put, isStored := puts[string(row.peek(tx))]; isStored {
-			row.checkMove(tx, put)
-		} else if err := row.checkChanges(tx, storedParts); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// checkMove only warns, because the rows may be equal by chance. The library itself follows a row
-// from a deleted key to a new one.
-func (r formerRow) checkMove(tx *Tx, put putRow) {
-	if r.hasUnknownFields && put.rowID != r.rowID && (r.shallow.IsValid() || put.replaces) {
-		tx.note(fmt.Sprintf("it seems to move a row of table '%s' with Put, which leaves behind the "+
-			"stored fields that this code lacks. Use Swap or Rename", r.table.name))
-	}
-}
-
-// checkChanges protects code for release 0.5, where a pointer to a replaced row led to the new row.
-func (r formerRow) checkChanges(tx *Tx, storedParts map[string]bool) error {
-	original, err := r.decode(r.encoded)
-	if !r.shallow.IsValid() || err != nil { // the row was deleted, or replaced while it was invalid
-		return nil
-	}
-	const text = "it changes %s of table '%s' after Put has replaced that row, so the change is " +
-		"not stored. Call Get again after Put, or change a copy"
-	shallow, before := r.table.rows.Parts("row", r.shallow), r.table.rows.Parts("row", original)
-	for i, part := range r.table.rows.Parts("row", r.value) {
-		if part != shallow[i] {
-			return fmt.Errorf(text, part.Path, r.table.name)
-		}
-		// The method may have taken this map or slice out of the row on purpose.
-		if part != before[i] && !storedParts[part.Encoded] {
-			tx.note(fmt.Sprintf(text, part.Path, r.table.name))
-		}
-	}
-	return nil
 }
 
 func clone(data []byte) []byte { return append([]byte(nil), data...) }

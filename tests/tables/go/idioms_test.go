@@ -125,13 +125,19 @@ var idioms = map[string]func(t *testing.T){
 		})
 		f.holds("1:111")
 	},
+	// A pointer to a replaced row is ambiguous, so the method must copy the row.
 	"keep_old_row": func(t *testing.T) {
 		f := newFixture(t, 10, 20)
+		f.fails("copy it before Put", func(tx tx) {
+			replaced := f.a.Get(tx, 1)
+			f.a.Put(tx, 1, 11)
+			f.b.Put(tx, 1, *replaced)
+		})
 		f.do(func(tx tx) {
-			replaced, deleted := f.a.Get(tx, 1), f.a.Get(tx, 2)
+			replaced, deleted := *f.a.Get(tx, 1), f.a.Get(tx, 2)
 			f.a.Put(tx, 1, 11)
 			f.a.Delete(tx, 2)
-			equal(t, []int{*replaced, *deleted}, []int{10, 20})
+			equal(t, []int{replaced, *deleted}, []int{10, 20})
 		})
 		f.holds("1:11")
 	},
@@ -227,7 +233,7 @@ var idioms = map[string]func(t *testing.T){
 	"undeclared_field": func(t *testing.T) {
 		type private struct{ cents int }
 		refusesType[private](t, "field cents")
-		refusesRow(t, struct{ Extra any }{[]any{&private{1}}}, "extra: JSON would drop the field cents")
+		refusesRow(t, struct{ Extra any }{[]any{&private{1}}}, "extra: JSON drops the field cents")
 	},
 	"inexact_number": func(t *testing.T) {
 		type arguments struct{ N int64 }

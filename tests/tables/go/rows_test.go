@@ -14,32 +14,6 @@ import (
 	"raftcs/service"
 )
 
-func TestChangesAfterPut(t *testing.T) {
-	f := newFixture(t, note{})
-	replace := func(tx tx, text string) *note {
-		old := f.a.Get(tx, 1)
-		f.a.Put(tx, 1, note{Text: text})
-		return old
-	}
-	f.do(func(tx tx) {
-		row := f.a.Get(tx, 1)
-		row.Text = "a"
-		f.a.Put(tx, 1, *row)
-		row.Text += "b"
-	})
-	f.fails("row.text of table 'a'", func(tx tx) { replace(tx, "c").Text = "lost" })
-	f.do(func(tx tx) {
-		old := replace(tx, "c")
-		old.Text += "!"
-		f.b.Put(tx, 2, *old)
-		f.b.Get(tx, 2).Marks["shared"] = 1
-	})
-	f.holds("1:{c map[]} 2:{ab! map[shared:1]}")
-	equal(t, strings.Contains(f.log.String(), "warning"), false)
-	f.do(func(tx tx) { replace(tx, "d").Marks["lost"] = 1 })
-	f.logged("warning", "row.marks of table 'a'")
-}
-
 func TestValuesAreReadBackOrRefused(t *testing.T) {
 	type row struct {
 		Numbers []int64
@@ -64,16 +38,17 @@ func TestValuesAreReadBackOrRefused(t *testing.T) {
 		holds("1:[5 0001-01-01T00:00:00Z map[Owner:ann]]")
 
 	refusesRow(t, struct{ Extra any }{map[string]int{"\xff": 1}}, "extra: a string is not UTF-8")
-	refusesRow(t, struct{ Extra any }{*big.NewInt(5)}, "extra: JSON would drop")
+	refusesRow(t, struct{ Extra any }{*big.NewInt(5)}, "extra: JSON drops")
 }
 
-func TestOnlyARowRefusesUnexportedFields(t *testing.T) {
+func TestUnexportedFieldsInJSONWarn(t *testing.T) {
 	type user struct{ Name, password string }
 	type args struct{ Filter any }
 	ann, wanted := user{"ann", "secret"}, map[string]any{"Name": "ann"}
-	refusesRow(t, map[string]any{"user": ann}, "JSON would drop the field password")
+	f, s := newFixture(t, map[string]any{"user": ann}), newScript()
+	f.logged("warning", "table 'a'", "JSON drops the field password")
+	f.holds("1:map[user:map[Name:ann]]")
 
-	f, s := newFixture[int](t), newScript()
 	find := service.TableCommand(s.TableService, "find", func(tx tx, given args) ([]any, error) {
 		tx.Push(tx.Session, "found", map[string]any{"user": ann})
 		return []any{ann, given.Filter}, nil
@@ -83,27 +58,6 @@ func TestOnlyARowRefusesUnexportedFields(t *testing.T) {
 	equal(t, f.log.String(), "")
 	equal(t, must(find.Run(s.harness, args{ann})), []any{wanted, wanted})
 	f.logged("warning", "an argument of 'find'", "the field password")
-}
-
-func TestTwoPutsFromOneRowWarn(t *testing.T) {
-	f := newFixture(t, 100, 100)
-	transfer := func(from, to int) {
-		f.do(func(tx tx) {
-			source, target := f.a.Get(tx, from), f.a.Get(tx, to)
-			f.a.Put(tx, from, *source-10)
-			f.a.Put(tx, to, *target+10)
-		})
-	}
-	transfer(1, 2)
-	f.do(func(tx tx) {
-		f.a.Get(tx, 1)
-		f.a.Put(tx, 1, *f.a.Get(tx, 1)-10)
-		f.a.Put(tx, 1, *f.a.Get(tx, 1)+10)
-	})
-	f.holds("1:90 2:110")
-	equal(t, f.log.String(), "")
-	transfer(1, 1)
-	f.logged("warning", "table 'a'", "undo the first")
 }
 
 func TestAScanAndGetShareARow(t *testing.T) {
@@ -140,6 +94,13 @@ func TestAnUnreadableRowFailsOnlyWhenReached(t *testing.T) {
 	})
 }
 
+type token int64
+
+func (t *token) UnmarshalText([]byte) error {
+	*t = token(rand.Int63())
+	return nil
+}
+
 func TestMisleadingTagsAreWarnedAbout(t *testing.T) {
 	type key struct {
 		ID   int
@@ -149,9 +110,10 @@ func TestMisleadingTagsAreWarnedAbout(t *testing.T) {
 		Limit  int                  `default:"1,000"`
 		Seat   struct{ SeatID int } `default:"{\"seat_id\": 1}"`
 		Holder string               `default:"",was:"owner"`
+		Token  token                `default:"\"new\""`
 		Keys   map[key]struct{}
 	}
-	newFixture[row](t).logged("field Limit", "field Seat", "field Holder", "field Zone")
+	newFixture[row](t).logged("field Limit", "field Seat", "field Holder", "field Zone", "field Token")
 	newFixture[extended](t)
 	newFixture[struct {
 		Cents int `doc:"It was: euros." gorm:"default:1"`
@@ -167,14 +129,10 @@ type model struct {
 	rows   map[int]*[]int
 	held   [][2]*[]int // the pointers that this command has read from the table and the map
 	serial int
-
-	reads, formerReads map[*[]int]int // in this command, of a row and of the one that it replaced
-	expectsWarning     bool
 }
 
 func (m *model) hold(found, wanted *[]int) {
 	equal(m.T, found, wanted)
-	m.reads[wanted]++
 	m.held = append(m.held, [2]*[]int{found, wanted})
 }
 
@@ -185,16 +143,15 @@ func (m *model) step(tx tx, depth int) {
 	switch choice := m.random.Intn(9); {
 	case choice < 3:
 		m.a.Put(tx, key, []int{m.serial})
-		if m.rows[key] = &[]int{m.serial}; row != nil {
-			m.formerReads[m.rows[key]] = m.reads[row]
-			m.expectsWarning = m.expectsWarning || (m.reads[row] == 0 && m.formerReads[row] > 1)
+		if row == nil {
+			m.rows[key] = new([]int)
 		}
+		*m.rows[key] = []int{m.serial}
 	case choice == 3:
 		equal(m.T, m.a.Delete(tx, key), row != nil)
 		delete(m.rows, key)
 	case choice == 4 && row != nil:
 		found := m.a.Get(tx, key)
-		m.reads[row]++
 		*found, *row = append(*found, m.serial), append(*row, m.serial)
 	case choice == 5 && row != nil && m.rows[other] != nil:
 		m.a.Swap(tx, key, other)
@@ -229,28 +186,35 @@ func (m *model) scan(tx tx, start, stop, depth int) {
 }
 
 func (m *model) runCommand(tx tx) {
-	m.held, m.reads, m.formerReads = nil, map[*[]int]int{}, map[*[]int]int{}
+	m.held = nil
 	for i := 0; i < 20; i++ {
 		m.step(tx, 0)
 	}
 	m.scan(tx, 0, modelKeys, 0)
 	equal(m.T, m.a.Len(tx), len(m.rows))
 	for _, pair := range m.held {
-		equal(m.T, pair[0], pair[1])
+		if m.PointersFollowPut {
+			equal(m.T, pair[0], pair[1])
+		}
 	}
 }
 
 func TestRandomProgramsMatchAMap(t *testing.T) {
 	for seed := int64(0); seed < 20; seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			m := &model{fixture: newFixture[[]int](t), random: rand.New(rand.NewSource(seed)),
-				rows: map[int]*[]int{}}
-			for i := 0; i < 15 && !t.Failed(); i++ {
-				m.do(m.runCommand)
-			}
-			if log := m.log.String(); m.expectsWarning {
-				equal(t, strings.Count(log, "warning"), strings.Count(log, "undo the first"))
-				m.logged("undo the first")
+			m := &model{fixture: newFixture[[]int](t)}
+			m.PointersFollowPut = seed%2 == 0
+			for i := int64(0); i < 15 && !t.Failed(); i++ {
+				before, serial := m.rows, m.serial
+				m.do(func(tx tx) { // a rerun must match the map too
+					m.random, m.serial = rand.New(rand.NewSource(seed*100+i)), serial
+					m.rows = map[int]*[]int{}
+					for key, row := range before {
+						copied := append([]int{}, *row...)
+						m.rows[key] = &copied
+					}
+					m.runCommand(tx)
+				})
 			}
 		})
 	}

@@ -4,6 +4,7 @@ package values
 
 import (
 	"reflect"
+	"strconv"
 	"unicode/utf8"
 
 	"raftcs/internal/msgpack"
@@ -43,9 +44,11 @@ func NewCodec(t reflect.Type) *Codec {
 	return &Codec{}
 }
 
-// Append encodes a key or a row. Equal values give equal bytes.
-func (c *Codec) Append(out []byte, v reflect.Value) ([]byte, error) {
-	e := encoder{out: out, hasFormats: true, isByPosition: true, checkJSON: checkJSON}
+// Append encodes a key or a row. Equal values give equal bytes. Unless dropped is nil, it gets a
+// warning for each unexported field whose value JSON omits.
+func (c *Codec) Append(out []byte, v reflect.Value, dropped *[]string) ([]byte, error) {
+	e := encoder{out: out, hasFormats: true, isByPosition: true, checkJSON: checkJSON,
+		dropped: dropped}
 	c.encode(&e, v)
 	return e.out, e.err
 }
@@ -113,17 +116,25 @@ func (c *Codec) Read(in *msgpack.Reader, out reflect.Value) error {
 	return in.Err()
 }
 
-// Part is a field that is not itself a struct. Its Path is such as "row.address.city".
-type Part struct{ Path, Encoded string }
-
-// Parts splits a value for comparisons. A part that is invalid has an incomplete encoding.
-func (c *Codec) Parts(path string, v reflect.Value) (parts []Part) {
-	if c.kind != reflect.Struct {
-		encoded, _ := c.Append(nil, v)
-		return []Part{{path, string(encoded)}}
+// Walk visits the scalars of a parsed value and the lengths of its containers, with paths such as
+// "row.address.city". The items of a slice or map share a path. The zero Codec walks any value.
+func (c *Codec) Walk(path string, parsed any, visit func(path string, content []byte)) {
+	switch items := parsed.(type) {
+	case Pairs:
+		(&Codec{kind: reflect.Slice, item: c}).Walk(path, []any(items), visit)
+	case []any:
+		visit(path, msgpack.AppendShortest(nil, msgpack.Array, len(items)))
+		for i, item := range items {
+			switch c.kind {
+			case reflect.Struct:
+				c.fields[i].Walk(path+"."+c.fields[i].name, item, visit)
+			case reflect.Slice:
+				c.item.Walk(path, item, visit)
+			default:
+				c.Walk(path+"["+strconv.Itoa(i)+"]", item, visit)
+			}
+		}
+	default:
+		visit(path, msgpack.Append(nil, parsed))
 	}
-	for _, field := range c.fields {
-		parts = append(parts, field.Parts(path+"."+field.name, v.Field(field.index))...)
-	}
-	return parts
 }

@@ -31,7 +31,8 @@ type encoder struct {
 	hasFormats   bool // for a table service: see formats.go
 	isByPosition bool // structs are arrays
 
-	checkJSON func(reflect.Value) error // nil for a value that no table will store
+	checkJSON func(reflect.Value, *[]string) error // nil for a value that no table will store
+	dropped   *[]string                            // for checkJSON
 }
 
 var errNotUTF8 = errors.New("a string is not UTF-8: use []byte")
@@ -128,7 +129,7 @@ func (e *encoder) sorted(v reflect.Value, hasValues bool) {
 	entries := make([][]byte, 0, v.Len())
 	for each := v.MapRange(); e.err == nil && each.Next(); {
 		entry := encoder{hasFormats: true, isByPosition: e.isByPosition, depth: e.depth,
-			checkJSON: e.checkJSON}
+			checkJSON: e.checkJSON, dropped: e.dropped}
 		if entry.key(each.Key()); hasValues {
 			entry.value(each.Value())
 		}

@@ -132,7 +132,7 @@ func EncodeList(items []any) ([]byte, error) {
 // EncodeArguments writes the call of a method, whose arguments are the fields of a struct.
 func EncodeArguments(name string, args reflect.Value, hasFormats bool) ([]byte, error) {
 	e, fields := encoder{hasFormats: hasFormats, depth: 1}, Fields(args.Type())
-	e.checkJSON = func(v reflect.Value) error {
+	e.checkJSON = func(v reflect.Value, _ *[]string) error {
 		warnOfArgument(name, v)
 		return nil
 	}
@@ -167,7 +167,7 @@ func (e *encoder) formatted(format string, v reflect.Value) bool {
 	case "json":
 		text, err := jsonOf(v.Interface())
 		if err == nil && e.checkJSON != nil {
-			err = e.checkJSON(reflect.ValueOf(v.Interface()))
+			err = e.checkJSON(reflect.ValueOf(v.Interface()), e.dropped)
 		}
 		if e.text(string(text)); err != nil {
 			e.err = err

@@ -24,16 +24,21 @@ var loggedWarnings sync.Map
 
 // warnOfArgument only warns, because a client cannot tell whether the service stores the argument.
 func warnOfArgument(method string, v reflect.Value) {
-	if err := checkJSON(v); err != nil {
-		text := fmt.Sprintf("raftcs: warning: an argument of '%s': %v", method, err)
+	var losses []string
+	if err := checkJSON(v, &losses); err != nil {
+		losses = append(losses, err.Error())
+	}
+	for _, loss := range losses {
+		text := fmt.Sprintf("raftcs: warning: an argument of '%s': %s", method, loss)
 		if _, isLogged := loggedWarnings.LoadOrStore(text, true); !isLogged {
 			log.Print(text)
 		}
 	}
 }
 
-// checkJSON requires a value that json.Marshal accepts, which therefore has no cycle.
-func checkJSON(v reflect.Value) (err error) {
+// checkJSON requires a value that json.Marshal accepts, which therefore has no cycle. An unexported
+// field may be a mere cache, so it is an error only in a struct of which JSON can keep nothing.
+func checkJSON(v reflect.Value, dropped *[]string) (err error) {
 	if !v.IsValid() || marshalsItself(v) {
 		return nil
 	}
@@ -43,15 +48,15 @@ func checkJSON(v reflect.Value) (err error) {
 			return errNotUTF8
 		}
 	case reflect.Pointer, reflect.Interface:
-		return checkJSON(v.Elem())
+		return checkJSON(v.Elem(), dropped)
 	case reflect.Slice, reflect.Array:
 		for i := 0; err == nil && i < v.Len() && !isBytes(v.Type()); i++ {
-			err = checkJSON(v.Index(i))
+			err = checkJSON(v.Index(i), dropped)
 		}
 	case reflect.Map:
 		for each := v.MapRange(); err == nil && each.Next(); {
-			if err = checkJSON(each.Key()); err == nil {
-				err = checkJSON(each.Value())
+			if err = checkJSON(each.Key(), dropped); err == nil {
+				err = checkJSON(each.Value(), dropped)
 			}
 		}
 	case reflect.Struct:
@@ -59,14 +64,26 @@ func checkJSON(v reflect.Value) (err error) {
 			switch field, value := v.Type().Field(i), v.Field(i); {
 			case field.Tag.Get("json") == "-" || value.IsZero():
 			case field.IsExported(), field.Anonymous && reflect.Indirect(value).Kind() == reflect.Struct:
-				err = checkJSON(value)
-			default:
-				err = fmt.Errorf("JSON would drop the field %s of %v: export it, or give it the tag "+
-					"`json:\"-\"`", field.Name, v.Type())
+				err = checkJSON(value, dropped)
+			case !hasExportedField(v.Type()):
+				err = fmt.Errorf(droppedText, field.Name, v.Type())
+			case dropped != nil:
+				*dropped = append(*dropped, fmt.Sprintf(droppedText, field.Name, v.Type()))
 			}
 		}
 	}
 	return err
+}
+
+const droppedText = "JSON drops the field %s of %v: export it, or give it the tag `json:\"-\"`"
+
+func hasExportedField(t reflect.Type) bool {
+	for _, field := range reflect.VisibleFields(t) {
+		if field.IsExported() {
+			return true
+		}
+	}
+	return false
 }
 
 func marshalsItself(v reflect.Value) bool {
@@ -118,8 +135,14 @@ func checkTag(field reflect.StructField) error {
 		}
 	}
 	text := field.Tag.Get("default")
-	if err := readDefault(text, reflect.New(field.Type).Elem(), readAllJSON); err != nil {
+	first, second := reflect.New(field.Type).Elem(), reflect.New(field.Type).Elem()
+	if err := readDefault(text, first, readAllJSON); err != nil {
 		return fmt.Errorf("a part of its default %q is ignored (%w): correct the JSON", text, err)
+	}
+	err := readDefault(text, second, readAllJSON) // the type's own UnmarshalJSON may compute it
+	if err != nil || !reflect.DeepEqual(first.Interface(), second.Interface()) {
+		return fmt.Errorf("its default %q varies, but is computed only once: use a constant, and "+
+			"fill in the field in commands", text)
 	}
 	return nil
 }

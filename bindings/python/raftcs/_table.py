@@ -41,7 +41,8 @@ def check(status: int) -> bool:
 class Call:
     """The call that one instance of a service is running."""
 
-    def __init__(self) -> None:
+    def __init__(self, service: type = object) -> None:
+        self.service = service
         self.address: Any = None  # of its raftcs_txn_t, as a word()
         # Rows that a command may change in place, by table and key. One that was read has a
         # snapshot, and one that was assigned has its encoding. None in a query.
@@ -164,7 +165,7 @@ class Table(MutableMapping[K, V]):
 
     def _check_row(self, row: Any) -> None:
         try:
-            for warning in check_row(self._row, row, self._call.derived):
+            for warning in check_row(self._row, row, self._call.derived, self._call.service):
                 self._warn(warning)
         except (ValueError, TypeError, AssertionError) as error:
             raise TypeError(f"a row of table '{self._name}': {error}") from error

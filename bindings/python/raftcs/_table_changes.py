@@ -10,6 +10,7 @@ from math import isclose
 from operator import is_
 from typing import Any, Callable, Dict, Iterable, Iterator, List, NamedTuple, Sequence, Set, Tuple
 
+from ._table_attributes import changed_attributes, lazy_attributes
 from ._table_codec import generate, listed, variables
 from ._table_records import MISSING, Record, slots_of
 from ._table_values import TableValue
@@ -130,7 +131,7 @@ def _stale_fields(kind: TableValue, record: Record, copy: Any) -> List[str]:
         return record.build(dict(zip(record.names, record.values(value))))
 
     # A dataclass of pydantic 1 resets a field that has an alias.
-    if not record.has_code or record.has_other_inputs or hasattr(record.cls, "__pydantic_model__"):
+    if not record.has_code or hasattr(record.cls, "__pydantic_model__"):
         return []
     stored = kind.write(copy)  # the constructor may change a list in place
     try:
@@ -167,7 +168,7 @@ def _is_overwritten(kind: TableValue, record: Record, value: Any, name: str) -> 
 
 
 def _check_derived_fields(kind: TableValue, record: Record, value: Any, copy: Any,
-                          as_read: Dict[str, Any]) -> Iterator[str]:
+                          as_read: Dict[str, Any], service: type) -> Iterator[str]:
     """`copy` is the value as a later call will read it."""
     stored, later = kind.write(value), kind.write(copy)
     for name, part in zip(record.names, kind.parts):
@@ -175,7 +176,10 @@ def _check_derived_fields(kind: TableValue, record: Record, value: Any, copy: An
         if (_is_close(stored[name], later[name])
                 or repr(part.write(_read_back(part, item))) == repr(later[name])):
             continue
-        is_assigned = not _is_equal(item, as_read.get(name, item))
+        if name in as_read:
+            is_assigned = not _is_equal(item, as_read[name])
+        else:  # in a new record, an assigned field looks the same as an outdated one
+            is_assigned = name in changed_attributes(service, record.cls)
         if is_assigned and _is_overwritten(kind, record, value, name):
             raise ValueError(f"the constructor overwrites {place} in each read, so its new value "
                              "would be lost. Set the first value outside the constructor")
@@ -183,7 +187,13 @@ def _check_derived_fields(kind: TableValue, record: Record, value: Any, copy: An
                "Assign it yourself, or make it a property")
 
 
-def check_row(row_kind: TableValue, row: Any, derived: Derived) -> Iterator[str]:
+def _may_be_cache(record: Record, name: str, service: type) -> bool:
+    is_declared = record.has_code or hasattr(record.cls, name)
+    return name.startswith("_") or (
+        is_declared and name in lazy_attributes(record.cls) | lazy_attributes(service))
+
+
+def check_row(row_kind: TableValue, row: Any, derived: Derived, service: type) -> Iterator[str]:
     """Raises ValueError if the row could not be read back as it is. Yields a warning where what
     would be lost may be only a cache. Requires: the row can be encoded."""
     rebuilt: Set[Tuple[Record, str]] = set()
@@ -199,15 +209,16 @@ def check_row(row_kind: TableValue, row: Any, derived: Derived) -> Iterator[str]
         copy = _read_back(kind, value)
         as_read = derived.get(id(value), (None, {}))[1]
         for name, item in extras.items():
-            if (_is_close(item, getattr(copy, name, MISSING))
+            if ("cache" in name.lower().split("_") or _is_close(item, getattr(copy, name, MISSING))
                     or _is_equal(item, as_read.get(name, MISSING))):
                 continue
             # The constructor of a new record may have derived it from a field's earlier value.
-            if not name.startswith("_"):
+            if not _may_be_cache(record, name, service):
                 rebuilt = rebuilt or _derived_in(row_kind, row)
                 if name in as_read or (record, name) not in rebuilt:
                     raise ValueError(f"{owner} has no field '{name}', so it would be lost")
-            yield f"{owner}.{name} is not a field, so its value is not stored. Declare it as one"
+            yield (f"{owner}.{name} is not a field, so its value is not stored. Declare it as one, "
+                   "or end its name with '_cache'")
         if record.may_derive_fields:
-            yield from _check_derived_fields(kind, record, value, copy, as_read)
+            yield from _check_derived_fields(kind, record, value, copy, as_read, service)
         yield from _stale_fields(kind, record, copy)

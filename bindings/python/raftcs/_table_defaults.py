@@ -3,17 +3,19 @@ from __future__ import annotations
 
 import collections
 import decimal
-import dis
-import functools
+import itertools
+import random
 import re
+import sys
 import types
-from typing import Any, Callable, List
+from typing import Any, Callable, Iterable, List, Tuple
 
 from ._table_records import MISSING, Field, record_of
+from ._table_source import is_a, reachable, scope_of
 from ._typed_values import default_of
 
 _EMPTY = (collections.deque, collections.Counter, collections.OrderedDict, decimal.Decimal)
-_IMPURE_NAME = re.compile(r"now|utcnow|today|uuid[1467]|urandom|getpid|next|__next__")
+_IMPURE_NAME = re.compile(r"now|utcnow|today|uuid[1467]|urandom|getpid")
 _IMPURE_MODULES = ("time", "random", "secrets")
 
 
@@ -27,42 +29,50 @@ def constant_default(field: Any) -> Any:
     return default_of(field)
 
 
-def _names_in(code: types.CodeType) -> List[str]:
-    """Omits attributes: the `time` of datetime.time is not the module of that name."""
-    return [each.argval for each in dis.get_instructions(code)
-            if each.opname in ("LOAD_GLOBAL", "IMPORT_NAME")]
+def _varies(value: Any) -> bool:
+    if is_a(value, types.ModuleType):
+        return value.__name__ in _IMPURE_MODULES
+    if is_a(value, types.FunctionType):
+        modules = [each for each in scope_of(value).values() if is_a(each, types.ModuleType)]
+        names = [value.__name__, *value.__code__.co_names]
+        return (value.__module__ in _IMPURE_MODULES or any(map(_varies, modules))
+                or any(map(_IMPURE_NAME.fullmatch, names)))
+    if is_a(value, types.BuiltinFunctionType, types.ClassMethodDescriptorType):
+        return bool(_IMPURE_NAME.fullmatch(value.__name__))
+    return is_a(value, random.Random, itertools.count, itertools.cycle, types.GeneratorType)
 
 
-def is_impure(source: Any, seen: List[Any]) -> bool:
-    """Whether it uses a clock or random numbers. Two samples of those can be equal."""
-    if any(source is each for each in seen):
-        return False
-    seen.append(source)
-    if isinstance(source, types.ModuleType):
-        return source.__name__ in _IMPURE_MODULES
-    names = [getattr(source, "__name__", "")]
-    used: List[Any] = []
-    if isinstance(source, functools.partial):
-        used = [source.func]
-    elif isinstance(source, type) and (record := record_of(source)):
-        used = [each.default_factory for each in record.fields]
-    elif isinstance(source, types.FunctionType):
-        codes = [source.__code__]
-        for code in codes:
-            names += code.co_names
-            codes += [each for each in code.co_consts if isinstance(each, types.CodeType)]
-        used = [source.__globals__.get(name) for code in codes for name in _names_in(code)]
-    return (getattr(source, "__module__", None) in _IMPURE_MODULES
-            or any(map(_IMPURE_NAME.fullmatch, names))
-            or any(is_impure(each, seen) for each in used))
+def is_impure(roots: Iterable[Any], owner: type, attributes: Iterable[str] = ()) -> bool:
+    """Whether they may use a clock or random numbers. Two samples of those can be equal."""
+    return any(map(_varies, reachable(roots, owner, attributes)))
 
 
-def shared_default(field: Field, write: Callable[[Any], Any]) -> Any:
+def _factories_in(factory: Any) -> List[Any]:
+    record = record_of(factory) if isinstance(factory, type) else None
+    return [each.default_factory for each in record.fields] if record else []
+
+
+def _sample(factory: Callable[[], Any]) -> Tuple[Any, List[Any]]:
+    """Its result and the built-in functions that it has called, through any wrapper or library."""
+    called: List[Any] = []
+    previous: Any = sys.getprofile()
+    sys.setprofile(lambda _, event, callee: called.append(callee) if event == "c_call" else None)
+    try:
+        return factory(), called
+    finally:
+        if hasattr(previous, "enable"):  # cProfile
+            previous.enable()
+        else:
+            sys.setprofile(previous)
+
+
+def shared_default(field: Field, owner: type, write: Callable[[Any], Any]) -> Any:
     """A value of the field's factory that existing rows can share, or MISSING if it varies."""
     try:
-        if is_impure(field.default_factory, []):
+        if is_impure([field.default_factory, *_factories_in(field.default_factory)], owner):
             return MISSING
-        first, second = field.default_factory(), field.default_factory()
-        return first if write(first) == write(second) else MISSING
+        first = field.default_factory()
+        second, called = _sample(field.default_factory)
+        return first if write(first) == write(second) and not is_impure(called, owner) else MISSING
     except Exception:  # the factory needs a running call, or in pydantic the other fields
         return MISSING

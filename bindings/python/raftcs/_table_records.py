@@ -61,30 +61,29 @@ class Record:
 
     def _has_code(self) -> bool:
         cls = self.cls
-        code = getattr(cls.__init__, "__code__", None)
-        is_generated = code and code.co_filename == "<string>" and code.co_flags & inspect.CO_NESTED
         members = [inspect.getattr_static(cls, name, None) for name in self.names]
-        return (not is_generated or hasattr(cls, "__post_init__") or self.has_other_inputs
-                or cls.__new__ is not object.__new__
+        return (not is_generated(cls.__init__) or hasattr(cls, "__post_init__")
+                or bool(self.other_inputs) or cls.__new__ is not object.__new__
                 or not (cls.__setattr__ is object.__setattr__ or cls.__dataclass_params__.frozen)
                 or any(hasattr(each, "__set__") and not inspect.ismemberdescriptor(each)
                        for each in members))
 
     @functools.cached_property
-    def has_other_inputs(self) -> bool:
-        """Whether the constructor takes something that is no field, such as an InitVar."""
-        return type(self) is Record and any(
-            each.name not in self.names and each.kind not in (each.VAR_KEYWORD, each.VAR_POSITIONAL)
-            for each in list(inspect.signature(self.cls.__init__).parameters.values())[1:])
+    def other_inputs(self) -> List[str]:
+        """The parameters of the constructor that are no fields, such as an InitVar."""
+        if type(self) is not Record:
+            return []
+        _, *parameters = inspect.signature(self.cls.__init__).parameters.values()
+        return [each.name for each in parameters if each.name not in self.names
+                and each.kind not in (each.VAR_KEYWORD, each.VAR_POSITIONAL)]
 
     @functools.cached_property
     def may_derive_fields(self) -> bool:
         """Whether a read keeps what the constructor derives, as in `self.total = self.a + self.b`.
 
-        Programs of release 0.5 rely on that. It had no models, and the other exceptions would reset
-        fields: a read has no InitVar, and a dataclass of pydantic 1 ignores aliased fields."""
-        return self.has_code and not (
-            self.is_model or self.has_other_inputs or hasattr(self.cls, "__pydantic_model__"))
+        Programs of release 0.5 rely on that. It had no models, and a dataclass of pydantic 1 would
+        reset its aliased fields."""
+        return self.has_code and not (self.is_model or hasattr(self.cls, "__pydantic_model__"))
 
     @functools.cached_property
     def _takes_fields(self) -> bool:
@@ -98,8 +97,8 @@ class Record:
         """Fields that have a default may be absent."""
         if not self.has_code or self._takes_fields:
             return self.cls(**values)
-        computed = {each.name: each.default_factory() for each in self.fields
-                    if each.name not in values}
+        computed = {each.name: each.default_factory() if each.default is MISSING else each.default
+                    for each in self.fields if each.name not in values}
         return self.with_values(object.__new__(self.cls), {**values, **computed})
 
     def with_values(self, record: Any, values: Dict[str, Any]) -> Any:
@@ -219,6 +218,11 @@ class _Pydantic(Record):
                     place = place.setdefault(step, {})
                 place[last] = values[field.name]
         return self.cls(**arguments)
+
+
+def is_generated(constructor: Any) -> bool:
+    code = getattr(constructor, "__code__", None)
+    return bool(code and code.co_filename == "<string>" and code.co_flags & inspect.CO_NESTED)
 
 
 def is_pydantic(cls: type) -> bool:

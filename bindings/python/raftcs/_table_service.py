@@ -157,7 +157,7 @@ class TableType:
     def _new_instance(self) -> Tuple[Any, Call]:
         """Each running call has its own, also one that is nested in another."""
         cls: Any = self._definition.cls
-        instance, call = cls.__new__(cls), Call()
+        instance, call = cls.__new__(cls), Call(cls)
         for number, (name, table) in enumerate(self._definition.tables.items()):
             setattr(instance, name, table._bound(name, number, call))
         instance.__init__()

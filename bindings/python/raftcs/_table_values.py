@@ -5,14 +5,14 @@ import collections
 import dataclasses
 import datetime
 import enum
-import functools
 import types
 import typing
 import warnings
 from collections import abc
 from typing import Annotated, Any, Callable, Dict, List, NamedTuple, Optional, Sequence, Set, Tuple
 
-from ._table_defaults import constant_default, is_impure, shared_default
+from ._table_attributes import CLOCK, INIT_VAR, fields_from
+from ._table_defaults import constant_default, shared_default
 from ._table_formats import FORMATS, Conversion, choice_of, write_decimal_key
 from ._table_records import MISSING, Field, Record, former_names_in, record_of, without_constraints
 from ._typed_values import SCALARS, ValueType, checked_name, expect, pairs, parse
@@ -344,7 +344,7 @@ class _RecordConversion:
         self._name = record.cls.__name__
         self._raw_names = [(name, name.encode(), each.is_computed) for name, each in fields.items()]
         # A constructor may normalize what a caller sends. Other values have passed it before.
-        self._is_exact = role not in (Role.ARGUMENT, Role.SENT) or record.has_other_inputs
+        self._is_exact = role not in (Role.ARGUMENT, Role.SENT)
 
     def read(self, value: Any) -> Any:
         fields = self._fields
@@ -356,17 +356,9 @@ class _RecordConversion:
                      if raw in named or not is_computed}
         values = {name: fields[name].kind.read(item) for name, item in given.items()
                   if item is not None or not fields[name].may_be_absent}
-        if self._record.has_code and self._is_exact:
+        if self._record.has_code and (self._is_exact or self._record.other_inputs):
             return self._build_exactly(values, given)
         return self._record.build(values)
-
-    @functools.cached_property
-    def _is_impure(self) -> bool:
-        cls = self._record.cls
-        try:
-            return is_impure(getattr(cls, "__post_init__", cls.__init__), [])
-        except Exception:  # it uses a global proxy object, which cannot be inspected
-            return True
 
     def _settled(self, names: List[str], built: Any, given: Dict[str, Any]) -> List[str]:
         """Those fields to which the constructor gives the same value in every read, also after the
@@ -382,8 +374,10 @@ class _RecordConversion:
             twice = rebuilt({name: parse(pack(item)) for name, item in once.items()})
         except Exception:  # it need not accept its own results
             return []
-        return [name for name in names if once[name] == again[name] == twice[name]
-                and not (self._is_impure and (given[name] or once[name]))]
+        unknown = fields_from(INIT_VAR, self._record, names) + [
+            name for name in fields_from(CLOCK, self._record, names) if given[name] or once[name]]
+        return [name for name in names
+                if once[name] == again[name] == twice[name] and name not in unknown]
 
     def _build_exactly(self, values: Dict[str, Any], given: Dict[str, Any]) -> Any:
         """The constructor validates, derives and normalizes. Its other changes are undone."""
@@ -405,7 +399,15 @@ class _RecordConversion:
         except (KeyError, StopIteration) as error:  # would pass for a missing row
             raise ValueError(f"{self._name} rejects its values: {error!r}") from error
         changed = [name for name in values if not is_kept(name)]
-        for name in changed and self._settled(changed, built, given):
+        if not self._is_exact:
+            absent = [name for name in fields if name not in values]
+            changed = [name for name in fields_from(INIT_VAR, self._record, changed + absent)
+                       if name in values]
+            for name in changed if self._role is Role.ARGUMENT else ():
+                warnings.warn(f"{self._name}.{name} keeps the value that was sent, although the "
+                              "default of an InitVar would change it. Make the InitVar a field",
+                              RuntimeWarning)
+        for name in self._settled(changed, built, given) if changed and self._is_exact else ():
             changed.remove(name)
             if self._role is not Role.ROW:  # a row was checked when it was stored
                 warnings.warn(f"the constructor of {self._name} changes the '{name}' that was "
@@ -585,11 +587,13 @@ class _Reflection:
         default = constant_default(field)
         varies = default is MISSING and field.default_factory is not MISSING
         if self._role is Role.ROW:
-            return shared_default(field, kind.write) if varies else default, varies
+            return shared_default(field, record.cls, kind.write) if varies else default, varies
         if self._role in (Role.KEY, Role.RESULT):
             return default, False
         # A model applies all its defaults itself, and so knows which fields were set.
-        is_computed = varies or (record.is_model and default is not MISSING)
+        # With an InitVar, a field that was sent is kept, and an omitted one may be derived.
+        applies_defaults = record.is_model or bool(record.other_inputs)
+        is_computed = varies or (applies_defaults and default is not MISSING)
         return MISSING if self._role is Role.SENT else default, is_computed
 
 

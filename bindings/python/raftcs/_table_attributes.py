@@ -1,0 +1,131 @@
+"""Finds out from the source where the values of a record's attributes come from."""
+from __future__ import annotations
+
+import ast
+import functools
+import inspect
+from typing import Any, Iterable, Iterator, List, Set, Tuple
+
+from ._table_defaults import is_impure
+from ._table_records import Record, is_generated
+from ._table_source import (Source, callee_of, constructors_of, functions_from, methods_of,
+                            parameters_of, scope_of)
+
+# Values flow between names: "x" is a variable, ".x" an attribute, and "x()" what a call passes.
+Flow = Tuple[Set[str], Set[str]]  # from and to
+CLOCK = "a clock or random numbers"
+INIT_VAR = "an argument that is no field"
+
+
+def _inputs(trees: Iterable[ast.AST], function: Any, owner: type) -> Set[str]:
+    nodes = [node for tree in trees for node in ast.walk(tree)]
+    variables = {node.id for node in nodes if isinstance(node, ast.Name)}
+    attributes = {node.attr for node in nodes if isinstance(node, ast.Attribute)}
+    found = variables | {"." + name for name in attributes}
+    if is_impure(map(scope_of(function).get, variables), owner, attributes):
+        found.add(CLOCK)
+    return found
+
+
+def _flows_in(function: Any, owner: type) -> Iterator[Flow]:
+    source, name = Source(function), function.__code__.co_name
+
+    def visit(statement: ast.AST, conditions: Set[str]) -> Iterator[Flow]:
+        children = list(ast.iter_child_nodes(statement))
+        blocks = [each for each in children
+                  if any(isinstance(node, ast.stmt) for node in ast.walk(each))]
+        head = [each for each in children if each not in blocks]
+        inputs = conditions | _inputs(head, function, owner)
+        for node in (node for each in head for node in ast.walk(each)):
+            if path := source.changed_by(node):
+                is_of_self = len(path) > 1 and path[:1] == parameters_of(function)[:1]
+                yield set(inputs), {"." + path[1] if is_of_self else path[0]}
+            if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store):
+                yield set(inputs), {node.id}
+            elif isinstance(node, ast.alias) and is_impure([function], owner):  # a local import
+                yield {CLOCK}, {node.asname or node.name}
+            elif isinstance(node, ast.Call):
+                passed = _inputs([*node.args, *node.keywords], function, owner)
+                yield conditions | passed, {callee_of(node) + "()"}
+        if isinstance(statement, ast.Return):
+            yield set(inputs), {name, "." + name}
+        elif isinstance(statement, (ast.Try, ast.FunctionDef)):  # any part may decide the outcome
+            inputs |= _inputs(blocks, function, owner)
+            yield set(inputs), {getattr(statement, "name", "")}
+        for block in blocks:
+            yield from visit(block, inputs)
+        if any(isinstance(node, (ast.Return, ast.Break, ast.Continue))
+               for node in ast.walk(statement)):
+            conditions |= inputs  # they decide whether the next statements run
+
+    conditions = {name + "()"}
+    for statement in source.body:
+        yield from visit(statement, conditions)
+
+
+@functools.lru_cache(maxsize=1024)
+def _flows_of(record: Record, origin: str) -> List[Flow]:
+    """Empty if the constructor does not use `origin`."""
+    # A read passes every field, so the factories in a generated __init__ do not run.
+    roots = [each for each in constructors_of(record.cls) if not is_generated(each)]
+    if not (is_impure(roots, record.cls) if origin == CLOCK else record.other_inputs):
+        return []
+    flows = [({INIT_VAR}, set(record.other_inputs))]
+    if hasattr(record.cls, "__post_init__"):  # it may give them other names
+        _, *names = inspect.signature(record.cls.__post_init__).parameters
+        flows.append(({INIT_VAR}, set(names)))
+    for function in functions_from(roots, record.cls):
+        flows += _flows_in(function, record.cls)
+    return flows
+
+
+def fields_from(origin: str, record: Record, changed: List[str]) -> List[str]:
+    """Of the fields that a run of the constructor has changed, those that may depend on `origin`,
+    which is CLOCK or INIT_VAR. That includes a field whose assignment is not found."""
+    flows = _flows_of(record, origin)
+    if not flows:
+        return []
+    kept = {"." + name for name in record.names if name not in changed}
+    assigned = {name for _, outputs in flows for name in outputs}
+    reached = {origin, *("." + name for name in changed)} - assigned
+    while more := {name for inputs, outputs in flows if inputs & reached
+                   for name in outputs} - kept - reached:
+        reached |= more
+    return [name for name in changed if "." + name in reached]
+
+
+@functools.lru_cache(maxsize=1024)
+def changed_attributes(service: type, cls: type) -> Set[str]:
+    """Those that the service or the record changes outside constructors, in any object."""
+    functions = {*methods_of(service), *methods_of(cls)}
+    functions -= {*functions_from(constructors_of(cls), cls)}
+    return {name for each in functions if each.__name__ not in ("__init__", "__post_init__")
+            for path in Source(each).changes() for name in path[1:]}
+
+
+@functools.lru_cache(maxsize=1024)
+def lazy_attributes(cls: type) -> Set[str]:
+    """Those that one of its methods both tests and fills with a computed value, as for a cache.
+    A constant, an argument or the time would be data."""
+    found = set()
+    for function in methods_of(cls):
+        source = Source(function)
+        tests = [node.body[0] if isinstance(node, ast.Try) else node.test for node in source.nodes
+                 if isinstance(node, (ast.If, ast.IfExp, ast.Try))]
+        tests += [node.values[0] for node in source.nodes if isinstance(node, ast.BoolOp)]
+        tested = {name for test in tests for node in ast.walk(test) for name in (
+            [str(node.value)] if isinstance(node, ast.Constant) else source.path(node))}
+        for node in source.nodes:
+            target: ast.AST
+            if isinstance(node, ast.Assign):
+                target, value = node.targets[-1], node.value
+            elif isinstance(node, ast.Call) and callee_of(node) in ("setattr", "__setattr__"):
+                target, value = node.args[0], node.args[-1]
+            else:
+                continue
+            names = tested.intersection((source.changed_by(node) or source.changed_by(target))[-1:])
+            if names and not isinstance(value, ast.Constant):
+                inputs = _inputs([value], function, cls) - _inputs([target], function, cls)
+                if inputs.isdisjoint([CLOCK, *parameters_of(function)[1:]]):
+                    found |= names
+    return found

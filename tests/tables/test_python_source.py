@@ -1,0 +1,237 @@
+"""What the binding concludes from the source of constructors, factories and methods."""
+import copy
+import datetime
+import email.utils
+import functools
+import itertools
+import logging
+import os
+import random
+import time
+import types
+import unittest
+import uuid
+import warnings
+from dataclasses import InitVar, dataclass
+
+import python_records
+from python_records import ANN, Job, seconds, with_factory, with_post_init
+from python_rig import Rig, RowTest, raftcs
+
+
+class Clock:
+    reads = 0
+
+    def __call__(self):
+        return self.read()
+
+    def read(self):
+        self.reads += 1
+        return seconds()
+
+    @classmethod
+    def reset(cls):
+        cls.reads = 0
+
+
+log = logging.getLogger(__name__)
+clock, ids, state = Clock(), itertools.count(), types.SimpleNamespace(last=0)
+SEEN, rates, rate_cache = {}, {'a': [1]}, {}
+TAX, MADE, BONUS = ('tax', int, 0), ('made', int, 0), ('bonus', InitVar[int], 0)
+
+
+class Constructors(RowTest):
+    def test_a_field_is_derived_although_another_uses_a_clock_or_an_init_var(self):
+        def with_clock(row):
+            row.made = row.made or seconds()
+            row.tax = min(row.made, row.cents // 10)
+
+        def with_random(row):
+            log.debug('%s at %s', row, time.time())
+            if not row.made:
+                row.made = random.randrange(1, 9)
+            row.tax = row.cents // 10
+
+        def with_init_var(row, bonus):
+            row.made += bonus
+            row.tax = row.cents // 10
+
+        for function, *more in [with_clock], [with_random], [with_init_var, BONUS]:
+            with self.subTest(function.__name__):
+                rig = Rig(with_post_init(function, TAX, MADE, *more))
+                self.assertEqual(rig.named.put(0, {'owner': 'a', 'cents': 10, 'made': 7})['tax'], 1)
+                with warnings.catch_warnings():
+                    warnings.filterwarnings('ignore', '.*Row.tax is stored as it is')
+                    rig.do('t[0].cents = 50')
+                self.assertEqual((rig.rows()[0].tax, rig.rows()[0].made), (5, 7))
+
+    def test_a_field_from_a_clock_or_an_init_var_keeps_its_value_and_warns(self):
+        def store(row, value):
+            row.made = value
+
+        def by_variable(row, bonus):
+            row.tax = row.cents
+            year = datetime.date.today().year
+            row.made = year
+
+        def by_import(row, bonus):
+            from time import gmtime
+            row.tax = row.cents
+            row.made = gmtime().tm_year
+
+        def by_helper(row, bonus):
+            row.tax = row.cents
+            store(row, bonus)
+
+        def by_return(row, other_name):
+            row.tax = row.cents
+            if other_name:
+                return
+            row.made = 0
+
+        for function in by_variable, by_import, by_helper, by_return:
+            with self.subTest(function.__name__):
+                old = with_post_init(lambda row: None, TAX, MADE)
+                rig = Rig(old).fill(old('ann', 5, 0, 7))
+                rig.deploy(with_post_init(function, TAX, MADE, BONUS))
+                with self.warns('Row.made is stored and read as it is'):
+                    row = rig.rows()[0]
+                self.assertEqual((row.tax, row.made), (5, 7))
+
+    def test_an_argument_by_name_passes_a_constructor_with_an_init_var(self):
+        def convert(row, bonus):
+            row.owner += '!'
+            row.tax = row.cents + bonus
+
+        rig = Rig(with_post_init(convert, TAX, BONUS))
+        self.assertEqual(rig.named.put(0, {'owner': 'a', 'cents': 2}),
+                         {'owner': 'a!', 'cents': 2, 'tax': 2})
+
+    def test_a_change_to_a_new_row_that_a_read_would_reset_fails(self):
+        def derive(row):
+            row.left, row.tax = row.cents, row.cents // 10
+
+        def spend(service, ctx) -> None:
+            row = cls('ann', 10)
+            row.left -= 3
+            service.t[0] = row
+
+        def add(service, ctx) -> None:
+            service.t[0] = row = cls('ann', 10)
+            row.cents = row.left = 50
+
+        cls = with_post_init(derive, ('left', int, 0), TAX)
+        rig = Rig(cls, spend=raftcs.command(spend), add=raftcs.command(add))
+        with self.fails('overwrites Row.left'):
+            rig.typed.spend()
+        with self.warns('Row.tax is stored as it is'):
+            rig.typed.add()
+        self.assertEqual(rig.rows(), {0: cls('ann', 50)})
+
+
+@dataclass
+class Lazy(Job):
+    title = taker = size_cache = None
+    is_done = False
+
+    def __post_init__(self):
+        self.shares = {}
+
+    def get_title(self):
+        if self.title is None:
+            self.title = self.owner.title()
+        return self.title
+
+    def get_share(self, count):
+        if count not in self.shares:
+            self.shares[count] = self.cents // count
+        return self.shares[count]
+
+    def get_size(self):
+        if not hasattr(self, 'size'):
+            self.size = len(self.owner)
+        return self.size
+
+    def take(self, taker):
+        if self.taker is None:
+            self.taker = taker
+
+    def finish(self):
+        if not self.is_done:
+            self.is_done = True
+
+
+class Caches(RowTest):
+    def test_a_lazy_attribute_does_not_fail_the_call(self):
+        rig = Rig(Lazy).fill(Lazy('ann'))
+        rig.do('t[0].size_cache = 3')
+        for call in 'get_title()', 'get_share(2)', 'get_size()':
+            with self.subTest(call), self.warns('is not a field'):
+                rig.do(f't[0].{call}; t[0].cents += 1')
+        self.assertEqual(rig.rows()[0].cents, 3)
+
+    def test_data_that_is_set_once_is_no_cache(self):
+        for call in 'take("bob")', 'finish()':
+            with self.fails('has no field'):
+                Rig(Lazy).fill(Lazy('ann')).do(f't[0].{call}')
+
+
+class Factories(RowTest):
+    def test_a_wrapped_clock_is_computed(self):
+        today, clocks = datetime.date.today, {'wall': seconds}
+        for number, factory in enumerate([
+                clock, clock.read, lambda: clock.read(), lambda: python_records.seconds(),
+                lambda: today().year, lambda read=seconds: read(), lambda: clocks['wall'](),
+                functools.partial(lambda read: read(), seconds),
+                lambda: len(email.utils.formatdate())]):
+            with self.subTest(number), self.assertRaisesRegex(raftcs.errors.VersionMismatch,
+                                                              "'id'.*computed"):
+                Rig(Job).fill(ANN).deploy(with_factory(int, factory))
+
+    def test_a_constant_may_come_from_a_library(self):
+        for factory in (lambda: copy.deepcopy(rates)['a'][0], lambda: uuid.UUID(int=1).int,
+                        lambda: next(iter([1])), lambda: datetime.date(2000, 1, 1).day):
+            rig = Rig(Job).fill(ANN)
+            rig.deploy(with_factory(int, factory))
+            self.assertEqual(rig.rows()[0].id, 1)
+
+
+def count(counts, key):
+    global total
+    counts[key] = total = 1
+
+
+class State(RowTest):
+    def test_each_changed_global_and_class_attribute_is_named(self):
+        def change(service, ctx) -> None:
+            names = SEEN.setdefault('a', [])
+            names.append(next(ids))
+            state.last = clock.read()
+            count(rates, 'a')
+            service.QUEUE.append(1)
+            type(service).newest = ANN
+            python_records.latest = 1
+            Clock.reset()
+
+        with warnings.catch_warnings(record=True) as caught:
+            warnings.simplefilter('always', RuntimeWarning)
+            Rig(int, change=raftcs.command(change), QUEUE=[], newest=None)
+        self.assertCountEqual([str(each.message).split("'")[1] for each in caught], [
+            'SEEN', 'ids', 'state', 'clock', 'rates', 'total', 'Rows.QUEUE', 'Rows.newest',
+            'python_records.latest', 'Clock.reads'])
+
+    def test_constants_loggers_caches_and_rows_are_no_state(self):
+        def change(service, ctx) -> None:
+            log.info('%s', random.choice(service.NAMES))
+            own, part = rates.copy(), rates['a'][:]
+            own['b'] = rate_cache['b'] = part.pop()
+            row = service.t[0]
+            row.cents += 1
+            service.u.update(service.t)
+            os.remove(row.owner)
+
+        Rig(Job, change=raftcs.command(change), NAMES=['a'])
+
+
+if __name__ == '__main__':
+    unittest.main()

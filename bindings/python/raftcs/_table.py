@@ -13,7 +13,7 @@ from typing import (Any, Callable, Dict, ItemsView, Iterator, MutableMapping, Op
 
 from . import _ffi
 from ._direct import MEMORY, word
-from ._table_changes import Derived, check_row, stale_fields_in, watcher_of
+from ._table_changes import Derived, check_row, is_simple, stale_fields_in, watcher_of
 from ._table_codec import key_encoders_of, loader_of, value_encoder_of
 from ._table_ffi import (FETCH_KEYS, FETCH_ONE, FETCH_PICKLE, FETCH_ROWS, ORIGIN_NONE,
                          ORIGIN_UNKNOWN, Range, RowBatch, Txn)
@@ -24,7 +24,7 @@ K = TypeVar("K")
 V = TypeVar("V")
 _BATCH_ROWS_MAX = 128  # larger batches would start the garbage collector
 _values_and_origin = struct.Struct("16xPN16xQ").unpack_from  # of a RowBatch
-_word = functools.lru_cache(maxsize=1024)(word)
+_WORDS = tuple(map(word, range(1024)))  # indexing is much cheaper than a call
 
 
 class CallFailed(Exception):
@@ -45,7 +45,7 @@ class Call:
         self.service = service
         self.address: Any = None  # of its raftcs_txn_t, as a word()
         # Rows that a command may change in place, by table and key. One that was read has a
-        # snapshot, and one that was assigned has its encoding. None in a query.
+        # snapshot. One that was assigned has its encoding, and may have both. None in a query.
         self.tracked: Optional[Dict[Tuple[int, bytes],
                                     Tuple[Table[Any, Any], Any, Any, Optional[bytes]]]] = None
         self.derived: Derived = {}
@@ -76,7 +76,7 @@ class Call:
             if not table._is_tracked:
                 table._check_copied(row, snapshot)
                 continue
-            if stored is None and table._is_unchanged(row, snapshot):
+            if snapshot is not None and table._is_unchanged(row, snapshot):
                 continue
             encoded = table._encode_row(row)
             if table._needs_check(row):
@@ -86,9 +86,10 @@ class Call:
 
     def end(self) -> None:
         self.thread, self.tracked = 0, None
-        self.derived.clear()
-        self.origins.clear()
-        self.versions.clear()
+        if self.derived or self.origins or self.versions:
+            self.derived.clear()
+            self.origins.clear()
+            self.versions.clear()
 
 
 class Table(MutableMapping[K, V]):
@@ -116,6 +117,9 @@ class Table(MutableMapping[K, V]):
         self._load_key, self._load_row = loader_of(self._key), loader_of(self._row)
         self._snapshot, self._is_unchanged, self._needs_check = watcher_of(self._row)
         self._is_tracked = self._row.is_mutable or (self._row.has_code and bool(self._row.parts))
+        # Then comparing with a snapshot is cheaper than encoding a new row a second time.
+        self._is_flat = is_simple(self._row) and all(
+            part.text in ("bool", "int", "float", "str") for part in self._row.parts)
         self._name, self._number, self._call = "", 0, Call()
 
     def _bound(self, name: str, number: int, call: Call) -> Table[K, V]:
@@ -180,8 +184,12 @@ class Table(MutableMapping[K, V]):
         txn = call.address if call.thread == get_ident() else call.txn()
         if call.versions:
             call.versions.pop(self._number, None)
-        if status := call.functions.put_row(txn, self._number, key, _word(len(key)), row,
-                                            _word(len(row)), _word(origin)):
+        try:
+            key_size, row_size, source = _WORDS[len(key)], _WORDS[len(row)], _WORDS[origin]
+        except IndexError:
+            key_size, row_size, source = word(len(key)), word(len(row)), word(origin)
+        if status := call.functions.put_row(txn, self._number, key, key_size, row, row_size,
+                                            source):
             check(status)
 
     def _read(self, key: bytes, values: Any, origin: int) -> Any:
@@ -199,10 +207,14 @@ class Table(MutableMapping[K, V]):
         return row
 
     def __getitem__(self, key: K) -> V:
-        call, raw = self._call, self._encode_key(key)
+        call = self._call
+        try:
+            raw = self._key_encoder(key)
+        except ValueError:
+            raw = self._encode_key(key)  # explains the error
         txn = call.address if call.thread == get_ident() else call.txn()
-        if status := call.functions.fetch(txn, self._number, None, raw, _word(len(raw)),
-                                          call.row_pointer):
+        key_size = _WORDS[len(raw)] if len(raw) < 1024 else word(len(raw))
+        if status := call.functions.fetch(txn, self._number, None, raw, key_size, call.row_pointer):
             check(status)
             raise KeyError(key)
         start, size, origin = _values_and_origin(call.row)
@@ -214,7 +226,11 @@ class Table(MutableMapping[K, V]):
         return check(self._call.functions.get(txn, self._number, raw, word(len(raw)), None))
 
     def __setitem__(self, key: K, row: V) -> None:
-        call, raw, encoded = self._call, self._encode_key(key), self._encode_row(row)
+        call = self._call
+        try:
+            raw, encoded = self._key_encoder(key), self._row_encoder(row)
+        except ValueError:
+            raw, encoded = self._encode_key(key), self._encode_row(row)  # explains the error
         if self._key.has_code:
             self._check_key(raw)
         origin = ORIGIN_NONE
@@ -224,7 +240,8 @@ class Table(MutableMapping[K, V]):
         if call.tracked is None:
             return
         if self._is_tracked:
-            call.tracked[self._number, raw] = (self, row, None, encoded)
+            snapshot = self._snapshot(row, call.derived) if self._is_flat else None
+            call.tracked[self._number, raw] = (self, row, snapshot, encoded)
         elif type(row) is list or type(row) is bytearray:  # read back as a tuple or bytes
             call.tracked[self._number, raw] = (self, row, row[:], encoded)
         elif call.tracked:
@@ -252,7 +269,7 @@ class Table(MutableMapping[K, V]):
         while True:
             txn = call.txn()
             if not check(call.functions.fetch(txn, number, byref(wanted), after or None,
-                                              _word(len(after)), byref(batch))):
+                                              word(len(after)), byref(batch))):
                 return
             start, size, origin = _values_and_origin(batch)
             values = iter(loads(MEMORY[start:start + size]))

@@ -56,11 +56,17 @@ class Watcher(NamedTuple):
     needs_check: Callable[[Any], bool]  # False: check_row() would find nothing
 
 
+def is_simple(kind: TableValue) -> bool:
+    """Whether it is a record that only an assignment can change."""
+    record = kind.record
+    return not (record is None or kind.has_code or issubclass(record.cls, dict)
+                or any(part.is_mutable for part in kind.parts)
+                or not set(slots_of(record.cls)) <= set(record.names))
+
+
 def watcher_of(kind: TableValue) -> Watcher:
     record = kind.record
-    if (record is None or kind.has_code or issubclass(record.cls, dict)
-            or any(part.is_mutable for part in kind.parts)
-            or not set(slots_of(record.cls)) <= set(record.names)):
+    if record is None or not is_simple(kind):
         has_records = "{" in kind.text
         return Watcher(lambda row, derived: _snapshot(kind, row, derived), _is_unchanged,
                        lambda row: has_records)

@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import datetime
+import functools
 import inspect
 import struct
 import traceback
@@ -20,7 +21,7 @@ from ._table_described import write_untyped
 from ._table_ffi import SmType, TableMethod, TableService, Txn
 from ._table_values import TableValue, doc_bytes
 from ._table_warnings import warnings_of
-from ._typed_codec import decoder_of, encoder_of
+from ._typed_codec import decoder_of, encoder_of, extension
 from ._typed_definition import Definition, Refused
 from ._typed_replica import DEADLINE_MAX_MS, Context, milliseconds
 from ._typed_values import NIL, ValueType, type_of
@@ -28,9 +29,14 @@ from .msgpack import pack
 
 HOOKS = {"on_timer": "timer", "on_session_start": "session_start", "on_session_end": "session_end"}
 _TRACEBACK_BYTES_MAX = 15_000  # the library would cut off the end, which matters most
-_txn_at = Txn.from_address
+_PLAIN_READERS = {type_of(each).read for each in (bool, int, str)}
 _PACKAGE = Path(__file__).parent
 _STANDARD_LIBRARY = str(Path(traceback.__file__).parent) + "/"
+
+
+@functools.lru_cache(maxsize=64)  # a thread reuses one address
+def _txn_at(address: int) -> Tuple[Txn, Any]:
+    return Txn.from_address(address), word(address)
 
 
 def _timer_name(name: Any) -> bytes:
@@ -89,6 +95,8 @@ class _Entry:
         # Reads the array of raftcs_packed_t. Each decoder has the position of its address in that.
         self.places = struct.Struct("PN" * len(readers)).unpack_from
         self.decoders = [(2 * i, decoder_of(read)) for i, read in enumerate(readers)]
+        # The library has checked the arguments, so the package msgpack can decode these at once.
+        self.is_plain = bool(extension and readers) and _PLAIN_READERS.issuperset(readers)
 
 
 def _reason(error: BaseException) -> str:
@@ -166,14 +174,15 @@ class TableType:
         return instance, call
 
     def _run(self, address: int) -> int:
-        txn = _txn_at(address)
+        txn, pointer = _txn_at(address)
         try:
             try:
                 instance, call = self._idle.pop()
             except IndexError:
                 instance, call = self._new_instance()
             try:
-                self._invoke(instance, call, txn, address)
+                call.address = pointer
+                self._invoke(instance, call, txn)
             finally:
                 call.end()
                 self._idle.append((instance, call))
@@ -192,13 +201,16 @@ class TableType:
             txn.fail(address, text, len(text))
         return _ffi.OK
 
-    def _invoke(self, instance: Any, call: Call, txn: Txn, address: int) -> None:
+    def _invoke(self, instance: Any, call: Call, txn: Txn) -> None:
         entry = self._entries[txn.method]
         functions = call.functions or call.copy_functions(txn)
-        call.address, call.thread = word(address), get_ident()
+        call.thread = get_ident()
         call.tracked = None if entry.is_query else {}
         arguments = [instance, TableContext(call, txn)] if entry.has_context else [instance]
-        if entry.decoders:
+        if entry.is_plain:
+            start = txn.argument_array
+            arguments += extension.unpackb(MEMORY[start:start + txn.argument_array_len])
+        elif entry.decoders:
             places = entry.places(MEMORY, txn.arguments)
             for i, decode in entry.decoders:
                 start = places[i]

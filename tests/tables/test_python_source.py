@@ -17,6 +17,7 @@ from dataclasses import InitVar, dataclass
 import python_records
 from python_records import ANN, Job, seconds, with_factory, with_post_init
 from python_rig import Rig, RowTest, raftcs
+from table_cluster import TableCluster, program
 
 
 class Clock:
@@ -231,6 +232,38 @@ class State(RowTest):
             os.remove(row.owner)
 
         Rig(Job, change=raftcs.command(change), NAMES=['a'])
+
+
+PLUGIN = """
+    @dataclass
+    class Order:
+        cents: int
+        tax: int = 0
+        made: int = 0
+
+        def __post_init__(self):
+            self.made = self.made or int(time.time())
+            self.tax = self.cents // 10
+
+    @raftcs.service('org.test.orders', timeout_ms=60_000)
+    class Service:
+        orders = raftcs.Table(int, Order)
+
+        @raftcs.command
+        def add(self, ctx: raftcs.Context) -> int:
+            order = self.orders.setdefault(0, Order(10))
+            order.cents += 10
+            return order.tax
+"""
+
+
+class Plugin(unittest.TestCase):
+    def test_a_worker_can_read_its_source(self):
+        with TableCluster(1) as cluster:
+            cluster.install(1, 'orders.run', program(PLUGIN))
+            cluster.found((1,))
+            orders = cluster.connect().service('orders')
+            self.assertEqual([orders.add(), orders.add()], [1, 2])
 
 
 if __name__ == '__main__':

@@ -8,8 +8,8 @@ from typing import Any, Iterable, Iterator, List, Set, Tuple
 
 from ._table_defaults import is_impure
 from ._table_records import Record, is_generated
-from ._table_source import (Source, callee_of, constructors_of, functions_from, methods_of,
-                            parameters_of, scope_of)
+from ._table_source import (callee_of, constructors_of, functions_from, methods_of, parameters_of,
+                            scope_of, source_of)
 
 # Values flow between names: "x" is a variable, ".x" an attribute, and "x()" what a call passes.
 Flow = Tuple[Set[str], Set[str]]  # from and to
@@ -28,7 +28,7 @@ def _inputs(trees: Iterable[ast.AST], function: Any, owner: type) -> Set[str]:
 
 
 def _flows_in(function: Any, owner: type) -> Iterator[Flow]:
-    source, name = Source(function), function.__code__.co_name
+    source, name = source_of(function), function.__code__.co_name
 
     def visit(statement: ast.AST, conditions: Set[str]) -> Iterator[Flow]:
         children = list(ast.iter_child_nodes(statement))
@@ -100,7 +100,7 @@ def changed_attributes(service: type, cls: type) -> Set[str]:
     functions = {*methods_of(service), *methods_of(cls)}
     functions -= {*functions_from(constructors_of(cls), cls)}
     return {name for each in functions if each.__name__ not in ("__init__", "__post_init__")
-            for path in Source(each).changes() for name in path[1:]}
+            for path in source_of(each).changes() for name in path[1:]}
 
 
 @functools.lru_cache(maxsize=1024)
@@ -109,7 +109,7 @@ def lazy_attributes(cls: type) -> Set[str]:
     A constant, an argument or the time would be data."""
     found = set()
     for function in methods_of(cls):
-        source = Source(function)
+        source = source_of(function)
         tests = [node.body[0] if isinstance(node, ast.Try) else node.test for node in source.nodes
                  if isinstance(node, (ast.If, ast.IfExp, ast.Try))]
         tests += [node.values[0] for node in source.nodes if isinstance(node, ast.BoolOp)]

@@ -185,5 +185,11 @@ class Source:
         return set(map(self.changed_by, self.nodes)) - {()}
 
 
+@functools.lru_cache(maxsize=None)
+def source_of(function: Any) -> Source:
+    """First called when a service loads. A worker may keep running after its file is replaced."""
+    return Source(function)
+
+
 def callee_of(call: ast.Call) -> str:
     return str(getattr(call.func, "attr", getattr(call.func, "id", "")))

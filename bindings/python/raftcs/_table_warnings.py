@@ -14,8 +14,8 @@ from typing import Any, Dict, Iterator, Tuple
 from ._table import Table
 from ._table_changes import CONTAINERS
 from ._table_records import is_pydantic
-from ._table_source import (Path, Source, is_a, is_own, members_of, methods_of, parameters_of,
-                            scope_of, steps_of)
+from ._table_source import (Path, Source, constructors_of, functions_from, is_a, is_own, members_of,
+                            methods_of, parameters_of, scope_of, source_of, steps_of)
 from ._table_values import TableValue
 from ._typed_definition import Definition
 
@@ -37,6 +37,14 @@ def _shared_by_rows(kind: TableValue) -> Iterator[str]:
                 yield f"{kind.record.cls.__name__}.{name}"
     for part in kind.parts:
         yield from _shared_by_rows(part)
+
+
+def _functions_of_rows(kind: TableValue) -> Iterator[Any]:
+    if kind.record is not None:
+        yield from methods_of(kind.record.cls)
+        yield from functions_from(constructors_of(kind.record.cls), kind.record.cls)
+    for part in kind.parts:
+        yield from _functions_of_rows(part)
 
 
 def _look_up(path: Path, scope: Dict[str, Any]) -> Tuple[str, Any, Path]:
@@ -64,14 +72,14 @@ def _changed_by_callee(call: ast.Call, source: Source, scope: Dict[str, Any],
     if is_own(callee, cls):
         passed = dict(zip(parameters_of(callee), arguments))
         passed.update({each.arg: source.path(each.value) for each in call.keywords if each.arg})
-        for root, *attributes in Source(callee).changes():
+        for root, *attributes in source_of(callee).changes():
             if passed.get(root):
                 yield (*passed[root], *attributes)
 
 
 def _changed_outside(function: Any, cls: type) -> Iterator[str]:
     """The global variables and class attributes that it assigns, or changes in place."""
-    code, source = function.__code__, Source(function)
+    code, source = function.__code__, source_of(function)
     yield from (step.argval for step in steps_of(code) if step.opname == "STORE_GLOBAL")
     # A variable of an enclosing function may be local to the call, and a default may be unused.
     scope = {name: value for name, value in scope_of(function).items()
@@ -105,8 +113,7 @@ def warnings_of(definition: Definition, instance: Any) -> str:
     functions = set(methods_of(cls))
     for table in definition.tables.values():
         places += _shared_by_rows(table._row)
-        if table._row.record:
-            functions.update(methods_of(table._row.record.cls))
+        functions.update(_functions_of_rows(table._row))
     places = [each for each in places if not each.rpartition(".")[2].isupper()]
     advice = dict.fromkeys(places, "; name a constant in capitals")
     for function in functions:

@@ -1,6 +1,7 @@
 // row_origins.cpp: see row_origins.hpp.
 #include "tables/row_origins.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "tables/stored_rows.hpp"
@@ -36,7 +37,9 @@ std::string row_at_risk(const Table& table, std::string_view stored) {
 
 uint64_t RowOrigins::given_out(const Table& table, const store::Row& row) {
   Slot& slot = slot_at(row.key);
-  if (slot.row == nullptr) slot.row = &seen_.emplace_back(Seen{.table = &table});
+  // finish() needs the value that was overwritten, to see whether it has gone to another key.
+  if (slot.row == nullptr || (slot.row->is_overwritten && slot.row->stored != row.value))
+    slot.row = &seen_.emplace_back(Seen{.table = &table});
   if (!rows_.has_changed(row.key)) {
     slot.row->stored = row.value;
   } else if (slot.row->stored != row.value) {
@@ -95,7 +98,12 @@ Result<std::string> RowOrigins::follow_origin(const Table& table, Slot& slot, ui
 Result<RowOrigins::Ending> RowOrigins::finish() {
   Ending ending;
   if (placements_.empty()) return ending;
+  const Table* with_new_row = nullptr;
+  const bool has_moved_a_row = std::ranges::any_of(seen_, &Seen::is_claimed);
   for (Placement& placement : placements_) {
+    // An inserted row may have moved on, out of the reach of a correction.
+    if (has_moved_a_row && !placement.is_open && !placement.replaces)
+      with_new_row = placement.table;
     Seen* before = placement.predecessor;
     if (!placement.is_open || before == nullptr || before->is_claimed ||
         placement.row != known_part_of(*before->table, before->stored))
@@ -104,13 +112,11 @@ Result<RowOrigins::Ending> RowOrigins::finish() {
     placement.is_open = false;
   }
   match_equal_rows(&ending);
-  const Table* with_new_row = nullptr;
   for (const Placement& placement : placements_) {
     if (!placement.is_open || placement.replaces) continue;
-    if (placement.predecessor == nullptr)
-      with_new_row = placement.table;
-    else
-      RCS_TRY(decide_reinsertion(placement, &ending));
+    const Seen* before = placement.predecessor;
+    if (before == nullptr || before->is_claimed) with_new_row = placement.table;
+    if (before != nullptr) RCS_TRY(decide_reinsertion(placement, &ending));
   }
   if (with_new_row != nullptr) warn_of_lost_rows(*with_new_row, &ending);
   return ending;

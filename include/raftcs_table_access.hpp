@@ -5,6 +5,10 @@
 #ifndef RAFTCS_TABLE_ACCESS_HPP
 #define RAFTCS_TABLE_ACCESS_HPP
 
+#include <pthread.h>
+
+#include <memory>
+
 #include "raftcs_service.hpp"
 #include "raftcs_table_codec.hpp"
 #include "raftcs_table_origins.hpp"
@@ -12,7 +16,6 @@
 namespace raftcs::detail::typed {
 
 class RawTable;
-class TableCall;
 
 inline std::string_view view_of(raftcs_packed_t value) {
   return {static_cast<const char*>(value.data), value.len};
@@ -37,8 +40,79 @@ struct HeldRow : Source {
   HeldRow* older = nullptr;
 };
 
-// The source of a copy that the method owns. The loan ends with the copy or with the call,
-// whichever is first, and does not pass to further copies.
+// A changed copy of a row that has ended before the table had the change.
+struct DroppedCopy {
+  [[gnu::noinline]] virtual ~DroppedCopy() {}
+  virtual std::string warning() const = 0;  // empty if the change has been stored by now
+
+  DroppedCopy* older = nullptr;
+};
+
+// What the tables of a service share during one call.
+class TableCall {
+ public:
+  // It may outlive the call. Only `thread` may use `call`, which is null after the end.
+  struct Handle {
+    pthread_t thread;
+    TableCall* call;
+  };
+
+  explicit TableCall(raftcs_txn_t* of) : txn(of) {}
+  TableCall(const TableCall&) = delete;
+  ~TableCall() {
+    if (handle_ != nullptr) handle_->call = nullptr;
+    while (dropped_ != nullptr) delete std::exchange(dropped_, dropped_->older);
+    while (held_ != nullptr) delete std::exchange(held_, held_->older);
+  }
+
+  void note(std::string_view text) const { txn->note(txn, text.data(), text.size()); }
+  const std::shared_ptr<Handle>& handle() {
+    // std::make_shared has a unique symbol, which would keep a plugin loaded.
+    if (handle_ == nullptr) handle_ = std::make_unique<Handle>(Handle{pthread_self(), this});
+    return handle_;
+  }
+  void own(HeldRow* row) { row->older = std::exchange(held_, row); }
+  void own(DroppedCopy* copy) { copy->older = std::exchange(dropped_, copy); }
+
+  void set_origin(Source& source, uint64_t origin) {
+    if (origin == 0) return;
+    source.origin = origin;
+    with_origin_[source.object] = source;
+  }
+  void forget_origin(const void* object) { with_origin_.erase(object); }
+  // Null unless the object has an origin.
+  const Source* source_of(const void* object) const {
+    const auto found = with_origin_.find(object);
+    return found == with_origin_.end() ? nullptr : &found->second;
+  }
+
+  // Once a copy may have changed, the call keeps a hash of each row that it writes.
+  void watch_writes() { watches_writes_ = true; }
+  void written(std::string_view row) {
+    if (watches_writes_) written_.insert(std::hash<std::string_view>()(row));
+  }
+  bool has_written(std::string_view row) const {
+    return written_.contains(std::hash<std::string_view>()(row));
+  }
+  void warn_of_dropped_copies() const {
+    for (const DroppedCopy* copy = dropped_; copy != nullptr; copy = copy->older)
+      if (const std::string text = copy->warning(); !text.empty()) note(text);
+  }
+
+  raftcs_txn_t* const txn;
+  RowWriter keys, rows;
+
+ private:
+  std::shared_ptr<Handle> handle_;
+  HeldRow* held_ = nullptr;
+  DroppedCopy* dropped_ = nullptr;
+  std::map<const void*, Source> with_origin_;
+  bool watches_writes_ = false;
+  std::set<size_t> written_;
+};
+
+// The source of a copy that the method owns. The copy may outlive the call or go to another thread,
+// so the call never points to a loan. A copy of a loan has not started.
 class Loan : public Source {
  public:
   Loan() = default;
@@ -49,71 +123,21 @@ class Loan : public Source {
   }
   [[gnu::noinline]] ~Loan() { end(); }
 
-  bool is_active() const { return link_ != nullptr; }
+  bool is_active() const {
+    return handle_ != nullptr && pthread_equal(handle_->thread, pthread_self()) != 0 &&
+           handle_->call != nullptr;
+  }
+  void start(TableCall& call) {
+    handle_ = call.handle();
+    call.set_origin(*this, origin);
+  }
   void end() {
-    if (!is_active()) return;
-    *link_ = older_;
-    if (older_ != nullptr) older_->link_ = link_;
-    link_ = nullptr;
+    if (origin != 0 && is_active()) handle_->call->forget_origin(object);
+    handle_.reset();
   }
-
-  bool is_settled = false;  // the method has stored the copy, or has turned to the row itself
 
  private:
-  friend TableCall;
-  Loan* older_ = nullptr;
-  Loan** link_ = nullptr;  // what points to this loan in the call's list
-};
-
-// What the tables of a service share during one call.
-class TableCall {
- public:
-  explicit TableCall(raftcs_txn_t* of) : txn(of) {}
-  TableCall(const TableCall&) = delete;
-  ~TableCall() {
-    while (loans_ != nullptr) loans_->end();
-    while (held_ != nullptr) delete std::exchange(held_, held_->older);
-  }
-
-  void note(std::string_view text) const { txn->note(txn, text.data(), text.size()); }
-
-  void own(HeldRow* row) { row->older = std::exchange(held_, row); }
-  void set_origin(HeldRow& row, uint64_t origin) {
-    if (origin == 0) return;
-    row.origin = origin;
-    with_origin_[address_bytes(row.object)] = &row;
-  }
-  void start(Loan& loan) {
-    loan.end();
-    loan.older_ = std::exchange(loans_, &loan);
-    loan.link_ = &loans_;
-    if (loan.older_ != nullptr) loan.older_->link_ = &loan.older_;
-  }
-  void settle_loans(const RawTable* table, std::string_view key, const void* object = nullptr) {
-    for (Loan* loan = loans_; loan != nullptr; loan = loan->older_)
-      if (loan->object == object || (loan->table == table && loan->key == key))
-        loan->is_settled = true;
-  }
-  // Null unless the object has an origin.
-  const Source* source_of(const void* object) const {
-    for (const Loan* loan = loans_; loan != nullptr; loan = loan->older_)
-      if (loan->object == object && loan->origin != 0) return loan;
-    const auto found = with_origin_.find(address_bytes(object));
-    return found == with_origin_.end() ? nullptr : found->second;
-  }
-
-  raftcs_txn_t* const txn;
-  RowWriter keys, rows;
-
- private:
-  // With this as its key, the map has the type of a table's maps, and adds nothing to compile.
-  static std::string_view address_bytes(const void* const& address) {
-    return {reinterpret_cast<const char*>(&address), sizeof address};
-  }
-
-  Loan* loans_ = nullptr;
-  HeldRow* held_ = nullptr;
-  std::map<std::string_view, HeldRow*> with_origin_;
+  std::shared_ptr<TableCall::Handle> handle_;
 };
 
 // A *tracked* row is one that a command can change through a reference. It is newer than the
@@ -166,7 +190,6 @@ class RawTable {
   [[gnu::noinline]] HeldRow* put(std::string_view key, std::string_view row, const void* object) {
     const uint64_t origin = follow(key, row, object);
     write(key, row, origin);
-    call_->settle_loans(this, key, object);
     HeldRow* const held = tracked(key);
     if (held == nullptr) return nullptr;
     held->stored = row;
@@ -176,7 +199,6 @@ class RawTable {
   }
   bool erase(std::string_view key) {
     ++version_;
-    call_->settle_loans(this, key);
     const auto held = tracked_.extract(key);
     if (held && std::exchange(held.mapped()->is_pending, false)) return true;
     if (!moves_.empty()) moves_.erased(key);
@@ -188,7 +210,7 @@ class RawTable {
     loan.key = key;
     loan.object = copy;
     loan.origin = origin;
-    call_->start(loan);
+    loan.start(*call_);
   }
   // `is_verbatim`: the bytes that were found are the row's encoding.
   [[gnu::noinline]] void track(HeldRow& row, std::string_view key, const Found& found,
@@ -279,6 +301,7 @@ class RawTable {
     ++version_;
     check_txn(
         txn()->put_row(txn(), number_, key.data(), key.size(), row.data(), row.size(), origin));
+    call_->written(row);
   }
   // Writes their initial values, because the method may not have made the present ones valid yet.
   void insert_pending() {
@@ -325,7 +348,7 @@ class Cursor {
   }
 
  private:
-  static constexpr uint32_t kFirstRows = 2, kFewRows = 32, kRowsMax = 1024;
+  static constexpr uint32_t kSecondRows = 8, kFewRows = 32, kRowsMax = 1024;
 
   static raftcs_packed_t packed_or_absent(std::string_view value) {
     return {value.empty() ? nullptr : value.data(), value.size()};
@@ -339,12 +362,12 @@ class Cursor {
   [[gnu::noinline]] bool fetch() {
     RawTable& table = *range_.table;
     table.insert_pending();
-    if (rows_max_ == 0)
-      rows_max_ = kFirstRows;
-    else if (version_ != table.version_)
+    if (has_ended_ && version_ == table.version_) return false;
+    // The library takes a fetched row for read, so rows with origins are not fetched ahead.
+    if (rows_max_ == 0 || version_ != table.version_ || next_origin_ != 0)
       rows_max_ = 1;
-    else if (has_ended_)
-      return false;
+    else if (rows_max_ == 1)
+      rows_max_ = kSecondRows;
     else if (rows_max_ < kRowsMax)
       rows_max_ *= rows_max_ < kFewRows ? 4 : 2;
     const raftcs_range_t range{.struct_size = sizeof range,

@@ -212,11 +212,22 @@ class RowReader {
       get<kLayout>(item);
       if constexpr (kIs<T, std::set>) {
         is_verbatim_ = false;
+        if constexpr (kLayout == Layout::by_position) check_not_merged(to, item);
         to.insert(to.end(), std::move(item));
       } else {
         to.push_back(std::move(item));
       }
     }
+  }
+  // An import, or code with another order, may have stored both items.
+  template <class T>
+  static void check_not_merged(const T& set, const typename T::value_type& item) {
+    if (set.empty() || set.key_comp()(*set.rbegin(), item)) return;
+    const auto same = set.find(item);
+    if (same == set.end() || RowWriter().encode(*same) == RowWriter().encode(item)) return;
+    throw std::range_error(
+        "a std::set would lose an item, because its comparator takes two stored items for equal; "
+        "keep one of them, or change the comparator");
   }
   template <Layout kLayout, class T>
   void get_map(T& to) {

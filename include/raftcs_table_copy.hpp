@@ -40,17 +40,69 @@ Row& emplace_initial(std::optional<Row>& to) {
     return to.emplace(Row{});
 }
 
-// Keeps the row's origin, and warns if it is changed but never stored.
+template <class Row>
+class Dropped final : public DroppedCopy {
+ public:
+  Dropped(const Source& source, const std::string& before, const Row& after)
+      : table_(*source.table), key_(source.key), after_(after) {
+    RowReader(before.data()).get(before_);
+  }
+
+  [[gnu::cold]] std::string warning() const override {
+    if (table_.call().has_written(RowWriter().encode(after_))) return {};
+    const RawTable::Found found = table_.find(key_);
+    if (!found.exists()) return {};
+    Row row{};
+    read_row(found, row);
+    // Of a copy that was moved from, as by `return copy;`, compare what a move leaves behind.
+    const auto after = fields_of(after_, false);
+    const bool is_moved_from = after == fields_of(after_, true);
+    const auto before = fields_of(before_, is_moved_from);
+    const auto stored = fields_of(row, is_moved_from);
+    for (size_t at = 0; at < after.size(); ++at)
+      if (after[at] != before[at] && after[at] != stored[at])
+        return "it changes " + name_of(at) + " in a copy that get() has made of a row of table '" +
+               table_.name() + "', and does not store it. To change the row, use at()";
+    return {};
+  }
+
+ private:
+  [[gnu::cold]] static std::vector<std::string> fields_of(Row row, bool after_a_move) {
+    if (after_a_move) take(row);
+    std::vector<std::string> fields;
+    const auto add = [&fields](std::string_view, const auto& field) {
+      fields.emplace_back(RowWriter().encode(field));
+    };
+    if constexpr (Record<Row>)
+      for_each_field(row, add);
+    else
+      add({}, row);
+    return fields;
+  }
+  static Row take(Row& row) { return std::move(row); }
+  static std::string name_of(size_t at) {
+    if constexpr (Record<Row>) {
+      constexpr auto kNames = split_names<kFieldCount<Row>>(Row::raftcs_field_names());
+      return std::string("field '").append(kNames[at]) += '\'';
+    }
+    return "the value";
+  }
+
+  RawTable& table_;
+  std::string key_;
+  Row before_{}, after_;
+};
+
+// Keeps the row's origin, and warns if it is changed but never stored. So do its own copies.
 template <class Row>
 class RowCopy : public std::optional<Row> {
   using Optional = std::optional<Row>;
 
  public:
+  using Optional::Optional;
   RowCopy() = default;
-  RowCopy(std::nullopt_t) {}                           // NOLINT(google-explicit-constructor)
-  RowCopy(Row row) : Optional(std::move(row)) {}       // NOLINT(google-explicit-constructor)
-  RowCopy(Optional row) : Optional(std::move(row)) {}  // NOLINT(google-explicit-constructor)
-  RowCopy(const RowCopy&) = default;
+  explicit RowCopy(Optional row) : Optional(std::move(row)) {}
+  RowCopy(const RowCopy& other) : Optional(static_cast<const Optional&>(other)) { follow(other); }
   RowCopy(RawTable& table, std::string_view key) {
     const RawTable::Found found = table.find(key);
     if (!found.exists()) return;
@@ -58,18 +110,26 @@ class RowCopy : public std::optional<Row> {
     read_row(found, row);
     table.lend(loan_, key, std::addressof(row), found.row.origin);
   }
-  ~RowCopy() {
-    if (check_ != nullptr) check_(*this);
-  }
+  ~RowCopy() { finish(); }
 
   // As a template, this is preferred to the conversions that the constructors offer.
-  template <class Value = Optional>
-      RowCopy& operator=(Value&& other) & requires std::is_assignable_v<Optional&, Value> {
+  template <class Value = Optional,
+            class = std::enable_if_t<!std::is_same_v<std::remove_cvref_t<Value>, RowCopy> &&
+                                     std::is_assignable_v<Optional&, Value>>>
+  RowCopy& operator=(Value&& other) & {
+    finish();
     loan_.end();
     Optional::operator=(std::forward<Value>(other));
     return *this;
   }
-  RowCopy& operator=(const RowCopy&) & = default;
+  RowCopy& operator=(const RowCopy& other) & {
+    if (this == &other) return *this;
+    *this = static_cast<const Optional&>(other);
+    follow(other);
+    return *this;
+  }
+  using Optional::swap;
+  void swap(RowCopy& other) { std::swap<RowCopy>(*this, other); }
 
   // A temporary is constant, so `table.get(key)->cents += 1` does not compile.
   const Row* operator->() const& { return std::addressof(value()); }
@@ -82,46 +142,36 @@ class RowCopy : public std::optional<Row> {
     Row& row = Optional::value();
     if (check_ == nullptr && loan_.is_active()) {
       before_ = loan_.table->call().rows.encode(row);
-      check_ = &warn_if_changed;
+      loan_.table->call().watch_writes();
+      check_ = &report_change;
     }
     return row;
   }
 
  private:
-  static void warn_if_changed(const RowCopy& copy) noexcept {
-    const Loan& loan = copy.loan_;
-    if (!copy || !loan.is_active() || loan.is_settled || std::uncaught_exceptions() != 0) return;
-    TableCall& call = loan.table->call();
+  void follow(const RowCopy& other) {
+    const Loan& from = other.loan_;
+    if (!other || !from.is_active()) return;
+    from.table->lend(loan_, from.key, Optional::operator->(), from.origin);
+    before_ = other.before_;
+    check_ = other.check_;
+  }
+  void finish() {
+    if (check_ != nullptr) std::exchange(check_, nullptr)(*this);
+  }
+  // The method may still store the change, through a plain copy. So the call looks again at its
+  // end.
+  static void report_change(const RowCopy& copy) noexcept {
+    if (!copy || !copy.loan_.is_active() || std::uncaught_exceptions() != 0) return;
+    TableCall& call = copy.loan_.table->call();
     try {
-      const std::string part = copy.changed_part(call.rows);
-      if (part.empty()) return;
-      call.note("it changes " + part + " in a copy that get() has made of a row of table '" +
-                loan.table->name() + "', and does not store it. To change the row, use at()");
+      const std::string_view now = call.rows.encode(*copy);
+      if (now == copy.before_ || call.has_written(now)) return;
+      Dropped<Row> dropped(copy.loan_, copy.before_, *copy);
+      if (!dropped.warning().empty()) call.own(new Dropped<Row>(std::move(dropped)));
     } catch (const std::exception& error) {
       call.note(error.what());  // The copy has a value that no row can have.
     }
-  }
-  // Empty if the row is unchanged, or was only moved from, as by `return copy;`.
-  std::string changed_part(RowWriter& writer) const {
-    const std::string_view now = writer.encode(**this);
-    if (now == before_) return {};
-    Row moved_from{};
-    RowReader(before_.data()).get(moved_from);
-    [[maybe_unused]] const Row before = std::move(moved_from);
-    RowWriter other;
-    if (now == other.encode(moved_from)) return {};  // NOLINT(*-use-after-move, *.Move)
-    std::string part = "the value";
-    if constexpr (Record<Row>) {
-      std::vector<std::string> fields;
-      for_each_field(before, [&](std::string_view, const auto& field) {
-        fields.emplace_back(other.encode(field));
-      });
-      auto next = fields.begin();
-      for_each_field(**this, [&](std::string_view name, const auto& field) {
-        if (*next++ != other.encode(field)) part.assign("field '").append(name) += '\'';
-      });
-    }
-    return part;
   }
 
   Loan loan_;
@@ -155,11 +205,17 @@ RAFTCS_COMPARE_COPIES(<=>)
 #undef RAFTCS_COMPARE_AS_OPTIONALS
 
 // Before C++23, asking whether such a class is std::three_way_comparable recurses without end, and
-// every comparison with a std::optional asks. A result that cannot be negated ends it with a no.
+// every comparison with a std::optional asks. A negation that is only a condition ends it with a
+// no.
 struct Inequality {
+  struct Negation {
+    bool holds;
+    explicit operator bool() const { return holds; }
+  };
+
   bool holds;
   operator bool() const { return holds; }  // NOLINT(google-explicit-constructor)
-  void operator!() const = delete;
+  Negation operator!() const { return {!holds}; }
 };
 template <class Row>
 Inequality operator!=(const RowCopy<Row>& a, const RowCopy<Row>& b) {
@@ -172,5 +228,19 @@ using CopyOf = std::conditional_t<std::is_same_v<Row, bool> || kIs<Row, std::opt
                                   const std::optional<Row>, RowCopy<Row>>;
 
 }  // namespace raftcs::detail::typed
+
+template <class Row>
+struct std::hash<raftcs::detail::typed::RowCopy<Row>> : std::hash<std::optional<Row>> {};
+
+// Without this, `std::optional row = table.get(key)` would wrap the copy and never be empty. Other
+// standard libraries may not accept the guide, so with them that line does not compile.
+namespace std {
+template <class Row>
+#ifdef __GLIBCXX__
+optional(raftcs::detail::typed::RowCopy<Row>) -> optional<Row>;
+#else
+class optional<raftcs::detail::typed::RowCopy<Row>>;
+#endif
+}  // namespace std
 
 #endif

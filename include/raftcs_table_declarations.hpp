@@ -4,6 +4,8 @@
 #ifndef RAFTCS_TABLE_DECLARATIONS_HPP
 #define RAFTCS_TABLE_DECLARATIONS_HPP
 
+#include <ctime>
+
 #include "raftcs_signatures.hpp"
 #include "raftcs_table_codec.hpp"
 
@@ -60,11 +62,52 @@ std::string packed_if_valid(const void* value) {
   }
 }
 
-// Not every compiler can evaluate a std::string, and a declaration must not depend on that.
 template <class T>
-concept HasConstantDefaults = std::is_trivially_destructible_v<T> && requires {
+concept IsInitializedAtCompileTime = requires {
   typename std::bool_constant<(void(T{}), true)>;
 };
+// Not every compiler can evaluate a std::string, and a declaration must not depend on that.
+template <class T>
+concept HasConstantDefaults = std::is_trivially_destructible_v<T> && IsInitializedAtCompileTime<T>;
+
+// A Unix time in seconds, milliseconds, microseconds or nanoseconds.
+[[gnu::cold]] inline bool is_about_now(double time) {
+  constexpr double kToleranceSeconds = 120;
+  const auto now = static_cast<double>(std::time(nullptr));
+  for (const double unit : {1.0, 1e3, 1e6, 1e9})
+    if (std::fabs(time / unit - now) <= kToleranceSeconds) return true;
+  return false;
+}
+
+// In UTC or local time. Midnight may have passed since the text was made.
+[[gnu::cold]] inline bool starts_with_today(std::string_view text) {
+  for (const std::time_t time : {std::time(nullptr), std::time(nullptr) - 60}) {
+    for (const auto convert : {gmtime_r, localtime_r}) {
+      std::tm parts{};
+      char date[32];
+      std::strftime(date, sizeof date, "%F", convert(&time, &parts));
+      if (text.starts_with(date)) return true;
+    }
+  }
+  return false;
+}
+
+// A clock with coarse ticks gives equal samples, so only its value shows what it is.
+template <class T>
+bool shows_the_time(const T& value) {
+  bool does = false;
+  if constexpr (Formatted<T>)
+    does = shows_the_time(Format<T>::write(value));
+  else if constexpr (std::is_arithmetic_v<T>)
+    does = is_about_now(static_cast<double>(value));
+  else if constexpr (std::is_same_v<T, std::string>)
+    does = starts_with_today(value);
+  else if constexpr (kIs<T, std::optional>)
+    does = value && shows_the_time(*value);
+  else if constexpr (Record<T>)
+    for_each_field(value, [&does](auto, const auto& field) { does |= shows_the_time(field); });
+  return does;
+}
 
 template <class T>
 concept AllowsUnstoredMembers = T::kHasUnstoredMembers;
@@ -136,6 +179,7 @@ class Declarer {
     Declare declare;
     std::string (*pack)(const void* value);
     bool (*is_zero)(const std::string& encoded);
+    bool (*is_time)(const void* value);
     size_t size;
   };
   struct Field {
@@ -154,8 +198,12 @@ class Declarer {
     return encoded == packed_if_valid<F>(&zero);
   }
   template <class F>
+  static bool is_time(const void* value) {
+    return shows_the_time(*static_cast<const F*>(value));
+  }
+  template <class F>
   static constexpr FieldType field_type() {
-    return {&Declarer::type<F>, &packed_if_valid<F>, &is_zero<F>, sizeof(F)};
+    return {&Declarer::type<F>, &packed_if_valid<F>, &is_zero<F>, &is_time<F>, sizeof(F)};
   }
 
   template <class T, size_t... kAt>
@@ -171,7 +219,8 @@ class Declarer {
     std::vector<Field> fields =
         fields_of(T::raftcs_field_names(),
                   {field_type<std::remove_cvref_t<std::tuple_element_t<kAt, Members>>>()...});
-    for (int i = 0; i < kSamples; ++i) {
+    constexpr int kCount = IsInitializedAtCompileTime<T> ? 1 : kSamples;
+    for (int i = 0; i < kCount; ++i) {
       const T sample{};
       [[maybe_unused]] const Members members = sample.raftcs_fields();
       add_sample(fields, &sample, {&std::get<kAt>(members)...}, i == 0);
@@ -209,9 +258,12 @@ class Declarer {
     const void* const* member = members.begin();
     for (Field& field : fields) {
       field.offset = reinterpret_cast<uintptr_t>(*member) - reinterpret_cast<uintptr_t>(sample);
-      const std::string value = field.type.pack(*member++);
-      if (is_first) field.initial = value;
-      if (value != field.initial) field.varies = true;
+      const std::string value = field.type.pack(*member);
+      if (is_first)
+        field.initial = value;
+      else if (value != field.initial || (!value.empty() && field.type.is_time(*member)))
+        field.varies = true;
+      ++member;
     }
   }
   void add_former_name(std::vector<Field>& fields, const Renamed& renamed,

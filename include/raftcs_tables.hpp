@@ -207,7 +207,6 @@ class Table {
   }
   Held& track(const Key& key, bool inserts) {
     const std::string_view raw = raw_key(key);
-    raw_.call().settle_loans(&raw_, raw);
     const Found found = raw_.find(raw);
     if (found.tracked != nullptr) return *static_cast<Held*>(found.tracked);
     if (!found.exists() && !inserts) raw_.throw_missing();
@@ -439,6 +438,7 @@ class __attribute__((visibility("hidden"))) TableService {
       call.txn->reply(call.txn, bytes.data(), bytes.size());
     }
     instance.write_back();
+    call.warn_of_dropped_copies();
   }
 
   template <auto kFunction>

@@ -47,18 +47,21 @@ bool holds_number(long double value) {
   return static_cast<long double>(static_cast<Number>(value)) == value;
 }
 
+// A number, an unscoped enumeration, or a class that converts to a number, such as std::atomic.
+template <class T>
+concept Numeric = std::is_arithmetic_v<decltype(+std::declval<const T&>())>;
+
 // False if the conversion to the declared type would round or wrap a number.
 template <class Declared, class Value>
 bool converts_exactly(const Value& value) {
   using std::chrono::duration, std::chrono::time_point;
-  if constexpr (std::is_same_v<Declared, Value>) {
-    return true;
+  if constexpr (std::is_same_v<Declared, Value> || std::is_same_v<Declared, bool>) {
+    return true;  // `flags & 4` is a truth value.
   } else if constexpr (std::is_same_v<Declared, float> && std::is_same_v<Value, double>) {
     return holds_number<float>(static_cast<long double>(value)) ||
            is_decimal_of(static_cast<float>(value), value);
-  } else if constexpr (std::is_arithmetic_v<Declared> &&
-                       (std::is_arithmetic_v<Value> || std::is_enum_v<Value>)) {
-    return holds_number<Declared>(static_cast<long double>(value));
+  } else if constexpr (std::is_arithmetic_v<Declared> && Numeric<Value>) {
+    return holds_number<Declared>(static_cast<long double>(+value));
   } else if constexpr (kIs<Value, std::optional>) {
     return !value || converts_exactly<Declared>(*value);
   } else if constexpr (kIs<Declared, std::optional>) {
@@ -88,11 +91,6 @@ inline void check_conversions(std::string_view method, std::initializer_list<boo
                           "declare a wider type");
 }
 
-template <class T>
-concept HasTables = requires {
-  T::raftcs_table_names();
-};
-
 // Appends an argument as its declared type. It is copied only if it must be converted.
 template <class Declared, class Value>
 void put_argument(Encoder<Use::call>& out, Value&& value) {
@@ -117,8 +115,7 @@ std::string encode_call(Values&&... arguments) {
   const std::string_view name = std::get<Method<kFunction>>(T::kMethods).name();
   out.array(1 + sizeof...(Values)).put(name);
   [&]<class... Ds>(std::type_identity<std::tuple<Ds...>>) {
-    if constexpr (HasTables<T>)
-      check_conversions(name, {typed::converts_exactly<Ds>(arguments)...});
+    check_conversions(name, {typed::converts_exactly<Ds>(arguments)...});
     (put_argument<Ds>(out, std::forward<Values>(arguments)), ...);
   }(std::type_identity<Declared>());
   return std::move(out.bytes);

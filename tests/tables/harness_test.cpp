@@ -3,6 +3,7 @@
 #include <cstdio>
 #include <raftcs_harness.hpp>
 
+#include "row_copies.hpp"
 #include "row_idioms.hpp"
 #include "row_programs.hpp"
 #include "values.hpp"
@@ -156,6 +157,9 @@ int main(int argc, char** argv) {
     keeps_the_idioms();
     keeps_references_valid();
     treats_a_copy_as_an_optional();
+    warns_of_lost_changes();
+    accepts_stored_changes();
+    follows_copies_after_a_rollback();
     warns_of_doubtful_declarations();
     fails_under_an_old_library();
     encodes_every_width();

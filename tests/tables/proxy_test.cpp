@@ -1,35 +1,18 @@
 // proxy_test.cpp: the three forms of a Proxy's calls, on an embedded node.
 #include <unistd.h>
 
-#include <cstdio>
 #include <filesystem>
 #include <raftcs_proxy.hpp>
 #include <raftcs_tables.hpp>
 
+#include "row_support.hpp"
+
 namespace {
 
 using raftcs::Method, raftcs::TypedReply;
+using row_tests::failures, row_tests::thrown;
 
 constexpr raftcs::Milliseconds kPatience{60'000};
-
-int failures = 0;
-
-void check(bool condition, int line) {
-  if (condition) return;
-  std::fprintf(stderr, "proxy_test.cpp:%d: the check has failed\n", line);
-  ++failures;
-}
-#define CHECK(...) check((__VA_ARGS__), __LINE__)
-
-template <class Exception, class Body>
-std::optional<Exception> thrown(const Body& body) {
-  try {
-    body();
-  } catch (const Exception& error) {
-    return error;
-  }
-  return std::nullopt;
-}
 
 struct Point {
   int64_t x = 0, y = 0;

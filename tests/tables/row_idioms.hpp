@@ -23,6 +23,19 @@ struct JobWithId : Job {
   RAFTCS_FIELDS(name, cents, steps, id)
 };
 
+struct Today {
+  std::chrono::sys_days day = floor<std::chrono::days>(std::chrono::system_clock::now());
+  RAFTCS_FIELDS(day)
+};
+struct JobWithTime : Job {
+  int64_t made = std::time(nullptr);
+  RAFTCS_FIELDS(name, cents, steps, made)
+};
+struct JobWithDay : Job {
+  Today made;
+  RAFTCS_FIELDS(name, cents, steps, made)
+};
+
 inline int64_t slow_clock = 1;
 
 struct Stamp {
@@ -73,6 +86,11 @@ struct Caller {
   static constexpr std::tuple kMethods{raftcs::Method<&Caller::order>("order", "given"),
                                        raftcs::Method<&Caller::prices>("prices", "given"),
                                        raftcs::Method<&Caller::words>("words", "given")};
+};
+
+struct Deterministic {
+  void set(raftcs::Context&, int32_t, bool) {}
+  static constexpr std::tuple kMethods{raftcs::Method<&Deterministic::set>("set", "n", "flag")};
 };
 
 struct Padded {
@@ -290,6 +308,12 @@ inline void inexact_number() {
   CHECK(fits(INT32_MIN, int64_t{1} << 53, 0.1, 24));
   CHECK(!fits(5'000'000'000, 0, 0, 0) && !fits(0, (int64_t{1} << 53) + 1, 0, 0));
   CHECK(!fits(0, 0, 16'777'217, 0) && !fits(0, 0, 0, 3'000'000));
+  const auto is_sent = [](const auto& n) {
+    using raftcs::detail::typed::encode_call;
+    return !thrown<std::out_of_range>(
+        [&] { encode_call<Deterministic, &Deterministic::set>(n, 4); });
+  };
+  CHECK(is_sent(5L) && !is_sent(5'000'000'000) && !is_sent(std::atomic(5'000'000'000)));
 }
 
 inline void equal_map_keys() {
@@ -298,6 +322,11 @@ inline void equal_map_keys() {
   CHECK(thrown<raftcs::Refused>([&] { caller.call<&Caller::prices>(prices); }).has_value());
   const Caller::Map words{{"ann", 1}, {"bob", 2}};
   CHECK(thrown<raftcs::Error>([&] { caller.call<&Caller::words>(words); }).has_value());
+  raftcs::Harness<Shelf<std::set<std::string>>> older;
+  run(older, [](auto& sets) { sets.open.put(1, {"ann", "bob"}); });
+  auto newer = older.deploy<Shelf<std::set<std::string, ByLength>>>();
+  const auto insert = [](auto& sets) { sets.open.at(1).insert("carl"); };
+  CHECK(thrown<raftcs::Error>([&] { run(newer, insert); }).has_value());
 }
 
 inline void computed_argument() {
@@ -311,6 +340,8 @@ inline void computed_argument() {
 inline void computed_new_field() {
   const auto error = thrown<raftcs::Error>([] { with_two_jobs().deploy<Shelf<JobWithId>>(); });
   CHECK(error && error->status() == RAFTCS_ERR_VERSION_MISMATCH);
+  CHECK(thrown<raftcs::Error>([] { with_two_jobs().deploy<Shelf<JobWithTime>>(); }).has_value());
+  CHECK(thrown<raftcs::Error>([] { with_two_jobs().deploy<Shelf<JobWithDay>>(); }).has_value());
 }
 
 inline void rollback_update() {
@@ -424,46 +455,6 @@ inline void keeps_references_valid() {
     static auto outlives_the_call = jobs.open.get(1);
     outlives_the_call->cents = 0;
   }});
-}
-
-// Release 0.5 returned a plain std::optional.
-inline void treats_a_copy_as_an_optional() {
-  const Body uses_copies = [](Jobs& jobs) {
-    auto stored = jobs.open.get(2);
-    stored->cents += 1;
-    jobs.open[2] = std::move(*stored);
-    auto pattern = jobs.open.get(1);
-    pattern->name = "cat";
-    jobs.done.put(1, *pattern);
-    auto returned = jobs.open.get(1);
-    CHECK(returned->cents == 10);
-    const std::optional<Job> result = std::move(returned);
-    auto absent = jobs.open.get(9);
-    absent = Job{};
-    absent = {kBob};
-    absent = {};
-    CHECK(result == kAnn && !absent);
-  };
-  run_quietly({uses_copies, [](Jobs& jobs) { CHECK(jobs.open.at(1) == kAnn); }});
-  raftcs::Harness<Desk> harness;
-  run(harness, [](Desk& desk) {
-    desk.flags.put(1, false);
-    CHECK(std::optional<bool>(desk.flags.get(1)) == false);
-    desk.counts.put(1, 5);
-    const std::optional<int64_t> none;
-    auto count = desk.counts.get(1);
-    CHECK(count == 5 && count > 4 && count != std::nullopt && count > desk.counts.get(2));
-    CHECK(desk.counts.get(2) == none && none < count && *desk.counts.get(1) == count.value());
-    CHECK((count ? desk.counts.get(1) : std::nullopt) == (count ? desk.counts.get(1) : none));
-    CHECK((count ? desk.counts.get(1) : std::optional<int64_t>()) == (count ? count : 0));
-    CHECK(count != desk.counts.get(2) && count == desk.counts.get(1));
-    static_assert(std::is_same_v<decltype(*desk.counts.get(1)), const int64_t&>);
-    count = 7;
-    count = none;
-    count = desk.counts.get(1);
-    CHECK(count.value_or(0) == 5);
-  });
-  CHECK(harness.take_messages().empty());
 }
 
 inline void warns_of_doubtful_declarations() {

@@ -1,4 +1,4 @@
-// row_support.hpp: checks for harness_test.cpp, and a service that runs any function as a command.
+// row_support.hpp: checks for the C++ tests, and a service that runs any function as a command.
 #pragma once
 
 #include <cstdio>

@@ -363,8 +363,7 @@ class Cursor {
     RawTable& table = *range_.table;
     table.insert_pending();
     if (has_ended_ && version_ == table.version_) return false;
-    // The library takes a fetched row for read, so rows with origins are not fetched ahead.
-    if (rows_max_ == 0 || version_ != table.version_ || next_origin_ != 0)
+    if (rows_max_ == 0 || version_ != table.version_)
       rows_max_ = 1;
     else if (rows_max_ == 1)
       rows_max_ = kSecondRows;

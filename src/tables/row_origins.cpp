@@ -39,7 +39,7 @@ uint64_t RowOrigins::given_out(const Table& table, const store::Row& row) {
   Slot& slot = slot_at(row.key);
   // finish() needs the value that was overwritten, to see whether it has gone to another key.
   if (slot.row == nullptr || (slot.row->is_overwritten && slot.row->stored != row.value))
-    slot.row = &seen_.emplace_back(Seen{.table = &table});
+    slot.row = &seen_.emplace_back(Seen{.table = &table, .key = std::string(row.key)});
   if (!rows_.has_changed(row.key)) {
     slot.row->stored = row.value;
   } else if (slot.row->stored != row.value) {
@@ -127,7 +127,12 @@ Result<RowOrigins::Ending> RowOrigins::finish() {
 // two balances. So that gives only a warning.
 void RowOrigins::match_equal_rows(Ending* ending) {
   std::multimap<std::string, Seen*> erased_rows;
-  std::map<std::string, Seen*> overwritten_rows;
+  std::multimap<std::string, Seen*> overwritten_rows;
+  const auto overwritten_elsewhere = [&](const std::string& key, const std::string& row) -> Seen* {
+    for (auto [each, end] = overwritten_rows.equal_range(row); each != end; ++each)
+      if (each->second->key != key) return each->second;
+    return nullptr;
+  };
   for (Seen& row : seen_) {
     if (row.is_claimed || !(row.is_erased || row.is_overwritten)) continue;
     std::string known = known_part_of(*row.table, row.stored);
@@ -140,7 +145,10 @@ void RowOrigins::match_equal_rows(Ending* ending) {
     if (!placement.is_open || placement.origin == RAFTCS_ORIGIN_NONE) continue;
     const auto same = erased_rows.lower_bound(placement.row);
     const bool was_erased = same != erased_rows.end() && same->first == placement.row;
-    Seen* row = was_erased ? same->second : overwritten_rows[placement.row];
+    Seen* row = was_erased ? same->second : overwritten_elsewhere(placement.key, placement.row);
+    const std::string_view last_written = rows_.get(placement.key).value_or("");
+    if (row == nullptr)
+      row = overwritten_elsewhere(placement.key, known_part_of(*placement.table, last_written));
     if (row == nullptr) continue;
     if (was_erased && !placement.replaces) {
       erased_rows.erase(same);
@@ -151,7 +159,7 @@ void RowOrigins::match_equal_rows(Ending* ending) {
       continue;
     }
     std::string risk = row_at_risk(*row->table, row->stored);
-    if (risk.empty()) risk = row_at_risk(*placement.table, rows_.get(placement.key).value_or(""));
+    if (risk.empty()) risk = row_at_risk(*placement.table, last_written);
     if (!risk.empty())
       ending->warning = "it seems to move or replace " + risk +
                         ", by copying values. That field stays at its key. Use the table's swap or "

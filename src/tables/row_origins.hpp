@@ -45,6 +45,7 @@ class RowOrigins {
   // A row that the method has read. It stays the same one through changes in place.
   struct Seen {
     const Table* table;
+    std::string key;
     std::string_view stored{};  // as it was last read
     bool is_erased = false, is_overwritten = false;
     bool is_claimed = false;  // a written row is known to continue it

@@ -259,14 +259,16 @@ Status Transaction::fetch(uint32_t index, const raftcs_range_t* range, const voi
   RCS_ASSIGN(keys, rest_of(*table, range, after, after_len));
   const bool has_rows = (batch->flags & RAFTCS_FETCH_ROWS) != 0;
   RowOrigins* const origins = has_rows ? origins_of(*table) : nullptr;
+  // A row that has an origin counts as read, so it must not be fetched ahead.
+  const uint32_t rows_max = origins != nullptr ? 1 : batch->rows_max;
   buffers_.row.clear();
   FetchedValues values(*table, batch->flags, &buffers_.row);
   std::string_view last_key;
   const auto take = [&, &of = *table](const store::Row& row) {
     if (!values.add(row)) return false;
-    if (origins != nullptr) batch->first_origin = origins->given_out(of, row) - batch->count;
+    if (origins != nullptr) batch->first_origin = origins->given_out(of, row);
     last_key = row.key;
-    return ++batch->count < batch->rows_max && values.size() < kFetchBytesMax;
+    return ++batch->count < rows_max && values.size() < kFetchBytesMax;
   };
   const bool is_reversed = range != nullptr && range->reverse != 0;
   batch->has_ended = tables_.scan(keys.low, keys.high, is_reversed, std::cref(take)) ? 1 : 0;

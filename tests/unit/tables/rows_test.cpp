@@ -210,6 +210,57 @@ TEST(Rows, TheOrderOfWritesDoesNotMatter) {
             "AC- warned");
 }
 
+TEST(Rows, ASwapByValueWarnsAlsoAfterEarlierWrites) {
+  for (const bool swaps : {false, true})
+    EXPECT_EQ(after_rollback([&](raftcs_txn_t* t) {
+                const auto replace_both = [t](const char* first, const char* second) {
+                  read(t, 1);
+                  read(t, 2);
+                  write(t, 1, first);
+                  write(t, 2, second);
+                };
+                replace_both("[ann,1]", "[cy,1]");
+                swaps ? replace_both("[cy,1]", "[ann,1]") : replace_both("[ann,2]", "[cy,2]");
+              }),
+              swaps ? "AC- warned" : "AC-");
+}
+
+raftcs_row_batch_t fetch(raftcs_txn_t* txn) {
+  raftcs_row_batch_t batch{};
+  batch.struct_size = sizeof batch;
+  batch.flags = RAFTCS_FETCH_KEYS | RAFTCS_FETCH_ROWS;
+  batch.rows_max = 1000;
+  EXPECT_EQ(txn->fetch(txn, 0, nullptr, nullptr, 0, &batch), RAFTCS_OK);
+  return batch;
+}
+
+TEST(Rows, ARowThatAScanHasNotReachedIsNotRead) {
+  EXPECT_EQ(after_rollback([](raftcs_txn_t* t) {
+              fetch(t);
+              t->erase(t, 0, "\2", 1);
+              write(t, 2, "[cy,0]");
+            }),
+            "Ao-");
+}
+
+TEST(Rows, ABatchKeepsCopiedAndConvertedRowsInOrder) {
+  Rig rig;
+  std::string expected;
+  for (const bool has_field : {false, true}) {
+    ASSERT_TRUE(rig.deploy({has_field ? "t: int -> {a: str, b: int = 7}" : "t: int -> {a: str}"}));
+    for (int64_t n = -62; n <= 62; ++n) {
+      const std::string key = std::to_string((n < 0 ? -1 : 1) * ((int64_t{1} << std::abs(n)) - 1));
+      const std::string text(n % 20 == 0 ? 3000 : 200, 'x');
+      if (has_field) expected += V(key) + V("[" + text + ",7]");
+      if (has_field && n % 13 == 0) continue;
+      ASSERT_EQ(rig.failure_of_put(key, "{a:" + text + "}"), "");
+    }
+  }
+  std::string values;
+  rig.call([&](raftcs_txn_t* txn) { values = text_in(fetch(txn).values); });
+  EXPECT_EQ(values, expected);
+}
+
 TEST(Rows, CodeWithoutOriginsMayStillChangeARowThatItHasTakenOut) {
   EXPECT_EQ(after_rollback([](raftcs_txn_t* txn) {
               pop(txn, 1);

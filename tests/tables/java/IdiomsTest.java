@@ -118,7 +118,8 @@ final class IdiomsTest {
     static void write_during_scan() throws Exception {
         jobs(100).run(c -> {
             List<Job> seen = new ArrayList<>();
-            for (var rows = c.open.values().iterator(); rows.hasNext(); seen.add(rows.next())) {
+            for (var rows = c.open.values().iterator(); rows.hasNext(); ) {
+                seen.add(rows.next());
                 if (seen.size() == 97) {
                     c.open.set(97, new Job("set"));
                     c.open.delete(98);
@@ -295,6 +296,7 @@ final class IdiomsTest {
             }
         }
         JavaIdioms.testAll();
+        CompiledCode.testAll();
         RandomPrograms.testAll();
         Tests.end();
     }

@@ -110,7 +110,7 @@ final class JavaIdioms {
     private static void arguments() {
         try (Harness harness = new Harness(WALLET)) {
             Wallet wallet = harness.proxy(Wallet.class);
-            Tests.equal(Optional.of(5L), wallet.echo(null));
+            logs("'n' of echo", () -> Tests.equal(Optional.empty(), wallet.echo(null)));
             Tests.equal(Optional.empty(), wallet.echo(Optional.empty()));
             logs("'bids'", () -> wallet.offer(new Book(sorted(Comparator.reverseOrder(), BIDS))));
         }
@@ -237,7 +237,33 @@ final class JavaIdioms {
         logs("(JavaIdioms.java:", () -> Tests.fails(IllegalStateException.class, later.get(0)));
     }
 
+    private static Rig.Body<Rows> writeBeforeNext(Rig.Body<Table<Integer, Team>> write) {
+        Team team = new Team(List.of("ann"));
+        return c -> {
+            c.teams.clear();
+            c.teams.putAll(Map.of(0, team, 2, team));
+            var rows = c.teams.scan().iterator();
+            rows.next();
+            Tests.isTrue(rows.hasNext(), "a second row");
+            write.run(c.teams);
+            rows.remove();
+            Tests.equal(Map.entry(2, team), rows.next());
+            Tests.equal(c.teams.containsKey(3), rows.hasNext());
+            Tests.equal(null, c.teams.get(0));
+        };
+    }
+
+    private static void promisedRow() throws Exception {
+        Team other = new Team(List.of());
+        new Rig<>(Rows::new)
+                .run(writeBeforeNext(t -> t.set(3, other)))
+                .warns("hasNext()", writeBeforeNext(t -> t.delete(2)))
+                .warns("hasNext()", writeBeforeNext(t -> t.set(2, other)))
+                .warns("hasNext()", writeBeforeNext(t -> t.set(1, other)));
+    }
+
     static void testAll() {
+        Tests.test("next() returns the row that hasNext() found", JavaIdioms::promisedRow);
         Tests.test("an annotated default method is a transaction", JavaIdioms::defaultMethods);
         Tests.test("a client keeps the meaning of arguments", JavaIdioms::arguments);
         Tests.test("a collection does not lose its order silently", JavaIdioms::orders);

@@ -74,18 +74,17 @@ final class Operation {
                 "result", result.describe(0));
     }
 
-    /**
-     * A null for an argument with a default becomes nil, so that the service applies its own. For
-     * an Optional, nil would mean that it is empty, so the client sends the default.
-     */
+    /** A null for an argument with a default becomes nil, so that the service applies its own. */
     byte[] encodeCall(Object[] given) {
         Object[] values = given.clone();
         for (int i = 0; i < values.length; i++) {
             if (values[i] == null && method.getParameters()[i].isAnnotationPresent(Default.class)) {
-                Shape shape = arguments.get(i);
-                String text = method.getParameters()[i].getAnnotation(Default.class).value();
-                boolean isOptional = shape.raw() == Optional.class;
-                values[i] = isOptional ? Formats.defaultOf(shape, text) : Optional.empty();
+                values[i] = Optional.empty();
+                if (arguments.get(i).raw() == Optional.class) {
+                    Warnings.logOnce("null for the argument '" + names[i] + "' of "
+                            + method.getName() + " means Optional.empty(), not its @Default. Pass"
+                            + " an Optional");
+                }
             }
         }
         byte[] call = Message.encode(Encoder.TYPED, method.getName(), values);

@@ -299,7 +299,7 @@ public final class Table<K, V> extends AbstractMap<K, V> {
         }
     }
 
-    /** Fetches rows in growing batches, and decodes only those that the method takes. */
+    /** Fetches rows in growing batches, and decodes only those that the method asks for. */
     private final class Cursor<T> implements Iterator<T> {
         private final Range range;
         private final boolean hasRows;
@@ -313,6 +313,9 @@ public final class Table<K, V> extends AbstractMap<K, V> {
         private long nextOrigin;
         private boolean isLastBatch;
         private byte[] lastKey;
+        private byte[] takenKey;
+        private Row promised; // hasNext() has found it, so next() returns it
+        private int promisedOffset;
 
         Cursor(Range range, boolean hasRows, Function<Row, T> view) {
             this.range = range;
@@ -323,24 +326,27 @@ public final class Table<K, V> extends AbstractMap<K, V> {
         @Override
         public boolean hasNext() {
             long txn = call.txn();
-            if (writesSeen != writes) {
+            if (promised != null) {
+                return true;
+            } else if (writesSeen != writes) {
                 writesSeen = writes;
                 rowsMax = 1;
-                fetch(txn);
+                fetch(txn, lastKey);
             } else if (unreadCount == 0 && !isLastBatch) {
                 rowsMax = Math.min(rowsMax * BATCH_GROWTH, BATCH_ROWS_MAX);
-                fetch(txn);
+                fetch(txn, lastKey);
             }
-            return unreadCount > 0;
+            promised = unreadCount > 0 ? decodeNext() : null;
+            return promised != null;
         }
 
-        private void fetch(long txn) {
+        private void fetch(long txn, byte[] after) {
             byte[][] found = {new byte[0]};
             long[] numbers = new long[3];
             int status =
                     ServerNative.fetch(
                             txn, layout.number, range.start, range.stop, range.prefix,
-                            range.isReversed, lastKey, hasRows, rowsMax, found, numbers);
+                            range.isReversed, after, hasRows, rowsMax, found, numbers);
             batch = found[0];
             unread = new Unpacker(batch);
             unreadCount = numbers[0];
@@ -353,23 +359,44 @@ public final class Table<K, V> extends AbstractMap<K, V> {
             if (!hasNext()) {
                 throw new NoSuchElementException();
             }
+            if (writesSeen != writes) {
+                warnIfOutdated();
+            }
+            Row taken = promised;
+            promised = null;
+            takenKey = lastKey;
+            return view.apply(taken);
+        }
+
+        /** The next hasNext() discards the batch that this fetches. */
+        private void warnIfOutdated() {
+            byte[] before = Arrays.copyOfRange(batch, promisedOffset, unread.position());
+            rowsMax = 1;
+            fetch(call.txn(), takenKey);
+            if (!Arrays.equals(before, batch)) {
+                warn("next() returns the row that hasNext() found, although a write has since"
+                        + " changed what comes next. Call next() before you write");
+            }
+        }
+
+        private Row decodeNext() {
             // The cursor advances before a constructor can throw.
-            int begin = unread.position();
+            promisedOffset = unread.position();
             Object key = unread.parseNext(Wire.CALL_DEPTH_MAX);
-            lastKey = Arrays.copyOfRange(batch, begin, unread.position());
+            lastKey = Arrays.copyOfRange(batch, promisedOffset, unread.position());
             Object parsed = hasRows ? unread.parseNext(Wire.CALL_DEPTH_MAX) : null;
             long origin = nextOrigin == TableContext.ORIGIN_UNKNOWN ? nextOrigin : nextOrigin++;
             unreadCount--;
             V row = hasRows ? read(call, lastKey, parsed, origin) : null;
-            return view.apply(new Row(lastKey, decodeKey(key), row));
+            return new Row(lastKey, decodeKey(key), row);
         }
 
         @Override
         public void remove() {
-            if (lastKey == null) {
+            if (takenKey == null) {
                 throw new IllegalStateException("call next() before remove()");
             }
-            erase(lastKey);
+            erase(takenKey);
         }
     }
 

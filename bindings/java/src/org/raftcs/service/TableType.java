@@ -58,7 +58,6 @@ final class TableType {
         }
         tables.values().forEach(table -> Warnings.checkKey(table, warnings::add));
         Warnings.checkMethods(api, implementation, operations, warnings::add);
-        texts.add(warningsAt, String.join("\n", warnings));
         for (Operation operation : operations) {
             texts.add(operation.declaration);
             entries.add(new Entry(operation.method, !operation.isCommand, operation.arguments));
@@ -69,6 +68,13 @@ final class TableType {
                 entries.add(new Entry(hook, false, List.of(Shape.of(String.class))));
             }
         }
+        CodeChecks checks = new CodeChecks(implementation, tables.values(), warnings::add);
+        entries.forEach(entry -> checks.checkMethod(entry.method, entry.isQuery, entry.arguments));
+        for (Table.Layout table : tables.values()) {
+            table.key().records().forEach(checks::checkStoredRecord);
+            table.row().records().forEach(checks::checkStoredRecord);
+        }
+        texts.add(warningsAt, String.join("\n", warnings.stream().distinct().toList()));
         idle.add(bound(first));
     }
 

@@ -80,10 +80,14 @@ final class Warnings {
 
     static void checkField(Field field, TableService service, Consumer<String> warn) {
         if (holdsState(field, service, Collections.newSetFromMap(new IdentityHashMap<>()))) {
-            warn.accept("the field '" + field.getName() + "' is mutable, but its changes are"
-                    + " neither replicated nor rolled back. Keep state in a Table, and constants in"
-                    + " List.of or Map.of");
+            warn.accept(mutableField(field.getDeclaringClass(), field.getName()));
         }
+    }
+
+    static String mutableField(Class<?> owner, String name) {
+        return "the field '" + name + "' of " + owner.getName() + " is mutable, but its changes are"
+                + " neither replicated nor rolled back. Keep state in a Table, and constants in"
+                + " List.of or Map.of";
     }
 
     /** Searches the service's own classes, but not those of libraries, such as loggers. */

@@ -263,10 +263,7 @@ impl Client {
         let name = self.name.as_deref().filter(|_| !is_query).map(c_text).transpose();
         let (service, name) = match c_text(service).and_then(|service| Ok((service, name?))) {
             Ok(texts) => texts,
-            Err(error) => {
-                call.slot.end(Err(error), Kept::none());
-                return call;
-            }
+            Err(error) => return self.failed_call(error, read),
         };
         let operation = Operation {
             slot: call.slot.clone(),
@@ -284,6 +281,12 @@ impl Client {
         } else {
             shared.start(operation, payload);
         }
+        call
+    }
+
+    pub(crate) fn failed_call<T>(&self, error: Error, read: fn(Reply) -> Result<T>) -> Call<T> {
+        let call = Call { shared: self.shared().clone(), slot: Arc::default(), read, since: 1 };
+        call.slot.end(Err(error), Kept::none());
         call
     }
 

@@ -30,6 +30,31 @@ pub use server::{Leadership, Server, ServerOptions, TestCluster};
 pub use wire::{Purpose, Writer};
 
 use crate::{sys, Call, Client, Error, Outcome, Reply, Request};
+use std::sync::Mutex;
+
+/// Fails if an argument would lose data. The service refuses one that is not valid.
+pub(crate) fn encode_call(name: &str, arguments: &[&dyn Data]) -> crate::Result<Writer> {
+    let mut out = Writer::new(Purpose::Call);
+    out.table.destination = wire::Destination::Argument;
+    out.array(1 + arguments.len()).text(name);
+    for (number, argument) in (1..).zip(arguments) {
+        argument.write(&mut out);
+        if let Some(loss) = &out.table.loss {
+            let text = format!("cannot send argument {number} of '{name}': {loss}");
+            return Err(Error::refusal(sys::ERR_INVALID_ARGUMENT, &text));
+        }
+    }
+    Ok(out)
+}
+
+fn warn_once(method: &str, warning: &str) {
+    static METHODS: Mutex<Vec<String>> = Mutex::new(Vec::new());
+    let mut methods = METHODS.lock().unwrap();
+    if !methods.iter().any(|known| known == method) {
+        methods.push(method.to_owned());
+        eprintln!("raftcs: warning: in a call of '{method}', {warning}");
+    }
+}
 
 #[doc(hidden)]
 pub fn call<R: Data>(
@@ -41,8 +66,14 @@ pub fn call<R: Data>(
 ) -> Call<R> {
     let is_query = kind == "query";
     let read = if is_query { read_reply::<R, true> } else { read_reply::<R, false> };
-    // The service refuses an argument that is not valid.
-    client.start(is_query, service, &data::message(name, arguments).bytes, read)
+    let out = match encode_call(name, arguments) {
+        Ok(out) => out,
+        Err(error) => return client.failed_call(error, read),
+    };
+    if let Some(warning) = &out.table.warning {
+        warn_once(name, warning);
+    }
+    client.start(is_query, service, &out.bytes, read)
 }
 
 pub(crate) fn read_reply<R: Data, const IS_QUERY: bool>(reply: Reply) -> crate::Result<R> {

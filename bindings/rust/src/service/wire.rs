@@ -36,17 +36,25 @@ pub(crate) struct Writing {
     pub(crate) omitted: BTreeMap<String, (Vec<u8>, Vec<u8>)>,
 }
 
+/// Decides how a written value is checked.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum Destination {
+    #[default]
+    Other,
+    Table,
+    Argument,
+}
+
 /// What a [`Writer`] tracks for a table service.
 #[derive(Default)]
 pub(crate) struct TableWriting {
     /// A record may be an array of its fields.
     pub(crate) is_by_position: bool,
-    /// A table will store the value.
-    pub(crate) is_stored: bool,
+    pub(crate) destination: Destination,
     /// Why the value could not be read back.
     pub(crate) loss: Option<String>,
-    /// A type whose value is read back unequal, which may be intended.
-    pub(crate) unequal_type: Option<&'static str>,
+    /// How the value is read back differently, which may be intended.
+    pub(crate) warning: Option<String>,
     /// The fields that `skip_serializing_if` has omitted.
     #[cfg(feature = "serde")]
     pub(crate) skipped: std::collections::BTreeSet<&'static str>,
@@ -106,11 +114,19 @@ impl Writer {
         self.bytes.extend([0xd4, 0, 0]);
     }
 
-    /// Follows the content of a `Some`, which a table would read back as `None` if it is nil.
+    /// Follows the content of a `Some`, which would be read back as `None` if it is nil.
     pub(crate) fn end_some(&mut self, start: usize) {
-        if self.table.is_stored && self.bytes[start..] == [msgpack::NIL] {
-            self.bytes.truncate(start);
-            self.invalid();
+        match self.table.destination {
+            _ if self.bytes[start..] != [msgpack::NIL] => {}
+            Destination::Other => {}
+            Destination::Table => {
+                self.bytes.truncate(start);
+                self.invalid();
+            }
+            Destination::Argument => {
+                let loss = "Some(None) or Some(()) would arrive as None. Use a bool or a struct";
+                self.table.loss = Some(loss.into());
+            }
         }
     }
 

@@ -5,7 +5,6 @@ use super::definition::{sm_type, TableService};
 use super::sys;
 use crate::client::c_text;
 use crate::service::channel::{copy, explain, Handle};
-use crate::service::data::message;
 use crate::service::{self, read_reply, Data};
 use crate::{Call, Client, Reply, Request, Result};
 use std::os::raw::c_void;
@@ -46,19 +45,22 @@ impl Harness {
     }
 
     fn print_messages(&self) {
-        let mut messages = self.1.lock().unwrap();
         let (mut is_failure, mut data, mut size) = (0, null(), 0);
         let next = sys::raftcs_harness_next_message;
         while unsafe { next(self.0 .0, &mut is_failure, &mut data, &mut size) } == crate::sys::OK {
             let level = if is_failure != 0 { "error" } else { "warning" };
             let text = unsafe { copy(data, size) };
-            let message = format!("{level}: {}", String::from_utf8_lossy(&text));
-            eprintln!("{message}");
-            if messages.len() == MESSAGES_MAX {
-                messages.remove(0);
-            }
-            messages.push(message);
+            self.print(format!("{level}: {}", String::from_utf8_lossy(&text)));
         }
+    }
+
+    fn print(&self, message: String) {
+        eprintln!("{message}");
+        let mut messages = self.1.lock().unwrap();
+        if messages.len() == MESSAGES_MAX {
+            messages.remove(0);
+        }
+        messages.push(message);
     }
 
     /// Replaces the code, and keeps the tables and timers. `ERR_VERSION_MISMATCH`: the new code
@@ -118,7 +120,11 @@ impl<R: Data> Endpoint<R> for Harness {
     type Output = Result<R>;
 
     fn call(&self, _: &str, kind: &str, name: &str, arguments: &[&dyn Data]) -> Result<R> {
-        let (call, is_query) = (message(name, arguments).bytes, kind == "query");
+        let out = service::encode_call(name, arguments)?;
+        if let Some(warning) = out.table.warning {
+            self.print(format!("warning: in a call of '{name}', {warning}"));
+        }
+        let (call, is_query) = (out.bytes, kind == "query");
         let (mut app_code, mut data, mut size) = (0, null(), 0);
         let called = explain(|failure| unsafe {
             sys::raftcs_harness_call(

@@ -3,7 +3,7 @@
 pub use super::call::{argument, result, Transaction};
 pub use super::declare::*;
 pub use super::definition::{service_type, Declared, Method};
-pub use super::probe::{HasEquality, HasKeyOrder, LacksTrait, Probe};
+pub use super::probe::{HasEquality, HasKeyOrder, HasPrinter, LacksTrait, Probe};
 pub use super::table::{AnyTable, TableType};
 #[cfg(feature = "serde")]
 pub use super::{serde_check::read_serde, serde_check::write_serde, serde_trace::trace};

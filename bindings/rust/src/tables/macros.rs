@@ -21,7 +21,9 @@ macro_rules! data {
     (@default $value:expr) => { Some((|| $value, stringify!($value))) };
     (@probe $type:ty, $method:ident) => {{
         #[allow(unused_imports)]
-        use $crate::tables::internal::{HasEquality as _, HasKeyOrder as _, LacksTrait as _};
+        use $crate::tables::internal::{
+            HasEquality as _, HasKeyOrder as _, HasPrinter as _, LacksTrait as _
+        };
         (&$crate::tables::internal::Probe::<$type>::NEW).$method()
     }};
     (@choice $variant:ident) => { $crate::methods!(@name $variant) };
@@ -144,9 +146,9 @@ macro_rules! serde_data {
         $crate::data! { @impl [] $type,
             |_| $crate::tables::internal::trace::<Self>(&[$($($((
                 stringify!($record), $crate::methods!(@name $field), $crate::methods!(@name $former)
-            ),)+)*)?]),
-            |this, out| $crate::tables::internal::write_serde(
-                this, $crate::data!(@probe $type, equality), out),
+            ),)+)*)?], $crate::data!(@probe $type, printer)),
+            |this, out| $crate::tables::internal::write_serde(this,
+                $crate::data!(@probe $type, equality), $crate::data!(@probe $type, printer), out),
             |value| $crate::tables::internal::read_serde(value)
         }
     )+};

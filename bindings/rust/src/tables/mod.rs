@@ -21,6 +21,8 @@ mod scan;
 #[cfg(feature = "serde")]
 mod serde_check;
 #[cfg(feature = "serde")]
+mod serde_hidden;
+#[cfg(feature = "serde")]
 mod serde_read;
 #[cfg(feature = "serde")]
 mod serde_trace;

@@ -3,6 +3,7 @@
 
 use super::table::{KeyOrder, Table};
 use crate::service::{Data, Purpose};
+use std::fmt::Debug;
 use std::marker::PhantomData;
 
 pub struct Probe<T>(PhantomData<T>);
@@ -23,6 +24,19 @@ impl<T: PartialEq> HasEquality<T> for Probe<T> {
     }
 }
 
+/// Gives the text of `{:#?}`.
+pub type Printer<T> = Option<fn(&T) -> String>;
+
+pub trait HasPrinter<T> {
+    fn printer(&self) -> Printer<T>;
+}
+
+impl<T: Debug> HasPrinter<T> for Probe<T> {
+    fn printer(&self) -> Printer<T> {
+        Some(|value| format!("{value:#?}"))
+    }
+}
+
 pub trait HasKeyOrder {
     fn key_order(&self) -> KeyOrder;
 }
@@ -35,6 +49,9 @@ impl<K: Data + Ord, V> HasKeyOrder for Probe<Table<K, V>> {
 
 pub trait LacksTrait<T> {
     fn equality(&self) -> Equality<T> {
+        None
+    }
+    fn printer(&self) -> Printer<T> {
         None
     }
     fn key_order(&self) -> KeyOrder {

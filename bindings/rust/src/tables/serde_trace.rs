@@ -4,10 +4,13 @@
 use super::declare::quoted;
 use super::defaults::{parsed, Fallback};
 use super::findings;
+use super::probe::Printer;
+use super::serde_hidden::Record;
 use super::serde_read::{visit_byte_array, visit_time};
 use super::serde_write::{has_data, is_byte_array, serialized, time_format, Fault, FORMAT_MARK};
 use super::shape::Shape;
 use crate::service::data::{DECLARES_OPAQUE_TYPE, TYPE_DEPTH_MAX};
+use crate::service::wire::Destination;
 use crate::service::{Data, Purpose, Value, Writer};
 use serde::de::{DeserializeOwned, DeserializeSeed, Deserializer, IntoDeserializer, Visitor};
 use serde::de::{EnumAccess, MapAccess, SeqAccess, VariantAccess};
@@ -16,6 +19,7 @@ use std::alloc::Layout;
 use std::any::{type_name, TypeId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem::take;
+use std::panic::catch_unwind;
 use std::sync::RwLock;
 use std::time::Duration;
 
@@ -74,9 +78,13 @@ struct Tracer {
     /// The declared type of each field.
     fields: BTreeMap<Vec<Step>, String>,
     omitted: Vec<Step>,
+    /// The field that gets `None`, or no items.
+    emptied: Option<Vec<Step>>,
     defaults: BTreeMap<Vec<Step>, String>,
     unserialized: Vec<Vec<Step>>,
-    /// The structs that are larger than their deserialized fields.
+    /// How many of those `Debug` shows. It may redact a secret.
+    printed_count: usize,
+    records: BTreeMap<Name, Record>,
     with_skipped_fields: BTreeSet<Name>,
     /// The values that have interior mutability.
     cells: BTreeSet<Vec<Step>>,
@@ -87,14 +95,31 @@ pub(super) struct Traced {
     pub shape: Shape,
     /// The fields with `skip_serializing` that the library would fill in.
     pub unserialized: Vec<Vec<Step>>,
+    /// There are such fields, and `Debug` shows them all.
+    pub prints_unserialized: bool,
     pub has_skipped_fields: bool,
 }
 
-static TRACED: RwLock<Vec<(TypeId, &Traced)>> = RwLock::new(Vec::new());
+static TRACED: RwLock<Vec<((TypeId, Destination), &Traced)>> = RwLock::new(Vec::new());
 
-/// None in a client, which declares no types.
-pub(super) fn traced<T: 'static>() -> Option<&'static Traced> {
-    TRACED.read().unwrap().iter().find(|it| it.0 == TypeId::of::<T>()).map(|it| it.1)
+/// None for a table if no service of this program declares the type.
+pub(super) fn traced<T: 'static>(destination: Destination) -> Option<&'static Traced> {
+    let key = (TypeId::of::<T>(), destination);
+    TRACED.read().unwrap().iter().find(|it| it.0 == key).map(|it| it.1)
+}
+
+/// A client may send a type that no Rust service could declare, even one that panics at a sample.
+pub(super) fn trace_argument<T>(printer: Printer<T>) -> &'static Traced
+where
+    T: Serialize + DeserializeOwned + 'static,
+{
+    traced::<T>(Destination::Argument).unwrap_or_else(|| {
+        let tracer = catch_unwind(|| {
+            let mut tracer = Tracer::default();
+            (cfg!(panic = "unwind") && tracer.declare(printer).is_ok()).then_some(tracer)
+        });
+        tracer.ok().flatten().unwrap_or_default().keep::<T>(Destination::Argument, Shape::Scalar)
+    })
 }
 
 pub(super) fn place_of<T>(path: &[Step]) -> String {
@@ -105,28 +130,41 @@ pub(super) fn place_of<T>(path: &[Step]) -> String {
 }
 
 /// Panics if the type is not supported.
-pub fn trace<T: Serialize + DeserializeOwned + 'static>(renamed: &[Renamed]) -> String {
+pub fn trace<T: Serialize + DeserializeOwned + 'static>(
+    renamed: &[Renamed],
+    printer: Printer<T>,
+) -> String {
     let mut tracer = Tracer { renamed: renamed.iter().copied().collect(), ..Tracer::default() };
-    let declaration = tracer.declare::<T>().unwrap_or_else(|fault| {
+    let declaration = tracer.declare(printer).unwrap_or_else(|fault| {
         panic!("a table service cannot use {}: {fault}", place_of::<T>(&tracer.path))
     });
     findings::with(|findings| tracer.warn::<T>(findings));
     if !tracer.cells.is_empty() {
         DECLARES_OPAQUE_TYPE.with(|flag| flag.set(true));
     }
-    if traced::<T>().is_none() {
-        let traced = Box::new(Traced {
-            shape: Shape::of(&declaration),
-            unserialized: tracer.unserialized,
-            has_skipped_fields: !tracer.with_skipped_fields.is_empty(),
-        });
-        TRACED.write().unwrap().push((TypeId::of::<T>(), Box::leak(traced)));
+    if traced::<T>(Destination::Table).is_none() {
+        tracer.keep::<T>(Destination::Table, Shape::of(&declaration));
     }
     declaration
 }
 
 impl Tracer {
-    fn declare<T: Serialize + DeserializeOwned>(&mut self) -> Result<String, Fault> {
+    fn keep<T: 'static>(self, destination: Destination, shape: Shape) -> &'static Traced {
+        let traced: &Traced = Box::leak(Box::new(Traced {
+            shape,
+            prints_unserialized: self.printed_count == self.unserialized.len().max(1),
+            unserialized: self.unserialized,
+            has_skipped_fields: !self.with_skipped_fields.is_empty(),
+        }));
+        TRACED.write().unwrap().push(((TypeId::of::<T>(), destination), traced));
+        traced
+    }
+
+    fn declare<T: Serialize + DeserializeOwned>(
+        &mut self,
+        printer: Printer<T>,
+    ) -> Result<String, Fault> {
+        let print = |value: &T| printer.map_or(String::new(), |print| print(value));
         while self.variant <= self.variant_max {
             self.find_samples::<T>()?;
             self.variant += 1;
@@ -138,20 +176,57 @@ impl Tracer {
         }
         for (path, declared) in take(&mut self.fields) {
             self.omitted = path.clone();
-            if let (Ok(first), Ok(second)) = (self.sample::<T>(), self.sample::<T>()) {
-                self.path = path.clone();
-                let first = default_at(&first, &path, &declared)?;
-                let second = default_at(&second, &path, &declared)?;
-                self.defaults.insert(path.clone(), Fallback::of(first, &second, None).suffix());
-            }
+            let samples = self.sample::<T>().ok().zip(self.sample::<T>().ok());
             self.omitted.clear();
-            let is_optional = self.defaults.contains_key(&path) || declared.starts_with("optional");
-            if is_optional && is_never_serialized(&self.sample::<T>()?, &path) {
+            if let Some((first, second)) = &samples {
+                let default = match default_at(first, &path).zip(default_at(second, &path)) {
+                    Some((first, second)) => Fallback::of(first, &second, None),
+                    None => self.unserialized_default::<T>(&path, &declared)?,
+                };
+                self.defaults.insert(path.clone(), default.suffix());
+            }
+            let whole = self.sample::<T>()?;
+            let is_optional = samples.is_some() || declared.starts_with("optional");
+            if is_optional && is_never_serialized(&whole, &path) {
                 self.unserialized.push(path);
+                if samples.map_or(false, |(without, _)| print(&without) != print(&whole)) {
+                    self.printed_count += 1;
+                }
             }
         }
-        self.sample::<T>()?;
+        let printed = print(&self.sample::<T>()?);
+        for (name, record) in &self.records {
+            if record.has_hidden_fields(name, &printed) {
+                self.with_skipped_fields.insert(name);
+            }
+        }
         Ok(take(&mut self.declaration))
+    }
+
+    /// Such a default is the empty value, if that is skipped too. Otherwise only the code knows it.
+    fn unserialized_default<T: Serialize + DeserializeOwned>(
+        &mut self,
+        path: &[Step],
+        declared: &str,
+    ) -> Result<Fallback, Fault> {
+        let mut empty = Writer::new(Purpose::Call);
+        match declared.split('[').next() {
+            Some("optional") => ().write(&mut empty),
+            Some("list" | "set") => _ = empty.array(0),
+            Some("map") => _ = empty.map(0),
+            _ => {
+                self.path = path.to_vec();
+                let text = "its default is not serialized; remove the attribute that skips it";
+                return Err(Fault::Unsupported(text.into()));
+            }
+        }
+        self.emptied = Some(path.to_vec());
+        let sample = self.sample::<T>();
+        self.emptied = None;
+        match sample.ok().and_then(|sample| default_at(&sample, path)) {
+            Some(_) => Ok(Fallback::Computed),
+            None => Ok(Fallback::Constant(empty.bytes)),
+        }
     }
 
     fn warn<T>(&self, findings: &mut findings::Findings) {
@@ -164,7 +239,7 @@ impl Tracer {
         for name in &self.with_skipped_fields {
             findings.row_warnings.insert(format!(
                 "{name} seems to have a field that serde skips, whose value is not stored. Remove \
-                 the attribute, or keep that value outside the row"
+                 the attribute, or keep that value outside the row. If it has none, derive Debug"
             ));
         }
         for place in self.cells.iter().map(|path| place_of::<T>(path)) {
@@ -214,16 +289,19 @@ impl Tracer {
     fn parts<R>(
         &mut self,
         record: Name,
-        steps: Vec<Step>,
+        mut steps: Vec<Step>,
         visit: impl FnOnce(&mut Parts) -> Result<R, Fault>,
     ) -> Result<(R, Vec<String>), Fault> {
         self.check_depth()?;
+        if self.emptied.as_ref() == Some(&self.path) {
+            steps.clear();
+        }
         let mut parts =
             Parts { tracer: self, record, steps, declared: Vec::new(), layouts: Vec::new() };
         let value = visit(&mut parts)?;
-        let is_whole_struct = !record.is_empty() && parts.tracer.omitted.is_empty();
-        if is_whole_struct && has_other_fields(Layout::new::<R>(), &parts.layouts) {
-            parts.tracer.with_skipped_fields.insert(type_name::<R>());
+        if !record.is_empty() {
+            let record = Record { layout: Layout::new::<R>(), fields: parts.layouts };
+            parts.tracer.records.insert(type_name::<R>(), record);
         }
         Ok((value, parts.declared))
     }
@@ -236,14 +314,6 @@ impl Tracer {
     fn inside(&self, step: Step) -> Vec<Step> {
         [&self.path[..], &[step]].concat()
     }
-}
-
-/// Serde hides a field with `skip`, but the struct's size shows it, unless it fits into padding.
-fn has_other_fields(record: Layout, fields: &[Layout]) -> bool {
-    let aligned = |size: usize, to: &Layout| (size + to.align() - 1) / to.align() * to.align();
-    let reordered = fields.iter().map(Layout::size).sum();
-    let as_in_c = fields.iter().fold(0, |size, field| aligned(size, field) + field.size());
-    record.size() > aligned(reordered, &record) && record.size() != aligned(as_in_c, &record)
 }
 
 pub(super) fn field_of<'v, 'a>(record: &'v Value<'a>, name: &str) -> Option<&'v Value<'a>> {
@@ -272,20 +342,10 @@ fn is_never_serialized<T: Serialize>(sample: &T, path: &[Step]) -> bool {
 }
 
 /// The default of a field, from a sample that was made without it.
-fn default_at<T: Serialize>(sample: &T, path: &[Step], declared: &str) -> Result<Vec<u8>, Fault> {
-    let whole = serialized(sample).bytes;
+fn default_at<T: Serialize>(sample: &T, path: &[Step]) -> Option<Vec<u8>> {
     let mut default = Writer::new(Purpose::Call);
-    match (part_at(&parsed(&whole), path), declared.split('[').next()) {
-        (Some(value), _) => copy(value, &mut default),
-        (None, Some("optional")) => ().write(&mut default),
-        (None, Some("list" | "set")) => _ = default.array(0),
-        (None, Some("map")) => _ = default.map(0),
-        _ => {
-            let text = "its default is not serialized; remove the attribute that skips it";
-            return Err(Fault::Unsupported(text.into()));
-        }
-    }
-    Ok(default.bytes)
+    copy(part_at(&parsed(&serialized(sample).bytes), path)?, &mut default);
+    Some(default.bytes)
 }
 
 fn copy(value: &Value, out: &mut Writer) {
@@ -422,6 +482,9 @@ impl<'de> Deserializer<'de> for &mut Tracer {
     }
     fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Fault> {
         self.check_depth()?;
+        if self.emptied.as_ref() == Some(&self.path) {
+            return visitor.visit_none();
+        }
         self.path.push(Step::Present);
         let value = visitor.visit_some(&mut *self)?;
         self.path.pop();

@@ -8,6 +8,7 @@ use super::sys::{self, Packed, ORIGIN_UNKNOWN};
 use super::{findings, traceback};
 use crate::msgpack::Reader;
 use crate::service::data::DECLARES_OPAQUE_TYPE;
+use crate::service::wire::Destination;
 use crate::service::{Data, Purpose, Value, Writer};
 use crate::sys::OK;
 use std::any::type_name;
@@ -293,7 +294,7 @@ impl<K: Data, V: Data> Table<K, V> {
     fn encode_checked<T: Data>(&self, write: &dyn Fn(&mut Writer), caller: Caller) -> Vec<u8> {
         let TableType { name, is_opaque, .. } = *self.declared;
         let mut out = Writer::new(Purpose::Call);
-        out.table.is_stored = true;
+        out.table.destination = Destination::Table;
         out.table.is_by_position = !is_opaque;
         write(&mut out);
         if is_opaque && out.is_valid && T::read(&parsed(&out.bytes), Purpose::Call).is_none() {
@@ -308,11 +309,8 @@ impl<K: Data, V: Data> Table<K, V> {
                 // The library is about to refuse the value, with a vaguer reason.
                 self.transaction.report_failure(reason, details);
             }
-        } else if let Some(unequal) = out.table.unequal_type {
-            self.transaction.note(&format!(
-                "a {unequal} that table '{name}' stores at {caller} is not equal when it is read \
-                 back. Serialize all of its fields exactly, or omit the others from its PartialEq"
-            ));
+        } else if let Some(warning) = out.table.warning {
+            self.transaction.note(&format!("in a write to table '{name}' at {caller}, {warning}"));
         }
         out.bytes
     }

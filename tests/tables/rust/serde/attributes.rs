@@ -9,12 +9,20 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::cell::Cell;
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::UNIX_EPOCH;
 
 crate::tests![
     exact_attributes_pass_without_a_warning,
     skip_serializing_cannot_erase_a_value,
     a_skipped_field_warns,
     a_value_that_would_change_is_refused,
+    a_small_skipped_field_warns,
+    debug_shows_whether_a_value_is_erased,
+    a_normalized_value_is_stored,
+    an_argument_cannot_lose_a_value,
+    a_doubtful_argument_warns,
+    an_omitted_default_arrives,
+    a_slow_default_is_computed,
     a_string_may_have_hash_order,
     one_sided_fields_are_refused,
     a_short_string_is_no_uuid,
@@ -61,6 +69,7 @@ enum Colour {
 
 row! { exact, Exact,
     #[serde(default, rename = "Renamed", rename_all = "camelCase", deny_unknown_fields)]
+    #[derive(Debug)]
     #[repr(C)]
     struct Exact {
         #[serde(with = "Span")]
@@ -185,14 +194,165 @@ fn a_value_that_would_change_is_refused() -> Result<()> {
     let change =
         |edit: fn(&mut Lossy)| lossy::run(&harness, move |t| edit(&mut t.a.get_mut(&0).unwrap()));
     assert_fails(change(|row| row.retries = None), "field 'retries' is not serialized");
-    assert_fails(change(|row| row.limit = Some(3)), "Lossy.limit would be read back");
-    assert_fails(change(|row| row.email = "Ann".into()), "Lossy.email would be read back");
+    assert_fails(change(|row| row.limit = Some(3)), "field 'limit' is not serialized");
     assert_fails(change(|row| row.size = 1), "Lossy.size would be read back");
     assert_fails(change(|row| row.logins.push(Login("x".into()))), "field 'logins': too short");
     assert_fails(change(|row| row.mark = Some(())), "field 'mark'");
     assert_fails(change(|row| row.colour = Colour::Unwritten), "field 'colour'");
     assert_fails(change(|row| row.colour = Colour::Unread), "field 'colour'");
     change(|row| row.logins.push(Login("ann".into())))
+}
+
+row! { padded, Padded,
+    #[derive(Debug)]
+    struct Padded { ids: Vec<u64>, age: u8, #[serde(skip)] _is_paid: bool }
+}
+row! { like_c, LikeC, struct LikeC { a: u8, b: u64, c: u8, #[serde(skip)] _total: u64 } }
+
+fn a_small_skipped_field_warns() -> Result<()> {
+    assert_logged(&Harness::new::<padded::Code>()?, &["Padded seems to have a field that serde"]);
+    assert_logged(&Harness::new::<like_c::Code>()?, &["LikeC seems to have a field that serde"]);
+    Ok(())
+}
+
+row! { printed, Printed,
+    #[derive(Debug)]
+    struct Printed { #[serde(skip_serializing)] hash: Option<u8> }
+}
+
+/// Redacts the field, so equal texts prove nothing.
+impl std::fmt::Debug for Secret {
+    fn fmt(&self, f: &mut std::fmt::Formatter) -> std::fmt::Result {
+        f.write_str("Secret")
+    }
+}
+
+fn debug_shows_whether_a_value_is_erased() -> Result<()> {
+    let harness = Harness::new::<whole::Code>()?;
+    put(&harness, &0, &Whole { hash: Some(0), logins: 0 })?;
+    harness.deploy::<printed::Code>()?;
+    let set = |hash| printed::run(&harness, move |t| t.a.get_mut(&0).unwrap().hash = hash);
+    set(None)?;
+    assert_fails(set(Some(1)), "Printed.hash would be erased");
+    Ok(())
+}
+
+row! { users, User, struct User { #[serde(deserialize_with = "lowercase")] email: String } }
+
+fn a_normalized_value_is_stored() -> Result<()> {
+    let harness = Harness::new::<users::Code>()?;
+    put(&harness, &0, &User { email: "Bob".into() })?;
+    assert!(harness.take_messages().is_empty());
+    users::run(&harness, |t| t.a.insert(&0, &User { email: "Ann".into() }))?;
+    users::run(&harness, |t| assert_eq!(t.a.get(&0).unwrap().email, "ann"))?;
+    assert_logged(&harness, &["warning: ", "User.email is read back as another value"]);
+    Ok(())
+}
+
+fn an_argument_cannot_lose_a_value() -> Result<()> {
+    let (whole, lossy) = (Harness::new::<whole::Code>()?, Harness::new::<lossy::Code>()?);
+    let marked = Lossy { retries: Some(1), mark: Some(()), ..Lossy::default() };
+    let cases: [(_, &dyn Data, _); 5] = [
+        (&whole, &Compared { hash: Some(1) }, "Compared.hash would be erased"),
+        (&whole, &Printed { hash: Some(1) }, "Printed.hash would be erased"),
+        (&whole, &BTreeMap::from([("hash".to_owned(), Some(None::<u8>))]), "arrive as None"),
+        (&lossy, &marked, "argument 2 of 'put': Some(None) or Some(()) would arrive as None"),
+        (&lossy, &Lossy::default(), "the default would replace field 'retries'"),
+    ];
+    for (harness, row, reason) in cases {
+        let error = put(harness, &0, row).unwrap_err();
+        assert!(error.text.contains(reason), "{error}");
+        assert_eq!(error.outcome, raftcs::Outcome::NotApplied);
+    }
+    put(&whole, &0, &Compared { hash: None })
+}
+
+fn a_doubtful_argument_warns() -> Result<()> {
+    #[derive(Serialize, Deserialize)]
+    struct Undeclarable {
+        #[serde(flatten)]
+        rest: BTreeMap<String, u8>,
+    }
+    raftcs::serde_data!(Undeclarable);
+    let harness = Harness::new::<whole::Code>()?;
+    put(&harness, &0, &Undeclarable { rest: [("hash".into(), 1)].into() })?;
+    assert!(harness.take_messages().is_empty());
+    put(&harness, &0, &Secret { hash: Some(1), logins: 0 })?;
+    assert_logged(&harness, &["warning: in a call of 'put'", "Secret.hash is not sent"]);
+    Ok(())
+}
+
+fn present<'de, D: Deserializer<'de>>(
+    source: D,
+) -> std::result::Result<Option<Option<u8>>, D::Error> {
+    Option::deserialize(source).map(Some)
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+struct Patch {
+    #[serde(default = "three", skip_serializing_if = "is_three")]
+    limit: Option<u8>,
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    note: Option<Option<u8>>,
+}
+
+raftcs::serde_data!(Patch);
+raftcs::table_service! {
+    struct Echo { unused: Table<u8, u8> }
+    client EchoClient;
+    query show(patch: Patch) -> String;
+}
+
+impl TableService for Echo {
+    const ID: &'static str = "org.test.echo";
+}
+
+impl Echo {
+    fn show(&self, _: &Context, patch: Patch) -> Answer<String> {
+        Ok(format!("{patch:?}"))
+    }
+}
+
+fn an_omitted_default_arrives() -> Result<()> {
+    let echo = EchoClient::new(&Harness::new::<Echo>()?);
+    for (limit, note) in [(Some(3), None), (None, Some(None))] {
+        assert_eq!(echo.show(Patch { limit, note })?, format!("{:?}", Patch { limit, note }));
+    }
+    Ok(())
+}
+
+static SEASON: AtomicU64 = AtomicU64::new(0);
+
+fn season() -> u64 {
+    SEASON.load(Ordering::Relaxed)
+}
+
+fn seconds() -> u64 {
+    UNIX_EPOCH.elapsed().unwrap().as_secs()
+}
+
+fn day() -> Option<Date> {
+    Date::from_unix_days(seconds() as i64 / 86_400)
+}
+
+row! { games, Game,
+    struct Game {
+        #[serde(default = "season")]
+        season: u64,
+        #[serde(default = "seconds")]
+        time: u64,
+        #[serde(default = "day")]
+        day: Option<Date>,
+    }
+}
+
+fn a_slow_default_is_computed() -> Result<()> {
+    let harness = Harness::new::<games::Code>()?;
+    SEASON.store(1, Ordering::Relaxed);
+    put(&harness, &0, &no_fields())?;
+    games::run(&harness, |t| assert_eq!(t.a.get(&0).unwrap().season, 1))?;
+    assert!(Game::declare(0).ends_with("time: uint64 computed, day: optional[date] computed}"));
+    Ok(())
 }
 
 row! { tags, Tags,
@@ -219,7 +379,9 @@ fn a_string_may_have_hash_order() -> Result<()> {
         |text: &'static str| tags::run(&harness, |t| t.a.insert(&0, &Tags(text.chars().collect())));
     (0..20).try_for_each(|_| insert("ab"))?;
     insert("abcdefgh")?;
-    assert_fails(insert("Abcdefgh"), "Tags would be read back");
+    assert!(harness.take_messages().is_empty());
+    insert("Abcdefgh")?;
+    assert_logged(&harness, &["warning: ", "Tags is read back as another value"]);
     tags::run(&harness, |t| assert_eq!(t.a.get(&0).unwrap().into_inner().0.len(), 8))
 }
 

@@ -23,19 +23,30 @@ Type outline_of(const Type& type) {
   return outline;
 }
 
+// A `str` also fits a stored `uuid`, which the Rust binding of 0.5 declared for some strings.
+bool fits(const Type& stored, const Type& code) {
+  if (code.name == "str") return stored.name == "str" || stored.name == "uuid";
+  if (code.parts.empty()) return has_same_outline(stored, code);
+  return stored.name == code.name && std::ranges::equal(stored.parts, code.parts, fits);
+}
+
 class TableBinder {
  public:
-  explicit TableBinder(const std::string& table) : table_(table) {}
+  TableBinder(const std::string& table, std::vector<std::string>* warnings)
+      : table_(table), warnings_(warnings) {}
   bool has_unknown_choices() const { return has_unknown_choices_; }
 
   // `is_new`: no row can hold a value of this type yet, so its fields need no defaults.
   Status bind_type(Type* stored, Type* code, const std::string& path, bool is_new) {
-    if (!has_same_outline(*stored, *code))
+    if (!fits(*stored, *code))
       return incompatible(table_, path,
                           "its type is " + text_of(*stored) + ", and cannot become " +
                               text_of(*code) + ". Add a " + (path.empty() ? "table" : "field") +
                               " of another name instead");
     if (code->kind == Type::Kind::record) return bind_record(stored, code, path, is_new);
+    // It keeps its name, so canonicalize() refuses a string that it would have to change.
+    if (code->name == "str")
+      code->format = stored->name == "uuid" ? Type::Format::uuid : Type::Format::none;
     for (const std::string& choice : code->choices)
       if (std::count(stored->choices.begin(), stored->choices.end(), choice) == 0)
         stored->choices.push_back(choice);
@@ -73,9 +84,21 @@ class TableBinder {
         return incompatible(table_, prefix + field.name,
                             "it is missing from the code, and has no default. Declare its new name "
                             "as a rename, or deploy it with a default before you remove it");
+      for (const Field& added : code->fields)
+        if (added.slot >= stored_before && fits(field.type, added.type))
+          warn_of_rename(prefix + added.name, field.name);
     }
     summarize(code);
     return Status::ok();
+  }
+
+  // A binding cannot see every rename: older versions of serde hide an alias.
+  void warn_of_rename(const std::string& path, const std::string& missing) {
+    std::string warning = "table '" + table_ + "', field '" + path +
+                          "': it is new and starts with its default, while '" + missing +
+                          "' is missing from the code. If this is a rename, declare the old name "
+                          "to raftcs, with a new name that was never deployed";
+    if (std::ranges::count(*warnings_, warning) == 0) warnings_->push_back(std::move(warning));
   }
 
   Status bind_field(std::vector<Field>* stored, Field* field, const std::string& path,
@@ -110,6 +133,10 @@ class TableBinder {
       if (!known.is_named(name)) known.other_names.push_back(name);
     RCS_TRY(bind_type(&known.type, &field->type, path, is_added));
     if (!known.fallback && field->fallback) {
+      std::string canonical;
+      if (!canonicalize(field->type, *field->fallback, &canonical).is_ok())
+        return incompatible(table_, path,
+                            "its default is no " + text_of(known.type) + ". Use another default");
       Out out(&known.fallback.emplace());
       to_stored(field->type, *field->fallback, {}, &out);
     }
@@ -117,6 +144,7 @@ class TableBinder {
   }
 
   const std::string& table_;
+  std::vector<std::string>* warnings_;
   bool has_unknown_choices_ = false;
 };
 
@@ -187,11 +215,11 @@ Result<std::string> bind(std::string_view schema, Definition* code, uint64_t tra
                               [&](const Table& each) { return each.name == table.name; });
     const bool is_new = known == stored.end();
     if (is_new) known = stored.insert(known, {table.name, table.key, outline_of(table.row)});
-    if (!has_same_outline(known->key, table.key))
+    if (!fits(known->key, table.key))
       return incompatible(table.name, {},
                           "its key is " + text_of(known->key) + ", and cannot become " +
                               text_of(table.key) + ". Add a table of another name instead");
-    TableBinder binder(table.name);
+    TableBinder binder(table.name, &code->warnings);
     RCS_TRY(binder.bind_type(&known->key, &table.key, {}, is_new));
     RCS_TRY(binder.bind_type(&known->row, &table.row, {}, is_new));
     table.has_unknown_choices = binder.has_unknown_choices();

@@ -26,6 +26,8 @@ crate::tests![
     a_string_may_have_hash_order,
     one_sided_fields_are_refused,
     a_short_string_is_no_uuid,
+    a_string_fits_a_stored_uuid,
+    a_hidden_rename_warns,
     a_function_default_is_computed,
     a_cell_is_written_back,
     tags_and_flatten_are_refused,
@@ -417,6 +419,59 @@ raftcs::serde_data!(Login, Token);
 
 fn a_short_string_is_no_uuid() -> Result<()> {
     assert_eq!([Login::declare(0), Token::declare(0)], ["str", "uuid"]);
+    Ok(())
+}
+
+raftcs::data! {
+    struct Ids { all: Vec<Uuid> }
+    struct Logins { all: Vec<Login> }
+    struct Guests { all: Vec<String> = vec!["guest".into()] }
+}
+crate::scripted!(ids, (Uuid, u8), Ids);
+crate::scripted!(logins, (Login, u8), Logins);
+crate::scripted!(guests, (Login, u8), Guests);
+
+fn a_string_fits_a_stored_uuid() -> Result<()> {
+    let harness = Harness::new::<ids::Code>()?;
+    put(&harness, &(Uuid(11), 0), &Ids { all: vec![Uuid(12)] })?;
+    let error = harness.deploy::<guests::Code>().unwrap_err();
+    assert!(error.text.contains("'all': its default is no list[uuid]"), "{error}");
+
+    harness.deploy::<logins::Code>()?;
+    let insert = |key: &str, item: &str| {
+        put(&harness, &(Login(key.into()), 0), &Logins { all: vec![Login(item.into())] })
+    };
+    let id = Uuid(10).to_string();
+    insert(&id, &id)?;
+    for other in ["ann", &id.to_uppercase()] {
+        assert_fails(insert(&id, other), "field 'all'");
+        assert_fails(insert(other, &id), "key");
+    }
+    logins::run(&harness, |t| {
+        let items: Vec<_> = t.a.scan().map(|(_, row)| row.all[0].0.clone()).collect();
+        assert_eq!(items, [Uuid(10).to_string(), Uuid(12).to_string()]);
+    })?;
+
+    harness.deploy::<ids::Code>()?;
+    ids::run(&harness, |t| assert_eq!(t.a.get(&(Uuid(10), 0)).unwrap().all, [Uuid(10)]))?;
+    assert!(Harness::new::<logins::Code>()?.deploy::<ids::Code>().is_err());
+    Ok(())
+}
+
+row! { visits, Visits, struct Visits { #[serde(default, alias = "logins")] visits: u8 } }
+
+fn a_hidden_rename_warns() -> Result<()> {
+    let harness = Harness::new::<whole::Code>()?;
+    put(&harness, &0, &Whole { hash: None, logins: 7 })?;
+    harness.deploy::<visits::Code>()?;
+    let serde_lists_aliases = Visits::declare(0).contains(" was ");
+    if serde_lists_aliases {
+        visits::run(&harness, |t| assert_eq!(t.a.get(&0).unwrap().visits, 7))?;
+    } else {
+        assert_logged(&harness, &["warning: ", "field 'visits': it is new", "'logins' is missing"]);
+    }
+    harness.deploy::<whole::Code>()?;
+    assert!(harness.take_messages().is_empty());
     Ok(())
 }
 

@@ -37,6 +37,8 @@ const char* example_of(Type::Format format) {
 }
 
 Status mismatch(const Type& type) {
+  if (type.format == Type::Format::uuid && type.name == "str")
+    return {RAFTCS_ERR_INVALID_ARGUMENT, "expected a lower-case UUID, which the table stores here"};
   if (type.format != Type::Format::none)
     return {RAFTCS_ERR_INVALID_ARGUMENT, "expected " + text_of(type) + example_of(type.format)};
   return {RAFTCS_ERR_INVALID_ARGUMENT, std::string("expected ") +

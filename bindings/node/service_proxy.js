@@ -2,10 +2,10 @@
 'use strict';
 
 const { badResult } = require('./errors.js');
-const { Refused, convertArguments, untyped } = require('./service_types.js');
+const { Refused, convert, convertArguments, untyped } = require('./service_types.js');
 const { Pairs, STATE_DEPTH_MAX, encode, entriesOf, isPlainObject, parse } = require('./msgpack.js');
 const { Runner, serviceOf } = require('./table_service.js');
-const { read, write } = require('./table_values.js');
+const { read, within, write } = require('./table_values.js');
 
 const MARKER = encode('raftcs.methods/1');
 const NO_CODE = -1; // the code id of a deterministic service, which never runs on the caller's thread
@@ -72,15 +72,38 @@ function tableArguments(method, args, areNamed) {
     (given.has(name) ? given.get(name) : fallback));
 }
 
+/** Refuses what convert() would round or merge. Replicas share convert(), so it cannot change. */
+function checkExact(type, value) {
+  if (type === 'float' && typeof value === 'bigint' && BigInt(Number(value)) !== value) {
+    throw new TypeError(`a float would round ${value}. Pass Number(value) to accept that`);
+  }
+  if (typeof type === 'string' || (value ?? null) === null) return;
+  const [kind, first, second] = type;
+  if (kind === 'optional') checkExact(first, value);
+  if (kind === 'list') value.forEach((item) => checkExact(first, item));
+  if (kind !== 'map' && kind !== 'record') return;
+  const entries = entriesOf(value);
+  const items = new Map(entries.map(([key, x]) => [convert(second ? first : 'str', key), x]));
+  if (items.size < entries.length) throw new TypeError('the map has two equal keys');
+  if (kind === 'map') items.forEach((item) => checkExact(second, item));
+  for (const field of kind === 'record' ? first : []) {
+    within(field.name, () => checkExact(field.type, items.get(field.name)));
+  }
+}
+
+function deterministicArguments(method, args, hasClass) {
+  const values = hasClass ? args : argumentsWithDefaults(method, args);
+  const converted = convertArguments(method, values, true);
+  method.arguments.forEach(({ name, type }, i) => within(name, () => checkExact(type, values[i])));
+  return converted;
+}
+
 /** The payload of a call. `hasClass`: the method is known from a class, not from a description. */
 function encodeCall(method, args, hasClass) {
   if (!method) throw new Refused(Refused.NO_SUCH_METHOD, 'no such method');
-  if (!method.applies_defaults) {
-    const values = hasClass ? args : argumentsWithDefaults(method, args);
-    return encode([method.name, ...convertArguments(method, values, true)]);
-  }
+  const argumentsOf = method.applies_defaults ? tableArguments : deterministicArguments;
   try {
-    return encode([method.name, ...tableArguments(method, args, hasClass)]);
+    return encode([method.name, ...argumentsOf(method, args, hasClass)]);
   } catch (error) {
     if (!(error instanceof TypeError)) throw error;
     throw new Refused(Refused.WRONG_ARGUMENTS,

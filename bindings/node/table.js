@@ -24,10 +24,11 @@ class Call {
   #computed = []; // the computed defaults that were added to the method's objects
   decoded = []; // records that a command has read; an array is cheaper to fill than a Set
 
-  /** `layouts` has an entry for each Table of the service. */
-  constructor(layouts, isQuery) {
+  /** `layouts` has an entry for each Table of the service. `body` is the method's function. */
+  constructor(layouts, isQuery, body) {
     this.#layouts = layouts;
     this.isQuery = isQuery;
+    this.body = body;
   }
 
   checkRunning() {

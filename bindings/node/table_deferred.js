@@ -4,13 +4,19 @@
 // transaction, if ever. Nothing returns those promises to the binding, so it needs hooks.
 'use strict';
 
-const { createHook } = require('node:async_hooks');
+const { AsyncResource, createHook } = require('node:async_hooks');
 const { inspect } = require('node:util');
 const { promiseHooks } = require('node:v8');
+const { codeOf } = require('./table_doubts.js');
 
 const SCHEDULERS = new Map([['Timeout', 'setTimeout() or setInterval()'],
   ['Immediate', 'setImmediate()'], ['TickObject', 'process.nextTick()'],
-  ['Microtask', 'queueMicrotask()'], ['FSREQCALLBACK', 'a function of node:fs']]);
+  ['Microtask', 'queueMicrotask()']]);
+const PASSIVE_TYPE = /^(PROMISE|DIRHANDLE|DNSCHANNEL|MESSAGEPORT|ELDHISTOGRAM)$/;
+const CRYPTO_TYPE = /^(?!HTTP).*REQUEST$/;
+const CALLBACK_KEY = /^(oncomplete|ondone|callback|cb|context|args|_events|\d+|Symbol\(owner.*)$/;
+const IO_FRAME = /node:(net|dgram|dns|_http_client|internal\/(fs\/streams|child_process)):/;
+const CONSOLE_FRAME = /node:internal\/(console|bootstrap\/switches)\//;
 const HOOK_FRAME = /node:(internal\/)?(async_hooks|promise_hooks|timers|process\/task_queues)/;
 // These only wait. Code that uses their result needs an await or then() of its own.
 const PASSIVE_FRAME = /at (Promise|Function)\.(all|allSettled) \(<anonymous>\)/;
@@ -26,7 +32,8 @@ function framesAbove(hook) {
   Error.stackTraceLimit = 20;
   Error.captureStackTrace(holder, hook);
   Error.stackTraceLimit = limit;
-  return String(holder.stack).split('\n').slice(1).filter((frame) => !HOOK_FRAME.test(frame));
+  const [ofCommand] = String(holder.stack).split(/\n.*runToCompletion.*table_deferred/);
+  return ofCommand.split('\n').slice(1).filter((frame) => !HOOK_FRAME.test(frame));
 }
 
 /** catch() leaves no work unless a promise is rejected. Optimized code shows it as then(). */
@@ -48,8 +55,11 @@ function onPromise(promise, parent) {
 }
 
 function onResource(id, type, trigger, resource) {
-  if (!started || !SCHEDULERS.has(type)) return;
-  started.callbacks.push({ type, resource, frames: framesAbove(onResource) });
+  if (!started || PASSIVE_TYPE.test(type)) return;
+  if (resource instanceof AsyncResource && !SCHEDULERS.has(type)) return;
+  // Synchronous functions of node:crypto create resources too, and a stack would slow them down.
+  const frames = CRYPTO_TYPE.test(type) ? [] : framesAbove(onResource);
+  started.callbacks.push({ type, resource, frames });
 }
 
 function failure(what, frames) {
@@ -74,14 +84,38 @@ function checkPromises(promises) {
   }
 }
 
+function isPendingIo({ type, resource, frames }) {
+  if (CRYPTO_TYPE.test(type)) return Boolean(resource.ondone);
+  if (type === 'ZLIB') return !frames.some((frame) => /Sync\b.*node:zlib/.test(frame));
+  if (type === 'FSREQCALLBACK') return true;
+  const fd = (resource.handle ?? resource.args?.[0]?.stream)?.fd;
+  if (fd === 1 || fd === 2 || frames.some((frame) => CONSOLE_FRAME.test(frame))) return false;
+  // Some I/O, such as that of a file stream, only begins in the next tick.
+  return !SCHEDULERS.has(type) || frames.some((frame) => IO_FRAME.test(frame));
+}
+
+/** The names after `this.` in a resource's callbacks. A `function` has a `this` of its own. */
+function membersUsed(value, depth = 4, isEvents = false) {
+  if (typeof value === 'function' && value.listener) return membersUsed(value.listener); // once()
+  if (typeof value === 'function' && !/^function\b/.test(value)) {
+    return codeOf(value).match(/(?<=\bthis\s*\.)[\w$]+/g) ?? [];
+  }
+  if (!value || typeof value !== 'object' || ArrayBuffer.isView(value) || depth === 0) return [];
+  return Reflect.ownKeys(value).filter((key) => isEvents || CALLBACK_KEY.test(String(key)))
+    .flatMap((key) => membersUsed(value[key], depth - 1, key === '_events'));
+}
+
 /** Packages such as loggers have callbacks that need no table, so those only get a warning. */
-function checkCallbacks(callbacks, warn) {
+function checkCallbacks(callbacks, tables, warn) {
   for (const { type, resource, frames } of callbacks) {
-    const isIo = type === 'FSREQCALLBACK';
-    const isOfNode = /[ (]node:/.test(frames[0]); // as in console.log()
-    if (resource._destroyed || (isOfNode && !isIo)) continue;
-    const what = `the callback of ${SCHEDULERS.get(type)} would miss the transaction`;
-    if (!isIo && !frames[0]?.includes('/node_modules/')) throw failure(what, frames);
+    if (resource._destroyed) continue;
+    const isOfNode = !SCHEDULERS.has(type) || /[ (]node:/.test(frames[0]);
+    const fails = isOfNode ? membersUsed(resource).some((name) => tables.includes(name))
+      : !frames[0]?.includes('/node_modules/');
+    const source = isOfNode ? `an I/O operation (${type})` : SCHEDULERS.get(type);
+    const what = `the callback of ${source} would miss the transaction`;
+    if (fails) throw failure(what, frames);
+    if (isOfNode && !isPendingIo({ type, resource, frames })) continue;
     warn([`${what}. ${ADVICE}`, ...frames].join('\n'));
   }
 }
@@ -96,7 +130,7 @@ function abandon({ promises, callbacks }) {
 }
 
 /** Returns what `method` returns, or throws if a part of its work has failed or has not run. */
-function runToCompletion(method, warn) {
+function runToCompletion(method, tables, warn) {
   if (!hasHooks) {
     // They stay on, because disabling one queues a microtask, which a worker would never run.
     promiseHooks.onInit(onPromise);
@@ -108,7 +142,7 @@ function runToCompletion(method, warn) {
   try {
     const result = method();
     checkPromises(started.promises);
-    checkCallbacks(started.callbacks, warn);
+    checkCallbacks(started.callbacks, tables, warn);
     return result;
   } catch (error) {
     abandon(started);

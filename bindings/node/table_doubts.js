@@ -8,7 +8,21 @@ const { defaultOf, fieldOf, fieldsOf, isStrayNull } = require('./table_values.js
 const GENERATED_UUID = /^[\da-f]{8}-[\da-f]{4}-[147][\da-f]{3}-[89ab][\da-f]{3}-[\da-f]{12}$/i;
 const PRIVATE_UPDATE = /(?:\+\+|--)this\.(#\w+)|this\.(#\w+)\s*(?:\+\+|--|[-+*]=)/g;
 const PRIVATE_WRITE = /this\.(#\w+)(?:(?:\[.*?\]|\.\w+)*\s*=(?!=)|\.(?:push|set|add)\()/g;
+const VARIABLE_UPDATE =
+  /(?<=\+\+|--)[\w$]+(?![\p{IDC}$.[(])|(?<![\p{IDC}$.#])[\w$]+(?= *(\+\+|--|[-+*/%^&|]=))/gu;
+const PARAMETERS = /(?<!\b(if|for|while|switch) *)\(([^()]|\([^()]*\))*\)\s*(=>|\{)|[\w$]+\s*=>/g;
+const LOCALS = /\b(let|var)\b([^;]*[,{[][^;]*|\s+[\w$]+)/g;
+const PROSE = /\/\/.*|\/\*[^]*?\*\/|(['"`]|(?<=[(=,] ?)\/)(\\[^]|(?!\1)[^\\])*\1/g;
 const STATE_CHECK_PERIOD = 256; // in commands
+
+/** The text of a function without comments and strings, except for expressions in templates. */
+const codeOf = (body) => String(body).replace(PROSE, (text, quote) =>
+  (quote === '`' ? `(${text.match(/(?<=\$\{)[^}`]*/g) ?? ''})` : ' '));
+
+/** Whether a method assigns `blank`, which is null or undefined, as a literal to that field. */
+const spellsReset = (body, name, blank) =>
+  new RegExp(`\\.${name}\\s*=\\s*${blank === null ? 'null' : '(undefined|void 0)'}\\b`)
+    .test(codeOf(body));
 
 /** The first field identifies a record in a list. */
 function isOtherItem(type, before, after) {
@@ -17,28 +31,28 @@ function isOtherItem(type, before, after) {
   return !isDeepStrictEqual(before[name], fieldOf(fieldsOf(type, after), name) ?? before[name]);
 }
 
-/** Compares a valid value with the one that it replaces. Throws a TypeError, or calls `warn`. */
-function checkReplacement(type, before, after, place, warn) {
+/** Compares a valid value with the one that it replaces. Throws a TypeError, or warns. */
+function checkReplacement(type, before, after, place, call) {
   if (typeof type === 'string' || [before, after].some((x) => (x ?? null) === null)) return;
   const [kind, first, second] = type;
   if (kind === 'optional') {
-    checkReplacement(first, before, after, place, warn);
+    checkReplacement(first, before, after, place, call);
   } else if ((kind === 'list' || kind === 'tuple') && before.length === after.length) {
     before.forEach((item, i) => {
       try {
-        checkReplacement(kind === 'list' ? first : type[i + 1], item, after[i], place, warn);
+        checkReplacement(kind === 'list' ? first : type[i + 1], item, after[i], place, call);
       } catch (error) {
         if (kind !== 'list' || !isOtherItem(first, item, after[i])) throw error;
-        warn(error.message);
+        call.warn(error.message);
       }
     });
   } else if (kind === 'map') {
     const entries = new Map(entriesOf(after));
     if (isPlainObject(after) && ![...before.keys()].every((key) => entries.has(key))) {
-      warn(`${place}: an object replaces a Map and lacks some of its entries. { ...map } and ` +
-        'JSON.stringify() copy no entries; use new Map(map)');
+      call.warn(`${place}: an object replaces a Map and lacks some of its entries. { ...map } ` +
+        'and JSON.stringify() copy no entries; use new Map(map)');
     }
-    before.forEach((item, key) => checkReplacement(second, item, entries.get(key), place, warn));
+    before.forEach((item, key) => checkReplacement(second, item, entries.get(key), place, call));
   } else if (kind === 'record') {
     const record = fieldsOf(type, after);
     for (const member of first) {
@@ -47,10 +61,13 @@ function checkReplacement(type, before, after, place, warn) {
       const isBlank = item === undefined ? Object.hasOwn(record, name) : isStrayNull(member, item);
       const fallback = isBlank ? defaultOf(member) : null;
       if (fallback !== null && !isDeepStrictEqual(fallback, before[name])) {
-        throw new TypeError(`${place}: ${name}: ${item} would replace the stored value with ` +
-          'the default. Assign a value, or leave the field as it is');
+        if (!spellsReset(call.body, name, item)) {
+          throw new TypeError(`${place}: ${name}: ${item} would replace the stored value with ` +
+            'the default. Assign a value, or leave the field as it is');
+        }
+        call.warn(`${place}: ${name}: ${item} resets the field. Assign the value that you mean`);
       }
-      checkReplacement(member.type, before[name], item, `${place}: ${name}`, warn);
+      checkReplacement(member.type, before[name], item, `${place}: ${name}`, call);
     }
   }
 }
@@ -86,14 +103,24 @@ function defaultWarnings(type, place) {
   });
 }
 
-const stateWarning = (name) => `the service changes its member '${name}', which is not ` +
-  'replicated or rolled back, and is lost at a deployment or failover. Keep state in a table';
+const stateWarning = (name, kind = 'its member') => `the service changes ${kind} '${name}', ` +
+  'which is not replicated or rolled back, and is lost at a deployment or failover. Keep state ' +
+  'in a table';
 
 /** Only the source shows #private fields. The constructor may initialize them. */
 function privateStateWarnings(Class, methods) {
   const found = [...String(Class).matchAll(PRIVATE_UPDATE),
     ...methods.join('\n').matchAll(PRIVATE_WRITE)];
-  return [...new Set(found.map((match) => match[1] ?? match[2]))].map(stateWarning);
+  return [...new Set(found.map((match) => match[1] ?? match[2]))].map((x) => stateWarning(x));
+}
+
+/** A variable that a method updates but does not declare outlives the call. */
+function variableWarnings(methods) {
+  const names = methods.map(codeOf).flatMap((code) => {
+    const declared = [code.match(LOCALS), code.match(PARAMETERS)].join().split(/[^\w$]+/);
+    return (code.match(VARIABLE_UPDATE) ?? []).filter((name) => !declared.includes(name));
+  });
+  return [...new Set(names)].map((name) => stateWarning(name, 'the outer variable'));
 }
 
 /** Notices changes inside the members of a service. They may be caches, so they are not refused. */
@@ -118,4 +145,5 @@ class StateWatch {
   }
 }
 
-module.exports = { StateWatch, checkReplacement, defaultWarnings, privateStateWarnings };
+module.exports = { StateWatch, checkReplacement, codeOf, defaultWarnings, privateStateWarnings,
+  variableWarnings };

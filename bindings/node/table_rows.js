@@ -73,7 +73,8 @@ class Rows {
     const replaced = encoding.isDoubtful && this.#tracked.get(this.#identify(key));
     if (replaced) {
       const { type, place } = this.layout.row;
-      checkReplacement(type, this.#decode(replaced.stored), row, place, note);
+      checkReplacement(type, this.#decode(replaced.stored), row, place,
+        { body: this.#call.body, warn: note });
     }
     this.#warnOfDefaults(encoding.defaults);
     txn.put(this.layout.number, key, encoding.take(), origin);

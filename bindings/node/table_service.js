@@ -11,7 +11,8 @@ const { STATE_DEPTH_MAX, parse } = require('./msgpack.js');
 const { Call, TableContext, tableTypes } = require('./table.js');
 const { Codec } = require('./table_codec.js');
 const { runToCompletion } = require('./table_deferred.js');
-const { StateWatch, defaultWarnings, privateStateWarnings } = require('./table_doubts.js');
+const { StateWatch, defaultWarnings, privateStateWarnings, variableWarnings } =
+  require('./table_doubts.js');
 const { layoutOf, note } = require('./table_rows.js');
 const { describe, describeFields, read, spell, spellDoc, spellFields, within } =
   require('./table_values.js');
@@ -79,6 +80,7 @@ function warningsOf(Class, instance, methods) {
     tablesOf(instance).map(([name, table]) => defaultWarnings(tableTypes.get(table).row, name)),
     methods.map((method) => defaultWarnings(['record', method.arguments], method.name)),
     privateStateWarnings(Class, [...methods.map(({ body }) => body), ...hooks]),
+    variableWarnings([...methods.map(({ body }) => body), ...hooks]),
   ].flat(2).join('\n');
 }
 
@@ -143,6 +145,7 @@ function checkSynchronous(result) {
 class Runner {
   #instance;
   #layouts;
+  #tableNames;
   #methods; // in the order of the declarations
   #state;
 
@@ -150,21 +153,23 @@ class Runner {
     this.#instance = lock(new Class());
     this.#layouts = new Map(tablesOf(this.#instance)
       .map(([name, table], number) => [table, layoutOf(name, number, tableTypes.get(table))]));
+    this.#tableNames = tablesOf(this.#instance).map(([name]) => name);
     this.#methods = [...methods.values()]
       .map((method) => ({ ...method, codec: new Codec(method.result, 'its result') }))
-      .concat(hooksOf(this.#instance).map((name) => ({ name })));
+      .concat(hooksOf(this.#instance).map((name) => ({ name, body: this.#instance[name] })));
     this.#state =
       new StateWatch(Object.entries(this.#instance).filter(([, x]) => !tableTypes.has(x)));
   }
 
-  #invoke({ name, kind, arguments: members, codec }, raw, circumstances) {
+  #invoke({ name, kind, arguments: members, codec, body }, raw, circumstances) {
     const values = parse(raw, STATE_DEPTH_MAX);
     const args = members ? [Object.fromEntries(members.map((member, i) =>
       [member.name, read(member.type, values[i], { computes: true })]))] : values;
-    const call = new Call(this.#layouts, kind === 'query');
+    const call = new Call(this.#layouts, kind === 'query', body);
     const ctx = new TableContext(call, ...circumstances);
     const method = () => checkSynchronous(this.#instance[name](ctx, ...args));
-    call.run(call.isQuery ? method : () => runToCompletion(method, note), (result) => {
+    const whole = () => runToCompletion(method, this.#tableNames, note);
+    call.run(call.isQuery ? method : whole, (result) => {
       if (codec) txn.reply(codec.encode(result).take());
     });
     if (!call.isQuery) this.#state.afterCommand(note);

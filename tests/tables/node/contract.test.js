@@ -2,12 +2,18 @@
 'use strict';
 
 const assert = require('node:assert/strict');
-const { randomBytes, randomUUID } = require('node:crypto');
+const { execFile, execSync, spawn } = require('node:child_process');
+const { pbkdf2, pbkdf2Sync, randomBytes, randomUUID } = require('node:crypto');
+const { once } = require('node:events');
 const fs = require('node:fs');
+const net = require('node:net');
 const path = require('node:path');
 const { test } = require('node:test');
 const vm = require('node:vm');
-const { Harness, Refused, command, field, table } = require('raftcs');
+const zlib = require('node:zlib');
+const { Harness, Refused, command, field, query, table } = require('raftcs');
+const { encodeCall } = require('../../../bindings/node/service_proxy.js');
+const { definitionOf } = require('../../../bindings/node/service_types.js');
 
 const Row = { name: 'str', n: field('int', { default: 0 }),
   tags: field(['list', 'str'], { default: [] }) };
@@ -245,6 +251,116 @@ test('asynchronous code that has finished commits', () => {
   const log = vm.runInThisContext('() => setImmediate(() => {})', '/app/node_modules/log.js');
   warns(() => bank()(log), /setImmediate/);
   warns(() => bank()(() => fs.stat(__filename, () => {})), /node:fs/);
+});
+
+/** A service with one row of 500. The binding sees the text of `body`, its command `run`. */
+function serviceWith(body) {
+  const { service } = new Harness(class {
+    static service = { id: 'org.test.text' };
+    t = table('int', Row);
+    buffers = table('int', 'int'); // a listener inside node:zlib uses this.buffers
+    open = command({}, () => this.t.set(0, { name: 'ann', n: 500 }));
+    run = command({ args: { n: ['optional', 'int'] } }, body);
+    n = query({ result: 'int' }, () => this.t.at(0).n);
+  });
+  service.open();
+  return service;
+}
+
+test('pending I/O warns, or fails if its callback names a table', async (context) => {
+  const server = net.createServer((peer) => peer.resume()).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const connect = (done) => net.connect(server.address().port, '127.0.0.1', done);
+  const socket = connect();
+  context.after(() => { socket.end(); server.close(); });
+  await once(socket, 'connect');
+  const visible = [
+    (done) => fs.readFile(__filename, done),
+    (done) => fs.createReadStream(__filename).on('close', done).resume(),
+    (done) => connect(done).end(),
+    (done) => socket.write('.', done),
+    (done) => spawn('true').on('exit', done),
+    (done) => zlib.gzip('', done)];
+  const hidden = [
+    (done) => fs.appendFile('/dev/null', '', done),
+    (done) => execFile('true', done),
+    (done) => randomBytes(1, done),
+    (done) => pbkdf2('a', 'b', 1, 8, 'sha256', done)];
+  for (const start of [...visible, ...hidden]) {
+    let finish;
+    const { run, n } = serviceWith(function debit(ctx, args) {
+      this.t.at(0).n--;
+      start(args.n ? () => finish(this.t) : () => finish(this.total, 'this.t'));
+    });
+    const finished = () => new Promise((resolve) => { finish = resolve; });
+    warns(run, /I\/O operation/);
+    await finished();
+    if (visible.includes(start)) {
+      assert.throws(() => run({ n: 1 }), { outcome: 'not_applied', message: /I\/O/ }, `${start}`);
+      await finished();
+    }
+    assert.equal(n(), 499);
+  }
+});
+
+test('synchronous I/O does not warn', () => {
+  bank()(() => {
+    zlib.gunzipSync(zlib.gzipSync(fs.readFileSync(__filename)));
+    zlib.brotliCompressSync('');
+    fs.opendirSync(__dirname).closeSync();
+    pbkdf2Sync(randomBytes(1), randomUUID(), 1, 8, 'sha256');
+    execSync('true');
+    structuredClone({});
+    process.stdout.write('# a command may write\n');
+    console.error('# to either stream');
+  });
+});
+
+test('a reset that the method spells out stores the default, with a warning', () => {
+  for (const body of [
+    function run() { this.t.at(0).n = null; },
+    function run() { this.t.at(0).n = undefined; },
+    function run() { const row = { ...this.t.at(0) }; row.n = void 0; this.t.set(0, row); }]) {
+    const { run, n } = serviceWith(body);
+    warns(run, /n: (null|undefined) resets/);
+    assert.equal(n(), 0);
+  }
+  const { run } = serviceWith(function patch(ctx, args) {
+    const row = this.t.at(0); // not row.n = null
+    if (row.n === null) row.n = undefined;
+    row.tags = null;
+    Object.assign(row, args);
+  });
+  assert.throws(run, /n: null would replace/);
+});
+
+test('a method that updates an outer variable warns at load time', () => {
+  let last = 0;
+  for (const body of [
+    function run() { const id = ++last; this.t.delete(id); },
+    function run() { last += 1; if (last) { this.t.delete(last); } },
+    () => `order-${last++}`]) {
+    warns(() => serviceWith(body), /variable 'last'/);
+  }
+  serviceWith((ctx, { n }) => {
+    let a = Math.max(1, 2), [b, { c }] = [0, {}];
+    for (let i = 0; i < 2; i++) a += b++ + --c + n--; // last++
+    [].forEach((row, k) => { ++row.n; row.n *= k++; });
+    last ??= 1;
+    return ['C++', `--last ${a}`, /--last/];
+  });
+});
+
+test('a client of a deterministic service sends exact numbers or nothing', () => {
+  const send = (x, value) => encodeCall(definitionOf({ service: { id: 'org.test.exact' },
+    commands: { put: { args: { x } } } }).methods.get('put'), [value], true);
+  const odd = 2n ** 53n + 1n;
+  for (const [type, value] of [['int32', 5e9], ['uint64', -1], ['int', 2n ** 63n], ['int', 0.5],
+    ['float', odd], [['list', { y: ['optional', 'float'] }], [{ y: odd }]],
+    [['map', 'str', 'float'], { odd }], [['map', 'int', 'int'], new Map([[1, 1], [1n, 2]])]]) {
+    assert.throws(() => send(type, value), { code: Refused.WRONG_ARGUMENTS, message: /x: / });
+  }
+  assert.deepEqual(send('float', 2n ** 60n), send('float', 2 ** 60));
 });
 
 test('a hook cannot be a generator', () => {

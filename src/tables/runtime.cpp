@@ -10,6 +10,8 @@ namespace raftcs::tables {
 namespace {
 
 constexpr size_t kWritesBytesExpected = 160;  // of a call; only for reserving
+// A batch of queries ends here, so that the node sends these replies while the next ones are made.
+constexpr uint64_t kQueryResultBytesMax = 128 << 10;
 
 Method::Kind method_for(store::TaskKind kind) {
   if (kind == store::TaskKind::timer) return Method::Kind::timer;
@@ -61,7 +63,7 @@ std::vector<CallResult> Runtime::run(const Batch& batch, const store::Tree& appl
     ends.push_back(writes.size());
     bytes += result.bytes() + result.note.size();
     results.push_back(std::move(result));
-    if (may_be_refused) break;
+    if (may_be_refused || (call.kind == Call::Kind::query && bytes >= kQueryResultBytesMax)) break;
   }
   const Bytes block = writes.take_bytes();
   for (size_t i = 0, begin = 0; i < results.size(); begin = ends[i++])

@@ -77,6 +77,10 @@ Status Applier::command(const CommandView& op, Session* session) {
     answer_again(*cached, op);
     return Status::ok();
   }
+  if (op.id < session->overtaken_below) {
+    add_reply(op, ReplyKind::failed, 0, Bytes::copy(kOvertakenText), index_);
+    return Status::ok();
+  }
   // A machine of one keeps no replies, so its batches have no bound by session.
   if (!s_.alone) {
     RCS_TRY(count(replies));
@@ -117,7 +121,8 @@ bool Applier::has_room(const ReplyCache& replies, RequestId id) const {
 bool Applier::is_held_back(RequestId id, Session* session) {
   ReplyCache& replies = session->replies;
   return session->refused.holds_back(
-      id, replies.floor(), [&](RequestId each) { return replies.find(each) != nullptr; });
+      id, std::max(replies.floor(), session->overtaken_below),
+      [&](RequestId each) { return replies.find(each) != nullptr; });
 }
 
 // The only refusal of the log after which a client resends the command.

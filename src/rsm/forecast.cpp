@@ -17,6 +17,7 @@ class SessionForecast {
   explicit SessionForecast(Session& session)
       : replies_(session.replies),
         refused_(session.refused),
+        overtaken_below_(session.overtaken_below),
         floor_(session.replies.floor()),
         bytes_(session.replies.bytes()) {}
 
@@ -25,8 +26,9 @@ class SessionForecast {
     const auto has_reply = [this](RequestId id) {
       return replies_.find(id) != nullptr || admitted_.contains(id);
     };
-    if (command.id < floor_ || has_reply(command.id)) return false;
-    if (refused_.holds_back(command.id, floor_, has_reply) || !has_room(state, command.id)) {
+    const RequestId lowest = std::max(floor_, overtaken_below_);
+    if (command.id < lowest || has_reply(command.id)) return false;
+    if (refused_.holds_back(command.id, lowest, has_reply) || !has_room(state, command.id)) {
       if (state.level >= kLevelOrder) refused_.add(command.id);
       return false;
     }
@@ -49,6 +51,7 @@ class SessionForecast {
 
   ReplyCache& replies_;
   RefusedRange refused_;
+  RequestId overtaken_below_;
   RequestId floor_;
   uint64_t bytes_;
   std::unordered_set<RequestId> admitted_;

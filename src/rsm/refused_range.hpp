@@ -6,10 +6,16 @@
 #pragma once
 
 #include <algorithm>
+#include <string_view>
 
 #include "base/strong_id.hpp"
 
 namespace raftcs::rsm {
+
+// See Session::overtaken_below. Members compare this reply, so it cannot be reworded.
+constexpr std::string_view kOvertakenText =
+    "the command is not applied: it had not run when the session was resumed, but a later command "
+    "had. Submit it again if it should still run";
 
 struct RefusedRange {
   RequestId first{}, last{};  // zeros: none

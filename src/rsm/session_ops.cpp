@@ -169,6 +169,7 @@ Status Applier::on(const TakeOver& op, uint64_t* outcome) {
   if (session == nullptr) return Status::ok();
   if (supersedes(op.holder, session->holder)) {
     session->holder = op.holder;
+    if (s_.level >= kLevelOrder) session->overtaken_below = session->highest_request;
     session->last_active = now_;
   }
   *outcome = session->holder.value;

@@ -46,6 +46,9 @@ struct Session {
   Ring<StoredPush> pushes;
   ReplyCache replies;
   RefusedRange refused{};
+  // The highest request when the holder last changed. A lower one that has no reply was refused or
+  // given up, and a process that resumes the session must not run it out of order (X11).
+  RequestId overtaken_below{};
 
   PushId last_push() const { return acked_push + pushes.size(); }
   bool silent_at(LogTime now) const;

@@ -101,6 +101,7 @@ void get_pushes(ChunkReader* in, const SnapshotHead& head, Session* session) {
 
 constexpr uint8_t kHasWriters = 1, kHasEngines = 2, kHasReplyMode = 4;
 constexpr uint8_t kHasCapabilities = 4;  // added to the kind of a service
+constexpr uint8_t kHasOvertaken = 2;  // in a session's presence byte
 
 void put_engines(const std::vector<EngineChange>& engines, ByteWriter* out) {
   if (engines.empty()) return;
@@ -269,7 +270,9 @@ void encode(const Session& session, uint32_t version, ByteWriter* out) {
   out->u64(static_cast<uint64_t>(session.created.ns));
   const LogTime last_active = RCS_MUTANT("SE-02") ? session.created : session.last_active;
   out->u64(static_cast<uint64_t>(last_active.ns));
-  out->u8(session.connected ? 1 : 0);
+  const bool has_overtaken = session.overtaken_below > session.replies.floor();
+  out->u8(static_cast<uint8_t>((session.connected ? 1 : 0) | (has_overtaken ? kHasOvertaken : 0)));
+  if (has_overtaken) out->varint(session.overtaken_below.value);
   out->varint(session.highest_request.value);
   out->varint(session.capabilities.size());
   for (const auto& [name, value] : session.capabilities) {
@@ -307,9 +310,11 @@ std::unique_ptr<Session> decode_session(ChunkReader* in, const SnapshotHead& hea
                    session->last_active > head.time))
     in->fail("a session's times are invalid");
   if (in->version() >= 2) {
-    const uint8_t connected = in->u8();
-    if (connected > 1) in->fail("a session's presence is invalid");
-    session->connected = connected != 0;
+    const uint8_t flags = in->u8();
+    if (flags > (in->version() >= 8 ? kHasOvertaken | 1 : 1))
+      in->fail("a session's presence is invalid");
+    session->connected = (flags & 1) != 0;
+    if ((flags & kHasOvertaken) != 0) session->overtaken_below = RequestId(in->varint());
   }
   session->highest_request = RequestId(in->varint());
   const uint64_t capabilities = in->varint();

@@ -7,6 +7,7 @@
 
 #include "rsm/decoupled_state.hpp"
 #include "rsm/ops.hpp"
+#include "rsm/refused_range.hpp"
 #include "rsm/replies.hpp"
 #include "sim/spare_machine.hpp"
 
@@ -158,6 +159,7 @@ void SessionModel::on(const rsm::TakeOver& op) {
   if (s == nullptr) return;
   if (generation_of(op.holder) > generation_of(s->info.holder)) {
     s->info.holder = op.holder;
+    if (level_ >= rsm::kLevelOrder) s->overtaken_below = s->info.highest_request.value;
     heard(*s);
     ++kinds_["a new holder took a session"];
   } else {
@@ -300,6 +302,11 @@ rsm::Reply SessionModel::decide(Session& s, const rsm::Command& op, const rsm::T
       return reply;
     }
     if (reply.kind == rsm::ReplyKind::applied) reply.kind = rsm::ReplyKind::duplicate;
+    return reply;
+  }
+  if (op.id.value < s.overtaken_below) {  // X11
+    reply.kind = rsm::ReplyKind::failed;
+    reply.data = Bytes::copy(rsm::kOvertakenText);
     return reply;
   }
   const bool fits = has_place(s, op.id);

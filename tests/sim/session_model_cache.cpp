@@ -26,7 +26,7 @@ bool SessionModel::has_place(Session& s, RequestId id) {
 // X11: an id from the lowest to the highest refused one is missing until it has a reply or is below
 // the floor.
 bool SessionModel::overtakes(Session& s, RequestId id) {
-  s.refused_from = std::max(s.refused_from, s.floor);
+  s.refused_from = std::max({s.refused_from, s.floor, s.overtaken_below});
   while (s.replies.contains(s.refused_from)) ++s.refused_from;
   return s.refused_from <= s.refused_to && s.refused_from < id.value;
 }

@@ -145,6 +145,9 @@ void Cluster::tell(const std::string& who, const wire::ServerMessage& m) {
          std::to_string(static_cast<int>(c->reason)));
   if (const auto* c = std::get_if<wire::SessionRejected>(&m))
     note(who + " channel " + std::to_string(c->channel) + " is rejected: " + c->text);
+  if (const auto* c = std::get_if<wire::RequestError>(&m))
+    note(who + " channel " + std::to_string(c->channel) + " request " + to_string(c->id) +
+         " fails: " + c->text);
 }
 
 void Cluster::tell(const std::string& who, const wire::ClientMessage& m) {
@@ -152,6 +155,9 @@ void Cluster::tell(const std::string& who, const wire::ClientMessage& m) {
     note(who + " channel " + std::to_string(c->channel) + " asks for a session");
   if (const auto* c = std::get_if<wire::ContinueSession>(&m))
     note(who + " channel " + std::to_string(c->channel) + " continues " + c->session.hex());
+  if (const auto* c = std::get_if<wire::Request>(&m))
+    note(who + " channel " + std::to_string(c->channel) + " request " + to_string(c->id) +
+         " goes to " + std::string(c->service) + ", lowest " + to_string(c->lowest_pending));
 }
 
 void Cluster::send_client(SimNode& from, net::ConnId conn, const Bytes& frame) {

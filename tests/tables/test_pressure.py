@@ -1,4 +1,6 @@
 """Table services with slow methods and full limits. The checks count calls, and measure no time."""
+import os
+import signal
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
@@ -126,6 +128,33 @@ class Pressure(unittest.TestCase):
             calls.pop(0).result()
         self.assertEqual(client.service('busy').numbers(), list(range(130)))
         self.assertLessEqual(max(map(self.trace().count, self.trace())), 2)
+
+    def test_a_resumed_session_does_not_run_a_refused_command_after_a_later_one(self):
+        cluster = self.start()
+        first = self.client(cluster)
+        calls = [('later', pack(['work', 'old'])), ('busy', pack(['work', 'new']))]
+        server = cluster.servers[1].process
+        server.send_signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, server.pid, os.WSTOPPED)
+        started = [first.start_submit(*call) for call in calls]
+        token = first.export_session()
+        server.send_signal(signal.SIGCONT)
+        self.assertRaises(raftcs.errors.NotFound, started[0].result)
+        self.await_trace('new')
+        cluster.must('service', 'create', 'later', 'org.test.busy')
+
+        def is_told_to_wait():
+            with self.assertRaises(raftcs.RaftcsError) as failure:
+                second.wait_connected(0.1)
+            return isinstance(failure.exception, raftcs.errors.Busy)
+
+        with raftcs.Client({'client.endpoints': cluster.endpoints()}, session=token) as second:
+            support.wait_until(is_told_to_wait, 'the postponed takeover')
+            self.open()
+            with self.assertRaisesRegex(raftcs.errors.PluginFailed, 'a later command had'):
+                second.submit(*calls[0])
+            second.submit(*calls[1])
+        self.assertEqual(self.trace(), ['new'])
 
     def test_a_command_passes_the_queues_of_timers_and_of_another_session(self):
         cluster = self.start()

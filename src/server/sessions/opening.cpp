@@ -263,6 +263,12 @@ void Opening::take_over(Connection& c, const wire::ContinueSession& m, Session& 
   if (!again && !supersedes(m.holder, newest)) return reject_taken(c, m.channel, m.nonce, newest);
   if (again && m.nonce < pending->second.by.nonce)
     return reject_taken(c, m.channel, m.nonce, newest);
+  // The takeover must follow a command that has passed a lower id, or that id could still run.
+  if (!again && s.waits_for && s.last_after_gap > s.highest_request) {
+    liveness_.heard(s, node_.now);
+    return clients_.reject(c, m.channel, m.nonce, wire::RejectReason::overloaded,
+                           "commands of the session's previous process are still running");
+  }
   if (!again) {
     refuse_takeover(s, wire::RejectReason::taken_over, "a newer client is taking over the session");
     proposals_.add(rsm::TakeOver{s.num, m.holder});

@@ -150,6 +150,7 @@ void Requests::command(Connection& c, Session& s, const wire::Request& m,
   if (RCS_MUTANT("T10")) s.last_logged = now;
   if (waits_for) {  // it may reach the log much later, so it is no sign of life there
     const bool may_be_known = !is_new || m.id <= s.highest_evaluated;
+    if (m.id > std::max(s.highest_request, s.highest_evaluated) + 1) s.last_after_gap = m.id;
     s.highest_evaluated = std::max(s.highest_evaluated, m.id);
     return to_tables(s, {s.num, m.id, m.lowest_pending, num, m.payload, name}, may_be_known);
   }

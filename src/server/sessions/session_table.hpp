@@ -26,6 +26,7 @@ struct Session {
   std::string key_name;  // the key that opened the session; empty without authentication
   RequestId highest_request;
   RequestId highest_evaluated;  // of its commands that this node has passed to table services
+  RequestId last_after_gap;     // the latest of those that may have passed a lower id
   PendingCalls pending;         // admitted by this leader
 
   bool bound = false;

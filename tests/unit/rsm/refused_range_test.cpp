@@ -33,6 +33,24 @@ TEST(RefusedRange, AnAbandonedCommandHoldsNothingBack) {
   EXPECT_EQ(rig.one(cmd(1, 9, "x", 3)).kind, ReplyKind::applied);
 }
 
+TEST(RefusedRange, ANewHolderCannotRunACommandThatWasOvertaken) {
+  for (const uint32_t level : {kLevelOrder - 1, kLevelOrder}) {
+    Rig rig, restored;
+    rig.begin(1);
+    rig.apply({RaiseLevel{level}});
+    rig.apply({cmd(1, 1, "a"), cmd(1, 3, "c"), TakeOver{SessionNum(1), HolderId(1ULL << 60)}});
+    const std::string snapshot = bytes_of(rig.machine);
+    ASSERT_TRUE(restored.machine.restore(reader_of(snapshot)).is_ok());
+    for (Rig* each : {&rig, &restored}) {
+      EXPECT_EQ(each->one(cmd(1, 1, "a")).kind, ReplyKind::duplicate);
+      EXPECT_EQ(each->one(cmd(1, 2, "b")).kind,
+                level == kLevelOrder ? ReplyKind::failed : ReplyKind::applied);
+      EXPECT_EQ(each->one(cmd(1, 5, "e")).kind, ReplyKind::applied);
+      EXPECT_EQ(each->one(cmd(1, 4, "d")).kind, ReplyKind::applied);
+    }
+  }
+}
+
 TEST(RefusedRange, ALogOfAnEarlierLevelGivesItsFirstResults) {
   Rig rig({.reply_bytes_max = 100});
   fill_reply_cache(&rig, kLevelOrder - 1);

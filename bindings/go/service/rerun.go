@@ -58,8 +58,16 @@ type rerun struct {
 	original   *Tx
 	isInverted bool                   // pointers show the row that they did not show originally
 	puts       map[rowID][]putRow     // the original's, until they are repeated
+	isPut      map[string]bool        // the rows that this run has stored
 	responses  map[request][]response // nil as long as the steps equal the original's
 	written    map[request]string     // since the steps differ
+}
+
+// guess warns that the outcome depends on a pointer, in a way that has one likely meaning.
+func (r *rerun) guess(t *untypedTable, meaning string) {
+	r.original.warn(fmt.Sprintf("it uses a pointer after Put has replaced its row of table '%s', "+
+		"and is taken to mean that it %s. Use Swap, copy the old row before Put, or call Get again",
+		t.name, meaning))
 }
 
 // perform is the way to the library for all that a method reads or does.
@@ -121,7 +129,8 @@ func (tx *Tx) runAgain(method *tableMethod, arguments []byte, isInverted bool) (
 	steps []step, isIdentical bool) {
 	again := &Tx{Index: tx.Index, Session: tx.Session, NowMs: tx.NowMs, Caller: tx.Caller,
 		service: tx.service, txn: tx.txn,
-		rerun: &rerun{original: tx, isInverted: isInverted, puts: map[rowID][]putRow{}}}
+		rerun: &rerun{original: tx, isInverted: isInverted, puts: map[rowID][]putRow{},
+			isPut: map[string]bool{}}}
 	again.beginCommand()
 	for _, put := range tx.puts {
 		again.rerun.puts[put.rowID] = append(again.rerun.puts[put.rowID], put)

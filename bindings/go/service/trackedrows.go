@@ -22,7 +22,7 @@ type trackedRow struct {
 	value            reflect.Value
 	stored           []byte     // what the library has
 	isHeld           bool       // the method has got a pointer to value
-	unusedReads      int        // how often it has, less the calls of Put that have replaced value
+	unusedReads      int        // how often it has, less the calls of Put
 	isReplaced       bool       // since it was last read
 	hasUnknownFields bool       // the table stores fields that this code lacks
 	predecessor      *formerRow // the row that Put has replaced, if its pointers still show it
@@ -107,8 +107,10 @@ func (tx *Tx) store(t *untypedTable, key []byte, value reflect.Value) {
 	var original putRow
 	if tx.rerun != nil {
 		original, _ = takeFirst(tx.rerun.puts, put.rowID)
+		tx.rerun.isPut[view(put.encoded)] = true
 	}
 	if original.isSettled && !bytes.Equal(put.encoded, original.encoded) {
+		tx.rerun.guess(t, "exchanges rows, or builds on its earlier Put")
 		put.encoded = original.encoded
 		t.overwrite(value, put.encoded)
 		tx.steps[position].value = view(put.encoded)
@@ -120,13 +122,15 @@ func (tx *Tx) store(t *untypedTable, key []byte, value reflect.Value) {
 	case !row.isHeld:
 		row.predecessor = nil
 	case bytes.Equal(row.peek(tx), put.encoded):
-		put.isUnchanged = true
+		if put.isUnchanged = true; row.unusedReads > 0 {
+			row.unusedReads--
+		}
 	default:
 		old := formerRow{trackedRow: row, encoded: clone(tx.buffer)}
 		// Get, Get, Put, Put is a transfer to the same account: the second Put builds on the first.
 		put.isSettled = row.isReplaced && row.unusedReads > 0
 		row.isReplaced, row.unusedReads = true, row.unusedReads-1
-		if tx.keepsOldRow(rowContent{value.Type(), view(put.encoded)}, original) {
+		if tx.keepsOldRow(row, rowContent{value.Type(), view(put.encoded)}, original) {
 			put.kept = old.encoded
 			row = &trackedRow{rowID: put.rowID, value: value, isReplaced: true, predecessor: &old}
 		}
@@ -139,11 +143,11 @@ func (tx *Tx) store(t *untypedTable, key []byte, value reflect.Value) {
 }
 
 // keepsOldRow reports whether the new row is a copy of another one that the method holds.
-func (tx *Tx) keepsOldRow(content rowContent, original putRow) bool {
+func (tx *Tx) keepsOldRow(old *trackedRow, content rowContent, original putRow) bool {
 	if tx.rerun != nil {
 		return (original.kept != nil) != tx.rerun.isInverted
 	}
-	if tx.service.PointersFollowPut || len(tx.held) == 1 {
+	if tx.service.PointersFollowPut || len(tx.held) == 1 || old.unusedReads > 0 {
 		return false
 	}
 	if tx.byContent == nil {
@@ -198,8 +202,9 @@ func (tx *Tx) finishRows() {
 	}
 }
 
-// settleAssignments accepts `Put(k, row); p.X++`, because changing the old row would be futile. A
-// rerun that has changed the old row continues with the new row of the original run.
+// settleAssignments accepts `Put(k, row); p.X++`, because changing the old row would be futile
+// unless the method then stores it. A rerun that has made such a change continues with the new row
+// of the original run.
 func (r *trackedRow) settleAssignments(tx *Tx) {
 	if !r.isReplaced {
 		return
@@ -208,7 +213,8 @@ func (r *trackedRow) settleAssignments(tx *Tx) {
 		return response{data: clone(r.peek(tx))}
 	}).data
 	if old := r.predecessor; old != nil && !bytes.Equal(old.peek(tx), old.encoded) &&
-		!bytes.Equal(r.peek(tx), original) {
+		!bytes.Equal(r.peek(tx), original) && !tx.rerun.isPut[view(old.peek(tx))] {
+		tx.rerun.guess(r.table, "assigns to the new row")
 		r.table.overwrite(r.value, original)
 	}
 	r.isReplaced, r.predecessor = false, nil

@@ -148,6 +148,7 @@ var idioms = map[string]func(t *testing.T){
 			f.a.Put(tx, 1, *second)
 			f.a.Put(tx, 2, *first)
 		})
+		f.logged("taken to mean that it exchanges rows")
 		f.fails("no such row", func(tx tx) { f.a.Swap(tx, 1, 3) })
 		f.holds("1:20 2:10")
 	},

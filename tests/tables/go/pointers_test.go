@@ -21,6 +21,45 @@ func TestTransfersWithPut(t *testing.T) {
 		})
 	}
 	f.holds("1:0 2:30")
+	f.logged("taken to mean")
+}
+
+// Close balances make many of these look like swaps.
+func TestTwoTransfersThatReadFirst(t *testing.T) {
+	f, changes := newFixture(t, 0, 0, 0), []int{-1, 1, -1, 1}
+	for i := 0; i < 81*27; i++ {
+		keys := []int{i % 3, i / 3 % 3, i / 9 % 3, i / 27 % 3}
+		cents := []int{i / 81 % 3, i / 243 % 3, i / 729}
+		f.do(func(tx tx) {
+			for key, each := range cents {
+				f.a.Put(tx, key+1, each)
+			}
+		})
+		f.do(func(tx tx) {
+			var held []*int
+			for _, key := range keys {
+				held = append(held, f.a.Get(tx, key+1))
+			}
+			for n, key := range keys {
+				f.a.Put(tx, key+1, *held[n]+changes[n])
+			}
+		})
+		for n, key := range keys {
+			cents[key] += changes[n]
+		}
+		f.holds(fmt.Sprintf("1:%d 2:%d 3:%d", cents[0], cents[1], cents[2]))
+	}
+	f.logged("taken to mean")
+}
+
+func TestArchivingAReplacedRowDoesNotChangeTheNewOne(t *testing.T) {
+	f := newFixture(t, stamped{Cents: 5, Stamp: 1})
+	f.fails("That decides a[key].stamp", func(tx tx) {
+		old := f.a.Get(tx, 1)
+		f.a.Put(tx, 1, stamped{old.Cents, 2})
+		old.Stamp = 3
+		f.b.Put(tx, 1, *old)
+	})
 }
 
 func TestPermutationsWithPut(t *testing.T) {
@@ -47,6 +86,7 @@ func TestPermutationsWithPut(t *testing.T) {
 		}
 		f.holds(fmt.Sprintf("1:%d 2:%d 3:%d 4:%d 5:%d", wanted...))
 	}
+	f.logged("taken to mean")
 }
 
 func TestChangesAfterPut(t *testing.T) {
@@ -66,6 +106,7 @@ func TestChangesAfterPut(t *testing.T) {
 		row.Marks["e"] = 1
 	})
 	f.holds("1:{abcd map[e:1]}")
+	f.logged("assigns to the new row")
 }
 
 type stamped struct {

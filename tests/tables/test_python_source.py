@@ -12,7 +12,7 @@ import types
 import unittest
 import uuid
 import warnings
-from dataclasses import InitVar, dataclass
+from dataclasses import InitVar, dataclass, field
 
 import python_records
 from python_records import ANN, Job, seconds, with_factory, with_post_init
@@ -99,6 +99,31 @@ class Constructors(RowTest):
                     row = rig.rows()[0]
                 self.assertEqual((row.tax, row.made), (5, 7))
 
+    def test_a_list_that_is_filled_indirectly_keeps_its_value(self):
+        def grant(roles, bonus):
+            roles.append(bonus)
+
+        def by_helper(row, bonus):
+            row.roles = [1]
+            grant(row.roles, bonus)
+
+        def by_alias(row, bonus):
+            row.roles = roles = [1]
+            roles.append(bonus)
+
+        def by_setter(row, bonus):
+            row.roles = [1]
+            row.last_role = bonus
+
+        for function in by_helper, by_alias, by_setter:
+            cls = with_post_init(function, ('roles', list[int], field(default_factory=list)), BONUS)
+            if function is by_setter:
+                cls.last_role = property(None, lambda row, role: row.roles.append(role))
+            with self.subTest(function.__name__), self.warns('Row.roles is stored and read as'):
+                rig = Rig(cls).fill(cls('ann', bonus=7))
+                rig.do('t[0].cents += 1')
+                self.assertEqual(rig.rows()[0].roles, [1, 7])
+
     def test_an_argument_by_name_passes_a_constructor_with_an_init_var(self):
         def convert(row, bonus):
             row.owner += '!'
@@ -108,7 +133,7 @@ class Constructors(RowTest):
         self.assertEqual(rig.named.put(0, {'owner': 'a', 'cents': 2}),
                          {'owner': 'a!', 'cents': 2, 'tax': 2})
 
-    def test_a_change_to_a_new_row_that_a_read_would_reset_fails(self):
+    def test_a_change_to_a_new_row_that_a_read_would_reset_warns(self):
         def derive(row):
             row.left, row.tax = row.cents, row.cents // 10
 
@@ -123,7 +148,7 @@ class Constructors(RowTest):
 
         cls = with_post_init(derive, ('left', int, 0), TAX)
         rig = Rig(cls, spend=raftcs.command(spend), add=raftcs.command(add))
-        with self.fails('overwrites Row.left'):
+        with self.warns('Row.left is stored as it is'):
             rig.typed.spend()
         with self.warns('Row.tax is stored as it is'):
             rig.typed.add()
@@ -172,7 +197,7 @@ class Caches(RowTest):
         self.assertEqual(rig.rows()[0].cents, 3)
 
     def test_data_that_is_set_once_is_no_cache(self):
-        for call in 'take("bob")', 'finish()':
+        for call in 'take("bob")', 'finish()', 'cache_ttl = 5':
             with self.fails('has no field'):
                 Rig(Lazy).fill(Lazy('ann')).do(f't[0].{call}')
 
@@ -220,6 +245,15 @@ class State(RowTest):
         self.assertCountEqual([str(each.message).split("'")[1] for each in caught], [
             'SEEN', 'ids', 'state', 'clock', 'rates', 'total', 'Rows.QUEUE', 'Rows.newest',
             'python_records.latest', 'Clock.reads'])
+
+    def test_a_proxy_that_cannot_be_inspected_does_not_stop_the_service(self):
+        class Settings:
+            @property
+            def __dict__(self):
+                raise RuntimeError('not configured')
+
+        settings = Settings()
+        self.assertEqual(Rig(int, helper=lambda service: settings.rate).fill(1).rows(), {0: 1})
 
     def test_constants_loggers_caches_and_rows_are_no_state(self):
         def change(service, ctx) -> None:

@@ -8,8 +8,8 @@ from typing import Any, Iterable, Iterator, List, Set, Tuple
 
 from ._table_defaults import is_impure
 from ._table_records import Record, is_generated
-from ._table_source import (callee_of, constructors_of, functions_from, methods_of, parameters_of,
-                            scope_of, source_of)
+from ._table_source import (callee_of, constructors_of, functions_from, members_of, methods_of,
+                            parameters_of, scope_of, source_of)
 
 # Values flow between names: "x" is a variable, ".x" an attribute, and "x()" what a call passes.
 Flow = Tuple[Set[str], Set[str]]  # from and to
@@ -29,6 +29,10 @@ def _inputs(trees: Iterable[ast.AST], function: Any, owner: type) -> Set[str]:
 
 def _flows_in(function: Any, owner: type) -> Iterator[Flow]:
     source, name = source_of(function), function.__code__.co_name
+    receiver = parameters_of(function)[:1]
+
+    def name_of(path: Tuple[str, ...]) -> str:
+        return "." + path[1] if len(path) > 1 and path[:1] == receiver else path[0]
 
     def visit(statement: ast.AST, conditions: Set[str]) -> Iterator[Flow]:
         children = list(ast.iter_child_nodes(statement))
@@ -38,8 +42,7 @@ def _flows_in(function: Any, owner: type) -> Iterator[Flow]:
         inputs = conditions | _inputs(head, function, owner)
         for node in (node for each in head for node in ast.walk(each)):
             if path := source.changed_by(node):
-                is_of_self = len(path) > 1 and path[:1] == parameters_of(function)[:1]
-                yield set(inputs), {"." + path[1] if is_of_self else path[0]}
+                yield set(inputs), {name_of(path)}
             if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store):
                 yield set(inputs), {node.id}
             elif isinstance(node, ast.alias) and is_impure([function], owner):  # a local import
@@ -47,7 +50,15 @@ def _flows_in(function: Any, owner: type) -> Iterator[Flow]:
             elif isinstance(node, ast.Call):
                 passed = _inputs([*node.args, *node.keywords], function, owner)
                 yield conditions | passed, {callee_of(node) + "()"}
-        if isinstance(statement, ast.Return):
+                # The callee may change its receiver and its arguments in place.
+                paths = map(source.path, [*node.args, *(each.value for each in node.keywords)])
+                used = conditions | _inputs([node], function, owner)
+                yield used, {name_of(each) for each in (*paths, source.path(node.func)[:-1])
+                             if each and each != receiver}
+        if isinstance(statement, ast.Assign):  # after `a = b = []`, a change to one is one to both
+            same = {name_of(each) for each in map(source.path, statement.targets) if each}
+            yield same, same
+        elif isinstance(statement, ast.Return):
             yield set(inputs), {name, "." + name}
         elif isinstance(statement, (ast.Try, ast.FunctionDef)):  # any part may decide the outcome
             inputs |= _inputs(blocks, function, owner)
@@ -79,12 +90,23 @@ def _flows_of(record: Record, origin: str) -> List[Flow]:
     return flows
 
 
+def _has_setters(cls: type) -> bool:
+    members = members_of(cls)
+    if inspect.isfunction(members["__setattr__"]) and not is_generated(members["__setattr__"]):
+        return True
+    return any(each.fset if isinstance(each, property)
+               else inspect.isfunction(getattr(type(each), "__set__", None))
+               for each in members.values())
+
+
 def fields_from(origin: str, record: Record, changed: List[str]) -> List[str]:
     """Of the fields that a run of the constructor has changed, those that may depend on `origin`,
     which is CLOCK or INIT_VAR. That includes a field whose assignment is not found."""
     flows = _flows_of(record, origin)
     if not flows:
         return []
+    if _has_setters(record.cls):  # any assignment may then change any field
+        return changed
     kept = {"." + name for name in record.names if name not in changed}
     assigned = {name for _, outputs in flows for name in outputs}
     reached = {origin, *("." + name for name in changed)} - assigned
@@ -92,15 +114,6 @@ def fields_from(origin: str, record: Record, changed: List[str]) -> List[str]:
                    for name in outputs} - kept - reached:
         reached |= more
     return [name for name in changed if "." + name in reached]
-
-
-@functools.lru_cache(maxsize=1024)
-def changed_attributes(service: type, cls: type) -> Set[str]:
-    """Those that the service or the record changes outside constructors, in any object."""
-    functions = {*methods_of(service), *methods_of(cls)}
-    functions -= {*functions_from(constructors_of(cls), cls)}
-    return {name for each in functions if each.__name__ not in ("__init__", "__post_init__")
-            for path in source_of(each).changes() for name in path[1:]}
 
 
 @functools.lru_cache(maxsize=1024)

@@ -10,7 +10,7 @@ from math import isclose
 from operator import is_
 from typing import Any, Callable, Dict, Iterable, Iterator, List, NamedTuple, Sequence, Set, Tuple
 
-from ._table_attributes import changed_attributes, lazy_attributes
+from ._table_attributes import lazy_attributes
 from ._table_codec import generate, listed, variables
 from ._table_records import MISSING, Record, slots_of
 from ._table_values import TableValue
@@ -174,7 +174,7 @@ def _is_overwritten(kind: TableValue, record: Record, value: Any, name: str) -> 
 
 
 def _check_derived_fields(kind: TableValue, record: Record, value: Any, copy: Any,
-                          as_read: Dict[str, Any], service: type) -> Iterator[str]:
+                          as_read: Dict[str, Any]) -> Iterator[str]:
     """`copy` is the value as a later call will read it."""
     stored, later = kind.write(value), kind.write(copy)
     for name, part in zip(record.names, kind.parts):
@@ -182,10 +182,8 @@ def _check_derived_fields(kind: TableValue, record: Record, value: Any, copy: An
         if (_is_close(stored[name], later[name])
                 or repr(part.write(_read_back(part, item))) == repr(later[name])):
             continue
-        if name in as_read:
-            is_assigned = not _is_equal(item, as_read[name])
-        else:  # in a new record, an assigned field looks the same as an outdated one
-            is_assigned = name in changed_attributes(service, record.cls)
+        # In a new record, an assigned field looks the same as an outdated one.
+        is_assigned = not _is_equal(item, as_read.get(name, item))
         if is_assigned and _is_overwritten(kind, record, value, name):
             raise ValueError(f"the constructor overwrites {place} in each read, so its new value "
                              "would be lost. Set the first value outside the constructor")
@@ -215,7 +213,7 @@ def check_row(row_kind: TableValue, row: Any, derived: Derived, service: type) -
         copy = _read_back(kind, value)
         as_read = derived.get(id(value), (None, {}))[1]
         for name, item in extras.items():
-            if ("cache" in name.lower().split("_") or _is_close(item, getattr(copy, name, MISSING))
+            if (name.endswith("_cache") or _is_close(item, getattr(copy, name, MISSING))
                     or _is_equal(item, as_read.get(name, MISSING))):
                 continue
             # The constructor of a new record may have derived it from a field's earlier value.
@@ -226,5 +224,5 @@ def check_row(row_kind: TableValue, row: Any, derived: Derived, service: type) -
             yield (f"{owner}.{name} is not a field, so its value is not stored. Declare it as one, "
                    "or end its name with '_cache'")
         if record.may_derive_fields:
-            yield from _check_derived_fields(kind, record, value, copy, as_read, service)
+            yield from _check_derived_fields(kind, record, value, copy, as_read)
         yield from _stale_fields(kind, record, copy)

@@ -35,7 +35,7 @@ def members_of(value: Any) -> Dict[str, Any]:
     found: Dict[str, Any] = {}
     for base in reversed((value if is_a(value, type) else type(value)).__mro__):
         found.update(vars(base))
-    with contextlib.suppress(AttributeError, TypeError):
+    with contextlib.suppress(Exception):  # a proxy may compute its __dict__
         found.update(object.__getattribute__(value, "__dict__"))
     return found
 

@@ -1,6 +1,7 @@
 // keys.cpp: see keys.hpp.
 #include "tables/keys.hpp"
 
+#include <algorithm>
 #include <bit>
 
 #include "tables/formats.hpp"
@@ -121,8 +122,14 @@ Status encode_key(const Table& table, std::string_view value, KeyUse use, std::s
   if (use != KeyUse::prefix && append_plain_key(table.key, value, key)) return Status::ok();
   key->resize(store::kSpaceBytes);
   if (append_key(table.key, value, use, key)) return Status::ok();
+  const auto is_stored_as_uuid = [](const Type& type) {
+    return type.format == Type::Format::uuid && type.name == "str";
+  };
+  std::string expected = text_of(table.key);
+  if (is_stored_as_uuid(table.key) || std::ranges::any_of(table.key.parts, is_stored_as_uuid))
+    expected += ", with a lower-case UUID where the table stores a uuid";
   return {RAFTCS_ERR_INVALID_ARGUMENT,
-          "a key of table '" + table.name + "' must be of type " + text_of(table.key)};
+          "a key of table '" + table.name + "' must be of type " + expected};
 }
 
 void decode_key(const Table& table, std::string_view key, Out* out) {

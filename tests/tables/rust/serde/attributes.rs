@@ -445,7 +445,7 @@ fn a_string_fits_a_stored_uuid() -> Result<()> {
     insert(&id, &id)?;
     for other in ["ann", &id.to_uppercase()] {
         assert_fails(insert(&id, other), "field 'all'");
-        assert_fails(insert(other, &id), "key");
+        assert_fails(insert(other, &id), "with a lower-case UUID");
     }
     logins::run(&harness, |t| {
         let items: Vec<_> = t.a.scan().map(|(_, row)| row.all[0].0.clone()).collect();

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "tables/moved_records.hpp"
 #include "tables/stored_rows.hpp"
 
 namespace raftcs::tables {
@@ -23,6 +24,11 @@ std::string known_part_of(const Table& table, std::string_view stored) {
 std::string stored_for(const Table& from, const Table& to, std::string_view stored) {
   if (&from == &to) return std::string(stored);
   return translate_stored(from.schema_row, to.schema_row, stored);
+}
+
+bool has_partial_record_inside(const Type& row) {
+  return row.kind != Type::Kind::record ||
+         std::ranges::any_of(row.fields, [](const Field& each) { return each.type.has_unknown; });
 }
 
 // For messages. Empty if all fields that the code lacks have their defaults.
@@ -46,6 +52,7 @@ uint64_t RowOrigins::given_out(const Table& table, const store::Row& row) {
     slot.row->stored = copies_.emplace_back(row.value);
     copied_bytes_ += row.value.size();
   }
+  touched_.try_emplace(std::string(row.key), Touched{&table, slot.row->stored});
   origins_.push_back({slot.row, slot.row->stored});
   return kFirstOrigin + origins_.size() - 1;
 }
@@ -63,6 +70,8 @@ Result<std::string> RowOrigins::continued_by(const Table& table, std::string_vie
                   "it has changed and read again more than 256 MiB of rows with fields that this "
                   "code lacks. Store each row once, or divide the work among several calls");
   Slot& slot = slot_at(key);
+  touched_.try_emplace(std::string(key), Touched{&table});
+  may_have_copies_ |= has_partial_record_inside(table.row);
   if (origin >= kFirstOrigin && origin != kOriginUnsupported)
     return follow_origin(table, slot, origin);
   const Overlay::Value replaced = rows_.get(key);
@@ -73,6 +82,7 @@ Result<std::string> RowOrigins::continued_by(const Table& table, std::string_vie
     copied_bytes_ += row.size();
   }
   if (replaced) {
+    may_have_copies_ = true;
     if (slot.row != nullptr) slot.row->is_overwritten = true;
     return std::string(*replaced);
   }
@@ -97,7 +107,12 @@ Result<std::string> RowOrigins::follow_origin(const Table& table, Slot& slot, ui
 
 Result<RowOrigins::Ending> RowOrigins::finish() {
   Ending ending;
-  if (placements_.empty()) return ending;
+  if (!placements_.empty()) RCS_TRY(decide_placements(&ending));
+  if (ending.warning.empty() && may_have_copies_ && !seen_.empty()) warn_of_moved_records(&ending);
+  return ending;
+}
+
+Status RowOrigins::decide_placements(Ending* ending) {
   const Table* with_new_row = nullptr;
   const bool has_moved_a_row = std::ranges::any_of(seen_, &Seen::is_claimed);
   for (Placement& placement : placements_) {
@@ -111,15 +126,15 @@ Result<RowOrigins::Ending> RowOrigins::finish() {
     before->is_claimed = true;
     placement.is_open = false;
   }
-  match_equal_rows(&ending);
+  match_equal_rows(ending);
   for (const Placement& placement : placements_) {
     if (!placement.is_open || placement.replaces) continue;
     const Seen* before = placement.predecessor;
     if (before == nullptr || before->is_claimed) with_new_row = placement.table;
-    if (before != nullptr) RCS_TRY(decide_reinsertion(placement, &ending));
+    if (before != nullptr) RCS_TRY(decide_reinsertion(placement, ending));
   }
-  if (with_new_row != nullptr) warn_of_lost_rows(*with_new_row, &ending);
-  return ending;
+  if (with_new_row != nullptr) warn_of_lost_rows(*with_new_row, ending);
+  return Status::ok();
 }
 
 // Equal rows are paired in the order in which they were read and written. A row that replaces
@@ -162,8 +177,8 @@ void RowOrigins::match_equal_rows(Ending* ending) {
     if (risk.empty()) risk = row_at_risk(*placement.table, last_written);
     if (!risk.empty())
       ending->warning = "it seems to move or replace " + risk +
-                        ", by copying values. That field stays at its key. Use the table's swap or "
-                        "rename, or delete the rows before you store them";
+                        ", by copying values. That field stays at its key. Store the objects that "
+                        "you have read, or use swap or rename if the table has them";
   }
 }
 
@@ -201,6 +216,24 @@ void RowOrigins::warn_of_lost_rows(const Table& inserted_into, Ending* ending) c
                       "change it afterwards";
     return;
   }
+}
+
+void RowOrigins::warn_of_moved_records(Ending* ending) const {
+  std::map<std::string_view, std::string_view> corrected;
+  for (const Correction& each : ending->corrections) corrected[each.key] = each.continues;
+  MovedRecords records;
+  for (const auto& [key, row] : touched_) {
+    if (!row.first_read.empty()) records.add_before(*row.table, row.first_read);
+    const Placement* placement = slots_.at(key).placement;
+    const bool may_be_copy = placement != nullptr && placement->is_open && placement->replaces &&
+                             placement->origin != RAFTCS_ORIGIN_NONE;
+    const std::string_view stored =
+        corrected.contains(key) ? corrected[key] : rows_.get(key).value_or("");
+    if (!stored.empty()) records.add_after(*row.table, stored, may_be_copy);
+  }
+  if (const std::string field = records.misplaced_field(); !field.empty())
+    ending->warning = "it seems to move or copy a record, but this code lacks the " + field +
+                      ", which stays at its old place. Declare that field, or move only whole rows";
 }
 
 }  // namespace raftcs::tables

@@ -68,14 +68,23 @@ class RowOrigins {
     Placement* placement = nullptr;
   };
 
+  struct Touched {
+    const Table* table;
+    std::string_view first_read{};  // empty if the method wrote the key first
+  };
+
   Slot& slot_at(std::string_view key) { return slots_[std::string(key)]; }
   Result<std::string> follow_origin(const Table& table, Slot& slot, uint64_t origin);
+  Status decide_placements(Ending* ending);
   void match_equal_rows(Ending* ending);
   static Status decide_reinsertion(const Placement& placement, Ending* ending);
   void warn_of_lost_rows(const Table& inserted_into, Ending* ending) const;
+  void warn_of_moved_records(Ending* ending) const;
 
   const Overlay& rows_;
   std::map<std::string, Slot> slots_;
+  std::map<std::string, Touched> touched_;
+  bool may_have_copies_ = false;  // it has written records without knowing their origins
   std::deque<Seen> seen_;
   std::deque<Origin> origins_;
   std::deque<Placement> placements_;

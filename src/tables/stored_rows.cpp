@@ -50,6 +50,30 @@ std::vector<std::string_view> match_items(const Type& item,
   return matched;
 }
 
+using StoredEntries = std::map<std::string_view, std::string_view>;
+
+// An entry under a new key continues an equal one whose key is gone, as a moved row does.
+// `entries` has the new keys and values in turn.
+void follow_renamed_keys(const Type& item, const std::vector<std::string_view>& entries,
+                         StoredEntries* old) {
+  StoredEntries gone = *old;
+  for (size_t i = 0; i < entries.size(); i += 2) gone.erase(entries[i]);
+  std::multimap<std::string, std::string_view, std::less<>> by_value;
+  size_t seen_bytes = 0;
+  for (const auto& [key, stored] : gone) {
+    std::string seen;
+    Out out(&seen);
+    if (seen_bytes > 4 * kDefaultsBytesMax || !from_stored(item, stored, &out)) break;
+    seen_bytes += seen.size();
+    by_value.emplace(std::move(seen), stored);
+  }
+  for (size_t i = 0; i < entries.size(); i += 2) {
+    const auto same = by_value.lower_bound(entries[i + 1]);
+    if (same == by_value.end() || same->first != entries[i + 1]) continue;
+    if (old->emplace(entries[i], same->second).second) by_value.erase(same);
+  }
+}
+
 // A default may be large, and is usually compared with itself.
 bool is_same(std::string_view value, std::string_view fallback) {
   return value.data() == fallback.data() || value == fallback;
@@ -208,12 +232,14 @@ void to_stored(const Type& type, std::string_view value, std::string_view replac
     out->array(items.size());
     for (size_t i = 0; i < items.size(); ++i) to_stored(type.parts[0], items[i], old[i], out);
   } else {
-    std::map<std::string_view, std::string_view> old;
+    StoredEntries old;
     for (uint32_t n = before.map(); n > 0; --n) {
       const std::string_view key = before.value();
       old[key] = before.value();
     }
     const uint32_t count = in.map();
+    if (type.kind == Type::Kind::map && !old.empty())
+      follow_renamed_keys(type.parts[1], In(in.rest()).values(size_t{2} * count), &old);
     out->map(count);
     for (uint32_t i = 0; i < count; ++i) {
       const std::string_view key = in.value();
@@ -247,6 +273,37 @@ std::string unknown_field_in(const Type& code, const Type& schema, std::string_v
     if (!found.empty()) return field.name + "." + found;
   }
   return found;
+}
+
+void for_each_partial_record(const Type& code, const Type& schema, std::string_view stored,
+                             const std::function<void(const PartialRecord&)>& visit) {
+  if (!code.has_unknown || stored == kNil) return;
+  if (code.kind == Type::Kind::optional)
+    return for_each_partial_record(code.parts[0], schema.parts[0], stored, visit);
+  In in(stored);
+  if (code.kind != Type::Kind::record) {
+    const uint32_t count = code.kind == Type::Kind::list ? in.array() : in.map();
+    for_each_item(code, in, count, [&](size_t part, std::string_view, std::string_view value) {
+      for_each_partial_record(code.parts[part], schema.parts[part], value, visit);
+      return true;
+    });
+    return;
+  }
+  PartialRecord record{.type = code, .stored = stored};
+  const size_t count = std::min<size_t>(in.array(), schema.fields.size());
+  for (size_t slot = 0; slot < count; ++slot) {
+    const std::string_view value = in.value();
+    const auto known = std::ranges::find(code.fields, slot, &Field::slot);
+    if (known != code.fields.end()) {
+      for_each_partial_record(known->type, schema.fields[slot].type, value, visit);
+    } else if (value != code.slot_defaults[slot]) {
+      record.field = schema.fields[slot].name;
+      Out(&record.unknown).text(record.field).raw(value);
+    }
+  }
+  Out out(&record.known);
+  if (code.slot_defaults.size() > code.fields.size() && from_stored(code, stored, &out))
+    visit(record);
 }
 
 std::string translate_stored(const Type& from, const Type& to, std::string_view stored) {

@@ -4,6 +4,7 @@
 // early if it was written before the later fields existed. All functions require bound types.
 #pragma once
 
+#include <functional>
 #include <string>
 #include <string_view>
 
@@ -24,6 +25,18 @@ std::string_view first_field(const Type& type, std::string_view value);
 // The name of a field that `code` lacks and that has another value than its default, or nothing.
 // `schema` is the same type in the stored schema.
 std::string unknown_field_in(const Type& code, const Type& schema, std::string_view stored);
+
+// A record of which the code lacks fields.
+struct PartialRecord {
+  const Type& type;
+  std::string_view stored;
+  std::string known{};    // canonical, by name
+  std::string unknown{};  // the names and values of the other fields, except for defaults
+  std::string field{};    // the name of one of those
+};
+void for_each_partial_record(const Type& code, const Type& schema, std::string_view stored,
+                             const std::function<void(const PartialRecord&)>& visit);
+
 // A stored value of one type of the schema as one of another, for the `replaced` of to_stored().
 // Fields are matched by name, and the rest get their defaults. Empty: the types are unrelated.
 std::string translate_stored(const Type& from, const Type& to, std::string_view stored);

@@ -225,6 +225,48 @@ TEST(Rows, ASwapByValueWarnsAlsoAfterEarlierWrites) {
               swaps ? "AC- warned" : "AC-");
 }
 
+TEST(Rows, ACopyOverAnotherRowWarns) {
+  const auto replace_second = [](bool pops, const char* row) {
+    return after_rollback([=](raftcs_txn_t* t) {
+      pops ? pop(t, 1) : read(t, 1);
+      write(t, 2, row);
+    });
+  };
+  EXPECT_EQ(replace_second(false, "[ann,0]"), "AC- warned");
+  EXPECT_EQ(replace_second(true, "[ann,7]"), "-C- warned");
+  EXPECT_EQ(replace_second(false, "[ann,7]"), "AC-");
+  EXPECT_EQ(replace_second(true, "[cy,7]"), "-C-");
+}
+
+// Replaces the row {j: ann with A, k: cy with C} under code that lacks the field x. Returns those
+// letters in the order of the rows.
+std::string after_nested_change(const char* first_row, const char* second_row = "{}") {
+  const std::vector newer{"t: int -> map[str, {name: str, n: int, x: str = \"O\"}]"};
+  Rig rig;
+  EXPECT_TRUE(rig.deploy(newer));
+  EXPECT_EQ(rig.failure_of_put("1", "{j:[ann,0,A],k:[cy,0,C]}"), "");
+  EXPECT_TRUE(rig.deploy({"t: int -> map[str, {name: str, n: int}]"}));
+  const CallResult result = rig.call([&](raftcs_txn_t* t) {
+    write(t, 1, first_row, read(t, 1));
+    write(t, 2, second_row, RAFTCS_ORIGIN_NONE);
+  });
+  EXPECT_TRUE(rig.deploy(newer));
+  std::string seen = rig.get("1") + rig.get("2");
+  std::erase_if(seen, [](char each) { return each < 'A' || each > 'Z'; });
+  if (!result.is_logged()) return seen;
+  EXPECT_PRED2(has, result.log_text(), "field 'x' of table 't'");
+  return seen + " warned";
+}
+
+TEST(Rows, ANestedRecordKeepsItsUnknownFieldsOrWarns) {
+  EXPECT_EQ(after_nested_change("{j:[ann,1],k:[cy,2],z:[bo,0]}"), "ACO");
+  EXPECT_EQ(after_nested_change("{k:[cy,0]}", "{j:[bo,0]}"), "CO");
+  EXPECT_EQ(after_nested_change("{k:[cy,0],z:[ann,0]}"), "CA");
+  EXPECT_EQ(after_nested_change("{k:[cy,0],z:[ann,1]}"), "CO warned");
+  EXPECT_EQ(after_nested_change("{j:[cy,0],k:[ann,0]}"), "AC warned");
+  EXPECT_EQ(after_nested_change("{k:[cy,0]}", "{j:[ann,0]}"), "CO warned");
+}
+
 raftcs_row_batch_t fetch(raftcs_txn_t* txn) {
   raftcs_row_batch_t batch{};
   batch.struct_size = sizeof batch;

@@ -229,5 +229,28 @@ class Records(RowTest):
             self.assertRaisesRegex(raftcs.errors.Unsupported, 'Upgrade the library', Rig, int)
 
 
+class Patch(TypedDict, total=False):
+    name: str
+    email: Optional[str]
+
+
+class Patches(RowTest):
+    def test_an_omitted_key_stays_absent_in_an_argument(self):
+        def patch(service, ctx, changes: Patch) -> None:
+            service.t[0].update(changes)
+
+        rig = Rig(Patch, patch=raftcs.command(patch))
+        for client in rig.typed, rig.named:
+            rig.fill({'email': 'a@x'})
+            client.patch({'name': 'b'})
+            self.assertEqual(rig.rows(), {0: {'name': 'b', 'email': 'a@x'}})
+            client.patch({'email': None})
+            self.assertEqual(rig.rows(), {0: {'name': 'b', 'email': None}})
+
+    def test_a_row_warns_if_it_would_gain_a_key(self):
+        with self.warns("Patch lacks 'email'"):
+            Rig(Patch).fill({})
+
+
 if __name__ == '__main__':
     unittest.main()

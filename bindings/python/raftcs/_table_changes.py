@@ -203,7 +203,12 @@ def check_row(row_kind: TableValue, row: Any, derived: Derived, service: type) -
     rebuilt: Set[Tuple[Record, str]] = set()
     for kind, value, _ in _containers(row_kind, row):
         record = kind.record
-        if record is None or isinstance(value, dict):
+        if record is None:
+            continue
+        if isinstance(value, dict):
+            for name in sorted(record.unset(value) and _read_back(kind, value).keys() - value):
+                yield (f"{record.cls.__name__} lacks '{name}', which is read back as None. Store "
+                       "None, or declare the key without Optional")
             continue
         owner, extras = record.cls.__name__, record.extras(value)
         if type(value).__name__ != owner and not owner.startswith(type(value).__name__ + "["):

@@ -158,6 +158,9 @@ class _TypedDict(Record):
     def values(self, record: Any) -> List[Any]:
         return [record.get(name) for name in self.names]
 
+    def unset(self, record: Any) -> List[str]:
+        return [name for name in self.names if name not in record]
+
     def extras(self, record: Any) -> Dict[str, Any]:
         return {name: record[name] for name in record.keys() - self.names}
 

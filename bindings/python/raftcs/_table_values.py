@@ -441,7 +441,8 @@ class _RecordConversion:
     def send(self, value: Any) -> Any:
         written = self.write(value)
         for name in self._record.unset(value):
-            del written[name]
+            if self._record.is_model or self._fields[name].is_computed:
+                del written[name]
         for name in self._record.extras(value):
             if name.startswith("_"):
                 continue
@@ -573,11 +574,14 @@ class _Reflection:
             kind = declared = inner.of(hint)
             # With postponed annotations, __optional_keys__ reflects only `total`.
             is_listed = name in getattr(cls, "__optional_keys__", ())
-            if _qualifier(hint) == "NotRequired" or (is_listed and _qualifier(hint) != "Required"):
+            mark = _qualifier(hint)
+            if may_be_omitted := mark == "NotRequired" or (is_listed and mark != "Required"):
                 kind = _optional(kind)
             names = " was ".join(
                 map(checked_name, [name, *(field.former_names or former_names_in(hint))]))
             default, is_computed = self._default(record, field, kind)
+            if may_be_omitted and kind is declared and self._role in (Role.ARGUMENT, Role.SENT):
+                is_computed = True  # it then stays absent, so a patch can tell that from None
             fields[name] = _Field(kind, declare_field(names, hint, kind, default, is_computed),
                                   kind is not declared, is_computed)
         return _record(record, fields, self._role, self._undone)

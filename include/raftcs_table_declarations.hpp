@@ -232,8 +232,8 @@ class Declarer {
         for (Field& field : fields)
           if (field.name == each.name) field.doc = declared_doc(each.text);
     if constexpr (!ListsAllMembers<T> && !AllowsUnstoredMembers<T> && !std::is_empty_v<T>) {
-      if (PlainStruct<T> || has_gap<T>(fields))
-        warn(place, std::string("its struct has a member that RAFTCS_FIELDS(")
+      if (PlainStruct<T> || has_gap<T>(fields) || copies_padding<T>(fields))
+        warn(place, std::string("its struct seems to have a member that RAFTCS_FIELDS(")
                         .append(T::raftcs_field_names())
                         .append(") omits, whose value is lost. List it, or declare `static "
                                 "constexpr bool kHasUnstoredMembers = true;`"));
@@ -290,6 +290,27 @@ class Declarer {
     for (const Field& field : fields)
       if (room_before(field.offset) >= alignof(T)) return true;
     return room_before(sizeof(T)) >= alignof(T);
+  }
+  // A small member can hide in what looks like padding. An assignment copies it, and usually does
+  // not copy real padding. Requires: no gap, so those bytes are too few for a pointer.
+  template <class T>
+  [[gnu::cold]] static bool copies_padding(const std::vector<Field>& fields) {
+    for (size_t at = std::is_polymorphic_v<T> ? sizeof(void*) : 0; at < sizeof(T); ++at) {
+      bool is_listed = false;
+      for (const Field& field : fields) is_listed |= at - field.offset < field.type.size;
+      if (is_listed) continue;
+      if (alignof(T) > sizeof(void*)) return true;
+      T from{}, to{};
+      auto* const target = reinterpret_cast<volatile char*>(std::addressof(to));
+      reinterpret_cast<volatile char*>(std::addressof(from))[at] = 1;
+      target[at] = 0;
+      if constexpr (std::is_move_assignable_v<T>) to = std::move(from);
+#if __has_builtin(__builtin_clear_padding)
+      if constexpr (std::is_trivially_copyable_v<T>) __builtin_clear_padding(std::addressof(to));
+#endif
+      if (target[at] == 1) return true;
+    }
+    return false;
   }
   // An initializer that gives equal samples may still read a clock, so it runs for each argument.
   [[gnu::cold]] std::string record_text(const std::vector<Field>& fields, const std::string& place,

@@ -9,13 +9,15 @@ template <class Mark>
 void MovedRecords::add(const Table& table, std::string_view stored, const Mark& mark) {
   for_each_partial_record(table.row, table.schema_row, stored, [&](const PartialRecord& record) {
     const std::string kind = text_of(record.type);
+    const bool is_nested = record.stored.data() != stored.data();
     const std::string first(first_field(record.type, record.known));
     for (Group* group : {&by_value_[record.known], &by_first_field_[kind + first]}) {
       Variant& variant = (*group)[record.unknown];
       if (!record.field.empty())
         variant.field = "field '" + record.field + "' of table '" + table.name + "'";
-      mark(&variant, record.stored.data() != stored.data());
+      mark(&variant, is_nested);
     }
+    if (is_nested) nested_[kind].insert(kind + first);
   });
 }
 
@@ -44,7 +46,23 @@ std::string MovedRecords::misplaced_field() const {
         return source->field.empty() ? copy->field : source->field;
     }
   }
+  for (const auto& [kind, identities] : nested_)
+    if (std::string field = field_of_replaced(identities); !field.empty()) return field;
   return {};
+}
+
+// A record that is gone may live on as a new one with another first field. If that one has taken
+// over the unknown fields, it may equally be a different record.
+std::string MovedRecords::field_of_replaced(const std::set<std::string>& identities) const {
+  std::string field;
+  bool has_new_record = false;
+  for (const std::string& identity : identities) {
+    for (const auto& [unknown, variant] : by_first_field_.at(identity)) {
+      if (!variant.remains && !variant.field.empty()) field = variant.field;
+      has_new_record |= !variant.was_read;
+    }
+  }
+  return has_new_record ? field : std::string();
 }
 
 }  // namespace raftcs::tables

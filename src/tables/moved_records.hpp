@@ -6,6 +6,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -32,8 +33,10 @@ class MovedRecords {
 
   template <class Mark>
   void add(const Table& table, std::string_view stored, const Mark& mark);
+  std::string field_of_replaced(const std::set<std::string>& identities) const;
 
   std::map<std::string, Group> by_value_, by_first_field_;
+  std::map<std::string, std::set<std::string>> nested_;  // keys of the latter, by type of record
 };
 
 }  // namespace raftcs::tables

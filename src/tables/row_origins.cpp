@@ -232,7 +232,8 @@ void RowOrigins::warn_of_moved_records(Ending* ending) const {
     if (!stored.empty()) records.add_after(*row.table, stored, may_be_copy);
   }
   if (const std::string field = records.misplaced_field(); !field.empty())
-    ending->warning = "it seems to move or copy a record, but this code lacks the " + field +
+    ending->warning = "it seems to move, copy or replace a record, but this code lacks the " +
+                      field +
                       ", which stays at its old place. Declare that field, or move only whole rows";
 }
 

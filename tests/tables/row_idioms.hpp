@@ -105,6 +105,17 @@ struct Derived : Stamp {
 struct Cached : Derived {
   static constexpr bool kHasUnstoredMembers = true;
 };
+template <class Name>
+struct Constructed {
+  Constructed() = default;
+  Name name{};
+  int32_t cents = 0;
+  RAFTCS_FIELDS(name, cents)
+};
+template <class Name>
+struct Flagged : Constructed<Name> {
+  bool is_frozen = false;
+};
 struct Misnamed {
   int64_t holder = 0;
   RAFTCS_FIELDS(holder)
@@ -117,8 +128,11 @@ struct Careless {
   raftcs::Table<int64_t, Cached> cached;
   raftcs::Table<int64_t, Misnamed> misnamed;
   raftcs::Table<int64_t, std::set<int64_t, bool (*)(int64_t, int64_t)>> sorted;
+  raftcs::Table<int64_t, Constructed<std::string>> complete;
+  raftcs::Table<int64_t, Flagged<std::string>> flagged;
+  raftcs::Table<int64_t, Flagged<int64_t>> trivial;
   int64_t last = 0;
-  RAFTCS_TABLES(padded, derived, cached, misnamed, sorted)
+  RAFTCS_TABLES(padded, derived, cached, misnamed, sorted, complete, flagged, trivial)
   int64_t next(raftcs::Context&) { return ++last; }
   static constexpr std::tuple kMethods{raftcs::Method<&Careless::next>("next")};
 };
@@ -295,8 +309,11 @@ inline void service_state() {
 }
 
 inline void undeclared_field() {
-  CHECK(warns_at_load("table 'padded': its struct has a member that RAFTCS_FIELDS(first, listed)"));
+  CHECK(warns_at_load(
+      "table 'padded': its struct seems to have a member that RAFTCS_FIELDS(first, listed)"));
   CHECK(warns_at_load("table 'derived'") && !warns_at_load("table 'cached'"));
+  CHECK(warns_at_load("table 'flagged'") && warns_at_load("table 'trivial'"));
+  CHECK(!warns_at_load("table 'complete'"));
 }
 
 inline void inexact_number() {

@@ -158,6 +158,7 @@ func (tx *Tx) checkPointers(method *tableMethod, arguments []byte) error {
 	}
 	original := tx.service.outcomeOf(method, tx.steps)
 	suspects := original.differences(tx.service.outcomeOf(method, steps))
+	varying := namesOf(suspects)
 	for i := uint(1); i < rerunsMax && len(suspects) > 0; i++ {
 		isInverted := bits.OnesCount(i)%2 == 0 // has no period that a counter could share
 		steps, _ = tx.runAgain(method, arguments, isInverted)
@@ -169,6 +170,11 @@ func (tx *Tx) checkPointers(method *tableMethod, arguments []byte) error {
 		}
 	}
 	if len(suspects) == 0 {
+		if varying != "" {
+			tx.warn("it replaces a row to which it has a pointer, and " + varying + " differs in " +
+				"each run, so a later use of that pointer cannot be checked. Change the row in place, " +
+				"or set PointersFollowPut in the TableService")
+		}
 		return nil
 	}
 	return fmt.Errorf("it uses a pointer after Put has replaced its row, and may mean the old row "+

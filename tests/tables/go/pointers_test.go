@@ -180,6 +180,7 @@ func TestARandomMethodTakesEffectOnce(t *testing.T) {
 		equal(t, len(f.harness.Pushes()), 1)
 	}
 	f.do(func(tx tx) { equal(t, []int{f.a.Get(tx, 2).Cents, f.b.Len(tx)}, []int{400, 200}) })
+	f.logged("a[key].stamp", "cannot be checked")
 }
 
 func TestAChangeAfterTheCommandWarns(t *testing.T) {

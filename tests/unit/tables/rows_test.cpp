@@ -260,7 +260,9 @@ std::string after_nested_change(const char* first_row, const char* second_row = 
 
 TEST(Rows, ANestedRecordKeepsItsUnknownFieldsOrWarns) {
   EXPECT_EQ(after_nested_change("{j:[ann,1],k:[cy,2],z:[bo,0]}"), "ACO");
-  EXPECT_EQ(after_nested_change("{k:[cy,0]}", "{j:[bo,0]}"), "CO");
+  EXPECT_EQ(after_nested_change("{k:[cy,0]}"), "C");
+  EXPECT_EQ(after_nested_change("{k:[cy,0]}", "{j:[anne,0]}"), "CO warned");
+  EXPECT_EQ(after_nested_change("{j:[bo,0],k:[cy,0]}"), "AC warned");
   EXPECT_EQ(after_nested_change("{k:[cy,0],z:[ann,0]}"), "CA");
   EXPECT_EQ(after_nested_change("{k:[cy,0],z:[ann,1]}"), "CO warned");
   EXPECT_EQ(after_nested_change("{j:[cy,0],k:[ann,0]}"), "AC warned");

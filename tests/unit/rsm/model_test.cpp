@@ -8,6 +8,7 @@
 #include <random>
 #include <set>
 
+#include "rsm/refused_range.hpp"
 #include "rsm/replies.hpp"
 #include "support.hpp"
 
@@ -41,6 +42,7 @@ struct Model {
     uint64_t floor = 1;
     uint64_t highest = 0;
     uint64_t refused_from = 0, refused_to = 0;
+    uint64_t overtaken_below = 0;
     int64_t created = 0, last_active = 0;
     std::map<uint64_t, std::pair<std::string, ModelReply>> replies;  // id -> payload, reply
     std::map<uint64_t, uint64_t> made_in;                            // id -> entry of the reply
@@ -143,7 +145,8 @@ struct Model {
       if (r.kind == ReplyKind::applied) r.kind = ReplyKind::duplicate;
       return r;
     }
-    s.refused_from = std::max(s.refused_from, s.floor);
+    if (c.id.value < s.overtaken_below) return {ReplyKind::failed, 0, std::string(kOvertakenText)};
+    s.refused_from = std::max({s.refused_from, s.floor, s.overtaken_below});
     while (s.replies.count(s.refused_from) != 0) ++s.refused_from;
     const bool has_refused = s.refused_from <= s.refused_to;
     if (!has_refused) s.refused_to = 0;
@@ -299,6 +302,7 @@ void check_op(Model* m, const Op& op, int64_t now, std::vector<ModelReply>* expe
     Model::Session& st = m->sessions[take->session.value];
     if (take->holder.value >> 32 <= st.holder >> 32) return;  // decision 0021
     st.holder = take->holder.value;
+    st.overtaken_below = st.highest;
     st.last_active = now;
   } else if (const auto* touch = std::get_if<Touch>(&op)) {
     for (SessionNum n : touch->sessions)

@@ -235,6 +235,20 @@ class Operation(unittest.TestCase):
                                        'security.server_keys': f'{keys}/node.pub'}).service('notes')
             self.assertEqual((notes.add('first'), notes.all()), ('ann', ['ann', 'first']))
 
+    def test_names_that_were_reused_survive_a_replay(self):
+        with TableCluster(1) as cluster:
+            cluster.install(1, 'notes.run', program(NOTES))
+            cluster.found((1,))
+            cluster.must('service', 'create', 'live', 'org.test.notes')
+            cluster.must('service', 'rename', 'live', 'old')
+            cluster.must('service', 'create', 'live', 'org.test.notes')
+            cluster.must('service', 'create', 'next', 'org.test.notes')
+            cluster.must('service', 'rename', 'next', 'later')
+            cluster.servers[1].kill()
+            cluster.servers[1].start()
+            for name in 'live', 'old', 'later':
+                self.assertEqual(cluster.cli('table', 'list', name).returncode, 0, name)
+
     def test_a_c_plugin_can_be_called_renamed_and_dropped(self):
         with TableCluster(1) as cluster:
             cluster.install(1, 'tally.so', (BUILT / 'tables_tally.so').read_bytes())

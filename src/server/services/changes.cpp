@@ -5,8 +5,10 @@
 #include "server/services/changes.hpp"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
+#include "base/check.hpp"
 #include "server/core/admin_json.hpp"
 #include "server/services/levels.hpp"
 #include "server/services/services.hpp"
@@ -120,34 +122,50 @@ void ServiceChanges::restored(const Restored& state) {
   table.services_changed = state.services_changed;
 }
 
-void ServiceChanges::created(const rsm::ServiceCreated& created) {
-  if (!created.num) return;
+// An output lists its changes by kind, not in log order, and a name may have passed from one service
+// to another within it. So they are applied by number.
+void ServiceChanges::update_table(const rsm::ApplyOutput& output) {
+  if (output.services_created.empty() && output.versions_raised.empty() &&
+      output.services_renamed.empty() && output.services_dropped.empty())
+    return;
   auto& table = node_.edit(Owner<ServiceChanges>());
-  rsm::ServiceInfo& info = table.services[created.name];
-  info = {created.num, created.name, created.type, created.apply_version};
-  info.apart = created.apart;
-  info.tables = created.tables;
-  info.capabilities = created.capabilities;
-  table.services_made = std::max(table.services_made, created.num.value);
-}
-
-void ServiceChanges::version_raised(const rsm::VersionRaised& raised) {
-  for (auto& [name, service] : node_.edit(Owner<ServiceChanges>()).services) {
-    if (service.num != raised.service) continue;
-    service.apply_version = raised.apply_version;
-    service.capabilities = raised.capabilities;
+  std::map<ServiceNum, rsm::ServiceInfo> by_number;
+  for (const auto& [name, info] : table.services) by_number[info.num] = info;
+  for (const rsm::ServiceCreated& created : output.services_created) {
+    if (!created.num || by_number.contains(created.num)) continue;
+    rsm::ServiceInfo& info = by_number[created.num];
+    info = {created.num, created.name, created.type, created.apply_version};
+    info.apart = created.apart;
+    info.tables = created.tables;
+    info.capabilities = created.capabilities;
+    table.services_made = std::max(table.services_made, created.num.value);
   }
+  for (const rsm::VersionRaised& raised : output.versions_raised) {
+    const auto service = by_number.find(raised.service);
+    if (service == by_number.end()) continue;
+    service->second.apply_version = raised.apply_version;
+    service->second.capabilities = raised.capabilities;
+  }
+  for (const rsm::ServiceRenamed& renamed : output.services_renamed) {
+    const auto service = by_number.find(renamed.num);
+    if (service == by_number.end() || service->second.name == renamed.name) continue;
+    table.services_changed = true;
+    node_.log_line(RAFTCS_LOG_INFO, "service '" + service->second.name + "' is renamed to '" +
+                                        renamed.name + "' at entry " + to_string(renamed.index));
+    service->second.name = renamed.name;
+  }
+  for (const rsm::ServiceDropped& dropped : output.services_dropped) {
+    table.services_changed = true;
+    if (const auto gone = by_number.extract(dropped.num))
+      node_.log_line(RAFTCS_LOG_INFO, "service '" + gone.mapped().name + "' is dropped at entry " +
+                                          to_string(dropped.index));
+  }
+  table.services.clear();
+  for (const auto& [num, info] : by_number) table.services[info.name] = info;
+  RCS_CHECK(table.services.size() == by_number.size());
 }
 
 void ServiceChanges::dropped(const rsm::ServiceDropped& dropped) {
-  node_.edit(Owner<ServiceChanges>()).services_changed = true;
-  const auto gone = std::find_if(node_.services.begin(), node_.services.end(),
-                                 [&](const auto& s) { return s.second.num == dropped.num; });
-  if (gone != node_.services.end()) {
-    node_.log_line(RAFTCS_LOG_INFO,
-                   "service '" + gone->first + "' is dropped at entry " + to_string(dropped.index));
-    node_.edit(Owner<ServiceChanges>()).services.erase(gone);
-  }
   for (const auto& [origin, service] :
        reply_modes_.take_if([&](const rsm::ServiceInfo& each) { return each.num == dropped.num; }))
     clients_.answer(origin, {RAFTCS_ERR_NOT_FOUND, "service '" + service.name + "' was dropped"});
@@ -164,17 +182,6 @@ void ServiceChanges::dropped(const rsm::ServiceDropped& dropped) {
 }
 
 void ServiceChanges::renamed(const rsm::ServiceRenamed& renamed) {
-  const auto before = std::find_if(node_.services.begin(), node_.services.end(),
-                                   [&](const auto& s) { return s.second.num == renamed.num; });
-  if (before != node_.services.end() && before->first != renamed.name) {
-    node_.edit(Owner<ServiceChanges>()).services_changed = true;
-    node_.log_line(RAFTCS_LOG_INFO, "service '" + before->first + "' is renamed to '" +
-                                        renamed.name + "' at entry " + to_string(renamed.index));
-    rsm::ServiceInfo service = before->second;
-    node_.edit(Owner<ServiceChanges>()).services.erase(before);
-    service.name = renamed.name;
-    node_.edit(Owner<ServiceChanges>()).services[renamed.name] = std::move(service);
-  }
   // The result belongs to the oldest pending rename, because operations on a service are applied in
   // request order.
   bool is_first = true;

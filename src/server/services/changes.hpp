@@ -22,8 +22,7 @@ class ServiceChanges {
 
   // These keep NodeState::services in step with the applied log.
   void restored(const Restored& state);
-  void created(const rsm::ServiceCreated& created);
-  void version_raised(const rsm::VersionRaised& raised);
+  void update_table(const rsm::ApplyOutput& output);
   void dropped(const rsm::ServiceDropped& dropped);
   void renamed(const rsm::ServiceRenamed& renamed);
   void reply_mode_set(const rsm::ReplyModeSet& set);

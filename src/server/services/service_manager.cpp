@@ -50,15 +50,11 @@ void ServiceManager::restored(const Restored& state) {
 
 void ServiceManager::applied(ApplyDone& done, Mono now) {
   const rsm::ApplyOutput& output = done.output;
-  for (const auto& created : output.services_created) {
-    changes.created(created);
-    catalog.created(created);
-  }
-  catalog.sessions_changed(output);
-  for (const auto& raised : output.versions_raised) {
+  for (const auto& created : output.services_created) catalog.created(created);
+  for (const auto& raised : output.versions_raised)
     upgrades.raised(raised);  // compares with the previous version
-    changes.version_raised(raised);
-  }
+  changes.update_table(output);
+  catalog.sessions_changed(output);
   if (done.restored || !output.services_created.empty() || !output.versions_raised.empty())
     leaders_plugins.look();
   for (const auto& raised : output.levels_raised) levels.raised(raised);

@@ -47,10 +47,13 @@ bool write_example(const Type& type, tables::Out* out) {
       if (type.max > 100) return false;
       out->bytes(std::string(type.max, 'x'));
       return true;
-    default:
+    default: {
+      // A `str` that is bound to a stored `uuid` takes only UUIDs.
+      const std::string_view name = type.format == Type::Format::uuid ? "uuid" : type.name;
       for (const TypedSample& sample : samples)
-        if (sample.type == type.name) out->raw(sample.value);
+        if (sample.type == name) out->raw(sample.value);
       return true;
+    }
   }
 }
 
@@ -128,6 +131,7 @@ void make_seeds(const SeedSink& sink) {
   sink("nested",
        "table t: str -> {a: list[{b: int = 1}] = #928080}|"
        "table t: str -> {a: list[{c: {d: enum[1] = 1} = {}}]}|table t: str -> {}");
+  sink("str_for_uuid", "table t: uuid -> {a: uuid}|table t: str -> {a: str}");
   sink("deepest", "table t: int -> {a:{a:{a:{a:{a:{a:{a:{a:{a:{a:{a:{}}}}}}}}}}}}");
 }
 

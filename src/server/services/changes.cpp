@@ -122,8 +122,8 @@ void ServiceChanges::restored(const Restored& state) {
   table.services_changed = state.services_changed;
 }
 
-// An output lists its changes by kind, not in log order, and a name may have passed from one service
-// to another within it. So they are applied by number.
+// An output lists its changes by kind, not in log order, and a name may have passed from one
+// service to another within it. So they are applied by number.
 void ServiceChanges::update_table(const rsm::ApplyOutput& output) {
   if (output.services_created.empty() && output.versions_raised.empty() &&
       output.services_renamed.empty() && output.services_dropped.empty())

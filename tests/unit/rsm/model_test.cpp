@@ -269,6 +269,18 @@ void add_burst(Random* r, uint64_t session, std::vector<Op>* ops) {
                           id > behind ? id - behind : 1));
 }
 
+// Reaches two limits that single random commands seldom do: more pushes than the session can hold,
+// and a full reply cache. Returns the command that it leaves open, for a later entry.
+Op add_overload(const Model& model, std::vector<Op>* ops) {
+  const auto& [num, session] = *model.sessions.rbegin();
+  uint64_t id = session.highest + 1;
+  for (const uint64_t end = id + model.limits.pushes_max + 1; id < end; ++id)
+    ops->emplace_back(cmd(num, id, "push " + std::to_string(num) + " many", id));
+  for (uint64_t later = 1; later <= 2; ++later)
+    ops->emplace_back(cmd(num, id + later, "line of some size", id));
+  return cmd(num, id, "line a", id);
+}
+
 void check_op(Model* m, const Op& op, int64_t now, std::vector<ModelReply>* expected) {
   const auto live = [&](SessionNum n) { return m->sessions.count(n.value) != 0; };
   if (const auto* c = std::get_if<Command>(&op)) {
@@ -401,6 +413,7 @@ void run_model(uint64_t seed, unsigned entries, Tally* tally) {
   model.lines[1];
   model.lines[2];
   model.lines[kAlarm];
+  std::optional<Op> left_open;
   for (unsigned e = 0; e < entries; ++e) {
     rig->now_ms += static_cast<int64_t>(random.below(20));
     twin.now_ms = rig->now_ms;
@@ -409,6 +422,8 @@ void run_model(uint64_t seed, unsigned entries, Tally* tally) {
       ops.push_back(random_op(&random, model.next_session));
     if (random.below(40) == 0 && !model.sessions.empty())
       add_burst(&random, model.sessions.rbegin()->first, &ops);
+    if (left_open) ops.push_back(*std::exchange(left_open, std::nullopt));
+    if (random.below(160) == 0 && !model.sessions.empty()) left_open = add_overload(model, &ops);
     std::vector<ModelReply> expected, replies;
     ++model.entry;
     for (const Op& op : ops) check_op(&model, op, rig->now_ms, &expected);

@@ -31,16 +31,25 @@ T load(const void* from) {
   return value;
 }
 
-// As a < b. Most keys are so short that a call of memcmp would cost more than comparing them.
-inline bool is_before(std::string_view a, std::string_view b) {
+// The number of leading bytes that are equal. Most keys are so short that a call of memcmp would
+// cost more than comparing them.
+inline size_t shared_length(std::string_view a, std::string_view b) {
   const size_t common = a.size() < b.size() ? a.size() : b.size();
   size_t at = 0;
   for (; at + 8 <= common; at += 8)
-    if (const auto x = load<uint64_t>(&a[at]), y = load<uint64_t>(&b[at]); x != y)
-      return __builtin_bswap64(x) < __builtin_bswap64(y);
-  for (; at < common; ++at)
-    if (a[at] != b[at]) return static_cast<uint8_t>(a[at]) < static_cast<uint8_t>(b[at]);
-  return a.size() < b.size();
+    if (const uint64_t differing = load<uint64_t>(&a[at]) ^ load<uint64_t>(&b[at]))
+      return at + static_cast<size_t>(std::countr_zero(differing)) / 8;
+  while (at < common && a[at] == b[at]) ++at;
+  return at;
+}
+// As a > b, given their shared_length().
+inline bool is_above_after(size_t shared, std::string_view a, std::string_view b) {
+  return shared < a.size() &&
+         (shared == b.size() || static_cast<uint8_t>(a[shared]) > static_cast<uint8_t>(b[shared]));
+}
+// As a < b.
+inline bool is_before(std::string_view a, std::string_view b) {
+  return is_above_after(shared_length(a, b), b, a);
 }
 static_assert(std::endian::native == std::endian::little);
 
@@ -91,28 +100,35 @@ struct Page {
       bytes |= uint32_t{static_cast<uint8_t>(of[at])} << shift;
     return bytes;
   }
-  // The first cell whose key counts and is not less than `sought`. The heads decide as if `sought`
-  // had the page's prefix, and the cell that they lead to shows whether it has.
-  size_t lower_bound(std::string_view sought) const {
+  struct Found {
+    size_t index;   // the first cell whose key counts and is not less than the one sought
+    bool is_equal;  // that cell exists, and has the key
+  };
+  // The heads decide as if `sought` had the page's prefix, and the cell that they lead to shows
+  // whether it has.
+  Found find(std::string_view sought) const {
     size_t low = first();
-    if (low >= count) return low;
+    if (low >= count) return {low, false};
     const uint32_t wanted = head_of(sought);
     for (size_t n = count - low; n > 1; n -= n / 2) low += head(low + n / 2) < wanted ? n / 2 : 0;
     low += head(low) < wanted ? 1 : 0;
-    const std::string_view prefix = key(low < count ? low : low - 1).substr(0, prefix_bytes);
-    if (!sought.starts_with(prefix)) return is_before(sought, prefix) ? first() : count;
-    if (low == count || head(low) != wanted || !is_before(key(low), sought)) return low;
+    const std::string_view near = key(low < count ? low : low - 1);
+    const size_t shared = shared_length(sought, near);
+    const bool is_above = is_above_after(shared, sought, near);
+    if (shared < prefix_bytes) return {is_above ? count : first(), false};
+    if (low == count || !is_above) return {low, shared == near.size() && shared == sought.size()};
     for (size_t high = count; low + 1 < high;) {  // several keys have this head
       const size_t middle = (low + high) / 2;
       (head(middle) == wanted && is_before(key(middle), sought) ? low : high) = middle;
     }
-    return low + 1;
+    ++low;
+    return {low, low < count && head(low) == wanted && key(low) == sought};
   }
-  bool has_at(size_t i, std::string_view sought) const { return i < count && key(i) == sought; }
+  size_t lower_bound(std::string_view sought) const { return find(sought).index; }
   // Of an inner page: the cell whose child would hold the key.
   size_t route(std::string_view sought) const {
-    const size_t i = lower_bound(sought);
-    return has_at(i, sought) ? i : i - 1;
+    const Found found = find(sought);
+    return found.is_equal ? found.index : found.index - 1;
   }
 };
 static_assert(sizeof(Page) == kPageBytes);

@@ -27,9 +27,7 @@ inline void write_cell(Page& page, size_t place, const Cell& cell) {
 }
 
 inline uint8_t shared_bytes(std::string_view a, std::string_view b) {
-  a = a.substr(0, UINT8_MAX);
-  return static_cast<uint8_t>(std::mismatch(a.begin(), a.end(), b.begin(), b.end()).first -
-                              a.begin());
+  return static_cast<uint8_t>(shared_length(a.substr(0, UINT8_MAX), b));
 }
 
 inline void write_head(Page& page, size_t i) {

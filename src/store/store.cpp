@@ -206,8 +206,8 @@ void Store::grow_root(const Split& split) {
 
 std::optional<Store::Split> Store::insert(Page& into, const Cell& cell) {
   if (into.height == 0) {
-    const size_t i = into.lower_bound(cell.key);
-    if (!into.has_at(i, cell.key)) return add_cell(into, i, cell);
+    const auto [i, is_equal] = into.find(cell.key);
+    if (!is_equal) return add_cell(into, i, cell);
     const size_t room = into.cell(i).bytes();
     forget_row(into.cell(i));
     if (cell.bytes() > room) return drop_cell(into, i), add_cell(into, i, cell);

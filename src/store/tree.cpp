@@ -18,8 +18,8 @@ std::optional<std::string_view> Tree::get(std::string_view key) const {
   if (root_ == 0) return std::nullopt;
   const Page* at = &page(root_);
   while (at->height > 0) at = &page(at->cell(at->route(key)).child());
-  const size_t i = at->lower_bound(key);
-  if (!at->has_at(i, key)) return std::nullopt;
+  const auto [i, is_equal] = at->find(key);
+  if (!is_equal) return std::nullopt;
   return row(*at, i).value;
 }
 

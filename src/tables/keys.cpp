@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <bit>
 
+#include "tables/chunk.hpp"
 #include "tables/formats.hpp"
 #include "tables/plain_values.hpp"
 
@@ -28,33 +29,36 @@ void append_escaped(std::string_view text, std::string* key) {
 }
 
 // Most elements are natural numbers or short strings in canonical form. Returns the size of such a
-// value at the front of `values`, or 0 without appending anything.
-size_t append_plain(const Type& type, std::string_view values, std::string* key) {
+// value at the front of `values`, or 0 without writing anything. Requires: `key` has room for the
+// value and one more byte.
+size_t write_plain(const Type& type, std::string_view values, Chunk* key) {
   const size_t size = plain_size(type, values);
   if (size == 0) return 0;
+  const char* const end = values.data() + size;
+  const char* first = values.data() + (size == 1 && type.kind != Type::Kind::text ? 0 : 1);
   if (type.kind == Type::Kind::text) {
-    const size_t head = values[0] == '\xd9' ? 2 : 1;
-    append_escaped(values.substr(head, size - head), key);
-    key->push_back('\0');
-    key->push_back('\0');
+    if (values[0] == '\xd9') ++first;
+    if (std::find(first, end, '\0') != end) return 0;
+    key->write(first, static_cast<size_t>(end - first));
+    key->write("\0", 2);
     return size;
   }
-  size_t at = size == 1 ? 0 : 1;
-  while (at < size && values[at] == '\0') ++at;
-  key->push_back(static_cast<char>(kZeroTag + size - at));
-  for (; at < size; ++at) key->push_back(values[at]);
+  while (first != end && *first == '\0') ++first;
+  const auto tag = static_cast<char>(kZeroTag + (end - first));
+  key->write(&tag, 1);
+  for (; first != end; ++first) key->write(first, 1);
   return size;
 }
 
-// False: the key needs the general code, and `key` may have a part of it.
-bool append_plain_key(const Type& type, std::string_view value, std::string* key) {
-  if (value.empty()) return false;
-  if (type.kind != Type::Kind::tuple) return append_plain(type, value, key) == value.size();
+// False: the key needs the general code.
+[[gnu::flatten]] bool write_plain_key(const Type& type, std::string_view value, Chunk* key) {
+  if (value.empty() || !key->has_room(2 * value.size())) return false;
+  if (type.kind != Type::Kind::tuple) return write_plain(type, value, key) == value.size();
   if (type.parts.size() > 15 || static_cast<uint8_t>(value[0]) != 0x90 + type.parts.size())
     return false;
   value.remove_prefix(1);
   for (const Type& part : type.parts) {
-    const size_t size = append_plain(part, value, key);
+    const size_t size = write_plain(part, value, key);
     if (size == 0) return false;
     value.remove_prefix(size);
   }
@@ -117,10 +121,15 @@ Result<std::string> encode_key(const Table& table, std::string_view value, KeyUs
 }
 
 Status encode_key(const Table& table, std::string_view value, KeyUse use, std::string* key) {
+  const auto space = static_cast<uint16_t>(table.space);
+  const char space_bytes[] = {static_cast<char>(space >> 8), static_cast<char>(space)};
+  static_assert(sizeof space_bytes == store::kSpaceBytes);
+  Chunk plain;
+  plain.write(space_bytes, sizeof space_bytes);
+  const bool is_plain = use != KeyUse::prefix && write_plain_key(table.key, value, &plain);
   key->clear();
-  store::append_number(key, static_cast<uint16_t>(table.space), store::kSpaceBytes);
-  if (use != KeyUse::prefix && append_plain_key(table.key, value, key)) return Status::ok();
-  key->resize(store::kSpaceBytes);
+  key->append(plain.take().substr(0, is_plain ? std::string_view::npos : sizeof space_bytes));
+  if (is_plain) return Status::ok();
   if (append_key(table.key, value, use, key)) return Status::ok();
   const auto is_stored_as_uuid = [](const Type& type) {
     return type.format == Type::Format::uuid && type.name == "str";

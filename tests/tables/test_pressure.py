@@ -1,6 +1,7 @@
 """Table services with slow methods and full limits. The checks count calls, and measure no time."""
 import os
 import signal
+import socket
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
@@ -9,7 +10,9 @@ from pathlib import Path
 from table_cluster import TableCluster, program, raftcs, support
 
 from raftcs.msgpack import pack, unpack
+from suite import Raw
 
+SESSION_CONTINUED, SESSION_REJECTED, REQUEST_ERROR = 66, 67, 72
 SOURCE = '''
     FOLDER = %r
     if os.path.exists(FOLDER + '/broken'):
@@ -155,6 +158,30 @@ class Pressure(unittest.TestCase):
                 second.submit(*calls[0])
             second.submit(*calls[1])
         self.assertEqual(self.trace(), ['new'])
+
+    def test_no_command_is_admitted_behind_a_takeover(self):
+        cluster = self.start()
+        port = int(cluster.client[1].rsplit(':', 1)[1])
+        raw, proof = Raw(port), os.urandom(16)
+        self.addCleanup(raw.dealer.socket.close)
+        raw.dealer.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        raw.hello()
+        session = raw.opened(proof=proof, timeout_ms=60_000)[3]
+        self.open()
+        passed, later = pack(['work', 'old']), pack(['work', 'new'])
+        self.assertEqual(raw.request(1, passed, service='later')[0], REQUEST_ERROR)
+        self.assertEqual(raw.request(2, later, 1, service='busy')[0], REQUEST_ERROR)
+        # The server reads both at once, so the retry comes before the takeover is applied.
+        server = cluster.servers[1].process
+        server.send_signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, server.pid, os.WSTOPPED)
+        raw.send(3, 2, 8, session, proof, 0, 1 << 32 | 7).send(5, 1, 2, 1, 'busy', later)
+        server.send_signal(signal.SIGCONT)
+        self.assertEqual(raw.receive(SESSION_CONTINUED, SESSION_REJECTED)[0], SESSION_CONTINUED)
+        cluster.must('service', 'create', 'later', 'org.test.busy')
+        raw.request(1, passed, channel=2, service='later')
+        raw.request(2, later, 1, channel=2, service='busy')
+        self.assertEqual(self.trace(), ['old', 'new'])
 
     def test_a_command_passes_the_queues_of_timers_and_of_another_session(self):
         cluster = self.start()

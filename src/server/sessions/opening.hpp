@@ -29,6 +29,10 @@ class Opening {
   void create(Connection& c, wire::CreateSession&& m, Mono now);
   void continue_session(Connection& c, const wire::ContinueSession& m, Mono now);
 
+  bool is_taking_over(SessionNum session) const {
+    return !takeovers_.empty() && takeovers_.contains(session);
+  }
+
   void started(const rsm::SessionStarted& started, Mono now);
   void taken(const rsm::TakenOver& taken, Mono now);
   void ended(const rsm::SessionEnded& ended);

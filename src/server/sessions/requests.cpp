@@ -9,6 +9,7 @@
 
 #include "base/mutant.hpp"
 #include "plugin/builtin_types.hpp"
+#include "server/sessions/opening.hpp"
 #include "server/sessions/pending_bootstrap.hpp"
 #include "wire/command_name.hpp"
 
@@ -130,6 +131,8 @@ void Requests::command(Connection& c, Session& s, const wire::Request& m,
     return not_now(s.refused_for == Verdict::accepted
                        ? Decision{Verdict::accepted, kRetrySoonMs}
                        : admission_.behind(s.refused_for, m.payload.size(), now));
+  // A takeover closes the ids that a command has passed, so none may follow it in the log.
+  if (opening_.is_taking_over(s.num)) return not_now({Verdict::accepted, kRetrySoonMs});
   // If a service lags, the log may declare it stalled and reject the command permanently.
   if (is_new && node_.catching_up.contains(num)) return not_now({Verdict::accepted, kRetrySoonMs});
   if (is_new && now < node_.paused_until && num && !service->second.tables &&
@@ -501,7 +504,10 @@ void Requests::session_ended(SessionNum session) {
 // Clients send their commands to the next leader, which counts them.
 void Requests::lost_leadership() {
   doubts_.clear();
-  sessions_.for_each([](Session& s) { s.pending = {}; });
+  sessions_.for_each([](Session& s) {
+    s.pending = {};
+    s.highest_evaluated = s.last_after_gap = {};  // the log now tells which of them have run
+  });
 }
 
 void Requests::answer_queries(std::vector<QueryDone>& queries) {

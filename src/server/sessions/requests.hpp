@@ -18,11 +18,14 @@
 
 namespace raftcs::server {
 
+class Opening;
+
 class Requests {
  public:
   // `log_at_start` is the last log index at startup, committed or not.
   Requests(NodeState& node, Clients& clients, const LeadershipTransfer& transfer,
-           SessionTable& sessions, Proposals& proposals, Admission& admission, Index log_at_start)
+           SessionTable& sessions, Proposals& proposals, Admission& admission,
+           const Opening& opening, Index log_at_start)
       : questions(node.options.election_timeout_ns / kQuestionsPerTimeout),
         meter(node),
         node_(node),
@@ -31,6 +34,7 @@ class Requests {
         sessions_(sessions),
         proposals_(proposals),
         admission_(admission),
+        opening_(opening),
         log_at_start_(log_at_start) {}
 
   // `name` is the command's idempotency key, or null.
@@ -110,6 +114,7 @@ class Requests {
   SessionTable& sessions_;
   Proposals& proposals_;
   Admission& admission_;
+  const Opening& opening_;
   const Index log_at_start_;
   std::vector<QueryItem> reads_;                       // for the next round
   uint64_t next_ticket_ = 0;                           // for the next round; 0: none

@@ -32,7 +32,7 @@ Sessions::Sessions(NodeState& node, Clients& clients, const LeadershipTransfer& 
       liveness(node, table, proposals, now),
       timers(node, clients, table, proposals),
       opening(node, clients, transfer, table, proposals, admission, pushes, liveness),
-      requests(node, clients, transfer, table, proposals, admission, log_at_start),
+      requests(node, clients, transfer, table, proposals, admission, opening, log_at_start),
       node_(node) {}
 
 void Sessions::tick(Mono now) {

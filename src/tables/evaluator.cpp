@@ -25,9 +25,6 @@ constexpr int64_t kTimerWaitMaxMs = 1000;
 constexpr uint64_t kHooksSearchedPerEvent = 64;
 
 constexpr const char* kUnappliableText = "its writes exceed what members can store";
-constexpr const char* kTooManyHooksText =
-    "the service accepts no new session, because the tables exceed their memory quota and too many "
-    "of its end hooks are waiting or failing. Correct the hook, or see 'raftcs table quota'";
 
 uint64_t fingerprint_of(const rsm::Command& command) {
   return rsm::hash64(rsm::mix(command.session.value, command.id.value), command.payload.data(),
@@ -142,6 +139,7 @@ void Evaluator::batch_done(BatchResult&& done, Mono now) {
     }
     propose(std::move(batch_[count++]), std::move(result));
   }
+  overlay_end_ = next_number_;
   end_batch(count);
 }
 
@@ -269,7 +267,6 @@ Evaluator::Effects Evaluator::step(const Conditions& conditions) {
   if (code_ != nullptr) queue_tasks(conditions);
   if (phase_ == Phase::open && batch_.empty() && waiting_.size() > 0) {
     if (code_ == nullptr && !why_no_code_.empty()) fail_waiting(why_no_code_);
-    if (exceeds_hook_limit(owed_hooks_.failing + owed_hooks_.waiting)) refuse_unseen_sessions();
     choose_batch(conditions);
     const bool has_found_work =
         needs_upkeep(conditions) || (code_ != nullptr && tasks_.has_awaited());
@@ -284,6 +281,7 @@ void Evaluator::reopen(const Conditions& conditions) {
   for (; !proposed_.empty(); proposed_.pop_back()) put_back(std::move(proposed_.back()));
   proposed_bytes_ = 0;
   next_number_ = tables_->head + 1;
+  overlay_end_ = 0;
   phase_ = Phase::open;
   // The first retry may have waited for a slow batch. Later ones keep the list, so that they end.
   if (push_retry_ && push_retry_->attempts == 1)
@@ -339,13 +337,8 @@ bool Evaluator::exceeds_hook_limit(uint64_t hooks) const {
   return hooks >= limits_.pending_hooks && quota_.is_beyond_headroom();
 }
 
-// Once a session has had any effect, its end hook must run, and there is no room to keep that.
-void Evaluator::refuse_unseen_sessions() {
-  const auto is_unseen = [this](const Item& item) {
-    return !item.is_task() && !item.is_tool() && tasks_.is_starting(item.session());
-  };
-  for (Item& item : waiting_.take_while(is_unseen))
-    propose(std::move(item), failed_call(kTooManyHooksText));
+bool Evaluator::is_from_unseen_session(const Item& item) const {
+  return !item.is_task() && !item.is_tool() && tasks_.is_starting(item.session());
 }
 
 // A start hook that ran after a command of its session could overwrite that command's writes.
@@ -397,11 +390,17 @@ void Evaluator::choose_batch(const Conditions& conditions) {
     for (const Item& item : proposed_)
       if (refused_up_to_.contains(item.session())) running_alone.insert(item.session());
   const bool has_worker = can_run_methods(conditions);
+  // Once a session has had any effect, its end hook must run, and there is no room to keep that.
+  const bool is_closed = exceeds_hook_limit(owed_hooks_.failing + owed_hooks_.waiting);
+  const auto is_refused = [&](const Item& item) {
+    return is_closed && is_from_unseen_session(item);
+  };
   const auto choose = [&](const Item& item) {
     if (push_retry_ && item.flow != push_retry_->flow) return Pick::skip_flow;
     if (running_alone.contains(item.session())) return Pick::skip_flow;
     if (item.is_tool()) return proposed_.empty() ? Pick::take_alone : Pick::stop;
     if (!has_worker) return Pick::skip_flow;
+    if (is_refused(item)) return Pick::take;
     if (item.flow == kHookFlow && item.is_start_hook() && exceeds_hook_limit(owed_hooks_.failing))
       return Pick::skip_flow;
     if (item.is_task() ? !conditions.has_disk_space : waits_for_start_hook(item.session()))
@@ -415,6 +414,8 @@ void Evaluator::choose_batch(const Conditions& conditions) {
     batch_ = waiting_.take_batch(calls_max, choose);
   }
   if (batch_.empty()) return;
+  for (Item& item : batch_)
+    if (is_refused(item)) item.failure = Bytes::copy(kTooManyHooksText);
   if (std::any_of(batch_.begin(), batch_.end(), [this](const Item& i) { return needs_lookup(i); }))
     start_lookup();
   else
@@ -452,6 +453,9 @@ void Evaluator::start_batch(const Conditions& conditions) {
   if (!push_retry_ && !RCS_MUTANT("T7"))
     std::erase_if(full_sessions_, [&](const auto& each) { return conditions.now > each.second; });
 
+  // A worker drops its overlay only if nothing is proposed. So no proposal may bypass the worker
+  // between two batches, or the second could read discarded writes.
+  RCS_CHECK(proposed_.empty() || next_number_ == overlay_end_);
   Batch batch{.root = tables_->root,
               .segments = tables_->segments,
               .head = tables_->head,

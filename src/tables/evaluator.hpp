@@ -31,6 +31,10 @@ struct Request {
   bool may_be_known = false;  // it may have been sent before
 };
 
+constexpr std::string_view kTooManyHooksText =
+    "the service accepts no new session, because the tables exceed their memory quota and too many "
+    "of its end hooks are waiting or failing. Correct the hook, or see 'raftcs table quota'";
+
 // What the leader knows about sessions.
 class SessionView {
  public:
@@ -127,7 +131,7 @@ class Evaluator {
   void count_hook_event();
   bool is_hook_search_due() const;
   bool exceeds_hook_limit(uint64_t hooks) const;
-  void refuse_unseen_sessions();
+  bool is_from_unseen_session(const Item& item) const;
   bool waits_for_start_hook(SessionNum session);
   void queue_tasks(const Conditions& conditions);
   void fail_waiting(const std::string& reason);
@@ -156,6 +160,8 @@ class Evaluator {
   size_t undecided_ = 0;  // the transactions that the log has yet to report
   uint64_t proposed_bytes_ = 0;
   uint64_t next_number_ = 0;
+  uint64_t overlay_end_ =
+      0;  // the number after the worker's last result; 0: its overlay is outdated
   // How many calls may be running or proposed. It grows with each accepted transaction and restarts
   // at 1 when work is discarded, so no more work is discarded than was accepted before.
   size_t window_;

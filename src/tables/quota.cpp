@@ -19,7 +19,6 @@ constexpr uint64_t kMemoryPerDataByte = 5;
 constexpr uint64_t kReservedBytesMax = 4 << 20;
 constexpr uint64_t kRoomPerReservedByte = 4;
 
-constexpr uint64_t kHeadroomBytesMin = 1 << 20;
 constexpr uint64_t kQuotaPerHeadroomByte = 16;
 
 }  // namespace
@@ -34,7 +33,7 @@ uint64_t QuotaLedger::room_bytes() const {
 }
 
 uint64_t QuotaLedger::headroom_bytes() const {
-  const uint64_t extra_bytes = std::max(kHeadroomBytesMin, quota_bytes_ / kQuotaPerHeadroomByte);
+  const uint64_t extra_bytes = std::max(headroom_bytes_min_, quota_bytes_ / kQuotaPerHeadroomByte);
   const uint64_t limit_bytes = quota_bytes_ + std::min(extra_bytes, kNoQuota - quota_bytes_);
   return limit_bytes - std::min(limit_bytes, held_bytes_);
 }

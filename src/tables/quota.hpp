@@ -17,6 +17,8 @@ uint64_t automatic_quota_bytes(uint64_t memory_limit_bytes);
 
 class QuotaLedger {
  public:
+  explicit QuotaLedger(uint64_t headroom_bytes_min = 1 << 20)
+      : headroom_bytes_min_(headroom_bytes_min) {}
   void set_quota(uint64_t bytes) { quota_bytes_ = bytes; }  // kNoQuota: nothing is refused
 
  private:
@@ -25,6 +27,7 @@ class QuotaLedger {
   uint64_t room_bytes() const;
   uint64_t headroom_bytes() const;  // the room, and what start hooks may add beyond it
 
+  const uint64_t headroom_bytes_min_;
   uint64_t quota_bytes_ = kNoQuota;
   uint64_t held_bytes_ = 0;  // by all accounts
   uint64_t accounts_ = 0;

@@ -48,6 +48,10 @@ void Cluster::make_nodes() {
       n->options.inflight_bytes_max = n->options.uncommitted_bytes_max = p_.inflight_bytes;
     if (p_.tables > 0 && static_cast<Pressure>(p_.pressure) == Pressure::arguments)
       n->options.inflight_bytes_max = kTinyInflightBytes;
+    if (p_.tables > 0 && p_.tiny_limits) {
+      n->options.bounds.quota_headroom_bytes_min = 0;
+      n->options.bounds.pending_hooks_max = 1 + p_.seed % 2;
+    }
     if (p_.snapshot_log_bytes > 0) n->options.snapshot_log_bytes = p_.snapshot_log_bytes;
     n->options.auto_services = true;
     n->options.lane_bounds.result_bytes = p_.result_bytes;

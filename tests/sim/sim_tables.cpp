@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "sim/sim_world.hpp"
+#include "tables/evaluator.hpp"
 
 namespace raftcs::sim {
 namespace {
@@ -65,6 +66,8 @@ void SimTables::replied(const OpRecord& r, const client::Event& e) {
   if (e.status == RAFTCS_ERR_PLUGIN_FAILED) cluster_.hit("a table call failed");
   if (e.text.ends_with(tables::kOverQuotaReason))
     cluster_.hit("a table command exceeded the quota");
+  if (e.text.ends_with(tables::kTooManyHooksText))
+    cluster_.hit("a table service refused a new session");
   if (e.status == RAFTCS_ERR_MISUSE) cluster_.fail("a table command was taken for misuse");
   if (e.status != RAFTCS_OK) return;
   if (run == nullptr || run->ending != (e.app_code == 0 ? Ending::returns : Ending::refuses))

@@ -58,6 +58,10 @@ struct Bounds {
   size_t presence_max = 4'096;           // sessions in one presence proposal
   size_t many_sessions = 10'000;         // scanning more sessions than this is expensive
 
+  // Tables. Start hooks may exceed the quota by a sixteenth, or by this much.
+  uint64_t quota_headroom_bytes_min = 1 << 20;
+  uint64_t pending_hooks_max = 200'000;  // that may wait or fail beyond that headroom
+
   // The backlog that may build up while the apply thread is stalled or halted. The limit is higher
   // if the snapshot interval is longer.
   uint64_t backlog_bytes_min = 64 << 20;

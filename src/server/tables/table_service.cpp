@@ -15,7 +15,7 @@ constexpr DurationNs kTransferPatienceNs = kReportLifetimeNs + 2 * kNsPerSecond;
 
 // One frame must hold a full append, followed by an entry with a full batch and a transaction.
 tables::Limits table_limits(const Options& o) {
-  tables::Limits limits;
+  tables::Limits limits{.pending_hooks = o.bounds.pending_hooks_max};
   const uint64_t taken = o.append_bytes_max + o.batch_bytes_max + (1 << 20);
   if (o.frame_bytes_max > taken)
     limits.transaction_bytes = std::min(limits.transaction_bytes, o.frame_bytes_max - taken);

@@ -10,7 +10,11 @@
 namespace raftcs::server {
 
 TableServices::TableServices(NodeState& node, Clients& clients, Sessions& sessions)
-    : node_(node), clients_(clients), sessions_(sessions), clock_(node, sessions.proposals) {
+    : node_(node),
+      clients_(clients),
+      sessions_(sessions),
+      ledger_(node.options.bounds.quota_headroom_bytes_min),
+      clock_(node, sessions.proposals) {
   sessions_.requests.to_tables = [this](Session& session, rsm::Command&& call, bool may_be_known) {
     command(session, std::move(call), may_be_known);
   };

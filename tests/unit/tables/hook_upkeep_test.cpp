@@ -32,6 +32,8 @@ struct Hooks : SessionView {
     Hooks& self = *static_cast<Hooks*>(txn->context);
     self.runs += "sec"[txn->method];
     if (self.failures[txn->method]-- > 0) return RAFTCS_ERR_INTERNAL;
+    if (raftcs_packed_t row{}; txn->get(txn, 0, "\1", 1, &row) == RAFTCS_OK)
+      self.shortest_first_row = std::min(self.shortest_first_row, row.len);
     const size_t bytes = self.row_bytes[txn->method];
     if (bytes == 0) return RAFTCS_OK;
     return Rig::put(txn, V(std::to_string(txn->session)), V(std::string(bytes, 'x')));
@@ -93,6 +95,7 @@ struct Hooks : SessionView {
   uint64_t sessions = 0, skipped = 0;
   int failures[3]{};
   size_t row_bytes[3]{};
+  size_t shortest_first_row = SIZE_MAX;  // that any method has read
   std::string runs, logged;
 };
 
@@ -195,6 +198,49 @@ TEST(HookUpkeep, EverySessionThatHasStartedGetsItsEndHookAndTheBacklogIsBounded)
             std::ranges::count(hooks.runs, 's'));
   hooks.open_and_send();
   EXPECT_TRUE(hooks.runs.ends_with("sc"));
+}
+
+TEST(HookUpkeep, RefusingNewSessionsLetsNoMethodReadDiscardedWrites) {
+  Hooks hooks;
+  hooks.fill();
+  hooks.open_and_send();
+  hooks.failures[Hooks::kEnd] = INT32_MAX;
+  hooks.ledger.set_quota(1);
+  hooks.churn(100);
+  const auto send = [&hooks](uint64_t session, uint64_t id) {
+    hooks.evaluator->submit({.command = rsm::testing::cmd(session, id, V("[run]"), 1)});
+  };
+  const auto step = [&hooks] {
+    const Evaluator::Effects effects = hooks.evaluator->step({.clocks = hooks.now});
+    if (const std::optional<BatchJob>& job = effects.batch) {
+      const auto all = [](size_t) { return true; };
+      hooks.evaluator->batch_done(
+          {.results = hooks.runtime.run(job->batch, job->tables->tree(), all)}, {});
+    }
+    return std::vector<rsm::Op>(effects.proposals.begin(), effects.proposals.end());
+  };
+
+  // The first session shortens its row, but ends before the log has those commands.
+  hooks.row_bytes[Hooks::kCommand] = 1;
+  for (uint64_t id = 2; id < 10; ++id) send(1, id);
+  std::vector<rsm::Op> entry;
+  for (int i = 0; i < 9; ++i) std::ranges::move(step(), std::back_inserter(entry));
+  ASSERT_EQ(entry.size(), 8u);
+  entry.insert(entry.begin(), rsm::CloseSession{SessionNum(1)});
+  hooks.row_bytes[Hooks::kCommand] = 0;
+  hooks.shortest_first_row = SIZE_MAX;
+
+  for (uint64_t id = 2; id < 6; ++id) {
+    entry.emplace_back(rsm::testing::new_session(++hooks.sessions));
+    hooks.apply(entry);
+    send(hooks.sessions, 1);
+    send(2, id);
+    entry = step();
+  }
+  hooks.apply(entry);
+  hooks.settle();
+  EXPECT_GT(hooks.shortest_first_row, 2u << 20);
+  EXPECT_NE(hooks.shortest_first_row, SIZE_MAX);
 }
 
 TEST(Deployment, ASchemaThatHaltedAnEarlierReleaseIsIgnored) {

@@ -15,18 +15,23 @@ void MovedRecords::add(const Table& table, std::string_view stored, const Mark& 
       Variant& variant = (*group)[record.unknown];
       if (!record.field.empty())
         variant.field = "field '" + record.field + "' of table '" + table.name + "'";
-      mark(&variant, is_nested);
+      mark(group, &variant, is_nested);
     }
     if (is_nested) nested_[kind].insert(kind + first);
   });
 }
 
 void MovedRecords::add_before(const Table& table, std::string_view stored) {
-  add(table, stored, [](Variant* variant, bool) { variant->was_read = true; });
+  std::map<const Group*, Variant*> first_in_row;
+  add(table, stored, [&first_in_row](const Group* group, Variant* variant, bool) {
+    variant->was_read = true;
+    Variant* const first = first_in_row.try_emplace(group, variant).first->second;
+    if (first != variant) first->has_twin = variant->has_twin = true;
+  });
 }
 
 void MovedRecords::add_after(const Table& table, std::string_view stored, bool may_be_copy) {
-  add(table, stored, [may_be_copy](Variant* variant, bool is_nested) {
+  add(table, stored, [may_be_copy](const Group*, Variant* variant, bool is_nested) {
     variant->remains = true;
     variant->may_be_copy |= may_be_copy || is_nested;
   });
@@ -46,9 +51,23 @@ std::string MovedRecords::misplaced_field() const {
         return source->field.empty() ? copy->field : source->field;
     }
   }
+  for (const auto& [identity, group] : by_first_field_)
+    if (std::string field = field_of_confused(group); !field.empty()) return field;
   for (const auto& [kind, identities] : nested_)
     if (std::string field = field_of_replaced(identities); !field.empty()) return field;
   return {};
+}
+
+// If one of several records that look alike is gone, nothing tells whether it is the right one.
+std::string MovedRecords::field_of_confused(const Group& group) {
+  std::string field;
+  bool has_gone = false, has_remained = false;
+  for (const auto& [unknown, variant] : group) {
+    if (!variant.has_twin) continue;
+    (variant.remains ? has_remained : has_gone) = true;
+    if (field.empty()) field = variant.field;
+  }
+  return has_gone && has_remained ? field : std::string();
 }
 
 // A record that is gone may live on as a new one with another first field. If that one has taken

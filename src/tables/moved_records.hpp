@@ -27,10 +27,12 @@ class MovedRecords {
   struct Variant {
     std::string field;  // one that has another value than its default, for messages
     bool was_read = false, remains = false, may_be_copy = false;
+    bool has_twin = false;  // its row had another variant of its group
   };
   // Records that look alike to the code, by the values of their unknown fields.
   using Group = std::map<std::string, Variant>;
 
+  static std::string field_of_confused(const Group& group);
   template <class Mark>
   void add(const Table& table, std::string_view stored, const Mark& mark);
   std::string field_of_replaced(const std::set<std::string>& identities) const;

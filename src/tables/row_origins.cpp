@@ -39,6 +39,17 @@ std::string row_at_risk(const Table& table, std::string_view stored) {
          "', which this code lacks";
 }
 
+// What a changed copy probably keeps of a record: its first field, or all the others.
+std::vector<std::string> likenesses_of(const Type& type, std::string_view record) {
+  const std::string_view first = first_field(type, record);
+  if (first.empty()) return {};
+  const auto end = static_cast<size_t>(first.data() + first.size() - record.data());
+  std::vector<std::string> likenesses{std::string(record.substr(0, end))};
+  // A single other field is too often equal by chance.
+  if (type.fields.size() > 2) likenesses.emplace_back(record.substr(end));
+  return likenesses;
+}
+
 }  // namespace
 
 uint64_t RowOrigins::given_out(const Table& table, const store::Row& row) {
@@ -109,6 +120,7 @@ Result<RowOrigins::Ending> RowOrigins::finish() {
   Ending ending;
   if (!placements_.empty()) RCS_TRY(decide_placements(&ending));
   if (ending.warning.empty() && may_have_copies_ && !seen_.empty()) warn_of_moved_records(&ending);
+  if (ending.warning.empty() && !placements_.empty()) warn_of_copied_rows(&ending);
   return ending;
 }
 
@@ -218,6 +230,38 @@ void RowOrigins::warn_of_lost_rows(const Table& inserted_into, Ending* ending) c
   }
 }
 
+// A copy has no origin, so it lacks the unknown fields of its source. A row that resembles the one
+// which it replaces is taken for a change of that one.
+void RowOrigins::warn_of_copied_rows(Ending* ending) const {
+  std::map<std::string, const Seen*> sources;
+  for (const Seen& row : seen_) {
+    if (row_at_risk(*row.table, row.stored).empty()) continue;
+    for (std::string& likeness :
+         likenesses_of(row.table->row, known_part_of(*row.table, row.stored)))
+      sources.emplace(std::move(likeness), &row);
+  }
+  if (sources.empty()) return;
+  for (const Placement& placement : placements_) {
+    if (!placement.is_open) continue;
+    const Table& table = *placement.table;
+    const std::string_view stored = rows_.get(placement.key).value_or("");
+    const auto likenesses = likenesses_of(table.row, known_part_of(table, stored));
+    if (const Seen* before = placement.predecessor; before != nullptr) {
+      const auto own = likenesses_of(table.row, known_part_of(table, before->stored));
+      if (std::ranges::find_first_of(likenesses, own) != likenesses.end()) continue;
+    }
+    for (const std::string& likeness : likenesses) {
+      const auto source = sources.find(likeness);
+      if (source == sources.end()) continue;
+      ending->warning = "it seems to store a copy of " +
+                        row_at_risk(*source->second->table, source->second->stored) +
+                        ". The copy does not get that field. Store the object that you have read, "
+                        "and change it afterwards";
+      return;
+    }
+  }
+}
+
 void RowOrigins::warn_of_moved_records(Ending* ending) const {
   std::map<std::string_view, std::string_view> corrected;
   for (const Correction& each : ending->corrections) corrected[each.key] = each.continues;
@@ -234,7 +278,8 @@ void RowOrigins::warn_of_moved_records(Ending* ending) const {
   if (const std::string field = records.misplaced_field(); !field.empty())
     ending->warning = "it seems to move, copy or replace a record, but this code lacks the " +
                       field +
-                      ", which stays at its old place. Declare that field, or move only whole rows";
+                      ", which stays at its old place. That is right if the record was only "
+                      "changed or removed. Otherwise declare that field, or move only whole rows";
 }
 
 }  // namespace raftcs::tables

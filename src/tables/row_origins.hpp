@@ -80,6 +80,7 @@ class RowOrigins {
   static Status decide_reinsertion(const Placement& placement, Ending* ending);
   void warn_of_lost_rows(const Table& inserted_into, Ending* ending) const;
   void warn_of_moved_records(Ending* ending) const;
+  void warn_of_copied_rows(Ending* ending) const;
 
   const Overlay& rows_;
   std::map<std::string, Slot> slots_;

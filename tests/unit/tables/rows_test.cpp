@@ -234,8 +234,38 @@ TEST(Rows, ACopyOverAnotherRowWarns) {
   };
   EXPECT_EQ(replace_second(false, "[ann,0]"), "AC- warned");
   EXPECT_EQ(replace_second(true, "[ann,7]"), "-C- warned");
-  EXPECT_EQ(replace_second(false, "[ann,7]"), "AC-");
+  EXPECT_EQ(replace_second(false, "[ann,7]"), "AC- warned");
   EXPECT_EQ(replace_second(true, "[cy,7]"), "-C-");
+}
+
+TEST(Rows, ACopyUnderANewKeyWarns) {
+  for (const uint64_t origin : {RAFTCS_ORIGIN_UNKNOWN, RAFTCS_ORIGIN_NONE}) {
+    const auto insert = [origin](const char* row) {
+      return after_rollback([=](raftcs_txn_t* t) {
+        read(t, 1);
+        write(t, 3, row, origin);
+      });
+    };
+    EXPECT_EQ(insert("[ann,0]"), "ACo warned");
+    EXPECT_EQ(insert("[ann,7]"), "ACo warned");
+    EXPECT_EQ(insert("[bo,0]"), "ACo");
+  }
+}
+
+TEST(Rows, RemovingOneOfTwoItemsThatLookAlikeWarns) {
+  const auto warns = [](const char* before, const char* after) {
+    Rig rig;
+    EXPECT_TRUE(rig.deploy({"t: int -> list[{name: str, n: int, x: str = \"O\"}]"}));
+    EXPECT_EQ(rig.failure_of_put("1", before), "");
+    EXPECT_TRUE(rig.deploy({"t: int -> list[{name: str, n: int}]"}));
+    const CallResult result = rig.call([&](raftcs_txn_t* t) { write(t, 1, after, read(t, 1)); });
+    return has(result.log_text(), "field 'x' of table 't'");
+  };
+  EXPECT_TRUE(warns("[[tea,1,A],[tea,1,B]]", "[[tea,1]]"));
+  EXPECT_TRUE(warns("[[tea,3,A],[tea,4,B]]", "[[tea,3]]"));
+  EXPECT_FALSE(warns("[[tea,1,A],[tea,1,B]]", "[[tea,1],[tea,2]]"));
+  EXPECT_FALSE(warns("[[tea,1,A],[tea,1,A]]", "[[tea,1]]"));
+  EXPECT_FALSE(warns("[[tea,1,A],[jam,1,B]]", "[[jam,1]]"));
 }
 
 // Replaces the row {j: ann with A, k: cy with C} under code that lacks the field x. Returns those

@@ -40,6 +40,7 @@ function recordDecoderOf(fields) {
 /** An encoded value, and how it differs from the value that the program gave. */
 class Encoding extends Writer {
   defaults = []; // { record, member, item, isNull } for each omitted field
+  computed = []; // { record, member, item, isOmitted } for each field with a computed default
   isDoubtful = false; // it has undefined or null for a field, or an object for a map
 
   constructor(isRow) {
@@ -67,12 +68,14 @@ function recordEncoderOf(type) {
     for (let i = 0; i < fields.length; i++) {
       const member = fields[i];
       let item = fieldOf(record, member.name);
-      if ((item === undefined || isStrayNull(member, item)) && canOmit(member)) {
+      const isOmitted = (item === undefined || isStrayNull(member, item)) && canOmit(member);
+      if (isOmitted) {
         const isNull = item === null;
         item = defaultOf(member);
         out.defaults.push({ record, member, item, isNull });
         out.isDoubtful ||= member.name in record;
       }
+      if (member.computed) out.computed.push({ record, member, item, isOmitted });
       try {
         encoders[i](out, item);
       } catch (error) {

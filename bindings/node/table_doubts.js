@@ -103,6 +103,30 @@ function defaultWarnings(type, place) {
   });
 }
 
+/** A computed default is added to the method's object, which may then serve as a template. */
+class SharedDefaults {
+  #keys = new Map(); // by field, then by value: the key of the row for which it was computed
+
+  /** Returns a field whose computed value this row shares within itself, or with another row. */
+  add(key, computed, hasRow) {
+    const filled = new Map();
+    let shared;
+    for (const { record, member, item, isOmitted } of computed) {
+      if (!this.#keys.has(member)) this.#keys.set(member, new Map());
+      if (!filled.has(member)) filled.set(member, new Set());
+      const first = this.#keys.get(member).get(item);
+      if (isOmitted) {
+        if (filled.get(member).has(record)) shared = member;
+        filled.get(member).add(record);
+        this.#keys.get(member).set(item, key);
+      } else if (first && !first.equals(key) && hasRow(first)) {
+        shared = member;
+      }
+    }
+    return shared;
+  }
+}
+
 const stateWarning = (name, kind = 'its member') => `the service changes ${kind} '${name}', ` +
   'which is not replicated or rolled back, and is lost at a deployment or failover. Keep state ' +
   'in a table';
@@ -145,5 +169,5 @@ class StateWatch {
   }
 }
 
-module.exports = { StateWatch, checkReplacement, codeOf, defaultWarnings, privateStateWarnings,
-  variableWarnings };
+module.exports = { SharedDefaults, StateWatch, checkReplacement, codeOf, defaultWarnings,
+  privateStateWarnings, variableWarnings };

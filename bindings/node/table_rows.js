@@ -4,7 +4,7 @@
 const { txn } = require('./library.js');
 const { Reader, STATE_DEPTH_MAX, encode, parse } = require('./msgpack.js');
 const { Codec } = require('./table_codec.js');
-const { checkReplacement } = require('./table_doubts.js');
+const { SharedDefaults, checkReplacement } = require('./table_doubts.js');
 const { spell, within, write } = require('./table_values.js');
 
 const FETCH = { KEYS: 1, ROWS: 2, BOTH: 3 };
@@ -29,6 +29,7 @@ function layoutOf(name, number, { key, row }) {
 class Rows {
   #call;
   #tracked = new Map(); // by key: { key, row, stored, isConstant } of rows that may change in place
+  #sharedDefaults = null;
   #writes = 0; // a change outdates the batches of scans
 
   constructor(call, layout) {
@@ -69,6 +70,15 @@ class Rows {
     }
   }
 
+  #warnOfSharedDefaults(key, computed) {
+    if (!this.#sharedDefaults && !computed.some((each) => each.isOmitted)) return;
+    this.#sharedDefaults ??= new SharedDefaults();
+    const member = this.#sharedDefaults.add(key, computed, (x) => txn.has(this.layout.number, x));
+    if (!member) return;
+    note(`${this.layout.row.place}: ${member.name}: several records seem to share a computed ` +
+      'default, because they are made from one object. Make a new object for each');
+  }
+
   #put(key, row, encoding, origin) {
     const replaced = encoding.isDoubtful && this.#tracked.get(this.#identify(key));
     if (replaced) {
@@ -77,6 +87,7 @@ class Rows {
         { body: this.#call.body, warn: note });
     }
     this.#warnOfDefaults(encoding.defaults);
+    this.#warnOfSharedDefaults(key, encoding.computed);
     txn.put(this.layout.number, key, encoding.take(), origin);
     this.#writes++;
     this.#call.fillIn(encoding.defaults);

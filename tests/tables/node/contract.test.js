@@ -457,6 +457,27 @@ test('each row gets its own computed default', () => {
   }
 });
 
+test('a template that is used twice in a call warns of its computed default', () => {
+  const shares = /id: several records seem to share a computed default/;
+  for (const copyOf of [(row) => row, (row) => ({ ...row })]) {
+    const template = {};
+    warns(() => using({ id: ID })((t) => {
+      t.set(0, template);
+      t.set(1, copyOf(template));
+    }), shares);
+  }
+  warns(() => using(['list', { id: ID }], Array(2).fill({})), shares);
+  const run = using({ id: ID }, {}, {});
+  run((t, u) => {
+    const row = {};
+    t.set(2, row);
+    u.set(2, row);
+    t.delete(2);
+    t.set(3, row);
+  });
+  assert.equal(new Set(run.column('id')).size, 3);
+});
+
 test('an unreadable row fails only a scan that reaches it', () => {
   const run = using(['enum', ['a', 'b']], ...'aaab');
   run.deploy(['enum', ['a']]);

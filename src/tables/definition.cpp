@@ -10,6 +10,8 @@ namespace {
 
 constexpr int kTypeDepthMax = 12;  // below the nesting that the MessagePack reader skips
 constexpr size_t kTablesMax = 1000;
+constexpr std::string_view kNameCharacters =
+    "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_0123456789";
 
 struct Scalar {
   std::string_view name;
@@ -114,10 +116,14 @@ class LineParser {
   }
   std::string word() {
     skip_spaces();
-    const std::string_view found =
-        take_span("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_0123456789");
+    const std::string_view found = take_span(kNameCharacters);
     if (found.empty() || found[0] <= '9') fail("expected a name");
     return std::string(found);
+  }
+  bool next_is_name() {
+    const size_t end = skip_spaces().find_first_not_of(kNameCharacters);
+    const size_t next = rest_.find_first_not_of(' ', end);
+    return next != std::string_view::npos && rest_[next] == ':';
   }
 
   // Requires: the opening quote is taken.
@@ -178,9 +184,15 @@ class LineParser {
     }
     if (take("(")) {
       Type tuple(Type::Kind::tuple, "tuple");
-      do tuple.parts.push_back(type(depth + 1));
-      while (take(","));
+      const bool has_names = next_is_name();
+      do {
+        if (has_names) tuple.element_names.push_back(word()), expect(":");
+        tuple.parts.push_back(type(depth + 1));
+      } while (take(","));
       expect(")");
+      if (std::set(tuple.element_names.begin(), tuple.element_names.end()).size() !=
+          tuple.element_names.size())
+        fail("the name of an element occurs twice");
       return tuple;
     }
     const std::string name = word();
@@ -341,8 +353,9 @@ Result<Definition> parse_definition(std::string_view text) {
   return parse_lines(text, Detail::signature);
 }
 
-Result<std::vector<Table>> parse_schema(std::string_view text) {
+Result<std::vector<Table>> parse_schema(std::string_view text, std::string* doc) {
   RCS_ASSIGN(stored, parse_lines(text, Detail::stored));
+  if (doc != nullptr) *doc = std::move(stored.doc);
   return std::move(stored.tables);
 }
 

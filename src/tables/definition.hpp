@@ -1,7 +1,7 @@
 // definition.hpp: what the code of a table service declares: its tables and methods.
 //
 // The text has one declaration on each line (docs/extend/table-interface.md). The stored schema is
-// the same text, with tables only.
+// the same text, with only tables and the line of element_names.hpp.
 #pragma once
 
 #include <string>
@@ -50,7 +50,7 @@ struct Definition {
 
 Result<Definition> parse_definition(std::string_view text);
 // The defaults of a stored schema are in their stored form, so they are not checked.
-Result<std::vector<Table>> parse_schema(std::string_view text);
+Result<std::vector<Table>> parse_schema(std::string_view text, std::string* doc = nullptr);
 
 // The service of a type with RAFTCS_SM_TABLES. Null for any other type, and for the stand-in of a
 // type that another process has loaded.

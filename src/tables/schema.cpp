@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "tables/element_names.hpp"
 #include "tables/stored_rows.hpp"
 
 namespace raftcs::tables {
@@ -209,7 +210,8 @@ void summarize(Type* type) {
 }
 
 Result<std::string> bind(std::string_view schema, Definition* code, uint64_t transaction_bytes) {
-  RCS_ASSIGN(stored, parse_schema(schema));
+  std::string stored_names;
+  RCS_ASSIGN(stored, parse_schema(schema, &stored_names));
   for (Table& table : code->tables) {
     auto known = std::find_if(stored.begin(), stored.end(),
                               [&](const Table& each) { return each.name == table.name; });
@@ -231,6 +233,8 @@ Result<std::string> bind(std::string_view schema, Definition* code, uint64_t tra
   for (const Table& table : stored)
     text += "table " + table.name + ": " + text_of(table.key) + " -> " +
             text_of(table.row, Detail::stored) + "\n";
+  RCS_ASSIGN(names, bind_element_names(stored_names, code->tables));
+  if (!names.empty()) text += "service @" + string_literal(names) + "\n";
   if (text == schema) return text;
   RCS_TRY(check_schema_size(stored, text.size(), transaction_bytes));
   RCS_TRY(parse_schema(text).status());  // the number of tables is limited

@@ -53,6 +53,7 @@ struct Type {
   std::vector<std::string> choices;  // the values of an enumeration, encoded
   std::vector<Type> parts;           // a list's item; a map's key and value; a tuple's elements
   std::vector<Field> fields;         // of a record
+  std::vector<std::string> element_names;  // of a tuple, if the code gives any (element_names.hpp)
 
   // Set by bind() in schema.hpp.
   std::vector<std::string> slot_defaults;  // of a record: one for each stored field

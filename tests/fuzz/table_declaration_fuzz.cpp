@@ -132,6 +132,9 @@ void make_seeds(const SeedSink& sink) {
        "table t: str -> {a: list[{b: int = 1}] = #928080}|"
        "table t: str -> {a: list[{c: {d: enum[1] = 1} = {}}]}|table t: str -> {}");
   sink("str_for_uuid", "table t: uuid -> {a: uuid}|table t: str -> {a: str}");
+  sink("element_names",
+       "table t: (a: int, b: int) -> set[(c: str)]|table t: (b: int, a: int) -> set[(str)]|"
+       "table t: (a: int, d: int) -> set[(e: str)]");
   sink("deepest", "table t: int -> {a:{a:{a:{a:{a:{a:{a:{a:{a:{a:{a:{}}}}}}}}}}}}");
 }
 

@@ -31,7 +31,8 @@ class Rig:
             'put': raftcs.command(put), 'run': raftcs.command(run), 'look': raftcs.query(look),
             **members}))
 
-    def deploy(self, row):
+    def deploy(self, row, key=None):
+        self._key = key or self._key
         self.harness.deploy(self._service(row, {}))
 
     def run(self, function):

@@ -10,7 +10,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from table_cluster import BUILD, TableCluster, support
+from table_cluster import BUILD, TableCluster, program, support
 
 from raftcs.msgpack import pack, unpack
 
@@ -167,6 +167,35 @@ class MixedRelease(unittest.TestCase):
         self.cluster.must('level', 'raise')
         self.replace_leader(3, BUILD)
         self.assertGreater(self.status(3)['level'], level)
+
+
+class NamedKeys(unittest.TestCase):
+    def test_an_earlier_release_reads_a_schema_with_the_names_of_a_key(self):
+        code = program('''
+            from typing import NamedTuple
+            @raftcs.service('org.test.lines')
+            class Service:
+                lines = raftcs.Table(NamedTuple('Key', [('order', str), ('item', str)]), int)
+                @raftcs.command
+                def add(self, ctx: raftcs.Context) -> int:
+                    self.lines['a', 'b'] = self.lines.get(('a', 'b'), 0) + 1
+                    return self.lines['a', 'b']
+        ''')
+        for release in RELEASES:
+            earlier = PRELUDE.format(release=release).encode() + code
+            with self.subTest(release.name), TableCluster(1, SETTINGS) as cluster:
+                shutil.copy(release / 'plugins-out/kv.so', cluster.folder_of(1))
+                server = cluster.servers[1] = cluster.server(1)
+                cluster.in_cluster = {1}
+                steps = ((release, earlier), (BUILD, code), (BUILD, earlier), (release, earlier))
+                for count, (build, content) in enumerate(steps, 1):
+                    cluster.install(1, 'lines.run', content)
+                    server.arguments[len(support.WITH_US)] = str(build / 'bin/raftcs-server')
+                    server.start()
+                    cluster.wait('the service', lambda: 'lines' in
+                                 cluster.cli('service', 'list').stdout.split())
+                    self.assertEqual(call(cluster.connect().submit, 'lines', 'add'), count)
+                    self.assertEqual(server.stop(), 0)
 
 
 if __name__ == '__main__':

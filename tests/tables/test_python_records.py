@@ -1,4 +1,5 @@
 """What a table stores of Python's records, with their constructors and attributes."""
+import copy
 import datetime
 import functools
 import itertools
@@ -232,6 +233,19 @@ class Records(RowTest):
 class Patch(TypedDict, total=False):
     name: str
     email: Optional[str]
+
+
+class Tables(RowTest):
+    def test_the_fields_of_a_key_cannot_change_places(self):
+        rig = Rig(int, NamedTuple('Key', [('order', str), ('sku', str)]))
+        with self.assertRaisesRegex(raftcs.errors.VersionMismatch, r'\(order, sku\) are stored'):
+            rig.deploy(int, NamedTuple('Key', [('sku', str), ('order', str)]))
+        rig.deploy(int, NamedTuple('Key', [('größe', str), ('sku', str)]))
+
+    def test_a_copy_is_a_dict(self):
+        rig = Rig(Job).fill(ANN, BOB)
+        rig.do('copy.copy(t).pop(0); copy.deepcopy(t)[1].cents = 9', copy=copy)
+        self.assertEqual(rig.rows(), {0: ANN, 1: BOB})
 
 
 class Patches(RowTest):

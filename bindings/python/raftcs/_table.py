@@ -1,6 +1,7 @@
 """raftcs.Table: an ordered mapping whose rows the library keeps. This file only converts values."""
 from __future__ import annotations
 
+import copy
 import functools
 import struct
 import typing
@@ -323,6 +324,13 @@ class Table(MutableMapping[K, V]):
     def clear(self) -> None:
         for key in self:
             del self[key]
+
+    def __copy__(self) -> Dict[K, V]:
+        """A dict of the same rows. The default would give a second handle on this table."""
+        return dict(self.items())
+
+    def __deepcopy__(self, memo: Dict[int, Any]) -> Dict[K, V]:
+        return copy.deepcopy(dict(self.items()), memo)
 
     def __repr__(self) -> str:
         return f"<raftcs.Table {self._name}: {self._key.text} -> {self._row.text}>"

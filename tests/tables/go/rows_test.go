@@ -14,6 +14,19 @@ import (
 	"raftcs/service"
 )
 
+func keyedBy[K any]() *service.TableService {
+	s := newScript().TableService
+	service.NewTable[K, int](s, "lines")
+	return s
+}
+
+func TestTheFieldsOfAKeyCannotChangePlaces(t *testing.T) {
+	harness := harnessOf(t, keyedBy[struct{ Order, Item string }]())
+	err := harness.Deploy(keyedBy[struct{ Item, Order string }]())
+	equal(t, strings.Contains(fmt.Sprint(err), "are stored by position"), true)
+	must(0, harness.Deploy(keyedBy[struct{ Größe, Item string }]()))
+}
+
 func TestValuesAreReadBackOrRefused(t *testing.T) {
 	type row struct {
 		Numbers []int64

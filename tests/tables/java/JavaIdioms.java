@@ -262,7 +262,23 @@ final class JavaIdioms {
                 .warns("hasNext()", writeBeforeNext(t -> t.set(1, other)));
     }
 
+    private static void reorderedKey() {
+        record Line(String order, String item) {}
+        record Reordered(String item, String order) {}
+        class Lines extends Rig.Code {
+            final Table<Line, Integer> lines = new Table<>();
+        }
+        class ReorderedLines extends Rig.Code {
+            final Table<Reordered, Integer> lines = new Table<>();
+        }
+        Rig<Lines> rig = new Rig<>(Lines::new);
+        String error = Tests.fails(org.raftcs.RaftcsException.class,
+                () -> rig.deploy(ReorderedLines::new)).sentence();
+        Tests.isTrue(error.contains("(order, item) are stored by position"), error);
+    }
+
     static void testAll() {
+        Tests.test("the fields of a key cannot change places", JavaIdioms::reorderedKey);
         Tests.test("next() returns the row that hasNext() found", JavaIdioms::promisedRow);
         Tests.test("an annotated default method is a transaction", JavaIdioms::defaultMethods);
         Tests.test("a client keeps the meaning of arguments", JavaIdioms::arguments);

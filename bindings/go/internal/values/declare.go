@@ -5,10 +5,12 @@ package values
 import (
 	"fmt"
 	"reflect"
+	"regexp"
 	"strings"
 	"time"
 )
 
+var plainName = regexp.MustCompile(`^[A-Za-z_]\w*$`)
 var literalEscapes = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`)
 
 // Doc returns the suffix that documents a field or a method.
@@ -26,7 +28,7 @@ func Declare(t reflect.Type) string { return declarer{}.declare(formatOf(t), t) 
 func DeclareKey(t reflect.Type) string { return declarer{}.declare(keyFormatOf(t), t) }
 
 // DeclareFields returns the declarations of a struct's fields, separated by commas.
-func DeclareFields(t reflect.Type) string { return declarer{}.fields(t, true) }
+func DeclareFields(t reflect.Type) string { return declarer{}.fields(t) }
 
 // declarer holds the types whose declarations are in progress.
 type declarer map[reflect.Type]bool
@@ -44,7 +46,7 @@ func (open declarer) declare(format string, t reflect.Type) string {
 	case format == "set":
 		return "set[" + open.declare(keyFormatOf(t.Key()), t.Key()) + "]"
 	case format == "tuple":
-		return "(" + open.fields(t, false) + ")"
+		return "(" + open.elements(t) + ")"
 	case format != "":
 		return format
 	case scalars[kind] != "":
@@ -58,7 +60,7 @@ func (open declarer) declare(format string, t reflect.Type) string {
 	case kind == reflect.Pointer:
 		return "optional[" + inner(t.Elem()) + "]"
 	case kind == reflect.Struct:
-		return "{" + open.fields(t, true) + "}"
+		return "{" + open.fields(t) + "}"
 	}
 	panic(fmt.Sprintf("raftcs: the type %v is not supported: see docs/extend/tables-go.md", t))
 }
@@ -86,19 +88,35 @@ func declareScalar(t reflect.Type) string {
 	return "enum[" + strings.Join(choices, ", ") + "]"
 }
 
-func (open declarer) fields(t reflect.Type, hasNames bool) string {
+func (open declarer) fields(t reflect.Type) string {
+	return open.join(t, func(field Field, text string) string {
+		names := append([]string{field.Name},
+			strings.Fields(strings.ReplaceAll(field.Tag.Get("was"), ",", " "))...)
+		return strings.Join(names, " was ") + ": " + text + declareDefault(field) +
+			Doc(field.Tag.Get("doc"))
+	})
+}
+
+// elements gives the names, if the library takes them, so that it can refuse a changed order.
+func (open declarer) elements(t reflect.Type) string {
+	hasNames := true
+	for _, field := range Fields(t) {
+		hasNames = hasNames && plainName.MatchString(field.Name)
+	}
+	return open.join(t, func(field Field, text string) string {
+		if hasNames {
+			return field.Name + ": " + text
+		}
+		return text
+	})
+}
+
+func (open declarer) join(t reflect.Type, declare func(Field, string) string) string {
 	var parts []string
 	for _, field := range Fields(t) {
 		func() {
 			defer nameField(field, t)
-			text := open.declare(formatOf(field.Type), field.Type)
-			if hasNames {
-				names := append([]string{field.Name},
-					strings.Fields(strings.ReplaceAll(field.Tag.Get("was"), ",", " "))...)
-				text = strings.Join(names, " was ") + ": " + text + declareDefault(field) +
-					Doc(field.Tag.Get("doc"))
-			}
-			parts = append(parts, text)
+			parts = append(parts, declare(field, open.declare(formatOf(field.Type), field.Type)))
 		}()
 	}
 	return strings.Join(parts, ", ")

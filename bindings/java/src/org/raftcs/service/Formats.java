@@ -100,8 +100,12 @@ final class Formats {
             return declare(shape, depth);
         }
         List<String> elements = new ArrayList<>();
-        for (Shape.Member member : Shape.membersOf(shape.raw())) {
-            elements.add(declare(member.shape(), member.field(), depth + 1));
+        List<Shape.Member> members = Shape.membersOf(shape.raw());
+        // The names let the library refuse a changed order. It takes only ASCII.
+        boolean hasNames = members.stream().allMatch(each -> each.field().getName().matches("\\w+"));
+        for (Shape.Member member : members) {
+            String name = hasNames ? member.field().getName() + ": " : "";
+            elements.add(name + declare(member.shape(), member.field(), depth + 1));
         }
         return "(" + String.join(", ", elements) + ")";
     }

@@ -21,6 +21,13 @@ std::string known_part_of(const Table& table, std::string_view stored) {
   return seen;
 }
 
+std::string unknown_part_of(const Table& table, std::string_view stored) {
+  std::string unknown;
+  for_each_partial_record(table.row, table.schema_row, stored,
+                          [&unknown](const PartialRecord& record) { unknown += record.unknown; });
+  return unknown;
+}
+
 std::string stored_for(const Table& from, const Table& to, std::string_view stored) {
   if (&from == &to) return std::string(stored);
   return translate_stored(from.schema_row, to.schema_row, stored);
@@ -39,15 +46,25 @@ std::string row_at_risk(const Table& table, std::string_view stored) {
          "', which this code lacks";
 }
 
-// What a changed copy probably keeps of a record: its first field, or all the others.
-std::vector<std::string> likenesses_of(const Type& type, std::string_view record) {
-  const std::string_view first = first_field(type, record);
+// What a changed copy probably keeps of a record: its first field, or else all the others.
+struct Likeness {
+  std::string first, others;  // empty if a match would say nothing
+};
+
+Likeness likeness_of(const Table& table, std::string_view stored) {
+  const std::string record = known_part_of(table, stored);
+  const std::string_view first = first_field(table.row, record);
   if (first.empty()) return {};
   const auto end = static_cast<size_t>(first.data() + first.size() - record.data());
-  std::vector<std::string> likenesses{std::string(record.substr(0, end))};
-  // A single other field is too often equal by chance.
-  if (type.fields.size() > 2) likenesses.emplace_back(record.substr(end));
-  return likenesses;
+  // Small numbers, empty values and defaults are too often equal by chance.
+  bool is_distinctive = false;
+  In others(std::string_view(record).substr(end));
+  for (size_t i = 1; i < table.row.fields.size(); ++i) {
+    others.text();
+    const std::string_view value = others.value();
+    is_distinctive |= value.size() > 1 && value != table.row.fields[i].fallback;
+  }
+  return {record.substr(0, end), is_distinctive ? record.substr(end) : std::string()};
 }
 
 }  // namespace
@@ -230,35 +247,37 @@ void RowOrigins::warn_of_lost_rows(const Table& inserted_into, Ending* ending) c
   }
 }
 
-// A copy has no origin, so it lacks the unknown fields of its source. A row that resembles the one
-// which it replaces is taken for a change of that one.
+// A copy has no origin, so it lacks the unknown fields of its source. A row that replaces another
+// counts as a copy only if it has the first field of a different row.
 void RowOrigins::warn_of_copied_rows(Ending* ending) const {
   std::map<std::string, const Seen*> sources;
   for (const Seen& row : seen_) {
     if (row_at_risk(*row.table, row.stored).empty()) continue;
-    for (std::string& likeness :
-         likenesses_of(row.table->row, known_part_of(*row.table, row.stored)))
-      sources.emplace(std::move(likeness), &row);
+    Likeness likeness = likeness_of(*row.table, row.stored);
+    sources.emplace(std::move(likeness.first), &row);
+    sources.emplace(std::move(likeness.others), &row);
   }
+  sources.erase("");
   if (sources.empty()) return;
   for (const Placement& placement : placements_) {
     if (!placement.is_open) continue;
-    const Table& table = *placement.table;
     const std::string_view stored = rows_.get(placement.key).value_or("");
-    const auto likenesses = likenesses_of(table.row, known_part_of(table, stored));
-    if (const Seen* before = placement.predecessor; before != nullptr) {
-      const auto own = likenesses_of(table.row, known_part_of(table, before->stored));
-      if (std::ranges::find_first_of(likenesses, own) != likenesses.end()) continue;
-    }
-    for (const std::string& likeness : likenesses) {
-      const auto source = sources.find(likeness);
-      if (source == sources.end()) continue;
-      ending->warning = "it seems to store a copy of " +
-                        row_at_risk(*source->second->table, source->second->stored) +
-                        ". The copy does not get that field. Store the object that you have read, "
-                        "and change it afterwards";
-      return;
-    }
+    const Likeness made = likeness_of(*placement.table, stored);
+    const Seen* before = placement.predecessor;
+    if (before != nullptr && likeness_of(*before->table, before->stored).first == made.first)
+      continue;
+    auto source = sources.find(made.first);
+    if (source == sources.end() && !placement.replaces) source = sources.find(made.others);
+    if (source == sources.end()) continue;
+    const Seen& original = *source->second;
+    if (unknown_part_of(*original.table, original.stored) ==
+        unknown_part_of(*placement.table, stored))
+      continue;
+    ending->warning = "it seems to store a copy of " +
+                      row_at_risk(*original.table, original.stored) +
+                      ". The copy does not get that field. Store the object that you have read, "
+                      "and change it afterwards";
+    return;
   }
 }
 

@@ -252,6 +252,24 @@ TEST(Rows, ACopyUnderANewKeyWarns) {
   }
 }
 
+TEST(Rows, ACopyWithANewIdentifierWarnsIfItsOtherFieldsAreDistinctive) {
+  const auto warns = [](const char* original, const char* copy) {
+    Rig rig;
+    EXPECT_TRUE(rig.deploy({"t: int -> {id: int, text: str = \"none\", x: str = \"O\"}"}));
+    EXPECT_EQ(rig.failure_of_put("1", original), "");
+    EXPECT_TRUE(rig.deploy({"t: int -> {id: int, text: str = \"none\"}"}));
+    const CallResult result = rig.call([&](raftcs_txn_t* t) {
+      read(t, 1);
+      write(t, 2, copy);
+    });
+    return has(result.log_text(), "a copy of a row of table 't' with the field 'x'");
+  };
+  EXPECT_TRUE(warns("[1,tea,A]", "[2,tea]"));
+  EXPECT_FALSE(warns("[1,tea,A]", "[2,jam]"));
+  EXPECT_FALSE(warns("[1,tea,O]", "[2,tea]"));
+  EXPECT_FALSE(warns("[1,none,A]", "[2,none]"));
+}
+
 TEST(Rows, RemovingOneOfTwoItemsThatLookAlikeWarns) {
   const auto warns = [](const char* before, const char* after) {
     Rig rig;

@@ -5,12 +5,10 @@ package values
 import (
 	"fmt"
 	"reflect"
-	"regexp"
 	"strings"
 	"time"
 )
 
-var plainName = regexp.MustCompile(`^[A-Za-z_]\w*$`)
 var literalEscapes = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`)
 
 // Doc returns the suffix that documents a field or a method.
@@ -28,7 +26,7 @@ func Declare(t reflect.Type) string { return declarer{}.declare(formatOf(t), t) 
 func DeclareKey(t reflect.Type) string { return declarer{}.declare(keyFormatOf(t), t) }
 
 // DeclareFields returns the declarations of a struct's fields, separated by commas.
-func DeclareFields(t reflect.Type) string { return declarer{}.fields(t) }
+func DeclareFields(t reflect.Type) string { return declarer{}.fields(t, true) }
 
 // declarer holds the types whose declarations are in progress.
 type declarer map[reflect.Type]bool
@@ -46,7 +44,7 @@ func (open declarer) declare(format string, t reflect.Type) string {
 	case format == "set":
 		return "set[" + open.declare(keyFormatOf(t.Key()), t.Key()) + "]"
 	case format == "tuple":
-		return "(" + open.elements(t) + ")"
+		return "(" + open.fields(t, false) + ")"
 	case format != "":
 		return format
 	case scalars[kind] != "":
@@ -60,7 +58,7 @@ func (open declarer) declare(format string, t reflect.Type) string {
 	case kind == reflect.Pointer:
 		return "optional[" + inner(t.Elem()) + "]"
 	case kind == reflect.Struct:
-		return "{" + open.fields(t) + "}"
+		return "{" + open.fields(t, true) + "}"
 	}
 	panic(fmt.Sprintf("raftcs: the type %v is not supported: see docs/extend/tables-go.md", t))
 }
@@ -88,35 +86,19 @@ func declareScalar(t reflect.Type) string {
 	return "enum[" + strings.Join(choices, ", ") + "]"
 }
 
-func (open declarer) fields(t reflect.Type) string {
-	return open.join(t, func(field Field, text string) string {
-		names := append([]string{field.Name},
-			strings.Fields(strings.ReplaceAll(field.Tag.Get("was"), ",", " "))...)
-		return strings.Join(names, " was ") + ": " + text + declareDefault(field) +
-			Doc(field.Tag.Get("doc"))
-	})
-}
-
-// elements gives the names, if the library takes them, so that it can refuse a changed order.
-func (open declarer) elements(t reflect.Type) string {
-	hasNames := true
-	for _, field := range Fields(t) {
-		hasNames = hasNames && plainName.MatchString(field.Name)
-	}
-	return open.join(t, func(field Field, text string) string {
-		if hasNames {
-			return field.Name + ": " + text
-		}
-		return text
-	})
-}
-
-func (open declarer) join(t reflect.Type, declare func(Field, string) string) string {
+func (open declarer) fields(t reflect.Type, hasNames bool) string {
 	var parts []string
 	for _, field := range Fields(t) {
 		func() {
 			defer nameField(field, t)
-			parts = append(parts, declare(field, open.declare(formatOf(field.Type), field.Type)))
+			text := open.declare(formatOf(field.Type), field.Type)
+			if hasNames {
+				names := append([]string{field.Name},
+					strings.Fields(strings.ReplaceAll(field.Tag.Get("was"), ",", " "))...)
+				text = strings.Join(names, " was ") + ": " + text + declareDefault(field) +
+					Doc(field.Tag.Get("doc"))
+			}
+			parts = append(parts, text)
 		}()
 	}
 	return strings.Join(parts, ", ")

@@ -240,7 +240,7 @@ class Tables(RowTest):
         rig = Rig(int, NamedTuple('Key', [('order', str), ('sku', str)]))
         with self.assertRaisesRegex(raftcs.errors.VersionMismatch, r'\(order, sku\) are stored'):
             rig.deploy(int, NamedTuple('Key', [('sku', str), ('order', str)]))
-        rig.deploy(int, NamedTuple('Key', [('größe', str), ('sku', str)]))
+        rig.deploy(int, NamedTuple('Key', [('number', str), ('sku', str)]))
 
     def test_a_copy_is_a_dict(self):
         rig = Rig(Job).fill(ANN, BOB)

@@ -24,7 +24,7 @@ func TestTheFieldsOfAKeyCannotChangePlaces(t *testing.T) {
 	harness := harnessOf(t, keyedBy[struct{ Order, Item string }]())
 	err := harness.Deploy(keyedBy[struct{ Item, Order string }]())
 	equal(t, strings.Contains(fmt.Sprint(err), "are stored by position"), true)
-	must(0, harness.Deploy(keyedBy[struct{ Größe, Item string }]()))
+	must(0, harness.Deploy(keyedBy[struct{ Number, Item string }]()))
 }
 
 func TestValuesAreReadBackOrRefused(t *testing.T) {

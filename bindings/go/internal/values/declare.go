@@ -86,17 +86,20 @@ func declareScalar(t reflect.Type) string {
 	return "enum[" + strings.Join(choices, ", ") + "]"
 }
 
-func (open declarer) fields(t reflect.Type, hasNames bool) string {
+func (open declarer) fields(t reflect.Type, isRecord bool) string {
 	var parts []string
 	for _, field := range Fields(t) {
 		func() {
 			defer nameField(field, t)
 			text := open.declare(formatOf(field.Type), field.Type)
-			if hasNames {
+			if isRecord {
 				names := append([]string{field.Name},
 					strings.Fields(strings.ReplaceAll(field.Tag.Get("was"), ",", " "))...)
 				text = strings.Join(names, " was ") + ": " + text + declareDefault(field) +
 					Doc(field.Tag.Get("doc"))
+			} else {
+				// The names let the library refuse a changed order.
+				text = field.Name + ": " + text
 			}
 			parts = append(parts, text)
 		}()

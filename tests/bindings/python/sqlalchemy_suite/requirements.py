@@ -30,8 +30,10 @@ HAS_NOT = """
 
 class Requirements(SuiteRequirements):
     def get_isolation_levels(self, config):
-        levels = ["SERIALIZABLE", "AUTOCOMMIT"]
-        levels.insert(0, "READ UNCOMMITTED" if config.db.driver == "pysqlite" else "OPTIMISTIC")
+        # SQLAlchemy 2 expects the order in which the dialect's error message lists them.
+        levels = ["SERIALIZABLE", "OPTIMISTIC", "AUTOCOMMIT"]
+        if config.db.driver == "pysqlite":
+            levels = ["READ UNCOMMITTED", "SERIALIZABLE", "AUTOCOMMIT"]
         return {"default": "SERIALIZABLE", "supported": levels}
 
     @property

@@ -35,8 +35,9 @@ struct HeldRow : Source {
   [[gnu::noinline]] virtual ~HeldRow() {}
   virtual std::string_view encode(RowWriter& writer) const = 0;
 
-  std::string stored;       // its encoding when it was last read or written
-  bool is_pending = false;  // [] has made it, and the library does not have it yet
+  std::string stored;            // its encoding when it was last read or written
+  bool is_pending = false;       // [] has made it, and the library does not have it yet
+  bool has_placeholder = false;  // the library has only its initial value, for a scan
   HeldRow* older = nullptr;
 };
 
@@ -76,6 +77,7 @@ class TableCall {
 
   void set_origin(Source& source, uint64_t origin) {
     if (origin == 0) return;
+    has_origins = true;
     source.origin = origin;
     with_origin_[source.object] = source;
   }
@@ -101,6 +103,7 @@ class TableCall {
 
   raftcs_txn_t* const txn;
   RowWriter keys, rows;
+  bool has_origins = false;  // it has read a row with stored fields that the code lacks
 
  private:
   std::shared_ptr<Handle> handle_;
@@ -179,30 +182,29 @@ class RawTable {
     return tracked(key) != nullptr ||
            check_txn(txn()->get_row(txn(), number_, key.data(), key.size(), nullptr));
   }
-  size_t size() {
-    insert_pending();
+  size_t size() const {
     uint64_t count = 0;
     check_txn(txn()->count(txn(), number_, &count));
-    return count;
+    return count + pending_count_;
   }
 
   // Returns the tracked row of the key, if any, to which the caller must assign the object.
   [[gnu::noinline]] HeldRow* put(std::string_view key, std::string_view row, const void* object) {
+    HeldRow* const held = tracked(key);
+    if (held != nullptr) prepare_write(*held);
     const uint64_t origin = follow(key, row, object);
     write(key, row, origin);
-    HeldRow* const held = tracked(key);
     if (held == nullptr) return nullptr;
     held->stored = row;
-    held->is_pending = false;
     call_->set_origin(*held, origin);
     return held;
   }
   bool erase(std::string_view key) {
     ++version_;
     const auto held = tracked_.extract(key);
-    if (held && std::exchange(held.mapped()->is_pending, false)) return true;
+    if (held && end_pending(*held.mapped())) return true;
     if (!moves_.empty()) moves_.erased(key);
-    return check_txn(txn()->erase(txn(), number_, key.data(), key.size()));
+    return remove(key);
   }
 
   [[gnu::noinline]] void lend(Loan& loan, std::string_view key, const void* copy, uint64_t origin) {
@@ -222,11 +224,12 @@ class RawTable {
     // Writing it later saves a write, and lets the library recognize a row that has moved here.
     row.is_pending = true;
     pending_.push_back(&row);
+    ++pending_count_;
     ++version_;
   }
   // A row that this command has inserted gets an origin only when it is read back.
   void ensure_origin(HeldRow& row) {
-    insert_pending();
+    if (prepare_write(row)) write(row.key, row.stored = row.encode(call_->rows));
     if (row.origin == 0) call_->set_origin(row, read(row.key).origin);
   }
 
@@ -245,7 +248,7 @@ class RawTable {
   [[gnu::noinline]] void write_back() {
     for (const auto& [key, row] : tracked_) {
       const std::string_view now = row->encode(call_->rows);
-      if (!row->is_pending && now == row->stored) continue;
+      if (!prepare_write(*row) && now == row->stored) continue;
       if (row->origin != 0) moves_.written(key, now, row->origin);
       write(key, now);
     }
@@ -257,7 +260,7 @@ class RawTable {
 
  private:
   friend class Cursor;
-  static constexpr uint64_t kUnknownOrigin = RAFTCS_ORIGIN_UNKNOWN;
+  static constexpr uint64_t kUnknownOrigin = RAFTCS_ORIGIN_UNKNOWN, kNoOrigin = RAFTCS_ORIGIN_NONE;
 
   [[noreturn]] static void throw_detached() {
     throw std::logic_error("a table works only inside a method, and if RAFTCS_TABLES lists it");
@@ -303,11 +306,46 @@ class RawTable {
         txn()->put_row(txn(), number_, key.data(), key.size(), row.data(), row.size(), origin));
     call_->written(row);
   }
-  // Writes their initial values, because the method may not have made the present ones valid yet.
+  bool end_pending(HeldRow& row) {
+    pending_count_ -= row.is_pending;
+    return std::exchange(row.is_pending, false);
+  }
+  // A scan needs their keys. It writes initial values, because the method may not have made the
+  // present ones valid yet.
   void insert_pending() {
-    for (HeldRow* const row : pending_)
-      if (std::exchange(row->is_pending, false)) write(row->key, row->stored);
+    for (HeldRow* const row : pending_) {
+      if (!end_pending(*row)) continue;
+      // The library compares the first value at this key with the row that was deleted there.
+      row->has_placeholder = !moves_.has_read(row->key);
+      if (!row->has_placeholder) update_if_valid(*row);
+      write(row->key, row->stored, row->has_placeholder ? kNoOrigin : kUnknownOrigin);
+    }
     pending_.clear();
+  }
+  [[gnu::cold]] void update_if_valid(HeldRow& row) {
+    try {
+      row.stored = row.encode(call_->rows);
+    } catch (const std::out_of_range&) {  // The initial value has to do.
+    }
+  }
+  // Returns whether the library lacks the row, which the caller must then write.
+  bool prepare_write(HeldRow& row) {
+    if (!std::exchange(row.has_placeholder, false) || !call_->has_origins) return end_pending(row);
+    remove_placeholder(row);
+    return true;
+  }
+  // The library recognizes a moved row only by the first value that is inserted under a key.
+  [[gnu::cold]] void remove_placeholder(const HeldRow& row) {
+    remove(row.key);
+    if (!moves_.has_read(row.key)) return;
+    // A scan has read the placeholder. The first write detaches it from its key, and the second
+    // claims it, so that the library takes no later value for it.
+    write(row.key, row.stored, kNoOrigin);
+    write(row.key, row.stored, moves_.origin_of(row.key));
+    remove(row.key);
+  }
+  bool remove(std::string_view key) {
+    return check_txn(txn()->erase(txn(), number_, key.data(), key.size()));
   }
 
   TableCall* call_ = nullptr;
@@ -316,7 +354,8 @@ class RawTable {
   const void* row_type_ = nullptr;
   uint64_t version_ = 0;  // rises with each change that outdates the batch of a scan
   std::map<std::string_view, HeldRow*> tracked_, snapshots_;
-  std::vector<HeldRow*> pending_;
+  std::vector<HeldRow*> pending_;  // some may have been written or erased since
+  size_t pending_count_ = 0;
   RowMoves moves_;
 };
 

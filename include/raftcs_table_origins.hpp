@@ -16,6 +16,9 @@ namespace raftcs::detail::typed {
 class RowMoves {
  public:
   bool empty() const { return rows_.empty(); }
+  bool has_read(std::string_view key) const { return rows_.contains(key); }
+  // Requires: has_read(key).
+  uint64_t origin_of(std::string_view key) { return find(key)->origin; }
 
   [[gnu::cold]] void read(std::string_view key, std::string_view row, uint64_t origin) {
     Row& seen = rows_[std::string(key)];

@@ -6,6 +6,7 @@
 #include "row_copies.hpp"
 #include "row_idioms.hpp"
 #include "row_programs.hpp"
+#include "row_references.hpp"
 #include "values.hpp"
 
 namespace {
@@ -160,6 +161,7 @@ int main(int argc, char** argv) {
     warns_of_lost_changes();
     accepts_stored_changes();
     follows_copies_after_a_rollback();
+    inserts_alike_around_a_scan();
     warns_of_doubtful_declarations();
     fails_under_an_old_library();
     encodes_every_width();

@@ -166,11 +166,13 @@ inline Messages messages_of(std::initializer_list<Body> bodies) {
 inline void run_quietly(std::initializer_list<Body> bodies) { CHECK(messages_of(bodies).empty()); }
 
 // Runs older code on rows with the tags A and B. Returns all names and tags, and "!" if it warns.
-inline std::string after_rollback(Body body) {
+inline std::string after_rollback(Body body, const Job& first = kAnn) {
   using Newer = Shelf<TaggedJob>;
+  static Job seed;
+  seed = first;
   raftcs::Harness<Newer> newer;
   run(newer, [](Newer& jobs) {
-    jobs.open.put(1, {kAnn, "A"});
+    jobs.open.put(1, {seed, "A"});
     jobs.open.put(2, {kBob, "B"});
   });
   auto older = newer.deploy<Jobs>();

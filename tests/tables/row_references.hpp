@@ -1,0 +1,64 @@
+// row_references.hpp: what a C++ reference to a row means while the table changes.
+#pragma once
+
+#include "row_idioms.hpp"
+
+namespace row_tests {
+
+// Comes between a [] and the end of its command.
+inline void (*interlude)(raftcs::Table<int64_t, Job>&) = nullptr;
+
+inline void inserts_alike_around_a_scan() {
+  const decltype(interlude) interludes[] = {
+      [](auto&) {}, [](auto& table) { CHECK(table.size() > 0); },
+      [](auto& table) { table.scan().from(1000).begin(); },
+      [](auto& table) { CHECK(std::ranges::distance(table.scan()) == std::ssize(table)); }};
+  const Body inserts = [](Jobs& jobs) {
+    if (jobs.open.at(1).cents == 0) jobs.open.erase(1);
+    jobs.open[9].name = "cat";
+    interlude(jobs.open);
+  };
+  const Body moves = [](Jobs& jobs) {
+    jobs.done[1] = jobs.open.at(1);
+    jobs.open.erase(1);
+    interlude(jobs.done);
+  };
+  const Body moves_later = [](Jobs& jobs) {
+    Job& job = jobs.done[1];
+    interlude(jobs.done);
+    job = jobs.open.at(1);
+    jobs.open.erase(1);
+  };
+  const Body reinserts = [](Jobs& jobs) {
+    const Job job = jobs.open.at(1);
+    jobs.open.erase(1);
+    jobs.open[1] = job;
+    interlude(jobs.open);
+  };
+  const Body is_invalid_at_first = [](Jobs& jobs) {
+    Job& job = jobs.open[3] = {.name = "\xff", .cents = jobs.open.at(1).cents};
+    interlude(jobs.open);
+    job.name = "cat";
+  };
+  for (const auto each : interludes) {
+    interlude = each;
+    CHECK(after_rollback(inserts, Job{}) == "bobB cat |!");
+    for (const Body body : {moves, moves_later}) {
+      CHECK(after_rollback(body) == "bobB | annA");
+      CHECK(after_rollback(body, Job{}) == "bobB | A");
+    }
+    CHECK(after_rollback(reinserts) == "annA bobB |");
+    CHECK(after_rollback(is_invalid_at_first) == "annA bobB cat |");
+    run_quietly({is_invalid_at_first});
+  }
+  const Body renumbers = [](Jobs& jobs) {
+    for (const auto& [key, job] : jobs.open.scan().until(100)) {
+      jobs.open[key + 100] = job;
+      jobs.open.erase(key);
+    }
+  };
+  CHECK(after_rollback(renumbers) == "annA bobB |");
+  CHECK(after_rollback(renumbers, Job{}) == "A bobB |");
+}
+
+}  // namespace row_tests

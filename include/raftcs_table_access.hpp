@@ -34,6 +34,14 @@ struct HeldRow : Source {
   // With `= default`, g++ 12 reports it as undefined in a plugin that holds no row.
   [[gnu::noinline]] virtual ~HeldRow() {}
   virtual std::string_view encode(RowWriter& writer) const = 0;
+  // Empty if a value is out of range, which the method may still correct.
+  [[gnu::cold]] std::string_view encode_if_valid(RowWriter& writer) const {
+    try {
+      return encode(writer);
+    } catch (const std::out_of_range&) {
+      return {};
+    }
+  }
 
   std::string stored;            // its encoding when it was last read or written
   bool is_pending = false;       // [] has made it, and the library does not have it yet
@@ -41,12 +49,12 @@ struct HeldRow : Source {
   HeldRow* older = nullptr;
 };
 
-// A changed copy of a row that has ended before the table had the change.
-struct DroppedCopy {
-  [[gnu::noinline]] virtual ~DroppedCopy() {}
-  virtual std::string warning() const = 0;  // empty if the change has been stored by now
+// A possible mistake of the method, which only the end of the call can confirm.
+struct Doubt {
+  [[gnu::noinline]] virtual ~Doubt() {}
+  virtual std::string warning() const = 0;  // empty if all is right
 
-  DroppedCopy* older = nullptr;
+  Doubt* older = nullptr;
 };
 
 // What the tables of a service share during one call.
@@ -62,7 +70,7 @@ class TableCall {
   TableCall(const TableCall&) = delete;
   ~TableCall() {
     if (handle_ != nullptr) handle_->call = nullptr;
-    while (dropped_ != nullptr) delete std::exchange(dropped_, dropped_->older);
+    while (doubts_ != nullptr) delete std::exchange(doubts_, doubts_->older);
     while (held_ != nullptr) delete std::exchange(held_, held_->older);
   }
 
@@ -73,7 +81,7 @@ class TableCall {
     return handle_;
   }
   void own(HeldRow* row) { row->older = std::exchange(held_, row); }
-  void own(DroppedCopy* copy) { copy->older = std::exchange(dropped_, copy); }
+  void own(Doubt* doubt) { doubt->older = std::exchange(doubts_, doubt); }
 
   void set_origin(Source& source, uint64_t origin) {
     if (origin == 0) return;
@@ -96,9 +104,9 @@ class TableCall {
   bool has_written(std::string_view row) const {
     return written_.contains(std::hash<std::string_view>()(row));
   }
-  void warn_of_dropped_copies() const {
-    for (const DroppedCopy* copy = dropped_; copy != nullptr; copy = copy->older)
-      if (const std::string text = copy->warning(); !text.empty()) note(text);
+  void warn_of_doubts() const {
+    for (const Doubt* doubt = doubts_; doubt != nullptr; doubt = doubt->older)
+      if (const std::string text = doubt->warning(); !text.empty()) note(text);
   }
 
   raftcs_txn_t* const txn;
@@ -108,7 +116,7 @@ class TableCall {
  private:
   std::shared_ptr<Handle> handle_;
   HeldRow* held_ = nullptr;
-  DroppedCopy* dropped_ = nullptr;
+  Doubt* doubts_ = nullptr;
   std::map<const void*, Source> with_origin_;
   bool watches_writes_ = false;
   std::set<size_t> written_;
@@ -205,6 +213,20 @@ class RawTable {
     if (held && end_pending(*held.mapped())) return true;
     if (!moves_.empty()) moves_.erased(key);
     return remove(key);
+  }
+
+  // References to the row follow it. Returns the tracked row that it replaces, if any.
+  HeldRow* rename(HeldRow& row, std::string_view to) {
+    ensure_origin(row);
+    HeldRow* const replaced = tracked(to);
+    if (replaced != nullptr) prepare_write(*replaced);
+    tracked_.erase(to);
+    const std::string_view bytes = row.encode(call_->rows);
+    put(to, bytes, row.object);
+    erase(row.key);
+    hold(row, to, bytes, row.origin);
+    tracked_[row.key] = &row;
+    return replaced;
   }
 
   [[gnu::noinline]] void lend(Loan& loan, std::string_view key, const void* copy, uint64_t origin) {
@@ -323,10 +345,8 @@ class RawTable {
     pending_.clear();
   }
   [[gnu::cold]] void update_if_valid(HeldRow& row) {
-    try {
-      row.stored = row.encode(call_->rows);
-    } catch (const std::out_of_range&) {  // The initial value has to do.
-    }
+    if (const std::string_view now = row.encode_if_valid(call_->rows); !now.empty())
+      row.stored = now;
   }
   // Returns whether the library lacks the row, which the caller must then write.
   bool prepare_write(HeldRow& row) {

@@ -40,8 +40,29 @@ Row& emplace_initial(std::optional<Row>& to) {
     return to.emplace(Row{});
 }
 
+// A row that rename() has replaced. A change through its reference may be meant for the new row.
+class Replaced final : public Doubt {
+ public:
+  explicit Replaced(const HeldRow& row) : row_(row), before_(encoded()) {}
+
+  [[gnu::cold]] std::string warning() const override {
+    const std::string now = encoded();
+    if (now == before_ || row_.table->call().has_written(now)) return {};
+    return "it changes a row of table '" + row_.table->name() +
+           "' after rename() has replaced it, and does not store it. To change the renamed row, "
+           "call at() again";
+  }
+
+ private:
+  std::string encoded() const { return std::string(row_.encode_if_valid(row_.table->call().rows)); }
+
+  const HeldRow& row_;
+  std::string before_;
+};
+
+// A changed copy of a row that has ended before the table had the change.
 template <class Row>
-class Dropped final : public DroppedCopy {
+class Dropped final : public Doubt {
  public:
   Dropped(const Source& source, const std::string& before, const Row& after)
       : table_(*source.table), key_(source.key), after_(after) {

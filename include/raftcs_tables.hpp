@@ -157,6 +157,8 @@ class Table {
 
   // Both also move the stored fields that this code lacks, and throw std::out_of_range for a
   // missing row. They copy the keys, which may be members of the rows.
+  //
+  // As with std::swap, a reference stays with its key.
   void swap(Key a, Key b) {
     Held& first = track(a, false);
     Held& second = track(b, false);
@@ -166,13 +168,15 @@ class Table {
     put(a, second.row);
     put(b, *copy);
   }
-  // Replaces any row of the key `to`.
+  // Replaces any row of the key `to`. A reference follows the renamed row.
   void rename(Key from, Key to) {
     Held& held = track(from, false);
-    if (held.key == raw_key(to)) return;
-    raw_.ensure_origin(held);
-    put(to, held.row);
-    erase(from);
+    const std::string_view raw = raw_key(to);
+    if (held.key == raw) return;
+    if (const auto* const replaced = raw_.rename(held, raw)) {
+      raw_.call().watch_writes();
+      raw_.call().own(new detail::typed::Replaced(*replaced));
+    }
   }
 
   size_t size() const { return raw_.size(); }
@@ -438,7 +442,7 @@ class __attribute__((visibility("hidden"))) TableService {
       call.txn->reply(call.txn, bytes.data(), bytes.size());
     }
     instance.write_back();
-    call.warn_of_dropped_copies();
+    call.warn_of_doubts();
   }
 
   template <auto kFunction>

@@ -61,4 +61,38 @@ inline void inserts_alike_around_a_scan() {
   CHECK(after_rollback(renumbers, Job{}) == "A bobB |");
 }
 
+inline void follows_a_renamed_row() {
+  const Body renames = [](Jobs& jobs) {
+    Job& job = jobs.open.at(1);
+    jobs.open.rename(1, 3);
+    jobs.open.rename(3, 4);
+    job.name = "anna";
+    jobs.open[1].name = "cat";
+    CHECK(&job == &jobs.open.at(4) && jobs.open.size() == 3);
+  };
+  run_quietly({renames, [](Jobs& jobs) { CHECK(jobs.open.at(4).name == "anna"); }});
+  CHECK(after_rollback(renames) == "cat bobB annaA |");
+  const Body archives_the_replaced_row = [](Jobs& jobs) {
+    Job& job = jobs.open.at(1);
+    Job& replaced = jobs.open.at(2);
+    jobs.open.rename(1, 2);
+    job.name = "anna";
+    replaced.name += "by";
+    jobs.done.put(2, replaced);
+  };
+  CHECK(after_rollback(archives_the_replaced_row) == "annaA | bobbyB");
+  const Body changes_the_replaced_row = [](Jobs& jobs) {
+    Job& replaced = jobs.open.at(2);
+    jobs.open.rename(1, 2);
+    replaced.cents += 1;
+  };
+  CHECK(mentions(messages_of({changes_the_replaced_row}), "after rename() has replaced it"));
+  const Body swaps = [](Jobs& jobs) {
+    Job& first = jobs.open.at(1);
+    jobs.open.swap(1, 2);
+    first.name += "by";
+  };
+  CHECK(after_rollback(swaps) == "bobbyB annA |");
+}
+
 }  // namespace row_tests

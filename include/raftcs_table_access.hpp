@@ -57,6 +57,13 @@ struct Doubt {
   Doubt* older = nullptr;
 };
 
+// The copy of a temporary's row, to which the method may keep a reference.
+struct KeptCopy {
+  [[gnu::noinline]] virtual ~KeptCopy() {}
+
+  KeptCopy* older = nullptr;
+};
+
 // What the tables of a service share during one call.
 class TableCall {
  public:
@@ -71,6 +78,8 @@ class TableCall {
   ~TableCall() {
     if (handle_ != nullptr) handle_->call = nullptr;
     while (doubts_ != nullptr) delete std::exchange(doubts_, doubts_->older);
+    while (kept_ != nullptr) delete std::exchange(kept_, kept_->older);
+    for (const KeptCopy* copy : latest_) delete copy;
     while (held_ != nullptr) delete std::exchange(held_, held_->older);
   }
 
@@ -82,6 +91,16 @@ class TableCall {
   }
   void own(HeldRow* row) { row->older = std::exchange(held_, row); }
   void own(Doubt* doubt) { doubt->older = std::exchange(doubts_, doubt); }
+  // A loop over a large table must not keep every row. So beyond a limit, only the latest stay.
+  [[gnu::noinline]] void own(KeptCopy* copy, size_t bytes) {
+    kept_bytes_ += bytes;
+    if (kept_bytes_ <= kKeptBytesMax) {
+      copy->older = std::exchange(kept_, copy);
+      return;
+    }
+    if (latest_.empty()) latest_ = std::vector<KeptCopy*>(kLatestCopies);
+    delete std::exchange(latest_[latest_count_++ % kLatestCopies], copy);
+  }
 
   void set_origin(Source& source, uint64_t origin) {
     if (origin == 0) return;
@@ -114,7 +133,12 @@ class TableCall {
   bool has_origins = false;  // it has read a row with stored fields that the code lacks
 
  private:
+  static constexpr size_t kKeptBytesMax = 16 << 20, kLatestCopies = 64;
+
   std::shared_ptr<Handle> handle_;
+  KeptCopy* kept_ = nullptr;
+  std::vector<KeptCopy*> latest_;
+  size_t kept_bytes_ = 0, latest_count_ = 0;
   HeldRow* held_ = nullptr;
   Doubt* doubts_ = nullptr;
   std::map<const void*, Source> with_origin_;
@@ -149,6 +173,14 @@ class Loan : public Source {
 
  private:
   std::shared_ptr<TableCall::Handle> handle_;
+};
+
+template <class Value>
+struct Kept final : KeptCopy {
+  explicit Kept(const Value& from) : value(from) {}
+
+  const Value value;
+  Loan loan;
 };
 
 // A *tracked* row is one that a command can change through a reference. It is newer than the
@@ -235,6 +267,12 @@ class RawTable {
     loan.object = copy;
     loan.origin = origin;
     loan.start(*call_);
+  }
+  // Gives the call a copy of a lent row. `bytes` estimates its size.
+  [[gnu::noinline]] void keep(KeptCopy* copy, size_t bytes, Loan& loan, const void* row,
+                              const Loan& from) {
+    call().own(copy, bytes);
+    if (from.origin != 0 && from.is_active()) lend(loan, from.key, row, from.origin);
   }
   // `is_verbatim`: the bytes that were found are the row's encoding.
   [[gnu::noinline]] void track(HeldRow& row, std::string_view key, const Found& found,
@@ -404,6 +442,14 @@ class Cursor {
     next_ = static_cast<size_t>(row_end - batch_.data());
     if (next_origin_ != 0) lend(object);
     return range_.table->tracked(key());
+  }
+  // Copies the key and the row that were read last.
+  template <class Item>
+  const Item& keep(const Item& item) const {
+    auto* const kept = new Kept<Item>(item);
+    range_.table->keep(kept, sizeof *kept + next_ - key_begin_, kept->loan,
+                       std::addressof(kept->value.second), loan_);
+    return kept->value;
   }
 
  private:

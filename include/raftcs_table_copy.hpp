@@ -1,4 +1,4 @@
-// raftcs_table_copy.hpp: the std::optional that Table::get returns in a command.
+// raftcs_table_copy.hpp: the std::optional that Table::get returns.
 //
 // Used by raftcs_tables.hpp. A change to this copy cannot be written back or refused, because
 // correct code drops such changes too: `if ((copy->cents -= n) < 0) return; table.put(key, *copy);`
@@ -124,11 +124,12 @@ class RowCopy : public std::optional<Row> {
   RowCopy() = default;
   explicit RowCopy(Optional row) : Optional(std::move(row)) {}
   RowCopy(const RowCopy& other) : Optional(static_cast<const Optional&>(other)) { follow(other); }
-  RowCopy(RawTable& table, std::string_view key) {
+  RowCopy(RawTable& table, std::string_view key, bool is_checked = true) : is_checked_(is_checked) {
     const RawTable::Found found = table.find(key);
     if (!found.exists()) return;
     Row& row = emplace_initial<Row>(*this);
     read_row(found, row);
+    bytes_ = found.tracked != nullptr ? found.tracked->stored.size() : found.row.value.len;
     table.lend(loan_, key, std::addressof(row), found.row.origin);
   }
   ~RowCopy() { finish(); }
@@ -152,7 +153,11 @@ class RowCopy : public std::optional<Row> {
   using Optional::swap;
   void swap(RowCopy& other) { std::swap<RowCopy>(*this, other); }
 
-  // A temporary is constant, so `table.get(key)->cents += 1` does not compile.
+  // A temporary is constant, so `table.get(key)->cents += 1` does not compile. The call keeps its
+  // row, because `for (auto& step : table.get(key)->steps)` uses it after the temporary has ended.
+  const Row* operator->() const&& { return std::addressof(kept()); }
+  const Row& operator*() const&& { return kept(); }
+  const Row& value() const&& { return kept(); }
   const Row* operator->() const& { return std::addressof(value()); }
   const Row& operator*() const& { return value(); }
   const Row& value() const& { return Optional::value(); }
@@ -161,7 +166,7 @@ class RowCopy : public std::optional<Row> {
   Row& operator*() & { return value(); }
   Row& value() & {
     Row& row = Optional::value();
-    if (check_ == nullptr && loan_.is_active()) {
+    if (is_checked_ && check_ == nullptr && loan_.is_active()) {
       before_ = loan_.table->call().rows.encode(row);
       loan_.table->call().watch_writes();
       check_ = &report_change;
@@ -170,12 +175,22 @@ class RowCopy : public std::optional<Row> {
   }
 
  private:
+  // If this is inlined, g++ warns of the temporary that is returned outside a call.
+  [[gnu::noinline]] const Row& kept() const {
+    const Row& row = Optional::value();
+    if (!loan_.is_active()) return row;
+    auto* const copy = new Kept<Row>(row);
+    loan_.table->keep(copy, sizeof *copy + bytes_, copy->loan, std::addressof(copy->value), loan_);
+    return copy->value;
+  }
   void follow(const RowCopy& other) {
     const Loan& from = other.loan_;
     if (!other || !from.is_active()) return;
     from.table->lend(loan_, from.key, Optional::operator->(), from.origin);
     before_ = other.before_;
     check_ = other.check_;
+    bytes_ = other.bytes_;
+    is_checked_ = other.is_checked_;
   }
   void finish() {
     if (check_ != nullptr) std::exchange(check_, nullptr)(*this);
@@ -196,6 +211,8 @@ class RowCopy : public std::optional<Row> {
   }
 
   Loan loan_;
+  size_t bytes_ = 0;         // of the row's encoding
+  bool is_checked_ = false;  // A constant table cannot store a change, so none is expected.
   // Both are set by the first access that can change the row, so other uses cost no time to run or
   // to compile.
   std::string before_;

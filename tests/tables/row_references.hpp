@@ -95,4 +95,55 @@ inline void follows_a_renamed_row() {
   CHECK(after_rollback(swaps) == "bobbyB annA |");
 }
 
+template <class Table>
+void read_through_temporaries(Table& table) {
+  const auto& [key, first] = *table.scan().begin();
+  const Job& last = table.scan().reversed().begin()->second;
+  const Job& value = table.get(1).value();
+  const Job& dereferenced = *table.get(1);
+  const std::vector<std::string>& steps = table.get(1)->steps;
+  CHECK(table.get(2)->name == "bob");
+  CHECK(key == 1 && first == kAnn && last == kBob);
+  CHECK(value == kAnn && dereferenced == kAnn && steps == kAnn.steps);
+}
+
+struct Counted {
+  static inline int alive = 0;
+  Counted() { ++alive; }
+  Counted(const Counted& other) : text(other.text) { ++alive; }
+  Counted& operator=(const Counted&) = default;
+  ~Counted() { --alive; }
+  std::string text;
+  RAFTCS_FIELDS(text)
+};
+
+inline void outlives_temporaries() {
+  run_quietly({[](Jobs& jobs) { read_through_temporaries(jobs.open); },
+               [](Jobs& jobs) { read_through_temporaries(std::as_const(jobs.open)); },
+               [](Jobs& jobs) {
+                 auto shown = std::as_const(jobs.open).get(1);
+                 shown->cents = 0;
+                 CHECK(std::move(shown)->cents == 0);
+               }});
+  const Body copies = [](Jobs& jobs) {
+    const auto& [key, first] = *jobs.open.scan().begin();
+    jobs.done.put(key, first);
+    jobs.done.put(2, *jobs.open.get(2));
+  };
+  CHECK(after_rollback(copies) == "annA bobB | annA bobB");
+  raftcs::Harness<Shelf<Counted>> harness;
+  run(harness, [](Shelf<Counted>& shelf) {
+    Counted large;
+    large.text.assign(100'000, 'x');
+    shelf.open.put(1, large);
+    const Counted& early = *shelf.open.get(1);
+    for (int i = 0; i < 300; ++i) {
+      const std::string& text = shelf.open.get(1)->text;
+      CHECK(shelf.open.scan().begin()->second.text == text);
+    }
+    CHECK(early.text == large.text && Counted::alive < 300);
+  });
+  CHECK(Counted::alive == 0);
+}
+
 }  // namespace row_tests

@@ -64,6 +64,15 @@ struct KeptCopy {
   KeptCopy* older = nullptr;
 };
 
+// Sees what a command stores and returns. It is virtual so that only its users compile it.
+struct OutputWatch : Doubt {
+  // `table` is null for the result. `object` is the argument of put(), and `before` the earlier
+  // value of a tracked row.
+  virtual void output(const RawTable* table, std::string_view key, std::string_view bytes,
+                      const void* object, std::string_view before) = 0;
+  virtual void erased(const RawTable* table, std::string_view key) = 0;
+};
+
 // What the tables of a service share during one call.
 class TableCall {
  public:
@@ -130,6 +139,7 @@ class TableCall {
 
   raftcs_txn_t* const txn;
   RowWriter keys, rows;
+  OutputWatch* watch = nullptr;
   bool has_origins = false;  // it has read a row with stored fields that the code lacks
 
  private:
@@ -232,6 +242,7 @@ class RawTable {
   [[gnu::noinline]] HeldRow* put(std::string_view key, std::string_view row, const void* object) {
     HeldRow* const held = tracked(key);
     if (held != nullptr) prepare_write(*held);
+    if (call_->watch != nullptr) call_->watch->output(this, key, row, object, {});
     const uint64_t origin = follow(key, row, object);
     write(key, row, origin);
     if (held == nullptr) return nullptr;
@@ -241,6 +252,7 @@ class RawTable {
   }
   bool erase(std::string_view key) {
     ++version_;
+    if (call().watch != nullptr) call_->watch->erased(this, key);
     const auto held = tracked_.extract(key);
     if (held && end_pending(*held.mapped())) return true;
     if (!moves_.empty()) moves_.erased(key);
@@ -309,6 +321,7 @@ class RawTable {
     for (const auto& [key, row] : tracked_) {
       const std::string_view now = row->encode(call_->rows);
       if (!prepare_write(*row) && now == row->stored) continue;
+      if (call_->watch != nullptr) call_->watch->output(this, key, now, nullptr, row->stored);
       if (row->origin != 0) moves_.written(key, now, row->origin);
       write(key, now);
     }
@@ -320,6 +333,7 @@ class RawTable {
 
  private:
   friend class Cursor;
+  friend class SnapshotWatch;
   static constexpr uint64_t kUnknownOrigin = RAFTCS_ORIGIN_UNKNOWN, kNoOrigin = RAFTCS_ORIGIN_NONE;
 
   [[noreturn]] static void throw_detached() {

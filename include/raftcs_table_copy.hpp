@@ -60,6 +60,94 @@ class Replaced final : public Doubt {
   std::string before_;
 };
 
+// A constant table's at() gives a snapshot, as in release 0.5, where std::map shows later changes.
+// Reading a snapshot leaves no trace, so this looks for its outdated values in the command's
+// output.
+class SnapshotWatch final : public OutputWatch {
+ public:
+  // `names` lists the fields, and is empty unless the row is a record.
+  [[gnu::noinline]] static void add(const HeldRow& row, std::string_view names) {
+    TableCall& call = row.table->call();
+    if (call.txn->index == 0) return;  // A query changes no row.
+    if (call.watch == nullptr) call.own(call.watch = new SnapshotWatch);
+    auto& self = static_cast<SnapshotWatch&>(*call.watch);
+    Snapshot& snapshot = self.latest_[self.count_++ % std::size(self.latest_)];
+    snapshot.row = &row;
+    snapshot.names = names;
+    snapshot.stored.clear();
+  }
+
+  std::string warning() const override { return warning_; }
+  void erased(const RawTable* table, std::string_view key) override {
+    for (Snapshot& each : latest_)
+      if (each.is_of(table, key)) each.row = nullptr;
+  }
+  [[gnu::cold]] void output(const RawTable* table, std::string_view key, std::string_view bytes,
+                            const void* object, std::string_view before) override {
+    for (Snapshot& each : latest_) {
+      if (each.row == nullptr || !warning_.empty()) continue;
+      const bool is_itself = object == each.row->object;
+      // A transfer moves values within a table, and a copy of the whole row is made on purpose.
+      const bool is_innocent =
+          table == each.row->table || (object != nullptr && bytes == each.row->stored);
+      if (is_itself || !is_innocent) check(each, bytes, before, is_itself);
+      if (each.is_of(table, key)) each.stored = bytes;
+    }
+  }
+
+ private:
+  struct Snapshot {
+    const HeldRow* row = nullptr;
+    std::string_view names;
+    std::string stored;  // under its key since; empty if nothing was
+
+    bool is_of(const RawTable* table, std::string_view key) const {
+      return row != nullptr && row->table == table && row->key == key;
+    }
+  };
+
+  [[gnu::cold]] void check(const Snapshot& snapshot, std::string_view output,
+                           std::string_view before, bool is_itself) {
+    const RawTable& table = *snapshot.row->table;
+    const HeldRow* const tracked = table.tracked(snapshot.row->key);
+    const std::string_view now =
+        tracked != nullptr ? tracked->encode_if_valid(writer_) : std::string_view(snapshot.stored);
+    if (now.empty() || now == snapshot.row->stored) return;
+    const std::string_view arguments = view_of(table.call().txn->argument_array);
+    RowReader old_row(snapshot.row->stored.data()), new_row(now.data());
+    std::string_view names = snapshot.names;
+    if (!names.empty()) {
+      old_row.take_count();
+      new_row.take_count();
+    }
+    do {
+      const std::string_view name = names.substr(0, names.find_first_of(", "));
+      names.remove_prefix(std::min(names.size(), names.find_first_not_of(", ", name.size())));
+      const std::string_view was = old_row.take_value(), is = new_row.take_value();
+      // A value of one byte is often equal by chance. Output with both values is a change log.
+      const bool is_used = was.size() > 1 && has(output, was) && !has(before, was) &&
+                           !has(arguments, was) && !(is.size() > 1 && has(output, is));
+      if (was == is || !(is_itself || is_used)) continue;
+      warning_ = "it changes ";
+      warning_.append(name.empty() ? "a row" : "field '").append(name);
+      warning_.append(name.empty() ? "" : "'").append(" of table '").append(table.name());
+      warning_ +=
+          "', and stores or returns the earlier value that a const at() has read. A reference "
+          "from a const at() does not see later changes. For the new value, call at() again. If "
+          "you mean the earlier value, read it with get()";
+      return;
+    } while (!names.empty());
+  }
+  static bool has(std::string_view bytes, std::string_view part) {
+    return bytes.find(part) != std::string_view::npos;
+  }
+
+  Snapshot latest_[8];  // Each write is compared with all of them.
+  size_t count_ = 0;
+  RowWriter writer_;
+  std::string warning_;
+};
+
 // A changed copy of a row that has ended before the table had the change.
 template <class Row>
 class Dropped final : public Doubt {

@@ -107,7 +107,8 @@ struct __attribute__((visibility("hidden"))) TypeTag {
 // a std::tuple of those.
 //
 // A command may change a row through the references that at() and [] return. They stay valid until
-// the method returns, even if the row is erased. get() and scan() give copies.
+// the method returns, even if the row is erased. get() and scan() give copies, and a constant
+// table's at() gives a snapshot.
 template <class Key, class Row>
 class Table {
  public:
@@ -131,6 +132,10 @@ class Table {
     Held& held = make_held();
     detail::typed::read_row(found, held.row);
     raw_.keep_snapshot(held, raw, found);
+    if constexpr (detail::typed::Record<Row>)
+      detail::typed::SnapshotWatch::add(held, Row::raftcs_field_names());
+    else
+      detail::typed::SnapshotWatch::add(held, {});
     return held.row;
   }
   Row& at(const Key& key) { return track(key, false).row; }
@@ -443,6 +448,7 @@ class __attribute__((visibility("hidden"))) TableService {
     } else {
       const auto& result = std::apply(method, arguments);
       const std::string_view bytes = call.rows.encode(result);
+      if (call.watch != nullptr) call.watch->output(nullptr, {}, bytes, nullptr, {});
       call.txn->reply(call.txn, bytes.data(), bytes.size());
     }
     instance.write_back();

@@ -164,6 +164,7 @@ int main(int argc, char** argv) {
     inserts_alike_around_a_scan();
     follows_a_renamed_row();
     outlives_temporaries();
+    warns_of_outdated_snapshots();
     warns_of_doubtful_declarations();
     fails_under_an_old_library();
     encodes_every_width();

@@ -146,4 +146,63 @@ inline void outlives_temporaries() {
   CHECK(Counted::alive == 0);
 }
 
+struct Till : Jobs {
+  const Job& job(int64_t key) const { return open.at(key); }
+  int64_t pay(raftcs::Context&, int64_t cents) {
+    const Job& payer = job(1);
+    open.at(1).cents -= cents;
+    return payer.cents;
+  }
+  static constexpr std::tuple kMethods{raftcs::Method<&Till::run>("run"),
+                                       raftcs::Method<&Till::pay>("pay", "cents")};
+};
+
+inline const Job& snapshot_of(const Jobs& jobs) { return jobs.open.at(1); }
+
+inline void warns_of_outdated_snapshots() {
+  const Body funds = [](Jobs& jobs) { jobs.open[1].cents = 500; };
+  const auto warns = [&](Body body) {
+    return mentions(messages_of({funds, body}), "field 'cents' of table 'open', and stores or");
+  };
+  CHECK(warns([](Jobs& jobs) {
+    const Job& job = snapshot_of(jobs);
+    jobs.open.at(1).cents -= 100;
+    jobs.done[1].cents = job.cents;
+    CHECK(job.cents == 500);
+  }));
+  CHECK(warns([](Jobs& jobs) {
+    const Job& job = snapshot_of(jobs);
+    jobs.open.put(1, {.name = "ann", .cents = 7});
+    jobs.open.put(3, job);
+  }));
+  raftcs::Harness<Till> till;
+  run(till, funds);
+  CHECK(till.call<&Till::pay>(100) == 500 && mentions(till.take_messages(), "a const at()"));
+  CHECK(till.call<&Till::pay>(400) == 400 && till.take_messages().empty());
+  const Body transfers = [](Jobs& jobs) {
+    if (snapshot_of(jobs).cents < 480) return;
+    jobs.open.at(1).cents -= 480;
+    jobs.open.at(2).cents += 480;
+    jobs.done[1] = snapshot_of(jobs);
+  };
+  const Body archives_first = [](Jobs& jobs) {
+    Job& job = jobs.open.at(1);
+    jobs.done.put(1, snapshot_of(jobs));
+    job.cents -= 100;
+  };
+  const Body archives_a_copy = [](Jobs& jobs) {
+    const Job copy = snapshot_of(jobs);
+    jobs.open.at(1).cents -= 100;
+    jobs.done.put(1, copy);
+  };
+  const Body archives_an_erased_row = [](Jobs& jobs) {
+    const Job& job = snapshot_of(jobs);
+    jobs.open.erase(1);
+    jobs.open[1].cents = 1;
+    jobs.done.put(1, job);
+  };
+  for (const Body body : {transfers, archives_first, archives_a_copy, archives_an_erased_row})
+    run_quietly({funds, body});
+}
+
 }  // namespace row_tests

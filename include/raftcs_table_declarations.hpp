@@ -70,13 +70,39 @@ concept IsInitializedAtCompileTime = requires {
 template <class T>
 concept HasConstantDefaults = std::is_trivially_destructible_v<T> && IsInitializedAtCompileTime<T>;
 
+// What an initial value suggests about a clock in its initializer, from the least to the most.
+enum class ClockSign {
+  none,
+  later_day,  // It may be today plus some days.
+  offset,     // It may be now plus some seconds, which another sample can show.
+  now
+};
+
+[[gnu::cold]] inline ClockSign sign_of_unix_time(double time) {
+  constexpr double kToleranceSeconds = 120, kDay = 86'400, kYear = 366 * kDay;
+  const double ahead = time - static_cast<double>(std::time(nullptr));
+  if (std::fabs(ahead) <= kToleranceSeconds) return ClockSign::now;
+  if (std::fmod(time, kDay) == 0 && ahead > 0 && ahead <= kYear) return ClockSign::later_day;
+  // Another sample takes up to a second, which a large constant should seldom cost.
+  const bool is_whole_hours = std::fabs(std::remainder(ahead, 3600)) <= 2;
+  const bool is_near = std::fabs(ahead) <= (is_whole_hours ? 30 * kYear : kYear);
+  return is_near ? ClockSign::offset : ClockSign::none;
+}
+
 // A Unix time in seconds, milliseconds, microseconds or nanoseconds.
-[[gnu::cold]] inline bool is_about_now(double time) {
-  constexpr double kToleranceSeconds = 120;
-  const auto now = static_cast<double>(std::time(nullptr));
+[[gnu::cold]] inline ClockSign sign_of_number(double time) {
+  ClockSign sign = ClockSign::none;
   for (const double unit : {1.0, 1e3, 1e6, 1e9})
-    if (std::fabs(time / unit - now) <= kToleranceSeconds) return true;
-  return false;
+    sign = std::max(sign, sign_of_unix_time(time / unit));
+  return sign;
+}
+
+[[gnu::cold]] inline void wait_for_the_next_second() {
+  std::timespec start{};
+  std::timespec_get(&start, TIME_UTC);
+  // The count ends the wait if the clock is stopped or set back.
+  const std::timespec pause{0, 10'000'000};
+  for (int i = 0; i < 110 && std::time(nullptr) <= start.tv_sec; ++i) nanosleep(&pause, nullptr);
 }
 
 // In UTC or local time. Midnight may have passed since the text was made.
@@ -92,22 +118,38 @@ concept HasConstantDefaults = std::is_trivially_destructible_v<T> && IsInitializ
   return false;
 }
 
+[[gnu::cold]] inline ClockSign sign_of_text(const std::string& text) {
+  if (starts_with_today(text)) return ClockSign::now;
+  std::tm parts{};
+  const char* const rest = strptime(text.c_str(), "%Y-%m-%d", &parts);
+  if (rest == nullptr) return ClockSign::none;
+  if (*rest != '\0') strptime(rest + 1, "%H:%M:%S", &parts);
+  return sign_of_unix_time(static_cast<double>(timegm(&parts)));
+}
+
 // A clock with coarse ticks gives equal samples, so only its value shows what it is.
 template <class T>
-bool shows_the_time(const T& value) {
-  bool does = false;
+ClockSign clock_sign(const T& value) {
+  ClockSign sign = ClockSign::none;
   if constexpr (Formatted<T>)
-    does = shows_the_time(Format<T>::write(value));
+    sign = clock_sign(Format<T>::write(value));
   else if constexpr (std::is_arithmetic_v<T>)
-    does = is_about_now(static_cast<double>(value));
+    sign = sign_of_number(static_cast<double>(value));
   else if constexpr (std::is_same_v<T, std::string>)
-    does = starts_with_today(value);
+    sign = sign_of_text(value);
   else if constexpr (kIs<T, std::optional>)
-    does = value && shows_the_time(*value);
+    sign = value ? clock_sign(*value) : sign;
   else if constexpr (Record<T>)
-    for_each_field(value, [&does](auto, const auto& field) { does |= shows_the_time(field); });
-  return does;
+    for_each_field(value,
+                   [&sign](auto, const auto& field) { sign = std::max(sign, clock_sign(field)); });
+  return sign;
 }
+
+// Its address identifies a type.
+template <class T>
+struct __attribute__((visibility("hidden"))) TypeTag {
+  static inline char tag = 0;
+};
 
 template <class T>
 concept AllowsUnstoredMembers = T::kHasUnstoredMembers;
@@ -179,7 +221,7 @@ class Declarer {
     Declare declare;
     std::string (*pack)(const void* value);
     bool (*is_zero)(const std::string& encoded);
-    bool (*is_time)(const void* value);
+    ClockSign (*sign_of)(const void* value);
     size_t size;
   };
   struct Field {
@@ -189,6 +231,7 @@ class Declarer {
     std::string former_names, doc;
     std::string initial;  // encoded; empty if it is invalid
     bool varies = false;
+    ClockSign sign = ClockSign::none;
   };
 
   // Whether a field that lacks an initializer has this value.
@@ -198,12 +241,12 @@ class Declarer {
     return encoded == packed_if_valid<F>(&zero);
   }
   template <class F>
-  static bool is_time(const void* value) {
-    return shows_the_time(*static_cast<const F*>(value));
+  static ClockSign sign_of(const void* value) {
+    return clock_sign(*static_cast<const F*>(value));
   }
   template <class F>
   static constexpr FieldType field_type() {
-    return {&Declarer::type<F>, &packed_if_valid<F>, &is_zero<F>, &is_time<F>, sizeof(F)};
+    return {&Declarer::type<F>, &packed_if_valid<F>, &is_zero<F>, &sign_of<F>, sizeof(F)};
   }
 
   template <class T, size_t... kAt>
@@ -221,10 +264,12 @@ class Declarer {
                   {field_type<std::remove_cvref_t<std::tuple_element_t<kAt, Members>>>()...});
     constexpr int kCount = IsInitializedAtCompileTime<T> ? 1 : kSamples;
     for (int i = 0; i < kCount; ++i) {
+      if (i == kSamples - 1) await_clock(fields, &TypeTag<T>::tag);
       const T sample{};
       [[maybe_unused]] const Members members = sample.raftcs_fields();
       add_sample(fields, &sample, {&std::get<kAt>(members)...}, i == 0);
     }
+    if constexpr (kCount > 1) judge_clocks(fields, &TypeTag<T>::tag, place);
     if constexpr (requires { T::kRenamed; })
       for (const Renamed& each : T::kRenamed) add_former_name(fields, each, place);
     if constexpr (requires { T::kDocs; })
@@ -259,11 +304,34 @@ class Declarer {
     for (Field& field : fields) {
       field.offset = reinterpret_cast<uintptr_t>(*member) - reinterpret_cast<uintptr_t>(sample);
       const std::string value = field.type.pack(*member);
-      if (is_first)
+      if (is_first) {
         field.initial = value;
-      else if (value != field.initial || (!value.empty() && field.type.is_time(*member)))
-        field.varies = true;
+      } else {
+        if (!value.empty()) field.sign = field.type.sign_of(*member);
+        field.varies |= value != field.initial || field.sign == ClockSign::now;
+      }
       ++member;
+    }
+  }
+  // A record waits only once, however many tables and methods use it.
+  [[gnu::cold]] void await_clock(const std::vector<Field>& fields, const void* record) const {
+    if (varying_.contains(record)) return;
+    for (const Field& field : fields)
+      if (!field.varies && field.sign == ClockSign::offset) return wait_for_the_next_second();
+  }
+  [[gnu::cold]] void judge_clocks(std::vector<Field>& fields, const void* record,
+                                  const std::string& place) {
+    std::string& varying = varying_[record];
+    const bool is_first_use = varying.empty();
+    for (size_t at = 0; at < fields.size(); ++at) {
+      Field& field = fields[at];
+      if (is_first_use) varying += field.varies ? 'y' : 'n';
+      field.varies |= varying[at] == 'y';
+      if (!is_first_use || field.varies || field.sign != ClockSign::later_day) continue;
+      warn(std::string(place).append(", field '").append(field.name) += '\'',
+           "its default is a date within the next year. If it is computed from today, all rows "
+           "that exist when the field is added share one date. Give the field a constant default, "
+           "and set the date in commands");
     }
   }
   void add_former_name(std::vector<Field>& fields, const Renamed& renamed,
@@ -341,6 +409,7 @@ class Declarer {
   }
 
   size_t computed_count_ = 0;
+  std::map<const void*, std::string> varying_;  // by record: y or n for each field
 };
 
 }  // namespace detail::typed

@@ -95,12 +95,6 @@ decltype(auto) canonical_key(const T& key) {
   }
 }
 
-// Its address identifies a type.
-template <class T>
-struct __attribute__((visibility("hidden"))) TypeTag {
-  static inline char tag = 0;
-};
-
 }  // namespace detail::typed
 
 // An ordered map. A key is a string, raftcs::Bytes, an integer, a value type that has an order, or

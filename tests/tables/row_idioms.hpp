@@ -35,6 +35,21 @@ struct JobWithDay : Job {
   Today made;
   RAFTCS_FIELDS(name, cents, steps, made)
 };
+struct JobWithExpiry : Job {
+  int64_t expires = std::time(nullptr) + 86'400;
+  RAFTCS_FIELDS(name, cents, steps, expires)
+};
+struct JobWithDueDate : Job {
+  std::chrono::year_month_day due = Today().day + std::chrono::days(14);
+  RAFTCS_FIELDS(name, cents, steps, due)
+};
+// As a constant, it looks like a time that is computed.
+inline const int64_t kFixedExpiry = std::time(nullptr) + 86'400;
+struct JobWithLimits : Job {
+  int64_t expires = kFixedExpiry, limit = 2'000'000'000;
+  std::string since = "2020-01-01", until = "9999-12-31";
+  RAFTCS_FIELDS(name, cents, steps, expires, limit, since, until)
+};
 
 inline int64_t slow_clock = 1;
 
@@ -361,6 +376,13 @@ inline void computed_new_field() {
   CHECK(error && error->status() == RAFTCS_ERR_VERSION_MISMATCH);
   CHECK(thrown<raftcs::Error>([] { with_two_jobs().deploy<Shelf<JobWithTime>>(); }).has_value());
   CHECK(thrown<raftcs::Error>([] { with_two_jobs().deploy<Shelf<JobWithDay>>(); }).has_value());
+  CHECK(thrown<raftcs::Error>([] { with_two_jobs().deploy<Shelf<JobWithExpiry>>(); }).has_value());
+  auto dated = with_two_jobs();
+  dated.deploy<Shelf<JobWithDueDate>>();
+  CHECK(mentions(dated.take_messages(), "field 'due': its default is a date"));
+  auto limited = with_two_jobs();
+  limited.deploy<Shelf<JobWithLimits>>();
+  CHECK(limited.take_messages().empty());
 }
 
 inline void rollback_update() {

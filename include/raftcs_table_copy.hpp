@@ -1,4 +1,4 @@
-// raftcs_table_copy.hpp: the std::optional that Table::get returns.
+// raftcs_table_copy.hpp: the std::optional that Table::get returns in a command.
 //
 // Used by raftcs_tables.hpp. A change to this copy cannot be written back or refused, because
 // correct code drops such changes too: `if ((copy->cents -= n) < 0) return; table.put(key, *copy);`
@@ -212,7 +212,7 @@ class RowCopy : public std::optional<Row> {
   RowCopy() = default;
   explicit RowCopy(Optional row) : Optional(std::move(row)) {}
   RowCopy(const RowCopy& other) : Optional(static_cast<const Optional&>(other)) { follow(other); }
-  RowCopy(RawTable& table, std::string_view key, bool is_checked = true) : is_checked_(is_checked) {
+  RowCopy(RawTable& table, std::string_view key) {
     const RawTable::Found found = table.find(key);
     if (!found.exists()) return;
     Row& row = emplace_initial<Row>(*this);
@@ -254,7 +254,7 @@ class RowCopy : public std::optional<Row> {
   Row& operator*() & { return value(); }
   Row& value() & {
     Row& row = Optional::value();
-    if (is_checked_ && check_ == nullptr && loan_.is_active()) {
+    if (check_ == nullptr && loan_.is_active()) {
       before_ = loan_.table->call().rows.encode(row);
       loan_.table->call().watch_writes();
       check_ = &report_change;
@@ -278,7 +278,6 @@ class RowCopy : public std::optional<Row> {
     before_ = other.before_;
     check_ = other.check_;
     bytes_ = other.bytes_;
-    is_checked_ = other.is_checked_;
   }
   void finish() {
     if (check_ != nullptr) std::exchange(check_, nullptr)(*this);
@@ -299,8 +298,7 @@ class RowCopy : public std::optional<Row> {
   }
 
   Loan loan_;
-  size_t bytes_ = 0;         // of the row's encoding
-  bool is_checked_ = false;  // A constant table cannot store a change, so none is expected.
+  size_t bytes_ = 0;  // of the row's encoding
   // Both are set by the first access that can change the row, so other uses cost no time to run or
   // to compile.
   std::string before_;

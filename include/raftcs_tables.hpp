@@ -112,9 +112,19 @@ class Table {
   Table(const Table&) = delete;
   Table& operator=(const Table&) = delete;
 
-  // The result is a std::optional<Row>, or is derived from it.
-  detail::typed::CopyOf<Row> get(const Key& key) const { return copy_of(key, false); }
-  detail::typed::CopyOf<Row> get(const Key& key) { return copy_of(key, true); }
+  const std::optional<Row> get(const Key& key) const {
+    std::optional<Row> row;
+    const Found found = raw_.find(raw_key(key));
+    if (found.exists()) detail::typed::read_row(found, detail::typed::emplace_initial(row));
+    return row;
+  }
+  // The result is a std::optional<Row> too.
+  detail::typed::CopyOf<Row> get(const Key& key) {
+    if constexpr (std::is_const_v<detail::typed::CopyOf<Row>>)
+      return std::as_const(*this).get(key);
+    else
+      return {raw_, raw_key(key)};
+  }
   bool contains(const Key& key) const { return raw_.contains(raw_key(key)); }
   // Both throw std::out_of_range if there is no such row.
   const Row& at(const Key& key) const {
@@ -191,16 +201,6 @@ class Table {
   // Valid until the next key is encoded.
   std::string_view raw_key(const Key& key) const {
     return raw_.call().keys.encode(detail::typed::canonical_key(key));
-  }
-  detail::typed::CopyOf<Row> copy_of(const Key& key, bool is_checked) const {
-    if constexpr (std::is_const_v<detail::typed::CopyOf<Row>>) {
-      std::optional<Row> row;
-      const Found found = raw_.find(raw_key(key));
-      if (found.exists()) detail::typed::read_row(found, detail::typed::emplace_initial(row));
-      return row;
-    } else {
-      return {raw_, raw_key(key), is_checked};
-    }
   }
   Held& make_held() const {
     detail::typed::TableCall& call = raw_.call();

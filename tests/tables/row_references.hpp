@@ -95,16 +95,18 @@ inline void follows_a_renamed_row() {
   CHECK(after_rollback(swaps) == "bobbyB annA |");
 }
 
-template <class Table>
-void read_through_temporaries(Table& table) {
-  const auto& [key, first] = *table.scan().begin();
-  const Job& last = table.scan().reversed().begin()->second;
-  const Job& value = table.get(1).value();
-  const Job& dereferenced = *table.get(1);
-  const std::vector<std::string>& steps = table.get(1)->steps;
-  CHECK(table.get(2)->name == "bob");
+inline void read_through_temporaries(Jobs& jobs) {
+  const auto& [key, first] = *std::as_const(jobs.open).scan().begin();
+  const Job& last = jobs.open.scan().reversed().begin()->second;
+  const Job& value = jobs.open.get(1).value();
+  const Job& dereferenced = *jobs.open.get(1);
+  const std::vector<std::string>& steps = jobs.open.get(1)->steps;
+  CHECK(jobs.open.get(2)->name == "bob");
   CHECK(key == 1 && first == kAnn && last == kBob);
   CHECK(value == kAnn && dereferenced == kAnn && steps == kAnn.steps);
+  // Programs for release 0.5 may rely on this exact type.
+  static_assert(
+      std::is_same_v<decltype(std::as_const(jobs.open).get(1)), const std::optional<Job>>);
 }
 
 struct Counted {
@@ -118,13 +120,7 @@ struct Counted {
 };
 
 inline void outlives_temporaries() {
-  run_quietly({[](Jobs& jobs) { read_through_temporaries(jobs.open); },
-               [](Jobs& jobs) { read_through_temporaries(std::as_const(jobs.open)); },
-               [](Jobs& jobs) {
-                 auto shown = std::as_const(jobs.open).get(1);
-                 shown->cents = 0;
-                 CHECK(std::move(shown)->cents == 0);
-               }});
+  run_quietly({read_through_temporaries});
   const Body copies = [](Jobs& jobs) {
     const auto& [key, first] = *jobs.open.scan().begin();
     jobs.done.put(key, first);

@@ -2,6 +2,7 @@
 import importlib
 import inspect
 import pkgutil
+import sqlite3
 import unittest
 
 import raftcs
@@ -17,6 +18,8 @@ def offered(module):
 
 def functions(name, value):
     """Yields the value if it is a function or class, and a class's methods and properties."""
+    if value is sqlite3.PrepareProtocol:  # Python's own class, which has no docstring in 3.9
+        return
     if inspect.isfunction(value) or inspect.isclass(value):
         yield name, value
     if inspect.isclass(value):

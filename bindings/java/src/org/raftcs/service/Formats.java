@@ -102,7 +102,7 @@ final class Formats {
         List<String> elements = new ArrayList<>();
         List<Shape.Member> members = Shape.membersOf(shape.raw());
         // The names let the library refuse a changed order. It takes only ASCII.
-        boolean hasNames = members.stream().allMatch(each -> each.field().getName().matches("\\w+"));
+        boolean hasNames = members.stream().allMatch(m -> m.field().getName().matches("\\w+"));
         for (Shape.Member member : members) {
             String name = hasNames ? member.field().getName() + ": " : "";
             elements.add(name + declare(member.shape(), member.field(), depth + 1));

@@ -159,4 +159,23 @@ TEST(Evaluator, HooksWaitForDiskSpace) {
   EXPECT_TRUE(leader.evaluator->step({}).batch);
 }
 
+TEST(Evaluator, TimersWaitForDiskSpace) {
+  Leader leader({});
+  const auto tables = store::Store::create().value();
+  Overlay rows;
+  rows.rebase(tables->tree(), 0);
+  schedule(&rows, {.kind = store::TaskKind::timer, .name = "due"}, RAFTCS_TIMER_AFTER, 1);
+  ByteWriter writes;
+  rows.commit(&writes);
+  ASSERT_TRUE(store::for_each_write(writes.take_bytes(), [&](auto key, Overlay::Value row) {
+    return tables->put(key, row.value()).is_ok();
+  }));
+  leader.settle();
+  tables->set_head(leader.applied()->head);
+  leader.evaluator->set_tables(tables->pin());
+  const Clocks later{.cluster_ms = 2};
+  EXPECT_FALSE(leader.evaluator->step({.clocks = later, .has_disk_space = false}).batch);
+  EXPECT_TRUE(leader.evaluator->step({.clocks = later}).batch);
+}
+
 }  // namespace raftcs::tables::TEST_FILE

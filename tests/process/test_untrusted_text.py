@@ -57,10 +57,10 @@ class UntrustedText(unittest.TestCase):
         self.addCleanup(caller.kill)
         support.wait_until(lambda: fault in cluster.cli('status').stdout, 'the fault')
 
-    def fail_a_command(self, log_format: str) -> Monitored:
+    def fail_a_command(self, log_format: str, plugin: str = PLUGIN) -> Monitored:
         cluster = self.start(log_format)
         program = pathlib.Path(cluster.plugins, 'shop.new')
-        program.write_text(PLUGIN)
+        program.write_text(plugin)
         program.chmod(0o755)
         program.rename(program.with_suffix('.run'))
         cluster.must('service', 'create', 'shop', 'org.test.shop')
@@ -108,6 +108,14 @@ class UntrustedText(unittest.TestCase):
                  if not line.startswith('ready ')]
         self.assertTrue(any(HOSTILE in line['message'] for line in lines))
         self.assert_harmless(cluster.servers[1].text())
+
+    def test_the_exception_of_a_plugin_that_loads_slowly_halts_only_its_service(self) -> None:
+        # `service create` waits a second for the members to report their plugins.
+        slow = PLUGIN.replace('import raftcs\n', 'import raftcs, time\ntime.sleep(1.5)\n')
+        cluster = self.fail_a_command('json', slow)
+        self.assert_port_is_discreet(cluster, SECRET)
+        self.assertIn('call_failed', cluster.ask(1, '/readyz/shop')[1])
+        cluster.must('kv', 'put', 'a', 'b')
 
     def test_the_exception_of_an_inline_service_is_not_on_the_port(self) -> None:
         cluster = self.start('text', '--set', 'plugins.in_node=*')

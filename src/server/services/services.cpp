@@ -458,6 +458,10 @@ void Services::tried(ServicesTried&& done) {
   Creation* creation = creations_.find(done.token);
   if (creation == nullptr || done.tried.empty()) return;
   auto& [op, status] = done.tried.front();
+  // A plugin that loads slowly was still unknown when plan() chose the mode.
+  if (status.is_ok() && !op.apart && !op.tables && runs_apart(op.type, creation->level))
+    return node_.out.apply.push_back(ApplyTryServices{
+        done.token, {creation_of(op.name, op.type, op.apply_version, creation->level)}});
   if (status.is_ok() && creation->level < level_needed(op))
     status = check_level(node_, level_needed(op));
   if (status.is_ok() && (op.apart || op.tables)) status = check_descriptors(op);

@@ -45,9 +45,11 @@ Node::Impl::Impl(const Options& options, const storage::Identity& identity,
     members_.second_choice.look(node_.now);
   };
   members_.changes.ask_level = [this](NodeId member, std::function<void(uint32_t)> done) {
-    services_.offers.ask_one(member, rsm::kLevelType, node_.options.election_timeout_ns / 2,
+    services_.offers.ask_one(member, rsm::kLevelType, kNewVoterPatienceNs,
                              [done = std::move(done)](const MemberOffers& offers, Mono) {
-                               done(highest_of_any(offers));
+                               // A release that predates feature levels answers with 0.
+                               done(has_any_replied(offers) ? std::max(1u, highest_of_any(offers))
+                                                            : 0);
                              });
   };
   members_.changes.check_memory = [this](NodeId member, std::function<void(const Status&)> done) {

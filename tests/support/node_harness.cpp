@@ -100,6 +100,10 @@ void NodeHarness::start(uint64_t id) {
   environment.runs_apart = [](const std::string& type) {
     return type.find("apart") != std::string::npos;
   };
+  environment.memory_limit_bytes = [this, id]() -> std::optional<uint64_t> {
+    const auto limit = memory_limits.find(id);
+    return limit == memory_limits.end() ? std::nullopt : std::optional(limit->second);
+  };
   environment.calls = calls;
   m.begin_node(std::move(*image), std::move(environment), now_);
   m.node->set_invariant_checks(true);
@@ -174,6 +178,7 @@ void NodeHarness::take_effects(uint64_t id) {
     m.peer_bytes += f.frame.size();
     const uint64_t to = listener(m.routes[f.peer]);
     if (to == 0 || m.isolated || at(to).isolated) continue;
+    if (loses && loses(id, f.frame.view())) continue;
     Mono& sent = at(to).link_busy_until;
     sent = std::max(sent, now_);
     if (const uint64_t rate = at(to).link_bytes_per_second)

@@ -97,6 +97,9 @@ class NodeHarness {
   void send(uint64_t id, net::ConnId conn, const Bytes& frame);
   std::map<uint64_t, int64_t> wall_ahead_ms;  // by node: its time of day
   std::map<uint64_t, std::string> plugins;    // likewise: the version of its plugin, from now on
+  std::map<uint64_t, uint64_t> memory_limits;  // by node, in bytes; without one it is unknown
+  // If set, decides whether a frame between nodes is lost.
+  std::function<bool(uint64_t from, std::string_view frame)> loses;
   uint64_t at_work = 0;                       // the node whose services apart ran last
   server::CallWatch* calls = nullptr;         // of nodes that start; null: each has its own
   std::map<net::ConnId, CurveKey> keys;       // that connections come with, if any

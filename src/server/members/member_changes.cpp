@@ -297,7 +297,11 @@ bool MemberChanges::are_voters_checked(MemberOp& op, const std::vector<NodeId>& 
     };
     check_memory(id, checked);
     ask_level(id, [this, checked](uint32_t level) {
-      if (level == 0 || level >= node_.cluster_level) return checked(Status::ok());
+      if (level >= node_.cluster_level) return checked(Status::ok());
+      if (level == 0)
+        return checked({RAFTCS_ERR_BAD_STATE,
+                        "it has not reported its feature level. Check that it is running and has "
+                        "a current release, and try again"});
       checked({RAFTCS_ERR_BAD_STATE, "it supports feature level " + std::to_string(level) +
                                          ", but the cluster is at level " +
                                          std::to_string(node_.cluster_level) +

@@ -49,6 +49,10 @@ uint32_t highest_of_any(const MemberOffers& offers) {
   return highest;
 }
 
+bool has_any_replied(const MemberOffers& offers) {
+  return std::any_of(offers.begin(), offers.end(), [](const MemberOffer& m) { return m.told; });
+}
+
 std::string who_lacks(const MemberOffers& offers, uint32_t version) {
   return describe_matching(offers, [&](const MemberOffer& m) { return !m.covers(version); });
 }

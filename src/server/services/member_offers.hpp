@@ -30,6 +30,7 @@ using OffersByType = std::map<std::string, MemberOffers, std::less<>>;
 uint32_t highest_of_all(const MemberOffers& offers);
 // Returns the highest version that any member supports.
 uint32_t highest_of_any(const MemberOffers& offers);
+bool has_any_replied(const MemberOffers& offers);
 // Describes the members that lack the version, and what each supports. Empty if there are none.
 std::string who_lacks(const MemberOffers& offers, uint32_t version);
 // Describes the members that report no plugin for the type although others have one. Empty if there

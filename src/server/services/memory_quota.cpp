@@ -166,8 +166,12 @@ void MemoryQuota::check_new_voter(NodeId member, std::function<void(const Status
   if (replicated_.setting.mode != rsm::QuotaMode::automatic || found == nullptr ||
       !holds_tables(*found) || check_voter_limit(limit_of(member).value_or(0)).is_ok())
     return done(Status::ok());
-  offers_.ask_one(member, kMemoryOffer, node_.options.election_timeout_ns / 2,
+  offers_.ask_one(member, kMemoryOffer, kNewVoterPatienceNs,
                   [this, member, done = std::move(done)](const MemberOffers& all, Mono) {
+                    if (!has_any_replied(all))
+                      return done({RAFTCS_ERR_BAD_STATE,
+                                   "it has not reported its memory limit. Check that it is "
+                                   "running, and try again"});
                     uint64_t bytes = highest_of_any(all) * kMemoryOfferUnitBytes;
                     if (bytes == 0) bytes = limit_of(member).value_or(UINT64_MAX);
                     done(check_voter_limit(bytes));

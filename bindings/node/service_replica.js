@@ -2,6 +2,7 @@
 'use strict';
 
 const { createHash } = require('node:crypto');
+const { RaftcsError } = require('./errors.js');
 const { StateCodec } = require('./service_state.js');
 const { Refused, convert, convertArguments, sessionOf } = require('./service_types.js');
 const { STATE_DEPTH_MAX, encode, isText, parse } = require('./msgpack.js');
@@ -147,7 +148,9 @@ class Replica {
 
   #send(...question) {
     const status = this.ask(...question);
-    if (status !== 0) throw new Error(`the node refused '${question[0]}' with status ${status}`);
+    if (status === 0) return;
+    const why = new RaftcsError(status);
+    throw new Error(`the node refused '${question[0]}': ${why.message}`);
   }
 
   #apply(fields) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check_sink.hpp"
+#include "base/statuses.hpp"
 #include "isolated/sink.hpp"
 #include "rsm/services.hpp"
 #include "sys/clock.hpp"
@@ -74,8 +75,8 @@ Status Instance::start_at(uint32_t apply_version) {
 Status Instance::status_of(const Result<ReceivedMessage>& word, const char* when) {
   if (!word || done_of(*word).status == RAFTCS_OK) return word.status();
   const wire::ProgramDone& done = done_of(*word);
-  return {RAFTCS_ERR_PLUGIN_FAILED, "the plugin returned status " + std::to_string(done.status) +
-                                        " " + when + (done.reason.empty() ? "" : ": ") +
+  return {RAFTCS_ERR_PLUGIN_FAILED, "the plugin returned " + status_in_words(done.status) + " " +
+                                        when + (done.reason.empty() ? "" : ": ") +
                                         std::string(done.reason)};
 }
 

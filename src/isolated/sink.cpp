@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "base/statuses.hpp"
 #include "rsm/applier.hpp"
 
 namespace raftcs::isolated {
@@ -54,7 +55,7 @@ std::string refusal_of(const wire::ProgramReply& reply, raftcs_status_t status) 
   if (status == RAFTCS_ERR_BAD_STATE) return "a reply was already sent, or this call takes none";
   if (status == RAFTCS_ERR_TOO_LARGE)
     return "its " + std::to_string(reply.data.size()) + " bytes exceed the limit";
-  if (status != RAFTCS_ERR_INVALID_ARGUMENT) return "status " + std::to_string(status);
+  if (status != RAFTCS_ERR_INVALID_ARGUMENT) return status_in_words(status);
   if (reply.app_code < 0)
     return "its app_code is " + std::to_string(reply.app_code) + ", but must not be negative";
   return "the call has no such command, they are counted from 0";
@@ -71,7 +72,7 @@ Result<Bytes> ask_sink(const raftcs_sink_t* sink, const wire::ProgramMessage& qu
     const raftcs_status_t status = sink->push(sink, m->session, m->data.data(), m->data.size());
     if (status == RAFTCS_OK) return Bytes();
     return Status(RAFTCS_ERR_PLUGIN_FAILED,
-                  "a push that it posted was refused with status " + std::to_string(status));
+                  "a push that it posted was refused with " + status_in_words(status));
   }
   if (const auto* m = std::get_if<wire::ProgramNextSession>(&question);
       m != nullptr && sink != nullptr)

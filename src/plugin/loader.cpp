@@ -19,6 +19,7 @@
 #include <mutex>
 #include <set>
 
+#include "base/statuses.hpp"
 #include "plugin/descriptor.hpp"
 #include "plugin/directory.hpp"
 #include "plugin/elf_file.hpp"
@@ -226,7 +227,7 @@ Result<LoadedPlugin> load_plugin(const std::string& path, const raftcs_host_t* h
       const raftcs_status_t status = plugin.entry->init(host, told.c_str());
       return status == RAFTCS_OK
                  ? Status::ok()
-                 : refuse("its function init failed with status " + std::to_string(status));
+                 : refuse("its function init failed with " + status_in_words(status));
     }));
   }
   return plugin;

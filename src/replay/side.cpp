@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstring>
 
+#include "base/statuses.hpp"
 #include "plugin/files_type.hpp"
 #include "replay/side_type.hpp"
 #include "rsm/services.hpp"
@@ -35,8 +36,8 @@ raftcs_status_t get(const raftcs_reader_t* reader, void* buf, size_t cap, size_t
 Status failed(const Side::Hosted& hosted, const char* function, raftcs_status_t status,
               const std::string& what) {
   return {RAFTCS_ERR_PLUGIN_FAILED, "service '" + hosted.service + "' (" + hosted.type_id +
-                                        ") failed in " + function + ": status " +
-                                        std::to_string(status) + (what.empty() ? "" : ", " + what)};
+                                        ") failed in " + function + ": " + status_in_words(status) +
+                                        (what.empty() ? "" : ", " + what)};
 }
 
 }  // namespace

@@ -1,4 +1,5 @@
 // services.cpp: opening instances and wording what went wrong with them.
+#include "base/statuses.hpp"
 #include "rsm/services.hpp"
 
 #include <algorithm>
@@ -90,7 +91,7 @@ Status Service::failure(const char* function, Index index, raftcs_status_t statu
                         const std::string& what) const {
   std::string text = "service '" + name + "' (" + type_id + ") failed in " + function;
   if (index) text += " at entry " + to_string(index);
-  text += ": status " + std::to_string(status);
+  text += ": " + status_in_words(status);
   if (!what.empty()) text += ", " + what;
   return Status(RAFTCS_ERR_PLUGIN_FAILED, std::move(text));
 }

@@ -102,7 +102,7 @@ struct Service {
     return calls->ends(guarded(what, std::forward<F>(run)), what);
   }
   bool concurrent_snapshot() const { return (type->flags & RAFTCS_SM_CONCURRENT_SNAPSHOT) != 0; }
-  // "service 'x' (org.y) failed in apply at entry 7: status -502, it threw ..."
+  // "service 'x' (org.y) failed in apply at entry 7: PLUGIN_FAILED (...), it threw ..."
   Status failure(const char* function, Index index, raftcs_status_t status,
                  const std::string& what) const;
 };

@@ -5,7 +5,7 @@
     print_pages.py check      fails when a page is older than its table
     print_pages.py selftest   finds a page that is old
 
-docs/extend/statuses.md comes from src/capi/status.cpp, docs/operate/metrics.md from
+docs/extend/statuses.md comes from src/base/statuses.cpp, docs/operate/metrics.md from
 src/server/monitor/prometheus.cpp, and the refusals in the README of kv from the list of the
 bindings. In three more tables the text is written by hand, and only the first columns are compared:
 verbs (src/server/admin.cpp), exit codes (src/tools/common/api.hpp) and refusals of the queue
@@ -34,7 +34,7 @@ OUTCOMES = {'kApplied': 'applied', 'kNotApplied': 'not applied', 'kUnknown': 'un
 
 STATUSES = '''# Statuses
 
-Printed from the table in `src/capi/status.cpp`; a test compares the two.
+Printed from the table in `src/base/statuses.cpp`; a test compares the two.
 
 Every call, event and answer of the [protocol](protocol.md) has one of these numbers. In C the names
 begin with `RAFTCS_ERR_`, except `RAFTCS_OK`. Releases add statuses and never change a number. Treat
@@ -70,9 +70,9 @@ def joined(strings):
 def statuses():
     header = read('include/raftcs_status.h')
     numbers = dict(re.findall(r'RAFTCS_(?:ERR_)?(\w+) = (-?\d+),?', header))
-    rows = STATUS.findall(read('src/capi/status.cpp'))
+    rows = STATUS.findall(read('src/base/statuses.cpp'))
     if sorted(numbers) != sorted(row[0] for row in rows):
-        sys.exit('include/raftcs_status.h and src/capi/status.cpp have other statuses')
+        sys.exit('include/raftcs_status.h and src/base/statuses.cpp have other statuses')
     page = [STATUSES]
     for name, flag, outcome, text in rows:
         number = int(numbers[name])

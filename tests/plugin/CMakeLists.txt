@@ -106,8 +106,9 @@ if(TARGET unit_plugin)
   if(TARGET sql_moving)
     add_dependencies(unit_plugin sql_moving)
   endif()
-  # The checks of raftcs-plugin-check need the plugin ABI only, so they are tested here.
-  target_sources(unit_plugin PRIVATE
+  # The checks of raftcs-plugin-check need only the plugin ABI and the names of statuses, so they are
+  # tested here.
+  target_sources(unit_plugin PRIVATE ${PROJECT_SOURCE_DIR}/src/capi/status.cpp
     ${PROJECT_SOURCE_DIR}/src/tools/raftcs-plugin-check/checks.cpp
     ${PROJECT_SOURCE_DIR}/src/tools/raftcs-plugin-check/instance.cpp
     ${PROJECT_SOURCE_DIR}/src/tools/raftcs-plugin-check/fake_environment.cpp)

@@ -120,3 +120,11 @@ func (c *channel) ask(question ...any) any {
 	must(err)
 	return fields[0]
 }
+
+// statusInWords converts the node's answer to a question, for a message.
+func statusInWords(answer any) any {
+	if code, isStatus := answer.(int64); isStatus {
+		return raftcs.Status(code)
+	}
+	return answer
+}

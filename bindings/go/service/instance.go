@@ -168,7 +168,7 @@ func (in *instance[S]) apply(fields []any) (replies []any) {
 		if replyBytes += len(data); replyBytes <= payloadBytesMax { // keeps `done` bounded
 			replies = append(replies, []any{i, code, data})
 		} else if status := in.node.ask("reply", i, code, data); status != statusOK {
-			panic(fmt.Sprint("the node refused a reply with status ", status))
+			panic(fmt.Sprint("the node refused a reply: ", statusInWords(status)))
 		}
 	}
 	return replies

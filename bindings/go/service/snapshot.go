@@ -84,7 +84,7 @@ func (s *snapshotStream) Write(data []byte) (written int, err error) {
 			part = part[:partBytes]
 		}
 		if status := s.node.ask("write", part); status != statusOK {
-			return written, fmt.Errorf("the node refused the snapshot with status %v", status)
+			return written, fmt.Errorf("the node refused the snapshot: %v", statusInWords(status))
 		}
 		written += len(part)
 	}

@@ -8,6 +8,7 @@
 #include <random>
 
 #include "instance.hpp"
+#include "raftcs.h"
 
 namespace plugin_check {
 namespace {
@@ -102,7 +103,8 @@ class Checker {
     return {"", wrong.empty(), wrong.empty() ? seen : wrong};
   }
   static std::string status_text(const char* what, raftcs_status_t status, const Instance& i) {
-    return std::string(what) + " returned status " + std::to_string(status) +
+    return std::string(what) + " returned " + raftcs_status_name(status) + " (status " +
+           std::to_string(status) + ")" +
            (i.threw() ? " (an exception left the plugin)" : "") +
            (i.failure().empty() ? "" : ": " + i.failure());
   }
@@ -489,8 +491,8 @@ Finding Checker::cancelled() {
     const raftcs_status_t s = sm.snapshot(&part, n);
     if (part.size() == whole.size()) break;
     if (s != RAFTCS_ERR_CANCELLED)
-      wrong =
-          "a snapshot that was stopped gave status " + std::to_string(s) + " instead of CANCELLED";
+      wrong = std::string("a snapshot that was stopped gave ") + raftcs_status_name(s) +
+              " instead of CANCELLED";
   }
   std::string again;
   if (wrong.empty() && (sm.snapshot(&again) != RAFTCS_OK || again != whole))

@@ -256,7 +256,8 @@ TEST(Instance, ACommandThatCrashesItsProcessTwiceFails) {
   node.begin("org.test.sum");
   EXPECT_EQ(node.call("5"), "5");
   const std::string said = node.call("die");
-  EXPECT_NE(said.find("service 's' (org.test.sum) failed in apply at entry 6: status -502, the "
+  EXPECT_NE(said.find("service 's' (org.test.sum) failed in apply at entry 6: PLUGIN_FAILED "
+                      "(status -502: the state machine has failed or stalled), the "
                       "plugin process was killed by signal 6 (Aborted)"),
             std::string::npos)
       << said << node.log;

@@ -29,7 +29,8 @@ TEST(Sink, SaysWhyAReplyIsRefused) {
   EXPECT_EQ(refusal(RAFTCS_ERR_BAD_STATE, {3, 0, ""}),
             begin + "a reply was already sent, or this call takes none");
   EXPECT_EQ(refusal(RAFTCS_ERR_TOO_LARGE, {3, 0, "four"}), begin + "its 4 bytes exceed the limit");
-  EXPECT_EQ(refusal(RAFTCS_ERR_NO_MEMORY, {3, 0, ""}), begin + "status -100");
+  EXPECT_EQ(refusal(RAFTCS_ERR_NO_MEMORY, {3, 0, ""}),
+            begin + "NO_MEMORY (status -100: memory ran out)");
 }
 
 TEST(Sink, NamesAMessageThatIsNotAllowedInACall) {

@@ -146,22 +146,21 @@ TEST(PluginCheck, EachFaultIsFound) {  // kAnswerBytesMax, kTimersMax
     const std::string all = failures(type, options);
     EXPECT_NE(all.find(check), std::string::npos) << check << " in: " << all;
   };
-  const std::string internal = std::to_string(RAFTCS_ERR_INTERNAL);
   finds(raftcs_sm::type_of<Faulty<1>>(), "same commands, other batches");
-  finds(raftcs_sm::type_of<Faulty<2>>(), "apply returned status -100");
+  finds(raftcs_sm::type_of<Faulty<2>>(), "apply returned NO_MEMORY (status -100)");
   finds(raftcs_sm::type_of<Faulty<3>>(), "queries changed the state");
   finds(raftcs_sm::type_of<Faulty<4>>(), "snapshot cancellation");
   finds(raftcs_sm::type_of<Faulty<5>>(), "truncated snapshots are refused");
   finds(raftcs_sm::type_of<Faulty<6>>(), "snapshot and restore");
   finds(raftcs_sm::type_of<Faulty<7>>(), "a snapshot holds what was applied after snapshot_begin");
-  finds(raftcs_sm::type_of<Faulty<8>>(), "next_timer_ns returned status " + internal);
+  finds(raftcs_sm::type_of<Faulty<8>>(), "next_timer_ns returned INTERNAL");
   finds(raftcs_sm::type_of<Faulty<9>>(), "a restored state gives a different next_timer_ns");
   finds(raftcs_sm::type_of<Faulty<10>>(),
-        "apply returned status " + std::to_string(RAFTCS_ERR_TOO_LARGE));
-  finds(raftcs_sm::type_of<Faulty<11>>(), "apply returned status " + internal);
-  finds(raftcs_sm::type_of<Faulty<12>>(), "digest returned status " + internal);
+        "apply returned TOO_LARGE");
+  finds(raftcs_sm::type_of<Faulty<11>>(), "apply returned INTERNAL");
+  finds(raftcs_sm::type_of<Faulty<12>>(), "digest returned INTERNAL");
   finds(raftcs_sm::type_of<Faulty<13>>(), "a restored state gives other replies or pushes later");
-  finds(raftcs_sm::type_of<Faulty<14>>(), "timer, repeatedly, returned status");
+  finds(raftcs_sm::type_of<Faulty<14>>(), "timer, repeatedly, returned INTERNAL");
   finds(raftcs_sm::type_of<Faulty<15>>(),
         "version 2, same commands, other batches: apply returned");
   EXPECT_EQ(
@@ -170,7 +169,7 @@ TEST(PluginCheck, EachFaultIsFound) {  // kAnswerBytesMax, kTimersMax
       "later\n");
   EXPECT_EQ(failures(raftcs_sm::type_of<Faulty<17>>(), options),
             "index jump after a restore: a restored state gives other replies or pushes later\n");
-  finds(raftcs_sm::type_of<Faulty<18>>(), "leap returned status " + internal);
+  finds(raftcs_sm::type_of<Faulty<18>>(), "leap returned INTERNAL");
   // The text and the command are told.
   finds(raftcs_sm::type_of<Faulty<2>>(), "three, at command ");
 }

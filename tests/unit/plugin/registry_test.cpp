@@ -74,7 +74,7 @@ TEST(Registry, EachWayToBeWrongHasItsSentence) {
       {"versions", "has its behaviour versions out of order (7 to 1)"},
       {"snapshots", "cannot read the snapshots it writes"},
       {"half_a_timer", "has one of next_timer_ns and timer; it needs both or none"},
-      {"init_fails", "its function init failed with status -100"},
+      {"init_fails", "its function init failed with NO_MEMORY"},
       {"version_two", "it is a plugin for hosts with version 2"},
       {"no_symbol", "it does not export raftcs_plugin_entry_v1"},
       {"undefined", "undefined symbol: no_such_function_anywhere"},
@@ -197,7 +197,7 @@ TEST(Registry, D10_AFileThatWasRefusedAfterItWasMappedIsMendedByReplacingIt) {
   const std::vector<std::pair<std::string, std::string>> refused = {
       {"newer_minor", "it needs minor version 9"},
       {"no_apply", "has no function apply"},
-      {"init_fails", "init failed with status -100"}};
+      {"init_fails", "init failed with NO_MEMORY"}};
   for (const auto& [name, part] : refused) {
     dir.replace(hostile(name), "late.so");
     for (int i = 0; i < 2; ++i) {  // refused for the same reason as long as it is the same file

@@ -73,8 +73,9 @@ final class Channel implements Runnable {
     void deliver(Object... question) {
         Object status = ask(question);
         if (!status.equals(0L)) {
+            Status why = Status.of(((Number) status).intValue());
             throw new IllegalStateException(
-                    "the node refused '" + question[0] + "' with status " + status);
+                    "the node refused '" + question[0] + "': " + why + ": " + why.text());
         }
     }
 

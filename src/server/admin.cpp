@@ -359,6 +359,8 @@ std::string Node::Impl::status_json() const {
            {"dropped_frames", node_.counters.dropped_frames},
            {"relayed_bytes", node_.counters.relayed_bytes}}}};
   if (!node_.identity.witness) j["table_quota"] = services_.quota.to_json();
+  if (json unused = services_.plugin_advice.to_json(); !unused.empty())
+    j["unused_plugins"] = std::move(unused);
   if (node_.leads() && raft::find_witness(node_.raft.membership()) != nullptr)
     j["minority_may_fail"] = s.minority_may_fail;
   return text_of(j);

@@ -306,6 +306,7 @@ void RealServer::end_core() {
   sockets_->close();
   end_lanes_ = true;
   plugins_.cancel_calls();
+  if (new_plugins_) new_plugins_->stop();
   outbox_.end_lanes();
   log_worker_->stop();
   if (runs_services_) {

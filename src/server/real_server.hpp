@@ -20,6 +20,7 @@
 #include "server/core/repeated_logs.hpp"
 #include "server/lanes/apply_lane.hpp"
 #include "server/lanes/log_lane.hpp"
+#include "server/lanes/new_plugins.hpp"
 #include "server/lanes/outbox.hpp"
 #include "server/lanes/service_threads.hpp"
 #include "server/lanes/snapshot_lane.hpp"
@@ -115,7 +116,8 @@ class RealServer final : public Server {
   const std::shared_ptr<CheckSink> checks_ = std::make_shared<CheckSink>();
   std::unique_ptr<sys::FileSystem> fs_;
   Plugins plugins_;
-  std::unique_ptr<Monitor> monitor_;  // null if monitoring is disabled
+  std::unique_ptr<NewPlugins> new_plugins_;  // null without a plugins directory
+  std::unique_ptr<Monitor> monitor_;         // null if monitoring is disabled
   std::unique_ptr<net::ServerSockets> sockets_;
   Listening clients_, peers_;  // the requested listeners
   std::unique_ptr<storage::DataDir> dir_;

@@ -152,6 +152,10 @@ Status RealServer::start(const std::vector<plugin::EmbeddedType>& types) {
   NodeEnvironment environment;
   environment.random = &sys::os_random();
   environment.list_plugins = [this] { return plugins_.list(); };
+  if (runs_services_ && !options_.plugins_dir.empty()) {
+    new_plugins_ = std::make_unique<NewPlugins>(options_, environment.list_plugins);
+    environment.list_new_plugins = [this] { return new_plugins_->list(); };
+  }
   environment.unconnected_peers = [this] { return sockets_->unconnected_peers(); };
   environment.runs_apart = [this](const std::string& type) { return plugins_.run_apart(type); };
   environment.is_subscription = [this](const std::string& type, std::string_view command) {
@@ -179,6 +183,7 @@ Status RealServer::start(const std::vector<plugin::EmbeddedType>& types) {
   RCS_TRY(checks_->status());
   open_board();
   const sys::BlockedSignals blocked;
+  if (new_plugins_) new_plugins_->start();
   start_lanes();
   core_ = std::thread(inherit_checks([this] {
     prepare_thread("rcs-core");

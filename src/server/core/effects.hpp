@@ -53,6 +53,8 @@ struct NodeEnvironment {
   std::function<bool(const std::string& type, std::string_view command)> is_subscription;
   // What this node's code for the type declares. May be empty.
   std::function<rsm::ServiceCapabilities(const std::string& type)> capabilities_of;
+  // The files that have appeared in the plugins directory, and are not loaded. May be empty.
+  std::function<std::vector<PluginFile>()> list_new_plugins;
   // The memory that this node may use; nullopt if that is unknown at the moment. May be empty.
   std::function<std::optional<uint64_t>()> memory_limit_bytes;
   // What this node may still map under `ulimit -v`; nullopt if that is unknown. May be empty.

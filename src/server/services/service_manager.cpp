@@ -22,6 +22,7 @@ ServiceManager::ServiceManager(NodeState& node, Clients& clients, Sessions& sess
       leaders_plugins(node, offers, replicas),
       table_services(node, clients, sessions),
       quota(node, clients, sessions.proposals, offers, table_services),
+      plugin_advice(node, catalog),
       node_(node),
       sessions_(sessions) {
   offers.plugin_of = [this](const std::string& type) { return leaders_plugins.plugin_of(type); };
@@ -110,6 +111,7 @@ void ServiceManager::tick(Mono now) {
   if (now >= offers.next()) offers.tick(now);
   if (now >= levels.next()) levels.tick();
   if (now >= quota.next()) quota.tick();
+  if (now >= plugin_advice.next()) plugin_advice.tick();
   if (now >= catalog.next()) catalog.tick();
   if (now >= replicas.next()) replicas.tick();
   if (now >= skips.next()) skips.tick(now);
@@ -119,7 +121,8 @@ void ServiceManager::tick(Mono now) {
 
 Mono ServiceManager::next() const {
   return earliest(offers.next(), levels.next(), catalog.next(), replicas.next(), skips.next(),
-                  leaders_plugins.next(), transfers.next(), table_services.next(), quota.next());
+                  leaders_plugins.next(), transfers.next(), table_services.next(), quota.next(),
+                  plugin_advice.next());
 }
 
 std::vector<ServiceFacts> ServiceManager::facts(Mono now) const {

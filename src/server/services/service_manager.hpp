@@ -10,6 +10,7 @@
 #include "server/services/lists.hpp"
 #include "server/services/memory_quota.hpp"
 #include "server/services/offers.hpp"
+#include "server/services/plugin_advice.hpp"
 #include "server/services/replicas.hpp"
 #include "server/services/service_facts.hpp"
 #include "server/services/services.hpp"
@@ -48,6 +49,7 @@ class ServiceManager {
   LeadersPlugins leaders_plugins;
   TableServices table_services;
   MemoryQuota quota;
+  PluginAdvice plugin_advice;
 
  private:
   void reply(std::vector<QueryDone>& queries);

@@ -35,6 +35,8 @@ class Services {
   void list_plugins(const AdminOrigin& origin);
   void skip(const AdminOrigin& origin, const nlohmann::json& args);  // CallWatch::skip
 
+  // A new cluster is creating its services, or waits for an initial member in order to.
+  bool is_bootstrapping() const { return pending_ || node_.is_creating_services(); }
   void turn();  // continues the work that waited for the initial services
   void tick() { propose_first(); }
   Mono next() const { return held_.empty() ? Mono::never() : held_until_; }

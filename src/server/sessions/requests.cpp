@@ -9,6 +9,7 @@
 
 #include "base/mutant.hpp"
 #include "plugin/builtin_types.hpp"
+#include "server/core/unused_plugins.hpp"
 #include "server/sessions/opening.hpp"
 #include "server/sessions/pending_bootstrap.hpp"
 #include "wire/command_name.hpp"
@@ -75,6 +76,19 @@ CallEnding ending_of(const rsm::QueryResult& result) {
 
 Admission::Asker asker_of(const QueryItem& item) {
   return item.session ? Admission::asker(item.session) : Admission::asker_of_connection(item.conn);
+}
+
+// A file that has just been copied is not inspected yet, so the general advice names the command
+// too.
+std::string advice_on_plugins(const NodeState& node, const std::string& service) {
+  std::string advice;
+  for (const UnusedPlugin& plugin : unused_plugins(node)) {
+    if (plugin.service == service) return plugin.advice;
+    if (advice.empty() && !plugin.is_shipped) advice = plugin.advice;
+  }
+  if (!advice.empty() || !node.environment.list_new_plugins) return advice;
+  return "a new plugin needs: raftcs service create NAME TYPE, with the type that 'raftcs plugin "
+         "list' shows";
 }
 
 // An embedding program may read its replica before the first leader has created its services.
@@ -266,17 +280,23 @@ std::string Requests::no_service(const std::string& name) const {
   if (sessions_.find_id(PendingBootstrap::session_id()) != nullptr)
     return "there is no such service yet: a new cluster creates its decoupled services when all "
            "its initial members have started; see: raftcs status, raftcs service list";
-  if (node_.services.empty()) return "there is no service yet; see: raftcs service create --help";
+  const std::string advice = advice_on_plugins(node_, name);
+  if (node_.services.empty())
+    return "there is no service yet; " +
+           (advice.empty() ? "see: raftcs service create --help" : advice);
   const bool printable =
       !name.empty() && name.size() <= 64 &&
       std::all_of(name.begin(), name.end(), [](char c) { return c > ' ' && c < 127; });
   std::string text = "no service " + (printable ? "is named '" + name + "'" : "has this name");
   size_t told = 0;
   for (const auto& [other, service] : node_.services) {
-    if (told == kServicesToldMax) return text + " ...; see: raftcs service list";
+    if (told == kServicesToldMax) {
+      text += " ...; see: raftcs service list";
+      break;
+    }
     text += (told++ == 0 ? "; available services: " : ", ") + other;
   }
-  return text;
+  return advice.empty() ? text : text + "; " + advice;
 }
 
 // A restarted node applies nothing until a leader sends the commit index. Until it has caught up, a

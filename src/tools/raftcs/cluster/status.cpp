@@ -11,6 +11,7 @@
 #include <cmath>
 #include <cstdio>
 #include <map>
+#include <set>
 
 #include "common/payload.hpp"
 #include "common/text.hpp"
@@ -126,6 +127,17 @@ void print_write_lock(const Json& lock) {
                field(lock, "waiters").c_str());
 }
 
+// Members that have the same file give the same advice, which is printed once.
+void print_unused_plugins(const std::vector<Node>& nodes) {
+  std::set<std::string> printed;
+  for (const Node& node : nodes) {
+    if (!node.reachable) continue;
+    for (const Json& plugin : node.status.value("unused_plugins", Json::array()))
+      if (const std::string advice = field(plugin, "advice"); printed.insert(advice).second)
+        std::fprintf(stderr, "raftcs: %s\n", escape_controls(advice).c_str());
+  }
+}
+
 void print_as_json(const std::vector<Node>& nodes, const Json& write_locks) {
   Json document = Json::object();
   for (const Node& node : nodes) {
@@ -168,6 +180,7 @@ int run_status(const Context& context, bool wait_converged) {
   } else {
     print_table(nodes);
     for (const Json& lock : write_locks) print_write_lock(lock);
+    print_unused_plugins(nodes);
     if (is_relayed(nodes))
       std::fprintf(stderr, "raftcs: commands go to the leader through another member\n");
     for (const Node& node : nodes)

@@ -1,0 +1,51 @@
+// plugin_advice.cpp: see plugin_advice.hpp.
+#include "server/services/plugin_advice.hpp"
+
+#include <nlohmann/json.hpp>
+
+namespace raftcs::server {
+namespace {
+
+constexpr DurationNs kAdvicePauseNs = kNsPerSecond;
+
+}  // namespace
+
+PluginAdvice::PluginAdvice(NodeState& node, const Services& catalog)
+    : node_(node),
+      catalog_(catalog),
+      look_at_(node.environment.list_new_plugins ? node.now + kAdvicePauseNs : Mono::never()) {}
+
+// Nothing is reported while the node may lack services that the log has, or that a new cluster is
+// about to create. Only the leader knows when a cluster without services has finished that.
+std::vector<UnusedPlugin> PluginAdvice::reported() const {
+  const bool may_get_first = node_.options.auto_services && node_.services_made == 0;
+  const bool has_replayed = first_commit_ && node_.applied >= *first_commit_;
+  if (!has_replayed || node_.is_restoring() || catalog_.is_bootstrapping() ||
+      (may_get_first && !node_.serving()))
+    return {};
+  std::vector<UnusedPlugin> unused = unused_plugins(node_);
+  std::erase_if(unused, [](const UnusedPlugin& plugin) { return plugin.is_shipped; });
+  return unused;
+}
+
+void PluginAdvice::tick() {
+  look_at_ = node_.now + kAdvicePauseNs;
+  if (!node_.view.leader) return;
+  if (!first_commit_) first_commit_ = node_.raft.commit_index();
+  std::set<std::string> present;
+  for (const UnusedPlugin& plugin : reported()) {
+    if (!logged_.contains(plugin.advice))
+      node_.log_line(plugin.type.empty() ? RAFTCS_LOG_WARNING : RAFTCS_LOG_INFO, plugin.advice);
+    present.insert(plugin.advice);
+  }
+  logged_ = std::move(present);
+}
+
+nlohmann::json PluginAdvice::to_json() const {
+  nlohmann::json all = nlohmann::json::array();
+  for (const UnusedPlugin& plugin : reported())
+    all.push_back({{"file", plugin.file}, {"type", plugin.type}, {"advice", plugin.advice}});
+  return all;
+}
+
+}  // namespace raftcs::server

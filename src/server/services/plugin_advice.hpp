@@ -1,0 +1,33 @@
+// plugin_advice.hpp: reports plugins that need `service create`, in the log and in the status.
+#pragma once
+
+#include <nlohmann/json_fwd.hpp>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "server/core/unused_plugins.hpp"
+#include "server/services/services.hpp"
+
+namespace raftcs::server {
+
+class PluginAdvice {
+ public:
+  PluginAdvice(NodeState& node, const Services& catalog);
+
+  void tick();
+  Mono next() const { return look_at_; }
+  nlohmann::json to_json() const;
+
+ private:
+  std::vector<UnusedPlugin> reported() const;
+
+  NodeState& node_;
+  const Services& catalog_;
+  std::set<std::string> logged_;  // the advice that still holds
+  Mono look_at_;
+  std::optional<Index> first_commit_;  // that the node knew, once it had a leader
+};
+
+}  // namespace raftcs::server

@@ -88,11 +88,16 @@ target_link_libraries(raftcs PRIVATE $<BUILD_INTERFACE:rcs_kv>
 # The client's sources come from the folders that it shares with the server, without the server-only
 # files.
 set(client_sources "")
-foreach(folder base sys config wire net client kv sql capi)
+foreach(folder base sys config wire net client kv sql tables capi)
   file(GLOB sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/src/${folder}/*.cpp)
   set_property(SOURCE ${sources} PROPERTY UNITY_GROUP ${folder})
   list(APPEND client_sources ${sources})
 endforeach()
+set(server_tables ${client_sources})
+list(FILTER server_tables INCLUDE REGEX "/src/tables/[a-z_]+.cpp$")
+list(FILTER server_tables EXCLUDE REGEX
+  "/(definition|description_reader|formats|keys|type|value_(access|copy|functions|pool|tree)).cpp$")
+list(REMOVE_ITEM client_sources ${server_tables})
 list(FILTER client_sources EXCLUDE REGEX "/wire/(check|files|offers|peer|program|reads|relay|replica)_codec.cpp$")
 list(FILTER client_sources EXCLUDE REGEX
   "/net/(ipc_channel|listener|peer_links|receiving_connections|server_sockets).cpp$")

@@ -24,7 +24,10 @@ add_executable(embedded_server embedded_server.c tickets.c)
 target_link_libraries(embedded_server PRIVATE raftcs::raftcs)
 
 raftcs_add_plugin(tickets tickets.c)
-raftcs_add_plugin(tally tally.c)
+
+raftcs_add_plugin(bank bank.c)
+add_executable(bank_client bank_client.c)
+target_link_libraries(bank_client PRIVATE raftcs::raftcs)
 
 raftcs_add_plugin(word_count word_count.cpp)
 target_compile_features(word_count PRIVATE cxx_std_20)

@@ -9,8 +9,9 @@
  *   "accounts: str -> {owner: str, cents: int = 0}"
  *   "command transfer(source: str, target: str, cents: int) -> str"
  *
- * Keys, rows, arguments and results are MessagePack values of the declared types. The library
- * checks them, and gives them to a method in their shortest form, with every field and argument.
+ * Write methods in C with raftcs_method.h. The functions of raftcs_txn_t are for language bindings:
+ * there, keys, rows, arguments and results are MessagePack values of the declared types. The
+ * library checks them, and gives them out in their shortest form, with every field and argument.
  *
  * Structs begin with struct_size, and fields are only added at the end. A plugin needs no library.
  */
@@ -29,7 +30,8 @@ extern "C" {
  * NULL instance and this name, that returns a const raftcs_table_service_t *. */
 #define RAFTCS_TABLES_EXTENSION "raftcs.tables/1"
 
-/* One MessagePack value. `data` is NULL where a value is optional and absent. */
+/* One MessagePack value. An `optional` without a value is nil, the byte 0xc0, also as an argument.
+ * `data` is NULL only for an omitted part of a raftcs_range_t. */
 typedef struct raftcs_packed {
   const void* data;
   size_t len;
@@ -87,7 +89,16 @@ typedef enum raftcs_timer_clock {
   RAFTCS_TIMER_AT = 1     /* a Unix time, by the leader's clock */
 } raftcs_timer_clock_t;
 
+/* Which handle raftcs_txn_t.value returns. */
+enum raftcs_txn_part {
+  RAFTCS_PART_ARGUMENTS = 1,
+  RAFTCS_PART_RESULT = 2,
+  RAFTCS_PART_TABLE = 3,
+  RAFTCS_PART_MESSAGE = 4
+};
+
 typedef struct raftcs_txn raftcs_txn_t;
+struct raftcs_value; /* raftcs_value.h */
 
 /* One call of a method. Valid until the method returns, on its thread only.
  *
@@ -107,7 +118,8 @@ struct raftcs_txn {
   const raftcs_packed_t* arguments;
   raftcs_packed_t argument_array; /* the same, as one array */
 
-  /* NOT_FOUND: there is no such row. `out_row` may be NULL. */
+  /* NOT_FOUND: there is no such row. `out_row` may be NULL. After release 0.5 the row stays valid
+   * until the method returns, or `get` has given out another 16 MiB or 100,000 rows. */
   raftcs_status_t (*get)(raftcs_txn_t* txn, uint32_t table, const void* key, size_t key_len,
                          raftcs_packed_t* out_row);
   raftcs_status_t (*put)(raftcs_txn_t* txn, uint32_t table, const void* key, size_t key_len,
@@ -153,6 +165,9 @@ struct raftcs_txn {
    * if the call fails, and otherwise a warning. A call keeps 16 KiB, and the log is rate-limited.
    */
   raftcs_status_t (*note)(raftcs_txn_t* txn, const char* text, size_t text_len);
+  /* Call these two through raftcs_method.h. `part` is a raftcs_txn_part. */
+  struct raftcs_value* (*value)(raftcs_txn_t* txn, int32_t part, const char* name);
+  raftcs_status_t (*push_value)(raftcs_txn_t* txn, uint64_t session, struct raftcs_value* message);
 };
 
 /* False on release 0.5, whose raftcs_txn_t ends with `fail`. */
@@ -186,21 +201,23 @@ typedef struct raftcs_table_service {
   const char* warnings;
 } raftcs_table_service_t;
 
-/* Scalars for methods that have no MessagePack library. ---------------------------------------- */
+/* Scalars for methods that must run on release 0.5. Unlike raftcs_value.h, they check nothing. */
 
-/* Requires: an integer that the library gave out. */
+/* Requires: an integer that the library gave out, or nil, which gives 0. */
 static inline int64_t raftcs_unpack_int(raftcs_packed_t value) {
   const uint8_t* bytes = (const uint8_t*)value.data;
   uint64_t number = bytes[0] >= 0xd0 && bytes[value.len > 1] >= 0x80 ? UINT64_MAX : 0;
   size_t i;
+  if (bytes[0] == 0xc0) return 0;
   for (i = value.len > 1; i < value.len; ++i) number = number << 8 | bytes[i];
   return (int64_t)number;
 }
 
-/* The characters of a string, or the bytes of a byte string, that the library gave out. */
+/* The characters of a string, or the bytes of a byte string, that the library gave out. Nil
+ * gives no characters. */
 static inline const char* raftcs_unpack_text(raftcs_packed_t value, size_t* out_len) {
   const uint8_t tag = *(const uint8_t*)value.data;
-  const size_t head = tag < 0xc0 ? 1 : 1 + ((size_t)1 << (tag - (tag < 0xd9 ? 0xc4 : 0xd9)));
+  const size_t head = tag <= 0xc0 ? 1 : 1 + ((size_t)1 << (tag - (tag < 0xd9 ? 0xc4 : 0xd9)));
   *out_len = value.len - head;
   return (const char*)value.data + head;
 }
@@ -244,23 +261,27 @@ static inline raftcs_packed_t raftcs_pack_text(const char* text, uint32_t len, u
                                         .apply_version_max = 1,                                   \
                                         .extension = name##_extension}
 
+/* The oldest plugin ABI that RAFTCS_TABLE_PLUGIN accepts. raftcs_method.h raises it. */
+#define RAFTCS_TABLE_PLUGIN_ABI_MINOR 4
+
 /* In C: makes this file a plugin that offers one table service. */
-#define RAFTCS_TABLE_PLUGIN(name_, version_, id_, ...)                                        \
-  RAFTCS_TABLE_TYPE(raftcs_plugin_table_type, id_, __VA_ARGS__);                              \
-  static const raftcs_sm_type_t* raftcs_plugin_type_at(uint32_t i) {                          \
-    return i == 0 ? &raftcs_plugin_table_type : NULL;                                         \
-  }                                                                                           \
-  RAFTCS_PLUGIN_EXPORT const raftcs_plugin_entry_t* raftcs_plugin_entry_v1(void) {            \
-    static const raftcs_plugin_entry_t entry = {.struct_size = sizeof(raftcs_plugin_entry_t), \
-                                                .magic = RAFTCS_PLUGIN_MAGIC,                 \
-                                                .abi_minor_built = RAFTCS_PLUGIN_ABI_MINOR,   \
-                                                .abi_minor_required = 4,                      \
-                                                .target = RAFTCS_PLUGIN_TARGET_64LE,          \
-                                                .type_count = 1,                              \
-                                                .name = (name_),                              \
-                                                .version = (version_),                        \
-                                                .type_at = raftcs_plugin_type_at};            \
-    return &entry;                                                                            \
+#define RAFTCS_TABLE_PLUGIN(name_, version_, id_, ...)                             \
+  RAFTCS_TABLE_TYPE(raftcs_plugin_table_type, id_, __VA_ARGS__);                   \
+  static const raftcs_sm_type_t* raftcs_plugin_type_at(uint32_t i) {               \
+    return i == 0 ? &raftcs_plugin_table_type : NULL;                              \
+  }                                                                                \
+  RAFTCS_PLUGIN_EXPORT const raftcs_plugin_entry_t* raftcs_plugin_entry_v1(void) { \
+    static const raftcs_plugin_entry_t entry = {                                   \
+        .struct_size = sizeof(raftcs_plugin_entry_t),                              \
+        .magic = RAFTCS_PLUGIN_MAGIC,                                              \
+        .abi_minor_built = RAFTCS_PLUGIN_ABI_MINOR,                                \
+        .abi_minor_required = RAFTCS_TABLE_PLUGIN_ABI_MINOR,                       \
+        .target = RAFTCS_PLUGIN_TARGET_64LE,                                       \
+        .type_count = 1,                                                           \
+        .name = (name_),                                                           \
+        .version = (version_),                                                     \
+        .type_at = raftcs_plugin_type_at};                                         \
+    return &entry;                                                                 \
   }
 
 #endif

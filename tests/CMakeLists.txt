@@ -134,6 +134,6 @@ rcs_default_tier(
     process_membership process_plugins process_queue process_reads process_released process_rolling
     process_sql_command process_state_files process_upgrade process_witness
     bindings.python.cluster bindings.python.sql documents_readme documents_plugin_guide tidy_text
-    typed_cluster_cpp tables_methods
-  TARGETS typed_driver typed_probe typed_seats typed_checked
+    typed_cluster_cpp tables_methods tables_c
+  TARGETS typed_driver typed_probe typed_seats typed_checked tables_c
   EXCEPT sim_seeds sim_regress sim_replicas raftcs-bench)

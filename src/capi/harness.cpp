@@ -1,8 +1,9 @@
-// harness.cpp: the functions of raftcs_harness.h.
+// harness.cpp: the functions of raftcs_harness.h, and prepared calls in a harness.
 #include "tables/harness.hpp"
 
 #include <atomic>
 
+#include "capi/call.hpp"
 #include "capi/error.hpp"
 #include "capi/guard.hpp"
 #include "capi/plugin_files.hpp"
@@ -17,6 +18,8 @@ struct raftcs_harness : raftcs::capi::Handle<0x736e726168736372> {  // "rcsharns
   raftcs::tables::Harness service;
   raftcs::Bytes lent;  // the latest reply or push
   std::atomic<bool> is_in_use{false};
+  // Prepared calls may outlive the harness.
+  const std::shared_ptr<raftcs_harness*> self = std::make_shared<raftcs_harness*>(this);
 };
 
 namespace {
@@ -50,7 +53,47 @@ raftcs::Status deploy_type(raftcs::tables::Harness& service, const raftcs_sm_typ
   return service.deploy(std::move(code));
 }
 
+class HarnessTarget final : public raftcs::capi::CallTarget {
+ public:
+  explicit HarnessTarget(const raftcs_harness& harness) : harness_(harness.self) {}
+
+  raftcs::capi::Reply invoke(const raftcs::capi::Request& request) override {
+    using raftcs::capi::Reply;
+    const std::shared_ptr<raftcs_harness*> harness = harness_.lock();
+    if (!harness) return Reply::not_sent({RAFTCS_ERR_CLOSED, "the harness is closed"});
+    if (request.options != nullptr && request.options->name != nullptr)
+      return Reply::not_sent(
+          {RAFTCS_ERR_UNSUPPORTED, "a harness has no idempotency keys; test them with a cluster"});
+    Reply reply{.outcome = RAFTCS_OUTCOME_APPLIED};
+    const void* data = nullptr;
+    size_t len = 0;
+    raftcs_error_t* error = nullptr;
+    const raftcs_status_t code =
+        raftcs_harness_call(*harness, request.is_query ? 1 : 0, request.payload.data(),
+                            request.payload.size(), &reply.app_code, &data, &len, &error);
+    const std::unique_ptr<raftcs_error> owned(error);
+    if (code != RAFTCS_OK) return Reply::not_sent({code, owned ? owned->status.text() : ""});
+    reply.data = (*harness)->lent;
+    return reply;
+  }
+
+  raftcs::Status submit(const raftcs::capi::Request&, uint64_t, uint64_t*) override {
+    return {RAFTCS_ERR_UNSUPPORTED, "a harness has no events; use raftcs_call_invoke"};
+  }
+
+ private:
+  const std::weak_ptr<raftcs_harness*> harness_;
+};
+
 }  // namespace
+
+raftcs_call_t* raftcs_call_prepare_in_harness(raftcs_harness_t* harness, const char* method) {
+  using Target = raftcs::Result<std::unique_ptr<raftcs::capi::CallTarget>>;
+  return raftcs::capi::prepare_call(nullptr, method, [harness]() -> Target {
+    if (const raftcs_status_t bad = raftcs::capi::check_handle(harness)) return {bad, {}};
+    return {std::make_unique<HarnessTarget>(*harness)};
+  });
+}
 
 raftcs_status_t raftcs_harness_open(const raftcs_sm_type_t* type, raftcs_harness_t** out_harness,
                                     raftcs_error_t** out_error) {

@@ -63,6 +63,16 @@ bool is_key(const Type& type) {
              : is_ordered(type);
 }
 
+// The names that a programmer of C or SQL would try first.
+std::string advice_on_type(std::string_view name) {
+  if (name.ends_with("_t") && type_named(name.substr(0, name.size() - 2)))
+    return "; write '" + std::string(name.substr(0, name.size() - 2)) + "'";
+  if (name == "double" || name == "float64" || name == "real") return "; write 'float'";
+  if (name == "string" || name == "text" || name == "char") return "; write 'str'";
+  if (name == "long" || name == "integer") return "; write 'int'";
+  return name == "void" ? "; write 'nil', or no result" : "";
+}
+
 int hex_value(char digit) {
   if (digit >= '0' && digit <= '9') return digit - '0';
   return digit >= 'a' && digit <= 'f' ? digit - 'a' + 10 : -1;
@@ -85,13 +95,25 @@ class LineParser {
       into->warnings.push_back(doc());
     else
       into->methods.push_back(method(kind));
-    if (!skip_spaces().empty()) fail("expected the end");
-    if (error_.empty()) return Status::ok();
-    return {RAFTCS_ERR_PLUGIN_ABI,
-            "the declaration '" + std::string(line.substr(0, 200)) + "' is invalid: " + error_};
+    return end_of(line, RAFTCS_ERR_PLUGIN_ABI);
+  }
+
+  Result<Method> parse_message() {
+    const std::string_view line = rest_;
+    Method made{.name = word()};
+    expect("(");
+    made.arguments = fields(")", 1);
+    RCS_TRY(end_of(line, RAFTCS_ERR_INVALID_ARGUMENT));
+    return made;
   }
 
  private:
+  Status end_of(std::string_view line, raftcs_status_t code) {
+    if (!skip_spaces().empty()) fail("expected the end");
+    if (error_.empty()) return Status::ok();
+    return {code,
+            "the declaration '" + std::string(line.substr(0, 200)) + "' is invalid: " + error_};
+  }
   void fail(const std::string& why) {
     if (error_.empty())
       error_ = why + (rest_.empty() ? "" : ", before '" + std::string(rest_.substr(0, 20)) + "'");
@@ -196,11 +218,9 @@ class LineParser {
       return tuple;
     }
     const std::string name = word();
-    const auto* known = std::find_if(std::begin(kScalars), std::end(kScalars),
-                                     [&](const Scalar& each) { return each.name == name; });
-    if (known == std::end(kScalars)) return fail("there is no type '" + name + "'"), Type();
-    Type made{known->kind, known->name, known->min, known->max};
-    made.format = known->format;
+    std::optional<Type> known = type_named(name);
+    if (!known) return fail("there is no type '" + name + "'" + advice_on_type(name)), Type();
+    Type made = std::move(*known);
     if (made.format == Type::Format::enumeration) choices(&made);
     if (made.kind == Type::Kind::bytes && take("[")) {
       const int64_t size = integer("the number of bytes");
@@ -351,6 +371,20 @@ const Method* Definition::find(Method::Kind kind, std::string_view name) const {
 
 Result<Definition> parse_definition(std::string_view text) {
   return parse_lines(text, Detail::signature);
+}
+
+Result<Method> parse_message(std::string_view declaration) {
+  size_t default_bytes = 0;
+  return LineParser(declaration, Detail::signature, &default_bytes).parse_message();
+}
+
+// `int64` is only another spelling, so schemas and descriptions that older releases read say `int`.
+std::optional<Type> type_named(std::string_view name) {
+  const auto* known = std::ranges::find(kScalars, name == "int64" ? "int" : name, &Scalar::name);
+  if (known == std::end(kScalars)) return std::nullopt;
+  Type type(known->kind, known->name, known->min, known->max);
+  type.format = known->format;
+  return type;
 }
 
 Result<std::vector<Table>> parse_schema(std::string_view text, std::string* doc) {

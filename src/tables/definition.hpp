@@ -49,6 +49,10 @@ struct Definition {
 };
 
 Result<Definition> parse_definition(std::string_view text);
+// The name and the values of a push, which are declared as those of a method: "NAME(ARGUMENTS)".
+Result<Method> parse_message(std::string_view declaration);
+// A type without parts, or the outline of one with parts, such as "list".
+std::optional<Type> type_named(std::string_view name);
 // The defaults of a stored schema are in their stored form, so they are not checked.
 Result<std::vector<Table>> parse_schema(std::string_view text, std::string* doc = nullptr);
 

@@ -4,6 +4,9 @@
 #include <algorithm>
 #include <new>
 
+#include "base/statuses.hpp"
+#include "tables/value_method.hpp"
+
 namespace raftcs::tables {
 namespace {
 
@@ -29,6 +32,17 @@ CallResult failed_call(std::string_view reason) {
   return {true, 0, Bytes::adopt(message_of(reason, kReasonBytesMax))};
 }
 
+Transaction::Transaction(const Definition& definition, const Method& method, const Batch& batch,
+                         Overlay& tables, Buffers& buffers, CallDeadline deadline)
+    : definition_(definition),
+      method_(method),
+      batch_(batch),
+      tables_(tables),
+      buffers_(buffers),
+      deadline_(deadline) {}
+
+Transaction::~Transaction() = default;
+
 void Transaction::pause_lease() const {
   if (deadline_.lease != nullptr) deadline_.lease->pause();
 }
@@ -45,6 +59,7 @@ template <auto kFunction, class... Arguments>
 raftcs_status_t Transaction::forward(raftcs_txn_t* txn, Arguments... arguments) noexcept {
   auto& self = *static_cast<Transaction*>(txn->host);
   if (!self.resume_lease()) return RAFTCS_ERR_TIMED_OUT;
+  self.caller_ = txn;
   raftcs_status_t code = RAFTCS_OK;
   try {
     const Status status = (self.*kFunction)(arguments...);
@@ -75,6 +90,8 @@ CallResult Transaction::run(raftcs_txn_t txn, raftcs_status_t (*function)(raftcs
   txn.put_row = &forward<&Transaction::put_row>;
   txn.fetch = &forward<&Transaction::fetch>;
   txn.note = &forward<&Transaction::note>;
+  txn.value = &value;
+  txn.push_value = &push_value;
   CallResult result = call(&txn, function);
   if (!note_.empty()) result.note = Bytes::adopt(message_of(note_, kNoteBytesMax));
   return result;
@@ -85,6 +102,8 @@ CallResult Transaction::call(raftcs_txn_t* txn, raftcs_status_t (*function)(raft
   pause_lease();
   try {
     status = function(txn);
+    if (values_ && status == RAFTCS_OK && app_code_ == 0 && failure_.empty())
+      values_->finish(has_replied_);
   } catch (const std::exception& error) {
     resume_lease();
     return failed_call(failure_.empty() ? error.what() : failure_);
@@ -92,7 +111,9 @@ CallResult Transaction::call(raftcs_txn_t* txn, raftcs_status_t (*function)(raft
   if (!resume_lease() || !failure_.empty()) return failed_call(failure_);
   if (app_code_ != 0) return {false, app_code_, Bytes::adopt(std::move(reply_))};
   if (status != RAFTCS_OK) {
-    CallResult failed = failed_call("it returned status " + std::to_string(status));
+    CallResult failed =
+        failed_call("it returned " + status_in_words(status) +
+                    " without a reason; give one with raftcs_refuse or raftcs_fail");
     failed.is_wrong_thread = status == RAFTCS_ERR_WRONG_THREAD;
     return failed;
   }
@@ -116,6 +137,41 @@ Status Transaction::check_size() const {
   if (bytes <= batch_.limits.transaction_bytes) return Status::ok();
   return too_large("divide the work among several calls: its writes, pushes and result have", bytes,
                    batch_.limits.transaction_bytes);
+}
+
+// --- the handles of raftcs_method.h -------------------------------------------------------------
+
+// These use no table themselves, so they need no lease.
+values::MethodValues& Transaction::values_of(raftcs_txn_t* txn) {
+  auto& self = *static_cast<Transaction*>(txn->host);
+  if (self.values_) return *self.values_;
+  std::map<const Method*, Type>& types = self.buffers_.argument_types;
+  auto arguments = types.find(&self.method_);
+  if (arguments == types.end())
+    arguments =
+        types.emplace(&self.method_, values::MethodValues::arguments_of(self.method_)).first;
+  self.values_ = std::make_unique<values::MethodValues>(self.definition_, self.method_,
+                                                        arguments->second, *txn);
+  return *self.values_;
+}
+
+raftcs_value* Transaction::value(raftcs_txn_t* txn, int32_t part, const char* name) noexcept {
+  try {
+    return values_of(txn).handle(part, name);
+  } catch (const std::bad_alloc&) {
+    static_cast<Transaction*>(txn->host)->failure_ = "out of memory";
+    return nullptr;
+  }
+}
+
+raftcs_status_t Transaction::push_value(raftcs_txn_t* txn, uint64_t session,
+                                        raftcs_value* message) noexcept {
+  try {
+    return values_of(txn).push(session, message);
+  } catch (const std::bad_alloc&) {
+    static_cast<Transaction*>(txn->host)->failure_ = "out of memory";
+    return RAFTCS_ERR_NO_MEMORY;
+  }
 }
 
 // --- timers and pushes --------------------------------------------------------------------------

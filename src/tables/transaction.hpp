@@ -1,6 +1,8 @@
 // transaction.hpp: one run of a method, and the functions of raftcs_txn_t that it calls.
 #pragma once
 
+#include <deque>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -13,6 +15,10 @@
 #include "tables/row_origins.hpp"
 
 namespace raftcs::tables {
+
+namespace values {
+class MethodValues;
+}
 
 // For embedded code, which cannot be killed. Only a call on its caller's thread reads the clock.
 struct CallDeadline {
@@ -30,17 +36,13 @@ class Transaction {
     std::string key, row;  // lent to the method
     std::string stored_key;
     RowWriter writer;
+    std::map<const Method*, Type> argument_types;  // for raftcs_arguments
   };
 
   // Requires: `definition` is bound.
   Transaction(const Definition& definition, const Method& method, const Batch& batch,
-              Overlay& tables, Buffers& buffers, CallDeadline deadline)
-      : definition_(definition),
-        method_(method),
-        batch_(batch),
-        tables_(tables),
-        buffers_(buffers),
-        deadline_(deadline) {}
+              Overlay& tables, Buffers& buffers, CallDeadline deadline);
+  ~Transaction();
 
   // `txn` has the arguments and the context. Unless the result is a plain reply, the caller must
   // roll the overlay back.
@@ -68,11 +70,15 @@ class Transaction {
   Status fetch(uint32_t table, const raftcs_range_t* range, const void* after, size_t after_len,
                raftcs_row_batch_t* batch);
   Status note(const char* text, size_t text_len);
+  static raftcs_value* value(raftcs_txn_t* txn, int32_t part, const char* name) noexcept;
+  static raftcs_status_t push_value(raftcs_txn_t* txn, uint64_t session,
+                                    raftcs_value* message) noexcept;
 
   static std::string_view view_of(const void* data, size_t size) {
     return {static_cast<const char*>(data), data == nullptr ? 0 : size};
   }
   CallResult call(raftcs_txn_t* txn, raftcs_status_t (*function)(raftcs_txn_t*));
+  static values::MethodValues& values_of(raftcs_txn_t* txn);
   void pause_lease() const;
   bool resume_lease();
   Status check_writable() const;
@@ -81,6 +87,7 @@ class Transaction {
 
   Result<const Table*> table_at(uint32_t index) const;
   Result<const Table*> locate(uint32_t index, const void* key, size_t key_len);
+  raftcs_packed_t keep_lent_row();
   RowOrigins* origins_of(const Table& table);  // null if its rows need none
   Status find(uint32_t index, const void* key, size_t key_len, Layout layout,
               raftcs_row_t* out_row);
@@ -96,7 +103,14 @@ class Transaction {
   Buffers& buffers_;
   const CallDeadline deadline_;
 
+  struct LentRows {
+    std::deque<std::string> rows;
+    uint64_t bytes = 0;
+  };
+  std::unique_ptr<LentRows> lent_;  // what `get` has given out
   std::unique_ptr<RowOrigins> origins_;
+  std::unique_ptr<values::MethodValues> values_;
+  const raftcs_txn_t* caller_ = nullptr;  // through which the running function was called
   std::string reply_{kNil};
   bool has_replied_ = false;
   int32_t app_code_ = 0;

@@ -5,6 +5,7 @@
 #include "tables/keys.hpp"
 #include "tables/pickle.hpp"
 #include "tables/transaction.hpp"
+#include "tables/value_method.hpp"
 
 namespace raftcs::tables {
 namespace {
@@ -93,6 +94,10 @@ class FetchedValues {
 
 Result<const Table*> Transaction::table_at(uint32_t index) const {
   if (deadline_.has_passed()) return {RAFTCS_ERR_TIMED_OUT, "its deadline has passed"};
+  if (values_ && values_->excludes(caller_, index))
+    return {RAFTCS_ERR_BAD_STATE, "it uses table '" + definition_.tables[index].name +
+                                      "' through both raftcs_table and the functions of "
+                                      "raftcs_txn_t; use one of them"};
   if (index < definition_.tables.size()) return &definition_.tables[index];
   return {RAFTCS_ERR_INVALID_ARGUMENT, "there is no table number " + std::to_string(index)};
 }
@@ -132,10 +137,25 @@ Status Transaction::find(uint32_t index, const void* key, size_t key_len, Layout
   return give_row(*table, {buffers_.stored_key, *stored}, layout, out_row);
 }
 
+// Methods that are written by hand fetch several rows before they read them. Bindings of release
+// 0.5 fetch any number, so the oldest rows go.
+raftcs_packed_t Transaction::keep_lent_row() {
+  constexpr uint64_t kLentBytesMax = 16 << 20;
+  constexpr size_t kLentRowsMax = 100'000;
+  if (!lent_) lent_ = std::make_unique<LentRows>();
+  while (lent_->rows.size() > kLentRowsMax ||
+         (!lent_->rows.empty() && lent_->bytes - lent_->rows.front().size() >= kLentBytesMax)) {
+    lent_->bytes -= lent_->rows.front().size();
+    lent_->rows.pop_front();
+  }
+  lent_->bytes += buffers_.row.size();
+  return packed_of(lent_->rows.emplace_back(buffers_.row));
+}
+
 Status Transaction::get(uint32_t index, const void* key, size_t key_len, raftcs_packed_t* out_row) {
   raftcs_row_t row{};
   RCS_TRY(find(index, key, key_len, Layout::by_name, out_row == nullptr ? nullptr : &row));
-  if (out_row != nullptr) *out_row = row.value;
+  if (out_row != nullptr) *out_row = keep_lent_row();
   return Status::ok();
 }
 

@@ -21,7 +21,7 @@ else()
 endif()
 if(TARGET raftcs-server AND TARGET raftcs-cli AND TARGET kv AND NOT RAFTCS_SANITIZE)
   set(pages readme getting_started installation migration recipes plugin_guide python_readme
-    embedding)
+    embedding c_pages)
   if(TARGET sql)
     list(APPEND pages sql sql_from_python sql_from_c)
   endif()

@@ -18,7 +18,9 @@ import subprocess
 import sys
 import time
 import unittest
+from unittest import mock
 
+from c_pages import CPages
 from embedding import Embedding
 from first_hour import GettingStarted, Installation, Migration
 from pages import BUILD, CC, CXX, ROOT, Page, blocks, cluster, run, tool
@@ -52,21 +54,22 @@ class Readme(Page):
         self.assertIn('leader', out)
 
     def test_c(self):
-        endpoint = self.start()
+        service = self.write('services/seats.run', blocks('README.md', 'raftcs', 'python')[0])
+        os.chmod(service, 0o755)
+        self.enterContext(mock.patch.dict(os.environ, self.environment(),
+                                          PYTHONDONTWRITEBYTECODE='1'))
+        endpoint = self.start(os.path.dirname(service))
         source = blocks('README.md', 'From C', 'c')[0]
         self.assertIn('127.0.0.1:7001', source)
         source = self.write('main.c', source.replace('127.0.0.1:7001', endpoint))
         program = os.path.join(self.folder, 'main')
         run([CC, '-std=c99', '-Wall', '-Wextra', WERROR, source, '-o', program,
              f'-I{ROOT}/include', f'-L{BUILD}', '-lraftcs'])
-        for number in '12':
-            self.assertEqual(run([program], env=self.environment()), f'visit {number}\n')
-        self.assertEqual(run([tool('raftcs'), '-e', endpoint, 'kv', 'get', 'visits']).strip(), '2')
-        self.cluster.node(1).end()
-        alone = subprocess.run([program], env=self.environment(), capture_output=True, text=True,
-                               timeout=60, check=False)
-        self.assertEqual((alone.returncode, alone.stdout), (1, ''))
-        self.assertRegex(alone.stderr, rf'^{endpoint}: No server .* was reached\.\n$')
+        self.assertEqual(run([program]), 'held\n')
+        self.assertEqual(run([tool('raftcs'), '-e', endpoint, 'invoke', 'seats', 'owner', 'A2']),
+                         '"bob"\n')
+        again = subprocess.run([program], capture_output=True, text=True, timeout=60, check=False)
+        self.assertEqual((again.returncode, again.stdout), (1, 'taken\n'))
 
     def test_python(self):
         endpoint = self.start()
@@ -412,7 +415,7 @@ if __name__ == '__main__':
     cases = {'readme': Readme, 'getting_started': GettingStarted, 'installation': Installation,
              'migration': Migration, 'recipes': Recipes, 'sql': Sql,
              'sql_from_python': SqlFromPython, 'sql_from_c': SqlFromC, 'plugin_guide': PluginGuide,
-             'python_readme': PythonReadme, 'embedding': Embedding}
+             'python_readme': PythonReadme, 'embedding': Embedding, 'c_pages': CPages}
     if len(sys.argv) != 2 or sys.argv[1] not in cases:
         print(__doc__)
         sys.exit(2)

@@ -1,9 +1,12 @@
 """test_bank.py LANGUAGE: a bank under load through faults, deployments, a new member and a restore.
 
 Money is conserved, and every acknowledged transfer is there once, with the id that its caller got.
+With RAFTCS_SANITIZED_DIR, the nodes and the bank come from that build, and must report nothing.
 """
+import os
 import random
 import sys
+import tempfile
 import threading
 import unittest
 from concurrent.futures import ThreadPoolExecutor
@@ -18,12 +21,18 @@ ACCOUNTS = 'abcde'
 TOTAL = 1000 * len(ACCOUNTS)
 # The runtimes of Go and Java handle a segmentation fault, and end the process in their own way.
 CRASH = 'the call crashed' if LANGUAGE in ('go', 'java') else 'signal 11'
-SUFFIX = '.so' if LANGUAGE == 'cpp' else '.run'
+IS_LIBRARY = LANGUAGE in ('c', 'cpp')
+SUFFIX = '.so' if IS_LIBRARY else '.run'
+SANITIZED = os.environ.get('RAFTCS_SANITIZED_DIR')
+PROGRAMS = Path(SANITIZED, 'tests/tables') if SANITIZED else BUILT
+if SANITIZED:
+    support.SERVER = f'{SANITIZED}/bin/raftcs-server'
 
 
 def code(version):
-    if LANGUAGE == 'cpp':
-        return (BUILT / f'tables_bank_{version}.so').read_bytes()
+    if IS_LIBRARY:
+        name = 'c_bank' if LANGUAGE == 'c' else 'bank'
+        return (PROGRAMS / f'tables_{name}_{version}.so').read_bytes()
     if LANGUAGE != 'python':
         return (BUILT / f'{LANGUAGE}_bank_{version}').read_bytes()
     lines = (HERE / 'bank.py').read_text().splitlines(keepends=True)
@@ -40,6 +49,16 @@ def call(client, method, *arguments, **options):
 
 
 class Bank(unittest.TestCase):
+    def setUp(self):
+        """A worker's death is no failure of this test, so the sanitizers report into files."""
+        if not SANITIZED:
+            return
+        reports = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for name in ('ASAN_OPTIONS', 'UBSAN_OPTIONS'):  # `misbehave` raises SIGSEGV
+            os.environ[name] = f'{os.environ.get(name, "")}:handle_segv=0:log_path={reports}/report'
+        self.addCleanup(
+            lambda: self.assertEqual(''.join(each.read_text() for each in reports.iterdir()), ''))
+
     def test_plugin(self):
         self.run_bank(is_embedded=False)
 
@@ -110,7 +129,7 @@ class Bank(unittest.TestCase):
         if not path.exists():
             path.write_bytes(code(version))
             path.chmod(0o755)
-        self.cluster.embedded[node] = [BUILT / 'tables_node', path] if LANGUAGE == 'cpp' else [path]
+        self.cluster.embedded[node] = [PROGRAMS / 'tables_node', path] if IS_LIBRARY else [path]
 
     def misbehave(self):
         reasons = {'an exception': 'an exception'}

@@ -19,8 +19,8 @@ from table_cluster import BUILT, HERE, TableCluster
 from raftcs.msgpack import pack, unpack
 
 LANGUAGE = sys.argv.pop(1)
-PLUGIN = {'cpp': BUILT / 'tables_values.so', 'python': HERE / 'values.py'}.get(
-    LANGUAGE, BUILT / f'{LANGUAGE}_values')
+PLUGIN = {'c': BUILT / 'tables_c_values.so', 'cpp': BUILT / 'tables_values.so',
+          'python': HERE / 'values.py'}.get(LANGUAGE, BUILT / f'{LANGUAGE}_values')
 FORMATS = {'when': 'timestamp', 'day': 'date', 'span': 'duration', 'id': 'uuid', 'price': 'decimal',
            'state': ['enum', ['open', 'sold']], 'extra': 'json', 'ratio': 'float32',
            'hash': ['bytes', 4], 'tags': ['set', 'str'], 'pair': ['tuple', 'str', 'int']}
@@ -48,7 +48,7 @@ def comparable(sample):
 class Values(unittest.TestCase):
     def test_values(self):
         with TableCluster(1) as cluster:
-            cluster.install(1, 'values' + ('.so' if LANGUAGE == 'cpp' else '.run'),
+            cluster.install(1, 'values' + ('.so' if PLUGIN.suffix == '.so' else '.run'),
                             PLUGIN.read_bytes())
             cluster.found((1,))
             client = cluster.connect()

@@ -18,7 +18,6 @@ def blocks(page: str, language: str) -> list[str]:
 NEW, _, DEV, INVOKE, *_ = blocks('table-services', 'sh')  # tests/documents/first_year.py runs all
 BANK_PY, _, _, EMBEDDED_PY = blocks('table-services', 'python')
 BANK_HPP, BANK_CPP, EMBEDDED_CPP = blocks('table-services', 'cpp')
-TALLY, = blocks('table-interface', 'sh')
 SEATS_DEV, = blocks('deterministic-services', 'sh')
 SEATS_PY, SEATS_CLIENT_PY = blocks('deterministic-services', 'python')
 SEATS_HPP, SEATS_CPP = blocks('deterministic-services', 'cpp')
@@ -33,7 +32,8 @@ class Tutorial(unittest.TestCase):
                 ['cmake', '--install', BUILD, '--prefix', prefix, '--component', component])
         libraries = str(next(Path(prefix).rglob('libraftcs.so')).parent)
         os.environ.update(CMAKE_PREFIX_PATH=prefix, CMAKE_BUILD_TYPE='None', no_proxy='127.0.0.1',
-                          CPATH=f'{prefix}/include', LIBRARY_PATH=libraries, LD_RUN_PATH=libraries)
+                          CPATH=f'{prefix}/include', LIBRARY_PATH=libraries, LD_RUN_PATH=libraries,
+                          PKG_CONFIG_PATH=f'{libraries}/pkgconfig')
 
     def setUp(self) -> None:
         self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
@@ -68,12 +68,10 @@ class Tutorial(unittest.TestCase):
         self.assertIn('table service', self.shell('raftcs-plugin-check plugins/bank.run'))
         self.assertIn('failed to start', self.shell('raftcs dev --set no.such=1', code=1))
 
-    def test_plugins_in_c_and_cpp(self) -> None:
-        build, add = TALLY.replace('examples/', f'{ROOT}/examples/').splitlines()
-        self.shell(f'mkdir plugins; {build}')
+    def test_plugin_in_cpp(self) -> None:
+        self.shell('mkdir plugins')
         self.shell('c++ -std=c++20 -shared -fPIC -o plugins/bank.so -x c++ -', BANK_CPP)
         cluster = self.start_dev('raftcs dev --plugins plugins --nodes 1')
-        self.assertEqual(self.shell(cluster + add), '3\n')
         self.assertRegex(self.shell(cluster + INVOKE), r'\n"\d+"\n{"result":200}\n$')
 
     def test_deterministic_plugin(self) -> None:
@@ -91,7 +89,7 @@ class Tutorial(unittest.TestCase):
         self.shell(NEW)
         self.assertIn('exists', self.shell(NEW, code=1))
         self.shell('raftcs new "My Seats" --language cpp', code=2)
-        for name in ('tickets', 'orders'):
+        for name in ('tickets', 'orders', 'rooms'):
             readme = (self.folder / name / 'README.md').read_text()
             test, dev, invoke = re.findall('^    (.*)', readme, re.M)
             self.shell(f'cd {name}; {test}')

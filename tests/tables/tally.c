@@ -1,4 +1,4 @@
-/* tally.c: a table service in plain C. It keeps a total for each name. */
+/* tally.c: a table service on the MessagePack interface, which also runs on release 0.5. */
 #include <raftcs_tables.h>
 
 enum { TOTALS };

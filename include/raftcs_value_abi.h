@@ -1,0 +1,61 @@
+/* raftcs_value_abi.h: how the functions of raftcs_value.h reach the code that made a handle.
+ *
+ * Programs do not use this header. Each handle begins with a table of functions, so a plugin works
+ * with its node's handles without linking a library. Entries are only added at the end.
+ */
+#ifndef RAFTCS_VALUE_ABI_H
+#define RAFTCS_VALUE_ABI_H
+
+#include "raftcs_value.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Each entry is the function of raftcs_value.h with that name. Its first argument is not NULL. */
+typedef struct raftcs_value_functions {
+  uint64_t struct_size;
+  raftcs_status_t (*value_status)(raftcs_value_t*);
+  int32_t (*exists)(raftcs_value_t*, const char*);
+  int32_t (*get_kind)(raftcs_value_t*, const char*);
+  int32_t (*get_bool)(raftcs_value_t*, const char*);
+  int64_t (*get_int)(raftcs_value_t*, const char*);
+  uint64_t (*get_uint)(raftcs_value_t*, const char*);
+  double (*get_float)(raftcs_value_t*, const char*);
+  const char* (*get_str)(raftcs_value_t*, const char*);
+  const void* (*get_bytes)(raftcs_value_t*, const char*, size_t*);
+  uint64_t (*count)(raftcs_value_t*, const char*);
+  raftcs_status_t (*set_bool)(raftcs_value_t*, const char*, int32_t);
+  raftcs_status_t (*set_int)(raftcs_value_t*, const char*, int64_t);
+  raftcs_status_t (*set_uint)(raftcs_value_t*, const char*, uint64_t);
+  raftcs_status_t (*set_float)(raftcs_value_t*, const char*, double);
+  raftcs_status_t (*set_str)(raftcs_value_t*, const char*, const char*);
+  raftcs_status_t (*set_bytes)(raftcs_value_t*, const char*, const void*, size_t);
+  raftcs_status_t (*set_nil)(raftcs_value_t*, const char*);
+  raftcs_status_t (*set_empty)(raftcs_value_t*, const char*);
+  raftcs_status_t (*set_value)(raftcs_value_t*, const char*, raftcs_value_t*);
+  raftcs_value_t* (*field)(raftcs_value_t*, const char*);
+  raftcs_value_t* (*at_int)(raftcs_value_t*, int64_t);
+  raftcs_value_t* (*at_uint)(raftcs_value_t*, uint64_t);
+  raftcs_value_t* (*at_str)(raftcs_value_t*, const char*);
+  raftcs_value_t* (*at_bytes)(raftcs_value_t*, const void*, size_t);
+  raftcs_value_t* (*at_value)(raftcs_value_t*, raftcs_value_t*);
+  raftcs_value_t* (*append)(raftcs_value_t*);
+  raftcs_value_t* (*key)(raftcs_value_t*);
+  raftcs_value_t* (*copy)(raftcs_value_t*);
+  raftcs_status_t (*erase)(raftcs_value_t*);
+  void (*release)(raftcs_value_t*);
+  raftcs_value_t* (*scan_range)(raftcs_value_t*, raftcs_value_t*, raftcs_value_t*, uint32_t);
+  int32_t (*next)(raftcs_value_t*);
+} raftcs_value_functions_t;
+
+/* The beginning of every handle. */
+struct raftcs_value {
+  const raftcs_value_functions_t* functions;
+};
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif

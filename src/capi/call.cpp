@@ -1,0 +1,294 @@
+// call.cpp: prepared calls (raftcs_call.h).
+//
+// A call has three errors, of which the first counts: that of preparing it, which is final, that of
+// its arguments, which lasts until a reset, and that of its latest invocation and result.
+#include "capi/call.hpp"
+
+#include "capi/event.hpp"
+#include "capi/guard.hpp"
+#include "capi/handle.hpp"
+#include "tables/description_reader.hpp"
+#include "tables/value_tree.hpp"
+
+namespace values = raftcs::tables::values;
+
+struct raftcs_call : raftcs::capi::Handle<0x6c6c616370736372> {  // "rcspcall"
+  bool is_query() const { return signature.method.kind == raftcs::tables::Method::Kind::query; }
+  const raftcs::Status& status() const {
+    if (!preparation.is_ok()) return preparation;
+    return argument_pool.status().is_ok() ? result_pool.status() : argument_pool.status();
+  }
+
+  std::unique_ptr<raftcs::capi::CallTarget> target;  // null for a push
+  raftcs::Status preparation;
+  raftcs::tables::Signature signature;
+  raftcs::tables::Type argument_type;
+  values::Pool argument_pool, result_pool;
+  values::Value* arguments = argument_pool.unusable();
+  values::Value* result = result_pool.unusable();
+  raftcs::capi::Reply reply;  // without its status and data, which the result has
+};
+
+namespace raftcs::capi {
+namespace {
+
+using tables::In;
+using Access = values::Root::Access;
+
+constexpr std::string_view kDescribeQuery = "\x91\xa8$methods";
+constexpr int32_t kResultNotOfItsType = 1'000'003;
+
+Status with_text(Status status) {
+  if (status.is_ok() || !status.text().empty()) return status;
+  return {status.code(), raftcs_status_text(status.code())};
+}
+
+void fail_preparation(raftcs_call* call, const Status& why) {
+  call->preparation = with_text(why);
+  call->argument_pool.fail(call->preparation);
+  call->result_pool.fail(call->preparation);
+  call->reply.outcome = RAFTCS_OUTCOME_NOT_APPLIED;
+}
+
+// The labels of the roots are short, because the caller knows which call has failed.
+Status make_roots(raftcs_call* call, Access of_arguments) {
+  tables::Method& method = call->signature.method;
+  call->argument_type = values::record_of(std::move(method.arguments));
+  call->arguments = call->argument_pool.make_root(
+      &call->argument_type, std::make_unique<values::Root>(method.name.c_str(), of_arguments));
+  call->result = call->result_pool.make_root(
+      &method.result, std::make_unique<values::Root>("result", Access::read_only));
+  return values::initialize(call->arguments);
+}
+
+Status describe(raftcs_call* call, const char* service, const char* method) {
+  if (method == nullptr) return {RAFTCS_ERR_INVALID_ARGUMENT, "the name of the method is NULL"};
+  const Reply reply = call->target->invoke({.is_query = true, .payload = kDescribeQuery});
+  call->reply.is_retriable = reply.is_retriable;
+  RCS_TRY(reply.status);
+  auto signature = tables::read_signature(reply.app_code == 0 ? reply.data.view() : "", method);
+  if (!signature) {
+    const std::string subject =
+        service ? "service '" + std::string(service) + "' " : "the service ";
+    return {signature.status().code(), subject + signature.status().text()};
+  }
+  call->signature = std::move(*signature);
+  return make_roots(call, Access::writable);
+}
+
+Status read_push(raftcs_call* call, const char* declaration, std::string_view push) {
+  RCS_ASSIGN(message, tables::parse_message(declaration != nullptr ? declaration : ""));
+  call->signature.method = std::move(message);
+  RCS_TRY(make_roots(call, Access::read_only));
+  const std::string& name = call->signature.method.name;
+  In in(push);
+  const uint32_t count = in.array();
+  if (count == 0 || in.text() != name)
+    return {RAFTCS_ERR_NOT_FOUND, "the push is not named '" + name + "'"};
+  const std::vector<tables::Field>& fields = call->argument_type.fields;
+  std::string packed;
+  tables::Out out(&packed);
+  out.array(fields.size());
+  for (size_t i = 0; i < fields.size(); ++i) {
+    const bool is_given = i + 1 < count;
+    const Status fits = is_given             ? tables::canonicalize(fields[i].type, &in, &out)
+                        : fields[i].fallback ? Status::ok()
+                                             : Status(RAFTCS_ERR_MALFORMED, "it is missing");
+    if (!fits.is_ok())
+      return {RAFTCS_ERR_MALFORMED, "the push '" + name + "' does not match its declaration: " +
+                                        fields[i].name + ": " + fits.text()};
+    if (!is_given) out.raw(*fields[i].fallback);
+  }
+  return values::replace(call->arguments, packed);
+}
+
+template <class Prepare>
+raftcs_call_t* new_call(const Prepare& prepare) noexcept {
+  std::unique_ptr<raftcs_call> call;
+  const raftcs_status_t made = guard([&] {
+    call = std::make_unique<raftcs_call>();
+    if (const Status status = prepare(call.get()); !status.is_ok())
+      fail_preparation(call.get(), status);
+    return RAFTCS_OK;
+  });
+  return made == RAFTCS_OK ? call.release() : nullptr;
+}
+
+// Requires: the call is prepared.
+void clear_root(values::Value* root) {
+  root->pool->expire_parts(root);
+  root->pool->expire_loans(root);
+  root->pool->store(root, {});
+  root->presence = values::Value::Presence::unset;
+  root->pool->clear_failure();
+}
+
+// The event's own status says only whether the service has answered.
+Status status_of(const Reply& reply) {
+  if (!reply.status.is_ok()) return with_text(reply.status);
+  if (reply.app_code == kResultNotOfItsType) return {RAFTCS_ERR_MALFORMED, reply.data.str()};
+  if (reply.app_code != 0) return with_text({RAFTCS_ERR_APPLY_REJECTED, reply.data.str()});
+  if (!reply.data.empty()) return Status::ok();
+  return {RAFTCS_ERR_MALFORMED, "the method ran, but its reply is empty"};
+}
+
+// The outcome is recorded first, so that it is right even if memory runs out here.
+void take_reply(raftcs_call* call, const Reply& reply) {
+  call->reply = {.outcome = reply.outcome,
+                 .app_code = reply.app_code == kResultNotOfItsType ? 0 : reply.app_code,
+                 .is_retriable = reply.is_retriable,
+                 .index = reply.index};
+  const Status status = status_of(reply);
+  call->result_pool.fail(status.is_ok() ? values::replace(call->result, reply.data.view())
+                                        : status);
+}
+
+// Runs a step that replaces the result. `step` must not use strings of the old one.
+template <class Step>
+raftcs_status_t with_new_result(raftcs_call_t* call, const Step& step) noexcept {
+  if (call == nullptr) return RAFTCS_ERR_NO_MEMORY;
+  if (const raftcs_status_t bad = check_handle(call)) return bad;
+  if (!call->preparation.is_ok()) return call->preparation.code();
+  const raftcs_status_t code = guard([&] {
+    call->reply = {.outcome = RAFTCS_OUTCOME_NOT_APPLIED};
+    step();
+    return RAFTCS_OK;
+  });
+  call->result_pool.fail({code, "out of memory"});  // fits into the string itself
+  return call->status().code();
+}
+
+Result<std::string> payload_of(raftcs_call* call) {
+  if (call->target == nullptr) return {RAFTCS_ERR_BAD_STATE, "a push cannot be invoked"};
+  RCS_TRY(call->argument_pool.status());
+  std::string payload;
+  RCS_TRY(values::encode_call(call->signature.method.name, call->arguments,
+                              {.omits_defaults = call->signature.applies_defaults}, &payload));
+  return payload;
+}
+
+// The options may point to a string of the arguments or of the last result, such as an idempotency
+// key, so those expire only after `send` has copied them.
+template <class Send>
+raftcs_status_t send_call(raftcs_call_t* call, const raftcs_call_options_t* options,
+                          const Send& send) noexcept {
+  return with_new_result(call, [&] {
+    const Result<std::string> payload = payload_of(call);
+    const std::optional<Reply> reply =
+        payload ? send({.is_query = call->is_query(), .payload = *payload, .options = options})
+                : Reply::not_sent(payload.status());
+    call->reply.outcome = reply ? reply->outcome : RAFTCS_OUTCOME_NONE;
+    clear_root(call->result);
+    if (call->target != nullptr) call->argument_pool.expire_loans(call->arguments);
+    if (reply) take_reply(call, *reply);
+  });
+}
+
+}  // namespace
+
+Reply Reply::not_sent(Status why) {
+  const bool is_retriable = raftcs_status_is_retriable(why.code()) != 0;
+  return {.status = std::move(why),
+          .outcome = RAFTCS_OUTCOME_NOT_APPLIED,
+          .is_retriable = is_retriable};
+}
+
+raftcs_call_t* prepare_call(
+    const char* service, const char* method,
+    const std::function<Result<std::unique_ptr<CallTarget>>()>& make_target) noexcept {
+  return new_call([&](raftcs_call* call) -> Status {
+    RCS_ASSIGN(target, make_target());
+    call->target = std::move(target);
+    return describe(call, service, method);
+  });
+}
+
+}  // namespace raftcs::capi
+
+raftcs_call_t* raftcs_call_from_push(const char* declaration, const void* data, size_t len) {
+  return raftcs::capi::new_call([&](raftcs_call* call) {
+    return raftcs::capi::read_push(call, declaration,
+                                   {static_cast<const char*>(data), data != nullptr ? len : 0});
+  });
+}
+
+void raftcs_call_destroy(raftcs_call_t* call) {
+  if (!raftcs::capi::is_handle(call)) return;
+  if (call->pid == raftcs::sys::process_id())
+    delete call;
+  else
+    call->magic = raftcs::capi::kDeadMagic;  // its client's thread and locks are the parent's
+}
+
+void raftcs_call_reset(raftcs_call_t* call) {
+  raftcs::capi::with_new_result(call, [&] {
+    call->reply = {};
+    raftcs::capi::clear_root(call->result);
+    raftcs::capi::clear_root(call->arguments);
+    call->argument_pool.fail(values::initialize(call->arguments));
+  });
+}
+
+raftcs_status_t raftcs_call_invoke(raftcs_call_t* call, const raftcs_call_options_t* options) {
+  return raftcs::capi::send_call(call, options, [&](const raftcs::capi::Request& request) {
+    return std::optional(call->target->invoke(request));
+  });
+}
+
+raftcs_status_t raftcs_call_submit(raftcs_call_t* call, uint64_t tag,
+                                   const raftcs_call_options_t* options, uint64_t* out_op_id) {
+  using raftcs::capi::Reply;
+  return raftcs::capi::send_call(call, options, [&](const raftcs::capi::Request& request) {
+    const raftcs::Status posted = call->target->submit(request, tag, out_op_id);
+    return posted.is_ok() ? std::nullopt : std::optional(Reply::not_sent(posted));
+  });
+}
+
+raftcs_status_t raftcs_call_complete(raftcs_call_t* call, const raftcs_event_t* event) {
+  using raftcs::capi::Reply;
+  return raftcs::capi::with_new_result(call, [&] {
+    call->reply.outcome = RAFTCS_OUTCOME_UNKNOWN;
+    raftcs::capi::clear_root(call->result);
+    const int32_t kind = call->is_query() ? RAFTCS_EVENT_QUERY_REPLY : RAFTCS_EVENT_REPLY;
+    if (raftcs::capi::is_handle(event) && event->kind == kind)
+      return raftcs::capi::take_reply(call, Reply::from_event(*event));
+    call->reply.outcome = RAFTCS_OUTCOME_NONE;
+    call->result_pool.fail(
+        {RAFTCS_ERR_INVALID_ARGUMENT,
+         "the event is not a reply to the method '" + call->signature.method.name + "'"});
+  });
+}
+
+raftcs_value_t* raftcs_call_arguments(raftcs_call_t* call) {
+  return raftcs::capi::is_handle(call) ? call->arguments : nullptr;
+}
+
+raftcs_value_t* raftcs_call_result(raftcs_call_t* call) {
+  return raftcs::capi::is_handle(call) ? call->result : nullptr;
+}
+
+raftcs_status_t raftcs_call_status(const raftcs_call_t* call) {
+  if (call == nullptr) return RAFTCS_ERR_NO_MEMORY;
+  return raftcs::capi::is_handle(call) ? call->status().code() : RAFTCS_ERR_BAD_HANDLE;
+}
+
+const char* raftcs_call_text(const raftcs_call_t* call) {
+  if (raftcs::capi::is_handle(call)) return call->status().text().c_str();
+  return raftcs_status_text(raftcs_call_status(call));
+}
+
+int32_t raftcs_call_app_code(const raftcs_call_t* call) {
+  return raftcs::capi::is_handle(call) ? call->reply.app_code : 0;
+}
+
+int32_t raftcs_call_outcome(const raftcs_call_t* call) {
+  return raftcs::capi::is_handle(call) ? call->reply.outcome : RAFTCS_OUTCOME_NOT_APPLIED;
+}
+
+int32_t raftcs_call_is_retriable(const raftcs_call_t* call) {
+  return raftcs::capi::is_handle(call) && call->reply.is_retriable ? 1 : 0;
+}
+
+uint64_t raftcs_call_index(const raftcs_call_t* call) {
+  return raftcs::capi::is_handle(call) ? call->reply.index : 0;
+}

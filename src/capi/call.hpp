@@ -1,0 +1,44 @@
+// call.hpp: where a prepared call of raftcs_call.h is sent: to a cluster or to a harness.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string_view>
+
+#include "base/bytes.hpp"
+#include "base/result.hpp"
+#include "raftcs_call.h"
+
+namespace raftcs::capi {
+
+struct Request {
+  bool is_query = false;
+  std::string_view payload{};
+  const raftcs_call_options_t* options = nullptr;
+};
+
+struct Reply {
+  static Reply not_sent(Status why);
+  static Reply from_event(const raftcs_event_t& event);
+
+  Status status{};  // OK also for a refusal
+  int32_t outcome = RAFTCS_OUTCOME_NONE;
+  int32_t app_code = 0;
+  bool is_retriable = false;
+  uint64_t index = 0;
+  Bytes data{};
+};
+
+class CallTarget {
+ public:
+  virtual ~CallTarget() = default;
+  virtual Reply invoke(const Request& request) = 0;
+  virtual Status submit(const Request& request, uint64_t tag, uint64_t* out_op_id) = 0;
+};
+
+// `service` is for messages, and may be null. Returns null only if memory has run out.
+raftcs_call_t* prepare_call(
+    const char* service, const char* method,
+    const std::function<Result<std::unique_ptr<CallTarget>>()>& make_target) noexcept;
+
+}  // namespace raftcs::capi

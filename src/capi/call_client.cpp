@@ -1,0 +1,136 @@
+// call_client.cpp: the functions of raftcs_call.h that work on a client.
+#include "capi/call.hpp"
+#include "capi/client_core.hpp"
+#include "capi/config.hpp"
+#include "capi/error.hpp"
+#include "capi/guard.hpp"
+
+namespace raftcs::capi {
+namespace {
+
+struct DestroyEvent {
+  void operator()(raftcs_event_t* event) const { raftcs_event_destroy(event); }
+};
+
+// The functions of raftcs.h return only a code when they do not accept an operation.
+Status refusal_of(raftcs_status_t code, const Request& request) {
+  switch (code) {
+    case RAFTCS_ERR_INVALID_ARGUMENT:
+      return {code, request.options == nullptr ? "the name of a service has 1 to 64 characters"
+                    : request.is_query
+                        ? "the options are invalid for a query. Set struct_size, and give no "
+                          "idempotency key"
+                        : "the options are invalid for a command. Set struct_size; an idempotency "
+                          "key has 1 to 128 bytes; only a query has a consistency"};
+    case RAFTCS_ERR_TOO_LARGE:
+      return {code, "the call has " + std::to_string(request.payload.size()) +
+                        " bytes, which is more than limits.frame_bytes allows"};
+    case RAFTCS_ERR_BAD_STATE:
+      return {code, "the client has no queue; pass one to raftcs_client_create"};
+    case RAFTCS_ERR_CLOSED:
+      return {code, "the client is closed"};
+    default:
+      return {code, {}};
+  }
+}
+
+class ClientTarget final : public CallTarget {
+ public:
+  ClientTarget(const raftcs_client& client, const char* service) : service_(service) {
+    client_.runtime = client.runtime;
+    client_.core = client.core;
+  }
+
+  Reply invoke(const Request& request) override {
+    const auto wait = request.is_query ? raftcs_client_query_wait : raftcs_client_submit_wait;
+    raftcs_event_t* event = nullptr;
+    const raftcs_status_t code = wait(&client_, service_.c_str(), request.payload.data(),
+                                      request.payload.size(), request.options, &event);
+    if (code != RAFTCS_OK) return Reply::not_sent(refusal_of(code, request));
+    return take(std::unique_ptr<raftcs_event_t, DestroyEvent>(event).get());
+  }
+
+  Status submit(const Request& request, uint64_t tag, uint64_t* out_op_id) override {
+    const auto post = request.is_query ? raftcs_client_query : raftcs_client_submit;
+    return refusal_of(post(&client_, service_.c_str(), tag, request.payload.data(),
+                           request.payload.size(), request.options, out_op_id),
+                      request);
+  }
+
+ private:
+  // It moves the text, because running out of memory here would lose the outcome.
+  static Reply take(raftcs_event_t* event) {
+    std::string text = std::move(event->text);
+    event->text.clear();
+    Reply reply = Reply::from_event(*event);
+    reply.status = Status(event->status, std::move(text));
+    return reply;
+  }
+
+  raftcs_client client_;  // a share of its own, because the caller's handle may be destroyed first
+  const std::string service_;
+};
+
+raftcs_status_t open_session(const raftcs_config& config, raftcs_client_t* client,
+                             raftcs_error_t** out_error) {
+  const int64_t timeout_ms = config.values.integer("client.request.timeout_ms");
+  raftcs_status_t code = raftcs_client_open(client);
+  if (code == RAFTCS_OK)
+    code = raftcs_client_wait_connected(client, timeout_ms > 0 ? timeout_ms : -1);
+  if (code == RAFTCS_OK) return code;
+  return fail({code, "cannot open a session at " + config.values.text("client.endpoints") + ". " +
+                         raftcs_status_text(code)},
+              out_error);
+}
+
+}  // namespace
+
+Reply Reply::from_event(const raftcs_event_t& event) {
+  return {.status = Status(event.status, event.text),
+          .outcome = event.outcome,
+          .app_code = event.status == RAFTCS_OK ? event.app_code : 0,
+          .is_retriable = raftcs_event_is_retriable(&event) != 0,
+          .index = event.index,
+          .data = event.data};
+}
+
+}  // namespace raftcs::capi
+
+raftcs_status_t raftcs_connect(const char* endpoints, const raftcs_config_t* config,
+                               raftcs_client_t** out_client, raftcs_error_t** out_error) {
+  using raftcs::capi::fail;
+  return raftcs::capi::guard([&]() -> raftcs_status_t {
+    if (out_client == nullptr)
+      return fail({RAFTCS_ERR_INVALID_ARGUMENT, "out_client is NULL"}, out_error);
+    raftcs_config settings;
+    if (config != nullptr) {
+      if (const raftcs_status_t bad = raftcs::capi::check_handle(config))
+        return fail({bad, raftcs_status_text(bad)}, out_error);
+      settings.values = config->values;
+    }
+    raftcs_status_t code = RAFTCS_OK;
+    if (endpoints != nullptr)
+      code = raftcs_config_set(&settings, "client.endpoints", endpoints, out_error);
+    raftcs_client_t* made = nullptr;
+    if (code == RAFTCS_OK) code = raftcs_client_create(&settings, nullptr, 0, &made, out_error);
+    std::unique_ptr<raftcs_client_t, void (*)(raftcs_client_t*)> client(made, raftcs_disconnect);
+    if (code == RAFTCS_OK) code = raftcs::capi::open_session(settings, made, out_error);
+    if (code == RAFTCS_OK) *out_client = client.release();
+    return code;
+  });
+}
+
+void raftcs_disconnect(raftcs_client_t* client) {
+  raftcs_client_close(client, 0);
+  raftcs_client_destroy(client);
+}
+
+raftcs_call_t* raftcs_call_prepare(raftcs_client_t* client, const char* service,
+                                   const char* method) {
+  using Target = raftcs::Result<std::unique_ptr<raftcs::capi::CallTarget>>;
+  return raftcs::capi::prepare_call(service, method, [&]() -> Target {
+    if (const raftcs_status_t bad = raftcs::capi::check_handle(client)) return {bad, {}};
+    if (service == nullptr) return {RAFTCS_ERR_INVALID_ARGUMENT, "the name of the service is NULL"};
+    return {std::make_unique<raftcs::capi::ClientTarget>(*client, service)};
+  });
+}

@@ -1,0 +1,19 @@
+// description_reader.hpp: a method's signature, from a service's reply to the query "$methods".
+#pragma once
+
+#include <string_view>
+
+#include "tables/definition.hpp"
+
+namespace raftcs::tables {
+
+struct Signature {
+  Method method{};
+  bool applies_defaults = false;  // otherwise the client must send them
+};
+
+// UNSUPPORTED: the reply is not a description, or this method has a type that is unknown here.
+// NOT_FOUND: there is no such method. Each text continues a sentence about the service.
+Result<Signature> read_signature(std::string_view description, std::string_view name);
+
+}  // namespace raftcs::tables

@@ -1,0 +1,16 @@
+// value_copy.hpp: uses the contents of one handle for another: as its value, its key or a new copy.
+#pragma once
+
+#include <vector>
+
+#include "tables/value_pool.hpp"
+
+namespace raftcs::tables::values {
+
+// All of these take nodes that open() has returned.
+Status assign(Value* to, Value* from);
+Result<Value*> copy_of(Value* from);
+// One scalar, or the elements of a tuple.
+Result<std::vector<Scalar>> key_from(Value* from);
+
+}  // namespace raftcs::tables::values

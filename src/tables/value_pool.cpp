@@ -1,0 +1,175 @@
+// value_pool.cpp: see value_pool.hpp.
+#include "tables/value_pool.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace raftcs::tables::values {
+namespace {
+
+constexpr size_t kFirstBlockValues = 16, kBlockDoublingsMax = 6;
+// An expired handle is recognized at least until so many others have expired.
+constexpr size_t kExpiredWaitingMin = 256;
+constexpr size_t kKeptCapacityBytesMax = 256;
+
+void forget_strings(Value* value) {
+  value->lent = nullptr;
+  for (Value* child : value->children) forget_strings(child);
+  if (value->key_value != nullptr) forget_strings(value->key_value);
+}
+
+void clear_text(std::string* text) {
+  text->clear();
+  if (text->capacity() > kKeptCapacityBytesMax) text->shrink_to_fit();
+}
+
+}  // namespace
+
+// --- roots --------------------------------------------------------------------------------------
+
+Status Root::begin_write() {
+  if (access_ == Access::writable) return Status::ok();
+  return {RAFTCS_ERR_BAD_STATE, label() + " is read-only; change a raftcs_copy of it"};
+}
+
+Result<bool> Root::erase() {
+  return {RAFTCS_ERR_INVALID_ARGUMENT,
+          label() + " cannot be erased: it is not a row, a map entry or an item of a list"};
+}
+
+Result<Value*> Root::at(std::span<const Scalar>) {
+  return {RAFTCS_ERR_INVALID_ARGUMENT, label() + " is not a table"};
+}
+
+Result<uint64_t> Root::count() {
+  return {RAFTCS_ERR_INVALID_ARGUMENT, label() + " is not a table"};
+}
+
+Result<Value*> Root::scan(const ScanRequest&) {
+  return {RAFTCS_ERR_INVALID_ARGUMENT,
+          label() + " is not a row of a table, so it cannot be the prefix of a scan"};
+}
+
+Value* root_of(Value* value) {
+  while (value->parent != nullptr) value = value->parent;
+  return value;
+}
+
+// --- the pool -----------------------------------------------------------------------------------
+
+Pool::Pool(std::function<void(const Status&)> on_failure) : on_failure_(std::move(on_failure)) {
+  unusable_.functions = &kValueFunctions;
+  unusable_.pool = this;
+}
+
+void Pool::fail(Status status) {
+  if (status.is_ok() || !status_.is_ok()) return;
+  status_ = std::move(status);
+  if (on_failure_) on_failure_(status_);
+}
+
+Status Pool::check_room(uint64_t further_values) const {
+  if (!is_full(further_values)) return Status::ok();
+  return {RAFTCS_ERR_RESOURCE_LIMIT,
+          "the values of this call take more than 1 GiB. Use a scan, free rows with "
+          "raftcs_release, or divide the work among several calls"};
+}
+
+Value* Pool::make(const Type* type, Value* parent) {
+  Value* value = nullptr;
+  if (expired_count_ > kExpiredWaitingMin) {
+    value = std::exchange(oldest_expired_, oldest_expired_->parent);
+    --expired_count_;
+  } else {
+    if (fresh_count_ == 0) {
+      const size_t count = kFirstBlockValues << std::min(blocks_.size(), kBlockDoublingsMax);
+      fresh_ = blocks_.emplace_back(new Value[count]).get();
+      fresh_count_ = count;
+    }
+    value = fresh_++;
+    --fresh_count_;
+  }
+  value->functions = &kValueFunctions;
+  value->pool = this;
+  value->parent = parent;
+  value->type = type;
+  value->serial = next_serial();
+  value->presence = Value::Presence::unset;
+  held_bytes_ += sizeof(Value);
+  return value;
+}
+
+Value* Pool::make_root(const Type* type, std::unique_ptr<Root> root) {
+  Value* value = make(type, nullptr);
+  value->root = std::move(root);
+  return value;
+}
+
+void Pool::expire_items(Value* value) {
+  for (Value* child : value->children) expire(child);
+  value->children.clear();
+  if (value->children.capacity() * sizeof(void*) > kKeptCapacityBytesMax)
+    value->children.shrink_to_fit();
+  value->entries.reset();
+  value->content_serial = 0;
+  value->may_have_repeats = false;
+}
+
+void Pool::expire_parts(Value* value) {
+  expire_items(value);
+  value->is_split = false;
+  if (value->root == nullptr || value->root->dependents.empty()) return;
+  for (Value* scan : std::exchange(value->root->dependents, {})) expire(scan);
+}
+
+void Pool::expire(Value* value) {
+  expire_parts(value);
+  if (value->key_value != nullptr) expire(std::exchange(value->key_value, nullptr));
+  if (value->root != nullptr) expire_strings(value->root.get());
+  held_bytes_ -= sizeof(Value) + value->packed.size();
+  clear_text(&value->packed);
+  clear_text(&value->key);
+  value->root.reset();
+  value->cursor.reset();
+  value->lent = nullptr;
+  value->field = nullptr;
+  value->is_key = false;
+  value->serial = 0;
+  value->presence = Value::Presence::expired;
+  value->parent = nullptr;
+  if (expired_count_++ == 0)
+    oldest_expired_ = value;
+  else
+    newest_expired_->parent = value;
+  newest_expired_ = value;
+}
+
+void Pool::expire_strings(Root* root) {
+  for (; !root->strings.empty(); root->strings.pop_back())
+    strings_.expire(std::move(root->strings.back()));
+}
+
+void Pool::expire_loans(Value* root) {
+  for (Value* copy : std::exchange(copies, {})) expire(copy);
+  if (root->root->strings.empty()) return;
+  forget_strings(root);
+  expire_strings(root->root.get());
+}
+
+void Pool::store(Value* value, std::string_view packed) {
+  const size_t before = value->packed.size();
+  if (packed.empty())
+    clear_text(&value->packed);
+  else
+    value->packed.assign(packed);
+  held_bytes_ = held_bytes_ - before + packed.size();
+  value->lent = nullptr;
+}
+
+const char* Pool::lend(Value* value, std::string_view text) {
+  if (value->lent == nullptr)
+    value->lent = root_of(value)->root->strings.emplace_back(strings_.lend(text)).text.get();
+  return value->lent;
+}
+
+}  // namespace raftcs::tables::values

@@ -1,0 +1,163 @@
+// value_pool.hpp: the handles of raftcs_value.h that belong to one call, and its first error.
+//
+// A handle is a node of a tree, whose root is the arguments, a result, a row or a copy. A node
+// holds its value as MessagePack until a part of it is needed, and is then split into children.
+//
+// What must hold
+//  - The memory of a handle stays in the pool, so a function can tell that it has expired.
+//  - Once a node is split, its children hold its value, and `packed` is empty.
+//  - Every ancestor of a node that was written has the presence `set`.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <set>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "raftcs_value_abi.h"
+#include "tables/lent_strings.hpp"
+#include "tables/type.hpp"
+
+namespace raftcs::tables::values {
+
+class Pool;
+struct Value;
+
+// A value from C, or an element of a key.
+struct Scalar {
+  Type::Kind kind = Type::Kind::nil;
+  std::string packed{};
+};
+
+struct ScanRequest {
+  Value* start = nullptr;
+  Value* stop = nullptr;
+  bool is_reversed = false;
+  bool is_by_prefix = false;
+};
+
+// Where the value of a tree comes from and goes to. Tables and rows override the defaults.
+class Root {
+ public:
+  enum class Access : uint8_t { writable, read_only };
+
+  explicit Root(const char* name, Access access = Access::writable)
+      : name_(name), access_(access) {}
+  virtual ~Root() = default;
+
+  virtual std::string label() const { return name_; }
+  virtual Status load() { return Status::ok(); }
+  virtual Status begin_write();
+  virtual Status release() { return Status::ok(); }
+
+  virtual const Type* key_type() const { return nullptr; }
+  virtual Result<bool> erase();
+  virtual Result<Value*> at(std::span<const Scalar> key);
+  virtual Result<uint64_t> count();
+  virtual Result<Value*> scan(const ScanRequest& request);
+
+  uint64_t origin = 0;  // of the row that this is, or was copied from (raftcs_row_t)
+  std::vector<LentStrings::Loan> strings;
+  std::set<Value*> dependents;  // scans of its lists and maps, which expire with it
+
+ private:
+  const char* const name_;
+  const Access access_;
+};
+
+class Cursor {
+ public:
+  virtual ~Cursor() = default;
+  virtual std::string label() const = 0;
+  virtual Result<bool> next() = 0;
+  virtual Value* current() const = 0;  // null if there is none
+  virtual Status release() = 0;
+};
+
+struct Value : raftcs_value {
+  enum class Presence : uint8_t {
+    expired,
+    unset,    // not written; a field then has its default
+    missing,  // a field that its record arrived without, and that has no default here
+    nil,
+    set
+  };
+  struct Entries {
+    std::map<std::string, Value*> by_key;  // also those that were only looked up or were erased
+    uint64_t count = 0;                    // of those that exist
+  };
+
+  Pool* pool = nullptr;
+  Value* parent = nullptr;
+  const Type* type = nullptr;    // null for a table, a partial key and a scan
+  const Field* field = nullptr;  // if the parent is a record
+  uint64_t serial = 0;           // rises with each handle, so it orders items and entries
+  uint64_t content_serial = 0;   // changes when the items of a list or map are replaced
+  Presence presence = Presence::expired;
+  bool is_split = false;
+  bool is_key = false;
+  bool may_have_repeats = false;  // a set that was written since it was last put in order
+
+  std::string packed;
+  std::vector<Value*> children;
+  std::unique_ptr<Entries> entries;  // of a map that is split
+  std::string key;                   // of an entry, a row or a partial key
+  Value* key_value = nullptr;
+  const char* lent = nullptr;  // the present value as a C string, if it was asked for
+  std::unique_ptr<Root> root;
+  std::unique_ptr<Cursor> cursor;
+};
+
+class Pool {
+ public:
+  explicit Pool(std::function<void(const Status&)> on_failure = nullptr);
+  Pool(const Pool&) = delete;
+
+  const Status& status() const { return status_; }
+  void fail(Status status);  // ignores OK, and any error after the first
+  void clear_failure() { status_ = Status::ok(); }
+  Value* unusable() { return &unusable_; }  // what a function returns after an error
+
+  Value* make(const Type* type, Value* parent);
+  Value* make_root(const Type* type, std::unique_ptr<Root> root);
+  uint64_t next_serial() { return ++serial_; }
+  void expire(Value* value);  // with all that is below it
+  void expire_items(Value* value);
+  void expire_parts(Value* value);  // leaves it unsplit and empty
+  void expire_loans(Value* root);   // the strings that were given out, and all copies
+
+  void store(Value* value, std::string_view packed);
+  const char* lend(Value* value, std::string_view text);
+  bool is_full(uint64_t further_values = 0) const {
+    constexpr uint64_t kHeldBytesMax = uint64_t{1} << 30;
+    return held_bytes_ + strings_.lent_bytes() + further_values * sizeof(Value) > kHeldBytesMax;
+  }
+  Status check_room(uint64_t further_values = 0) const;
+
+  std::set<Value*> copies;
+
+ private:
+  void expire_strings(Root* root);
+
+  const std::function<void(const Status&)> on_failure_;
+  Status status_;
+  Value unusable_;
+  std::vector<std::unique_ptr<Value[]>> blocks_;
+  Value* fresh_ = nullptr;
+  size_t fresh_count_ = 0;
+  Value* oldest_expired_ = nullptr;  // a queue, linked through `parent`
+  Value* newest_expired_ = nullptr;
+  size_t expired_count_ = 0;
+  LentStrings strings_;
+  uint64_t serial_ = 0;
+  uint64_t held_bytes_ = 0;
+};
+
+extern const raftcs_value_functions_t kValueFunctions;
+
+Value* root_of(Value* value);
+
+}  // namespace raftcs::tables::values

@@ -1,0 +1,250 @@
+// calls_test.cpp: the functions of raftcs_call.h, in a harness and against a node in this process.
+#include <atomic>
+#include <thread>
+
+#include "rig.hpp"
+
+namespace rig::calls {
+
+Value arguments(const Call& call) { return raftcs_call_arguments(call.get()); }
+Value result(const Call& call) { return raftcs_call_result(call.get()); }
+std::string text(const Call& call) { return raftcs_call_text(call.get()); }
+raftcs_status_t invoke(const Call& call) { return raftcs_call_invoke(call.get(), nullptr); }
+
+raftcs_call_options_t options_with(const char* key, int64_t timeout_ms = 0) {
+  raftcs_call_options_t options{};
+  options.struct_size = sizeof options;
+  options.name = key;
+  options.timeout_ms = timeout_ms;
+  return options;
+}
+
+void echo(Txn txn) { raftcs_set_value(raftcs_result(txn), nullptr, raftcs_arguments(txn)); }
+
+class Prepared : public testing::Test {
+ protected:
+  Prepared() { service_.body = echo; }
+  Service service_{{},
+                   {"query echo(a: int, b: int = 5, c: optional[int] = 6, items: list[{n: int8}], "
+                    "pair: optional[(str, date)], last: str = \"z\") -> {a: int, b: int, "
+                    "c: optional[int], items: list[{n: int8}], pair: optional[(str, date)], "
+                    "last: str}"}};
+  Call call_ = service_.prepare("echo");
+};
+
+TEST_F(Prepared, OmittedArgumentsGetTheirDefaultsAndOthersKeepTheirValues) {
+  raftcs_set_int(arguments(call_), "a", 1);
+  ASSERT_EQ(invoke(call_), RAFTCS_OK) << text(call_);
+  EXPECT_EQ(raftcs_get_int(result(call_), "b"), 5);
+  EXPECT_EQ(raftcs_get_int(result(call_), "c"), 6);
+  EXPECT_STREQ(raftcs_get_str(result(call_), "last"), "z");
+  raftcs_set_nil(arguments(call_), "c");
+  raftcs_set_int(raftcs_append(raftcs_field(arguments(call_), "items")), "n", -3);
+  raftcs_set_str(arguments(call_), "pair.0", "x");
+  raftcs_set_str(arguments(call_), "pair.1", "2026-01-31");
+  ASSERT_EQ(invoke(call_), RAFTCS_OK) << text(call_);
+  EXPECT_EQ(raftcs_get_int(result(call_), "a"), 1);
+  EXPECT_EQ(raftcs_exists(result(call_), "c"), 0);
+  EXPECT_EQ(raftcs_get_int(raftcs_at_int(raftcs_field(result(call_), "items"), 0), "n"), -3);
+  EXPECT_STREQ(raftcs_get_str(result(call_), "pair.1"), "2026-01-31");
+
+  const Call other = service_.prepare("echo");
+  raftcs_set_value(arguments(other), nullptr, result(call_));
+  ASSERT_EQ(invoke(other), RAFTCS_OK) << text(other);
+  EXPECT_EQ(raftcs_count(result(other), "items"), 1u);
+}
+
+TEST_F(Prepared, ACallWithAWrongArgumentIsNotSent) {
+  service_.body = [](Txn) { ADD_FAILURE(); };
+  EXPECT_EQ(invoke(call_), RAFTCS_ERR_NOT_FOUND);
+  EXPECT_EQ(text(call_), "echo.a is not set");
+  raftcs_set_int(arguments(call_), "a", 1);
+  raftcs_set_str(arguments(call_), "pair.1", "tomorrow");
+  EXPECT_EQ(invoke(call_), RAFTCS_ERR_INVALID_ARGUMENT);
+  EXPECT_TRUE(has(text(call_), "echo.pair.1 cannot be \"tomorrow\": expected date"));
+  EXPECT_EQ(raftcs_call_outcome(call_.get()), RAFTCS_OUTCOME_NOT_APPLIED);
+  EXPECT_EQ(raftcs_get_int(result(call_), "a"), 0);
+
+  service_.body = echo;
+  raftcs_call_reset(call_.get());
+  raftcs_set_int(arguments(call_), "a", 2);
+  EXPECT_EQ(invoke(call_), RAFTCS_OK) << text(call_);
+}
+
+TEST_F(Prepared, AWrongReadIsKeptUntilTheNextInvocation) {
+  raftcs_set_int(arguments(call_), "a", 1);
+  ASSERT_EQ(invoke(call_), RAFTCS_OK);
+  Value items = raftcs_field(result(call_), "items");
+  EXPECT_EQ(raftcs_get_int(result(call_), "last"), 0);
+  EXPECT_EQ(text(call_), "result.last is str, not an integer");
+  EXPECT_EQ(raftcs_call_outcome(call_.get()), RAFTCS_OUTCOME_APPLIED);
+  ASSERT_EQ(invoke(call_), RAFTCS_OK);
+  EXPECT_EQ(raftcs_set_int(result(call_), "a", 2), RAFTCS_ERR_BAD_STATE);
+  ASSERT_EQ(invoke(call_), RAFTCS_OK);
+  raftcs_count(items, nullptr);
+  EXPECT_TRUE(has(text(call_), "a handle has expired"));
+}
+
+TEST_F(Prepared, ADeploymentNeverMakesAnOlderCallReadAWrongValue) {
+  raftcs_set_int(arguments(call_), "a", 1);
+  ASSERT_EQ(service_.deploy({}, {"query echo(a: int, b: int = 8, c: optional[int], items: list[{n: "
+                                 "int8}]) -> {extra: int = 0, b: int, a: str}"}),
+            "");
+  service_.body = [](Txn txn) {
+    raftcs_set_str(raftcs_result(txn), "a", "text");
+    raftcs_set_int(raftcs_result(txn), "b", raftcs_get_int(raftcs_arguments(txn), "b"));
+  };
+  ASSERT_EQ(invoke(call_), RAFTCS_OK) << text(call_);
+  EXPECT_EQ(raftcs_get_int(result(call_), "b"), 8);
+  raftcs_get_int(result(call_), "a");
+  EXPECT_EQ(raftcs_call_status(call_.get()), RAFTCS_ERR_MALFORMED);
+  ASSERT_EQ(invoke(call_), RAFTCS_OK);
+  raftcs_count(result(call_), "items");
+  EXPECT_TRUE(has(text(call_), "result.items was omitted"));
+}
+
+TEST_F(Prepared, AnUnknownMethodListsTheOthers) {
+  const Call call = service_.prepare("eco");
+  EXPECT_EQ(raftcs_set_int(arguments(call), "a", 1), RAFTCS_ERR_NOT_FOUND);
+  EXPECT_EQ(invoke(call), RAFTCS_ERR_NOT_FOUND);
+  EXPECT_EQ(text(call), "the service has no method 'eco'; it has echo, read, write");
+}
+
+TEST_F(Prepared, AHarnessRefusesAnIdempotencyKey) {
+  const raftcs_call_options_t options = options_with("key");
+  EXPECT_EQ(raftcs_call_invoke(service_.prepare("write").get(), &options), RAFTCS_ERR_UNSUPPORTED);
+}
+
+TEST(PreparedInHarness, OutlivesIt) {
+  const Call call = Service({}).prepare("write");
+  EXPECT_EQ(invoke(call), RAFTCS_ERR_CLOSED);
+}
+
+class OnANode : public testing::Test {
+ protected:
+  void SetUp() override {
+    service_.body = [this](Txn txn) { add(txn); };
+    ASSERT_EQ(raftcs_test_cluster_create(1, &cluster_, nullptr), RAFTCS_OK);
+    ASSERT_EQ(raftcs_config_create(&config_), RAFTCS_OK);
+    raftcs_test_cluster_configure(cluster_, 0, config_);
+    raftcs_config_set(config_, "client.request.timeout_ms", "60000", nullptr);
+    ASSERT_EQ(raftcs_server_create(config_, nullptr, 0, &server_, nullptr), RAFTCS_OK);
+    ASSERT_EQ(raftcs_server_register_sm(server_, service_.type(), nullptr), RAFTCS_OK);
+    ASSERT_EQ(raftcs_server_start(server_, nullptr), RAFTCS_OK);
+    ASSERT_EQ(raftcs_connect(nullptr, config_, &client_, nullptr), RAFTCS_OK);
+  }
+  void TearDown() override {
+    is_blocked_ = false;
+    raftcs_disconnect(client_);
+    raftcs_server_destroy(server_);
+    raftcs_config_destroy(config_);
+    raftcs_test_cluster_destroy(cluster_);
+  }
+
+  // Both methods run this. The query has the argument 0.
+  void add(Txn txn) {
+    while (is_blocked_) std::this_thread::sleep_for(std::chrono::milliseconds(1));
+    const int64_t n = raftcs_get_int(raftcs_arguments(txn), "n");
+    Value sum = row(txn, "sums", "all");
+    const int64_t total = n + (raftcs_exists(sum, nullptr) != 0 ? raftcs_get_int(sum, nullptr) : 0);
+    if (n != 0) raftcs_set_int(sum, nullptr, total);
+    raftcs_set_int(raftcs_result(txn), nullptr, total);
+    if (n == -1) raftcs_refuse(txn, 7, "negative");
+    if (n == -2) raftcs_fail(txn, "broken");
+  }
+  Call adding(int64_t n, raftcs_client_t* client = nullptr) {
+    Call call = own(raftcs_call_prepare(client != nullptr ? client : client_, "rig", "add"));
+    raftcs_set_int(arguments(call), "n", n);
+    return call;
+  }
+
+  std::atomic<bool> is_blocked_{false};
+  Service service_{{"sums: str -> int"},
+                   {"command add(n: int) -> int", "query total(n: int = 0) -> int"}};
+  raftcs_test_cluster_t* cluster_ = nullptr;
+  raftcs_config_t* config_ = nullptr;
+  raftcs_server_t* server_ = nullptr;
+  raftcs_client_t* client_ = nullptr;
+};
+
+TEST_F(OnANode, TheLibraryFindsOutWhetherAMethodIsACommand) {
+  const Call add = adding(2), total = own(raftcs_call_prepare(client_, "rig", "total"));
+  ASSERT_EQ(invoke(add), RAFTCS_OK) << text(add);
+  ASSERT_EQ(invoke(total), RAFTCS_OK) << text(total);
+  EXPECT_EQ(raftcs_get_int(result(total), nullptr), 2);
+  EXPECT_GT(raftcs_call_index(add.get()), 0u);
+  const raftcs_call_options_t keyed = options_with("key");
+  EXPECT_EQ(raftcs_call_invoke(total.get(), &keyed), RAFTCS_ERR_INVALID_ARGUMENT);
+  EXPECT_TRUE(has(text(total), "invalid for a query"));
+  EXPECT_TRUE(has(text(own(raftcs_call_prepare(client_, "rug", "add"))), "services: rig"));
+}
+
+TEST_F(OnANode, ACallHasThreeOutcomesAndAKeyMakesItsRetrySafe) {
+  const Call refused = adding(-1), failed = adding(-2), slow = adding(5);
+  EXPECT_EQ(invoke(refused), RAFTCS_ERR_APPLY_REJECTED);
+  EXPECT_EQ(raftcs_call_app_code(refused.get()), 7);
+  EXPECT_EQ(text(refused), "negative");
+  EXPECT_EQ(raftcs_call_outcome(refused.get()), RAFTCS_OUTCOME_APPLIED);
+  EXPECT_EQ(invoke(failed), RAFTCS_ERR_PLUGIN_FAILED);
+  EXPECT_TRUE(has(text(failed), "broken"));
+  EXPECT_EQ(raftcs_call_outcome(failed.get()), RAFTCS_OUTCOME_NOT_APPLIED);
+
+  is_blocked_ = true;
+  const raftcs_call_options_t impatient = options_with("once", 1000),
+                              patient = options_with("once");
+  EXPECT_EQ(raftcs_call_invoke(slow.get(), &impatient), RAFTCS_ERR_TIMED_OUT);
+  EXPECT_EQ(raftcs_call_outcome(slow.get()), RAFTCS_OUTCOME_UNKNOWN);
+  EXPECT_EQ(raftcs_call_is_retriable(slow.get()), 0);
+  is_blocked_ = false;
+  for (int i = 0; i < 2; ++i) {
+    ASSERT_EQ(raftcs_call_invoke(slow.get(), &patient), RAFTCS_OK) << text(slow);
+    EXPECT_EQ(raftcs_get_int(result(slow), nullptr), 5);
+  }
+}
+
+TEST_F(OnANode, OneCallHasManyOperationsInFlight) {
+  EXPECT_EQ(raftcs_call_submit(adding(1).get(), 1, nullptr, nullptr), RAFTCS_ERR_BAD_STATE);
+  raftcs_queue_t* queue = nullptr;
+  raftcs_client_t* client = nullptr;
+  ASSERT_EQ(raftcs_queue_create(nullptr, &queue), RAFTCS_OK);
+  ASSERT_EQ(raftcs_client_create(config_, queue, 0, &client, nullptr), RAFTCS_OK);
+  raftcs_client_open(client);
+  const Call call = adding(0, client);
+  for (uint64_t n = 1; n <= 20; ++n) {
+    raftcs_set_uint(arguments(call), "n", n);
+    ASSERT_EQ(raftcs_call_submit(call.get(), n, nullptr, nullptr), RAFTCS_OK) << text(call);
+  }
+  for (int left = 20; left > 0;) {
+    raftcs_event_t* event = nullptr;
+    raftcs_queue_next(queue, 60'000, &event);
+    ASSERT_NE(event, nullptr);
+    const uint64_t n = raftcs_event_tag(event);
+    const raftcs_status_t status = raftcs_call_complete(call.get(), event);
+    raftcs_event_destroy(event);
+    ASSERT_EQ(status, n != 0 ? RAFTCS_OK : RAFTCS_ERR_INVALID_ARGUMENT);
+    EXPECT_EQ(raftcs_get_uint(result(call), nullptr), n * (n + 1) / 2);
+    if (n != 0) --left;
+  }
+  raftcs_disconnect(client);
+  raftcs_queue_destroy(queue);
+  EXPECT_EQ(raftcs_get_int(result(call), nullptr), 210);
+  EXPECT_EQ(invoke(call), RAFTCS_ERR_CLOSED);
+}
+
+TEST_F(OnANode, ConnectingSaysWhyItFails) {
+  const auto failure = [&](const char* endpoints) {
+    raftcs_client_t* client = nullptr;
+    raftcs_error_t* error = nullptr;
+    EXPECT_NE(raftcs_connect(endpoints, config_, &client, &error), RAFTCS_OK);
+    EXPECT_EQ(client, nullptr);
+    std::string why = raftcs_error_text(error);
+    raftcs_error_destroy(error);
+    return why;
+  };
+  EXPECT_TRUE(has(failure("127.0.0.1:no-port"), "no-port"));
+  raftcs_server_destroy(std::exchange(server_, nullptr));
+  raftcs_config_set(config_, "client.request.timeout_ms", "100", nullptr);
+  EXPECT_TRUE(has(failure(nullptr), "cannot open a session at "));
+}
+
+}  // namespace rig::calls

@@ -123,7 +123,8 @@ class Answer {
     throw Error(s, "the host did not take a push");
   }
   // The live sessions with a capability, by number; not in query. nullptr: of any name or value.
-  std::vector<LiveSession> sessions(const char* name = nullptr, const char* value = nullptr) const;
+  template <class All = std::vector<LiveSession>>
+  All sessions(const char* name = nullptr, const char* value = nullptr) const;
 
  private:
   const raftcs_sink_t* sink_;
@@ -150,18 +151,21 @@ class CommandBatch {
   const raftcs_sink_t* sink_;
 };
 
-inline Capabilities capabilities_of(uint32_t count, const char* const* names,
-                                    const char* const* values) {
-  Capabilities all;
+// This and other functions here are templates only so that a plugin which does not use them, such
+// as a table service, does not compile them.
+template <class All = Capabilities>
+All capabilities_of(uint32_t count, const char* const* names, const char* const* values) {
+  All all;
   for (uint32_t i = 0; i < count; ++i) all.emplace_back(names[i], values[i]);
   return all;
 }
 
-inline std::vector<LiveSession> Answer::sessions(const char* name, const char* value) const {
+template <class All>
+All Answer::sessions(const char* name, const char* value) const {
   constexpr size_t kNeeded = offsetof(raftcs_sink_t, next_session) + sizeof sink_->next_session;
   if (sink_->struct_size < kNeeded)
     throw Error(RAFTCS_ERR_UNSUPPORTED, "the host is older than minor 1 of the plugin interface");
-  std::vector<LiveSession> all;
+  All all;
   raftcs_live_session_t at{};
   at.struct_size = sizeof at;
   raftcs_status_t s = RAFTCS_OK;
@@ -369,7 +373,7 @@ class FilesMachine : public StateMachine {
     struct Nothing final : Snapshot {
       void write(Writer&) override {}
     };
-    return std::make_unique<Nothing>();
+    return std::unique_ptr<Snapshot>(new Nothing);
   }
   void restore(uint32_t, Reader& in) override { in.end(); }
 };
@@ -404,8 +408,9 @@ inline std::string_view view(const void* data, size_t size) {
   return {static_cast<const char*>(data), size};
 }
 
-inline SessionEvent event_of(const raftcs_session_event_t& e) {
-  SessionEvent event{e.session, e.cluster_time_ns, e.end_reason, {}, {}};
+template <class Event = SessionEvent>
+Event event_of(const raftcs_session_event_t& e) {
+  Event event{e.session, e.cluster_time_ns, e.end_reason, {}, {}};
   event.capabilities =
       capabilities_of(e.capability_count, e.capability_names, e.capability_values);
   for (uint32_t i = 0; i < e.undelivered_count; ++i)
@@ -442,60 +447,70 @@ raftcs_status_t create(const raftcs_host_t* host, const raftcs_sm_args_t* args, 
 }
 inline void destroy(void* sm) { delete of(sm); }
 
-inline raftcs_status_t apply(void* sm, const raftcs_apply_batch_t* b, const raftcs_sink_t* sink) {
+template <class = void>
+raftcs_status_t apply(void* sm, const raftcs_apply_batch_t* b, const raftcs_sink_t* sink) {
   return guard(of(sm), "apply", [&] { of(sm)->apply_batch(CommandBatch(b, sink)); });
 }
-inline raftcs_status_t query(void* sm, const raftcs_query_t* q, const raftcs_sink_t* sink) {
+template <class = void>
+raftcs_status_t query(void* sm, const raftcs_query_t* q, const raftcs_sink_t* sink) {
   return guard(of(sm), "query", [&] {
     const Query query{q->session, q->cluster_time_ns, q->apply_version, view(q->data, q->len)};
     Answer answer(sink, 0);
     of(sm)->query(query, answer);
   });
 }
-inline raftcs_status_t session_started(void* sm, const raftcs_session_event_t* e,
-                                       const raftcs_sink_t* sink) {
+template <class = void>
+raftcs_status_t session_started(void* sm, const raftcs_session_event_t* e,
+                                const raftcs_sink_t* sink) {
   return guard(of(sm), "session_started", [&] {
     Answer answer(sink, 0);
     of(sm)->session_started(event_of(*e), answer);
   });
 }
-inline raftcs_status_t session_ended(void* sm, const raftcs_session_event_t* e,
-                                     const raftcs_sink_t* sink) {
+template <class = void>
+raftcs_status_t session_ended(void* sm, const raftcs_session_event_t* e,
+                              const raftcs_sink_t* sink) {
   return guard(of(sm), "session_ended", [&] {
     Answer answer(sink, 0);
     of(sm)->session_ended(event_of(*e), answer);
   });
 }
-inline raftcs_status_t session_presence(void* sm, const raftcs_session_event_t* e,
-                                        const raftcs_sink_t* sink) {
+template <class = void>
+raftcs_status_t session_presence(void* sm, const raftcs_session_event_t* e,
+                                 const raftcs_sink_t* sink) {
   return guard(of(sm), "session_presence", [&] {
     Answer answer(sink, 0);
     of(sm)->session_presence(event_of(*e), answer);
   });
 }
-inline int64_t next_timer_ns(void* sm) {
+template <class = void>
+int64_t next_timer_ns(void* sm) {
   int64_t at = INT64_MAX;
   *of(sm)->value_status() = guard(of(sm), "next_timer_ns", [&] { at = of(sm)->next_timer_ns(); });
   return at;
 }
-inline raftcs_status_t timer(void* sm, const raftcs_timer_t* t, const raftcs_sink_t* sink) {
+template <class = void>
+raftcs_status_t timer(void* sm, const raftcs_timer_t* t, const raftcs_sink_t* sink) {
   return guard(of(sm), "timer", [&] {
     Answer answer(sink, 0);
     of(sm)->timer({t->cluster_time_ns, t->apply_version}, answer);
   });
 }
-inline raftcs_status_t snapshot_begin(void* sm, void** out) {
+template <class = void>
+raftcs_status_t snapshot_begin(void* sm, void** out) {
   return guard(of(sm), "snapshot_begin", [&] { *out = of(sm)->snapshot().release(); });
 }
-inline raftcs_status_t snapshot_write(void* sm, void* snapshot, const raftcs_writer_t* writer) {
+template <class = void>
+raftcs_status_t snapshot_write(void* sm, void* snapshot, const raftcs_writer_t* writer) {
   return guard(of(sm), "snapshot_write", [&] {
     Writer out(writer);
     static_cast<Snapshot*>(snapshot)->write(out);
   });
 }
 inline void snapshot_end(void*, void* snapshot) { delete static_cast<Snapshot*>(snapshot); }
-inline raftcs_status_t restore(void* sm, const raftcs_snapshot_info_t* info,
-                               const raftcs_reader_t* reader) {
+template <class = void>
+raftcs_status_t restore(void* sm, const raftcs_snapshot_info_t* info,
+                        const raftcs_reader_t* reader) {
   return guard(of(sm), "restore", [&] {
     Reader in(reader);
     of(sm)->restore(info->snapshot_version, in);
@@ -512,12 +527,13 @@ uint64_t digest(void* sm) {
   *of(sm)->value_status() = guard(of(sm), "digest", [&] { value = of(sm)->digest(); });
   return value;
 }
-inline raftcs_status_t leap(void* sm, const raftcs_leap_t* to) {
+template <class = void>
+raftcs_status_t leap(void* sm, const raftcs_leap_t* to) {
   return guard(of(sm), "leap", [&] { of(sm)->leap({to->index, to->apply_version}); });
 }
 template <class T>
 const void* extension(void* sm, const char* id) {
-  static constexpr raftcs_leap_functions_t kLeap = {sizeof(raftcs_leap_functions_t), 0, &leap};
+  static constexpr raftcs_leap_functions_t kLeap = {sizeof(raftcs_leap_functions_t), 0, &leap<>};
   if (T::kType.leaps && std::strcmp(id, RAFTCS_SM_LEAP_EXTENSION) == 0) return &kLeap;
   return std::strcmp(id, RAFTCS_SM_STATUS_EXTENSION) == 0 ? of(sm)->value_status() : nullptr;
 }
@@ -540,19 +556,19 @@ __attribute__((visibility("hidden"))) const raftcs_sm_type_t* type_of() {
       d.apply_version_max,
       &detail::create<T>,
       &detail::destroy,
-      &detail::apply,
-      &detail::query,
-      &detail::session_started,
-      &detail::session_ended,
-      &detail::snapshot_begin,
-      &detail::snapshot_write,
+      &detail::apply<>,
+      &detail::query<>,
+      &detail::session_started<>,
+      &detail::session_ended<>,
+      &detail::snapshot_begin<>,
+      &detail::snapshot_write<>,
       &detail::snapshot_end,
-      &detail::restore,
+      &detail::restore<>,
       (d.flags & RAFTCS_SM_HAS_DIGEST) != 0 ? &detail::digest<T> : nullptr,
       &detail::extension<T>,
-      d.timers ? &detail::next_timer_ns : nullptr,
-      d.timers ? &detail::timer : nullptr,
-      d.presence ? &detail::session_presence : nullptr,
+      d.timers ? &detail::next_timer_ns<> : nullptr,
+      d.timers ? &detail::timer<> : nullptr,
+      d.presence ? &detail::session_presence<> : nullptr,
       d.digest_kind,
       d.call_timeout_ms,
       d.subscriptions,

@@ -4,9 +4,24 @@
 #ifndef RAFTCS_SIGNATURES_HPP
 #define RAFTCS_SIGNATURES_HPP
 
-#include "raftcs_values.hpp"
+#include "raftcs_value_codec.hpp"
 
 namespace raftcs::detail::typed {
+
+// Empty unless T is a scalar.
+template <class T>
+constexpr std::string_view scalar_name() {
+  if constexpr (Integer<T>) {
+    constexpr const char* kSigned[] = {"int8", "int16", "int32", "int", "int"};
+    constexpr const char* kUnsigned[] = {"uint8", "uint16", "uint32", "uint64", "uint128"};
+    return (std::is_signed_v<T> ? kSigned : kUnsigned)[__builtin_ctzl(sizeof(T))];
+  }
+  if (std::is_void_v<T>) return "nil";
+  if (std::is_same_v<T, bool>) return "bool";
+  if (std::is_same_v<T, double>) return "float";
+  if (std::is_same_v<T, std::string>) return "str";
+  return std::is_same_v<T, Bytes> ? "bytes" : "";
+}
 
 // Writes a type in both of its forms: for `$methods`, and for a signature.
 struct TypeWriter {
@@ -15,20 +30,8 @@ struct TypeWriter {
 
   template <class T>
   void type() {
-    if constexpr (std::is_void_v<T>) {
-      scalar("nil");
-    } else if constexpr (std::is_same_v<T, bool>) {
-      scalar("bool");
-    } else if constexpr (Integer<T>) {
-      std::string name = std::is_signed_v<T> ? "int" : "uint";
-      if (sizeof(T) < 8 || std::is_unsigned_v<T>) name += std::to_string(8 * sizeof(T));
-      scalar(name);
-    } else if constexpr (std::is_same_v<T, double>) {
-      scalar("float");
-    } else if constexpr (std::is_same_v<T, std::string>) {
-      scalar("str");
-    } else if constexpr (std::is_same_v<T, Bytes>) {
-      scalar("bytes");
+    if constexpr (!scalar_name<T>().empty()) {
+      scalar(scalar_name<T>());
     } else if constexpr (kIs<T, std::vector> || kIs<T, std::optional>) {
       generic<typename T::value_type>(kIs<T, std::vector> ? "list" : "optional");
     } else if constexpr (kIs<T, std::map>) {

@@ -7,9 +7,11 @@
 
 #include <pthread.h>
 
+#include <atomic>
 #include <memory>
 
-#include "raftcs_service.hpp"
+#include "raftcs_key_map.hpp"
+#include "raftcs_service_classes.hpp"
 #include "raftcs_table_codec.hpp"
 #include "raftcs_table_origins.hpp"
 
@@ -31,6 +33,7 @@ struct Source {
 
 // A row to which at() or [] has returned a reference. It lives as long as the call.
 struct HeldRow : Source {
+  [[gnu::noinline]] HeldRow() = default;
   // With `= default`, g++ 12 reports it as undefined in a plugin that holds no row.
   [[gnu::noinline]] virtual ~HeldRow() {}
   virtual std::string_view encode(RowWriter& writer) const = 0;
@@ -47,6 +50,7 @@ struct HeldRow : Source {
   bool is_pending = false;       // [] has made it, and the library does not have it yet
   bool has_placeholder = false;  // the library has only its initial value, for a scan
   HeldRow* older = nullptr;
+  HeldRow* next_pending = nullptr;
 };
 
 // A possible mistake of the method, which only the end of the call can confirm.
@@ -73,6 +77,22 @@ struct OutputWatch : Doubt {
   virtual void erased(const RawTable* table, std::string_view key) = 0;
 };
 
+// The hashes of the rows that a call has written. It is virtual so that only its users compile it.
+struct WrittenRows {
+  [[gnu::noinline]] virtual ~WrittenRows() {}
+  virtual void add(std::string_view row) = 0;
+  virtual bool contains(std::string_view row) const = 0;
+};
+template <class Hash>
+struct WrittenHashes final : WrittenRows {
+  void add(std::string_view row) override { hashes.insert(std::hash<std::string_view>()(row)); }
+  bool contains(std::string_view row) const override {
+    return hashes.contains(std::hash<std::string_view>()(row));
+  }
+
+  std::set<Hash> hashes;
+};
+
 // What the tables of a service share during one call.
 class TableCall {
  public:
@@ -80,22 +100,34 @@ class TableCall {
   struct Handle {
     pthread_t thread;
     TableCall* call;
+    std::atomic<size_t> users{1};
+
+    [[gnu::noinline]] void release() {
+      if (users.fetch_sub(1, std::memory_order_acq_rel) == 1) delete this;
+    }
   };
 
   explicit TableCall(raftcs_txn_t* of) : txn(of) {}
   TableCall(const TableCall&) = delete;
   ~TableCall() {
-    if (handle_ != nullptr) handle_->call = nullptr;
+    if (handle_ != nullptr) {
+      handle_->call = nullptr;
+      handle_->release();
+    }
+    delete written_;
     while (doubts_ != nullptr) delete std::exchange(doubts_, doubts_->older);
     while (kept_ != nullptr) delete std::exchange(kept_, kept_->older);
-    for (const KeptCopy* copy : latest_) delete copy;
+    for (size_t at = 0; latest_ != nullptr && at < kLatestCopies; ++at) delete latest_[at];
+    delete[] latest_;
     while (held_ != nullptr) delete std::exchange(held_, held_->older);
   }
 
   void note(std::string_view text) const { txn->note(txn, text.data(), text.size()); }
-  const std::shared_ptr<Handle>& handle() {
-    // std::make_shared has a unique symbol, which would keep a plugin loaded.
-    if (handle_ == nullptr) handle_ = std::make_unique<Handle>(Handle{pthread_self(), this});
+  bool has_handle(const Handle* handle) const { return handle != nullptr && handle == handle_; }
+  // The caller must release it.
+  Handle* share_handle() {
+    if (handle_ == nullptr) handle_ = new Handle{pthread_self(), this};
+    handle_->users.fetch_add(1, std::memory_order_relaxed);
     return handle_;
   }
   void own(HeldRow* row) { row->older = std::exchange(held_, row); }
@@ -107,34 +139,35 @@ class TableCall {
       copy->older = std::exchange(kept_, copy);
       return;
     }
-    if (latest_.empty()) latest_ = std::vector<KeptCopy*>(kLatestCopies);
+    if (latest_ == nullptr) latest_ = new KeptCopy*[kLatestCopies]();
     delete std::exchange(latest_[latest_count_++ % kLatestCopies], copy);
   }
 
   void set_origin(Source& source, uint64_t origin) {
-    if (origin == 0) return;
-    has_origins = true;
-    source.origin = origin;
-    with_origin_[source.object] = source;
+    if (origin != 0) remember_origin(source, origin);
   }
-  void forget_origin(const void* object) { with_origin_.erase(object); }
+  void forget_origin(const void* object) {
+    if (Source* const source = with_origin_.find(address_key(object))) source->origin = 0;
+  }
   // Null unless the object has an origin.
   const Source* source_of(const void* object) const {
-    const auto found = with_origin_.find(object);
-    return found == with_origin_.end() ? nullptr : &found->second;
+    const Source* const source = with_origin_.find(address_key(object));
+    return source != nullptr && source->origin != 0 ? source : nullptr;
   }
 
   // Once a copy may have changed, the call keeps a hash of each row that it writes.
-  void watch_writes() { watches_writes_ = true; }
+  template <class Hash = size_t>
+  void watch_writes() {
+    if (written_ == nullptr) written_ = new WrittenHashes<Hash>;
+  }
   void written(std::string_view row) {
-    if (watches_writes_) written_.insert(std::hash<std::string_view>()(row));
+    if (written_ != nullptr) written_->add(row);
   }
   bool has_written(std::string_view row) const {
-    return written_.contains(std::hash<std::string_view>()(row));
+    return written_ != nullptr && written_->contains(row);
   }
   void warn_of_doubts() const {
-    for (const Doubt* doubt = doubts_; doubt != nullptr; doubt = doubt->older)
-      if (const std::string text = doubt->warning(); !text.empty()) note(text);
+    if (doubts_ != nullptr) note_warnings();
   }
 
   raftcs_txn_t* const txn;
@@ -145,15 +178,28 @@ class TableCall {
  private:
   static constexpr size_t kKeptBytesMax = 16 << 20, kLatestCopies = 64;
 
-  std::shared_ptr<Handle> handle_;
+  [[gnu::noinline]] void remember_origin(Source& source, uint64_t origin) {
+    has_origins = true;
+    source.origin = origin;
+    Source& kept = with_origin_[address_key(source.object)];
+    kept.table = source.table;
+    assign(kept.key, source.key);
+    kept.object = source.object;
+    kept.origin = origin;
+  }
+  [[gnu::cold, gnu::noinline]] void note_warnings() const {
+    for (const Doubt* doubt = doubts_; doubt != nullptr; doubt = doubt->older)
+      if (const std::string text = doubt->warning(); !text.empty()) note(text);
+  }
+
+  Handle* handle_ = nullptr;
   KeptCopy* kept_ = nullptr;
-  std::vector<KeptCopy*> latest_;
+  KeptCopy** latest_ = nullptr;  // null, or an array of kLatestCopies
   size_t kept_bytes_ = 0, latest_count_ = 0;
   HeldRow* held_ = nullptr;
   Doubt* doubts_ = nullptr;
-  std::map<const void*, Source> with_origin_;
-  bool watches_writes_ = false;
-  std::set<size_t> written_;
+  KeyMap<Source> with_origin_;  // by the object's address; a forgotten one has the origin 0
+  WrittenRows* written_ = nullptr;
 };
 
 // The source of a copy that the method owns. The copy may outlive the call or go to another thread,
@@ -173,16 +219,21 @@ class Loan : public Source {
            handle_->call != nullptr;
   }
   void start(TableCall& call) {
-    handle_ = call.handle();
+    if (!call.has_handle(handle_)) replace_handle(call.share_handle());
     call.set_origin(*this, origin);
   }
   void end() {
     if (origin != 0 && is_active()) handle_->call->forget_origin(object);
-    handle_.reset();
+    replace_handle(nullptr);
   }
 
  private:
-  std::shared_ptr<TableCall::Handle> handle_;
+  void replace_handle(TableCall::Handle* next) {
+    if (handle_ != nullptr) handle_->release();
+    handle_ = next;
+  }
+
+  TableCall::Handle* handle_ = nullptr;
 };
 
 template <class Value>
@@ -218,9 +269,9 @@ class RawTable {
     if (call_ == nullptr) throw_detached();
     return *call_;
   }
-  std::string name() const { return std::string(name_); }
+  std::string_view name() const { return name_; }
   [[noreturn]] void throw_missing() const {
-    throw std::out_of_range("table '" + name() + "' has no such key");
+    throw std::out_of_range(joined({"table '", name_, "' has no such key"}));
   }
 
   [[gnu::noinline]] Found find(std::string_view key) {
@@ -246,15 +297,15 @@ class RawTable {
     const uint64_t origin = follow(key, row, object);
     write(key, row, origin);
     if (held == nullptr) return nullptr;
-    held->stored = row;
+    assign(held->stored, row);
     call_->set_origin(*held, origin);
     return held;
   }
   bool erase(std::string_view key) {
     ++version_;
     if (call().watch != nullptr) call_->watch->erased(this, key);
-    const auto held = tracked_.extract(key);
-    if (held && end_pending(*held.mapped())) return true;
+    HeldRow* const held = untrack(key);
+    if (held != nullptr && end_pending(*held)) return true;
     if (!moves_.empty()) moves_.erased(key);
     return remove(key);
   }
@@ -264,7 +315,7 @@ class RawTable {
     ensure_origin(row);
     HeldRow* const replaced = tracked(to);
     if (replaced != nullptr) prepare_write(*replaced);
-    tracked_.erase(to);
+    untrack(to);
     const std::string_view bytes = row.encode(call_->rows);
     put(to, bytes, row.object);
     erase(row.key);
@@ -275,7 +326,7 @@ class RawTable {
 
   [[gnu::noinline]] void lend(Loan& loan, std::string_view key, const void* copy, uint64_t origin) {
     loan.table = this;
-    loan.key = key;
+    assign(loan.key, key);
     loan.object = copy;
     loan.origin = origin;
     loan.start(*call_);
@@ -295,22 +346,26 @@ class RawTable {
     if (found.exists()) return;
     // Writing it later saves a write, and lets the library recognize a row that has moved here.
     row.is_pending = true;
-    pending_.push_back(&row);
+    (last_pending_ == nullptr ? first_pending_ : last_pending_->next_pending) = &row;
+    last_pending_ = &row;
     ++pending_count_;
     ++version_;
   }
   // A row that this command has inserted gets an origin only when it is read back.
   void ensure_origin(HeldRow& row) {
-    if (prepare_write(row)) write(row.key, row.stored = row.encode(call_->rows));
+    if (prepare_write(row)) {
+      assign(row.stored, row.encode(call_->rows));
+      write(row.key, row.stored);
+    }
     if (row.origin == 0) call_->set_origin(row, read(row.key).origin);
   }
 
   // A constant table returns references to snapshots, and keeps one for each value of a row.
-  HeldRow* find_snapshot(std::string_view key, const Found& found) const {
-    const auto kept = snapshots_.find(key);
-    if (kept == snapshots_.end() || kept->second->stored != bytes_of(found)) return nullptr;
-    call_->set_origin(*kept->second, found.row.origin);
-    return kept->second;
+  [[gnu::noinline]] HeldRow* find_snapshot(std::string_view key, const Found& found) const {
+    HeldRow* const* const kept = snapshots_.find(key);
+    if (kept == nullptr || (*kept)->stored != bytes_of(found)) return nullptr;
+    call_->set_origin(**kept, found.row.origin);
+    return *kept;
   }
   void keep_snapshot(HeldRow& row, std::string_view key, const Found& found) {
     hold(row, key, bytes_of(found), found.row.origin);
@@ -318,7 +373,10 @@ class RawTable {
   }
 
   [[gnu::noinline]] void write_back() {
-    for (const auto& [key, row] : tracked_) {
+    for (const auto* entry = tracked_.first(); entry != nullptr; entry = entry->following()) {
+      HeldRow* const row = entry->value;
+      if (row == nullptr) continue;
+      const std::string_view key = entry->key;
       const std::string_view now = row->encode(call_->rows);
       if (!prepare_write(*row) && now == row->stored) continue;
       if (call_->watch != nullptr) call_->watch->output(this, key, now, nullptr, row->stored);
@@ -326,9 +384,10 @@ class RawTable {
       write(key, now);
     }
     if (moves_.empty() || !moves_.has_doubtful_move()) return;
-    call_->note("it seems to swap or move rows of table '" + name() +
+    call_->note(
+        joined({"it seems to swap or move rows of table '", name_,
                 "' by value, which does not move the stored fields that this code lacks. Use the "
-                "table's swap() or rename()");
+                "table's swap() or rename()"}));
   }
 
  private:
@@ -341,17 +400,22 @@ class RawTable {
   }
   raftcs_txn_t* txn() const { return call().txn; }
   HeldRow* tracked(std::string_view key) const {
-    if (tracked_.empty()) return nullptr;
-    const auto found = tracked_.find(key);
-    return found == tracked_.end() ? nullptr : found->second;
+    HeldRow* const* const row = tracked_.find(key);
+    return row == nullptr ? nullptr : *row;
+  }
+  // Returns the row that was tracked, if any.
+  HeldRow* untrack(std::string_view key) {
+    HeldRow** const row = tracked_.find(key);
+    return row == nullptr ? nullptr : std::exchange(*row, nullptr);
   }
   std::string_view bytes_of(const Found& found) const {
     return found.tracked != nullptr ? found.tracked->encode(call_->rows) : view_of(found.row.value);
   }
-  void hold(HeldRow& row, std::string_view key, std::string_view bytes, uint64_t origin) {
+  [[gnu::noinline]] void hold(HeldRow& row, std::string_view key, std::string_view bytes,
+                              uint64_t origin) {
     row.table = this;
-    row.key = key;
-    row.stored = bytes;
+    assign(row.key, key);
+    assign(row.stored, bytes);
     call_->set_origin(row, origin);
   }
   raftcs_row_t read(std::string_view key) {
@@ -374,10 +438,11 @@ class RawTable {
       moves_.written(key, row, source->origin);
     return source->origin;
   }
-  void write(std::string_view key, std::string_view row, uint64_t origin = kUnknownOrigin) {
+  [[gnu::noinline]] void write(std::string_view key, std::string_view row,
+                               uint64_t origin = kUnknownOrigin) {
     ++version_;
-    check_txn(
-        txn()->put_row(txn(), number_, key.data(), key.size(), row.data(), row.size(), origin));
+    raftcs_txn_t* const to = call_->txn;
+    check_txn(to->put_row(to, number_, key.data(), key.size(), row.data(), row.size(), origin));
     call_->written(row);
   }
   bool end_pending(HeldRow& row) {
@@ -387,18 +452,18 @@ class RawTable {
   // A scan needs their keys. It writes initial values, because the method may not have made the
   // present ones valid yet.
   void insert_pending() {
-    for (HeldRow* const row : pending_) {
+    for (HeldRow* row = first_pending_; row != nullptr; row = row->next_pending) {
       if (!end_pending(*row)) continue;
       // The library compares the first value at this key with the row that was deleted there.
       row->has_placeholder = !moves_.has_read(row->key);
       if (!row->has_placeholder) update_if_valid(*row);
       write(row->key, row->stored, row->has_placeholder ? kNoOrigin : kUnknownOrigin);
     }
-    pending_.clear();
+    first_pending_ = last_pending_ = nullptr;
   }
   [[gnu::cold]] void update_if_valid(HeldRow& row) {
     if (const std::string_view now = row.encode_if_valid(call_->rows); !now.empty())
-      row.stored = now;
+      assign(row.stored, now);
   }
   // Returns whether the library lacks the row, which the caller must then write.
   bool prepare_write(HeldRow& row) {
@@ -425,16 +490,30 @@ class RawTable {
   std::string_view name_;
   const void* row_type_ = nullptr;
   uint64_t version_ = 0;  // rises with each change that outdates the batch of a scan
-  std::map<std::string_view, HeldRow*> tracked_, snapshots_;
-  std::vector<HeldRow*> pending_;  // some may have been written or erased since
+  KeyMap<HeldRow*> tracked_, snapshots_;  // A row that is no longer tracked is null.
+  // Some rows of this list may have been written or erased since.
+  HeldRow *first_pending_ = nullptr, *last_pending_ = nullptr;
   size_t pending_count_ = 0;
   RowMoves moves_;
 };
 
 // The encoded bounds of a scan, which are empty if they are absent.
 struct ScanRange {
-  RawTable* table = nullptr;
-  std::string start{}, stop{}, prefix{};
+  explicit ScanRange(RawTable* of = nullptr) : table(of) {}
+  // Each step that builds a scan makes a copy, in which most bounds are absent.
+  [[gnu::noinline]] ScanRange(const ScanRange& other) : ScanRange(other.table) {
+    if (!other.start.empty()) append(start, other.start);
+    if (!other.stop.empty()) append(stop, other.stop);
+    if (!other.prefix.empty()) append(prefix, other.prefix);
+    is_reversed = other.is_reversed;
+  }
+  ScanRange(ScanRange&&) = default;
+  ScanRange& operator=(const ScanRange&) = default;
+  ScanRange& operator=(ScanRange&&) = default;
+  [[gnu::noinline]] ~ScanRange() = default;
+
+  RawTable* table;
+  std::string start, stop, prefix;
   bool is_reversed = false;
 };
 
@@ -502,7 +581,8 @@ class Cursor {
     if (!check_txn(txn->fetch(txn, table.number_, &range, after.data, after.len, &batch)))
       return false;
     // The last key stays in front, in case reading the next row throws.
-    batch_.erase(key_end_).erase(0, key_begin_).append(view_of(batch.values));
+    std::memmove(batch_.data(), batch_.data() + key_begin_, after.len);
+    append(batch_.erase(after.len), view_of(batch.values));
     key_begin_ = 0;
     next_ = key_end_ = after.len;
     next_origin_ = batch.first_origin;

@@ -43,12 +43,17 @@ concept ListsAllMembers = PlainStruct<T> &&
 // Writes records by position, and scalars in their shortest form, which the library only copies.
 class RowWriter {
  public:
+  RowWriter() = default;
+  RowWriter(const RowWriter&) = delete;
+  RowWriter& operator=(const RowWriter&) = delete;
+  ~RowWriter() { delete[] buffer_; }
+
   // The result is valid until the next call.
   template <class T>
   std::string_view encode(const T& value) {
     size_ = 0;
     put(value);
-    return {buffer_.data(), size_};
+    return {buffer_, size_};
   }
 
  private:
@@ -100,8 +105,15 @@ class RowWriter {
   }
 
   char* room_for(size_t bytes) {
-    if (buffer_.size() - size_ < bytes) buffer_.resize(2 * (size_ + bytes) + 256);
-    return buffer_.data() + size_;
+    if (capacity_ - size_ < bytes) grow(2 * (size_ + bytes) + 256);
+    return buffer_ + size_;
+  }
+  [[gnu::noinline]] void grow(size_t capacity) {
+    char* const larger = new char[capacity];
+    if (size_ != 0) std::memcpy(larger, buffer_, size_);
+    delete[] buffer_;
+    buffer_ = larger;
+    capacity_ = capacity;
   }
   // A tag, and the last `bytes` of the number. Plugins run only on little-endian machines.
   void put_head(uint64_t tag, uint64_t number = 0, size_t bytes = 0) {
@@ -113,7 +125,7 @@ class RowWriter {
     std::memcpy(to + 1, &big_endian, sizeof big_endian);
   }
   // Four consecutive tags stand for 1, 2, 4 and 8 bytes. Takes the first that holds `magnitude`.
-  void put_shortest(uint64_t first_tag, uint64_t number, uint64_t magnitude) {
+  [[gnu::noinline]] void put_shortest(uint64_t first_tag, uint64_t number, uint64_t magnitude) {
     const unsigned step = magnitude <= UINT8_MAX    ? 0
                           : magnitude <= UINT16_MAX ? 1
                           : magnitude <= UINT32_MAX ? 2
@@ -130,8 +142,8 @@ class RowWriter {
   }
   [[gnu::noinline]] void put_count(uint64_t short_tag, uint64_t long_tag, size_t count) {
     if (count < 16) return put_head(short_tag + count);
-    if (count <= UINT16_MAX) return put_head(long_tag, count, 2);
-    put_head(long_tag + 1, count, 4);
+    // There is no tag for a count of one byte.
+    put_shortest(long_tag - 1, count, count <= UINT16_MAX ? UINT16_MAX : UINT32_MAX);
   }
   [[gnu::noinline]] void put_string(uint64_t first_tag, std::string_view text) {
     const size_t bytes = text.size();
@@ -144,8 +156,8 @@ class RowWriter {
     size_ += bytes;
   }
 
-  std::string buffer_;
-  size_t size_ = 0;
+  char* buffer_ = nullptr;
+  size_t size_ = 0, capacity_ = 0;
 };
 
 // Rows have their records by position, and arguments by name.
@@ -330,11 +342,8 @@ class RowReader {
     if (text.size() <= to.size()) {
       to.erase(text.size());
       std::memcpy(to.data(), text.data(), text.size());
-    } else if (text.size() > to.capacity()) {
-      to = std::string(text);
     } else {
-      to.clear();
-      to.append(text);
+      assign(to, text);
     }
   }
 

@@ -48,9 +48,10 @@ class Replaced final : public Doubt {
   [[gnu::cold]] std::string warning() const override {
     const std::string now = encoded();
     if (now == before_ || row_.table->call().has_written(now)) return {};
-    return "it changes a row of table '" + row_.table->name() +
-           "' after rename() has replaced it, and does not store it. To change the renamed row, "
-           "call at() again";
+    return joined(
+        {"it changes a row of table '", row_.table->name(),
+         "' after rename() has replaced it, and does not store it. To change the renamed row, "
+         "call at() again"});
   }
 
  private:
@@ -77,7 +78,7 @@ class SnapshotWatch final : public OutputWatch {
     snapshot.stored.clear();
   }
 
-  std::string warning() const override { return warning_; }
+  [[gnu::cold]] std::string warning() const override { return joined({warning_}); }
   void erased(const RawTable* table, std::string_view key) override {
     for (Snapshot& each : latest_)
       if (each.is_of(table, key)) each.row = nullptr;
@@ -89,9 +90,9 @@ class SnapshotWatch final : public OutputWatch {
       const bool is_itself = object == each.row->object;
       // A transfer moves values within a table, and a copy of the whole row is made on purpose.
       const bool is_innocent =
-          table == each.row->table || (object != nullptr && bytes == each.row->stored);
+          table == each.row->table || (object != nullptr && is_same_text(bytes, each.row->stored));
       if (is_itself || !is_innocent) check(each, bytes, before, is_itself);
-      if (each.is_of(table, key)) each.stored = bytes;
+      if (each.is_of(table, key)) assign(each.stored, bytes);
     }
   }
 
@@ -102,7 +103,7 @@ class SnapshotWatch final : public OutputWatch {
     std::string stored;  // under its key since; empty if nothing was
 
     bool is_of(const RawTable* table, std::string_view key) const {
-      return row != nullptr && row->table == table && row->key == key;
+      return row != nullptr && row->table == table && is_same_text(row->key, key);
     }
   };
 
@@ -112,7 +113,7 @@ class SnapshotWatch final : public OutputWatch {
     const HeldRow* const tracked = table.tracked(snapshot.row->key);
     const std::string_view now =
         tracked != nullptr ? tracked->encode_if_valid(writer_) : std::string_view(snapshot.stored);
-    if (now.empty() || now == snapshot.row->stored) return;
+    if (now.empty() || is_same_text(now, snapshot.row->stored)) return;
     const std::string_view arguments = view_of(table.call().txn->argument_array);
     RowReader old_row(snapshot.row->stored.data()), new_row(now.data());
     std::string_view names = snapshot.names;
@@ -121,25 +122,26 @@ class SnapshotWatch final : public OutputWatch {
       new_row.take_count();
     }
     do {
-      const std::string_view name = names.substr(0, names.find_first_of(", "));
-      names.remove_prefix(std::min(names.size(), names.find_first_not_of(", ", name.size())));
+      const std::string_view name = take_listed_name(names);
       const std::string_view was = old_row.take_value(), is = new_row.take_value();
       // A value of one byte is often equal by chance. Output with both values is a change log.
       const bool is_used = was.size() > 1 && has(output, was) && !has(before, was) &&
                            !has(arguments, was) && !(is.size() > 1 && has(output, is));
-      if (was == is || !(is_itself || is_used)) continue;
-      warning_ = "it changes ";
-      warning_.append(name.empty() ? "a row" : "field '").append(name);
-      warning_.append(name.empty() ? "" : "'").append(" of table '").append(table.name());
-      warning_ +=
-          "', and stores or returns the earlier value that a const at() has read. A reference "
-          "from a const at() does not see later changes. For the new value, call at() again. If "
-          "you mean the earlier value, read it with get()";
+      if (is_same_text(was, is) || !(is_itself || is_used)) continue;
+      append_all(
+          warning_,
+          {"it changes ", name.empty() ? "a row" : "field '", name, name.empty() ? "" : "'",
+           " of table '", table.name(),
+           "', and stores or returns the earlier value that a const at() has read. A reference "
+           "from a const at() does not see later changes. For the new value, call at() again. If "
+           "you mean the earlier value, read it with get()"});
       return;
     } while (!names.empty());
   }
+  // Requires: the part is not empty.
   static bool has(std::string_view bytes, std::string_view part) {
-    return bytes.find(part) != std::string_view::npos;
+    return !bytes.empty() &&
+           memmem(bytes.data(), bytes.size(), part.data(), part.size()) != nullptr;
   }
 
   Snapshot latest_[8];  // Each write is compared with all of them.
@@ -170,15 +172,17 @@ class Dropped final : public Doubt {
     const auto stored = fields_of(row, is_moved_from);
     for (size_t at = 0; at < after.size(); ++at)
       if (after[at] != before[at] && after[at] != stored[at])
-        return "it changes " + name_of(at) + " in a copy that get() has made of a row of table '" +
-               table_.name() + "', and does not store it. To change the row, use at()";
+        return joined({"it changes ", name_of(at),
+                       " in a copy that get() has made of a row of table '", table_.name(),
+                       "', and does not store it. To change the row, use at()"});
     return {};
   }
 
  private:
-  [[gnu::cold]] static std::vector<std::string> fields_of(Row row, bool after_a_move) {
+  [[gnu::cold]] static std::vector<Deferred<std::string, Row>> fields_of(Row row,
+                                                                         bool after_a_move) {
     if (after_a_move) take(row);
-    std::vector<std::string> fields;
+    std::vector<Deferred<std::string, Row>> fields;
     const auto add = [&fields](std::string_view, const auto& field) {
       fields.emplace_back(RowWriter().encode(field));
     };
@@ -192,7 +196,7 @@ class Dropped final : public Doubt {
   static std::string name_of(size_t at) {
     if constexpr (Record<Row>) {
       constexpr auto kNames = split_names<kFieldCount<Row>>(Row::raftcs_field_names());
-      return std::string("field '").append(kNames[at]) += '\'';
+      return joined({"field '", kNames[at], "'"});
     }
     return "the value";
   }

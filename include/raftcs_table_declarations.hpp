@@ -6,8 +6,10 @@
 
 #include <ctime>
 
+#include "raftcs_key_map.hpp"
 #include "raftcs_signatures.hpp"
 #include "raftcs_table_codec.hpp"
+#include "raftcs_tables.h"
 
 namespace raftcs {
 
@@ -43,22 +45,19 @@ inline constexpr bool kIsKey<std::tuple<Ts...>> = (is_key_part<Ts>() && ...);
 template <class A, class B>
 inline constexpr bool kIsKey<std::pair<A, B>> = kIsKey<std::tuple<A, B>>;
 
-inline std::string declared_doc(std::string_view doc) {
-  std::string text;
-  for (const char c : doc) {
-    if (c == '"' || c == '\\' || c == '\n') text += '\\';
-    text += c == '\n' ? 'n' : c;
-  }
-  return doc.empty() ? text : " @\"" + text + '"';
-}
-
 // Empty if the value is invalid, as the initial value of year_month_day is.
 template <class T>
-std::string packed_if_valid(const void* value) {
-  try {
-    return packed(*static_cast<const T*>(value));
-  } catch (const std::out_of_range&) {
-    return {};
+[[gnu::cold]] std::string packed_if_valid(const void* value) {
+  // RowWriter gives the same bytes for these, and a plugin has it anyway.
+  if constexpr ((Integer<T> && sizeof(T) <= 8) || std::is_same_v<T, bool> ||
+                std::is_same_v<T, std::string>) {
+    return joined({RowWriter().encode(*static_cast<const T*>(value))});
+  } else {
+    try {
+      return packed(*static_cast<const T*>(value));
+    } catch (const std::out_of_range&) {
+      return {};
+    }
   }
 }
 
@@ -106,20 +105,20 @@ enum class ClockSign {
 }
 
 // In UTC or local time. Midnight may have passed since the text was made.
-[[gnu::cold]] inline bool starts_with_today(std::string_view text) {
+[[gnu::cold]] inline bool starts_with_today(const char* text) {
   for (const std::time_t time : {std::time(nullptr), std::time(nullptr) - 60}) {
     for (const auto convert : {gmtime_r, localtime_r}) {
       std::tm parts{};
       char date[32];
       std::strftime(date, sizeof date, "%F", convert(&time, &parts));
-      if (text.starts_with(date)) return true;
+      if (std::strncmp(text, date, std::strlen(date)) == 0) return true;
     }
   }
   return false;
 }
 
 [[gnu::cold]] inline ClockSign sign_of_text(const std::string& text) {
-  if (starts_with_today(text)) return ClockSign::now;
+  if (starts_with_today(text.c_str())) return ClockSign::now;
   std::tm parts{};
   const char* const rest = strptime(text.c_str(), "%Y-%m-%d", &parts);
   if (rest == nullptr) return ClockSign::none;
@@ -158,59 +157,91 @@ concept AllowsUnstoredMembers = T::kHasUnstoredMembers;
 // fields. This runs once, so it is optimized for size.
 class Declarer {
  public:
-  using Declare = std::string (Declarer::*)(const std::string& place);
+  using Declare = void (*)(Declarer& to, std::string_view place);
 
   std::string warnings;  // one in each line
 
-  // `place` names the value in warnings.
+  // Appends the type to the current declaration. `place` names the value in warnings.
   template <class T>
-  [[gnu::cold]] std::string type(const std::string& place) {
+  [[gnu::cold]] static void type(Declarer& to, [[maybe_unused]] std::string_view place) {
     if constexpr (HasOwnOrder<T>)
-      warn(place,
-           "the state of its comparator is not stored, so it may be read in another order. Use a "
-           "comparator without state, such as std::greater<>");
+      to.warn(
+          place,
+          "the state of its comparator is not stored, so it may be read in another order. Use a "
+          "comparator without state, such as std::greater<>");
     if constexpr (Formatted<T>) {
-      return Format<T>::declared();
+      to.add(Format<T>::declared());
     } else if constexpr (std::is_enum_v<T>) {
-      return type<std::underlying_type_t<T>>(place);
+      type<std::underlying_type_t<T>>(to, place);
     } else if constexpr (Sequence<T> || kIs<T, std::optional>) {
       using Item = typename T::value_type;
-      std::string text = !Sequence<T>                       ? "optional["
-                         : kIs<T, std::set> && kIsKey<Item> ? "set["
-                                                            : "list[";
-      return text.append(type<Item>(place)) += ']';
+      to.add(!Sequence<T> ? "optional[" : kIs<T, std::set> && kIsKey<Item> ? "set[" : "list[");
+      type<Item>(to, place);
+      to.add("]");
     } else if constexpr (kIs<T, std::map>) {
-      std::string text = "map[";
-      text.append(type<typename T::key_type>(place)).append(", ");
-      return text.append(type<typename T::mapped_type>(place)) += ']';
+      to.add("map[");
+      type<typename T::key_type>(to, place);
+      to.add(", ");
+      type<typename T::mapped_type>(to, place);
+      to.add("]");
     } else if constexpr (Tuple<T>) {
-      return tuple<T>(place, std::make_index_sequence<std::tuple_size_v<T>>());
+      to.tuple<T>(place, std::make_index_sequence<std::tuple_size_v<T>>());
     } else if constexpr (Record<T>) {
-      return record<T>(place, std::make_index_sequence<kFieldCount<T>>());
+      to.record<T>(place, std::make_index_sequence<kFieldCount<T>>());
     } else {
-      TypeWriter scalar;
-      scalar.type<T>();
-      return scalar.text;
+      if constexpr (scalar_name<T>().empty()) TypeWriter().type<T>();  // It explains the error.
+      to.add(scalar_name<T>());
     }
   }
 
+  struct MethodType {
+    bool is_query;
+    std::string_view name, doc;
+    const std::string_view* argument_names;
+    const Declare* types;  // of the arguments and then of the result
+    size_t argument_count;
+    raftcs_status_t (*run)(raftcs_txn_t*);
+  };
+
+  // The results of table() and method() are never freed, because a worker may outlive main().
+  [[gnu::cold]] const char* table(std::string_view name, Declare key, Declare row) {
+    const std::string place = joined({"table '", name, "'"});
+    text_.clear();
+    add(name).add(": ");
+    key(*this, place);
+    add(" -> ");
+    row(*this, place);
+    return lasting(text_);
+  }
   // The name of an argument may be followed by its default and doc comment: "limit = 10".
-  [[gnu::cold]] std::string method(std::string_view name, const std::string_view* arguments,
-                                   std::initializer_list<Declare> types, Declare result) {
-    std::string text(name);
-    const std::string place = "method '" + text + "'";
-    text += '(';
-    for (const Declare declare : types) {
-      const std::string_view argument = *arguments++;
-      const std::string_view own_name = argument.substr(0, argument.find_first_of("=@"));
-      text.append(text.back() == '(' ? "" : ", ").append(own_name).append(": ");
-      text.append((this->*declare)(place)).append(argument.substr(own_name.size()));
+  [[gnu::cold]] const char* method(const MethodType& of, const char* subscriptions) {
+    const std::string place = joined({"method '", of.name, "'"});
+    const char* const kind = of.is_query                        ? "query "
+                             : has_word(subscriptions, of.name) ? "subscription "
+                                                                : "command ";
+    text_.clear();
+    add(kind).add(of.name).add("(");
+    for (size_t at = 0; at < of.argument_count; ++at) {
+      std::string_view rest = of.argument_names[at];
+      const char* const begin = rest.data();
+      while (!rest.empty() && rest[0] != '=' && rest[0] != '@') rest.remove_prefix(1);
+      const std::string_view name(begin, static_cast<size_t>(rest.data() - begin));
+      add(at == 0 ? "" : ", ").add(name).add(": ");
+      of.types[at](*this, place);
+      add(rest);
     }
-    return text.append(") -> ").append((this->*result)(place));
+    add(") -> ");
+    of.types[of.argument_count](*this, place);
+    add_doc(of.doc);
+    return lasting(text_);
+  }
+  [[gnu::cold]] static const char* lasting(const std::string& text) {
+    const size_t bytes = text.size() + 1;
+    return static_cast<const char*>(std::memcpy(new char[bytes], text.c_str(), bytes));
   }
 
   [[gnu::cold]] void warn(std::string_view place, std::string_view text) {
-    warnings.append(place).append(": ").append(text) += '\n';
+    append_all(warnings, {place, ": ", text, "\n"});
   }
 
  private:
@@ -228,17 +259,63 @@ class Declarer {
     std::string_view name;
     FieldType type{};
     size_t offset = 0;
-    std::string former_names, doc;
+    std::string former_names;
+    std::string_view doc;
     std::string initial;  // encoded; empty if it is invalid
     bool varies = false;
     ClockSign sign = ClockSign::none;
   };
+  // The fields of one record.
+  class Fields {
+   public:
+    [[gnu::cold]] Fields(std::string_view names, std::initializer_list<FieldType> types)
+        : begin_(new Field[types.size()]), end_(begin_) {
+      for (const FieldType& type : types) {
+        end_->name = take_listed_name(names);
+        end_->type = type;
+        ++end_;
+      }
+    }
+    Fields(const Fields&) = delete;
+    [[gnu::cold]] ~Fields() { delete[] begin_; }
+
+    Field* begin() const { return begin_; }
+    Field* end() const { return end_; }
+
+   private:
+    Field *begin_, *end_;
+  };
+
+  Declarer& add(std::string_view part) {
+    append(text_, part);
+    return *this;
+  }
+  [[gnu::cold, gnu::noinline]] Declarer& add(const char* part) {
+    return add(std::string_view(part));
+  }
+  [[gnu::cold]] void add_doc(std::string_view doc) {
+    if (doc.empty()) return;
+    add(" @\"");
+    for (const char& c : doc) {
+      if (c == '"' || c == '\\' || c == '\n') add("\\");
+      add(std::string_view(c == '\n' ? "n" : &c, 1));
+    }
+    add("\"");
+  }
+  static bool has_word(const char* words, std::string_view name) {
+    for (const char* word = words; *word != '\0'; word += std::strspn(word, " ")) {
+      const size_t size = std::strcspn(word, " ");
+      if (is_same_text({word, size}, name)) return true;
+      word += size;
+    }
+    return false;
+  }
 
   // Whether a field that lacks an initializer has this value.
   template <class F>
-  static bool is_zero(const std::string& encoded) {
+  [[gnu::cold]] static bool is_zero(const std::string& encoded) {
     const F zero{};
-    return encoded == packed_if_valid<F>(&zero);
+    return is_same_text(encoded, packed_if_valid<F>(&zero));
   }
   template <class F>
   static ClockSign sign_of(const void* value) {
@@ -250,17 +327,16 @@ class Declarer {
   }
 
   template <class T, size_t... kAt>
-  [[gnu::cold]] std::string tuple(const std::string& place, std::index_sequence<kAt...>) {
-    std::string text = "(";
-    (text.append(kAt == 0 ? "" : ", ").append(type<std::tuple_element_t<kAt, T>>(place)), ...);
-    return text += ')';
+  void tuple([[maybe_unused]] std::string_view place, std::index_sequence<kAt...>) {
+    add("(");
+    ((add(kAt == 0 ? "" : ", "), type<std::tuple_element_t<kAt, T>>(*this, place)), ...);
+    add(")");
   }
 
   template <class T, size_t... kAt>
-  [[gnu::cold]] std::string record(const std::string& place, std::index_sequence<kAt...>) {
+  [[gnu::cold]] void record(std::string_view place, std::index_sequence<kAt...>) {
     using Members = decltype(std::declval<const T&>().raftcs_fields());
-    std::vector<Field> fields =
-        fields_of(T::raftcs_field_names(),
+    Fields fields(T::raftcs_field_names(),
                   {field_type<std::remove_cvref_t<std::tuple_element_t<kAt, Members>>>()...});
     constexpr int kCount = IsInitializedAtCompileTime<T> ? 1 : kSamples;
     for (int i = 0; i < kCount; ++i) {
@@ -275,79 +351,64 @@ class Declarer {
     if constexpr (requires { T::kDocs; })
       for (const Doc& each : T::kDocs)
         for (Field& field : fields)
-          if (field.name == each.name) field.doc = declared_doc(each.text);
+          if (field.name == each.name) field.doc = each.text;
     if constexpr (!ListsAllMembers<T> && !AllowsUnstoredMembers<T> && !std::is_empty_v<T>) {
       if (PlainStruct<T> || has_gap<T>(fields) || copies_padding<T>(fields))
-        warn(place, std::string("its struct seems to have a member that RAFTCS_FIELDS(")
-                        .append(T::raftcs_field_names())
-                        .append(") omits, whose value is lost. List it, or declare `static "
-                                "constexpr bool kHasUnstoredMembers = true;`"));
+        warn(place, joined({"its struct seems to have a member that RAFTCS_FIELDS(",
+                            T::raftcs_field_names(),
+                            ") omits, whose value is lost. List it, or declare `static "
+                            "constexpr bool kHasUnstoredMembers = true;`"}));
     }
-    return record_text(fields, place, HasConstantDefaults<T>);
+    add_fields(fields, place, HasConstantDefaults<T>);
   }
 
-  [[gnu::cold]] static std::vector<Field> fields_of(std::string_view names,
-                                                    std::initializer_list<FieldType> types) {
-    std::vector<Field> fields(types.size());
-    const FieldType* next = types.begin();
-    for (Field& field : fields) {
-      names.remove_prefix(names.find_first_not_of(", "));
-      field.name = names.substr(0, names.find_first_of(", "));
-      names.remove_prefix(field.name.size());
-      field.type = *next++;
-    }
-    return fields;
-  }
-  [[gnu::cold]] static void add_sample(std::vector<Field>& fields, const void* sample,
+  [[gnu::cold]] static void add_sample(Fields& fields, const void* sample,
                                        std::initializer_list<const void*> members, bool is_first) {
     const void* const* member = members.begin();
     for (Field& field : fields) {
       field.offset = reinterpret_cast<uintptr_t>(*member) - reinterpret_cast<uintptr_t>(sample);
       const std::string value = field.type.pack(*member);
       if (is_first) {
-        field.initial = value;
+        assign(field.initial, value);
       } else {
         if (!value.empty()) field.sign = field.type.sign_of(*member);
-        field.varies |= value != field.initial || field.sign == ClockSign::now;
+        field.varies |= !is_same_text(value, field.initial) || field.sign == ClockSign::now;
       }
       ++member;
     }
   }
   // A record waits only once, however many tables and methods use it.
-  [[gnu::cold]] void await_clock(const std::vector<Field>& fields, const void* record) const {
-    if (varying_.contains(record)) return;
+  [[gnu::cold]] void await_clock(const Fields& fields, const void* record) const {
+    if (varying_.find(address_key(record)) != nullptr) return;
     for (const Field& field : fields)
       if (!field.varies && field.sign == ClockSign::offset) return wait_for_the_next_second();
   }
-  [[gnu::cold]] void judge_clocks(std::vector<Field>& fields, const void* record,
-                                  const std::string& place) {
-    std::string& varying = varying_[record];
+  [[gnu::cold]] void judge_clocks(Fields& fields, const void* record, std::string_view place) {
+    std::string& varying = varying_[address_key(record)];
     const bool is_first_use = varying.empty();
-    for (size_t at = 0; at < fields.size(); ++at) {
-      Field& field = fields[at];
-      if (is_first_use) varying += field.varies ? 'y' : 'n';
-      field.varies |= varying[at] == 'y';
+    size_t at = 0;
+    for (Field& field : fields) {
+      if (is_first_use) append(varying, field.varies ? "y" : "n");
+      field.varies |= varying[at++] == 'y';
       if (!is_first_use || field.varies || field.sign != ClockSign::later_day) continue;
-      warn(std::string(place).append(", field '").append(field.name) += '\'',
+      warn(joined({place, ", field '", field.name, "'"}),
            "its default is a date within the next year. If it is computed from today, all rows "
            "that exist when the field is added share one date. Give the field a constant default, "
            "and set the date in commands");
     }
   }
-  void add_former_name(std::vector<Field>& fields, const Renamed& renamed,
-                       const std::string& place) {
+  void add_former_name(Fields& fields, const Renamed& renamed, std::string_view place) {
     for (Field& field : fields) {
       if (field.name != renamed.name) continue;
-      field.former_names.append(" was ").append(renamed.former_name);
+      append_all(field.former_names, {" was ", renamed.former_name});
       return;
     }
-    warn(place, std::string("kRenamed has no effect, because there is no field '")
-                    .append(renamed.name)
-                    .append("'. Give the new name first, and then the former one"));
+    warn(place, joined({"kRenamed has no effect, because there is no field '", renamed.name,
+                        "'. Give the new name first, and then the former one"}));
   }
   // Whether T has more room between or after these fields than alignment explains.
   template <class T>
-  static bool has_gap(const std::vector<Field>& fields) {
+  static bool has_gap(const Fields& fields) {
     const auto room_before = [&fields](size_t offset) {
       size_t end = std::is_polymorphic_v<T> ? sizeof(void*) : 0;
       for (const Field& field : fields)
@@ -362,7 +423,7 @@ class Declarer {
   // A small member can hide in what looks like padding. An assignment copies it, and usually does
   // not copy real padding. Requires: no gap, so those bytes are too few for a pointer.
   template <class T>
-  [[gnu::cold]] static bool copies_padding(const std::vector<Field>& fields) {
+  [[gnu::cold]] static bool copies_padding(const Fields& fields) {
     for (size_t at = std::is_polymorphic_v<T> ? sizeof(void*) : 0; at < sizeof(T); ++at) {
       bool is_listed = false;
       for (const Field& field : fields) is_listed |= at - field.offset < field.type.size;
@@ -381,35 +442,35 @@ class Declarer {
     return false;
   }
   // An initializer that gives equal samples may still read a clock, so it runs for each argument.
-  [[gnu::cold]] std::string record_text(const std::vector<Field>& fields, const std::string& place,
-                                        bool has_constant_defaults) {
-    std::string text = "{";
+  [[gnu::cold]] void add_fields(const Fields& fields, std::string_view place,
+                                bool has_constant_defaults) {
+    add("{");
     for (const Field& field : fields) {
-      std::string inner = place;
-      inner.append(", field '").append(field.name) += '\'';
+      const std::string inner = joined({place, ", field '", field.name, "'"});
       const size_t computed_before = computed_count_;
-      text.append(text.size() == 1 ? "" : ", ").append(field.name).append(field.former_names);
-      text.append(": ").append((this->*field.type.declare)(inner));
+      add(&field == fields.begin() ? "" : ", ").add(field.name).add(field.former_names).add(": ");
+      field.type.declare(*this, inner);
       const bool has_default = !field.varies && !field.initial.empty();
       if (has_default) {
-        text += " = #";
-        for (const char byte : field.initial) append_hex(text, static_cast<uint8_t>(byte));
+        add(" = #");
+        for (const char byte : field.initial) append_hex(text_, static_cast<uint8_t>(byte));
       }
       // An empty container or optional has one byte, and no record inside.
       const bool holds_computed = computed_count_ != computed_before && field.initial.size() > 1;
       const bool may_vary = has_default && !has_constant_defaults &&
                             (holds_computed || !field.type.is_zero(field.initial));
       if (field.varies || may_vary) {
-        text += " computed";
+        add(" computed");
         ++computed_count_;
       }
-      text += field.doc;
+      add_doc(field.doc);
     }
-    return text += '}';
+    add("}");
   }
 
+  std::string text_;  // the current declaration
   size_t computed_count_ = 0;
-  std::map<const void*, std::string> varying_;  // by record: y or n for each field
+  KeyMap<std::string> varying_;  // by record: y or n for each field
 };
 
 }  // namespace detail::typed

@@ -6,9 +6,11 @@
 #define RAFTCS_TABLE_ORIGINS_HPP
 
 #include <cstdint>
-#include <map>
 #include <string>
 #include <string_view>
+
+#include "raftcs_key_map.hpp"
+#include "raftcs_text.hpp"
 
 namespace raftcs::detail::typed {
 
@@ -16,47 +18,49 @@ namespace raftcs::detail::typed {
 class RowMoves {
  public:
   bool empty() const { return rows_.empty(); }
-  bool has_read(std::string_view key) const { return rows_.contains(key); }
+  bool has_read(std::string_view key) const { return rows_.find(key) != nullptr; }
   // Requires: has_read(key).
-  uint64_t origin_of(std::string_view key) { return find(key)->origin; }
+  uint64_t origin_of(std::string_view key) { return rows_.find(key)->origin; }
 
   [[gnu::cold]] void read(std::string_view key, std::string_view row, uint64_t origin) {
-    Row& seen = rows_[std::string(key)];
+    Row& seen = rows_[key];
     if (seen.origin != 0) return;
     seen.origin = origin;
-    seen.as_read = row;
+    append(seen.as_read, row);
   }
   [[gnu::cold]] void erased(std::string_view key) {
-    if (Row* const seen = find(key)) seen->fate = Fate::removed;
+    if (Row* const seen = rows_.find(key)) seen->fate = Fate::removed;
   }
   // The row of the key `from` is stored under `to`, with its origin.
   [[gnu::cold]] void moved(std::string_view from, std::string_view to) {
-    Row* const replaced = find(to);
+    Row* const replaced = rows_.find(to);
     if (replaced == nullptr) return;
     replaced->fate = Fate::removed;
-    if (Row* const source = find(from)) source->displaced = replaced;
+    if (Row* const source = rows_.find(from)) source->displaced = replaced;
   }
   // Any other value is stored under the key. Returns its origin if it completes a swap through a
   // variable, and otherwise `origin`.
   [[gnu::cold]] uint64_t written(std::string_view key, std::string_view row, uint64_t origin) {
-    Row* const seen = find(key);
+    Row* const seen = rows_.find(key);
     if (seen == nullptr || seen->fate == Fate::removed) return origin;
-    if (origin == 0 && seen->displaced != nullptr && seen->displaced->as_read == row) {
+    if (origin == 0 && seen->displaced != nullptr && is_same_text(seen->displaced->as_read, row)) {
       seen->fate = Fate::removed;
       return seen->displaced->origin;
     }
-    seen->fate = row == seen->as_read ? Fate::kept : Fate::changed;
-    seen->as_written = row;
+    seen->fate = is_same_text(row, seen->as_read) ? Fate::kept : Fate::changed;
+    assign(seen->as_written, row);
     return origin;
   }
   // Whether a row seems to have taken the place of another one without its origin.
   [[gnu::cold]] bool has_doubtful_move() const {
-    RowMoves lost;  // by value
-    for (const auto& [key, row] : rows_)
-      if (row.fate != Fate::kept) lost.read(row.as_read, {}, row.origin);
-    for (const auto& [key, row] : rows_)
+    KeyMap<Row> lost;  // by value
+    for (const auto* each = rows_.first(); each != nullptr; each = each->following())
+      if (each->value.fate != Fate::kept) lost[each->value.as_read];
+    for (const auto* each = rows_.first(); each != nullptr; each = each->following()) {
+      const Row& row = each->value;
       if (row.fate == Fate::changed && (row.displaced != nullptr || lost.find(row.as_written)))
         return true;
+    }
     return false;
   }
 
@@ -69,12 +73,7 @@ class RowMoves {
     const Row* displaced = nullptr;  // the row whose key this one has moved to
   };
 
-  Row* find(std::string_view key) {
-    const auto found = rows_.find(key);
-    return found == rows_.end() ? nullptr : &found->second;
-  }
-
-  std::map<std::string, Row, std::less<>> rows_;  // by encoded key
+  KeyMap<Row> rows_;  // by encoded key
 };
 
 }  // namespace raftcs::detail::typed

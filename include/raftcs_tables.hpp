@@ -21,7 +21,18 @@
 #include <iterator>
 #include <vector>
 
-#include "raftcs_service.hpp"
+// A service may use these without an #include, as in release 0.5, where msgpack-cxx brought them.
+#include <atomic>
+#include <cassert>
+#include <complex>
+#include <forward_list>
+#include <iomanip>
+#include <list>
+#include <span>
+#include <unordered_map>
+#include <unordered_set>
+
+#include "raftcs_service_classes.hpp"
 #include "raftcs_table_copy.hpp"
 #include "raftcs_table_declarations.hpp"
 
@@ -33,28 +44,43 @@
 namespace raftcs {
 namespace detail::typed {
 
+template <class T>
+inline constexpr bool kHasDecimal = std::is_same_v<T, Decimal>;
+template <class... Ts>
+inline constexpr bool kHasDecimal<std::tuple<Ts...>> = (kHasDecimal<Ts> || ...);
+template <class A, class B>
+inline constexpr bool kHasDecimal<std::pair<A, B>> = kHasDecimal<A> || kHasDecimal<B>;
+
 // Equal keys must have equal bytes, or a command could change two copies of one row.
 template <class T>
 decltype(auto) canonical_key(const T& key) {
   if constexpr (std::is_same_v<T, Decimal>)
     return key.normalized();
-  else if constexpr (Tuple<T>)
+  else if constexpr (kHasDecimal<T>)
     return std::apply([](const auto&... part) { return T{canonical_key(part)...}; }, key);
   else
     return key;
 }
 
+// Holds one argument of a call. A std::tuple of them would take much longer to compile.
+template <size_t kAt, class T>
+struct ArgumentSlot {
+  T value = T();
+};
+
 // Notes the type and the message of the exception that is being handled, and those of its causes.
-[[gnu::cold]] inline void note_exception(raftcs_txn_t* txn, std::string line) {
+[[gnu::cold]] inline void note_exception(raftcs_txn_t* txn, const char* prefix) {
+  std::string line;
+  append(line, prefix);
   if (const std::type_info* const type = abi::__cxa_current_exception_type()) {
     char* const name = abi::__cxa_demangle(type->name(), nullptr, nullptr, nullptr);
-    line += name != nullptr ? name : type->name();
+    append(line, name != nullptr ? name : type->name());
     std::free(name);
   }
   try {
     throw;
   } catch (const std::exception& error) {
-    line.append(": ").append(error.what());
+    append_all(line, {": ", error.what()});
   } catch (...) {  // It has no message.
   }
   txn->note(txn, line.data(), line.size());
@@ -193,10 +219,9 @@ class Table {
   void attach(detail::typed::TableCall& call, uint32_t number, std::string_view name) {
     raw_.attach(&call, number, name, &detail::typed::TypeTag<Row>::tag);
   }
-  [[gnu::cold]] static void declare(std::string& name, detail::typed::Declarer& declarer) {
-    const std::string place = "table '" + name + "'";
-    name.append(": ").append(declarer.type<Key>(place));
-    name.append(" -> ").append(declarer.type<Row>(place));
+  static const char* declare(std::string_view name, detail::typed::Declarer& declarer) {
+    using detail::typed::Declarer;
+    return declarer.table(name, &Declarer::type<Key>, &Declarer::type<Row>);
   }
   // Valid until the next key is encoded.
   std::string_view raw_key(const Key& key) const {
@@ -208,7 +233,7 @@ class Table {
     call.own(held);
     return *held;
   }
-  Held& track(const Key& key, bool inserts) {
+  [[gnu::noinline]] Held& track(const Key& key, bool inserts) {
     const std::string_view raw = raw_key(key);
     const Found found = raw_.find(raw);
     if (found.tracked != nullptr) return *static_cast<Held*>(found.tracked);
@@ -289,16 +314,16 @@ class Table<Key, Row>::Scan {
 
  private:
   friend Table;
-  explicit Scan(detail::typed::RawTable& table) : range_{.table = &table} {}
+  explicit Scan(detail::typed::RawTable& table) : range_(&table) {}
 
   template <class... Parts>
   Scan with(std::string Range::*bound, const Parts&... parts) const {
     Scan other = *this;
     detail::typed::RowWriter writer;
     if constexpr (sizeof...(Parts) == 1)
-      other.range_.*bound = writer.encode(parts...);
+      detail::typed::assign(other.range_.*bound, writer.encode(parts...));
     else
-      other.range_.*bound = writer.encode(std::tie(parts...));
+      detail::typed::assign(other.range_.*bound, writer.encode(std::tie(parts...)));
     return other;
   }
 
@@ -328,7 +353,7 @@ class __attribute__((visibility("hidden"))) TableService {
       made.apply_version_min = made.apply_version_max = 1;
       made.extension = [](void*, const char* id) -> const void* {
         static const auto* const all = new Declarations;  // a worker may outlive main()
-        return std::string_view(id) == RAFTCS_TABLES_EXTENSION ? &all->service : nullptr;
+        return std::strcmp(id, RAFTCS_TABLES_EXTENSION) == 0 ? &all->service : nullptr;
       };
       return made;
     }();
@@ -336,28 +361,68 @@ class __attribute__((visibility("hidden"))) TableService {
   }
 
  private:
+  static constexpr size_t kTableCount =
+      std::tuple_size_v<decltype(std::declval<T&>().raftcs_tables())>;
+  static constexpr size_t kMethodCount = std::tuple_size_v<decltype(T::kMethods)>;
+  static constexpr size_t kHookCount = 3;
+
   // Calls visit(name, table) in declared order.
   template <class Visit>
   static void for_each_table(T& service, const Visit& visit) {
-    constexpr size_t kCount = std::tuple_size_v<decltype(std::declval<T&>().raftcs_tables())>;
-    constexpr auto kNames = detail::typed::split_names<kCount>(T::raftcs_table_names());
-    [[maybe_unused]] auto next = kNames.begin();
-    std::apply([&](auto&... table) { (visit(*next++, table), ...); }, service.raftcs_tables());
+    visit_tables(service, visit, std::make_index_sequence<kTableCount>());
+  }
+  template <class Visit, size_t... kAt>
+  static void visit_tables(T& service, [[maybe_unused]] const Visit& visit,
+                           std::index_sequence<kAt...>) {
+    [[maybe_unused]] constexpr auto kNames =
+        detail::typed::split_names<kTableCount>(T::raftcs_table_names());
+    [[maybe_unused]] const auto tables = service.raftcs_tables();
+    (visit(kNames[kAt], std::get<kAt>(tables)), ...);
+  }
+
+  using Declarer = detail::typed::Declarer;
+  using MethodType = Declarer::MethodType;
+
+  template <class... Types>
+  static constexpr Declarer::Declare kDeclare[] = {&Declarer::type<std::decay_t<Types>>...};
+
+  // A pointer into T::kMethods would make that a symbol which plugins share.
+  template <size_t kAt>
+  static constexpr auto kMethod = std::get<kAt>(T::kMethods);
+
+  template <size_t... kAt>
+  static constexpr std::array<MethodType, kMethodCount> method_types(std::index_sequence<kAt...>) {
+    return {type_of(kMethod<kAt>)...};
+  }
+  template <auto kFunction>
+  static constexpr MethodType type_of(const Method<kFunction>& method) {
+    return type_of(method, detail::typed::ShapeOf<kFunction>());
+  }
+  template <auto kFunction, bool kIsQuery, class Result, class... Arguments>
+  static constexpr MethodType type_of(const Method<kFunction>& method,
+                                      detail::typed::Shape<kIsQuery, Result, Arguments...>) {
+    return {.is_query = kIsQuery,
+            .name = method.name_,
+            .doc = method.doc_,
+            .argument_names = method.arguments_.data(),
+            .types = kDeclare<Arguments..., Result>,
+            .argument_count = sizeof...(Arguments),
+            .run = &run<kFunction>};
   }
 
   struct Declarations {
-    std::deque<std::string> texts;
-    std::vector<const char*> tables;
-    std::vector<raftcs_table_method_t> methods;
-    detail::typed::Declarer declarer;
+    // Both lists end with a null entry.
+    const char* tables[kTableCount + 1]{};
+    raftcs_table_method_t methods[kMethodCount + kHookCount + 1]{};
     raftcs_table_service_t service{};
 
     [[gnu::cold]] Declarations() {
+      Declarer declarer;
       T sample{};
+      const char** next_table = tables;
       size_t known_bytes = std::is_polymorphic_v<T> ? sizeof(void*) : 0;
       for_each_table(sample, [&](std::string_view name, auto& table) {
-        table.declare(texts.emplace_back(name), declarer);
-        tables.push_back(texts.back().c_str());
+        *next_table++ = table.declare(name, declarer);
         known_bytes += sizeof table;
       });
       if (sizeof(T) > known_bytes && !std::is_empty_v<T> &&
@@ -366,44 +431,23 @@ class __attribute__((visibility("hidden"))) TableService {
                       "it has a member that RAFTCS_TABLES omits, whose value is lost after each "
                       "call. Keep state in a table, make a constant static, or declare `static "
                       "constexpr bool kHasUnstoredMembers = true;`");
-      std::apply([&](const auto&... method) { (this->add(method), ...); }, T::kMethods);
-      if constexpr (requires { &T::on_timer; }) methods.push_back({"timer", &run<&T::on_timer>});
+      static constexpr auto kTypes = method_types(std::make_index_sequence<kMethodCount>());
+      raftcs_table_method_t* next = methods;
+      for (const MethodType& type : kTypes)
+        *next++ = {declarer.method(type, T::kService.subscriptions), type.run};
+      if constexpr (requires { &T::on_timer; }) *next++ = {"timer", &run<&T::on_timer>};
       if constexpr (requires { &T::on_session_start; })
-        methods.push_back({"session_start", &run<&T::on_session_start>});
+        *next++ = {"session_start", &run<&T::on_session_start>};
       if constexpr (requires { &T::on_session_end; })
-        methods.push_back({"session_end", &run<&T::on_session_end>});
-      tables.push_back(nullptr);
-      methods.push_back({nullptr, nullptr});
+        *next++ = {"session_end", &run<&T::on_session_end>};
       service = {.struct_size = sizeof service,
                  .timeout_ms = T::kService.timeout_ms,
-                 .tables = tables.data(),
-                 .methods = methods.data(),
+                 .tables = tables,
+                 .methods = methods,
                  .context = nullptr,
                  .doc = T::kService.doc,
                  .flags = RAFTCS_TABLES_QUERY_ON_CALLER,
-                 .warnings = declarer.warnings.c_str()};
-    }
-
-    template <auto kFunction>
-    void add(const Method<kFunction>& method) {
-      add(method, detail::typed::ShapeOf<kFunction>());
-    }
-    template <auto kFunction, bool kIsQuery, class Result, class... Arguments>
-    void add(const Method<kFunction>& method,
-             detail::typed::Shape<kIsQuery, Result, Arguments...>) {
-      using detail::typed::Declarer;
-      std::string& text = texts.emplace_back(kIsQuery ? "query " : command_kind(method.name_));
-      text += declarer.method(method.name_, method.arguments_.data(),
-                              {&Declarer::type<std::decay_t<Arguments>>...},
-                              &Declarer::type<std::decay_t<Result>>);
-      text += detail::typed::declared_doc(method.doc_);
-      methods.push_back({text.c_str(), &run<kFunction>});
-    }
-    [[gnu::cold]] static const char* command_kind(std::string_view name) {
-      const auto padded = [](std::string_view words) { return ' ' + std::string(words) + ' '; };
-      const bool subscribes =
-          padded(T::kService.subscriptions).find(padded(name)) != std::string::npos;
-      return subscribes ? "subscription " : "command ";
+                 .warnings = Declarer::lasting(declarer.warnings)};
     }
   };
 
@@ -422,25 +466,29 @@ class __attribute__((visibility("hidden"))) TableService {
     }
   };
 
-  template <auto kFunction>
+  template <auto kFunction, class... Values>
+  static decltype(auto) call_method(T& service, [[maybe_unused]] Context& context,
+                                    Values&... values) {
+    if constexpr (requires { (service.*kFunction)(context, static_cast<Values&&>(values)...); })
+      return (service.*kFunction)(context, static_cast<Values&&>(values)...);
+    else
+      return (service.*kFunction)(static_cast<Values&&>(values)...);
+  }
+
+  template <auto kFunction, class Result, class... Slots>
   static void invoke(detail::typed::TableCall& call) {
-    using Shape = detail::typed::ShapeOf<kFunction>;
     Instance instance(call);
-    T& service = instance.service;
     Context context(call.txn);
-    const auto method = [&](auto&&... argument) -> decltype(auto) {
-      if constexpr (requires { (service.*kFunction)(context, std::move(argument)...); })
-        return (service.*kFunction)(context, std::move(argument)...);
-      else
-        return (service.*kFunction)(std::move(argument)...);
-    };
-    typename Shape::Arguments arguments{};
+    struct Arguments : Slots... {};
+    [[maybe_unused]] Arguments all;
     detail::typed::RowReader reader(call.txn->argument_array.data);
-    reader.get<detail::typed::Layout::by_name>(arguments);
-    if constexpr (std::is_void_v<typename Shape::Result>) {
-      std::apply(method, arguments);
+    reader.take_count();
+    (reader.get<detail::typed::Layout::by_name>(static_cast<Slots&>(all).value), ...);
+    if constexpr (std::is_void_v<Result>) {
+      call_method<kFunction>(instance.service, context, static_cast<Slots&>(all).value...);
     } else {
-      const auto& result = std::apply(method, arguments);
+      const auto& result =
+          call_method<kFunction>(instance.service, context, static_cast<Slots&>(all).value...);
       const std::string_view bytes = call.rows.encode(result);
       if (call.watch != nullptr) call.watch->output(nullptr, {}, bytes, nullptr, {});
       call.txn->reply(call.txn, bytes.data(), bytes.size());
@@ -448,10 +496,18 @@ class __attribute__((visibility("hidden"))) TableService {
     instance.write_back();
     call.warn_of_doubts();
   }
+  template <auto kFunction, bool kIsQuery, class Result, class... Arguments, size_t... kAt>
+  static constexpr auto invoker(detail::typed::Shape<kIsQuery, Result, Arguments...>,
+                                std::index_sequence<kAt...>) {
+    return &invoke<kFunction, Result, detail::typed::ArgumentSlot<kAt, std::decay_t<Arguments>>...>;
+  }
 
   template <auto kFunction>
   static raftcs_status_t run(raftcs_txn_t* txn) noexcept {
-    return detail::typed::run_method(txn, &invoke<kFunction>);
+    using Shape = detail::typed::ShapeOf<kFunction>;
+    constexpr auto kInvoke = invoker<kFunction>(
+        Shape(), std::make_index_sequence<std::tuple_size_v<typename Shape::Arguments>>());
+    return detail::typed::run_method(txn, kInvoke);
   }
 };
 

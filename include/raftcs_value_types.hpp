@@ -11,11 +11,12 @@
 #include <charconv>
 #include <chrono>
 #include <compare>
+#include <concepts>
 #include <cstddef>
 #include <cstdio>
 #include <limits>
 
-#include "raftcs_values.hpp"
+#include "raftcs_value_codec.hpp"
 
 // Lists the values of an enumeration, after its definition and in its namespace. Their names are
 // stored. Without this, an enumeration is its integer, and is not checked.
@@ -41,7 +42,8 @@ constexpr int64_t tick_ns() {
 }
 
 inline void append_hex(std::string& text, uint8_t byte) {
-  for (const int shift : {4, 0}) text += "0123456789abcdef"[byte >> shift & 15];
+  const char digits[] = {"0123456789abcdef"[byte >> 4], "0123456789abcdef"[byte & 15]};
+  append(text, {digits, sizeof digits});
 }
 
 // Reads exactly `width` digits.
@@ -175,7 +177,7 @@ class Decimal {
   bool operator==(const Decimal& other) const { return std::is_eq(*this <=> other); }
   std::weak_ordering operator<=>(const Decimal& other) const {
     if (is_negative() != other.is_negative()) return other.is_negative() <=> is_negative();
-    return is_negative() ? other.magnitude() <=> magnitude() : magnitude() <=> other.magnitude();
+    return is_negative() ? compare_magnitudes(other, *this) : compare_magnitudes(*this, other);
   }
 
  private:
@@ -186,8 +188,10 @@ class Decimal {
     if (point == text_.npos) return {};
     return std::string_view(text_).substr(point + 1, text_.find_last_not_of('0') - point);
   }
-  std::tuple<size_t, std::string_view, std::string_view> magnitude() const {
-    return {whole().size(), whole(), fraction()};
+  static std::weak_ordering compare_magnitudes(const Decimal& a, const Decimal& b) {
+    if (a.whole().size() != b.whole().size()) return a.whole().size() <=> b.whole().size();
+    const int order = a.whole().compare(b.whole());
+    return (order != 0 ? order : a.fraction().compare(b.fraction())) <=> 0;
   }
 
   std::string text_ = "0";
@@ -202,11 +206,12 @@ struct Json {
 namespace detail::typed {
 
 // Each has declared(), its name in a declaration, and write() and read(), to a basic type and back.
+// Partial specializations are compiled only where they are used.
 
-template <>
-struct Format<std::chrono::year_month_day> {
+template <std::same_as<std::chrono::year_month_day> Date>
+struct Format<Date> {
   static std::string declared() { return "date"; }
-  static std::string write(std::chrono::year_month_day date) {
+  static std::string write(Date date) {
     const int year = static_cast<int>(date.year());
     if (!date.ok() || year < 1 || year > 9999)
       throw std::out_of_range("a date must exist, and be in the years 1 to 9999");
@@ -215,7 +220,7 @@ struct Format<std::chrono::year_month_day> {
                   static_cast<unsigned>(date.day()));
     return text;
   }
-  static bool read(std::string_view text, std::chrono::year_month_day& to) {
+  static bool read(std::string_view text, Date& to) {
     unsigned year = 0, month = 0, day = 0;
     if (text.size() != 10 || !read_digits(text, 0, 4, year) || !read_digits(text, 5, 2, month) ||
         !read_digits(text, 8, 2, day))
@@ -226,12 +231,12 @@ struct Format<std::chrono::year_month_day> {
   }
 };
 
-template <>
-struct Format<Timestamp> {
-  using Date = Format<std::chrono::year_month_day>;
+template <std::same_as<Timestamp> Time>
+struct Format<Time> {
+  using Date = Format<Deferred<std::chrono::year_month_day, Time>>;
 
   static std::string declared() { return "timestamp"; }
-  static std::string write(const Timestamp& time) {
+  static std::string write(const Time& time) {
     const int64_t unix_time = time.seconds.time_since_epoch().count();
     if (unix_time < -62'135'596'800 || unix_time > 253'402'300'799 ||
         time.nanoseconds >= kNsPerSecond)
@@ -243,7 +248,7 @@ struct Format<Timestamp> {
                   second % 60, time.nanoseconds);
     return Date::write(day) + text;
   }
-  static bool read(std::string_view text, Timestamp& to) {
+  static bool read(std::string_view text, Time& to) {
     std::chrono::year_month_day date{};
     unsigned hour = 0, minute = 0, second = 0;
     if (text.size() != 30 || !Date::read(text.substr(0, 10), date) ||

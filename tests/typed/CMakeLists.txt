@@ -21,6 +21,11 @@ target_include_directories(typed_state_cpp PRIVATE ${PROJECT_SOURCE_DIR}/include
 rcs_compile_quickly(typed_state_cpp)
 add_test(NAME typed_state_cpp COMMAND typed_state_cpp)
 
+add_executable(typed_headers_cpp headers_test.cpp)
+target_include_directories(typed_headers_cpp PRIVATE ${PROJECT_SOURCE_DIR}/include)
+rcs_compile_quickly(typed_headers_cpp)
+add_test(NAME typed_headers_cpp COMMAND typed_headers_cpp)
+
 function(rcs_typed_test name)  # [LANGUAGE]
   string(JOIN _ test typed ${name} ${ARGN})
   add_test(NAME ${test} COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py ${ARGN})

@@ -12,3 +12,12 @@ if(TARGET kv AND TARGET raftcs-plugin-host AND CMAKE_SYSTEM_PROCESSOR STREQUAL "
 else()
   rcs_skip(costs "the recorded counts apply only to the release preset on x86-64")
 endif()
+
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION MATCHES "^12\\."
+   AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
+  add_test(NAME compile_cost COMMAND ${Python3_EXECUTABLE}
+    ${CMAKE_CURRENT_SOURCE_DIR}/compile_cost.py ${CMAKE_CXX_COMPILER} -I${RAFTCS_MSGPACK_INCLUDE})
+  set_tests_properties(compile_cost PROPERTIES TIMEOUT 300 LABELS costs)
+else()
+  rcs_skip(compile_cost "the bounds apply only to g++ 12 on x86-64")
+endif()

@@ -1,7 +1,7 @@
 // word_count.cpp: a table service in C++ that counts words. scripts/run.sh builds and runs it, and
 // then deploys a second version, which is built with -DFOLDS_CASE=true.
 #include <cctype>
-#include <raftcs_tables.hpp>
+#include <raftcs_table_service.hpp>
 
 #ifndef FOLDS_CASE
 #define FOLDS_CASE false

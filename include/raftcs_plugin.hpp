@@ -581,7 +581,7 @@ __attribute__((visibility("hidden"))) const raftcs_sm_type_t* type_of() {
 
 namespace detail {
 
-// A table service (raftcs_tables.hpp) makes its own descriptor.
+// A table service (raftcs_table_service.hpp) makes its own descriptor.
 template <class T>
 auto descriptor_of(int) -> decltype(T::table_type()) {
   return T::table_type();

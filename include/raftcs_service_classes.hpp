@@ -1,6 +1,6 @@
 // raftcs_service_classes.hpp: what both kinds of typed service share, and the deterministic kind.
 //
-// Used by raftcs_service.hpp and raftcs_tables.hpp. Header only, C++20.
+// Used by raftcs_service.hpp and raftcs_table_service.hpp. Header only, C++20.
 #ifndef RAFTCS_SERVICE_CLASSES_HPP
 #define RAFTCS_SERVICE_CLASSES_HPP
 
@@ -56,7 +56,7 @@ class Refused : public std::runtime_error {
 template <class T>
 class Service;
 template <class T>
-class TableService;  // raftcs_tables.hpp
+class TableService;  // raftcs_table_service.hpp
 
 namespace detail::typed {
 

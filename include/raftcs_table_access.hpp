@@ -1,7 +1,7 @@
 // raftcs_table_access.hpp: the part of a table that does not depend on its types.
 //
-// Used by raftcs_tables.hpp. Keys and rows are encoded here. These classes are not templates, so a
-// plugin compiles them once however many tables it has.
+// Used by raftcs_table_service.hpp. Keys and rows are encoded here. These classes are not
+// templates, so a plugin compiles them once however many tables it has.
 #ifndef RAFTCS_TABLE_ACCESS_HPP
 #define RAFTCS_TABLE_ACCESS_HPP
 

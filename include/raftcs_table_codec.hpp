@@ -1,7 +1,7 @@
 // raftcs_table_codec.hpp: converts between C++ values and the bytes of raftcs_tables.h.
 //
-// Used by raftcs_tables.hpp. The library checks every value in both directions, so these classes
-// do not. Functions for scalars are not inlined, which keeps plugins quick to compile.
+// Used by raftcs_table_service.hpp. The library checks every value in both directions, so these
+// classes do not. Functions for scalars are not inlined, which keeps plugins quick to compile.
 #ifndef RAFTCS_TABLE_CODEC_HPP
 #define RAFTCS_TABLE_CODEC_HPP
 

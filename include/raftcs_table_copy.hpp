@@ -1,7 +1,8 @@
 // raftcs_table_copy.hpp: the std::optional that Table::get returns in a command.
 //
-// Used by raftcs_tables.hpp. A change to this copy cannot be written back or refused, because
-// correct code drops such changes too: `if ((copy->cents -= n) < 0) return; table.put(key, *copy);`
+// Used by raftcs_table_service.hpp. A change to this copy cannot be written back or refused,
+// because correct code drops such changes too: `if ((copy->cents -= n) < 0) return; table.put(key,
+// *copy);`
 #ifndef RAFTCS_TABLE_COPY_HPP
 #define RAFTCS_TABLE_COPY_HPP
 

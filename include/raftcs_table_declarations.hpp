@@ -1,6 +1,6 @@
 // raftcs_table_declarations.hpp: declares C++ types to the library, and finds what they would lose.
 //
-// Used by raftcs_tables.hpp. See docs/extend/table-interface.md.
+// Used by raftcs_table_service.hpp. See docs/extend/table-interface.md.
 #ifndef RAFTCS_TABLE_DECLARATIONS_HPP
 #define RAFTCS_TABLE_DECLARATIONS_HPP
 

@@ -1,7 +1,8 @@
 // raftcs_table_origins.hpp: follows rows that have stored fields which the code lacks.
 //
-// Used by raftcs_tables.hpp. See docs/extend/row-contract.md. A row is recognized by its address.
-// An equal value proves nothing, because a transfer between two accounts can look like a swap.
+// Used by raftcs_table_service.hpp. See docs/extend/row-contract.md. A row is recognized by its
+// address. An equal value proves nothing, because a transfer between two accounts can look like a
+// swap.
 #ifndef RAFTCS_TABLE_ORIGINS_HPP
 #define RAFTCS_TABLE_ORIGINS_HPP
 

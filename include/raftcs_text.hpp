@@ -1,7 +1,8 @@
 // raftcs_text.hpp: builds the messages and declarations of typed services.
 //
-// Used by raftcs_tables.hpp and raftcs_service.hpp. In C++20, each plugin compiles every operation
-// of std::string that it uses, and again wherever that is inlined. These functions share one.
+// Used by raftcs_table_service.hpp and raftcs_service.hpp. In C++20, each plugin compiles every
+// operation of std::string that it uses, and again wherever that is inlined. These functions share
+// one.
 #ifndef RAFTCS_TEXT_HPP
 #define RAFTCS_TEXT_HPP
 

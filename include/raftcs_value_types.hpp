@@ -1,8 +1,8 @@
 // raftcs_value_types.hpp: times, decimals and the other value types of table services.
 //
-// Used by raftcs_tables.hpp. Header only, C++20. See docs/extend/value-types.md. Values are never
-// rounded: writing one that its format cannot hold throws std::out_of_range, and reading one that
-// its C++ type cannot hold fails.
+// Used by raftcs_table_service.hpp. Header only, C++20. See docs/extend/value-types.md. Values are
+// never rounded: writing one that its format cannot hold throws std::out_of_range, and reading one
+// that its C++ type cannot hold fails.
 #ifndef RAFTCS_VALUE_TYPES_HPP
 #define RAFTCS_VALUE_TYPES_HPP
 

@@ -13,7 +13,7 @@ import tempfile
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-BOUNDS = {'preprocessed characters': 2_690_000,
+BOUNDS = {'preprocessed characters': 2_330_000,
           'functions before inlining': 700,
           'machine instructions': 6_900}
 

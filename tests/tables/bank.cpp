@@ -1,6 +1,6 @@
 // The bank of test_bank.py in C++. Version 2 renames a field, and adds one and an argument.
 #include <csignal>
-#include <raftcs_tables.hpp>
+#include <raftcs_table_service.hpp>
 #include <random>
 
 namespace {

@@ -3,6 +3,9 @@
 
 #include <raftcs_tables.hpp>
 
+// Programs for release 0.5 may use msgpack-cxx through that header.
+static_assert(sizeof(msgpack::sbuffer) > 0);
+
 enum class State { open, sold };
 RAFTCS_ENUM(State, open, sold)
 

@@ -44,16 +44,18 @@ Node::Impl::Impl(const Options& options, const storage::Identity& identity,
     services_.replicas.condemn(service, at);
     members_.second_choice.look(node_.now);
   };
-  members_.changes.ask_level = [this](NodeId member, std::function<void(uint32_t)> done) {
-    services_.offers.ask_one(member, rsm::kLevelType, kNewVoterPatienceNs,
+  members_.changes.ask_level = [this](NodeId member, DurationNs patience,
+                                      std::function<void(uint32_t)> done) {
+    services_.offers.ask_one(member, rsm::kLevelType, patience,
                              [done = std::move(done)](const MemberOffers& offers, Mono) {
                                // A release that predates feature levels answers with 0.
                                done(has_any_replied(offers) ? std::max(1u, highest_of_any(offers))
                                                             : 0);
                              });
   };
-  members_.changes.check_memory = [this](NodeId member, std::function<void(const Status&)> done) {
-    services_.quota.check_new_voter(member, std::move(done));
+  members_.changes.check_memory = [this](NodeId member, DurationNs patience,
+                                         std::function<void(const Status&)> done) {
+    services_.quota.check_new_voter(member, patience, std::move(done));
   };
   node_.edit(Owner<Node>()).view.term = node_.raft.term();
   membership_changed(now);

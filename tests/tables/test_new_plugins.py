@@ -54,12 +54,22 @@ class NewPlugins(unittest.TestCase):
             path.write_bytes(source('late'))
             await_advice('late.run cannot be loaded: it is not executable')
             self.assertIn('chmod +x', cluster.cli('invoke', 'late', 'version').stderr)
+            self.assertNotIn('late.run', cluster.cli('invoke', 'typo', 'version').stderr)
             path.chmod(0o755)
             await_advice('service create late org.test.late')
             cluster.install(1, 'late.run', source('kv', 2))
             await_advice('service create NAME org.test.kv')  # the default name is taken
             cluster.must('service', 'create', 'mine', 'org.test.kv')
             self.assertEqual(cluster.must('invoke', 'mine', 'version').stdout, '2\n')
+
+    def test_no_file_of_a_world_writable_directory_runs(self):
+        with TableCluster(1) as cluster:
+            cluster.found((1,))
+            cluster.folder_of(1).chmod(0o777)
+            mark = cluster.folder_of(1) / 'has run'
+            cluster.install(1, 'late.run', f'#!/bin/sh\ntouch "{mark}"\n'.encode())
+            support.wait_until(lambda: 'world-writable' in cluster.servers[1].text(), 'the warning')
+            self.assertFalse(mark.exists())
 
 
 if __name__ == '__main__':

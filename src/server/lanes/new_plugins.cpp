@@ -16,7 +16,18 @@ constexpr std::chrono::milliseconds kNewPluginsPause(1000), kChangedPluginPause(
 
 void ignore_plugin_output(const raftcs_host_t*, int32_t, const char*, size_t) {}
 
+// The registry resolves links once, when the node starts.
+std::string resolved_directory(const std::string& directory) {
+  std::error_code error;
+  return std::filesystem::canonical(directory, error);
+}
+
 }  // namespace
+
+NewPlugins::NewPlugins(const Options& options, List loaded)
+    : directory_(resolved_directory(options.plugins_dir)),
+      loaded_(std::move(loaded)),
+      loader_(options.isolated) {}
 
 void NewPlugins::start() {
   thread_ = std::thread(inherit_checks([this] {
@@ -104,6 +115,8 @@ PluginFile NewPlugins::inspect(const std::string& path) {
   const auto accept = [](const std::string&) { return Status::ok(); };
   const bool is_program = name.ends_with(".run");
   Status fit = resolved.status();
+  if (plugin::is_world_writable(directory_))
+    fit = Status(RAFTCS_ERR_PLUGIN_LOAD, "the plugins directory is world-writable");
   if (fit.is_ok()) fit = plugin::check_file(*resolved).status();
   if (fit.is_ok() && !is_program) fit = plugin::check_exports(*resolved);
   const Result<plugin::LoadedPlugin> plugin =

@@ -25,8 +25,7 @@ class NewPlugins {
  public:
   using List = std::function<std::vector<PluginFile>()>;
   // `loaded` gives the files that the node has loaded or refused.
-  NewPlugins(const Options& options, List loaded)
-      : directory_(options.plugins_dir), loaded_(std::move(loaded)), loader_(options.isolated) {}
+  NewPlugins(const Options& options, List loaded);
 
   ~NewPlugins() { stop(); }
 

@@ -295,13 +295,13 @@ bool MemberChanges::are_voters_checked(MemberOp& op, const std::vector<NodeId>& 
       --*op_->checks_awaited;
       if (!fit.is_ok()) end(fit.with_context("member " + to_string(id) + " cannot become a voter"));
     };
-    check_memory(id, checked);
-    ask_level(id, [this, checked](uint32_t level) {
+    check_memory(id, op.catch_up_until - now, checked);
+    ask_level(id, op.catch_up_until - now, [this, checked](uint32_t level) {
       if (level >= node_.cluster_level) return checked(Status::ok());
       if (level == 0)
         return checked({RAFTCS_ERR_BAD_STATE,
-                        "it has not reported its feature level. Check that it is running and has "
-                        "a current release, and try again"});
+                        "it has not reported its feature level. It may be loading a plugin, be "
+                        "stalled, or have an old release: see raftcs status"});
       checked({RAFTCS_ERR_BAD_STATE, "it supports feature level " + std::to_string(level) +
                                          ", but the cluster is at level " +
                                          std::to_string(node_.cluster_level) +

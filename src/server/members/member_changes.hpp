@@ -59,9 +59,11 @@ class MemberChanges {
   std::string members_json() const;
 
   // Asks a member for its highest feature level. Calls back later, with 0 if it does not answer.
-  std::function<void(NodeId member, std::function<void(uint32_t level)> done)> ask_level;
+  std::function<void(NodeId member, DurationNs patience, std::function<void(uint32_t level)> done)>
+      ask_level;
   // Whether a member has the memory for the tables. An error is never reported within this call.
-  std::function<void(NodeId member, std::function<void(const Status&)> done)> check_memory;
+  std::function<void(NodeId member, DurationNs patience, std::function<void(const Status&)> done)>
+      check_memory;
 
  private:
   bool are_voters_checked(MemberOp& op, const std::vector<NodeId>& learners, Mono now);

@@ -13,7 +13,7 @@ std::string describe_offer(const MemberOffer& m) {
   if (!m.told)
     return name +
            " does not report its plugin versions: it is down or runs an older release; start it "
-           "with this release of raftcs";
+           "with this release of raftcs. It may also still be loading a plugin";
   std::string text = name;
   if (m.has_type())
     text += " has " + std::to_string(m.min) + " to " + std::to_string(m.max);

@@ -161,12 +161,13 @@ std::optional<uint64_t> MemoryQuota::limit_of(NodeId member) const {
 }
 
 // The member is asked unless its recorded limit suffices, because it may just have been given more.
-void MemoryQuota::check_new_voter(NodeId member, std::function<void(const Status&)> done) {
+void MemoryQuota::check_new_voter(NodeId member, DurationNs patience,
+                                  std::function<void(const Status&)> done) {
   const raft::Member* found = raft::find_member(node_.raft.membership(), member);
   if (replicated_.setting.mode != rsm::QuotaMode::automatic || found == nullptr ||
       !holds_tables(*found) || check_voter_limit(limit_of(member).value_or(0)).is_ok())
     return done(Status::ok());
-  offers_.ask_one(member, kMemoryOffer, kNewVoterPatienceNs,
+  offers_.ask_one(member, kMemoryOffer, patience,
                   [this, member, done = std::move(done)](const MemberOffers& all, Mono) {
                     if (!has_any_replied(all))
                       return done({RAFTCS_ERR_BAD_STATE,

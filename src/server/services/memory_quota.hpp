@@ -35,7 +35,7 @@ class MemoryQuota {
 
   // The verb table_quota_set. Requires: serving.
   void set(const AdminOrigin& origin, const nlohmann::json& args);
-  void check_new_voter(NodeId member, std::function<void(const Status&)> done);
+  void check_new_voter(NodeId member, DurationNs patience, std::function<void(const Status&)> done);
   wire::TypeOffer offer();
   nlohmann::json to_json() const;
   const QuotaFacts& facts() const { return facts_; }

@@ -12,9 +12,6 @@
 
 namespace raftcs::server {
 
-// How long a learner may take to report what decides on its promotion.
-constexpr DurationNs kNewVoterPatienceNs = 10 * kNsPerSecond;
-
 class Offers {
  public:
   using Done = std::function<void(const OffersByType& offers, Mono now)>;

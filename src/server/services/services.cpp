@@ -22,8 +22,9 @@ constexpr size_t kPluginListsMax = 256;
 constexpr uint64_t kAutoServices = 0;
 constexpr uint64_t kOfLists = uint64_t{1} << 63;
 constexpr uint64_t kLateServices = kOfLists - 1;
-// How long members may take to report their plugins. Those of a new cluster may still be starting.
-constexpr DurationNs kCreatePatienceNs = kNsPerSecond;
+// How long members may take to report their plugins. A member first loads a new file, which starts
+// its interpreter or virtual machine. Those of a new cluster may still be starting.
+constexpr DurationNs kCreatePatienceNs = 4 * kNsPerSecond;
 constexpr DurationNs kFirstPatienceNs = 3 * kNsPerSecond;
 // A member that is reachable and ignores this many such questions runs the first release.
 constexpr uint32_t kSilentRoundsMax = 5;

@@ -84,7 +84,7 @@ std::string advice_on_plugins(const NodeState& node, const std::string& service)
   std::string advice;
   for (const UnusedPlugin& plugin : unused_plugins(node)) {
     if (plugin.service == service) return plugin.advice;
-    if (advice.empty() && !plugin.is_shipped) advice = plugin.advice;
+    if (advice.empty() && !plugin.is_shipped && !plugin.type.empty()) advice = plugin.advice;
   }
   if (!advice.empty() || !node.environment.list_new_plugins) return advice;
   return "a new plugin needs: raftcs service create NAME TYPE, with the type that 'raftcs plugin "

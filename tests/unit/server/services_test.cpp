@@ -214,6 +214,15 @@ TEST_F(ServicesTest, OneIsMadeInAVersionThatItsTypeHas) {
   EXPECT_EQ(version("other"), "2") << "who is away may have an older file";
 }
 
+TEST_F(ServicesTest, AMemberMayTakeSecondsToLoadTheNewPlugin) {
+  c_.loses = [this, until = c_.now() + 2 * kNsPerSecond](uint64_t from, std::string_view frame) {
+    return from != leader_ && c_.now() < until && frame.find("org.test.later") != frame.npos;
+  };
+  const server::AdminResult created = create("slow", "org.test.later");
+  ASSERT_TRUE(created.status.is_ok());
+  EXPECT_EQ(created.json.find("not_asked"), std::string::npos) << created.json;
+}
+
 // kServicesToldMax
 TEST_F(ServicesTest, WhoMistypesANameLearnsWhichThereAre) {
   TestClient client(c_, leader_);

@@ -70,8 +70,8 @@ RAFTCS_API raftcs_call_t* raftcs_call_prepare_in_harness(struct raftcs_harness* 
 
 /* Returns the arguments, as a record with the declared names. The handle is the same each time, and
  * lives as long as the call. Arguments keep their values from one invocation to the next, and one
- * that is not set gets its default. Strings and copies from it are valid until the call is next
- * invoked, submitted or reset. */
+ * that is not set gets its default. Start a list or map with raftcs_set_empty. Strings and copies
+ * from it are valid until the call is next invoked, submitted or reset. */
 RAFTCS_API raftcs_value_t* raftcs_call_arguments(raftcs_call_t* call);
 
 /* Discards the arguments, the result, and their errors. Handles of their parts expire. */
@@ -110,9 +110,10 @@ RAFTCS_API raftcs_status_t raftcs_call_submit(raftcs_call_t* call, uint64_t tag,
                                               uint64_t* out_op_id);
 
 /* Takes the result or the error from `event`, which ends an operation of this call, and returns
- * what raftcs_call_invoke would. It does not wait. The caller still destroys the event.
+ * what raftcs_call_invoke would, whatever has become of the arguments since. It does not wait. The
+ * caller still destroys the event.
  *
- * INVALID_ARGUMENT: the event is not the reply to a call of this kind. */
+ * INVALID_ARGUMENT: the event does not end an operation that this call has submitted. */
 RAFTCS_API raftcs_status_t raftcs_call_complete(raftcs_call_t* call, const raftcs_event_t* event);
 
 /* ---- results ------------------------------------------------------------------------------------

@@ -35,7 +35,8 @@ extern "C" {
 RAFTCS_API raftcs_value_t* raftcs_arguments(raftcs_txn_t* txn);
 
 /* Returns the result, for the method to set. It starts as nil if it is optional, and empty if it is
- * a list, set or map. The call fails if any other result is not set. */
+ * a list, set or map. The call fails if any other result is not set. A method that has asked
+ * for no handle at all returns nil, as in release 0.5. */
 RAFTCS_API raftcs_value_t* raftcs_result(raftcs_txn_t* txn);
 
 /* Returns the table with this name, for raftcs_at_str, raftcs_scan, raftcs_count and the like. From
@@ -89,17 +90,31 @@ RAFTCS_API raftcs_status_t raftcs_push(raftcs_txn_t* txn, uint64_t session,
   ((txn) != NULL && ((txn)->struct_size > offsetof(raftcs_txn_t, push_value) || \
                      ((txn)->fail(txn, RAFTCS_TOO_OLD, sizeof RAFTCS_TOO_OLD - 1), 0)))
 
+/* A NULL handle leads to no call, so this keeps the functions of the handles that a method got. */
+extern const raftcs_value_functions_t* raftcs_method_functions_;
+__attribute__((__weak__, __visibility__("hidden")))
+const raftcs_value_functions_t* raftcs_method_functions_ = NULL;
+
+#define RAFTCS_RETURN_PART(part, name)                                                        \
+  raftcs_value_t* const handle = RAFTCS_HAS_VALUES(txn) ? txn->value(txn, part, name) : NULL; \
+  if (handle != NULL && RAFTCS_FUNCTIONS != handle->functions)                                \
+    __atomic_store_n(&raftcs_method_functions_, handle->functions, __ATOMIC_RELAXED);         \
+  return handle
+#define RAFTCS_FUNCTIONS __atomic_load_n(&raftcs_method_functions_, __ATOMIC_RELAXED)
+#define RAFTCS_IS_HANDLE(value) \
+  ((value) != NULL || (RAFTCS_FUNCTIONS != NULL && (RAFTCS_FUNCTIONS->report_null_handle(), 0)))
+
 RAFTCS_INLINE raftcs_value_t* raftcs_arguments(raftcs_txn_t* txn) {
-  return RAFTCS_HAS_VALUES(txn) ? txn->value(txn, RAFTCS_PART_ARGUMENTS, NULL) : NULL;
+  RAFTCS_RETURN_PART(RAFTCS_PART_ARGUMENTS, NULL);
 }
 RAFTCS_INLINE raftcs_value_t* raftcs_result(raftcs_txn_t* txn) {
-  return RAFTCS_HAS_VALUES(txn) ? txn->value(txn, RAFTCS_PART_RESULT, NULL) : NULL;
+  RAFTCS_RETURN_PART(RAFTCS_PART_RESULT, NULL);
 }
 RAFTCS_INLINE raftcs_value_t* raftcs_table(raftcs_txn_t* txn, const char* name) {
-  return RAFTCS_HAS_VALUES(txn) ? txn->value(txn, RAFTCS_PART_TABLE, name) : NULL;
+  RAFTCS_RETURN_PART(RAFTCS_PART_TABLE, name);
 }
 RAFTCS_INLINE raftcs_value_t* raftcs_message(raftcs_txn_t* txn, const char* declaration) {
-  return RAFTCS_HAS_VALUES(txn) ? txn->value(txn, RAFTCS_PART_MESSAGE, declaration) : NULL;
+  RAFTCS_RETURN_PART(RAFTCS_PART_MESSAGE, declaration);
 }
 RAFTCS_INLINE raftcs_status_t raftcs_push(raftcs_txn_t* txn, uint64_t session,
                                           raftcs_value_t* message) {
@@ -128,111 +143,120 @@ RAFTCS_INLINE int32_t raftcs_exists(raftcs_value_t* value, const char* name) {
   return value != NULL ? value->functions->exists(value, name) : 0;
 }
 RAFTCS_INLINE int32_t raftcs_get_kind(raftcs_value_t* value, const char* name) {
-  return value != NULL ? value->functions->get_kind(value, name) : 0;
+  return RAFTCS_IS_HANDLE(value) ? value->functions->get_kind(value, name) : 0;
 }
 RAFTCS_INLINE int32_t raftcs_get_bool(raftcs_value_t* value, const char* name) {
-  return value != NULL ? value->functions->get_bool(value, name) : 0;
+  return RAFTCS_IS_HANDLE(value) ? value->functions->get_bool(value, name) : 0;
 }
 RAFTCS_INLINE int64_t raftcs_get_int(raftcs_value_t* value, const char* name) {
-  return value != NULL ? value->functions->get_int(value, name) : 0;
+  return RAFTCS_IS_HANDLE(value) ? value->functions->get_int(value, name) : 0;
 }
 RAFTCS_INLINE uint64_t raftcs_get_uint(raftcs_value_t* value, const char* name) {
-  return value != NULL ? value->functions->get_uint(value, name) : 0;
+  return RAFTCS_IS_HANDLE(value) ? value->functions->get_uint(value, name) : 0;
 }
 RAFTCS_INLINE double raftcs_get_float(raftcs_value_t* value, const char* name) {
-  return value != NULL ? value->functions->get_float(value, name) : 0;
+  return RAFTCS_IS_HANDLE(value) ? value->functions->get_float(value, name) : 0;
 }
 RAFTCS_INLINE const char* raftcs_get_str(raftcs_value_t* value, const char* name) {
-  return value != NULL ? value->functions->get_str(value, name) : "";
+  return RAFTCS_IS_HANDLE(value) ? value->functions->get_str(value, name) : "";
 }
 RAFTCS_INLINE const void* raftcs_get_bytes(raftcs_value_t* value, const char* name,
                                            size_t* out_len) {
   if (out_len != NULL) *out_len = 0;
-  return value != NULL ? value->functions->get_bytes(value, name, out_len) : "";
+  return RAFTCS_IS_HANDLE(value) ? value->functions->get_bytes(value, name, out_len) : "";
 }
 RAFTCS_INLINE uint64_t raftcs_count(raftcs_value_t* value, const char* name) {
-  return value != NULL ? value->functions->count(value, name) : 0;
+  return RAFTCS_IS_HANDLE(value) ? value->functions->count(value, name) : 0;
 }
 RAFTCS_INLINE raftcs_status_t raftcs_set_bool(raftcs_value_t* value, const char* name,
                                               int32_t flag) {
-  return value != NULL ? value->functions->set_bool(value, name, flag) : RAFTCS_ERR_BAD_HANDLE;
+  return RAFTCS_IS_HANDLE(value) ? value->functions->set_bool(value, name, flag)
+                                 : RAFTCS_ERR_BAD_HANDLE;
 }
 RAFTCS_INLINE raftcs_status_t raftcs_set_int(raftcs_value_t* value, const char* name,
                                              int64_t number) {
-  return value != NULL ? value->functions->set_int(value, name, number) : RAFTCS_ERR_BAD_HANDLE;
+  return RAFTCS_IS_HANDLE(value) ? value->functions->set_int(value, name, number)
+                                 : RAFTCS_ERR_BAD_HANDLE;
 }
 RAFTCS_INLINE raftcs_status_t raftcs_set_uint(raftcs_value_t* value, const char* name,
                                               uint64_t number) {
-  return value != NULL ? value->functions->set_uint(value, name, number) : RAFTCS_ERR_BAD_HANDLE;
+  return RAFTCS_IS_HANDLE(value) ? value->functions->set_uint(value, name, number)
+                                 : RAFTCS_ERR_BAD_HANDLE;
 }
 RAFTCS_INLINE raftcs_status_t raftcs_set_float(raftcs_value_t* value, const char* name,
                                                double number) {
-  return value != NULL ? value->functions->set_float(value, name, number) : RAFTCS_ERR_BAD_HANDLE;
+  return RAFTCS_IS_HANDLE(value) ? value->functions->set_float(value, name, number)
+                                 : RAFTCS_ERR_BAD_HANDLE;
 }
 RAFTCS_INLINE raftcs_status_t raftcs_set_str(raftcs_value_t* value, const char* name,
                                              const char* text) {
-  return value != NULL ? value->functions->set_str(value, name, text) : RAFTCS_ERR_BAD_HANDLE;
+  return RAFTCS_IS_HANDLE(value) ? value->functions->set_str(value, name, text)
+                                 : RAFTCS_ERR_BAD_HANDLE;
 }
 RAFTCS_INLINE raftcs_status_t raftcs_set_bytes(raftcs_value_t* value, const char* name,
                                                const void* data, size_t len) {
-  return value != NULL ? value->functions->set_bytes(value, name, data, len)
-                       : RAFTCS_ERR_BAD_HANDLE;
+  return RAFTCS_IS_HANDLE(value) ? value->functions->set_bytes(value, name, data, len)
+                                 : RAFTCS_ERR_BAD_HANDLE;
 }
 RAFTCS_INLINE raftcs_status_t raftcs_set_nil(raftcs_value_t* value, const char* name) {
-  return value != NULL ? value->functions->set_nil(value, name) : RAFTCS_ERR_BAD_HANDLE;
+  return RAFTCS_IS_HANDLE(value) ? value->functions->set_nil(value, name) : RAFTCS_ERR_BAD_HANDLE;
 }
 RAFTCS_INLINE raftcs_status_t raftcs_set_empty(raftcs_value_t* value, const char* name) {
-  return value != NULL ? value->functions->set_empty(value, name) : RAFTCS_ERR_BAD_HANDLE;
+  return RAFTCS_IS_HANDLE(value) ? value->functions->set_empty(value, name) : RAFTCS_ERR_BAD_HANDLE;
 }
 RAFTCS_INLINE raftcs_status_t raftcs_set_value(raftcs_value_t* value, const char* name,
                                                raftcs_value_t* from) {
-  return value != NULL ? value->functions->set_value(value, name, from) : RAFTCS_ERR_BAD_HANDLE;
+  return RAFTCS_IS_HANDLE(value) ? value->functions->set_value(value, name, from)
+                                 : RAFTCS_ERR_BAD_HANDLE;
 }
 RAFTCS_INLINE raftcs_value_t* raftcs_field(raftcs_value_t* value, const char* name) {
-  return value != NULL ? value->functions->field(value, name) : NULL;
+  return RAFTCS_IS_HANDLE(value) ? value->functions->field(value, name) : NULL;
 }
 RAFTCS_INLINE raftcs_value_t* raftcs_at_int(raftcs_value_t* value, int64_t key) {
-  return value != NULL ? value->functions->at_int(value, key) : NULL;
+  return RAFTCS_IS_HANDLE(value) ? value->functions->at_int(value, key) : NULL;
 }
 RAFTCS_INLINE raftcs_value_t* raftcs_at_uint(raftcs_value_t* value, uint64_t key) {
-  return value != NULL ? value->functions->at_uint(value, key) : NULL;
+  return RAFTCS_IS_HANDLE(value) ? value->functions->at_uint(value, key) : NULL;
 }
 RAFTCS_INLINE raftcs_value_t* raftcs_at_str(raftcs_value_t* value, const char* key) {
-  return value != NULL ? value->functions->at_str(value, key) : NULL;
+  return RAFTCS_IS_HANDLE(value) ? value->functions->at_str(value, key) : NULL;
 }
 RAFTCS_INLINE raftcs_value_t* raftcs_at_bytes(raftcs_value_t* value, const void* key,
                                               size_t key_len) {
-  return value != NULL ? value->functions->at_bytes(value, key, key_len) : NULL;
+  return RAFTCS_IS_HANDLE(value) ? value->functions->at_bytes(value, key, key_len) : NULL;
 }
 RAFTCS_INLINE raftcs_value_t* raftcs_at_value(raftcs_value_t* value, raftcs_value_t* key) {
-  return value != NULL ? value->functions->at_value(value, key) : NULL;
+  return RAFTCS_IS_HANDLE(value) ? value->functions->at_value(value, key) : NULL;
 }
 RAFTCS_INLINE raftcs_value_t* raftcs_append(raftcs_value_t* value) {
-  return value != NULL ? value->functions->append(value) : NULL;
+  return RAFTCS_IS_HANDLE(value) ? value->functions->append(value) : NULL;
 }
 RAFTCS_INLINE raftcs_value_t* raftcs_key(raftcs_value_t* value) {
-  return value != NULL ? value->functions->key(value) : NULL;
+  return RAFTCS_IS_HANDLE(value) ? value->functions->key(value) : NULL;
 }
 RAFTCS_INLINE raftcs_value_t* raftcs_copy(raftcs_value_t* value) {
-  return value != NULL ? value->functions->copy(value) : NULL;
+  return RAFTCS_IS_HANDLE(value) ? value->functions->copy(value) : NULL;
 }
 RAFTCS_INLINE raftcs_status_t raftcs_erase(raftcs_value_t* value) {
-  return value != NULL ? value->functions->erase(value) : RAFTCS_ERR_BAD_HANDLE;
+  return RAFTCS_IS_HANDLE(value) ? value->functions->erase(value) : RAFTCS_ERR_BAD_HANDLE;
 }
 RAFTCS_INLINE void raftcs_release(raftcs_value_t* value) {
   if (value != NULL) value->functions->release(value);
 }
 RAFTCS_INLINE raftcs_value_t* raftcs_scan(raftcs_value_t* value) {
-  return value != NULL ? value->functions->scan_range(value, NULL, NULL, 0) : NULL;
+  return RAFTCS_IS_HANDLE(value) ? value->functions->scan_range(value, NULL, NULL, 0) : NULL;
 }
 RAFTCS_INLINE raftcs_value_t* raftcs_scan_range(raftcs_value_t* value, raftcs_value_t* start,
                                                 raftcs_value_t* stop, uint32_t flags) {
-  return value != NULL ? value->functions->scan_range(value, start, stop, flags) : NULL;
+  return RAFTCS_IS_HANDLE(value) ? value->functions->scan_range(value, start, stop, flags) : NULL;
 }
 RAFTCS_INLINE int32_t raftcs_next(raftcs_value_t* value) {
-  return value != NULL ? value->functions->next(value) : 0;
+  return RAFTCS_IS_HANDLE(value) ? value->functions->next(value) : 0;
 }
 
+#undef RAFTCS_IS_HANDLE
+#undef RAFTCS_FUNCTIONS
+#undef RAFTCS_RETURN_PART
 #undef RAFTCS_HAS_VALUES
 #undef RAFTCS_TOO_OLD
 #undef RAFTCS_TEXT_AND_LEN

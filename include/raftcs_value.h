@@ -9,8 +9,8 @@
  *
  * Names
  *   `name` selects a part of `value`: an argument, a field of a record, or an element of a tuple by
- *   its name or its position ("0"). Dots select nested parts: "address.city". NULL is `value`
- *   itself. Names and text are UTF-8, and everything passed in is copied.
+ *   its position ("0") or, in a method, its name. Dots select nested parts: "address.city". NULL is
+ * `value` itself. Names and text are UTF-8, and everything passed in is copied.
  *
  * Errors
  *   Nothing is converted or rounded. A wrong name or type, a number out of range, and reading what
@@ -22,9 +22,10 @@
  *   INVALID_ARGUMENT  a wrong name or type, or a value that the type cannot hold
  *   NOT_FOUND         a row, entry or item does not exist, an optional is nil, or a field is not
  * set BAD_STATE         the handle has expired or is read-only, or a scan has no current item
- *   MALFORMED         a reply or push does not have its declared type
+ *   MALFORMED         a reply lacks a field or has another type, because the service has changed
  *   RESOURCE_LIMIT    the handles and strings of one call take more than 1 GiB
- *   BAD_HANDLE        the handle is NULL. This one cannot be kept
+ *   BAD_HANDLE        the handle is NULL, which only raftcs_exists and raftcs_release accept. That
+ *                     fails a method. In a client there is no call to keep this error
  *
  * Lifetime
  *   Handles and strings belong to the call, and are never freed by the caller. In a method they are
@@ -89,7 +90,7 @@ RAFTCS_API int32_t raftcs_get_bool(raftcs_value_t* value, const char* name);
 RAFTCS_API int64_t raftcs_get_int(raftcs_value_t* value, const char* name);
 /* Returns an integer of any type. INVALID_ARGUMENT: it is negative. */
 RAFTCS_API uint64_t raftcs_get_uint(raftcs_value_t* value, const char* name);
-/* Returns a `float` or `float32`. */
+/* Returns a `float`, or a `float32` as its shortest decimal, which a cast to float makes exact. */
 RAFTCS_API double raftcs_get_float(raftcs_value_t* value, const char* name);
 /* Returns a `str` with a NUL at its end, and never NULL. INVALID_ARGUMENT: the string contains a
  * NUL itself; read such a string with raftcs_get_bytes. */
@@ -131,8 +132,8 @@ RAFTCS_API raftcs_status_t raftcs_set_nil(raftcs_value_t* value, const char* nam
 RAFTCS_API raftcs_status_t raftcs_set_empty(raftcs_value_t* value, const char* name);
 /* Replaces the place with a copy of `from`, which may belong to another call of a client. The kinds
  * must agree. Fields are matched by name: one that only the place has starts anew, and one that
- * only `from` has is an error. A row that is copied whole keeps the stored fields that this code
- * does not declare. */
+ * only `from` has is an error. After a rollback, a whole row takes the stored fields that this code
+ * does not declare along to any table whose rows have the same type. */
 RAFTCS_API raftcs_status_t raftcs_set_value(raftcs_value_t* value, const char* name,
                                             raftcs_value_t* from);
 
@@ -143,7 +144,9 @@ RAFTCS_API raftcs_status_t raftcs_set_value(raftcs_value_t* value, const char* n
 /* Returns a part of a record or tuple. The record need not exist yet. */
 RAFTCS_API raftcs_value_t* raftcs_field(raftcs_value_t* value, const char* name);
 /* Returns the row of a table or the entry of a map with this key, which need not exist: see
- * raftcs_exists. For a list or set, returns the item at this position, from 0, which must exist.
+ * raftcs_exists. For a list, returns the item at this position, from 0, which must exist. For a
+ * set, returns the item with this value, to test or erase it; if there is none, the handle expires
+ * when the set changes.
  *
  * A table's tuple key takes one call for each element. The handle in between is a *partial key*,
  * which you can also scan and count:
@@ -158,8 +161,8 @@ RAFTCS_API raftcs_value_t* raftcs_at_str(raftcs_value_t* value, const char* key)
 RAFTCS_API raftcs_value_t* raftcs_at_bytes(raftcs_value_t* value, const void* key, size_t key_len);
 /* As raftcs_at_int, with the contents of a handle as the key. A tuple gives all its elements. */
 RAFTCS_API raftcs_value_t* raftcs_at_value(raftcs_value_t* value, raftcs_value_t* key);
-/* Adds an item at the end of a list, and returns it for you to set. A set sorts its items and drops
- * repeated ones when it is next read or stored; the handles of its items then expire. */
+/* Adds an item at the end of a list, or to a set, and returns it for you to set. If a set has that
+ * value already, the handle expires when the set is next read. */
 RAFTCS_API raftcs_value_t* raftcs_append(raftcs_value_t* value);
 /* Returns the key of a row or map entry, which is read-only. */
 RAFTCS_API raftcs_value_t* raftcs_key(raftcs_value_t* value);
@@ -171,7 +174,7 @@ RAFTCS_API raftcs_value_t* raftcs_copy(raftcs_value_t* value);
 RAFTCS_API raftcs_status_t raftcs_erase(raftcs_value_t* value);
 /* Frees a row, partial key, scan or copy before the call ends, and does nothing for other handles.
  * Only a call that looks up more rows than fit into memory needs this. Changes are kept. A row
- * expires once it has been released as often as it was looked up. */
+ * or partial key expires once it has been released as often as it was looked up. */
 RAFTCS_API void raftcs_release(raftcs_value_t* value);
 
 /* ---- scans --------------------------------------------------------------------------------------

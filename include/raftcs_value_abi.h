@@ -47,6 +47,8 @@ typedef struct raftcs_value_functions {
   void (*release)(raftcs_value_t*);
   raftcs_value_t* (*scan_range)(raftcs_value_t*, raftcs_value_t*, raftcs_value_t*, uint32_t);
   int32_t (*next)(raftcs_value_t*);
+  /* Fails the method that is running on this thread, if there is one. */
+  void (*report_null_handle)(void);
 } raftcs_value_functions_t;
 
 /* The beginning of every handle. */

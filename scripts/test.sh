@@ -55,7 +55,7 @@ export TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1:suppressions=$PWD/te
 asan_suites=(
   unit_{base,raft,rsm,store,tables,storage,sys,server,client,files,isolated,plugin,sql} paper scenario
   replay_{{client,server,peer}_frame,config_entry,core_step,ops,segment,session_table,snapshot_file}
-  replay_table_{declaration,value,tool} tables_c tables_c_sanitized
+  replay_table_{declaration,value,tool,reply} tables_c tables_c_sanitized
 )
 
 # These repeat paths that shorter tests cover, for minutes under ASan. The default tier runs them.

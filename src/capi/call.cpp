@@ -1,8 +1,12 @@
 // call.cpp: prepared calls (raftcs_call.h).
 //
-// A call has three errors, of which the first counts: that of preparing it, which is final, that of
-// its arguments, which lasts until a reset, and that of its latest invocation and result.
+// The status of a call is that of its result, which each invocation or completion replaces. An
+// error in preparing it is final. An error in its arguments also becomes the status, and stops it
+// from being sent until a reset, but says nothing about the operations that are in flight already.
 #include "capi/call.hpp"
+
+#include <algorithm>
+#include <vector>
 
 #include "capi/event.hpp"
 #include "capi/guard.hpp"
@@ -12,20 +16,46 @@
 
 namespace values = raftcs::tables::values;
 
+namespace raftcs::capi {
+
+// Recognizes the event of another call, whose result could look like one of this call. A caller
+// need not complete each operation, so only the latest are known, and any earlier one passes.
+class SubmittedOps {
+ public:
+  // Call it before submitting, so that recording an operation cannot fail.
+  void reserve() {
+    constexpr size_t kKnownMin = 16'384;
+    if (ids_.size() == 2 * kKnownMin) {
+      forgotten_ = ids_[kKnownMin - 1];
+      ids_.erase(ids_.begin(), ids_.begin() + kKnownMin);
+    }
+    if (ids_.size() == ids_.capacity()) ids_.reserve(2 * ids_.size() + 4);
+  }
+  void add(uint64_t op_id) { ids_.push_back(op_id); }
+  bool may_have(uint64_t op_id) const {
+    return op_id <= forgotten_ || std::binary_search(ids_.begin(), ids_.end(), op_id);
+  }
+
+ private:
+  std::vector<uint64_t> ids_;  // they rise
+  uint64_t forgotten_ = 0;
+};
+
+}  // namespace raftcs::capi
+
 struct raftcs_call : raftcs::capi::Handle<0x6c6c616370736372> {  // "rcspcall"
   bool is_query() const { return signature.method.kind == raftcs::tables::Method::Kind::query; }
-  const raftcs::Status& status() const {
-    if (!preparation.is_ok()) return preparation;
-    return argument_pool.status().is_ok() ? result_pool.status() : argument_pool.status();
-  }
+  const raftcs::Status& status() const { return result_pool.status(); }
 
   std::unique_ptr<raftcs::capi::CallTarget> target;  // null for a push
   raftcs::Status preparation;
   raftcs::tables::Signature signature;
   raftcs::tables::Type argument_type;
-  values::Pool argument_pool, result_pool;
+  values::Pool result_pool;
+  values::Pool argument_pool{[this](const raftcs::Status& why) { result_pool.fail(why); }};
   values::Value* arguments = argument_pool.unusable();
   values::Value* result = result_pool.unusable();
+  raftcs::capi::SubmittedOps submitted;
   raftcs::capi::Reply reply;  // without its status and data, which the result has
 };
 
@@ -46,7 +76,6 @@ Status with_text(Status status) {
 void fail_preparation(raftcs_call* call, const Status& why) {
   call->preparation = with_text(why);
   call->argument_pool.fail(call->preparation);
-  call->result_pool.fail(call->preparation);
   call->reply.outcome = RAFTCS_OUTCOME_NOT_APPLIED;
 }
 
@@ -239,8 +268,13 @@ raftcs_status_t raftcs_call_submit(raftcs_call_t* call, uint64_t tag,
                                    const raftcs_call_options_t* options, uint64_t* out_op_id) {
   using raftcs::capi::Reply;
   return raftcs::capi::send_call(call, options, [&](const raftcs::capi::Request& request) {
-    const raftcs::Status posted = call->target->submit(request, tag, out_op_id);
-    return posted.is_ok() ? std::nullopt : std::optional(Reply::not_sent(posted));
+    uint64_t op_id = 0;
+    call->submitted.reserve();
+    const raftcs::Status posted = call->target->submit(request, tag, &op_id);
+    if (!posted.is_ok()) return std::optional(Reply::not_sent(posted));
+    call->submitted.add(op_id);
+    if (out_op_id != nullptr) *out_op_id = op_id;
+    return std::optional<Reply>();
   });
 }
 
@@ -250,12 +284,13 @@ raftcs_status_t raftcs_call_complete(raftcs_call_t* call, const raftcs_event_t* 
     call->reply.outcome = RAFTCS_OUTCOME_UNKNOWN;
     raftcs::capi::clear_root(call->result);
     const int32_t kind = call->is_query() ? RAFTCS_EVENT_QUERY_REPLY : RAFTCS_EVENT_REPLY;
-    if (raftcs::capi::is_handle(event) && event->kind == kind)
+    if (raftcs::capi::is_handle(event) && event->kind == kind &&
+        call->submitted.may_have(event->op_id))
       return raftcs::capi::take_reply(call, Reply::from_event(*event));
     call->reply.outcome = RAFTCS_OUTCOME_NONE;
     call->result_pool.fail(
         {RAFTCS_ERR_INVALID_ARGUMENT,
-         "the event is not a reply to the method '" + call->signature.method.name + "'"});
+         "the event is not a reply to this call of '" + call->signature.method.name + "'"});
   });
 }
 

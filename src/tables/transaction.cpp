@@ -119,7 +119,7 @@ CallResult Transaction::call(raftcs_txn_t* txn, raftcs_status_t (*function)(raft
   }
   if (!has_replied_ && method_.result.kind != Type::Kind::nil)
     if (const Status nil = reply(kNil.data(), kNil.size()); !nil.is_ok())
-      return failed_call(nil.text());
+      return failed_call(nil.text() + ", but it has set none");
   if (origins_ != nullptr)
     if (const Status moved = complete_moves(); !moved.is_ok()) return failed_call(moved.text());
   Bytes result =

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <charconv>
 
+#include "tables/value_set.hpp"
+
 namespace raftcs::tables::values {
 namespace {
 
@@ -56,14 +58,14 @@ Result<Value*> part_named(Value* value, std::string_view name) {
   return value->children[*position];
 }
 
-// A list or map that exists, split and in order.
+// A list, set or map that exists, and is split.
 Result<Value*> open_items(Value* handle, const char* name) {
   RCS_ASSIGN(value, open(handle, name));
   if (!has_items(without_optional(*value->type)))
     return wrong_kind(label_of(*value), *value->type, "a list, a map or a table");
   if (holds(*value) != Holds::value) return absence_of(*value);
   RCS_TRY(split(value));
-  RCS_TRY(put_in_order(value));
+  if (value->members) RCS_TRY(settle(value));
   return value;
 }
 
@@ -81,9 +83,21 @@ Result<Value*> item_at(Value* handle, const Scalar& key) {
   return list->children[static_cast<size_t>(position)];
 }
 
-// The first item whose serial number is at least this one.
-auto first_from(std::vector<Value*>& items, uint64_t serial) {
-  return std::ranges::lower_bound(items, serial, {}, &Value::serial);
+Result<Value*> item_of_set(Value* set, std::span<const Scalar> key) {
+  const Type& type = without_optional(*set->type).parts[0];
+  const bool is_tuple = type.kind == Type::Kind::tuple;
+  if (key.size() != (is_tuple ? type.parts.size() : 1))
+    return {RAFTCS_ERR_INVALID_ARGUMENT, "an item of " + label_of(*set) + " is " + text_of(type) +
+                                             "; give a whole one, with raftcs_at_value"};
+  std::string packed;
+  if (is_tuple) Out(&packed).array(key.size());
+  for (size_t i = 0; i < key.size(); ++i) {
+    const auto label = [&] { return "an item of " + label_of(*set); };
+    RCS_ASSIGN(element, check_scalar(is_tuple ? type.parts[i] : type, key[i], label));
+    packed += element;
+  }
+  RCS_TRY(split(set));
+  return find_item(set, packed);
 }
 
 // It remembers serial numbers, so items may be added and erased between its steps.
@@ -107,15 +121,11 @@ class ItemCursor final : public Cursor {
     if (!is_intact())
       return {RAFTCS_ERR_BAD_STATE,
               "a list, set or map was replaced or sorted during its scan; scan a raftcs_copy"};
-    std::vector<Value*>& items = container_->children;
-    while (current_ == nullptr) {
-      const auto after = first_from(items, is_reversed_ ? position_ : position_ + 1);
-      has_ended_ = after == (is_reversed_ ? items.begin() : items.end());
-      if (has_ended_) return false;
-      Value* item = is_reversed_ ? after[-1] : after[0];
-      position_ = item->serial;
-      if (!container_->entries || holds(*item) != Holds::nothing) current_ = item;
-    }
+    const size_t after = first_from(*container_, is_reversed_ ? position_ : position_ + 1);
+    has_ended_ = after == (is_reversed_ ? 0 : container_->children.size());
+    if (has_ended_) return false;
+    current_ = container_->children[is_reversed_ ? after - 1 : after];
+    position_ = current_->serial;
     return true;
   }
 
@@ -216,7 +226,7 @@ Result<std::string> check_scalar(const Type& type, const Scalar& scalar,
   const Status valid = canonicalize(type, scalar.packed, &canonical);
   if (valid.is_ok()) return canonical;
   const std::string literal = literal_of(scalar.packed);
-  const bool has_expired = literal.starts_with("\"\\xff");
+  const bool has_expired = literal.find("\\xff") != std::string::npos;
   return {RAFTCS_ERR_INVALID_ARGUMENT,
           label() + " cannot be " + literal + ": " + valid.text() +
               (has_expired ? ". A string from a scan expires at its next step" : "")};
@@ -256,6 +266,7 @@ Status set_nil(Value* value) {
   if (value->type->kind != Type::Kind::optional && value->type->kind != Type::Kind::nil)
     return wrong_kind(label_of(*value), *value->type, "an optional, so it cannot be nil");
   RCS_TRY(begin_write(value));
+  if (value->root) value->root->replaced(0);
   return replace(value, kNil);
 }
 
@@ -266,6 +277,7 @@ Status set_empty(Value* value) {
   if (!has_fields(type) && !has_items(type))
     return wrong_kind(label_of(*value), *value->type, "a list, a map or a record");
   RCS_TRY(begin_write(value));
+  if (value->root) value->root->replaced(0);
   return replace(value, {});
 }
 
@@ -273,7 +285,7 @@ Result<uint64_t> count(Value* handle, const char* name) {
   RCS_ASSIGN(value, resolve(handle));
   if (value->type == nullptr && name == nullptr) return value->root->count();
   RCS_ASSIGN(container, open_items(value, name));
-  return container->entries ? container->entries->count : uint64_t{container->children.size()};
+  return uint64_t{container->children.size()};
 }
 
 Result<Value*> at(Value* handle, std::span<const Scalar> key) {
@@ -284,6 +296,7 @@ Result<Value*> at(Value* handle, std::span<const Scalar> key) {
   if (!has_items(type))
     return wrong_kind(label_of(*value), *value->type,
                       "a list, a map or a table, so it takes no further key");
+  if (is_set(*value)) return item_of_set(value, key);
   if (key.size() != 1)
     return {RAFTCS_ERR_INVALID_ARGUMENT, "the key of " + label_of(*value) + " is not a tuple"};
   if (type.kind == Type::Kind::list) return item_at(value, key[0]);
@@ -298,7 +311,7 @@ Result<Value*> append(Value* handle) {
   const Type& type = without_optional(*list->type);
   if (type.kind != Type::Kind::list) return wrong_kind(label_of(*list), *list->type, "a list");
   RCS_TRY(split(list));
-  Value* item = list->children.emplace_back(list->pool->make(&type.parts[0], list));
+  Value* item = add_item(list);
   RCS_TRY(begin_write(item));
   return item;
 }
@@ -306,7 +319,7 @@ Result<Value*> append(Value* handle) {
 Result<Value*> key_of(Value* handle) {
   RCS_ASSIGN(value, resolve(handle));
   if (value->key_value != nullptr) return value->key_value;
-  if (value->type == nullptr || value->key.empty())
+  if (value->type == nullptr || value->key.empty() || (!value->root && !value->parent->entries))
     return {RAFTCS_ERR_INVALID_ARGUMENT,
             label_of(*value) + " has no key: it is not a row or a map entry"};
   const Type* type =
@@ -325,14 +338,16 @@ Result<bool> erase(Value* handle) {
             label_of(*value) +
                 " cannot be erased: it is not a row, a map entry or an item of a list. Use "
                 "raftcs_set_nil or raftcs_set_empty"};
+  if (value->presence == Value::Presence::missing) return false;  // not in its set
   if (value->parent->entries && holds(*value) == Holds::nothing) return false;
+  Value* container = value->parent;
   RCS_TRY(begin_write(value));
-  if (value->parent->entries) {
+  if (is_set(*container)) forget_item(value);
+  if (container->entries) {
     RCS_TRY(unset(value));
     return true;
   }
-  std::vector<Value*>& items = value->parent->children;
-  items.erase(first_from(items, value->serial));
+  container->children.erase(first_from(*container, value->serial));
   value->pool->expire(value);
   return true;
 }
@@ -354,6 +369,7 @@ Result<Value*> scan(Value* handle, const ScanRequest& request) {
   if (request.start != nullptr || request.stop != nullptr || request.is_by_prefix)
     return {RAFTCS_ERR_INVALID_ARGUMENT,
             label_of(*container) + " is not a table, so its scan cannot have bounds or a prefix"};
+  if (container->members) RCS_TRY(sort_items(container));
   Value* made = container->pool->make(nullptr, nullptr);
   made->cursor = std::make_unique<ItemCursor>(made, container, request.is_reversed);
   root_of(container)->root->dependents.insert(made);

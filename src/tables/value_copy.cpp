@@ -54,14 +54,43 @@ Status check_kinds(const Type& to_type, const Type& from_type) {
   return Status::ok();
 }
 
+bool has_record(const Type& type) {
+  return type.kind == Type::Kind::record || std::ranges::any_of(type.parts, has_record);
+}
+
+// Why a record may lack a field that is not computed.
+enum class Gaps : uint8_t { not_set_yet, lost };
+
+Status convert(Value* to, const Type& from_type, std::string_view packed, Gaps gaps);
+
+// Records inside need the rules of fields, which canonicalize() does not have.
+Status convert_items(Value* to, const Type& from, std::string_view packed, Gaps gaps) {
+  RCS_TRY(replace(to, {}));
+  RCS_TRY(split(to));
+  In in(packed);
+  const bool is_map = from.kind == Type::Kind::map;
+  for (uint32_t count = is_map ? in.map() : in.array(); count > 0 && !in.failed(); --count) {
+    std::string key;
+    if (is_map)
+      if (const Status fits = canonicalize(without_optional(*to->type).parts[0], in.value(), &key);
+          !fits.is_ok())
+        return fits.with_context("a key of " + label_of(*to));
+    RCS_TRY(
+        convert(is_map ? entry_of(to, key) : add_item(to), from.parts.back(), in.value(), gaps));
+    RCS_TRY(to->pool->check_room());
+  }
+  return in.failed() ? malformed(*to) : Status::ok();
+}
+
 // Requires: check_kinds() has passed, and begin_write() for `to` or an ancestor.
-Status convert(Value* to, const Type& from_type, std::string_view packed) {
+Status convert(Value* to, const Type& from_type, std::string_view packed, Gaps gaps) {
   if (packed == kNil) return set_nil(to);
   const Type &type = without_optional(*to->type), &from = without_optional(from_type);
+  if (has_items(type) && has_record(type)) return convert_items(to, from, packed, gaps);
   if (!has_fields(type)) {
-    std::string named, checked;  // the source may have its records by position
-    Status valid = canonicalize(from, packed, &named, {Source::method});
-    if (valid.is_ok()) valid = canonicalize(type, named, &checked);
+    std::string given, checked;  // a reply may not be of its declared type
+    Status valid = canonicalize(from, packed, &given);
+    if (valid.is_ok()) valid = canonicalize(type, given, &checked);
     if (!valid.is_ok()) return valid.with_context(label_of(*to));
     return replace(to, checked);
   }
@@ -70,13 +99,15 @@ Status convert(Value* to, const Type& from_type, std::string_view packed) {
   RCS_TRY(replace(to, {}));
   RCS_TRY(split(to));
   for (size_t i = 0; i < parts.size(); ++i) {
+    if (parts[i].empty() && gaps == Gaps::lost && !from.fields[i].is_computed)
+      return lost_field("the field for " + label_of(*to) + "." + from.fields[i].name);
     if (parts[i].empty()) continue;
     if (type.kind == Type::Kind::tuple) {
-      RCS_TRY(convert(to->children[i], from.parts[i], parts[i]));
+      RCS_TRY(convert(to->children[i], from.parts[i], parts[i], gaps));
       continue;
     }
     const auto place = field_named(type, from.fields[i].name) - type.fields.data();
-    RCS_TRY(convert(to->children[static_cast<size_t>(place)], from.fields[i].type, parts[i]));
+    RCS_TRY(convert(to->children[static_cast<size_t>(place)], from.fields[i].type, parts[i], gaps));
   }
   return Status::ok();
 }
@@ -95,14 +126,16 @@ Status assign(Value* to, Value* from) {
   if (const Status fits = check_kinds(*to->type, *from->type); !fits.is_ok())
     return fits.with_context(label_of(*to) + " cannot be set from " + label_of(*from));
   RCS_ASSIGN(packed, snapshot_of(from));
-  // A record that is split may have gaps, which must become fields that are not set.
-  const bool is_plain_copy =
-      to->pool == from->pool && !from->is_split && is_same_type(*to->type, *from->type);
   const Type& from_type = *from->type;
-  const uint64_t origin = from->root && from->pool == to->pool ? from->root->origin : 0;
+  const bool is_alike = to->pool == from->pool && is_same_type(*to->type, from_type);
+  // A record that is split may have gaps, which must become fields that are not set.
+  const bool is_plain_copy = is_alike && !(from->is_split && has_record(from_type));
+  const Gaps gaps = root_of(from)->root->is_read_only() ? Gaps::lost : Gaps::not_set_yet;
+  const bool is_whole_row = is_alike && to->root && from->root;
+  RCS_ASSIGN(origin, is_whole_row ? from->root->origin() : Result<uint64_t>(0));
   RCS_TRY(begin_write(to));
-  RCS_TRY(is_plain_copy ? replace(to, packed) : convert(to, from_type, packed));
-  if (to->root && origin != 0) to->root->origin = origin;
+  RCS_TRY(is_plain_copy ? replace(to, packed) : convert(to, from_type, packed, gaps));
+  if (to->root) to->root->replaced(origin);
   return Status::ok();
 }
 
@@ -114,14 +147,11 @@ Result<Value*> copy_of(Value* from) {
 }
 
 Result<std::vector<Scalar>> key_from(Value* from) {
-  std::vector<Value*> parts{from};
-  if (without_optional(*from->type).kind == Type::Kind::tuple) {
-    RCS_TRY(split(from));
-    parts = from->children;
-  }
+  const bool is_tuple = without_optional(*from->type).kind == Type::Kind::tuple;
+  if (is_tuple) RCS_TRY(split(from));
   std::vector<Scalar> key;
-  for (Value* part : parts) {
-    RCS_ASSIGN(scalar, scalar_from(part));
+  for (size_t i = 0; i < (is_tuple ? from->children.size() : 1); ++i) {
+    RCS_ASSIGN(scalar, scalar_from(is_tuple ? from->children[i] : from));
     key.push_back(std::move(scalar));
   }
   return key;

@@ -56,6 +56,7 @@ raftcs_status_t value_status(raftcs_value_t* handle) noexcept {
 int32_t exists(raftcs_value_t* handle, const char* name) noexcept {
   return run_for<int32_t>(handle, 0, [&](Value* from) -> Result<int32_t> {
     RCS_ASSIGN(value, open(from, name));
+    if (is_lost(*value)) return absence_of(*value);
     return holds(*value) == (value->type->kind == Kind::nil ? Holds::nil : Holds::value) ? 1 : 0;
   });
 }
@@ -90,6 +91,7 @@ int32_t public_kind(Kind kind) {
 int32_t get_kind(raftcs_value_t* handle, const char* name) noexcept {
   return run_for<int32_t>(handle, RAFTCS_KIND_ABSENT, [&](Value* from) -> Result<int32_t> {
     RCS_ASSIGN(value, open(from, name));
+    if (is_lost(*value)) return absence_of(*value);
     const Holds held = holds(*value);
     if (held == Holds::value) return public_kind(without_optional(*value->type).kind);
     return held == Holds::nil ? RAFTCS_KIND_NIL : RAFTCS_KIND_ABSENT;
@@ -323,6 +325,13 @@ int32_t next_item(raftcs_value_t* handle) noexcept {
   return has_item ? 1 : 0;
 }
 
+void report_null_handle() noexcept {
+  Pool* pool = Pool::of_running_method;
+  if (pool == nullptr) return;
+  run(pool->unusable(),
+      [](Value*) { return Status(RAFTCS_ERR_BAD_HANDLE, "it has passed NULL as a handle"); });
+}
+
 }  // namespace
 
 const raftcs_value_functions_t kValueFunctions = {
@@ -359,6 +368,7 @@ const raftcs_value_functions_t kValueFunctions = {
     .release = release_handle,
     .scan_range = scan_range,
     .next = next_item,
+    .report_null_handle = report_null_handle,
 };
 
 }  // namespace raftcs::tables::values

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <utility>
 
 #include "tables/value_table.hpp"
 
@@ -13,6 +14,7 @@ class MethodValues {
   MethodValues(const Definition& definition, const Method& method, const Type& arguments,
                const raftcs_txn_t& txn);
   MethodValues(const MethodValues&) = delete;
+  ~MethodValues() { Pool::of_running_method = outer_pool_; }
   static Type arguments_of(const Method& method);
 
   Value* handle(int32_t part, const char* name);  // after an error, the unusable one
@@ -45,6 +47,7 @@ class MethodValues {
   raftcs_txn_t txn_;
   std::map<std::string, Message, std::less<>> messages_;  // by their declarations
   Pool pool_;
+  Pool* const outer_pool_ = std::exchange(Pool::of_running_method, &pool_);  // a harness can nest
   Value* arguments_ = nullptr;
   Value* result_ = nullptr;
   std::map<uint32_t, TableValues> tables_;

@@ -12,9 +12,17 @@ constexpr size_t kFirstBlockValues = 16, kBlockDoublingsMax = 6;
 constexpr size_t kExpiredWaitingMin = 256;
 constexpr size_t kKeptCapacityBytesMax = 256;
 
+template <class Visit>
+void for_each_part(const Value* value, const Visit& visit) {
+  if (value->entries)
+    for (const auto& [key, entry] : *value->entries) visit(entry);
+  else
+    for (Value* child : value->children) visit(child);
+}
+
 void forget_strings(Value* value) {
   value->lent = nullptr;
-  for (Value* child : value->children) forget_strings(child);
+  for_each_part(value, forget_strings);
   if (value->key_value != nullptr) forget_strings(value->key_value);
 }
 
@@ -71,8 +79,8 @@ void Pool::fail(Status status) {
 Status Pool::check_room(uint64_t further_values) const {
   if (!is_full(further_values)) return Status::ok();
   return {RAFTCS_ERR_RESOURCE_LIMIT,
-          "the values of this call take more than 1 GiB. Use a scan, free rows with "
-          "raftcs_release, or divide the work among several calls"};
+          "the values of this call take more than 1 GiB. Divide the work among several calls. A "
+          "method can also use a scan, or free rows with raftcs_release"};
 }
 
 Value* Pool::make(const Type* type, Value* parent) {
@@ -106,13 +114,12 @@ Value* Pool::make_root(const Type* type, std::unique_ptr<Root> root) {
 }
 
 void Pool::expire_items(Value* value) {
-  for (Value* child : value->children) expire(child);
+  for_each_part(value, [this](Value* part) { expire(part); });
   value->children.clear();
-  if (value->children.capacity() * sizeof(void*) > kKeptCapacityBytesMax)
-    value->children.shrink_to_fit();
   value->entries.reset();
   value->content_serial = 0;
-  value->may_have_repeats = false;
+  if (value->members && value->members->absent != nullptr) expire(value->members->absent);
+  value->members.reset();
 }
 
 void Pool::expire_parts(Value* value) {

@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "raftcs_value_abi.h"
+#include "tables/gap_list.hpp"
 #include "tables/lent_strings.hpp"
 #include "tables/type.hpp"
 
@@ -51,6 +52,7 @@ class Root {
   virtual std::string label() const { return name_; }
   virtual Status load() { return Status::ok(); }
   virtual Status begin_write();
+  bool is_read_only() const { return access_ == Access::read_only; }
   virtual Status release() { return Status::ok(); }
 
   virtual const Type* key_type() const { return nullptr; }
@@ -59,9 +61,16 @@ class Root {
   virtual Result<uint64_t> count();
   virtual Result<Value*> scan(const ScanRequest& request);
 
-  uint64_t origin = 0;  // of the row that this is, or was copied from (raftcs_row_t)
+  // The stored row whose undeclared fields belong to the value (raftcs_row_t); 0 if there is none.
+  virtual Result<uint64_t> origin() { return origin_; }
+  // The whole value is replaced: by a row with this origin, or with 0 by a new value.
+  virtual void replaced(uint64_t its_origin) { origin_ = its_origin; }
+
   std::vector<LentStrings::Loan> strings;
   std::set<Value*> dependents;  // scans of its lists and maps, which expire with it
+
+ protected:
+  uint64_t origin_ = 0;
 
  private:
   const char* const name_;
@@ -85,26 +94,30 @@ struct Value : raftcs_value {
     nil,
     set
   };
-  struct Entries {
-    std::map<std::string, Value*> by_key;  // also those that were only looked up or were erased
-    uint64_t count = 0;                    // of those that exist
+  // Also those that were only looked up or were erased, which are not among the children.
+  using Entries = std::map<std::string, Value*>;
+  struct Members {  // value_set.hpp
+    std::map<std::string, Value*> by_value;
+    std::map<uint64_t, Value*> unsettled;  // by their serial numbers
+    bool is_sorted = true;                 // the settled items are in the order of their values
+    Value* absent = nullptr;               // what a lookup finds for any other value
   };
 
   Pool* pool = nullptr;
   Value* parent = nullptr;
   const Type* type = nullptr;    // null for a table, a partial key and a scan
   const Field* field = nullptr;  // if the parent is a record
-  uint64_t serial = 0;           // rises with each handle, so it orders items and entries
+  uint64_t serial = 0;           // unique, and rising along the items or entries of the parent
   uint64_t content_serial = 0;   // changes when the items of a list or map are replaced
   Presence presence = Presence::expired;
   bool is_split = false;
   bool is_key = false;
-  bool may_have_repeats = false;  // a set that was written since it was last put in order
 
   std::string packed;
-  std::vector<Value*> children;
+  GapList<Value*> children;
   std::unique_ptr<Entries> entries;  // of a map that is split
-  std::string key;                   // of an entry, a row or a partial key
+  std::unique_ptr<Members> members;  // of a set that was written or searched
+  std::string key;  // of an entry, a row or a partial key; of a set's item, its key in `by_value`
   Value* key_value = nullptr;
   const char* lent = nullptr;  // the present value as a C string, if it was asked for
   std::unique_ptr<Root> root;
@@ -138,6 +151,7 @@ class Pool {
   Status check_room(uint64_t further_values = 0) const;
 
   std::set<Value*> copies;
+  static inline thread_local Pool* of_running_method = nullptr;  // for an error without a handle
 
  private:
   void expire_strings(Root* root);

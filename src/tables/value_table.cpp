@@ -42,6 +42,7 @@ class TableValues::Node : public Root {
 
   TableValues& owner;
   Value* value = nullptr;
+  uint64_t lookups = 0;  // that were not released
 };
 
 class TableValues::Range final : public Node {
@@ -55,7 +56,9 @@ class TableValues::Range final : public Node {
             label() + " is not a row; give the whole key, or erase each row in a scan"};
   }
   Status release() override {
-    if (value != owner.handle_) owner.pool_.expire(value);
+    if (value == owner.handle_ || --lookups != 0) return Status::ok();
+    owner.ranges_.erase(value->key);
+    owner.pool_.expire(value);
     return Status::ok();
   }
 };
@@ -69,9 +72,27 @@ class TableValues::Row final : public Node {
 
   Status take(std::string_view packed, uint64_t its_origin) {
     stored = Stored::present;
-    origin = its_origin;
+    origin_ = own_origin_ = its_origin;
     return replace(value, packed);
   }
+
+  // A row that this command has inserted gets an origin only when it is read back.
+  Result<uint64_t> origin() override {
+    if (origin_ != 0 || !owner.table_.row.has_unknown || owner.is_query_) return origin_;
+    std::string packed;
+    Out out(&packed);
+    if (!encode(value, {}, &out).is_ok()) return origin_;  // it is not a row yet
+    if (is_changed) RCS_TRY(owner.store(this));
+    raftcs_row_t row{};
+    RCS_TRY(status_from_txn(
+        owner.txn_.get_row(&owner.txn_, owner.index_, value->key.data(), value->key.size(), &row)));
+    return origin_ = own_origin_ = row.origin;
+  }
+  // A new value keeps the undeclared fields that were stored under this key.
+  void replaced(uint64_t its_origin) override {
+    origin_ = its_origin != 0 ? its_origin : own_origin_;
+  }
+  uint64_t origin_to_store() const { return origin_; }
 
   // A row is read only when it is used, so a bound of a scan or a row that is erased is not.
   Status load() override {
@@ -100,7 +121,7 @@ class TableValues::Row final : public Node {
     ++owner.writes_;
     stored = Stored::absent;
     is_changed = false;
-    origin = RAFTCS_ORIGIN_UNKNOWN;
+    origin_ = own_origin_ = RAFTCS_ORIGIN_UNKNOWN;
     RCS_TRY(unset(value));
     return code == RAFTCS_OK || was_new;
   }
@@ -115,7 +136,6 @@ class TableValues::Row final : public Node {
   Stored stored = Stored::unread;
   bool is_changed = false;
   uint64_t users = 0;  // its lookups, and the scans that stand on it
-  uint64_t lookups = 0;
 
  private:
   Status check_writable() const {
@@ -123,6 +143,8 @@ class TableValues::Row final : public Node {
     return {RAFTCS_ERR_BAD_STATE, "a query cannot change " + label() +
                                       "; make it a command, or change a raftcs_copy of the row"};
   }
+
+  uint64_t own_origin_ = 0;  // with which it was read
 };
 
 // --- scans --------------------------------------------------------------------------------------
@@ -280,15 +302,20 @@ Result<uint64_t> TableValues::count_under(const Value& prefix) {
 TableValues::TableValues(Pool& pool, raftcs_txn_t& txn, const Table& table, uint32_t index,
                          bool is_query)
     : pool_(pool), txn_(txn), table_(table), index_(index), is_query_(is_query) {
-  handle_ = make_range({});
+  handle_ = use_range({});
 }
 
-Value* TableValues::make_range(std::string_view prefix) {
-  auto owned = std::make_unique<Range>(*this);
-  Range& range = *owned;
-  range.value = pool_.make_root(nullptr, std::move(owned));
-  range.value->key = prefix;
-  return range.value;
+Value* TableValues::use_range(std::string_view prefix) {
+  auto place = ranges_.find(prefix);
+  if (place == ranges_.end()) {
+    auto owned = std::make_unique<Range>(*this);
+    Range* range = owned.get();
+    range->value = pool_.make_root(nullptr, std::move(owned));
+    range->value->key = prefix;
+    place = ranges_.emplace(range->value->key, range).first;
+  }
+  ++place->second->lookups;
+  return place->second->value;
 }
 
 // `prefix` is empty, or the array of the leading elements of a tuple.
@@ -313,7 +340,7 @@ Result<Value*> TableValues::look_up(std::string_view prefix, std::span<const Sca
     out.raw(canonical);
     ++count;
   }
-  if (count < whole_count) return make_range(packed);
+  if (count < whole_count) return use_range(packed);
   RCS_ASSIGN(stored_key, encode_key(table_, packed, KeyUse::whole));
   Row* row = use_row(packed, std::move(stored_key));
   ++row->lookups;
@@ -350,7 +377,7 @@ Status TableValues::store(Row* row) {
   RCS_TRY(encode(row->value, {}, &out));
   const std::string& key = row->value->key;
   RCS_TRY(status_from_txn(txn_.put_row(&txn_, index_, key.data(), key.size(), packed.data(),
-                                       packed.size(), row->origin)));
+                                       packed.size(), row->origin_to_store())));
   new_rows_.erase(row->stored_key);
   row->stored = Row::Stored::present;
   row->is_changed = false;

@@ -30,7 +30,7 @@ class TableValues {
   class Row;
   class RowCursor;
 
-  Value* make_range(std::string_view prefix);
+  Value* use_range(std::string_view prefix);
   Result<Value*> look_up(std::string_view prefix, std::span<const Scalar> key);
   // Returns the handle with one more user. An empty `stored_key` gives a handle that is not shared.
   Row* use_row(std::string_view key, std::string stored_key);
@@ -49,6 +49,7 @@ class TableValues {
   Value* handle_ = nullptr;
   std::map<std::string, Row*, std::less<>> rows_;  // by their stored keys
   std::map<std::string_view, Row*> new_rows_;      // those that the table does not have yet
+  std::map<std::string_view, Range*> ranges_;      // the table itself, and its partial keys
   uint64_t writes_ = 0;                            // each one outdates the batches of scans
 };
 

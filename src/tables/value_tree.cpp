@@ -5,6 +5,7 @@
 #include <cstdio>
 
 #include "tables/keys.hpp"
+#include "tables/value_set.hpp"
 
 namespace raftcs::tables::values {
 namespace {
@@ -18,16 +19,13 @@ bool is_written(const Value& value) {
 }
 
 void set_presence(Value* value, Presence presence) {
-  Value::Entries* entries =
-      value->parent != nullptr && !value->is_key ? value->parent->entries.get() : nullptr;
-  if (entries != nullptr && is_written(*value)) --entries->count;
+  const bool was_written = is_written(*value);
   value->presence = presence;
-  if (entries != nullptr && is_written(*value)) ++entries->count;
-}
-
-size_t position_of(const Value& value) {
-  const std::vector<Value*>& all = value.parent->children;
-  return static_cast<size_t>(std::find(all.begin(), all.end(), &value) - all.begin());
+  Value* map = value->parent;
+  if (map == nullptr || !map->entries || value->is_key || was_written == is_written(*value)) return;
+  if (was_written) return map->children.erase(first_from(*map, value->serial));
+  value->serial = value->pool->next_serial();
+  map->children.push_back(value);
 }
 
 std::string text_literal(std::string_view text) {
@@ -95,8 +93,7 @@ Status fill_items(Value* value, const Type& type, std::string_view packed) {
   for (uint32_t i = 0; i < count && !in.failed(); ++i) {
     std::string key;
     if (is_map && !canonicalize(type.parts[0], in.value(), &key).is_ok()) return malformed(*value);
-    Value* item = is_map ? entry_of(value, key)
-                         : value->children.emplace_back(pool.make(&type.parts[0], value));
+    Value* item = is_map ? entry_of(value, key) : add_item(value);
     RCS_TRY(fill_with(item, in.value()));
   }
   return in.failed() ? malformed(*value) : Status::ok();
@@ -135,11 +132,12 @@ bool is_omitted(const Value& field, Encoding how) {
 }
 
 Status encode_fields(Value* value, Encoding how, Out* out) {
-  const std::vector<Value*>& fields = value->children;
-  const auto is_given = [how](const Value* field) { return !is_omitted(*field, how); };
-  out->map(static_cast<size_t>(std::count_if(fields.begin(), fields.end(), is_given)));
+  const GapList<Value*>& fields = value->children;
+  size_t count = 0;
+  for (const Value* field : fields) count += is_omitted(*field, how) ? 0 : 1;
+  out->map(count);
   for (size_t i = 0; i < fields.size(); ++i) {
-    if (!is_given(fields[i])) continue;
+    if (is_omitted(*fields[i], how)) continue;
     out->text(fields[i]->field != nullptr ? fields[i]->field->name : tuple_field(i));
     RCS_TRY(encode(fields[i], how, out));
   }
@@ -148,16 +146,15 @@ Status encode_fields(Value* value, Encoding how, Out* out) {
 
 Status encode_items(Value* value, Encoding how, Out* out) {
   how.allows_gaps = false;
-  value->entries ? out->map(value->entries->count) : out->array(value->children.size());
+  value->entries ? out->map(value->children.size()) : out->array(value->children.size());
   for (Value* item : value->children) {
-    if (value->entries && !is_written(*item)) continue;
     if (value->entries) out->raw(item->key);
     RCS_TRY(encode(item, how, out));
   }
   return Status::ok();
 }
 
-// Leaves the handles of the items valid, unlike put_in_order().
+// Leaves the handles of the items valid, unlike settle().
 Status encode_set(Value* value, std::string* packed) {
   std::string items;
   Out out(&items);
@@ -213,7 +210,8 @@ std::string label_of(const Value& value) {
   if (value.field != nullptr) return outer + "." + value.field->name;
   if (value.parent->entries) return outer + "[" + literal_of(value.key) + "]";
   const Type& type = without_optional(*value.parent->type);
-  const size_t position = position_of(value);
+  if (is_set(*value.parent)) return "an item of " + outer;
+  const size_t position = first_from(*value.parent, value.serial);
   if (type.kind != Type::Kind::tuple) return outer + "[" + std::to_string(position) + "]";
   return outer + "." +
          (type.element_names.empty() ? std::to_string(position) : type.element_names[position]);
@@ -222,14 +220,24 @@ std::string label_of(const Value& value) {
 Status absence_of(const Value& value) {
   if (value.parent != nullptr && holds(*value.parent) != Holds::value)
     return absence_of(*value.parent);
+  if (is_lost(value)) return lost_field(label_of(value));
   const char* why = " is not set";
   if (holds(value) == Holds::nil)
     why = " is nil; test it with raftcs_exists before you read it";
-  else if (!value.key.empty())
+  else if (!value.key.empty() || (value.parent != nullptr && is_set(*value.parent)))
     why = " does not exist; test it with raftcs_exists before you read it";
   else if (value.presence == Presence::missing)
     why = " was omitted; test it with raftcs_exists before you read it";
   return {RAFTCS_ERR_NOT_FOUND, label_of(value) + why};
+}
+
+bool is_lost(const Value& value) {
+  return value.presence == Presence::missing && value.field != nullptr && !value.field->is_computed;
+}
+
+Status lost_field(const std::string& label) {
+  return {RAFTCS_ERR_MALFORMED,
+          label + " is not in the reply. The service has changed, so prepare the call again"};
 }
 
 Status malformed(const Value& value) {
@@ -294,19 +302,32 @@ Value* entry_of(Value* map, std::string_view key) {
   const Type& type = without_optional(*map->type);
   std::string ordered;  // equal for decimals that differ only in trailing zeros
   append_key(type.parts[0], key, KeyUse::whole, &ordered);
-  Value*& entry = map->entries->by_key[std::move(ordered)];
-  if (entry == nullptr) {
-    entry = map->children.emplace_back(map->pool->make(&type.parts[1], map));
-    entry->key = key;
-  }
+  const auto known = map->entries->find(ordered);
+  Value* entry =
+      known != map->entries->end() ? known->second : map->pool->make(&type.parts[1], map);
+  map->entries->try_emplace(known, std::move(ordered), entry);
+  if (is_written(*entry) || entry->key == key) return entry;
+  entry->key = key;  // the lookup that creates an entry decides how its key is spelled
+  if (entry->key_value != nullptr) map->pool->store(entry->key_value, key);
   return entry;
 }
 
-Status put_in_order(Value* value) {
-  if (!value->may_have_repeats) return Status::ok();
-  std::string packed;
-  RCS_TRY(encode_set(value, &packed));
-  return fill_children(value, packed);
+Value* add_item(Value* list) {
+  Value* item = list->pool->make(&without_optional(*list->type).parts[0], list);
+  list->children.push_back(item);
+  return item;
+}
+
+size_t first_from(const Value& container, uint64_t serial) {
+  size_t low = 0, high = container.children.size();
+  while (low < high) {
+    const size_t middle = low + (high - low) / 2;
+    if (container.children[middle]->serial < serial)
+      low = middle + 1;
+    else
+      high = middle;
+  }
+  return low;
 }
 
 // --- writing ------------------------------------------------------------------------------------
@@ -317,9 +338,14 @@ Status begin_write(Value* value) {
       return {RAFTCS_ERR_BAD_STATE,
               label_of(*each) + " is read-only; set the value under a new key, and erase the old"};
   RCS_TRY(root_of(value)->root->begin_write());
-  for (Value* above = value->parent; above != nullptr; above = above->parent) {
-    set_presence(above, Presence::set);
-    above->may_have_repeats = without_optional(*above->type).format == Type::Format::set;
+  for (Value* each = value; each->parent != nullptr; each = each->parent) {
+    if (is_set(*each->parent)) {
+      if (each->presence == Presence::missing)
+        return {RAFTCS_ERR_BAD_STATE,
+                label_of(*each) + " does not exist; add one with raftcs_append"};
+      unsettle(each);
+    }
+    set_presence(each->parent, Presence::set);
   }
   return Status::ok();
 }
@@ -346,7 +372,7 @@ Status encode(Value* value, Encoding how, Out* out) {
   }
   RCS_TRY(split(value));
   if (has_fields(without_optional(*value->type))) return encode_fields(value, how, out);
-  if (!value->may_have_repeats) return encode_items(value, how, out);
+  if (!value->members) return encode_items(value, how, out);
   std::string items;
   RCS_TRY(encode_set(value, &items));
   out->raw(items);
@@ -357,12 +383,16 @@ Status encode(Value* value, Encoding how, Out* out) {
 // out, and to nil for one that is not optional.
 Status encode_call(std::string_view name, Value* arguments, Encoding how, std::string* call) {
   RCS_TRY(split(arguments));
-  const std::vector<Value*>& all = arguments->children;
+  const GapList<Value*>& all = arguments->children;
   size_t count = all.size();
   while (count > 0 && is_omitted(*all[count - 1], how)) --count;
   Out out(call);
   out.array(1 + count).text(name);
   for (size_t i = 0; i < count; ++i) {
+    // A list that was forgotten must not replace the service's data with an empty one.
+    if (!is_written(*all[i]) && !all[i]->field->fallback && holds(*all[i]) == Holds::value)
+      return {RAFTCS_ERR_NOT_FOUND,
+              label_of(*all[i]) + " is not set; for an empty one, call raftcs_set_empty"};
     if (is_omitted(*all[i], how) && all[i]->type->kind != Type::Kind::optional)
       out.raw(kNil);
     else

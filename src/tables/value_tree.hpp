@@ -22,6 +22,9 @@ Holds holds(const Value& value);
 // The error for reading a node that holds no value.
 Status absence_of(const Value& value);
 Status malformed(const Value& value);
+// A field that a reply lacks may have been renamed, so it must not read as an absent optional.
+bool is_lost(const Value& value);
+Status lost_field(const std::string& label);
 // Requires: it holds a value and is not split. Empty for a record or a list that starts empty.
 std::string_view contents_of(const Value& value);
 
@@ -33,8 +36,10 @@ bool take_parts(const Type& type, std::string_view packed, std::vector<std::stri
 Status split(Value* value);
 // Requires: `map` is split, and `key` is canonical.
 Value* entry_of(Value* map, std::string_view key);
-// Sorts a set and drops its repeated items. Does nothing for other containers.
-Status put_in_order(Value* value);
+// Adds an item that is not set yet. Requires: `list` is split.
+Value* add_item(Value* list);
+// The position of the first item or entry whose serial number is at least this one.
+size_t first_from(const Value& container, uint64_t serial);
 
 // Asks the root for permission, and makes the ancestors exist.
 Status begin_write(Value* value);

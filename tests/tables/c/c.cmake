@@ -20,6 +20,7 @@ set_target_properties(tables_c_bank_1 tables_c_bank_2 tables_c_values PROPERTIES
 
 # Python cannot load a sanitized library, so the test's clients come from the release build.
 if(RAFTCS_SANITIZE MATCHES address)
+  set_target_properties(tables_node PROPERTIES LINKER_LANGUAGE CXX)  # for the sanitizers' runtime
   add_custom_target(tables_c_sanitized DEPENDS tables_c_bank_1 tables_c_bank_2 tables_node
                     raftcs-server raftcs-plugin-host)
   add_test(NAME tables_bank_c COMMAND Python3::Interpreter -B ${here}/../test_bank.py c)

@@ -23,7 +23,10 @@ void echo(Txn txn) { raftcs_set_value(raftcs_result(txn), nullptr, raftcs_argume
 
 class Prepared : public testing::Test {
  protected:
-  Prepared() { service_.body = echo; }
+  Prepared() {
+    service_.body = echo;
+    raftcs_set_empty(arguments(call_), "items");
+  }
   Service service_{{},
                    {"query echo(a: int, b: int = 5, c: optional[int] = 6, items: list[{n: int8}], "
                     "pair: optional[(str, date)], last: str = \"z\") -> {a: int, b: int, "
@@ -68,6 +71,9 @@ TEST_F(Prepared, ACallWithAWrongArgumentIsNotSent) {
   service_.body = echo;
   raftcs_call_reset(call_.get());
   raftcs_set_int(arguments(call_), "a", 2);
+  EXPECT_EQ(invoke(call_), RAFTCS_ERR_NOT_FOUND);
+  EXPECT_TRUE(has(text(call_), "echo.items is not set; for an empty one"));
+  raftcs_set_empty(arguments(call_), "items");
   EXPECT_EQ(invoke(call_), RAFTCS_OK) << text(call_);
 }
 
@@ -99,8 +105,30 @@ TEST_F(Prepared, ADeploymentNeverMakesAnOlderCallReadAWrongValue) {
   raftcs_get_int(result(call_), "a");
   EXPECT_EQ(raftcs_call_status(call_.get()), RAFTCS_ERR_MALFORMED);
   ASSERT_EQ(invoke(call_), RAFTCS_OK);
-  raftcs_count(result(call_), "items");
-  EXPECT_TRUE(has(text(call_), "result.items was omitted"));
+  raftcs_exists(result(call_), "c");
+  EXPECT_TRUE(has(text(call_), "result.c is not in the reply"));
+  ASSERT_EQ(service_.deploy(
+                {}, {"query echo(a: int, b: int = 8, c: optional[int], items: list[{n: int8}]) -> "
+                     "{a: int = 0, b: int = 0, renamed: optional[int] = 1}"}),
+            "");
+  service_.body = [](Txn txn) { raftcs_result(txn); };
+  ASSERT_EQ(invoke(call_), RAFTCS_OK);
+  EXPECT_EQ(raftcs_set_value(arguments(call_), nullptr, result(call_)), RAFTCS_ERR_MALFORMED);
+}
+
+TEST_F(Prepared, AResultWithNewerFieldsCanBeCopied) {
+  ASSERT_EQ(service_.deploy(
+                {}, {"query echo(a: int, b: int = 5, c: optional[int], items: list[{n: int8}]) -> "
+                     "{items: list[{n: int8, newer: int = 2}]}"}),
+            "");
+  service_.body = [](Txn txn) {
+    raftcs_set_int(raftcs_append(raftcs_field(raftcs_result(txn), "items")), "n", 4);
+  };
+  raftcs_set_int(arguments(call_), "a", 1);
+  ASSERT_EQ(invoke(call_), RAFTCS_OK) << text(call_);
+  Value items = raftcs_field(result(call_), "items");
+  EXPECT_EQ(raftcs_count(items, nullptr), 1u);
+  EXPECT_EQ(raftcs_get_int(raftcs_at_int(raftcs_copy(items), 0), "n"), 4) << text(call_);
 }
 
 TEST_F(Prepared, AnUnknownMethodListsTheOthers) {
@@ -214,11 +242,15 @@ TEST_F(OnANode, OneCallHasManyOperationsInFlight) {
     raftcs_set_uint(arguments(call), "n", n);
     ASSERT_EQ(raftcs_call_submit(call.get(), n, nullptr, nullptr), RAFTCS_OK) << text(call);
   }
+  raftcs_set_str(arguments(call), "n", "wrong");  // it does not concern those in flight
+  EXPECT_EQ(raftcs_call_submit(call.get(), 21, nullptr, nullptr), RAFTCS_ERR_INVALID_ARGUMENT);
+  const Call other = adding(0, client);
   for (int left = 20; left > 0;) {
     raftcs_event_t* event = nullptr;
     raftcs_queue_next(queue, 60'000, &event);
     ASSERT_NE(event, nullptr);
     const uint64_t n = raftcs_event_tag(event);
+    EXPECT_EQ(raftcs_call_complete(other.get(), event), RAFTCS_ERR_INVALID_ARGUMENT);
     const raftcs_status_t status = raftcs_call_complete(call.get(), event);
     raftcs_event_destroy(event);
     ASSERT_EQ(status, n != 0 ? RAFTCS_OK : RAFTCS_ERR_INVALID_ARGUMENT);
@@ -228,7 +260,7 @@ TEST_F(OnANode, OneCallHasManyOperationsInFlight) {
   raftcs_disconnect(client);
   raftcs_queue_destroy(queue);
   EXPECT_EQ(raftcs_get_int(result(call), nullptr), 210);
-  EXPECT_EQ(invoke(call), RAFTCS_ERR_CLOSED);
+  EXPECT_EQ(invoke(other), RAFTCS_ERR_CLOSED);
 }
 
 TEST_F(OnANode, ConnectingSaysWhyItFails) {

@@ -186,7 +186,7 @@ const std::map<std::string, void (*)(Service&)> kCases = {
      }},
     {"computed_argument",
      [](Service& s) {
-       ASSERT_EQ(s.deploy(kNew, {"command add(order: {id: int computed})"}), "");
+       ASSERT_EQ(s.deploy(kNew, {"command add(order: {id: int computed} = {})"}), "");
        EXPECT_EQ(
            s.run("add",
                  [](Txn txn) { EXPECT_EQ(raftcs_exists(raftcs_arguments(txn), "order.id"), 0); }),
@@ -245,6 +245,51 @@ const std::map<std::string, void (*)(Service&)> kCases = {
      }},
 };
 
+void add_jobs(Txn txn) {
+  for (const int64_t key : {1, 2}) {
+    raftcs_set_str(job(txn, key), "name", key == 1 ? "ann" : "bob");
+    raftcs_set_int(job(txn, key), "rank", 10 * key);
+  }
+}
+
+std::string after_rollback(const std::function<void(Txn)>& code) {
+  Service service(kNew);
+  must(service, add_jobs);
+  EXPECT_EQ(service.deploy(kOld), "");
+  must(service, code);
+  return contents(service);
+}
+
+TEST(Idioms, ACopyThatIsReplacedLosesTheUnknownFieldsOfItsRow) {
+  const auto reuse_copy = [](Txn txn) {
+    Value copy = raftcs_copy(job(txn, 1));
+    raftcs_set_empty(copy, nullptr);
+    raftcs_set_str(copy, "name", "cy");
+    raftcs_set_value(job(txn, 2), nullptr, copy);
+    raftcs_set_value(job(txn, 3), nullptr, copy);
+  };
+  EXPECT_EQ(after_rollback(reuse_copy), "1 ann 10, 2 cy 20, 3 cy 0, ");
+}
+
+TEST(Idioms, ASwapWithANewRowSwapsTheUnknownFields) {
+  const auto swap_with_new = [](Txn txn) {
+    raftcs_set_str(job(txn, 3), "name", "cy");
+    Value kept = raftcs_copy(job(txn, 1));
+    raftcs_set_value(job(txn, 1), nullptr, job(txn, 3));
+    raftcs_set_value(job(txn, 3), nullptr, kept);
+  };
+  EXPECT_EQ(after_rollback(swap_with_new), "1 cy 0, 2 bob 20, 3 ann 10, ");
+}
+
+TEST(Idioms, ARowOfAnotherTypeIsANewValue) {
+  Service service({kNew[0], "names: int -> {name: str, other: int = 0}"});
+  must(service, add_jobs);
+  must(service, [](Txn txn) { raftcs_set_str(row(txn, "names", 1), "name", "cy"); });
+  ASSERT_EQ(service.deploy({kOld[0], "names: int -> {name: str}"}), "");
+  must(service, [](Txn txn) { raftcs_set_value(job(txn, 1), nullptr, row(txn, "names", 1)); });
+  EXPECT_EQ(contents(service), "1 cy 10, 2 bob 20, ");
+}
+
 TEST(Idioms, EachOneOfTheSharedListHolds) {
   std::ifstream list(IDIOMS_FILE);
   size_t count = 0;
@@ -254,12 +299,7 @@ TEST(Idioms, EachOneOfTheSharedListHolds) {
     SCOPED_TRACE(name);
     ASSERT_TRUE(kCases.contains(name));
     Service service(kNew);
-    must(service, [](Txn txn) {
-      for (const int64_t key : {1, 2}) {
-        raftcs_set_str(job(txn, key), "name", key == 1 ? "ann" : "bob");
-        raftcs_set_int(job(txn, key), "rank", 10 * key);
-      }
-    });
+    must(service, add_jobs);
     kCases.at(name)(service);
     ++count;
   }

@@ -3,6 +3,7 @@
 #include <map>
 #include <optional>
 #include <random>
+#include <set>
 
 #include "rig.hpp"
 
@@ -13,13 +14,15 @@ struct Row {
   std::optional<std::string> note;
   std::vector<int64_t> list;
   std::map<int64_t, int64_t> map;
+  std::set<int64_t> set;
   bool operator==(const Row&) const = default;
 };
 using Key = std::pair<int64_t, int64_t>;
 using Rows = std::map<Key, Row>;
 
 constexpr const char* kTable =
-    "t: (int, int) -> {n: int = 3, note: optional[str], list: list[int], map: map[int, int]}";
+    "t: (int, int) -> {n: int = 3, note: optional[str], list: list[int], map: map[int, int], "
+    "set: set[int]}";
 
 Row read_row(Value from) {
   Row row;
@@ -31,6 +34,11 @@ Row read_row(Value from) {
   while (raftcs_next(entry) != 0)
     row.map[raftcs_get_int(raftcs_key(entry), nullptr)] = raftcs_get_int(entry, nullptr);
   EXPECT_EQ(raftcs_count(from, "map"), row.map.size());
+  Value member = raftcs_scan(raftcs_field(from, "set"));
+  while (raftcs_next(member) != 0) {
+    EXPECT_TRUE(row.set.empty() || *row.set.rbegin() < raftcs_get_int(member, nullptr));
+    row.set.insert(raftcs_get_int(member, nullptr));
+  }
   return row;
 }
 
@@ -88,7 +96,7 @@ class Program {
 
   void change(Key key, Value handle) {
     const int64_t number = below(5);
-    switch (below(10)) {
+    switch (below(14)) {
       case 0:
         EXPECT_EQ(raftcs_erase(handle) == RAFTCS_OK, rows_.erase(key) == 1);
         return;
@@ -118,6 +126,21 @@ class Program {
       case 8:
         raftcs_set_empty(handle, nullptr);
         rows_[key] = {};
+        return;
+      case 9:
+      case 10:
+        raftcs_set_int(raftcs_append(raftcs_field(handle, "set")), nullptr, number);
+        rows_[key].set.insert(number);
+        return;
+      case 11:
+        EXPECT_EQ(raftcs_erase(raftcs_at_int(raftcs_field(handle, "set"), number)) == RAFTCS_OK,
+                  rows_.contains(key) && rows_[key].set.erase(number) == 1);
+        return;
+      case 12:
+        if (rows_.contains(key) && rows_[key].set.erase(number) == 1) {
+          raftcs_set_int(raftcs_at_int(raftcs_field(handle, "set"), number), nullptr, 4 - number);
+          rows_[key].set.insert(4 - number);
+        }
         return;
       default:
         if (const Key other = any_key(); rows_.contains(other)) {

@@ -101,6 +101,13 @@ TEST_F(Values, AWrongNameOrTypeFailsTheCallAndNamesTheField) {
   expect_error(".map[\"k\"] does not exist", [](Value v) {
     raftcs_get_int(raftcs_at_str(raftcs_field(v, "map"), "k"), nullptr);
   });
+  expect_error("an item of things[\"a\"].set is str, not an integer",
+               [](Value v) { raftcs_at_int(raftcs_field(v, "set"), 0); });
+  expect_error("add one with raftcs_append", [](Value v) {
+    raftcs_set_str(raftcs_at_str(raftcs_field(v, "set"), "a"), nullptr, "a");
+  });
+  expect_error("NULL as a handle", [](Value) { raftcs_set_int(nullptr, "n", 1); });
+  expect_error("NULL as a handle", [](Value) { raftcs_get_int(nullptr, "n"); });
   expect_error("is not a scan", [](Value v) { raftcs_next(v); });
   expect_error("the key of things[\"a\"] is read-only",
                [](Value v) { raftcs_set_str(raftcs_key(v), nullptr, "b"); });
@@ -314,9 +321,68 @@ TEST_F(Values, ASetHasEachItemOnceAndInOrder) {
     Value set = raftcs_field(thing(txn), "set");
     for (const char* item : {"b", "a", "b"}) raftcs_set_str(raftcs_append(set), nullptr, item);
     EXPECT_EQ(raftcs_count(set, nullptr), 2u);
-    EXPECT_STREQ(raftcs_get_str(raftcs_at_int(set, 0), nullptr), "a");
+    EXPECT_EQ(raftcs_exists(raftcs_at_str(set, "c"), nullptr), 0);
+    Value first = raftcs_scan(set);
+    raftcs_next(first);
+    EXPECT_STREQ(raftcs_get_str(first, nullptr), "a");
   }),
             "");
+}
+
+TEST_F(Values, ErasingFromASetKeepsItsScan) {
+  EXPECT_EQ(service_.command([](Txn txn) {
+    Value set = raftcs_field(thing(txn), "set");
+    for (const char* item : {"a", "b", "c", "d"}) raftcs_set_str(raftcs_append(set), nullptr, item);
+    Value item = raftcs_scan(set);
+    while (raftcs_next(item) != 0 && raftcs_count(set, nullptr) > 2) raftcs_erase(item);
+    EXPECT_STREQ(raftcs_get_str(item, nullptr), "c");
+  }),
+            "");
+}
+
+TEST_F(Values, ALookupDecidesNothingAboutALaterEntry) {
+  ASSERT_EQ(service_.deploy({"prices: int -> map[decimal, int]"}), "");
+  EXPECT_EQ(service_.command([](Txn txn) {
+    Value map = row(txn, "prices", 1);
+    raftcs_exists(raftcs_at_str(map, "1.50"), nullptr);
+    raftcs_set_int(raftcs_at_str(map, "2"), nullptr, 0);
+    std::string keys;
+    Value entry = raftcs_scan(map);
+    while (raftcs_next(entry) != 0) {
+      raftcs_set_int(raftcs_at_str(map, "1.5"), nullptr, 0);
+      keys += raftcs_get_str(raftcs_key(entry), nullptr) + std::string(" ");
+    }
+    EXPECT_EQ(keys, "2 1.5 ");
+  }),
+            "");
+}
+
+TEST_F(Values, APartialKeyHasOneHandle) {
+  EXPECT_EQ(service_.query([](Txn txn) {
+    Value first = row(txn, "pairs", "a");
+    EXPECT_EQ(row(txn, "pairs", "a"), first);
+    raftcs_release(first);
+    EXPECT_EQ(raftcs_count(first, nullptr), 0u);
+  }),
+            "");
+}
+
+TEST_F(Values, RecordsInsideAListAreCopiedByTheRulesOfFields) {
+  ASSERT_EQ(service_.deploy({"from: int -> map[str, list[{n: int}]]",
+                             "to: int -> map[str, list[{tags: list[str], n: int8}]]"}),
+            "");
+  const auto first = [](Value map) { return raftcs_at_int(raftcs_at_str(map, "k"), 0); };
+  EXPECT_EQ(service_.command([&](Txn txn) {
+    raftcs_set_int(raftcs_append(raftcs_at_str(row(txn, "from", 1), "k")), "n", 5);
+    raftcs_set_value(row(txn, "to", 1), nullptr, row(txn, "from", 1));
+    EXPECT_EQ(raftcs_get_int(first(row(txn, "to", 1)), "n"), 5);
+  }),
+            "");
+  EXPECT_TRUE(has(service_.command([&](Txn txn) {
+    raftcs_set_int(first(row(txn, "from", 1)), "n", 500);
+    raftcs_set_value(row(txn, "to", 1), nullptr, row(txn, "from", 1));
+  }),
+                  "to[1][\"k\"][0].n: expected int8"));
 }
 
 TEST_F(Values, AListThatIsReplacedDuringItsScanIsAnError) {

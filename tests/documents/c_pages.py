@@ -57,7 +57,8 @@ class CPages(Page):
     def test_the_pages_show_the_examples(self):
         for name, page, heading in (('bank.c', SERVICE, 'A bank'),
                                     ('bank_client.c', GUIDE, 'A first call')):
-            self.assertEqual(Path(ROOT, 'examples', name).read_text(), blocks(page, heading, 'c')[0])
+            self.assertEqual(Path(ROOT, 'examples', name).read_text(),
+                             blocks(page, heading, 'c')[0])
 
     def test_the_harness_runs_the_bank(self):
         self.write('bank.c', blocks(SERVICE, 'A bank', 'c')[0])

@@ -8,10 +8,6 @@
 namespace raftcs::capi {
 namespace {
 
-struct DestroyEvent {
-  void operator()(raftcs_event_t* event) const { raftcs_event_destroy(event); }
-};
-
 // The functions of raftcs.h return only a code when they do not accept an operation.
 Status refusal_of(raftcs_status_t code, const Request& request) {
   switch (code) {
@@ -47,7 +43,9 @@ class ClientTarget final : public CallTarget {
     const raftcs_status_t code = wait(&client_, service_.c_str(), request.payload.data(),
                                       request.payload.size(), request.options, &event);
     if (code != RAFTCS_OK) return Reply::not_sent(refusal_of(code, request));
-    return take(std::unique_ptr<raftcs_event_t, DestroyEvent>(event).get());
+    const std::unique_ptr<raftcs_event_t, void (*)(raftcs_event_t*)> owned(event,
+                                                                           raftcs_event_destroy);
+    return take(event);
   }
 
   Status submit(const Request& request, uint64_t tag, uint64_t* out_op_id) override {

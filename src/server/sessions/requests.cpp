@@ -81,12 +81,9 @@ Admission::Asker asker_of(const QueryItem& item) {
 // A file that has just been copied is not inspected yet, so the general advice names the command
 // too.
 std::string advice_on_plugins(const NodeState& node, const std::string& service) {
-  std::string advice;
-  for (const UnusedPlugin& plugin : unused_plugins(node)) {
+  for (const UnusedPlugin& plugin : unused_plugins(node))
     if (plugin.service == service) return plugin.advice;
-    if (advice.empty() && !plugin.is_shipped && !plugin.type.empty()) advice = plugin.advice;
-  }
-  if (!advice.empty() || !node.environment.list_new_plugins) return advice;
+  if (!node.environment.list_new_plugins) return {};
   return "a new plugin needs: raftcs service create NAME TYPE, with the type that 'raftcs plugin "
          "list' shows";
 }

@@ -160,7 +160,7 @@ TEST(PluginCheck, EachFaultIsFound) {  // kAnswerBytesMax, kTimersMax
   finds(raftcs_sm::type_of<Faulty<11>>(), "apply returned INTERNAL");
   finds(raftcs_sm::type_of<Faulty<12>>(), "digest returned INTERNAL");
   finds(raftcs_sm::type_of<Faulty<13>>(), "a restored state gives other replies or pushes later");
-  finds(raftcs_sm::type_of<Faulty<14>>(), "timer, repeatedly, returned INTERNAL");
+  finds(raftcs_sm::type_of<Faulty<14>>(), "timer, repeatedly, returned BAD_STATE");
   finds(raftcs_sm::type_of<Faulty<15>>(),
         "version 2, same commands, other batches: apply returned");
   EXPECT_EQ(

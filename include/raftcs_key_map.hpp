@@ -1,7 +1,7 @@
 // raftcs_key_map.hpp: the ordered map in which a call of a table service finds its rows.
 //
-// Used by raftcs_table_service.hpp. Each plugin would compile std::map anew for each type of value.
-// Here all types share one small tree, which needs no removal because it lives for one call.
+// Used by raftcs_table_service.hpp. Each plugin would compile std::map again for each type of
+// value. Here all types share one small tree, which needs no removal because it lives for one call.
 #ifndef RAFTCS_KEY_MAP_HPP
 #define RAFTCS_KEY_MAP_HPP
 

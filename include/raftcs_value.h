@@ -128,10 +128,10 @@ RAFTCS_API raftcs_status_t raftcs_set_bytes(raftcs_value_t* value, const char* n
                                             const void* data, size_t len);
 /* Sets an optional, or a place of the type `nil`, to nil. */
 RAFTCS_API raftcs_status_t raftcs_set_nil(raftcs_value_t* value, const char* name);
-/* Makes a list, set or map empty, or starts a record or tuple anew. */
+/* Makes a list, set or map empty, or resets the fields of a record or tuple. */
 RAFTCS_API raftcs_status_t raftcs_set_empty(raftcs_value_t* value, const char* name);
 /* Replaces the place with a copy of `from`, which may belong to another call of a client. The kinds
- * must agree. Fields are matched by name: one that only the place has starts anew, and one that
+ * must agree. Fields are matched by name: one that only the place has is reset, and one that
  * only `from` has is an error. After a rollback, a whole row takes the stored fields that this code
  * does not declare along to any table whose rows have the same type. */
 RAFTCS_API raftcs_status_t raftcs_set_value(raftcs_value_t* value, const char* name,

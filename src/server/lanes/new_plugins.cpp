@@ -41,7 +41,7 @@ void NewPlugins::run() {
     try {
       look(is_first);
     } catch (const std::bad_alloc&) {
-      seen_.clear();  // the next look starts anew
+      seen_.clear();  // Only advice is delayed: the next scan inspects every new file again.
     }
     const bool has_changed = std::ranges::any_of(
         seen_, [](const auto& each) { return each.second.stage == Stage::changed; });

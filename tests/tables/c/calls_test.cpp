@@ -171,6 +171,7 @@ class OnANode : public testing::Test {
 
   // Both methods run this. The query has the argument 0.
   void add(Txn txn) {
+    // A test holds the method here until its client has timed out.
     while (is_blocked_) std::this_thread::sleep_for(std::chrono::milliseconds(1));
     const int64_t n = raftcs_get_int(raftcs_arguments(txn), "n");
     Value sum = row(txn, "sums", "all");

@@ -23,6 +23,12 @@ bool is_world_writable(int descriptor) {
   return ::fstatvfs(descriptor, &mount) != 0 || (mount.f_flag & ST_RDONLY) == 0;
 }
 
+Status check_plugins_directory(const std::string& directory) {
+  if (!is_world_writable(directory)) return Status::ok();
+  return {RAFTCS_ERR_PLUGIN_LOAD, "the plugins directory is world-writable: " + directory +
+                                      "; check its files, and run 'chmod o-w' on it"};
+}
+
 Result<std::string> resolve_plugin_file(const std::string& path) {
   using Path = std::filesystem::path;
   std::error_code error;

@@ -11,6 +11,9 @@ namespace raftcs::plugin {
 bool is_world_writable(const std::string& path);
 bool is_world_writable(int descriptor);
 
+// Its mode can change while the node runs, so this precedes every load from it.
+Status check_plugins_directory(const std::string& directory);
+
 // The path under which a directory entry is loaded and watched. Refuses a link that leads out of
 // the directory, or into a world-writable subdirectory.
 //

@@ -114,9 +114,7 @@ Status Registry::set_directory(const std::string& directory) {
     if (ec || stat(canonical.c_str(), &st) != 0 || !S_ISDIR(st.st_mode))
       return Status(RAFTCS_ERR_PLUGIN_LOAD,
                     "the plugins directory " + directory + " does not exist");
-    if (is_world_writable(canonical.string()))
-      return Status(RAFTCS_ERR_PLUGIN_LOAD,
-                    "the plugins directory is world-writable: " + directory);
+    RCS_TRY(check_plugins_directory(directory));
     directory_ = canonical.string();
     refused_.clear();
   }
@@ -144,6 +142,7 @@ Result<std::vector<std::string>> Registry::plugin_files() const {
 }
 
 Result<LoadedPlugin> Registry::load(const std::string& path, const AcceptType& accept) {
+  if (fs::path(path).parent_path() == directory_) RCS_TRY(check_plugins_directory(directory_));
   if (apart_ != nullptr && apart_->takes(fs::path(path).filename().string()))
     return apart_->load(path, &host_, accept);
   const auto opened = std::make_shared<sys::Descriptor>(sys::open_retry(path, O_RDONLY));

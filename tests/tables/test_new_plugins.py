@@ -12,10 +12,11 @@ SOURCE = '''
         def version(self) -> int:
             return VERSION
 '''
+TABLE = '        rows = raftcs.Table(int, int)\n'
 
 
-def source(name, version=1):
-    return program(SOURCE.replace('NAME', name).replace('VERSION', str(version)))
+def source(name, version=1, more=''):
+    return program(SOURCE.replace('NAME', name).replace('VERSION', str(version)) + more)
 
 
 class NewPlugins(unittest.TestCase):
@@ -69,7 +70,27 @@ class NewPlugins(unittest.TestCase):
             mark = cluster.folder_of(1) / 'has run'
             cluster.install(1, 'late.run', f'#!/bin/sh\ntouch "{mark}"\n'.encode())
             support.wait_until(lambda: 'world-writable' in cluster.servers[1].text(), 'the warning')
+            self.assertIn('world-writable', cluster.cli('plugin', 'list').stdout)
+            self.assertNotEqual(cluster.cli('service', 'create', 'a', 'org.test.a').returncode, 0)
             self.assertFalse(mark.exists())
+
+    def test_a_deployment_waits_while_the_directory_is_world_writable(self):
+        with TableCluster(1) as cluster:
+            cluster.install(1, 'app.run', source('app', 1, TABLE))
+            cluster.found((1,))
+
+            def version():
+                return cluster.cli('invoke', 'app', 'version').stdout
+
+            support.wait_until(lambda: version() == '1\n', 'the service')
+            cluster.folder_of(1).chmod(0o777)
+            cluster.install(1, 'app.run', source('app', 2, TABLE))
+            support.wait_until(lambda: 'keeps running' in cluster.servers[1].text() or
+                               version() == '2\n', 'the deployment')
+            self.assertNotEqual(version(), '2\n')
+            self.assertIn('chmod o-w', cluster.servers[1].text())
+            cluster.folder_of(1).chmod(0o755)
+            support.wait_until(lambda: version() == '2\n', 'the new code')
 
 
 if __name__ == '__main__':

@@ -85,7 +85,10 @@ void NewPlugins::look(bool is_first) {
       continue;
     }
     const plugin::FileMark mark = plugin::mark_of(path).value_or(plugin::FileMark());
-    const fs::perms permissions = at->status(gone).permissions();
+    // Repairing the directory counts as a change of each file.
+    const fs::perms permissions =
+        at->status(gone).permissions() |
+        (fs::status(directory_, gone).permissions() & fs::perms::others_write);
     if (mark != file.mark || permissions != file.permissions) {
       const bool was_refused = is_first && listed != known.end();
       file = {.mark = mark,
@@ -115,8 +118,7 @@ PluginFile NewPlugins::inspect(const std::string& path) {
   const auto accept = [](const std::string&) { return Status::ok(); };
   const bool is_program = name.ends_with(".run");
   Status fit = resolved.status();
-  if (plugin::is_world_writable(directory_))
-    fit = Status(RAFTCS_ERR_PLUGIN_LOAD, "the plugins directory is world-writable");
+  if (fit.is_ok()) fit = plugin::check_plugins_directory(directory_);
   if (fit.is_ok()) fit = plugin::check_file(*resolved).status();
   if (fit.is_ok() && !is_program) fit = plugin::check_exports(*resolved);
   const Result<plugin::LoadedPlugin> plugin =

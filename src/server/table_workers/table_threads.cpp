@@ -8,6 +8,7 @@
 #include <set>
 #include <system_error>
 
+#include "plugin/directory.hpp"
 #include "server/lanes/worker.hpp"
 #include "server/table_workers/loaded_code.hpp"
 #include "server/table_workers/worker_driver.hpp"
@@ -75,6 +76,7 @@ class CodeWatcher {
       path_ = environment_.options.plugins_dir + "/" + origin.file;
     }
     seen_ = tried_ = plugin::mark_of(path_);
+    RCS_TRY(plugin::check_plugins_directory(environment_.options.plugins_dir));
     return load_code_file(setup_, path_, environment_.options.isolated.memory_bytes);
   }
 

@@ -46,6 +46,27 @@ std::string row_at_risk(const Table& table, std::string_view stored) {
          "', which this code lacks";
 }
 
+// Whether a row has its unknown fields again after a move to `to` and back.
+bool keeps_unknown_fields(const Table& from, const Table& to, std::string_view stored) {
+  if (&from == &to) return true;
+  const std::string there = stored_for(from, to, stored);
+  const std::string back = there.empty() ? there : stored_for(to, from, there);
+  return !back.empty() && unknown_part_of(from, back) == unknown_part_of(from, stored);
+}
+
+// Whether `whole`, or a part of it, has each field that the code knows of a record in `row`.
+bool can_take_record(const Type& whole, const Type& row) {
+  if (row.kind != Type::Kind::record)
+    return std::ranges::any_of(row.parts,
+                               [&](const Type& part) { return can_take_record(whole, part); });
+  const auto has_field = [&whole](const Field& field) {
+    return std::ranges::find(whole.fields, field.name, &Field::name) != whole.fields.end();
+  };
+  const auto can_take = [&row](const Type& part) { return can_take_record(part, row); };
+  return std::ranges::all_of(row.fields, has_field) || std::ranges::any_of(whole.parts, can_take) ||
+         std::ranges::any_of(whole.fields, can_take, &Field::type);
+}
+
 // What a changed copy probably keeps of a record: its first field, or else all the others.
 struct Likeness {
   std::string first, others;  // empty if a match would say nothing
@@ -127,10 +148,16 @@ Result<std::string> RowOrigins::follow_origin(const Table& table, Slot& slot, ui
     from.row->is_erased = false;
     return stored;
   }
-  from.row->is_claimed = true;
+  note_move(from.row, table);
   if (slot.placement != nullptr) slot.placement->is_open = false;
   slot = {};
   return stored;
+}
+
+void RowOrigins::note_move(Seen* row, const Table& to) {
+  row->is_claimed = true;
+  if (row->moved_to == nullptr || keeps_unknown_fields(*row->table, to, row->stored))
+    row->moved_to = &to;
 }
 
 Result<RowOrigins::Ending> RowOrigins::finish() {
@@ -138,6 +165,7 @@ Result<RowOrigins::Ending> RowOrigins::finish() {
   if (!placements_.empty()) RCS_TRY(decide_placements(&ending));
   if (ending.warning.empty() && may_have_copies_ && !seen_.empty()) warn_of_moved_records(&ending);
   if (ending.warning.empty() && !placements_.empty()) warn_of_copied_rows(&ending);
+  if (ending.warning.empty()) warn_of_archived_rows(&ending);
   return ending;
 }
 
@@ -196,7 +224,7 @@ void RowOrigins::match_equal_rows(Ending* ending) {
     if (row == nullptr) continue;
     if (was_erased && !placement.replaces) {
       erased_rows.erase(same);
-      row->is_claimed = true;
+      note_move(row, *placement.table);
       placement.is_open = false;
       ending->corrections.push_back(
           {placement.table, placement.key, stored_for(*row->table, *placement.table, row->stored)});
@@ -243,6 +271,25 @@ void RowOrigins::warn_of_lost_rows(const Table& inserted_into, Ending* ending) c
                       inserted_into.name +
                       "'. If that is the same row, it has lost the field. Move a row first, and "
                       "change it afterwards";
+    return;
+  }
+}
+
+// A row that goes into another type has no origin there, so only the types can tell.
+void RowOrigins::warn_of_archived_rows(Ending* ending) const {
+  for (const Seen& row : seen_) {
+    if (!row.is_erased) continue;
+    const auto may_have_lost_fields = [&row](const Table* to) {
+      if (row.is_claimed)
+        return to == row.moved_to && !keeps_unknown_fields(*row.table, *to, row.stored);
+      return to != row.table && can_take_record(to->row, row.table->row);
+    };
+    const auto target = std::ranges::find_if(written_tables_, may_have_lost_fields);
+    if (target == written_tables_.end()) continue;
+    const std::string risk = row_at_risk(*row.table, row.stored);
+    if (risk.empty()) continue;
+    ending->warning = "it deletes " + risk + ", and seems to move the row to '" + (*target)->name +
+                      "', which does not get that field. To keep it, declare it in both tables";
     return;
   }
 }

@@ -8,6 +8,7 @@
 
 #include <deque>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -26,6 +27,8 @@ class RowOrigins {
   // Returns the row's origin. Origins are consecutive.
   uint64_t given_out(const Table& table, const store::Row& row);
   void erased(std::string_view key);
+  // Also for a table whose fields the code has all.
+  void wrote_to(const Table& table) { written_tables_.insert(&table); }
   // Call it before each write. `row` is canonical, by name. Returns the stored row that it
   // continues, which is empty for a new row. finish() may correct that choice.
   Result<std::string> continued_by(const Table& table, std::string_view key, std::string_view row,
@@ -48,7 +51,8 @@ class RowOrigins {
     std::string key;
     std::string_view stored{};  // as it was last read
     bool is_erased = false, is_overwritten = false;
-    bool is_claimed = false;  // a written row is known to continue it
+    bool is_claimed = false;          // a written row is known to continue it
+    const Table* moved_to = nullptr;  // if there are several, one that keeps its fields
   };
   struct Origin {
     Seen* row;
@@ -75,16 +79,19 @@ class RowOrigins {
 
   Slot& slot_at(std::string_view key) { return slots_[std::string(key)]; }
   Result<std::string> follow_origin(const Table& table, Slot& slot, uint64_t origin);
+  static void note_move(Seen* row, const Table& to);
   Status decide_placements(Ending* ending);
   void match_equal_rows(Ending* ending);
   static Status decide_reinsertion(const Placement& placement, Ending* ending);
   void warn_of_lost_rows(const Table& inserted_into, Ending* ending) const;
+  void warn_of_archived_rows(Ending* ending) const;
   void warn_of_moved_records(Ending* ending) const;
   void warn_of_copied_rows(Ending* ending) const;
 
   const Overlay& rows_;
   std::map<std::string, Slot> slots_;
   std::map<std::string, Touched> touched_;
+  std::set<const Table*> written_tables_;
   bool may_have_copies_ = false;  // it has written records without knowing their origins
   std::deque<Seen> seen_;
   std::deque<Origin> origins_;

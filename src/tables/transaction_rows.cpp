@@ -182,6 +182,7 @@ Status Transaction::put_row(uint32_t index, const void* key, size_t key_len, con
       write.continues = continued = std::move(stored);
     }
   }
+  if (origins_ != nullptr) origins_->wrote_to(*table);
   if (const auto done = buffers_.writer.put(*table, write, batch_.limits, &tables_); !done)
     return done.status();
   return check_size();

@@ -290,6 +290,44 @@ TEST(Idioms, ARowOfAnotherTypeIsANewValue) {
   EXPECT_EQ(contents(service), "1 cy 10, 2 bob 20, ");
 }
 
+// Returns the messages of older code that moves job 1 to a table with these declarations.
+std::string after_archiving(const char* newer, const char* older, const char* part = nullptr,
+                            bool erases = true) {
+  Service service({kNew[0], newer});
+  must(service, add_jobs);
+  EXPECT_EQ(service.deploy({kOld[0], older}), "");
+  service.take_messages();
+  must(service, [&](Txn txn) {
+    raftcs_set_value(row(txn, "archive", 1), part, job(txn, 1));
+    if (erases) raftcs_erase(job(txn, 1));
+  });
+  return service.take_messages();
+}
+
+TEST(Idioms, AMoveToATableWithoutTheUnknownFieldGetsAWarning) {
+  const std::string row_type = std::string(kOld[0]).substr(std::string(kOld[0]).find('{'));
+  const std::string same = "archive: int -> " + row_type;
+  const std::string wider = same.substr(0, same.size() - 1) + ", day: int = 0}";
+  const std::string nested = "archive: int -> {job: " + row_type + "}";
+  EXPECT_TRUE(has(after_archiving(same.c_str(), same.c_str()), "'rank'"));
+  EXPECT_TRUE(has(after_archiving(wider.c_str(), wider.c_str()), "'rank'"));
+  EXPECT_TRUE(has(after_archiving(wider.c_str(), same.c_str()), "'rank'"));
+  EXPECT_TRUE(has(after_archiving(nested.c_str(), nested.c_str(), "job"), "'rank'"));
+  EXPECT_EQ(after_archiving(same.c_str(), same.c_str(), nullptr, false), "");
+}
+
+TEST(Idioms, DeletingARowAndCountingItGetsNoWarning) {
+  Service service({kNew[0], "counts: str -> {deleted: int}"});
+  must(service, add_jobs);
+  ASSERT_EQ(service.deploy({kOld[0], "counts: str -> {deleted: int}"}), "");
+  service.take_messages();
+  must(service, [](Txn txn) {
+    raftcs_set_int(row(txn, "counts", raftcs_get_str(job(txn, 1), "name")), "deleted", 1);
+    raftcs_erase(job(txn, 1));
+  });
+  EXPECT_EQ(service.take_messages(), "");
+}
+
 TEST(Idioms, EachOneOfTheSharedListHolds) {
   std::ifstream list(IDIOMS_FILE);
   size_t count = 0;

@@ -95,10 +95,10 @@ extern const raftcs_value_functions_t* raftcs_method_functions_;
 __attribute__((__weak__, __visibility__("hidden")))
 const raftcs_value_functions_t* raftcs_method_functions_ = NULL;
 
-#define RAFTCS_RETURN_PART(part, name)                                                        \
-  raftcs_value_t* const handle = RAFTCS_HAS_VALUES(txn) ? txn->value(txn, part, name) : NULL; \
-  if (handle != NULL && RAFTCS_FUNCTIONS != handle->functions)                                \
-    __atomic_store_n(&raftcs_method_functions_, handle->functions, __ATOMIC_RELAXED);         \
+#define RAFTCS_RETURN_PART(part, name)                                                          \
+  raftcs_value_t* const handle = RAFTCS_HAS_VALUES(txn) ? txn->value(txn, part, name) : NULL;   \
+  if (handle != NULL && RAFTCS_FUNCTIONS != RAFTCS_FUNCTIONS_OF(handle))                        \
+    __atomic_store_n(&raftcs_method_functions_, RAFTCS_FUNCTIONS_OF(handle), __ATOMIC_RELAXED); \
   return handle
 #define RAFTCS_FUNCTIONS __atomic_load_n(&raftcs_method_functions_, __ATOMIC_RELAXED)
 #define RAFTCS_IS_HANDLE(value) \
@@ -137,121 +137,125 @@ RAFTCS_INLINE raftcs_status_t raftcs_cancel_timer(raftcs_txn_t* txn, const char*
 }
 
 RAFTCS_INLINE raftcs_status_t raftcs_value_status(raftcs_value_t* value) {
-  return value != NULL ? value->functions->value_status(value) : RAFTCS_ERR_BAD_HANDLE;
+  return value != NULL ? RAFTCS_FUNCTIONS_OF(value)->value_status(value) : RAFTCS_ERR_BAD_HANDLE;
 }
 RAFTCS_INLINE int32_t raftcs_exists(raftcs_value_t* value, const char* name) {
-  return value != NULL ? value->functions->exists(value, name) : 0;
+  return value != NULL ? RAFTCS_FUNCTIONS_OF(value)->exists(value, name) : 0;
 }
 RAFTCS_INLINE int32_t raftcs_get_kind(raftcs_value_t* value, const char* name) {
-  return RAFTCS_IS_HANDLE(value) ? value->functions->get_kind(value, name) : 0;
+  return RAFTCS_IS_HANDLE(value) ? RAFTCS_FUNCTIONS_OF(value)->get_kind(value, name) : 0;
 }
 RAFTCS_INLINE int32_t raftcs_get_bool(raftcs_value_t* value, const char* name) {
-  return RAFTCS_IS_HANDLE(value) ? value->functions->get_bool(value, name) : 0;
+  return RAFTCS_IS_HANDLE(value) ? RAFTCS_FUNCTIONS_OF(value)->get_bool(value, name) : 0;
 }
 RAFTCS_INLINE int64_t raftcs_get_int(raftcs_value_t* value, const char* name) {
-  return RAFTCS_IS_HANDLE(value) ? value->functions->get_int(value, name) : 0;
+  return RAFTCS_IS_HANDLE(value) ? RAFTCS_FUNCTIONS_OF(value)->get_int(value, name) : 0;
 }
 RAFTCS_INLINE uint64_t raftcs_get_uint(raftcs_value_t* value, const char* name) {
-  return RAFTCS_IS_HANDLE(value) ? value->functions->get_uint(value, name) : 0;
+  return RAFTCS_IS_HANDLE(value) ? RAFTCS_FUNCTIONS_OF(value)->get_uint(value, name) : 0;
 }
 RAFTCS_INLINE double raftcs_get_float(raftcs_value_t* value, const char* name) {
-  return RAFTCS_IS_HANDLE(value) ? value->functions->get_float(value, name) : 0;
+  return RAFTCS_IS_HANDLE(value) ? RAFTCS_FUNCTIONS_OF(value)->get_float(value, name) : 0;
 }
 RAFTCS_INLINE const char* raftcs_get_str(raftcs_value_t* value, const char* name) {
-  return RAFTCS_IS_HANDLE(value) ? value->functions->get_str(value, name) : "";
+  return RAFTCS_IS_HANDLE(value) ? RAFTCS_FUNCTIONS_OF(value)->get_str(value, name) : "";
 }
 RAFTCS_INLINE const void* raftcs_get_bytes(raftcs_value_t* value, const char* name,
                                            size_t* out_len) {
   if (out_len != NULL) *out_len = 0;
-  return RAFTCS_IS_HANDLE(value) ? value->functions->get_bytes(value, name, out_len) : "";
+  return RAFTCS_IS_HANDLE(value) ? RAFTCS_FUNCTIONS_OF(value)->get_bytes(value, name, out_len) : "";
 }
 RAFTCS_INLINE uint64_t raftcs_count(raftcs_value_t* value, const char* name) {
-  return RAFTCS_IS_HANDLE(value) ? value->functions->count(value, name) : 0;
+  return RAFTCS_IS_HANDLE(value) ? RAFTCS_FUNCTIONS_OF(value)->count(value, name) : 0;
 }
 RAFTCS_INLINE raftcs_status_t raftcs_set_bool(raftcs_value_t* value, const char* name,
                                               int32_t flag) {
-  return RAFTCS_IS_HANDLE(value) ? value->functions->set_bool(value, name, flag)
+  return RAFTCS_IS_HANDLE(value) ? RAFTCS_FUNCTIONS_OF(value)->set_bool(value, name, flag)
                                  : RAFTCS_ERR_BAD_HANDLE;
 }
 RAFTCS_INLINE raftcs_status_t raftcs_set_int(raftcs_value_t* value, const char* name,
                                              int64_t number) {
-  return RAFTCS_IS_HANDLE(value) ? value->functions->set_int(value, name, number)
+  return RAFTCS_IS_HANDLE(value) ? RAFTCS_FUNCTIONS_OF(value)->set_int(value, name, number)
                                  : RAFTCS_ERR_BAD_HANDLE;
 }
 RAFTCS_INLINE raftcs_status_t raftcs_set_uint(raftcs_value_t* value, const char* name,
                                               uint64_t number) {
-  return RAFTCS_IS_HANDLE(value) ? value->functions->set_uint(value, name, number)
+  return RAFTCS_IS_HANDLE(value) ? RAFTCS_FUNCTIONS_OF(value)->set_uint(value, name, number)
                                  : RAFTCS_ERR_BAD_HANDLE;
 }
 RAFTCS_INLINE raftcs_status_t raftcs_set_float(raftcs_value_t* value, const char* name,
                                                double number) {
-  return RAFTCS_IS_HANDLE(value) ? value->functions->set_float(value, name, number)
+  return RAFTCS_IS_HANDLE(value) ? RAFTCS_FUNCTIONS_OF(value)->set_float(value, name, number)
                                  : RAFTCS_ERR_BAD_HANDLE;
 }
 RAFTCS_INLINE raftcs_status_t raftcs_set_str(raftcs_value_t* value, const char* name,
                                              const char* text) {
-  return RAFTCS_IS_HANDLE(value) ? value->functions->set_str(value, name, text)
+  return RAFTCS_IS_HANDLE(value) ? RAFTCS_FUNCTIONS_OF(value)->set_str(value, name, text)
                                  : RAFTCS_ERR_BAD_HANDLE;
 }
 RAFTCS_INLINE raftcs_status_t raftcs_set_bytes(raftcs_value_t* value, const char* name,
                                                const void* data, size_t len) {
-  return RAFTCS_IS_HANDLE(value) ? value->functions->set_bytes(value, name, data, len)
+  return RAFTCS_IS_HANDLE(value) ? RAFTCS_FUNCTIONS_OF(value)->set_bytes(value, name, data, len)
                                  : RAFTCS_ERR_BAD_HANDLE;
 }
 RAFTCS_INLINE raftcs_status_t raftcs_set_nil(raftcs_value_t* value, const char* name) {
-  return RAFTCS_IS_HANDLE(value) ? value->functions->set_nil(value, name) : RAFTCS_ERR_BAD_HANDLE;
+  return RAFTCS_IS_HANDLE(value) ? RAFTCS_FUNCTIONS_OF(value)->set_nil(value, name)
+                                 : RAFTCS_ERR_BAD_HANDLE;
 }
 RAFTCS_INLINE raftcs_status_t raftcs_set_empty(raftcs_value_t* value, const char* name) {
-  return RAFTCS_IS_HANDLE(value) ? value->functions->set_empty(value, name) : RAFTCS_ERR_BAD_HANDLE;
+  return RAFTCS_IS_HANDLE(value) ? RAFTCS_FUNCTIONS_OF(value)->set_empty(value, name)
+                                 : RAFTCS_ERR_BAD_HANDLE;
 }
 RAFTCS_INLINE raftcs_status_t raftcs_set_value(raftcs_value_t* value, const char* name,
                                                raftcs_value_t* from) {
-  return RAFTCS_IS_HANDLE(value) ? value->functions->set_value(value, name, from)
+  return RAFTCS_IS_HANDLE(value) ? RAFTCS_FUNCTIONS_OF(value)->set_value(value, name, from)
                                  : RAFTCS_ERR_BAD_HANDLE;
 }
 RAFTCS_INLINE raftcs_value_t* raftcs_field(raftcs_value_t* value, const char* name) {
-  return RAFTCS_IS_HANDLE(value) ? value->functions->field(value, name) : NULL;
+  return RAFTCS_IS_HANDLE(value) ? RAFTCS_FUNCTIONS_OF(value)->field(value, name) : NULL;
 }
 RAFTCS_INLINE raftcs_value_t* raftcs_at_int(raftcs_value_t* value, int64_t key) {
-  return RAFTCS_IS_HANDLE(value) ? value->functions->at_int(value, key) : NULL;
+  return RAFTCS_IS_HANDLE(value) ? RAFTCS_FUNCTIONS_OF(value)->at_int(value, key) : NULL;
 }
 RAFTCS_INLINE raftcs_value_t* raftcs_at_uint(raftcs_value_t* value, uint64_t key) {
-  return RAFTCS_IS_HANDLE(value) ? value->functions->at_uint(value, key) : NULL;
+  return RAFTCS_IS_HANDLE(value) ? RAFTCS_FUNCTIONS_OF(value)->at_uint(value, key) : NULL;
 }
 RAFTCS_INLINE raftcs_value_t* raftcs_at_str(raftcs_value_t* value, const char* key) {
-  return RAFTCS_IS_HANDLE(value) ? value->functions->at_str(value, key) : NULL;
+  return RAFTCS_IS_HANDLE(value) ? RAFTCS_FUNCTIONS_OF(value)->at_str(value, key) : NULL;
 }
 RAFTCS_INLINE raftcs_value_t* raftcs_at_bytes(raftcs_value_t* value, const void* key,
                                               size_t key_len) {
-  return RAFTCS_IS_HANDLE(value) ? value->functions->at_bytes(value, key, key_len) : NULL;
+  return RAFTCS_IS_HANDLE(value) ? RAFTCS_FUNCTIONS_OF(value)->at_bytes(value, key, key_len) : NULL;
 }
 RAFTCS_INLINE raftcs_value_t* raftcs_at_value(raftcs_value_t* value, raftcs_value_t* key) {
-  return RAFTCS_IS_HANDLE(value) ? value->functions->at_value(value, key) : NULL;
+  return RAFTCS_IS_HANDLE(value) ? RAFTCS_FUNCTIONS_OF(value)->at_value(value, key) : NULL;
 }
 RAFTCS_INLINE raftcs_value_t* raftcs_append(raftcs_value_t* value) {
-  return RAFTCS_IS_HANDLE(value) ? value->functions->append(value) : NULL;
+  return RAFTCS_IS_HANDLE(value) ? RAFTCS_FUNCTIONS_OF(value)->append(value) : NULL;
 }
 RAFTCS_INLINE raftcs_value_t* raftcs_key(raftcs_value_t* value) {
-  return RAFTCS_IS_HANDLE(value) ? value->functions->key(value) : NULL;
+  return RAFTCS_IS_HANDLE(value) ? RAFTCS_FUNCTIONS_OF(value)->key(value) : NULL;
 }
 RAFTCS_INLINE raftcs_value_t* raftcs_copy(raftcs_value_t* value) {
-  return RAFTCS_IS_HANDLE(value) ? value->functions->copy(value) : NULL;
+  return RAFTCS_IS_HANDLE(value) ? RAFTCS_FUNCTIONS_OF(value)->copy(value) : NULL;
 }
 RAFTCS_INLINE raftcs_status_t raftcs_erase(raftcs_value_t* value) {
-  return RAFTCS_IS_HANDLE(value) ? value->functions->erase(value) : RAFTCS_ERR_BAD_HANDLE;
+  return RAFTCS_IS_HANDLE(value) ? RAFTCS_FUNCTIONS_OF(value)->erase(value) : RAFTCS_ERR_BAD_HANDLE;
 }
 RAFTCS_INLINE void raftcs_release(raftcs_value_t* value) {
-  if (value != NULL) value->functions->release(value);
+  if (value != NULL) RAFTCS_FUNCTIONS_OF(value)->release(value);
 }
 RAFTCS_INLINE raftcs_value_t* raftcs_scan(raftcs_value_t* value) {
-  return RAFTCS_IS_HANDLE(value) ? value->functions->scan_range(value, NULL, NULL, 0) : NULL;
+  return RAFTCS_IS_HANDLE(value) ? RAFTCS_FUNCTIONS_OF(value)->scan_range(value, NULL, NULL, 0)
+                                 : NULL;
 }
 RAFTCS_INLINE raftcs_value_t* raftcs_scan_range(raftcs_value_t* value, raftcs_value_t* start,
                                                 raftcs_value_t* stop, uint32_t flags) {
-  return RAFTCS_IS_HANDLE(value) ? value->functions->scan_range(value, start, stop, flags) : NULL;
+  return RAFTCS_IS_HANDLE(value) ? RAFTCS_FUNCTIONS_OF(value)->scan_range(value, start, stop, flags)
+                                 : NULL;
 }
 RAFTCS_INLINE int32_t raftcs_next(raftcs_value_t* value) {
-  return RAFTCS_IS_HANDLE(value) ? value->functions->next(value) : 0;
+  return RAFTCS_IS_HANDLE(value) ? RAFTCS_FUNCTIONS_OF(value)->next(value) : 0;
 }
 
 #undef RAFTCS_IS_HANDLE

@@ -9,8 +9,8 @@
  *
  * Names
  *   `name` selects a part of `value`: an argument, a field of a record, or an element of a tuple by
- *   its position ("0") or, in a method, its name. Dots select nested parts: "address.city". NULL is
- * `value` itself. Names and text are UTF-8, and everything passed in is copied.
+ *   its position ("0") or, in a method, its name. Dots select nested parts: "address.city". NULL
+ *   is `value` itself. Names and text are UTF-8, and everything passed in is copied.
  *
  * Errors
  *   Nothing is converted or rounded. A wrong name or type, a number out of range, and reading what
@@ -20,22 +20,26 @@
  *   raftcs_call_status returns it, and a call with an error in its arguments is not sent.
  *
  *   INVALID_ARGUMENT  a wrong name or type, or a value that the type cannot hold
- *   NOT_FOUND         a row, entry or item does not exist, an optional is nil, or a field is not
- * set BAD_STATE         the handle has expired or is read-only, or a scan has no current item
+ *   NOT_FOUND         a row, entry or item does not exist, an optional is nil, or a field is unset
+ *   BAD_STATE         the handle has expired or is read-only, or a scan has no current item
  *   MALFORMED         a reply lacks a field or has another type, because the service has changed
- *   RESOURCE_LIMIT    the handles and strings of one call take more than 1 GiB
+ *   RESOURCE_LIMIT    the handles and strings of one call take more than 1 GiB, or the strings that
+ *                     a method has read in scans more than 64 MiB: see RAFTCS_SCAN_TRANSIENT
  *   BAD_HANDLE        the handle is NULL, which only raftcs_exists and raftcs_release accept. That
  *                     fails a method. In a client there is no call to keep this error
  *
  * Lifetime
  *   Handles and strings belong to the call, and are never freed by the caller. In a method they are
  *   valid until it returns; for a client, see raftcs_call.h. A string keeps its contents when its
- *   field changes. There are two exceptions:
- *   - What you get through a scan of a table expires at its next step, which bounds the memory of
- *     the scan. Keep a value with raftcs_copy, or store it with raftcs_set_value.
- *   - The handle of an item or entry expires when its list or map is replaced.
- *   Using an expired handle is an error, and an expired string is overwritten with invalid UTF-8,
- *   until their memory is used again.
+ *   field changes.
+ *
+ *   Two kinds of handle expire earlier, and using them is then an error:
+ *   - Those that you get through a scan of a table, at its next step. Keep a value with
+ *     raftcs_copy, or store it with raftcs_set_value.
+ *   - That of an item or entry, when its list or map is replaced.
+ *
+ *   A string is freed earlier only at your request: by raftcs_release of its row or copy, or by
+ *   RAFTCS_SCAN_TRANSIENT. As after free(), you must not use it then.
  *
  * Threads
  *   One thread at a time may use the handles of a call, and in a method only the method's thread.
@@ -69,7 +73,9 @@ enum raftcs_kind {
 enum raftcs_scan_flags {
   RAFTCS_SCAN_REVERSE = 1, /* from the last item to the first */
   /* The handle is a row whose key is a `str` or `bytes`. Scans the keys that begin with its key. */
-  RAFTCS_SCAN_PREFIX = 2
+  RAFTCS_SCAN_PREFIX = 2,
+  /* Frees the strings of each row of a table at the next step, so the scan can read any amount. */
+  RAFTCS_SCAN_TRANSIENT = 4
 };
 
 /* Returns OK, or the first error that a function has met on the handles of this call. */

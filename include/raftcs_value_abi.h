@@ -1,6 +1,6 @@
 /* raftcs_value_abi.h: how the functions of raftcs_value.h reach the code that made a handle.
  *
- * Programs do not use this header. Each handle begins with a table of functions, so a plugin works
+ * Programs do not use this header. Each handle leads to a table of functions, so a plugin works
  * with its node's handles without linking a library. Entries are only added at the end.
  */
 #ifndef RAFTCS_VALUE_ABI_H
@@ -51,10 +51,17 @@ typedef struct raftcs_value_functions {
   void (*report_null_handle)(void);
 } raftcs_value_functions_t;
 
-/* The beginning of every handle. */
-struct raftcs_value {
+/* A handle is the address of this struct, which has the alignment RAFTCS_VALUE_GENERATIONS, plus a
+ * smaller number. That generation tells an expired handle from a later one at the same address. */
+enum raftcs_value_layout { RAFTCS_VALUE_GENERATIONS = 256 };
+typedef struct raftcs_value_head {
   const raftcs_value_functions_t* functions;
-};
+} raftcs_value_head_t;
+
+#define RAFTCS_FUNCTIONS_OF(handle)                                                            \
+  (((const raftcs_value_head_t*)(const void*)((const char*)(handle) -                          \
+                                              (uintptr_t)(handle) % RAFTCS_VALUE_GENERATIONS)) \
+       ->functions)
 
 #ifdef __cplusplus
 }

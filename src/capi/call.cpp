@@ -191,8 +191,7 @@ Result<std::string> payload_of(raftcs_call* call) {
   if (call->target == nullptr) return {RAFTCS_ERR_BAD_STATE, "a push cannot be invoked"};
   RCS_TRY(call->argument_pool.status());
   std::string payload;
-  RCS_TRY(values::encode_call(call->signature.method.name, call->arguments,
-                              {.omits_defaults = call->signature.applies_defaults}, &payload));
+  RCS_TRY(values::encode_call(call->signature, call->arguments, &payload));
   return payload;
 }
 
@@ -295,11 +294,11 @@ raftcs_status_t raftcs_call_complete(raftcs_call_t* call, const raftcs_event_t* 
 }
 
 raftcs_value_t* raftcs_call_arguments(raftcs_call_t* call) {
-  return raftcs::capi::is_handle(call) ? call->arguments : nullptr;
+  return raftcs::capi::is_handle(call) ? handle_of(call->arguments) : nullptr;
 }
 
 raftcs_value_t* raftcs_call_result(raftcs_call_t* call) {
-  return raftcs::capi::is_handle(call) ? call->result : nullptr;
+  return raftcs::capi::is_handle(call) ? handle_of(call->result) : nullptr;
 }
 
 raftcs_status_t raftcs_call_status(const raftcs_call_t* call) {

@@ -14,6 +14,7 @@
 #include "sys/clock.hpp"
 #include "wire/command_name.hpp"
 #include "wire/comparable.hpp"
+#include "wire/named_call.hpp"
 
 namespace raftcs::capi {
 namespace {
@@ -49,8 +50,11 @@ uint64_t hash_of_same(const raftcs_call_options_t& o, const Bytes& payload) {
     const uint64_t hash = client::command_digest("", Bytes::borrow(o.same, o.same_len));
     return hash != 0 ? hash : 1;
   }
-  const std::optional<std::string> said = wire::comparable(payload);
-  return said ? rsm::hash64(0, said->data(), said->size()) : 0;
+  // A retry may come from a client that sends no names of arguments.
+  const std::optional<Bytes> unnamed = wire::without_argument_names(payload);
+  const std::optional<std::string> said = wire::comparable(unnamed ? *unnamed : payload);
+  if (said) return rsm::hash64(0, said->data(), said->size());
+  return unnamed ? rsm::hash64(0, unnamed->data(), unnamed->size()) : 0;
 }
 
 // Everything but the ids, checked. The payload is still the caller's.

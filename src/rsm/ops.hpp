@@ -137,6 +137,7 @@ constexpr uint32_t kLevelTables = 7;      // table services
 constexpr uint32_t kLevelCapabilities = 7;  // service_capabilities.hpp
 constexpr uint32_t kLevelOrder = 8;  // no command overtakes one that the reply cache has refused
 constexpr uint32_t kLevelQuota = 8;  // the memory quota of table services
+constexpr uint32_t kLevelArgumentNames = 8;  // wire/named_call.hpp
 constexpr uint32_t kLevelMax = 8;
 // Members tell the levels that they know as the versions of this type.
 constexpr const char* kLevelType = "raftcs.level";

@@ -48,6 +48,7 @@ void Node::update_view(LocalView* view) const {
   view->refused = requests.tickets.refused();
   if (count == 0) return;
   view->access = node.access.list();
+  view->cluster_level = node.cluster_level;
   view->result_bytes_max = node.wire_limits.payload_bytes_max;
   view->is_serving = node.serving();
   view->applied = node.applied;

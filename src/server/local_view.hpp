@@ -30,6 +30,7 @@ struct LocalView {
   std::optional<Mono> fresh_as_of;    // see Freshness
   uint64_t granted = 0, refused = 0;  // see ReadTickets
   LogTime applied_time;
+  uint32_t cluster_level = 0;
 };
 
 // What callers have done since the previous iteration.

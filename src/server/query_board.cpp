@@ -183,6 +183,7 @@ std::optional<LocalAnswer> QueryBoard::evaluate(const LocalQuery& query, Mono si
   const Access::List names = view_.access;  // keeps the caller's name alive
   tables::Batch batch;
   batch.head = service->tables->head;
+  batch.cluster_level = view_.cluster_level;
   batch.limits = service->limits;
   batch.now.cluster_ms = view_.applied_time.ns / kNsPerMs;
   // On a follower, queries travel outside of their session.

@@ -50,6 +50,7 @@ Bytes encode(const Batch& batch, uint32_t protocol) {
   if (protocol != kWorkerProtocolUnmetered) {
     out.varint(batch.allowance.room_bytes);
     out.varint(batch.allowance.reserved_bytes);
+    out.varint(batch.cluster_level);
   }
   return out.take_bytes();
 }
@@ -73,6 +74,7 @@ bool decode(const Bytes& message, Batch* batch) {
   });
   batch->allowance.room_bytes = in.varint();
   batch->allowance.reserved_bytes = in.varint();
+  batch->cluster_level = static_cast<uint32_t>(in.varint());
   return in.at_end();
 }
 

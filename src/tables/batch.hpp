@@ -17,7 +17,8 @@ namespace raftcs::tables {
 // A worker may have loaded another libraftcs than its node. Raise this with any change of these
 // messages or of store/page.hpp.
 constexpr uint32_t kWorkerProtocol = 2;
-// The protocol of release 0.5, which a node also speaks. It has no allowance, growth or note.
+// The protocol of release 0.5, which a node also speaks. It has no allowance, level, growth or
+// note.
 constexpr uint32_t kWorkerProtocolUnmetered = 1;
 // A worker starts no further call of a batch after this time.
 constexpr DurationNs kBatchSliceNs = 20 * kNsPerMs;
@@ -77,6 +78,7 @@ struct Batch {
   std::vector<SessionNum> full_sessions{};  // pushes to these are refused
   std::vector<Call> calls{};
   Allowance allowance{};
+  uint32_t cluster_level = 0;  // only for queries
 };
 
 struct CallResult {

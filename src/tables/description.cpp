@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "rsm/ops.hpp"
+
 namespace raftcs::tables {
 namespace {
 
@@ -83,17 +85,20 @@ void describe_method(const Method& method, Out* out) {
 
 void describe_with_formats(const Type& type, Out* out) { describe_type(type, Form::formats, out); }
 
-std::string describe(const Definition& definition, std::string_view type_id) {
+std::string describe(const Definition& definition, std::string_view type_id,
+                     uint32_t cluster_level) {
   std::vector<const Method*> methods;
   for (const Method& method : definition.methods)
     if (!method.name.empty()) methods.push_back(&method);
   std::sort(methods.begin(), methods.end(), [](auto* a, auto* b) { return a->name < b->name; });
   std::string reply;
   Out out(&reply);
-  out.array(2).text("raftcs.methods/1").map(definition.doc.empty() ? 3 : 4);
+  const bool takes_names = cluster_level >= rsm::kLevelArgumentNames;
+  out.array(2).text("raftcs.methods/1").map(size_t{3} + !definition.doc.empty() + takes_names);
   out.text("type").text(type_id).text("version").natural(1).text("methods").array(methods.size());
   for (const Method* method : methods) describe_method(*method, &out);
   if (!definition.doc.empty()) out.text("doc").text(definition.doc);
+  if (takes_names) out.text("takes_names").boolean(true);
   return reply;
 }
 

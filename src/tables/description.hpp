@@ -8,7 +8,9 @@
 
 namespace raftcs::tables {
 
-std::string describe(const Definition& definition, std::string_view type_id);
+// Clients get to use only what all members have at `cluster_level`.
+std::string describe(const Definition& definition, std::string_view type_id,
+                     uint32_t cluster_level = 0);
 // With its formats, as under the key `format` (docs/extend/value-types.md).
 void describe_with_formats(const Type& type, Out* out);
 

@@ -128,7 +128,7 @@ std::optional<Type> described_type(std::string_view packed, int depth) {
   return has_valid_parts(*type) ? type : std::nullopt;
 }
 
-Result<Signature> signature_of(const Described& method) {
+Result<Signature> signature_of(const Described& service, const Described& method) {
   const std::string name(method.text("name"));
   const std::string_view kind = method.text("kind");
   auto arguments = described_fields(method["arguments"], 1);
@@ -140,7 +140,8 @@ Result<Signature> signature_of(const Described& method) {
                               .name = name,
                               .arguments = std::move(*arguments),
                               .result = std::move(*result)},
-                   .applies_defaults = method.is_true("applies_defaults")};
+                   .applies_defaults = method.is_true("applies_defaults"),
+                   .takes_names = service.is_true("takes_names")};
 }
 
 }  // namespace
@@ -152,9 +153,10 @@ Result<Signature> read_signature(std::string_view description, std::string_view 
             "has no typed methods; call it with raftcs_client_submit and raftcs_client_query"};
   std::string names;
   size_t count = 0;
-  for (const std::string_view item : items_of(Described(parts[1])["methods"])) {
+  const Described service(parts[1]);
+  for (const std::string_view item : items_of(service["methods"])) {
     const Described method(item);
-    if (method.text("name") == name) return signature_of(method);
+    if (method.text("name") == name) return signature_of(service, method);
     if (++count <= kMethodsListedMax) names.append(count == 1 ? "" : ", ") += method.text("name");
   }
   if (count > kMethodsListedMax) names += ", ...";

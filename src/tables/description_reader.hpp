@@ -10,6 +10,7 @@ namespace raftcs::tables {
 struct Signature {
   Method method{};
   bool applies_defaults = false;  // otherwise the client must send them
+  bool takes_names = false;       // wire/named_call.hpp
 };
 
 // UNSUPPORTED: the reply is not a description, or this method has a type that is unknown here.

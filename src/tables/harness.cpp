@@ -145,6 +145,7 @@ CallResult Harness::run_method(const Batch& batch) {
 Result<CallResult> Harness::run(Call call) {
   Batch batch{0, 0, tables_->head(), tables_->head() + 1, now_};
   const bool is_query = call.kind == Call::Kind::query;
+  batch.cluster_level = rsm::kLevelMax;
   batch.calls.push_back(std::move(call));
   CallResult result = run_method(batch);
   RCS_TRY(apply(result.writes));

@@ -1,6 +1,6 @@
 // lent_strings.hpp: memory for the terminated strings that raftcs_value.h gives out.
 //
-// A C program can keep a string of a scan beyond its step by mistake. So an expired string is
+// A C program can use a string by mistake after it has given it up. So an expired string is
 // overwritten with invalid UTF-8, and its memory waits before it is used again. The mistake then
 // shows in the first test, and storing such a string is an error.
 #pragma once

@@ -168,7 +168,8 @@ void QueryScheduler::start_batch(WorkerId worker, const Conditions& conditions, 
               .segments = conditions.tables->segments,
               .head = conditions.tables->head,
               .now = conditions.clocks,
-              .limits = limits_};
+              .limits = limits_,
+              .cluster_level = conditions.cluster_level};
   batch.calls.reserve(items.size());
   for (const Item& item : items) batch.calls.push_back(item.call);
   effects->jobs.push_back({.worker = worker,

@@ -32,6 +32,7 @@ class QueryScheduler {
     const Pinned& tables;
     Index applied;
     Clocks clocks;
+    uint32_t cluster_level = 0;
   };
   struct Effects {
     std::vector<BatchJob> jobs;

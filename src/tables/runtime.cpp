@@ -2,6 +2,7 @@
 #include "tables/runtime.hpp"
 
 #include "base/mutant.hpp"
+#include "tables/arguments.hpp"
 #include "tables/description.hpp"
 #include "tables/growth_meter.hpp"
 #include "tables/schema.hpp"
@@ -91,11 +92,13 @@ CallResult Runtime::run_call(const Batch& batch, const Call& call, uint64_t numb
   };
   if (!call.failure.empty()) return failed(call.failure);
   if (is_query && name == "$methods" && count == 1 && in->at_end())
-    return {false, 0, Bytes::adopt(describe(definition_, type_id_))};
+    return {false, 0, Bytes::adopt(describe(definition_, type_id_, batch.cluster_level))};
   const Method* method =
       definition_.find(is_query ? Method::Kind::query : Method::Kind::command, name);
   if (method == nullptr || count == 0) return {false, kNoSuchMethod, Bytes::copy("no such method")};
-  if (const Status read = read_arguments(*method, &in, count - 1); !read.is_ok())
+  argument_array_.clear();
+  Out arguments(&argument_array_);
+  if (const Status read = read_arguments(*method, &in, count - 1, &arguments); !read.is_ok())
     return {false, kWrongArguments,
             Bytes::adopt("wrong arguments: " + read.text() + "; expected " + method->name + "(" +
                          text_of(method->arguments) + ")")};
@@ -104,32 +107,6 @@ CallResult Runtime::run_call(const Batch& batch, const Call& call, uint64_t numb
   if (!result.has_failed && !result.note.empty())
     result.note = Bytes::adopt("method '" + method->name + "': " + result.note.str());
   return result;
-}
-
-// A client may predate an argument and omit it, or know no defaults and send nil. It may also send
-// nil for an argument of code that has been rolled back.
-Status Runtime::read_arguments(const Method& method, In* in, size_t count) {
-  argument_array_.clear();
-  Out out(&argument_array_);
-  out.array(method.arguments.size());
-  for (size_t i = 0; i < method.arguments.size(); ++i) {
-    const Field& argument = method.arguments[i];
-    const bool is_given =
-        i < count && (argument.type.kind == Type::Kind::optional || !(*in)->take_nil());
-    if (is_given) {
-      if (const Status valid = canonicalize(argument.type, in, &out, {Source::caller});
-          !valid.is_ok())
-        return valid.with_context(argument.name);
-    } else if (argument.fallback) {
-      out.raw(*argument.fallback);
-    } else {
-      return {RAFTCS_ERR_INVALID_ARGUMENT, argument.name + " is missing"};
-    }
-  }
-  size_t taken = method.arguments.size();
-  while (taken < count && (*in)->take_nil()) ++taken;
-  if (taken >= count && (*in)->at_end()) return Status::ok();
-  return {RAFTCS_ERR_INVALID_ARGUMENT, "there are too many"};
 }
 
 CallResult Runtime::run_task(const Batch& batch, const Call& call, uint64_t number) {

@@ -157,7 +157,7 @@ values::MethodValues& Transaction::values_of(raftcs_txn_t* txn) {
 
 raftcs_value* Transaction::value(raftcs_txn_t* txn, int32_t part, const char* name) noexcept {
   try {
-    return values_of(txn).handle(part, name);
+    return handle_of(values_of(txn).handle(part, name));
   } catch (const std::bad_alloc&) {
     static_cast<Transaction*>(txn->host)->failure_ = "out of memory";
     return nullptr;

@@ -183,10 +183,10 @@ Result<Value*> open(Value* handle, const char* name) {
 
 Result<Value*> other_handle(raftcs_value_t* handle) {
   if (handle == nullptr) return {RAFTCS_ERR_INVALID_ARGUMENT, "a handle is NULL"};
-  if (handle->functions != &kValueFunctions)
+  if (RAFTCS_FUNCTIONS_OF(handle) != &kValueFunctions)
     return {RAFTCS_ERR_INVALID_ARGUMENT,
             "a handle comes from another copy of libraftcs; copy its fields one by one"};
-  auto* value = static_cast<Value*>(handle);
+  Value* value = value_of(handle);
   RCS_TRY(value->pool->status().with_context("the call of the other handle has failed"));
   return value;
 }
@@ -229,7 +229,9 @@ Result<std::string> check_scalar(const Type& type, const Scalar& scalar,
   const bool has_expired = literal.find("\\xff") != std::string::npos;
   return {RAFTCS_ERR_INVALID_ARGUMENT,
           label() + " cannot be " + literal + ": " + valid.text() +
-              (has_expired ? ". A string from a scan expires at its next step" : "")};
+              (has_expired ? ". It may have been freed by raftcs_release, a transient scan or the "
+                             "next invocation"
+                           : "")};
 }
 
 Result<Value*> open_scalar(Value* handle, const char* name, Type::Kind kind) {

@@ -1,4 +1,4 @@
-// value_functions.cpp: the table of functions at the beginning of each handle (raftcs_value_abi.h).
+// value_functions.cpp: the table of functions that each handle leads to (raftcs_value_abi.h).
 //
 // Each function converts its arguments, runs an operation, and keeps the first error in the pool.
 #include <cstring>
@@ -11,8 +11,6 @@ namespace raftcs::tables::values {
 namespace {
 
 using Kind = Type::Kind;
-
-Value* value_of(raftcs_value_t* handle) { return static_cast<Value*>(handle); }
 
 // `step` returns a Status. Nothing runs after the first error.
 template <class Step>
@@ -44,7 +42,7 @@ T run_for(raftcs_value_t* handle, T after_error, const Step& step) noexcept {
 
 template <class Step>
 raftcs_value_t* run_for_handle(raftcs_value_t* handle, const Step& step) noexcept {
-  return run_for<Value*>(handle, value_of(handle)->pool->unusable(), step);
+  return handle_of(run_for<Value*>(handle, value_of(handle)->pool->unusable(), step));
 }
 
 raftcs_status_t value_status(raftcs_value_t* handle) noexcept {
@@ -304,14 +302,16 @@ Result<Value*> bound_of(raftcs_value_t* handle) {
 raftcs_value_t* scan_range(raftcs_value_t* handle, raftcs_value_t* start, raftcs_value_t* stop,
                            uint32_t flags) noexcept {
   return run_for_handle(handle, [&](Value* value) -> Result<Value*> {
-    if ((flags & ~uint32_t{RAFTCS_SCAN_REVERSE | RAFTCS_SCAN_PREFIX}) != 0)
+    if ((flags & ~uint32_t{RAFTCS_SCAN_REVERSE | RAFTCS_SCAN_PREFIX | RAFTCS_SCAN_TRANSIENT}) != 0)
       return {RAFTCS_ERR_UNSUPPORTED, "a scan has a flag that this release does not know"};
     RCS_ASSIGN(low, bound_of(start));
     RCS_ASSIGN(high, bound_of(stop));
     return scan(value, {.start = low,
                         .stop = high,
                         .is_reversed = (flags & RAFTCS_SCAN_REVERSE) != 0,
-                        .is_by_prefix = (flags & RAFTCS_SCAN_PREFIX) != 0});
+                        .is_by_prefix = (flags & RAFTCS_SCAN_PREFIX) != 0,
+                        .strings = (flags & RAFTCS_SCAN_TRANSIENT) != 0 ? StringLifetime::root
+                                                                        : StringLifetime::call});
   });
 }
 
@@ -328,7 +328,7 @@ int32_t next_item(raftcs_value_t* handle) noexcept {
 void report_null_handle() noexcept {
   Pool* pool = Pool::of_running_method;
   if (pool == nullptr) return;
-  run(pool->unusable(),
+  run(handle_of(pool->unusable()),
       [](Value*) { return Status(RAFTCS_ERR_BAD_HANDLE, "it has passed NULL as a handle"); });
 }
 

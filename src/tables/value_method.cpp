@@ -120,6 +120,13 @@ Status MethodValues::store(bool has_replied) {
 }
 
 void MethodValues::finish(bool has_replied) {
+  if (pool_.kept_string_bytes() > KeptStrings::kWarningBytes) {
+    const std::string warning =
+        std::string(
+            "it has read more than 16 MiB of strings in scans, and will fail above 64 MiB. ") +
+        KeptStrings::kAdvice;
+    txn_.note(&txn_, warning.data(), warning.size());
+  }
   if (pool_.status().is_ok()) pool_.fail(store(has_replied));
 }
 

@@ -8,7 +8,7 @@ namespace raftcs::tables::values {
 namespace {
 
 constexpr size_t kFirstBlockValues = 16, kBlockDoublingsMax = 6;
-// An expired handle is recognized at least until so many others have expired.
+// A client reuses generations, so this delays the return of an old handle.
 constexpr size_t kExpiredWaitingMin = 256;
 constexpr size_t kKeptCapacityBytesMax = 256;
 
@@ -78,6 +78,12 @@ void Pool::fail(Status status) {
 
 Status Pool::check_room(uint64_t further_values) const {
   if (!is_full(further_values)) return Status::ok();
+  if (kept_strings_.bytes() > KeptStrings::kBytesMax)
+    return {
+        RAFTCS_ERR_RESOURCE_LIMIT,
+        std::string(
+            "it has read more than 64 MiB of strings in scans, which are kept until it returns. ") +
+            KeptStrings::kAdvice};
   return {RAFTCS_ERR_RESOURCE_LIMIT,
           "the values of this call take more than 1 GiB. Divide the work among several calls. A "
           "method can also use a scan, or free rows with raftcs_release"};
@@ -85,9 +91,9 @@ Status Pool::check_room(uint64_t further_values) const {
 
 Value* Pool::make(const Type* type, Value* parent) {
   Value* value = nullptr;
-  if (expired_count_ > kExpiredWaitingMin) {
-    value = std::exchange(oldest_expired_, oldest_expired_->parent);
-    --expired_count_;
+  if (expired_.size() > kExpiredWaitingMin) {
+    value = expired_.pop();
+    value->generation = value->next_generation;
   } else {
     if (fresh_count_ == 0) {
       const size_t count = kFirstBlockValues << std::min(blocks_.size(), kBlockDoublingsMax);
@@ -143,12 +149,7 @@ void Pool::expire(Value* value) {
   value->is_key = false;
   value->serial = 0;
   value->presence = Value::Presence::expired;
-  value->parent = nullptr;
-  if (expired_count_++ == 0)
-    oldest_expired_ = value;
-  else
-    newest_expired_->parent = value;
-  newest_expired_ = value;
+  (value->next_generation == RAFTCS_VALUE_GENERATIONS ? exhausted_ : expired_).push(value);
 }
 
 void Pool::expire_strings(Root* root) {
@@ -158,6 +159,12 @@ void Pool::expire_strings(Root* root) {
 
 void Pool::expire_loans(Value* root) {
   for (Value* copy : std::exchange(copies, {})) expire(copy);
+  // A prepared call may be invoked without end, so its pool must not grow.
+  while (!exhausted_.empty()) {
+    Value* value = exhausted_.pop();
+    value->next_generation = 0;
+    expired_.push(value);
+  }
   if (root->root->strings.empty()) return;
   forget_strings(root);
   expire_strings(root->root.get());
@@ -174,9 +181,17 @@ void Pool::store(Value* value, std::string_view packed) {
 }
 
 const char* Pool::lend(Value* value, std::string_view text) {
-  if (value->lent == nullptr)
-    value->lent = root_of(value)->root->strings.emplace_back(strings_.lend(text)).text.get();
+  if (value->lent != nullptr) return value->lent;
+  Root& root = *root_of(value)->root;
+  value->lent = root.string_lifetime == StringLifetime::call
+                    ? kept_strings_.keep(text)
+                    : root.strings.emplace_back(strings_.lend(text)).text.get();
   return value->lent;
+}
+
+void Pool::keep_strings(Value* root) {
+  const StringLifetime before = std::exchange(root->root->string_lifetime, StringLifetime::call);
+  if (before == StringLifetime::root && !root->root->strings.empty()) forget_strings(root);
 }
 
 }  // namespace raftcs::tables::values

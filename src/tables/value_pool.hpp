@@ -5,6 +5,7 @@
 //
 // What must hold
 //  - The memory of a handle stays in the pool, so a function can tell that it has expired.
+//  - Between two calls of `expire_loans`, no two values get the same handle.
 //  - Once a node is split, its children hold its value, and `packed` is empty.
 //  - Every ancestor of a node that was written has the presence `set`.
 #pragma once
@@ -15,10 +16,12 @@
 #include <set>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "raftcs_value_abi.h"
 #include "tables/gap_list.hpp"
+#include "tables/kept_strings.hpp"
 #include "tables/lent_strings.hpp"
 #include "tables/type.hpp"
 
@@ -33,11 +36,15 @@ struct Scalar {
   std::string packed{};
 };
 
+// What the strings that C gets from a tree expire with.
+enum class StringLifetime : uint8_t { root, call };
+
 struct ScanRequest {
   Value* start = nullptr;
   Value* stop = nullptr;
   bool is_reversed = false;
   bool is_by_prefix = false;
+  StringLifetime strings = StringLifetime::call;
 };
 
 // Where the value of a tree comes from and goes to. Tables and rows override the defaults.
@@ -66,6 +73,7 @@ class Root {
   // The whole value is replaced: by a row with this origin, or with 0 by a new value.
   virtual void replaced(uint64_t its_origin) { origin_ = its_origin; }
 
+  StringLifetime string_lifetime = StringLifetime::root;
   std::vector<LentStrings::Loan> strings;
   std::set<Value*> dependents;  // scans of its lists and maps, which expire with it
 
@@ -86,7 +94,7 @@ class Cursor {
   virtual Status release() = 0;
 };
 
-struct Value : raftcs_value {
+struct alignas(RAFTCS_VALUE_GENERATIONS) Value : raftcs_value_head_t {
   enum class Presence : uint8_t {
     expired,
     unset,    // not written; a field then has its default
@@ -112,6 +120,8 @@ struct Value : raftcs_value {
   Presence presence = Presence::expired;
   bool is_split = false;
   bool is_key = false;
+  // A value that never had a handle leaves its generation to the next one.
+  uint16_t generation = 0, next_generation = 0;
 
   std::string packed;
   GapList<Value*> children;
@@ -122,6 +132,29 @@ struct Value : raftcs_value {
   const char* lent = nullptr;  // the present value as a C string, if it was asked for
   std::unique_ptr<Root> root;
   std::unique_ptr<Cursor> cursor;
+};
+
+static_assert(sizeof(Value) == RAFTCS_VALUE_GENERATIONS);
+
+// Expired values, linked through `parent`.
+class FreeValues {
+ public:
+  bool empty() const { return oldest_ == nullptr; }
+  size_t size() const { return size_; }
+  void push(Value* value) {
+    value->parent = nullptr;
+    (empty() ? oldest_ : newest_->parent) = value;
+    newest_ = value;
+    ++size_;
+  }
+  Value* pop() {
+    --size_;
+    return std::exchange(oldest_, oldest_->parent);
+  }
+
+ private:
+  Value *oldest_ = nullptr, *newest_ = nullptr;
+  size_t size_ = 0;
 };
 
 class Pool {
@@ -144,9 +177,13 @@ class Pool {
 
   void store(Value* value, std::string_view packed);
   const char* lend(Value* value, std::string_view text);
+  static void keep_strings(Value* root);  // those that it gives out from now on
+  uint64_t kept_string_bytes() const { return kept_strings_.bytes(); }
   bool is_full(uint64_t further_values = 0) const {
     constexpr uint64_t kHeldBytesMax = uint64_t{1} << 30;
-    return held_bytes_ + strings_.lent_bytes() + further_values * sizeof(Value) > kHeldBytesMax;
+    const uint64_t value_bytes = (exhausted_.size() + further_values) * sizeof(Value);
+    return held_bytes_ + strings_.lent_bytes() + value_bytes > kHeldBytesMax ||
+           kept_strings_.bytes() > KeptStrings::kBytesMax;
   }
   Status check_room(uint64_t further_values = 0) const;
 
@@ -156,16 +193,16 @@ class Pool {
  private:
   void expire_strings(Root* root);
 
+  Value unusable_;
   const std::function<void(const Status&)> on_failure_;
   Status status_;
-  Value unusable_;
   std::vector<std::unique_ptr<Value[]>> blocks_;
   Value* fresh_ = nullptr;
   size_t fresh_count_ = 0;
-  Value* oldest_expired_ = nullptr;  // a queue, linked through `parent`
-  Value* newest_expired_ = nullptr;
-  size_t expired_count_ = 0;
+  FreeValues expired_;
+  FreeValues exhausted_;  // they have used all their generations
   LentStrings strings_;
+  KeptStrings kept_strings_;
   uint64_t serial_ = 0;
   uint64_t held_bytes_ = 0;
 };
@@ -173,5 +210,17 @@ class Pool {
 extern const raftcs_value_functions_t kValueFunctions;
 
 Value* root_of(Value* value);
+
+inline raftcs_value_t* handle_of(Value* value) {
+  value->next_generation = value->generation + 1;
+  return reinterpret_cast<raftcs_value_t*>(reinterpret_cast<char*>(value) + value->generation);
+}
+
+// For a handle of an earlier generation, returns a value of its pool that has expired.
+inline Value* value_of(raftcs_value_t* handle) {
+  const uintptr_t generation = reinterpret_cast<uintptr_t>(handle) % RAFTCS_VALUE_GENERATIONS;
+  auto* value = reinterpret_cast<Value*>(reinterpret_cast<char*>(handle) - generation);
+  return value->generation == generation ? value : value->pool->unusable();
+}
 
 }  // namespace raftcs::tables::values

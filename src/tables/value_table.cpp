@@ -164,8 +164,8 @@ class TableValues::RowCursor final : public Cursor {
     }
   };
 
-  RowCursor(TableValues& owner, Value* handle, Bounds bounds)
-      : owner_(owner), handle_(handle), bounds_(std::move(bounds)) {}
+  RowCursor(TableValues& owner, Value* handle, Bounds bounds, StringLifetime strings)
+      : owner_(owner), handle_(handle), bounds_(std::move(bounds)), strings_(strings) {}
 
   std::string label() const override { return "the scan of table '" + owner_.table_.name + "'"; }
   Value* current() const override { return row_ != nullptr ? row_->value : nullptr; }
@@ -192,6 +192,7 @@ class TableValues::RowCursor final : public Cursor {
     if (!owner_.is_query_)
       RCS_TRY(encode_key(owner_.table_, last_key_, KeyUse::whole, &stored_key));
     row_ = owner_.use_row(last_key_, std::move(stored_key));
+    if (strings_ == StringLifetime::call) Pool::keep_strings(row_->value);
     if (row_->stored == Row::Stored::unread) RCS_TRY(row_->take(packed, origin));
     return true;
   }
@@ -234,6 +235,7 @@ class TableValues::RowCursor final : public Cursor {
   TableValues& owner_;
   Value* const handle_;
   const Bounds bounds_;
+  const StringLifetime strings_;
   Stage stage_ = Stage::fetching;
   Row* row_ = nullptr;
   std::string last_key_;
@@ -267,7 +269,8 @@ Result<Value*> TableValues::start_scan(const Value& prefix, const ScanRequest& r
                                   RowCursor::Bounds{.prefix = prefix.key,
                                                     .start = std::move(start),
                                                     .stop = std::move(stop),
-                                                    .is_reversed = request.is_reversed});
+                                                    .is_reversed = request.is_reversed},
+                                  request.strings);
   return handle;
 }
 

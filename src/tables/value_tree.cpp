@@ -6,6 +6,7 @@
 
 #include "tables/keys.hpp"
 #include "tables/value_set.hpp"
+#include "wire/named_call.hpp"
 
 namespace raftcs::tables::values {
 namespace {
@@ -381,13 +382,20 @@ Status encode(Value* value, Encoding how, Out* out) {
 
 // With `omits_defaults`, the service applies its own: to the arguments at the end that are left
 // out, and to nil for one that is not optional.
-Status encode_call(std::string_view name, Value* arguments, Encoding how, std::string* call) {
+Status encode_call(const Signature& signature, Value* arguments, std::string* call) {
+  const Encoding how{.omits_defaults = signature.applies_defaults};
   RCS_TRY(split(arguments));
   const GapList<Value*>& all = arguments->children;
   size_t count = all.size();
   while (count > 0 && is_omitted(*all[count - 1], how)) --count;
   Out out(call);
-  out.array(1 + count).text(name);
+  const bool has_names = signature.takes_names && count > 0;
+  out.array(1 + (has_names ? wire::kArgumentNamesElements : 0) + count).text(signature.method.name);
+  if (has_names) {
+    out.raw(wire::kArgumentNamesMark).array(count);
+    for (size_t i = 0; i < count; ++i)
+      is_omitted(*all[i], how) ? out.raw(kNil) : out.text(all[i]->field->name);
+  }
   for (size_t i = 0; i < count; ++i) {
     // A list that was forgotten must not replace the service's data with an empty one.
     if (!is_written(*all[i]) && !all[i]->field->fallback && holds(*all[i]) == Holds::value)

@@ -5,6 +5,7 @@
 #include <string_view>
 #include <vector>
 
+#include "tables/description_reader.hpp"
 #include "tables/value_pool.hpp"
 
 namespace raftcs::tables::values {
@@ -56,8 +57,8 @@ struct Encoding {
 };
 // Records that are split are written by name. An error names the field that is not set.
 Status encode(Value* value, Encoding how, Out* out);
-// The array [name, field...] of the calling convention, from the record `arguments`.
-Status encode_call(std::string_view name, Value* arguments, Encoding how, std::string* call);
+// A call of the calling convention, from the record `arguments`.
+Status encode_call(const Signature& signature, Value* arguments, std::string* call);
 
 Type record_of(std::vector<Field> fields);
 

@@ -14,10 +14,10 @@ namespace {
 namespace values = tables::values;
 
 void read_all(raftcs_value_t* handle) {
-  const raftcs_value_functions_t& with = *handle->functions;
+  const raftcs_value_functions_t& with = values::kValueFunctions;
   const int32_t kind = with.get_kind(handle, nullptr);
   if (kind == RAFTCS_KIND_ABSENT || kind == RAFTCS_KIND_NIL) return;
-  const tables::Type& type = values::without_optional(*static_cast<values::Value*>(handle)->type);
+  const tables::Type& type = values::without_optional(*values::value_of(handle)->type);
   if (kind == RAFTCS_KIND_BOOL) with.get_bool(handle, nullptr);
   if (kind == RAFTCS_KIND_INT && type.min < 0) with.get_int(handle, nullptr);
   if (kind == RAFTCS_KIND_INT && type.min == 0) with.get_uint(handle, nullptr);
@@ -53,8 +53,8 @@ void check_reply(std::string_view input) {
   values::Pool pool;
   values::Value* result = pool.make_root(&type, std::make_unique<values::Root>("result"));
   pool.fail(values::replace(result, is_valid ? canonical : reply));
-  read_all(result);
-  auto* copy = static_cast<values::Value*>(result->functions->copy(result));
+  read_all(handle_of(result));
+  values::Value* copy = values::value_of(result->functions->copy(handle_of(result)));
   if (!is_valid) return;
   ++accepted;
   require(pool.status().is_ok(), "a valid reply cannot be read");

@@ -4,7 +4,9 @@
 #include <algorithm>
 #include <stdexcept>
 
+#include "raftcs_method.h"
 #include "tables/runtime.hpp"
+#include "wire/named_call.hpp"
 
 namespace raftcs::sim {
 namespace {
@@ -55,7 +57,7 @@ class ChainMethod {
     else
       call_.cost_ms = world_.hook_cost_ms;
     draw_faults();
-    read_rows();
+    uses_handles() ? read_handles() : read_rows();
     if (run_.kind != ChainRun::Kind::query) {
       write_rows();
       set_timers();
@@ -102,6 +104,24 @@ class ChainMethod {
         run_.ending == Ending::hangs ? kChainDeadlineNs : kQuickCallNs + call_.cost_ms * kNsPerMs;
   }
 
+  // The oracle expects the same rows from both interfaces.
+  bool uses_handles() const { return run_.number % 4 == 0; }
+  raftcs_value_t* row_at(uint32_t table, uint8_t key) const {
+    return raftcs_at_int(raftcs_table(txn_, table == kLastTable ? "last" : "slots"), key);
+  }
+
+  void read_handles() {
+    const auto writer_of = [this](raftcs_value_t* row) {
+      raftcs_packed_t mark{};
+      mark.data = raftcs_get_bytes(row, "mark", &mark.len);
+      return world_.marked_in(view_of(mark))->number;
+    };
+    raftcs_value_t* last = row_at(kLastTable, 0);
+    if (raftcs_exists(last, nullptr) != 0) run_.read.last = writer_of(last);
+    for (raftcs_value_t* row = raftcs_scan(raftcs_table(txn_, "slots")); raftcs_next(row) != 0;)
+      run_.read.slots.at(raftcs_get_uint(raftcs_key(row), nullptr)) = writer_of(row);
+  }
+
   void read_rows() {
     const char zero = 0;
     raftcs_packed_t key{};
@@ -117,8 +137,11 @@ class ChainMethod {
   }
 
   void put(uint32_t table, uint8_t key, size_t fill_bytes) {
+    const std::string mark = mark_of(run_) + std::string(fill_bytes, '.');
+    if (uses_handles())
+      return void(raftcs_set_bytes(row_at(table, key), "mark", mark.data(), mark.size()));
     std::string row;
-    Out(&row).map(1).text("mark").bytes(mark_of(run_) + std::string(fill_bytes, '.'));
+    Out(&row).map(1).text("mark").bytes(mark);
     txn_->put(txn_, table, &key, 1, row.data(), row.size());
   }
 
@@ -130,6 +153,8 @@ class ChainMethod {
     put(kLastTable, 0, 0);
     if (call_.row_bytes > 0)
       put(kSlotsTable, slot, call_.row_bytes);
+    else if (uses_handles())
+      raftcs_erase(row_at(kSlotsTable, slot));
     else
       txn_->erase(txn_, kSlotsTable, &slot, 1);
   }
@@ -246,10 +271,15 @@ class ChainCode final : public tables::Code {
 Bytes encode_call(const LedgerOp& op, bool is_query, const ChainCall& call) {
   std::string payload;
   Out out(&payload);
-  out.array(3).text(is_query ? "peek" : "step").array(3 + std::size(kCallNumbers));
+  // Half of the large calls have names in place of some padding.
+  std::string names;
+  if (call.padding_bytes >= 512 && op.what % 2 == 0)
+    Out(&names).raw(wire::kArgumentNamesMark).array(2).text("call").text("padding");
+  out.array(3 + (names.empty() ? 0 : wire::kArgumentNamesElements));
+  out.text(is_query ? "peek" : "step").raw(names).array(3 + std::size(kCallNumbers));
   out.natural(op.who).natural(op.what).natural(static_cast<uint64_t>(call.ending));
   for (const auto field : kCallNumbers) out.natural(call.*field);
-  out.bytes(std::string(call.padding_bytes, '.'));
+  out.bytes(std::string(call.padding_bytes - names.size(), '.'));
   return Bytes::adopt(std::move(payload));
 }
 

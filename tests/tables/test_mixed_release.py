@@ -10,7 +10,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from table_cluster import BUILD, TableCluster, program, support
+from table_cluster import BUILD, BUILT, TableCluster, program, support
 
 from raftcs.msgpack import pack, unpack
 
@@ -164,9 +164,24 @@ class MixedRelease(unittest.TestCase):
         self.assertEqual(self.status(2)['level'], level)
         self.restart(2, BUILD)
         self.restart(3, BUILD)
+        self.assertNotIn('takes_names', call(self.client.query, 'bank', '$methods')[1])
         self.cluster.must('level', 'raise')
         self.replace_leader(3, BUILD)
         self.assertGreater(self.status(3)['level'], level)
+        self.assertTrue(call(self.client.query, 'bank', '$methods')[1]['takes_names'])
+        self.assertNotIn('takes_names', call(self.client.query, 'pybank', '$methods')[1])
+
+
+class PlainC(unittest.TestCase):
+    def test_an_earlier_release_refuses_a_plugin_with_handles(self):
+        for release in RELEASES:
+            with self.subTest(release.name), TableCluster(1, SETTINGS) as cluster:
+                shutil.copy(release / 'plugins-out/kv.so', cluster.folder_of(1))
+                cluster.install(1, 'bank.so', (BUILT / 'tables_c_bank_1.so').read_bytes())
+                server = cluster.servers[1] = cluster.server(1)
+                server.arguments[len(support.WITH_US)] = str(release / 'bin/raftcs-server')
+                server.start()
+                server.says('bank.so is refused', 'needs minor version')
 
 
 class NamedKeys(unittest.TestCase):

@@ -77,7 +77,8 @@ void TableQueries::step(const std::shared_ptr<tables::Code>& code, const tables:
                        .code = code,
                        .tables = applied,
                        .applied = node_.applied,
-                       .clocks = {.cluster_ms = time.ns / kNsPerMs}});
+                       .clocks = {.cluster_ms = time.ns / kNsPerMs},
+                       .cluster_level = node_.cluster_level});
   for (tables::BatchJob& job : effects.jobs)
     add_table_job(&node_.out.tables, service_, RunTables{.job = std::move(job)});
   for (const tables::WorkerId worker : effects.probes)

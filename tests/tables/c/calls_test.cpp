@@ -148,6 +148,67 @@ TEST(PreparedInHarness, OutlivesIt) {
   EXPECT_EQ(invoke(call), RAFTCS_ERR_CLOSED);
 }
 
+class Redeployed : public testing::Test {
+ protected:
+  // Returns what the new code has received, or the error.
+  std::string invoke_under(const char* declaration, const std::vector<const char*>& names) {
+    EXPECT_EQ(service_.deploy({}, {declaration}), "");
+    std::string seen;
+    service_.body = [&](Txn txn) {
+      for (const char* name : names)
+        seen += name + std::to_string(raftcs_get_int(raftcs_arguments(txn), name));
+    };
+    invoke(call_);
+    return seen + text(call_);
+  }
+  Service service_{{}, {"command m(a: int = 0, b: optional[int] = 7, c: int = 0)"}};
+  Call call_ = service_.prepare("m");
+};
+
+TEST_F(Redeployed, ArgumentsFollowTheirNames) {
+  raftcs_set_int(arguments(call_), "a", 1);
+  raftcs_set_int(arguments(call_), "c", 3);
+  EXPECT_EQ(invoke_under("command m(c: int, b: optional[int] = 8, a: int)", {"a", "b", "c"}),
+            "a1b8c3");
+  EXPECT_EQ(invoke_under("command m(x: int = 9, a: int, c: int)", {"a", "c", "x"}), "a1c3x9");
+  EXPECT_TRUE(has(invoke_under("command m(a: int, x: int, c: int)", {"x"}), "x is missing"));
+}
+
+TEST_F(Redeployed, AnArgumentThatIsGoneIsRefusedIfItWasSet) {
+  EXPECT_EQ(invoke_under("command m(x: int = 4)", {"x"}), "x4");
+  raftcs_set_int(arguments(call_), "a", 1);
+  EXPECT_EQ(invoke_under("command m(force: int = 0)", {"force"}),
+            "wrong arguments: there is no argument 'a'; expected m(force: int)");
+  EXPECT_EQ(invoke_under("command m(y: int = 0, x was a: int)", {"x", "y"}), "x1y0");
+}
+
+TEST_F(Redeployed, ACorruptCallWithNamesNeverRunsWithOtherValues) {
+  using namespace std::string_literals;
+  const std::string head = "\x95\xa1m\xd7\x01"s + "argnames";
+  int runs = 0;
+  service_.body = [&](Txn) { ++runs; };
+  const auto send = [&](const std::string& call) {
+    int32_t code = 0;
+    const void* reply = nullptr;
+    size_t len = 0;
+    EXPECT_EQ(raftcs_harness_call(service_.harness(), 0, call.data(), call.size(), &code, &reply,
+                                  &len, nullptr),
+              RAFTCS_OK);
+    return std::string(static_cast<const char*>(reply), len);
+  };
+  const std::string a = "\xa1"s + 'a', c = "\xa1"s + 'c';
+  const std::string valid = head + "\x92" + c + a + "\x01\x02";
+  for (size_t size = 0; size < valid.size(); ++size) send(valid.substr(0, size));
+  EXPECT_TRUE(has(send(head + "\x92" + a + a + "\x01\x02"), "a is given twice"));
+  EXPECT_TRUE(has(send(head + "\x92\xa1\xff" + a + "\x01\x02"), "no argument '?'"));
+  for (const std::string& bad :
+       {head + "\x91" + a + "\x01\x02", head + "\x92\x07" + a + "\x01\x02", valid + "\x03"})
+    EXPECT_TRUE(has(send(bad), "the names do not match"));
+  EXPECT_EQ(runs, 0);
+  send(valid);
+  EXPECT_EQ(runs, 1);
+}
+
 class OnANode : public testing::Test {
  protected:
   void SetUp() override {
@@ -206,6 +267,20 @@ TEST_F(OnANode, TheLibraryFindsOutWhetherAMethodIsACommand) {
   EXPECT_EQ(raftcs_call_invoke(total.get(), &keyed), RAFTCS_ERR_INVALID_ARGUMENT);
   EXPECT_TRUE(has(text(total), "invalid for a query"));
   EXPECT_TRUE(has(text(own(raftcs_call_prepare(client_, "rug", "add"))), "services: rig"));
+}
+
+TEST_F(OnANode, AClientThatSendsNoNamesCanRetryWithTheSameKey) {
+  const raftcs_call_options_t keyed = options_with("key");
+  ASSERT_EQ(raftcs_call_invoke(adding(2).get(), &keyed), RAFTCS_OK);
+  const uint8_t by_position[] = {0x92, 0xa3, 'a', 'd', 'd', 2};
+  raftcs_event_t* event = nullptr;
+  raftcs_client_submit_wait(client_, "rig", by_position, sizeof by_position, &keyed, &event);
+  EXPECT_EQ(raftcs_event_status(event), RAFTCS_OK);
+  raftcs_event_destroy(event);
+  EXPECT_EQ(raftcs_call_invoke(adding(3).get(), &keyed), RAFTCS_ERR_MISUSE);
+  const Call total = adding(0);
+  invoke(total);
+  EXPECT_EQ(raftcs_get_int(result(total), nullptr), 2);
 }
 
 TEST_F(OnANode, ACallHasThreeOutcomesAndAKeyMakesItsRetrySafe) {

@@ -226,7 +226,7 @@ TEST_F(Values, OneTableCannotBeUsedThroughBothInterfaces) {
                   "table 'numbers' through both"));
 }
 
-TEST_F(Values, WhatAScanGaveOutExpiresVisibly) {
+TEST_F(Values, WhatATransientScanGaveOutExpiresVisibly) {
   ASSERT_EQ(service_.command([](Txn txn) {
     for (int i = 0; i < 1000; ++i)
       raftcs_set_str(row(txn, "texts", std::to_string(i).c_str()), nullptr, "text");
@@ -234,7 +234,8 @@ TEST_F(Values, WhatAScanGaveOutExpiresVisibly) {
             "");
   const auto after_first_row = [&](const std::function<void(Txn, Value, const char*)>& use) {
     return service_.command([&](Txn txn) {
-      Value scan = raftcs_scan(raftcs_table(txn, "texts"));
+      Value scan =
+          raftcs_scan_range(raftcs_table(txn, "texts"), nullptr, nullptr, RAFTCS_SCAN_TRANSIENT);
       raftcs_next(scan);
       Value key = raftcs_key(scan);
       const char* text = raftcs_get_str(scan, nullptr);
@@ -247,7 +248,7 @@ TEST_F(Values, WhatAScanGaveOutExpiresVisibly) {
           "a handle has expired"));
   EXPECT_TRUE(
       has(after_first_row([](Txn txn, Value, const char* text) { row(txn, "texts", text); }),
-          "A string from a scan expires"));
+          "freed by raftcs_release, a transient scan"));
   EXPECT_TRUE(has(service_.query([](Txn txn) {
     Value scan = raftcs_scan(raftcs_table(txn, "texts"));
     while (raftcs_next(scan) != 0) continue;

@@ -1,0 +1,88 @@
+// arguments.cpp: see arguments.hpp.
+#include "tables/arguments.hpp"
+
+#include <algorithm>
+
+#include "wire/named_call.hpp"
+
+namespace raftcs::tables {
+namespace {
+
+Status default_argument(const Field& argument, Out* out) {
+  if (!argument.fallback) return {RAFTCS_ERR_INVALID_ARGUMENT, argument.name + " is missing"};
+  out->raw(*argument.fallback);
+  return Status::ok();
+}
+
+// A client that knows no defaults sends nil.
+Status take_argument(const Field& argument, In* in, Out* out) {
+  if (argument.type.kind != Type::Kind::optional && (*in)->take_nil())
+    return default_argument(argument, out);
+  if (const Status valid = canonicalize(argument.type, in, out, {Source::caller}); !valid.is_ok())
+    return valid.with_context(argument.name);
+  return Status::ok();
+}
+
+// A client may predate an argument and omit it. It may also send nil for an argument of code that
+// has been rolled back.
+Status arguments_by_position(const std::vector<Field>& declared, In* in, size_t count, Out* out) {
+  for (size_t i = 0; i < declared.size(); ++i)
+    RCS_TRY(i < count ? take_argument(declared[i], in, out) : default_argument(declared[i], out));
+  size_t taken = declared.size();
+  while (taken < count && (*in)->take_nil()) ++taken;
+  if (taken >= count && (*in)->at_end()) return Status::ok();
+  return {RAFTCS_ERR_INVALID_ARGUMENT, "there are too many"};
+}
+
+Status unknown_argument(std::string_view name) {
+  constexpr size_t kShownBytesMax = 128;
+  std::string shown(name.substr(0, kShownBytesMax));
+  std::ranges::replace_if(
+      shown, [](unsigned char each) { return each < ' ' || each > '~'; }, '?');
+  return {RAFTCS_ERR_INVALID_ARGUMENT, "there is no argument '" + shown + "'"};
+}
+
+Status arguments_by_name(const std::vector<Field>& declared, In* in, size_t count, Out* out) {
+  const auto malformed = [] {
+    return Status(RAFTCS_ERR_INVALID_ARGUMENT, "the names do not match the values");
+  };
+  In names(in->value());
+  if (names.array() != count || names.failed()) return malformed();
+  std::vector<std::string> given(declared.size());
+  for (size_t i = 0; i < count; ++i) {
+    if (names->take_nil()) {
+      in->value();
+      continue;
+    }
+    const std::string_view name = names.text();
+    if (names.failed()) return malformed();
+    auto argument = std::ranges::find(declared, name, &Field::name);
+    if (argument == declared.end())
+      argument = std::ranges::find_if(declared, [name](const Field& each) {
+        return std::ranges::find(each.other_names, name) != each.other_names.end();
+      });
+    if (argument == declared.end()) return unknown_argument(name);
+    Out value(&given[static_cast<size_t>(argument - declared.begin())]);
+    if (value.written_bytes() != 0)
+      return {RAFTCS_ERR_INVALID_ARGUMENT, argument->name + " is given twice"};
+    RCS_TRY(take_argument(*argument, in, &value));
+  }
+  if (!(*in)->at_end()) return malformed();
+  for (size_t i = 0; i < declared.size(); ++i) {
+    if (given[i].empty()) RCS_TRY(default_argument(declared[i], out));
+    out->raw(given[i]);
+  }
+  return Status::ok();
+}
+
+}  // namespace
+
+Status read_arguments(const Method& method, In* in, size_t count, Out* out) {
+  out->array(method.arguments.size());
+  if (count < wire::kArgumentNamesElements || !in->rest().starts_with(wire::kArgumentNamesMark))
+    return arguments_by_position(method.arguments, in, count, out);
+  in->take(wire::kArgumentNamesMark.size());
+  return arguments_by_name(method.arguments, in, count - wire::kArgumentNamesElements, out);
+}
+
+}  // namespace raftcs::tables

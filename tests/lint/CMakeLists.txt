@@ -6,6 +6,9 @@ foreach(kind cpp python shell)
   set_tests_properties(lint_${kind} PROPERTIES TIMEOUT 1800 LABELS lint COST 200)
 endforeach()
 set_tests_properties(lint_cpp PROPERTIES ENVIRONMENT "${RAFTCS_HUGE_PAGES}")
+add_test(NAME lint_receipts
+  COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/test_receipts.py)
+set_tests_properties(lint_receipts PROPERTIES LABELS lint)
 add_test(NAME lint_current_compiler
   COMMAND ${PROJECT_SOURCE_DIR}/scripts/check-compiler.sh ${PROJECT_BINARY_DIR})
 set_tests_properties(lint_current_compiler PROPERTIES TIMEOUT 900 LABELS lint COST 150

@@ -10,12 +10,15 @@ Older files keep the form they have. One that moves takes its line in older_file
 """
 import concurrent.futures
 import contextlib
+import functools
 import os
 import pathlib
 import re
 import subprocess
 import sys
 import tempfile
+
+from receipts import Receipt
 
 # Data: sources of earlier releases, kept as they were.
 FROZEN = ('tests/abi/frozen/', 'tests/released/')
@@ -74,18 +77,28 @@ def together(paths):
             yield files_of_one[i:i + TOGETHER_MAX]
 
 
-def tidy(paths, folder, *options):
+def tidy(root, paths, folder, *options):
     path, shown = paths[0], ''
+    source = ''.join(f'#include "{p}"\n' for p in paths)
     if len(paths) > 1:
         path = os.path.join(folder, paths[0].replace('/', '-'))
-        pathlib.Path(path).write_text(''.join(f'#include "{p}"\n' for p in paths), 'utf-8')
+        pathlib.Path(path).write_text(source, 'utf-8')
         shown = '(' + '|'.join(map(re.escape, paths)) + ')$'
-    language = ['-std=c++20'] if path.endswith(('.cpp', '.hpp')) else ['-std=c11']
-    return ['clang-tidy', '--quiet', '--warnings-as-errors=*', '--config-file=.clang-tidy',
-            '--header-filter=' + shown, *options, path, '--', *language, '-Wreserved-identifier',
-            *ANALYZER_BUDGET, '-DSQLITE_ENABLE_PREUPDATE_HOOK',
-            '-DMSGPACK_NO_BOOST', '-DRAFTCS_SOURCE_DIR=""', '-DRAFTCS_BINARY_DIR=""',
-            '-DRAFTCS_SQLITE_NEXT_FROM=5', *('-I' + folder for folder in INCLUDES)]
+    language, standard = ('c++', 'c++20') if path.endswith(('.cpp', '.hpp')) else ('c', 'c11')
+    flags = ['-std=' + standard, '-DSQLITE_ENABLE_PREUPDATE_HOOK',
+             '-DMSGPACK_NO_BOOST', '-DRAFTCS_SOURCE_DIR=""', '-DRAFTCS_BINARY_DIR=""',
+             '-DRAFTCS_SQLITE_NEXT_FROM=5', *('-I' + folder for folder in INCLUDES)]
+    tool = ['clang-tidy', '--quiet', '--warnings-as-errors=*', '--config-file=.clang-tidy',
+            '--header-filter=' + shown, *options]
+    of_clang = ['--', *flags, '-Wreserved-identifier', *ANALYZER_BUDGET]
+    receipt = Receipt(root, tool + of_clang, ['cc', *flags, '-x', language, '-'], source,
+                      ['.clang-tidy'])
+    if receipt.exists():
+        return 0
+    code = run(root, [*tool, path, *of_clang])
+    if code == 0:
+        receipt.issue()
+    return code
 
 
 def main(stack):
@@ -100,7 +113,7 @@ def main(stack):
     print(f'{kind}: {len(new)} files', flush=True)
     if kind == 'cpp' and new and '--format' in chosen:
         run(root, ['clang-format', '-i', *new])
-    commands = []
+    commands, jobs = [], []
     if kind == 'cpp' and new:
         commands = [['clang-format', '--dry-run', '--Werror', *new]]
         tidied = [path for path in new
@@ -108,17 +121,21 @@ def main(stack):
         folder = stack.enter_context(tempfile.TemporaryDirectory())
         groups = sorted(together(tidied), key=len, reverse=True)
         no_main_file = '--checks=' + ','.join('-' + name for name in OF_MAIN_FILE if name[0] != '-')
-        commands += [tidy(paths, folder, *[no_main_file] * (len(paths) > 1)) for paths in groups]
-        commands += [tidy([path], folder, '--checks=-*,' + ','.join(OF_MAIN_FILE))
-                     for paths in groups if len(paths) > 1 and paths[0].startswith('plugins/')
-                     for path in paths]
+        jobs += [functools.partial(tidy, root, paths, folder, *[no_main_file] * (len(paths) > 1))
+                 for paths in groups]
+        only_main_file = '--checks=-*,' + ','.join(OF_MAIN_FILE)
+        jobs += [functools.partial(tidy, root, [path], folder, only_main_file)
+                 for paths in groups if len(paths) > 1 and paths[0].startswith('plugins/')
+                 for path in paths]
     if kind == 'python':
         commands = [['flake8', '--max-line-length=100', *new]] if new else []
         commands += [['mypy', '--strict', '--cache-dir=/dev/null', path] for path in typed]
     if kind == 'shell' and new:
         commands = [['shellcheck', '--external-sources', *new]]
     pool = stack.enter_context(concurrent.futures.ThreadPoolExecutor(os.cpu_count()))
-    return max(pool.map(lambda command: run(root, command), commands), default=0)
+    jobs += [functools.partial(run, root, command) for command in commands]
+    # A linter that a signal has killed has a negative code.
+    return max(pool.map(lambda job: abs(job()), jobs), default=0)
 
 
 if __name__ == '__main__':

@@ -17,6 +17,9 @@ import subprocess
 import sys
 import tempfile
 
+sys.path.insert(1, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'lint'))
+from receipts import Receipt  # noqa: E402  (needs the path above)
+
 WERROR = os.environ.get('RAFTCS_WERROR_FLAG', '-Werror')
 LINE_MAX = 100
 FILE_WARN = 500
@@ -307,6 +310,7 @@ def proven(root, names):
 
 
 def check_headers(root):
+    root = os.path.abspath(root)
     names = git_files(root)
     headers = [n for n in names if n.endswith(('.hpp', '.h')) and
                n.startswith(('src/', 'include/'))]
@@ -324,8 +328,12 @@ def check_headers(root):
                     '-I' + os.path.join(root, 'bindings', 'cpp'), '-']
         include = os.path.relpath(os.path.join(root, name), root)
         source = f'#include "{os.path.join(os.path.abspath(root), include)}"\n'
+        receipt = Receipt(root, command, command, source)
+        if receipt.exists():
+            return None
         result = subprocess.run(command, input=source, capture_output=True, text=True)
         if result.returncode == 0:
+            receipt.issue()
             return None
         lines = [x for x in result.stderr.splitlines() if 'error' in x] or ['does not compile']
         return f'{name}:1: alone it does not compile: {lines[0].strip()}'

@@ -67,6 +67,25 @@ bool can_take_record(const Type& whole, const Type& row) {
          std::ranges::any_of(whole.fields, can_take, &Field::type);
 }
 
+bool have_same_rows(const Table& a, const Table& b) { return text_of(a.row) == text_of(b.row); }
+
+constexpr const char* kOtherTypeAdvice =
+    "Fields that the code lacks go only with a whole row to a table of the same type. To keep "
+    "them, deploy code that declares them in both tables";
+
+// The name and the value of each field of a canonical record.
+std::vector<std::string_view> fields_in(std::string_view record) {
+  In in(record);
+  std::vector<std::string_view> fields(in.map());
+  for (std::string_view& field : fields) {
+    const std::string_view rest = in.rest();
+    in.text();
+    in.value();
+    field = rest.substr(0, rest.size() - in.rest().size());
+  }
+  return fields;
+}
+
 // What a changed copy probably keeps of a record: its first field, or else all the others.
 struct Likeness {
   std::string first, others;  // empty if a match would say nothing
@@ -122,7 +141,7 @@ Result<std::string> RowOrigins::continued_by(const Table& table, std::string_vie
   touched_.try_emplace(std::string(key), Touched{&table});
   may_have_copies_ |= has_partial_record_inside(table.row);
   if (origin >= kFirstOrigin && origin != kOriginUnsupported)
-    return follow_origin(table, slot, origin);
+    return follow_origin(table, key, origin);
   const Overlay::Value replaced = rows_.get(key);
   if (slot.placement == nullptr) {
     placements_.push_back(
@@ -139,25 +158,23 @@ Result<std::string> RowOrigins::continued_by(const Table& table, std::string_vie
   return std::string(before == nullptr || before->is_claimed ? "" : before->stored);
 }
 
-Result<std::string> RowOrigins::follow_origin(const Table& table, Slot& slot, uint64_t origin) {
+Result<std::string> RowOrigins::follow_origin(const Table& table, std::string_view key,
+                                              uint64_t origin) {
   if (origin - kFirstOrigin >= origins_.size())
     return Status(RAFTCS_ERR_INVALID_ARGUMENT, "the origin of a row is not from this call");
   const Origin& from = origins_[origin - kFirstOrigin];
   std::string stored = stored_for(*from.row->table, table, from.stored);
+  Slot& slot = slot_at(key);
   if (slot.row == from.row) {
     from.row->is_erased = false;
     return stored;
   }
-  note_move(from.row, table);
+  from.row->is_claimed = true;
+  from.row->moves.emplace_back(&table, key);
+  if (slot.row != nullptr) slot.row->is_displaced = true;
   if (slot.placement != nullptr) slot.placement->is_open = false;
   slot = {};
   return stored;
-}
-
-void RowOrigins::note_move(Seen* row, const Table& to) {
-  row->is_claimed = true;
-  if (row->moved_to == nullptr || keeps_unknown_fields(*row->table, to, row->stored))
-    row->moved_to = &to;
 }
 
 Result<RowOrigins::Ending> RowOrigins::finish() {
@@ -166,6 +183,7 @@ Result<RowOrigins::Ending> RowOrigins::finish() {
   if (ending.warning.empty() && may_have_copies_ && !seen_.empty()) warn_of_moved_records(&ending);
   if (ending.warning.empty() && !placements_.empty()) warn_of_copied_rows(&ending);
   if (ending.warning.empty()) warn_of_archived_rows(&ending);
+  if (ending.warning.empty() && !placements_.empty()) warn_of_converted_rows(&ending);
   return ending;
 }
 
@@ -224,7 +242,8 @@ void RowOrigins::match_equal_rows(Ending* ending) {
     if (row == nullptr) continue;
     if (was_erased && !placement.replaces) {
       erased_rows.erase(same);
-      note_move(row, *placement.table);
+      row->is_claimed = true;
+      row->moves.emplace_back(placement.table, placement.key);
       placement.is_open = false;
       ending->corrections.push_back(
           {placement.table, placement.key, stored_for(*row->table, *placement.table, row->stored)});
@@ -267,10 +286,11 @@ void RowOrigins::warn_of_lost_rows(const Table& inserted_into, Ending* ending) c
     if (!row.is_erased || row.is_claimed) continue;
     const std::string risk = row_at_risk(*row.table, row.stored);
     if (risk.empty()) continue;
-    ending->warning = "it deletes " + risk + ", and inserts a different row into '" +
-                      inserted_into.name +
-                      "'. If that is the same row, it has lost the field. Move a row first, and "
-                      "change it afterwards";
+    ending->warning =
+        "it deletes " + risk + ", and inserts a different row into '" + inserted_into.name +
+        "'. If that is the same row, it has lost the field. " +
+        (have_same_rows(*row.table, inserted_into) ? "Move a row first, and change it afterwards"
+                                                   : kOtherTypeAdvice);
     return;
   }
 }
@@ -278,18 +298,25 @@ void RowOrigins::warn_of_lost_rows(const Table& inserted_into, Ending* ending) c
 // A row that goes into another type has no origin there, so only the types can tell.
 void RowOrigins::warn_of_archived_rows(Ending* ending) const {
   for (const Seen& row : seen_) {
-    if (!row.is_erased) continue;
-    const auto may_have_lost_fields = [&row](const Table* to) {
-      if (row.is_claimed)
-        return to == row.moved_to && !keeps_unknown_fields(*row.table, *to, row.stored);
-      return to != row.table && can_take_record(to->row, row.table->row);
+    const bool is_reinserted = row.is_claimed && row.moves.empty();
+    if (!(row.is_erased || row.is_displaced) || is_reinserted) continue;
+    const auto keeps_fields = [&row](const Table* to) {
+      return keeps_unknown_fields(*row.table, *to, row.stored);
+    };
+    const auto is_intact = [&](const auto& move) {
+      return rows_.get(move.second) && keeps_fields(move.first);
+    };
+    if (std::ranges::any_of(row.moves, is_intact)) continue;
+    const auto may_have_lost_fields = [&](const Table* to) {
+      return to != row.table && can_take_record(to->row, row.table->row) &&
+             !(row.is_claimed && keeps_fields(to));
     };
     const auto target = std::ranges::find_if(written_tables_, may_have_lost_fields);
     if (target == written_tables_.end()) continue;
     const std::string risk = row_at_risk(*row.table, row.stored);
     if (risk.empty()) continue;
     ending->warning = "it deletes " + risk + ", and seems to move the row to '" + (*target)->name +
-                      "', which does not get that field. To keep it, declare it in both tables";
+                      "', which does not get that field. " + kOtherTypeAdvice;
     return;
   }
 }
@@ -325,6 +352,40 @@ void RowOrigins::warn_of_copied_rows(Ending* ending) const {
                       ". The copy does not get that field. Store the object that you have read, "
                       "and change it afterwards";
     return;
+  }
+}
+
+// A later command may delete the source. A record of another table counts as a copy if it has all
+// fields of a row that was read, with the value of the first, and lacks its unknown values.
+void RowOrigins::warn_of_converted_rows(Ending* ending) const {
+  using Sources = std::map<const Table*, const Seen*>;
+  std::map<std::string, Sources, std::less<>> by_first_field;
+  for (const Seen& row : seen_) {
+    const bool has_other_target = written_tables_.size() > written_tables_.count(row.table);
+    if (!has_other_target || row.table->row.kind != Type::Kind::record ||
+        row_at_risk(*row.table, row.stored).empty())
+      continue;
+    const std::string known = known_part_of(*row.table, row.stored);
+    if (const auto fields = fields_in(known); !fields.empty())
+      by_first_field[std::string(fields[0])].emplace(row.table, &row);
+  }
+  if (by_first_field.empty()) return;
+  for (const Placement& placement : placements_) {
+    const Table& to = *placement.table;
+    const auto check = [&](const PartialRecord& record) {
+      for (const std::string_view field : fields_in(record.known)) {
+        const auto sources = by_first_field.find(field);
+        if (sources == by_first_field.end()) continue;
+        for (const auto& [from, row] : sources->second)
+          if (!have_same_rows(*from, to) && can_take_record(record.type, from->row) &&
+              record.unknown != unknown_part_of(*from, row->stored))
+            ending->warning = "it seems to copy " + row_at_risk(*from, row->stored) + ", to '" +
+                              to.name + "'. The copy does not get that field. " + kOtherTypeAdvice;
+      }
+    };
+    if (const Overlay::Value stored = rows_.get(placement.key); stored && placement.is_open)
+      for_each_partial_record(to.row, to.schema_row, *stored, check);
+    if (!ending->warning.empty()) return;
   }
 }
 

@@ -51,8 +51,9 @@ class RowOrigins {
     std::string key;
     std::string_view stored{};  // as it was last read
     bool is_erased = false, is_overwritten = false;
-    bool is_claimed = false;          // a written row is known to continue it
-    const Table* moved_to = nullptr;  // if there are several, one that keeps its fields
+    bool is_displaced = false;  // by a row with another origin
+    bool is_claimed = false;    // a written row is known to continue it
+    std::vector<std::pair<const Table*, std::string>> moves{};  // where such rows were written
   };
   struct Origin {
     Seen* row;
@@ -78,13 +79,13 @@ class RowOrigins {
   };
 
   Slot& slot_at(std::string_view key) { return slots_[std::string(key)]; }
-  Result<std::string> follow_origin(const Table& table, Slot& slot, uint64_t origin);
-  static void note_move(Seen* row, const Table& to);
+  Result<std::string> follow_origin(const Table& table, std::string_view key, uint64_t origin);
   Status decide_placements(Ending* ending);
   void match_equal_rows(Ending* ending);
   static Status decide_reinsertion(const Placement& placement, Ending* ending);
   void warn_of_lost_rows(const Table& inserted_into, Ending* ending) const;
   void warn_of_archived_rows(Ending* ending) const;
+  void warn_of_converted_rows(Ending* ending) const;
   void warn_of_moved_records(Ending* ending) const;
   void warn_of_copied_rows(Ending* ending) const;
 

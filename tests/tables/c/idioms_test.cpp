@@ -316,6 +316,44 @@ TEST(Idioms, AMoveToATableWithoutTheUnknownFieldGetsAWarning) {
   EXPECT_EQ(after_archiving(same.c_str(), same.c_str(), nullptr, false), "");
 }
 
+TEST(Idioms, ACopyInAnotherTypeGetsAWarningBeforeItsSourceIsErased) {
+  const std::string known = "name: str, steps: list[{n: int}]";
+  for (const bool is_nested : {false, true}) {
+    const auto archive = [&](const std::string& fields) {
+      return "archive: int -> {day: int = 0, " + (is_nested ? "job: {" + fields + "}" : fields) +
+             "}";
+    };
+    for (const bool erases : {false, true})
+      EXPECT_TRUE(has(after_archiving(archive(known + ", rank: int = 0").c_str(),
+                                      archive(known).c_str(), is_nested ? "job" : nullptr, erases),
+                      "'rank'"))
+          << is_nested << erases;
+  }
+}
+
+TEST(Idioms, AnArchivedRowThatWasDisplacedOrMovedFirstGetsAWarning) {
+  const std::string archive = "archive" + std::string(kOld[0]).substr(4);
+  void (*const bodies[])(Txn) = {[](Txn txn) {
+                                   raftcs_set_value(row(txn, "archive", 1), nullptr, job(txn, 1));
+                                   raftcs_set_value(job(txn, 1), nullptr, job(txn, 2));
+                                   raftcs_erase(job(txn, 2));
+                                 },
+                                 [](Txn txn) {
+                                   raftcs_set_value(job(txn, 3), nullptr, job(txn, 1));
+                                   raftcs_erase(job(txn, 1));
+                                   raftcs_next(raftcs_scan(raftcs_table(txn, "jobs")));
+                                   raftcs_set_value(row(txn, "archive", 1), nullptr, job(txn, 3));
+                                   raftcs_erase(job(txn, 3));
+                                 }};
+  for (const auto body : bodies) {
+    Service service({kNew[0], archive.c_str()});
+    must(service, add_jobs);
+    ASSERT_EQ(service.deploy({kOld[0], archive.c_str()}), "");
+    must(service, body);
+    EXPECT_TRUE(has(service.take_messages(), "seems to move the row to 'archive'"));
+  }
+}
+
 TEST(Idioms, DeletingARowAndCountingItGetsNoWarning) {
   Service service({kNew[0], "counts: str -> {deleted: int}"});
   must(service, add_jobs);

@@ -70,8 +70,8 @@ RAFTCS_API raftcs_call_t* raftcs_call_prepare_in_harness(struct raftcs_harness* 
 
 /* Returns the arguments, as a record with the declared names. The handle is the same each time, and
  * lives as long as the call. Arguments keep their values from one invocation to the next, and one
- * that is not set gets its default. Start a list or map with raftcs_set_empty. Strings and copies
- * from it are valid until the call is next invoked, submitted or reset. */
+ * that is not set gets its default. Start a list or map with raftcs_set_empty. Strings, scans and
+ * copies from it are valid until the call is next invoked, submitted or reset. */
 RAFTCS_API raftcs_value_t* raftcs_call_arguments(raftcs_call_t* call);
 
 /* Discards the arguments, the result, and their errors. Handles of their parts expire. */
@@ -118,7 +118,7 @@ RAFTCS_API raftcs_status_t raftcs_call_complete(raftcs_call_t* call, const raftc
 
 /* ---- results ------------------------------------------------------------------------------------
  * These describe the latest invocation, submission or completion. The next one replaces them all,
- * with the text and the handles and strings of the result. */
+ * with the text and the handles and strings of the result, whose memory is then reused. */
 
 /* Returns the result, which is read-only. The handle is the same each time, and lives as long as
  * the call. If the call has failed, reading it gives 0 or "", and the call keeps its error. */

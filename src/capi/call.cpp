@@ -12,6 +12,7 @@
 #include "capi/guard.hpp"
 #include "capi/handle.hpp"
 #include "tables/description_reader.hpp"
+#include "tables/runtime.hpp"
 #include "tables/value_tree.hpp"
 
 namespace values = raftcs::tables::values;
@@ -153,9 +154,12 @@ void clear_root(values::Value* root) {
 }
 
 // The event's own status says only whether the service has answered.
-Status status_of(const Reply& reply) {
+Status status_of(const std::string& method, const Reply& reply) {
   if (!reply.status.is_ok()) return with_text(reply.status);
   if (reply.app_code == kResultNotOfItsType) return {RAFTCS_ERR_MALFORMED, reply.data.str()};
+  if (reply.app_code == tables::kNoSuchMethod || reply.app_code == tables::kWrongArguments)
+    return {RAFTCS_ERR_APPLY_REJECTED,
+            reply.data.str() + ". If the service has changed, prepare '" + method + "' again"};
   if (reply.app_code != 0) return with_text({RAFTCS_ERR_APPLY_REJECTED, reply.data.str()});
   if (!reply.data.empty()) return Status::ok();
   return {RAFTCS_ERR_MALFORMED, "the method ran, but its reply is empty"};
@@ -167,7 +171,7 @@ void take_reply(raftcs_call* call, const Reply& reply) {
                  .app_code = reply.app_code == kResultNotOfItsType ? 0 : reply.app_code,
                  .is_retriable = reply.is_retriable,
                  .index = reply.index};
-  const Status status = status_of(reply);
+  const Status status = status_of(call->signature.method.name, reply);
   call->result_pool.fail(status.is_ok() ? values::replace(call->result, reply.data.view())
                                         : status);
 }

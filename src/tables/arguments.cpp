@@ -34,12 +34,11 @@ Status arguments_by_position(const std::vector<Field>& declared, In* in, size_t 
   return {RAFTCS_ERR_INVALID_ARGUMENT, "there are too many"};
 }
 
-Status unknown_argument(std::string_view name) {
-  constexpr size_t kShownBytesMax = 128;
-  std::string shown(name.substr(0, kShownBytesMax));
-  std::ranges::replace_if(
-      shown, [](unsigned char each) { return each < ' ' || each > '~'; }, '?');
-  return {RAFTCS_ERR_INVALID_ARGUMENT, "there is no argument '" + shown + "'"};
+bool take_names_mark(In* in, size_t count) {
+  if (count < wire::kArgumentNamesElements || !in->rest().starts_with(wire::kArgumentNamesMark))
+    return false;
+  in->take(wire::kArgumentNamesMark.size());
+  return true;
 }
 
 Status arguments_by_name(const std::vector<Field>& declared, In* in, size_t count, Out* out) {
@@ -61,7 +60,8 @@ Status arguments_by_name(const std::vector<Field>& declared, In* in, size_t coun
       argument = std::ranges::find_if(declared, [name](const Field& each) {
         return std::ranges::find(each.other_names, name) != each.other_names.end();
       });
-    if (argument == declared.end()) return unknown_argument(name);
+    if (argument == declared.end())
+      return {RAFTCS_ERR_INVALID_ARGUMENT, "there is no argument " + quoted_name(name)};
     Out value(&given[static_cast<size_t>(argument - declared.begin())]);
     if (value.written_bytes() != 0)
       return {RAFTCS_ERR_INVALID_ARGUMENT, argument->name + " is given twice"};
@@ -79,10 +79,29 @@ Status arguments_by_name(const std::vector<Field>& declared, In* in, size_t coun
 
 Status read_arguments(const Method& method, In* in, size_t count, Out* out) {
   out->array(method.arguments.size());
-  if (count < wire::kArgumentNamesElements || !in->rest().starts_with(wire::kArgumentNamesMark))
-    return arguments_by_position(method.arguments, in, count, out);
-  in->take(wire::kArgumentNamesMark.size());
+  if (!take_names_mark(in, count)) return arguments_by_position(method.arguments, in, count, out);
   return arguments_by_name(method.arguments, in, count - wire::kArgumentNamesElements, out);
+}
+
+void resolve_argument_names(const Definition& definition, Call* call) {
+  const bool is_query = call->kind == Call::Kind::query;
+  if (!is_query && call->kind != Call::Kind::command) return;
+  In in(call->payload.view());
+  const size_t count = in.array();
+  const std::string_view name = in.text();
+  if (count == 0 || !take_names_mark(&in, count - 1)) return;
+  const Method* method =
+      definition.find(is_query ? Method::Kind::query : Method::Kind::command, name);
+  if (method == nullptr) return;
+  std::string payload;
+  Out out(&payload);
+  out.array(1 + method->arguments.size()).text(name);
+  const Status read =
+      arguments_by_name(method->arguments, &in, count - 1 - wire::kArgumentNamesElements, &out);
+  if (read.is_ok())
+    call->payload = Bytes::adopt(std::move(payload));
+  else
+    call->failure = Bytes::adopt("wrong arguments: " + read.text());
 }
 
 }  // namespace raftcs::tables

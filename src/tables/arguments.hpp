@@ -1,6 +1,7 @@
 // arguments.hpp: matches the arguments of a call with those that the running code declares.
 #pragma once
 
+#include "tables/batch.hpp"
 #include "tables/definition.hpp"
 
 namespace raftcs::tables {
@@ -8,5 +9,9 @@ namespace raftcs::tables {
 // `in` has the `count` elements of a call that follow the method's name. Appends the canonical
 // array of all declared arguments, with defaults for those that the caller has omitted.
 Status read_arguments(const Method& method, In* in, size_t count, Out* out);
+
+// Rewrites a call with names for a worker of release 0.5, which takes arguments only by position.
+// The call fails if its arguments do not match.
+void resolve_argument_names(const Definition& definition, Call* call);
 
 }  // namespace raftcs::tables

@@ -20,18 +20,27 @@ class KeptStrings {
       "If the method uses no string after the next step of its scan, pass RAFTCS_SCAN_TRANSIENT "
       "to raftcs_scan_range";
 
+  // Nested scans read the same strings many times, so a large call looks for an earlier copy.
   const char* keep(std::string_view text) {
-    char* const copy = allocate(text.size() + 1);
-    text.copy(copy, text.size());
-    copy[text.size()] = '\0';
-    bytes_ += text.size() + 1;
-    return copy;
+    if (bytes_ < kCachingFromBytes || text.size() >= kSharedBytesMax) return copy_of(text).data();
+    recent_.resize(kRecentStrings);
+    std::string_view& recent = recent_[std::hash<std::string_view>()(text) % kRecentStrings];
+    if (recent.data() == nullptr || recent != text) recent = copy_of(text);
+    return recent.data();
   }
   uint64_t bytes() const { return bytes_; }
 
  private:
   static constexpr size_t kSharedBytesMax = 1 << 10, kBlockBytesMax = 64 << 10;
+  static constexpr size_t kCachingFromBytes = 4 << 20, kRecentStrings = 1 << 17;
 
+  std::string_view copy_of(std::string_view text) {
+    char* const copy = allocate(text.size() + 1);
+    text.copy(copy, text.size());
+    copy[text.size()] = '\0';
+    bytes_ += text.size() + 1;
+    return {copy, text.size()};
+  }
   char* add_block(size_t size) {
     return blocks_.emplace_back(std::make_unique_for_overwrite<char[]>(size)).get();
   }
@@ -47,6 +56,7 @@ class KeptStrings {
   }
 
   std::vector<std::unique_ptr<char[]>> blocks_;
+  std::vector<std::string_view> recent_;  // by their hashes
   char* free_ = nullptr;
   size_t free_bytes_ = 0;
   uint64_t bytes_ = 0;

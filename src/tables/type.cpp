@@ -222,7 +222,9 @@ Result<std::vector<std::string_view>> take_fields(const Type& type, In& in) {
     const std::string_view name = in.text();
     size_t i = n < given.size() && type.fields[n].name == name ? n : 0;
     while (i < given.size() && !type.fields[i].is_named(name)) ++i;
-    if (i == given.size()) return mismatch(type);
+    if (i == given.size())
+      return in.failed() ? mismatch(type)
+                         : mismatch(type).with_context("there is no field " + quoted_name(name));
     const std::string_view value = in.value();
     if (!given[i].empty() && given[i] != value)
       return Status(RAFTCS_ERR_INVALID_ARGUMENT,
@@ -324,6 +326,14 @@ std::string string_literal(std::string_view text) {
     literal += each == '\n' ? 'n' : each;
   }
   return literal + '"';
+}
+
+std::string quoted_name(std::string_view name) {
+  constexpr size_t kShownBytesMax = 128;
+  std::string quoted = "'";
+  for (const char each : name.substr(0, kShownBytesMax))
+    quoted += each >= ' ' && each <= '~' ? each : '?';
+  return quoted + "'";
 }
 
 std::string tuple_field(size_t element) { return "_" + std::to_string(element); }

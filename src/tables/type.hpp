@@ -86,6 +86,8 @@ enum class Detail : uint8_t { signature, stored };
 std::string text_of(const Type& type, Detail detail = Detail::signature);
 std::string text_of(const std::vector<Field>& fields, Detail detail = Detail::signature);
 std::string string_literal(std::string_view text);  // as a string in a declaration
+// For a message about a caller's name of a field, which may be any bytes.
+std::string quoted_name(std::string_view name);
 
 // Omitted fields get their defaults, so a short list of empty records can stand for a value that
 // exhausts the memory. No default is added beyond this size.

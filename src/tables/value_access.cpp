@@ -108,6 +108,7 @@ class ItemCursor final : public Cursor {
         owner_(*root_of(container)->root),
         container_(container),
         content_serial_(container->content_serial),
+        start_serial_(container->pool->next_serial()),
         is_reversed_(is_reversed),
         position_(is_reversed ? UINT64_MAX : 0) {}
 
@@ -121,6 +122,11 @@ class ItemCursor final : public Cursor {
     if (!is_intact())
       return {RAFTCS_ERR_BAD_STATE,
               "a list, set or map was replaced or sorted during its scan; scan a raftcs_copy"};
+    // An item that was appended to a set may be a duplicate. Settling any earlier would merge
+    // items that the scan is changing one by one.
+    if (container_->members && !is_reversed_ &&
+        first_from(*container_, position_ + 1) >= first_from(*container_, start_serial_))
+      RCS_TRY(settle(container_));
     const size_t after = first_from(*container_, is_reversed_ ? position_ : position_ + 1);
     has_ended_ = after == (is_reversed_ ? 0 : container_->children.size());
     if (has_ended_) return false;
@@ -145,7 +151,7 @@ class ItemCursor final : public Cursor {
   Value* const handle_;
   Root& owner_;
   Value* const container_;
-  const uint64_t content_serial_;
+  const uint64_t content_serial_, start_serial_;
   const bool is_reversed_;
   uint64_t position_;
   Value* current_ = nullptr;
@@ -343,6 +349,10 @@ Result<bool> erase(Value* handle) {
   if (value->presence == Value::Presence::missing) return false;  // not in its set
   if (value->parent->entries && holds(*value) == Holds::nothing) return false;
   Value* container = value->parent;
+  if (is_set(*container)) {
+    RCS_ASSIGN(only, merge_duplicates(value));
+    value = only;
+  }
   RCS_TRY(begin_write(value));
   if (is_set(*container)) forget_item(value);
   if (container->entries) {

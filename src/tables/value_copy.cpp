@@ -128,9 +128,10 @@ Status assign(Value* to, Value* from) {
   RCS_ASSIGN(packed, snapshot_of(from));
   const Type& from_type = *from->type;
   const bool is_alike = to->pool == from->pool && is_same_type(*to->type, from_type);
-  // A record that is split may have gaps, which must become fields that are not set.
-  const bool is_plain_copy = is_alike && !(from->is_split && has_record(from_type));
   const Gaps gaps = root_of(from)->root->is_read_only() ? Gaps::lost : Gaps::not_set_yet;
+  // A record that is split or in a reply may have gaps, which only convert() treats.
+  const bool may_have_gaps = (from->is_split || gaps == Gaps::lost) && has_record(from_type);
+  const bool is_plain_copy = is_alike && !may_have_gaps;
   const bool is_whole_row = is_alike && to->root && from->root;
   RCS_ASSIGN(origin, is_whole_row ? from->root->origin() : Result<uint64_t>(0));
   RCS_TRY(begin_write(to));
@@ -140,6 +141,7 @@ Status assign(Value* to, Value* from) {
 }
 
 Result<Value*> copy_of(Value* from) {
+  if (is_lost(*from)) return absence_of(*from);
   Value* copy = from->pool->make_root(from->type, std::make_unique<Root>("copy"));
   from->pool->copies.insert(copy);
   if (holds(*from) != Holds::nothing) RCS_TRY(assign(copy, from));

@@ -159,6 +159,7 @@ void Pool::expire_strings(Root* root) {
 
 void Pool::expire_loans(Value* root) {
   for (Value* copy : std::exchange(copies, {})) expire(copy);
+  for (Value* scan : std::exchange(root->root->dependents, {})) expire(scan);
   // A prepared call may be invoked without end, so its pool must not grow.
   while (!exhausted_.empty()) {
     Value* value = exhausted_.pop();

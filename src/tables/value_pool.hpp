@@ -173,7 +173,7 @@ class Pool {
   void expire(Value* value);  // with all that is below it
   void expire_items(Value* value);
   void expire_parts(Value* value);  // leaves it unsplit and empty
-  void expire_loans(Value* root);   // the strings that were given out, and all copies
+  void expire_loans(Value* root);   // the strings that were given out, and all copies and scans
 
   void store(Value* value, std::string_view packed);
   const char* lend(Value* value, std::string_view text);

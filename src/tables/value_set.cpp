@@ -82,4 +82,11 @@ Result<Value*> find_item(Value* set, std::string_view packed) {
   return members.absent;
 }
 
+Result<Value*> merge_duplicates(Value* item) {
+  std::string packed;
+  Out out(&packed);
+  if (!encode(item, {}, &out).is_ok()) return item;
+  return find_item(item->parent, packed);
+}
+
 }  // namespace raftcs::tables::values

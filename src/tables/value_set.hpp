@@ -21,5 +21,7 @@ Status settle(Value* set);
 Status sort_items(Value* set);
 // The item with this canonical value, or a handle that holds nothing and cannot be written.
 Result<Value*> find_item(Value* set, std::string_view packed);
+// Returns the only item that has the value of `item` afterwards, or `item` if it is incomplete.
+Result<Value*> merge_duplicates(Value* item);
 
 }  // namespace raftcs::tables::values

@@ -233,6 +233,7 @@ Status absence_of(const Value& value) {
 }
 
 bool is_lost(const Value& value) {
+  if (value.parent != nullptr && is_lost(*value.parent)) return true;
   return value.presence == Presence::missing && value.field != nullptr && !value.field->is_computed;
 }
 
@@ -334,18 +335,17 @@ size_t first_from(const Value& container, uint64_t serial) {
 // --- writing ------------------------------------------------------------------------------------
 
 Status begin_write(Value* value) {
-  for (const Value* each = value; each != nullptr; each = each->parent)
+  for (const Value* each = value; each->parent != nullptr; each = each->parent) {
     if (each->is_key)
       return {RAFTCS_ERR_BAD_STATE,
               label_of(*each) + " is read-only; set the value under a new key, and erase the old"};
+    if (each->presence == Presence::missing && is_set(*each->parent))
+      return {RAFTCS_ERR_BAD_STATE,
+              label_of(*each) + " does not exist; add one with raftcs_append"};
+  }
   RCS_TRY(root_of(value)->root->begin_write());
   for (Value* each = value; each->parent != nullptr; each = each->parent) {
-    if (is_set(*each->parent)) {
-      if (each->presence == Presence::missing)
-        return {RAFTCS_ERR_BAD_STATE,
-                label_of(*each) + " does not exist; add one with raftcs_append"};
-      unsettle(each);
-    }
+    if (is_set(*each->parent)) unsettle(each);
     set_presence(each->parent, Presence::set);
   }
   return Status::ok();
@@ -381,7 +381,8 @@ Status encode(Value* value, Encoding how, Out* out) {
 }
 
 // With `omits_defaults`, the service applies its own: to the arguments at the end that are left
-// out, and to nil for one that is not optional.
+// out, and to those without a name. These still have their defaults as values, because other
+// clients send them so, and an idempotency key compares the values.
 Status encode_call(const Signature& signature, Value* arguments, std::string* call) {
   const Encoding how{.omits_defaults = signature.applies_defaults};
   RCS_TRY(split(arguments));
@@ -401,8 +402,8 @@ Status encode_call(const Signature& signature, Value* arguments, std::string* ca
     if (!is_written(*all[i]) && !all[i]->field->fallback && holds(*all[i]) == Holds::value)
       return {RAFTCS_ERR_NOT_FOUND,
               label_of(*all[i]) + " is not set; for an empty one, call raftcs_set_empty"};
-    if (is_omitted(*all[i], how) && all[i]->type->kind != Type::Kind::optional)
-      out.raw(kNil);
+    if (is_omitted(*all[i], how))
+      out.raw(all[i]->field->fallback ? std::string_view(*all[i]->field->fallback) : kNil);
     else
       RCS_TRY(encode(all[i], how, &out));
   }

@@ -23,7 +23,7 @@ Holds holds(const Value& value);
 // The error for reading a node that holds no value.
 Status absence_of(const Value& value);
 Status malformed(const Value& value);
-// A field that a reply lacks may have been renamed, so it must not read as an absent optional.
+// A field that a reply lacks may have been renamed, so neither it nor its parts read as absent.
 bool is_lost(const Value& value);
 Status lost_field(const std::string& label);
 // Requires: it holds a value and is not split. Empty for a record or a list that starts empty.

@@ -169,7 +169,15 @@ class MixedRelease(unittest.TestCase):
         self.replace_leader(3, BUILD)
         self.assertGreater(self.status(3)['level'], level)
         self.assertTrue(call(self.client.query, 'bank', '$methods')[1]['takes_names'])
-        self.assertNotIn('takes_names', call(self.client.query, 'pybank', '$methods')[1])
+        # A call that was prepared under newer code can meet either bank after a rollback.
+        for bank in BANKS:
+            def open_by(names):
+                return self.client.submit(bank, b'\x95\xa4open\xd7\x01argnames' + pack(names) +
+                                          pack(0) + pack('c'))
+            self.assertEqual(open_by(['cents', 'name']).app_code, 0)
+            self.assertEqual(call(self.client.query, bank, 'account', 'c')['cents'], 0)
+        with self.assertRaisesRegex(Exception, "there is no argument 'euros'"):
+            open_by(['euros', 'name'])
 
 
 class PlainC(unittest.TestCase):

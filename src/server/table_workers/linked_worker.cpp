@@ -10,6 +10,7 @@
 
 #include "sys/clock.hpp"
 #include "sys/memory_file.hpp"
+#include "tables/arguments.hpp"
 
 namespace raftcs::server {
 namespace {
@@ -100,12 +101,18 @@ Result<tables::Hello> LinkedWorker::await_hello(const std::function<bool()>& is_
   if (!hello.error.empty()) return {RAFTCS_ERR_PLUGIN_ABI, hello.error};
   timeout_ns_ = hello.timeout_ms * kNsPerMs;
   protocol_ = hello.protocol;
+  if (protocol_ == tables::kWorkerProtocolUnmetered) {
+    RCS_ASSIGN(definition, tables::parse_definition(hello.definition));
+    definition_ = std::move(definition);
+  }
   return hello;
 }
 
 tables::BatchResult LinkedWorker::run(const tables::Batch& batch, const tables::Pinned& applied) {
   if (protocol_ != tables::kWorkerProtocolUnmetered) return exchange(batch, applied);
-  tables::BatchResult done = exchange(tables::GrowthMeter::shorten(batch), applied);
+  tables::Batch adapted = tables::GrowthMeter::shorten(batch);
+  for (tables::Call& call : adapted.calls) tables::resolve_argument_names(definition_, &call);
+  tables::BatchResult done = exchange(adapted, applied);
   meter_.measure(batch, applied->tree(), &done.results);
   return done;
 }

@@ -45,6 +45,7 @@ class LinkedWorker final : public StartingWorker {
   DurationNs timeout_ns_ = 0;
   uint32_t protocol_ = tables::kWorkerProtocol;
   tables::GrowthMeter meter_;                  // only for kWorkerProtocolUnmetered
+  tables::Definition definition_;              // only for kWorkerProtocolUnmetered
   std::weak_ptr<const store::Memory> memory_;  // the memory that the worker has mapped
 
   std::unique_ptr<sys::ChildProcess> process_;

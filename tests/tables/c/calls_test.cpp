@@ -148,6 +148,40 @@ TEST(PreparedInHarness, OutlivesIt) {
   EXPECT_EQ(invoke(call), RAFTCS_ERR_CLOSED);
 }
 
+TEST_F(Prepared, AnInvocationFreesTheScansOfItsArguments) {
+  raftcs_set_int(arguments(call_), "a", 1);
+  Value scan = raftcs_scan(raftcs_field(arguments(call_), "items"));
+  ASSERT_EQ(invoke(call_), RAFTCS_OK);
+  raftcs_next(scan);
+  EXPECT_TRUE(has(text(call_), "a handle has expired"));
+}
+
+TEST(LostFields, AnArgumentWithOneIsRefusedByName) {
+  Service service({}, {"command m(r: {a: int = 0, b: int})"});
+  const Call call = service.prepare("m");
+  ASSERT_EQ(service.deploy({}, {"command m(r: {a: int = 0})"}), "");
+  raftcs_set_int(arguments(call), "r.b", 1);
+  EXPECT_EQ(invoke(call), RAFTCS_ERR_APPLY_REJECTED);
+  EXPECT_TRUE(has(text(call), "r: there is no field 'b'"));
+}
+
+TEST(LostFields, NeitherTheirPartsNorTheirCopiesReadAsAbsent) {
+  Service service({}, {"query q() -> {a: {x: optional[int]}, m: map[int, int], s: set[int]}"});
+  const Call call = service.prepare("q");
+  ASSERT_EQ(service.deploy({}, {"query q() -> {renamed: int = 1}"}), "");
+  service.body = [](Txn txn) { raftcs_result(txn); };
+  void (*const uses[])(Value) = {
+      [](Value all) { raftcs_exists(all, "a.x"); },
+      [](Value all) { raftcs_exists(raftcs_at_int(raftcs_field(all, "m"), 1), nullptr); },
+      [](Value all) { raftcs_exists(raftcs_at_int(raftcs_field(all, "s"), 1), nullptr); },
+      [](Value all) { raftcs_copy(raftcs_field(all, "s")); }, [](Value all) { raftcs_copy(all); }};
+  for (const auto& use : uses) {
+    ASSERT_EQ(invoke(call), RAFTCS_OK);
+    use(result(call));
+    EXPECT_TRUE(has(text(call), "is not in the reply")) << &use - uses;
+  }
+}
+
 class Redeployed : public testing::Test {
  protected:
   // Returns what the new code has received, or the error.
@@ -178,7 +212,9 @@ TEST_F(Redeployed, AnArgumentThatIsGoneIsRefusedIfItWasSet) {
   EXPECT_EQ(invoke_under("command m(x: int = 4)", {"x"}), "x4");
   raftcs_set_int(arguments(call_), "a", 1);
   EXPECT_EQ(invoke_under("command m(force: int = 0)", {"force"}),
-            "wrong arguments: there is no argument 'a'; expected m(force: int)");
+            "wrong arguments: there is no argument 'a'; expected m(force: int). If the service has "
+            "changed, prepare 'm' again");
+  EXPECT_TRUE(has(invoke_under("query m(a: int)", {"a"}), "prepare 'm' again"));
   EXPECT_EQ(invoke_under("command m(y: int = 0, x was a: int)", {"x", "y"}), "x1y0");
 }
 
@@ -249,8 +285,9 @@ class OnANode : public testing::Test {
   }
 
   std::atomic<bool> is_blocked_{false};
-  Service service_{{"sums: str -> int"},
-                   {"command add(n: int) -> int", "query total(n: int = 0) -> int"}};
+  Service service_{
+      {"sums: str -> int"},
+      {"command add(n: int, fee: int = 3, day: int = 0) -> int", "query total(n: int = 0) -> int"}};
   raftcs_test_cluster_t* cluster_ = nullptr;
   raftcs_config_t* config_ = nullptr;
   raftcs_server_t* server_ = nullptr;
@@ -271,8 +308,10 @@ TEST_F(OnANode, TheLibraryFindsOutWhetherAMethodIsACommand) {
 
 TEST_F(OnANode, AClientThatSendsNoNamesCanRetryWithTheSameKey) {
   const raftcs_call_options_t keyed = options_with("key");
-  ASSERT_EQ(raftcs_call_invoke(adding(2).get(), &keyed), RAFTCS_OK);
-  const uint8_t by_position[] = {0x92, 0xa3, 'a', 'd', 'd', 2};
+  const Call first = adding(2);
+  raftcs_set_int(arguments(first), "day", 4);
+  ASSERT_EQ(raftcs_call_invoke(first.get(), &keyed), RAFTCS_OK);
+  const uint8_t by_position[] = {0x94, 0xa3, 'a', 'd', 'd', 2, 3, 4};
   raftcs_event_t* event = nullptr;
   raftcs_client_submit_wait(client_, "rig", by_position, sizeof by_position, &keyed, &event);
   EXPECT_EQ(raftcs_event_status(event), RAFTCS_OK);

@@ -54,6 +54,17 @@ TEST_F(Kept, TooManyStringsGetAWarningAndThenFailUnlessTheScanIsTransient) {
   EXPECT_TRUE(has(read_mib(72, 0), "RAFTCS_SCAN_TRANSIENT"));
 }
 
+TEST_F(Kept, NestedScansDoNotKeepEachStringAgain) {
+  fill(200, 900);
+  const auto join = [](Txn txn) {
+    for (Value outer = people(txn); raftcs_next(outer) != 0;)
+      for (Value inner = people(txn); raftcs_next(inner) != 0;)
+        ASSERT_EQ(std::atoi(raftcs_get_str(inner, "name")), raftcs_get_int(inner, "age"));
+  };
+  EXPECT_EQ(service_.query(join), "");
+  EXPECT_EQ(service_.take_messages(), "");
+}
+
 TEST_F(Kept, AnExpiredHandleNeverReadsALaterRow) {
   fill(300);
   for (int steps = 1; steps < 300; ++steps) {

@@ -9,7 +9,7 @@ import suite
 from suite import errors, kv, msgpack, wait_for
 
 QUERY, QUERY_RESPONSE = 6, 71
-OK_STATUS, NOT_LEADER_STATUS, NO_LEADER_STATUS = 0, -300, -301
+OK_STATUS, NOT_LEADER_STATUS, NO_LEADER_STATUS = 0, -300, -201
 
 
 class Reader:

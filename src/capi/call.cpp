@@ -11,8 +11,8 @@
 #include "capi/event.hpp"
 #include "capi/guard.hpp"
 #include "capi/handle.hpp"
+#include "rsm/ops.hpp"
 #include "tables/description_reader.hpp"
-#include "tables/runtime.hpp"
 #include "tables/value_tree.hpp"
 
 namespace values = raftcs::tables::values;
@@ -157,7 +157,7 @@ void clear_root(values::Value* root) {
 Status status_of(const std::string& method, const Reply& reply) {
   if (!reply.status.is_ok()) return with_text(reply.status);
   if (reply.app_code == kResultNotOfItsType) return {RAFTCS_ERR_MALFORMED, reply.data.str()};
-  if (reply.app_code == tables::kNoSuchMethod || reply.app_code == tables::kWrongArguments)
+  if (reply.app_code == rsm::kNoSuchMethod || reply.app_code == rsm::kWrongArguments)
     return {RAFTCS_ERR_APPLY_REJECTED,
             reply.data.str() + ". If the service has changed, prepare '" + method + "' again"};
   if (reply.app_code != 0) return with_text({RAFTCS_ERR_APPLY_REJECTED, reply.data.str()});

@@ -138,7 +138,11 @@ constexpr uint32_t kLevelCapabilities = 7;  // service_capabilities.hpp
 constexpr uint32_t kLevelOrder = 8;  // no command overtakes one that the reply cache has refused
 constexpr uint32_t kLevelQuota = 8;  // the memory quota of table services
 constexpr uint32_t kLevelArgumentNames = 8;  // wire/named_call.hpp
+constexpr uint32_t kLevelUnusedKeys = 8;  // a table call that reaches no method uses up no key
 constexpr uint32_t kLevelMax = 8;
+
+// The codes with which a table service refuses a call before any method runs.
+constexpr int32_t kNoSuchMethod = 1'000'001, kWrongArguments = 1'000'002;
 // Members tell the levels that they know as the versions of this type.
 constexpr const char* kLevelType = "raftcs.level";
 

@@ -3,6 +3,7 @@
 // A transaction has read the state that its predecessor left. So it is ignored unless its number
 // follows the store's head. Otherwise the checks of commands.cpp decide, as for any command.
 #include <map>
+#include <utility>
 
 #include "base/mutant.hpp"
 #include "rsm/applier.hpp"
@@ -14,6 +15,13 @@ namespace {
 
 bool wants_hooks(const Service& service) {
   return store_of(service).tree().get(store::kHooksKey).has_value();
+}
+
+// A call that no method has seen may succeed after the next deployment.
+bool uses_idempotency_key(const Transaction& done, uint32_t level) {
+  const bool is_unmatched = done.app_code == kNoSuchMethod || done.app_code == kWrongArguments;
+  return done.result == Transaction::Result::replied &&
+         !(is_unmatched && level >= kLevelUnusedKeys);
 }
 
 }  // namespace
@@ -85,8 +93,8 @@ std::vector<SessionNum> Applier::full_sessions(const Service& service,
 // The command has passed every check. `name` is the number of its idempotency key, or 0.
 Status Applier::commit(const CommandView& op, Session* session, Service& service, uint64_t name) {
   const Transaction* done = op.transaction;
-  if (name != 0 && (done == nullptr || done->result != Transaction::Result::replied))
-    s_.names.forget(name);
+  if (name != 0 && (done == nullptr || !uses_idempotency_key(*done, s_.level)))
+    s_.names.forget(std::exchange(name, 0));
   if (done == nullptr) {  // no leader proposes this
     RCS_TRY(flush());
     add_reply(op, ReplyKind::unknown_service, 0, {}, index_);
@@ -106,7 +114,7 @@ Status Applier::commit(const CommandView& op, Session* session, Service& service
   s_.reply_bytes += session->replies.end(
       op.id, {has_failed ? CachedReply::State::failed : CachedReply::State::applied, done->app_code,
               op.digest, index_, reply});
-  if (name != 0 && !has_failed) s_.names.answer(name, done->app_code, index_, reply);
+  if (name != 0) s_.names.answer(name, done->app_code, index_, reply);
   add_reply(op, has_failed ? ReplyKind::failed : ReplyKind::applied, done->app_code, reply, index_);
   return Status::ok();
 }

@@ -14,7 +14,8 @@
 
 namespace raftcs::tables {
 
-constexpr int32_t kNoSuchMethod = 1'000'001, kWrongArguments = 1'000'002;
+using rsm::kNoSuchMethod;
+using rsm::kWrongArguments;
 
 class Runtime {
  public:

@@ -158,6 +158,10 @@ class MixedRelease(unittest.TestCase):
         self.restart(1, BUILD)
         self.replace_leader(1, BUILD)  # only the earlier release can take over
         self.restart(2, BUILD)
+        # The earlier release stores this key, so all members must.
+        self.client.submit('bank', pack(['unknown']), name='key')
+        with self.assertRaisesRegex(Exception, 'used for another command'):
+            self.client.submit('bank', pack(['other']), name='key')
         self.replace_leader(3, self.release)  # only the current release can take over
         self.cluster.cli('level', 'raise')
         self.restart(2, self.release)

@@ -322,6 +322,20 @@ TEST_F(OnANode, AClientThatSendsNoNamesCanRetryWithTheSameKey) {
   EXPECT_EQ(raftcs_get_int(result(total), nullptr), 2);
 }
 
+TEST_F(OnANode, ACallThatReachesNoMethodLeavesItsKeyUnused) {
+  const raftcs_call_options_t keyed = options_with("key");
+  for (const uint8_t letter : {uint8_t{'x'}, uint8_t{'d'}}) {
+    const uint8_t without_arguments[] = {0x91, 0xa3, 'a', 'd', letter};
+    raftcs_event_t* event = nullptr;
+    raftcs_client_submit_wait(client_, "rig", without_arguments, sizeof without_arguments, &keyed,
+                              &event);
+    EXPECT_EQ(raftcs_event_app_code(event), letter == 'x' ? 1'000'001 : 1'000'002);
+    raftcs_event_destroy(event);
+  }
+  EXPECT_EQ(raftcs_call_invoke(adding(-1).get(), &keyed), RAFTCS_ERR_APPLY_REJECTED);
+  EXPECT_EQ(raftcs_call_invoke(adding(1).get(), &keyed), RAFTCS_ERR_MISUSE);
+}
+
 TEST_F(OnANode, ACallHasThreeOutcomesAndAKeyMakesItsRetrySafe) {
   const Call refused = adding(-1), failed = adding(-2), slow = adding(5);
   EXPECT_EQ(invoke(refused), RAFTCS_ERR_APPLY_REJECTED);

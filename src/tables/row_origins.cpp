@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "tables/moved_records.hpp"
+#include "tables/similar_tables.hpp"
 #include "tables/stored_rows.hpp"
 
 namespace raftcs::tables {
@@ -53,21 +54,6 @@ bool keeps_unknown_fields(const Table& from, const Table& to, std::string_view s
   const std::string back = there.empty() ? there : stored_for(to, from, there);
   return !back.empty() && unknown_part_of(from, back) == unknown_part_of(from, stored);
 }
-
-// Whether `whole`, or a part of it, has each field that the code knows of a record in `row`.
-bool can_take_record(const Type& whole, const Type& row) {
-  if (row.kind != Type::Kind::record)
-    return std::ranges::any_of(row.parts,
-                               [&](const Type& part) { return can_take_record(whole, part); });
-  const auto has_field = [&whole](const Field& field) {
-    return std::ranges::find(whole.fields, field.name, &Field::name) != whole.fields.end();
-  };
-  const auto can_take = [&row](const Type& part) { return can_take_record(part, row); };
-  return std::ranges::all_of(row.fields, has_field) || std::ranges::any_of(whole.parts, can_take) ||
-         std::ranges::any_of(whole.fields, can_take, &Field::type);
-}
-
-bool have_same_rows(const Table& a, const Table& b) { return text_of(a.row) == text_of(b.row); }
 
 constexpr const char* kOtherTypeAdvice =
     "Fields that the code lacks go only with a whole row to a table of the same type. To keep "
@@ -309,7 +295,7 @@ void RowOrigins::warn_of_archived_rows(Ending* ending) const {
     if (std::ranges::any_of(row.moves, is_intact)) continue;
     const auto may_have_lost_fields = [&](const Table* to) {
       return to != row.table && can_take_record(to->row, row.table->row) &&
-             !(row.is_claimed && keeps_fields(to));
+             !((row.is_claimed || have_same_rows(*row.table, *to)) && keeps_fields(to));
     };
     const auto target = std::ranges::find_if(written_tables_, may_have_lost_fields);
     if (target == written_tables_.end()) continue;
@@ -357,35 +343,46 @@ void RowOrigins::warn_of_copied_rows(Ending* ending) const {
 
 // A later command may delete the source. A record of another table counts as a copy if it has all
 // fields of a row that was read, with the value of the first, and lacks its unknown values.
-void RowOrigins::warn_of_converted_rows(Ending* ending) const {
-  using Sources = std::map<const Table*, const Seen*>;
-  std::map<std::string, Sources, std::less<>> by_first_field;
+const RowOrigins::Seen* RowOrigins::converted_row(const Table& from, const Table& to) const {
+  struct Original {
+    const Seen* row;
+    std::string unknown;
+  };
+  std::map<std::string, Original, std::less<>> by_first_field;
   for (const Seen& row : seen_) {
-    const bool has_other_target = written_tables_.size() > written_tables_.count(row.table);
-    if (!has_other_target || row.table->row.kind != Type::Kind::record ||
-        row_at_risk(*row.table, row.stored).empty())
-      continue;
-    const std::string known = known_part_of(*row.table, row.stored);
+    if (row.table != &from || row_at_risk(from, row.stored).empty()) continue;
+    const std::string known = known_part_of(from, row.stored);
     if (const auto fields = fields_in(known); !fields.empty())
-      by_first_field[std::string(fields[0])].emplace(row.table, &row);
+      by_first_field.emplace(fields[0], Original{&row, unknown_part_of(from, row.stored)});
   }
-  if (by_first_field.empty()) return;
+  const Seen* found = nullptr;
+  const auto check = [&](const PartialRecord& record) {
+    if (!can_take_record(record.type, from.row)) return;
+    for (const std::string_view field : fields_in(record.known))
+      if (const auto source = by_first_field.find(field);
+          source != by_first_field.end() && source->second.unknown != record.unknown)
+        found = source->second.row;
+  };
   for (const Placement& placement : placements_) {
-    const Table& to = *placement.table;
-    const auto check = [&](const PartialRecord& record) {
-      for (const std::string_view field : fields_in(record.known)) {
-        const auto sources = by_first_field.find(field);
-        if (sources == by_first_field.end()) continue;
-        for (const auto& [from, row] : sources->second)
-          if (!have_same_rows(*from, to) && can_take_record(record.type, from->row) &&
-              record.unknown != unknown_part_of(*from, row->stored))
-            ending->warning = "it seems to copy " + row_at_risk(*from, row->stored) + ", to '" +
-                              to.name + "'. The copy does not get that field. " + kOtherTypeAdvice;
-      }
-    };
-    if (const Overlay::Value stored = rows_.get(placement.key); stored && placement.is_open)
+    if (placement.table != &to || !placement.is_open) continue;
+    if (const Overlay::Value stored = rows_.get(placement.key))
       for_each_partial_record(to.row, to.schema_row, *stored, check);
-    if (!ending->warning.empty()) return;
+  }
+  return found;
+}
+
+void RowOrigins::warn_of_converted_rows(Ending* ending) const {
+  std::set<const Table*> read_tables;
+  for (const Seen& row : seen_) read_tables.insert(row.table);
+  for (const Table* from : read_tables) {
+    for (const Table* to : written_tables_) {
+      if (from == to || from->row.kind != Type::Kind::record || have_same_rows(*from, *to) ||
+          !share_an_unknown_field(*from, *to))
+        continue;
+      if (const Seen* row = converted_row(*from, *to))
+        ending->warning = "it seems to copy " + row_at_risk(*from, row->stored) + ", to '" +
+                          to->name + "'. The copy does not get that field. " + kOtherTypeAdvice;
+    }
   }
 }
 

@@ -85,6 +85,7 @@ class RowOrigins {
   static Status decide_reinsertion(const Placement& placement, Ending* ending);
   void warn_of_lost_rows(const Table& inserted_into, Ending* ending) const;
   void warn_of_archived_rows(Ending* ending) const;
+  const Seen* converted_row(const Table& from, const Table& to) const;  // null if there is none
   void warn_of_converted_rows(Ending* ending) const;
   void warn_of_moved_records(Ending* ending) const;
   void warn_of_copied_rows(Ending* ending) const;

@@ -354,6 +354,24 @@ TEST(Idioms, AnArchivedRowThatWasDisplacedOrMovedFirstGetsAWarning) {
   }
 }
 
+TEST(Idioms, ALedgerEntryAndAReplacedCopyGetNoWarning) {
+  Service service(
+      {kNew[0], kNew[1], "log: int -> {day: int = 0, name: str, steps: int = 0, note: int = 0}"});
+  must(service, add_jobs);
+  must(service, [](Txn txn) { raftcs_set_value(row(txn, "done", 2), nullptr, job(txn, 2)); });
+  ASSERT_EQ(
+      service.deploy({kOld[0], kOld[1], "log: int -> {day: int = 0, name: str, steps: int = 0}"}),
+      "");
+  must(service, [](Txn txn) {
+    raftcs_set_str(row(txn, "log", 1), "name", raftcs_get_str(job(txn, 1), "name"));
+  });
+  must(service, [](Txn txn) {
+    raftcs_set_value(row(txn, "done", 2), nullptr, job(txn, 1));
+    raftcs_set_int(raftcs_append(raftcs_field(job(txn, 1), "steps")), "n", 1);
+  });
+  EXPECT_EQ(service.take_messages(), "");
+}
+
 TEST(Idioms, DeletingARowAndCountingItGetsNoWarning) {
   Service service({kNew[0], "counts: str -> {deleted: int}"});
   must(service, add_jobs);

@@ -167,8 +167,8 @@ RAFTCS_API raftcs_value_t* raftcs_at_str(raftcs_value_t* value, const char* key)
 RAFTCS_API raftcs_value_t* raftcs_at_bytes(raftcs_value_t* value, const void* key, size_t key_len);
 /* As raftcs_at_int, with the contents of a handle as the key. A tuple gives all its elements. */
 RAFTCS_API raftcs_value_t* raftcs_at_value(raftcs_value_t* value, raftcs_value_t* key);
-/* Adds an item at the end of a list, or to a set, and returns it for you to set. If a set has that
- * value already, the handle expires when the set is next read. */
+/* Adds an item at the end of a list, or to a set, and returns it for you to set. When a set is next
+ * read, the item becomes read-only, or its handle expires if the set has that value already. */
 RAFTCS_API raftcs_value_t* raftcs_append(raftcs_value_t* value);
 /* Returns the key of a row or map entry, which is read-only. */
 RAFTCS_API raftcs_value_t* raftcs_key(raftcs_value_t* value);

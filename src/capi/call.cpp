@@ -118,8 +118,9 @@ Status read_push(raftcs_call* call, const char* declaration, std::string_view pu
   const std::vector<tables::Field>& fields = call->argument_type.fields;
   std::string packed;
   tables::Out out(&packed);
-  out.array(fields.size());
+  out.map(fields.size());
   for (size_t i = 0; i < fields.size(); ++i) {
+    out.text(fields[i].name);
     const bool is_given = i + 1 < count;
     const Status fits = is_given             ? tables::canonicalize(fields[i].type, &in, &out)
                         : fields[i].fallback ? Status::ok()

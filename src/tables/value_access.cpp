@@ -108,7 +108,6 @@ class ItemCursor final : public Cursor {
         owner_(*root_of(container)->root),
         container_(container),
         content_serial_(container->content_serial),
-        start_serial_(container->pool->next_serial()),
         is_reversed_(is_reversed),
         position_(is_reversed ? UINT64_MAX : 0) {}
 
@@ -122,11 +121,7 @@ class ItemCursor final : public Cursor {
     if (!is_intact())
       return {RAFTCS_ERR_BAD_STATE,
               "a list, set or map was replaced or sorted during its scan; scan a raftcs_copy"};
-    // An item that was appended to a set may be a duplicate. Settling any earlier would merge
-    // items that the scan is changing one by one.
-    if (container_->members && !is_reversed_ &&
-        first_from(*container_, position_ + 1) >= first_from(*container_, start_serial_))
-      RCS_TRY(settle(container_));
+    if (container_->members) RCS_TRY(settle(container_));
     const size_t after = first_from(*container_, is_reversed_ ? position_ : position_ + 1);
     has_ended_ = after == (is_reversed_ ? 0 : container_->children.size());
     if (has_ended_) return false;
@@ -151,7 +146,7 @@ class ItemCursor final : public Cursor {
   Value* const handle_;
   Root& owner_;
   Value* const container_;
-  const uint64_t content_serial_, start_serial_;
+  const uint64_t content_serial_;
   const bool is_reversed_;
   uint64_t position_;
   Value* current_ = nullptr;
@@ -251,7 +246,7 @@ Result<Value*> open_scalar(Value* handle, const char* name, Type::Kind kind) {
 std::string_view peek(Value* handle, const char* name, Type::Kind kind) {
   const Value* row = handle->cursor ? handle->cursor->current() : handle;
   if (row == nullptr || name == nullptr || row->presence != Value::Presence::set ||
-      row->parent != nullptr || row->type->kind != Type::Kind::record)
+      row->parent != nullptr || row->type->kind != Type::Kind::record || row->root->is_read_only())
     return {};
   In in(row->packed);
   if (!in.next_is_array() || in.array() != row->type->fields.size()) return {};
@@ -319,7 +314,7 @@ Result<Value*> append(Value* handle) {
   const Type& type = without_optional(*list->type);
   if (type.kind != Type::Kind::list) return wrong_kind(label_of(*list), *list->type, "a list");
   RCS_TRY(split(list));
-  Value* item = add_item(list);
+  Value* item = is_set(*list) ? add_new_item(list) : add_item(list);
   RCS_TRY(begin_write(item));
   return item;
 }
@@ -353,7 +348,7 @@ Result<bool> erase(Value* handle) {
     RCS_ASSIGN(only, merge_duplicates(value));
     value = only;
   }
-  RCS_TRY(begin_write(value));
+  RCS_TRY(begin_erase(value));
   if (is_set(*container)) forget_item(value);
   if (container->entries) {
     RCS_TRY(unset(value));

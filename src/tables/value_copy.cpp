@@ -58,6 +58,13 @@ bool has_record(const Type& type) {
   return type.kind == Type::Kind::record || std::ranges::any_of(type.parts, has_record);
 }
 
+bool has_computed_field(const Type& type) {
+  return std::ranges::any_of(type.parts, has_computed_field) ||
+         std::ranges::any_of(type.fields, [](const Field& field) {
+           return field.is_computed || has_computed_field(field.type);
+         });
+}
+
 // Why a record may lack a field that is not computed.
 enum class Gaps : uint8_t { not_set_yet, lost };
 
@@ -95,7 +102,9 @@ Status convert(Value* to, const Type& from_type, std::string_view packed, Gaps g
     return replace(to, checked);
   }
   std::vector<std::string_view> parts;
-  if (!take_parts(from, packed, &parts)) return malformed(*to);
+  const bool needs_names = gaps == Gaps::lost && from.kind == Type::Kind::record;
+  if ((needs_names && !In(packed).next_is_map()) || !take_parts(from, packed, &parts))
+    return malformed(*to);
   RCS_TRY(replace(to, {}));
   RCS_TRY(split(to));
   for (size_t i = 0; i < parts.size(); ++i) {
@@ -129,8 +138,9 @@ Status assign(Value* to, Value* from) {
   const Type& from_type = *from->type;
   const bool is_alike = to->pool == from->pool && is_same_type(*to->type, from_type);
   const Gaps gaps = root_of(from)->root->is_read_only() ? Gaps::lost : Gaps::not_set_yet;
-  // A record that is split or in a reply may have gaps, which only convert() treats.
-  const bool may_have_gaps = (from->is_split || gaps == Gaps::lost) && has_record(from_type);
+  // Only convert() treats the fields that a record lacks.
+  const bool may_have_gaps = (from->is_split || gaps == Gaps::lost) ? has_record(from_type)
+                                                                    : has_computed_field(from_type);
   const bool is_plain_copy = is_alike && !may_have_gaps;
   const bool is_whole_row = is_alike && to->root && from->root;
   RCS_ASSIGN(origin, is_whole_row ? from->root->origin() : Result<uint64_t>(0));

@@ -107,6 +107,7 @@ struct alignas(RAFTCS_VALUE_GENERATIONS) Value : raftcs_value_head_t {
   struct Members {  // value_set.hpp
     std::map<std::string, Value*> by_value;
     std::map<uint64_t, Value*> unsettled;  // by their serial numbers
+    uint64_t first_new_serial = 0;         // earlier items came with the set
     bool is_sorted = true;                 // the settled items are in the order of their values
     Value* absent = nullptr;               // what a lookup finds for any other value
   };

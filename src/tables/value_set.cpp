@@ -12,6 +12,7 @@ namespace {
 Value::Members& members_of(Value* set) {
   if (set->members) return *set->members;
   set->members = std::make_unique<Value::Members>();
+  set->members->first_new_serial = set->pool->next_serial();
   for (Value* item : set->children) set->members->unsettled.emplace(item->serial, item);
   return *set->members;
 }
@@ -24,14 +25,24 @@ bool is_set(const Value& value) {
   return value.type != nullptr && without_optional(*value.type).format == Type::Format::set;
 }
 
-void unsettle(Value* item) {
-  Value::Members& members = members_of(item->parent);
-  if (members.absent != nullptr) item->pool->expire(std::exchange(members.absent, nullptr));
-  if (!item->key.empty()) members.by_value.erase(std::exchange(item->key, {}));
+Value* add_new_item(Value* set) {
+  Value::Members& members = members_of(set);
+  if (members.absent != nullptr) set->pool->expire(std::exchange(members.absent, nullptr));
+  Value* item = add_item(set);
   members.unsettled.emplace(item->serial, item);
+  return item;
 }
 
-void forget_item(Value* item) { item->parent->members->unsettled.erase(item->serial); }
+bool is_new_item(const Value& item) {
+  const Value::Members* members = item.parent->members.get();
+  return members != nullptr && item.serial >= members->first_new_serial &&
+         members->unsettled.contains(item.serial);
+}
+
+void forget_item(Value* item) {
+  Value::Members& members = members_of(item->parent);
+  if (members.unsettled.erase(item->serial) == 0) members.by_value.erase(item->key);
+}
 
 Status settle(Value* set) {
   Value::Members& members = members_of(set);
@@ -69,10 +80,11 @@ Status sort_items(Value* set) {
 }
 
 Result<Value*> find_item(Value* set, std::string_view packed) {
-  RCS_TRY(settle(set));
+  // The set of a row that does not exist may already have the items of its default.
+  if (holds(*set) == Holds::value) RCS_TRY(settle(set));
   std::string ordered;
   append_key(item_type_of(*set), packed, KeyUse::whole, &ordered);
-  Value::Members& members = *set->members;
+  Value::Members& members = members_of(set);
   if (const auto found = members.by_value.find(ordered); found != members.by_value.end())
     return found->second;
   if (members.absent == nullptr) {

@@ -1,7 +1,8 @@
-// value_set.hpp: the items of a set, which are appended and changed in place as those of a list.
+// value_set.hpp: the items of a set, which are appended and then filled as those of a list.
 //
 // An item is *unsettled* from a write until the set is next read. It is then indexed by its value,
 // or dropped if the set has that value already. So each read costs only what was written before it.
+// Only a new item can be written, because changing another could merge two that a scan still needs.
 #pragma once
 
 #include "tables/value_pool.hpp"
@@ -12,9 +13,9 @@ bool is_set(const Value& value);
 
 // The other functions require that the set is split.
 
-// Call it before an item is written, also a new one, or erased.
-void unsettle(Value* item);
-void forget_item(Value* item);  // after unsettle(), when it is erased
+Value* add_new_item(Value* set);
+bool is_new_item(const Value& item);
+void forget_item(Value* item);  // when it is erased
 // Afterwards each value is there once.
 Status settle(Value* set);
 // Also puts the items in order, which ends the scans of the set if any item moves.

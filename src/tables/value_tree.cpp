@@ -67,7 +67,9 @@ Status fill_fields(Value* value, const Type& type, std::string_view packed) {
     return Status::ok();
   }
   if (In in(packed); in.next_is_array()) {
-    if (in.array() != count) return malformed(*value);
+    // A reply has its records by name, so an array there is of another type.
+    if (in.array() != count || (is_record && root_of(value)->root->is_read_only()))
+      return malformed(*value);
     for (Value* child : value->children) RCS_TRY(fill_with(child, in.value()));
     return in.failed() ? malformed(*value) : Status::ok();
   }
@@ -339,15 +341,20 @@ Status begin_write(Value* value) {
     if (each->is_key)
       return {RAFTCS_ERR_BAD_STATE,
               label_of(*each) + " is read-only; set the value under a new key, and erase the old"};
-    if (each->presence == Presence::missing && is_set(*each->parent))
+    if (is_set(*each->parent) && !is_new_item(*each))
       return {RAFTCS_ERR_BAD_STATE,
-              label_of(*each) + " does not exist; add one with raftcs_append"};
+              label_of(*each) +
+                  (each->presence == Presence::missing
+                       ? " does not exist; add one with raftcs_append"
+                       : " is read-only; erase it, and add the new value with raftcs_append")};
   }
+  return begin_erase(value);
+}
+
+Status begin_erase(Value* value) {
   RCS_TRY(root_of(value)->root->begin_write());
-  for (Value* each = value; each->parent != nullptr; each = each->parent) {
-    if (is_set(*each->parent)) unsettle(each);
+  for (Value* each = value; each->parent != nullptr; each = each->parent)
     set_presence(each->parent, Presence::set);
-  }
   return Status::ok();
 }
 
@@ -363,6 +370,7 @@ Status initialize(Value* root) {
 
 Status encode(Value* value, Encoding how, Out* out) {
   const Holds held = holds(*value);
+  if (held == Holds::nothing && is_lost(*value)) return absence_of(*value);
   if (held == Holds::nothing) return {RAFTCS_ERR_NOT_FOUND, label_of(*value) + " is not set"};
   const std::string_view whole = held == Holds::nil ? kNil
                                  : value->is_split  ? std::string_view()

@@ -44,6 +44,7 @@ size_t first_from(const Value& container, uint64_t serial);
 
 // Asks the root for permission, and makes the ancestors exist.
 Status begin_write(Value* value);
+Status begin_erase(Value* value);  // as begin_write(), but also for an item of a set
 // Replaces the value. `packed` is trusted, and is empty for an empty container. The handles of
 // fields stay valid, and those of items and entries expire.
 Status replace(Value* value, std::string_view packed);

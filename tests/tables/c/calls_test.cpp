@@ -156,6 +156,28 @@ TEST_F(Prepared, AnInvocationFreesTheScansOfItsArguments) {
   EXPECT_TRUE(has(text(call_), "a handle has expired"));
 }
 
+TEST(LostFields, AListInAReplyIsNoRecord) {
+  Service service({}, {"query q() -> {x: int}"});
+  const Call call = service.prepare("q");
+  ASSERT_EQ(service.deploy({}, {"query q() -> list[int]"}), "");
+  service.body = [](Txn txn) { raftcs_set_int(raftcs_append(raftcs_result(txn)), nullptr, 7); };
+  ASSERT_EQ(invoke(call), RAFTCS_OK);
+  raftcs_get_int(result(call), "x");
+  EXPECT_EQ(raftcs_call_status(call.get()), RAFTCS_ERR_MALFORMED);
+  ASSERT_EQ(invoke(call), RAFTCS_OK);
+  raftcs_copy(result(call));
+  EXPECT_EQ(raftcs_call_status(call.get()), RAFTCS_ERR_MALFORMED);
+}
+
+TEST(LostFields, AnOmittedComputedFieldIsNotLost) {
+  Service service({"rows: int -> {id: int = 9}"}, {"command m(r: {id: int computed} = {})"});
+  const auto store = [](Txn txn) {
+    raftcs_set_value(row(txn, "rows", 1), nullptr, raftcs_field(raftcs_arguments(txn), "r"));
+    EXPECT_EQ(raftcs_get_int(row(txn, "rows", 1), "id"), 9);
+  };
+  EXPECT_EQ(service.run("m", store), "");
+}
+
 TEST(LostFields, AnArgumentWithOneIsRefusedByName) {
   Service service({}, {"command m(r: {a: int = 0, b: int})"});
   const Call call = service.prepare("m");

@@ -138,7 +138,8 @@ class Program {
         return;
       case 12:
         if (rows_.contains(key) && rows_[key].set.erase(number) == 1) {
-          raftcs_set_int(raftcs_at_int(raftcs_field(handle, "set"), number), nullptr, 4 - number);
+          raftcs_erase(raftcs_at_int(raftcs_field(handle, "set"), number));
+          raftcs_set_int(raftcs_append(raftcs_field(handle, "set")), nullptr, 4 - number);
           rows_[key].set.insert(4 - number);
         }
         return;

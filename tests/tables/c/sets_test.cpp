@@ -31,11 +31,25 @@ TEST(Sets, AScanSeesOnlyTheNewValuesThatItAppends) {
   });
 }
 
-TEST(Sets, AScanCanChangeEachItem) {
-  with_one_to_three([](Value set) {
-    visit(set, [](Value item, int64_t n) { raftcs_set_int(item, nullptr, n + 1); });
-    EXPECT_EQ(visit(set), (Numbers{2, 3, 4}));
-  });
+TEST(Sets, AnItemCannotBeChangedInPlace) {
+  Service service({"sets: int -> set[int]"});
+  const auto change = [](Txn txn) {
+    visit(row(txn, "sets", 1), [](Value item, int64_t n) { raftcs_set_int(item, nullptr, n + 1); });
+  };
+  const auto insert = [](Txn txn) { add(row(txn, "sets", 1), 1); };
+  EXPECT_TRUE(has(service.command([&](Txn txn) { insert(txn), change(txn); }), "is read-only"));
+  ASSERT_EQ(service.command(insert), "");
+  EXPECT_TRUE(has(service.command(change), "is read-only"));
+}
+
+TEST(Sets, ADefaultHasItsItemsOnlyInARowThatExists) {
+  const auto body = [](Txn txn) {
+    Value set = raftcs_field(row(txn, "rows", 1), "set");
+    EXPECT_EQ(raftcs_exists(raftcs_at_int(set, 1), nullptr), 0);
+    add(set, 2);
+    EXPECT_EQ(visit(set), (Numbers{1, 2}));
+  };
+  EXPECT_EQ(Service({"rows: int -> {set: set[int] = #9101}"}).command(body), "");
 }
 
 TEST(Sets, ErasingAValueErasesItsDuplicates) {

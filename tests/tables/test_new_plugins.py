@@ -54,6 +54,8 @@ class NewPlugins(unittest.TestCase):
             path = cluster.folder_of(1) / 'late.run'
             path.write_bytes(source('late'))
             await_advice('late.run cannot be loaded: it is not executable')
+            self.assertIn('refused', cluster.cli('plugin', 'list').stdout)
+            self.assertIn('late.run cannot be loaded', cluster.must('status').stderr)
             self.assertIn('chmod +x', cluster.cli('invoke', 'late', 'version').stderr)
             self.assertNotIn('late.run', cluster.cli('invoke', 'typo', 'version').stderr)
             path.chmod(0o755)

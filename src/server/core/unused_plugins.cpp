@@ -29,10 +29,10 @@ std::vector<UnusedPlugin> unused_plugins(const NodeState& node) {
   std::vector<UnusedPlugin> unused;
   std::set<std::string> taken;
   for (const auto& [name, service] : node.services) taken.insert(service.type);
-  std::set<std::string> listed;
+  std::set<std::string> loaded;
   if (node.environment.list_plugins) {
     for (const PluginFile& plugin : node.environment.list_plugins()) {
-      listed.insert(plugin.file);
+      if (plugin.state != "refused") loaded.insert(plugin.file);
       for (const std::string& type : plugin.types) {
         if (plugin.state == "gone" || !taken.insert(type).second) continue;
         unused.push_back(unused_type(node, plugin.file, type));
@@ -44,7 +44,7 @@ std::vector<UnusedPlugin> unused_plugins(const NodeState& node) {
   for (const PluginFile& plugin : node.environment.list_new_plugins()) {
     for (const std::string& type : plugin.types)
       if (taken.insert(type).second) unused.push_back(unused_type(node, plugin.file, type));
-    if (plugin.error.empty() || listed.contains(plugin.file)) continue;
+    if (plugin.error.empty() || loaded.contains(plugin.file)) continue;
     unused.push_back(
         {.file = plugin.file,
          .type = {},

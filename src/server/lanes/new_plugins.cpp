@@ -29,7 +29,9 @@ NewPlugins::NewPlugins(const Options& options, List loaded)
       loaded_(std::move(loaded)),
       loader_(options.isolated) {}
 
+// The first look inspects nothing. It comes before the node serves, so any later file is new.
 void NewPlugins::start() {
+  look(true);
   thread_ = std::thread(inherit_checks([this] {
     prepare_thread("rcs-plugins");
     run();
@@ -37,9 +39,9 @@ void NewPlugins::start() {
 }
 
 void NewPlugins::run() {
-  for (bool is_first = true;; is_first = false) {
+  while (true) {
     try {
-      look(is_first);
+      look(false);
     } catch (const std::bad_alloc&) {
       seen_.clear();  // Only advice is delayed: the next scan inspects every new file again.
     }

@@ -118,12 +118,15 @@ function(rcs_package component name section depends description)
   endif()
   # The notices are written when cpack runs, so that they name the versions installed at that time.
   set(notices ${CMAKE_CURRENT_BINARY_DIR}/notices)
+  # Concurrent installations from one build share this directory.
+  install(CODE "file(LOCK [[${notices}.lock]])" ${only_packaged})
   install(CODE "execute_process(COMMAND_ERROR_IS_FATAL ANY COMMAND python3 -B
     [[${CMAKE_CURRENT_SOURCE_DIR}/notices.py]] [[${notices}]] ${compiled_in})" ${only_packaged})
   install(FILES ${notices}/copyright DESTINATION ${documents} ${only_packaged})
   if(component STREQUAL "library")  # the others depend on it
     install(DIRECTORY ${notices}/licenses DESTINATION ${documents} ${only_packaged})
   endif()
+  install(CODE "file(LOCK [[${notices}.lock]] RELEASE)" ${only_packaged})
 endfunction()
 # A package from a later commit gets a higher version, so that apt upgrades to it. The commit may
 # change after configuration, so version.cmake looks it up when cpack runs.

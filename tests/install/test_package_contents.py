@@ -6,7 +6,9 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import time
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -15,6 +17,11 @@ ROOT = Path(__file__).resolve().parents[2]
 def run(*command: object, folder: Path = ROOT) -> str:
     return subprocess.run([str(word) for word in command], cwd=folder, text=True, check=True,
                           stdout=subprocess.PIPE).stdout
+
+
+def install(component: str, destination: Path) -> None:
+    run('env', f'DESTDIR={destination}', 'cmake', f'-DCOMPONENT={component}',
+        '-DCMAKE_INSTALL_PREFIX=/usr', '-P', BUILD / 'packaging/cmake_install.cmake')
 
 
 class Packages(unittest.TestCase):
@@ -50,8 +57,7 @@ class Packages(unittest.TestCase):
     @unittest.skipUnless(shutil.which('dpkg-query'), 'needs Debian')
     def test_debian_packages_have_notices(self) -> None:
         for component in ('library', 'server'):
-            run('env', f'DESTDIR={self.folder}', 'cmake', f'-DCOMPONENT={component}',
-                '-DCMAKE_INSTALL_PREFIX=/usr', '-P', BUILD / 'packaging/cmake_install.cmake')
+            install(component, self.folder)
         documents = self.folder / 'usr/share/doc'
         for package in ('libsqlite3-dev', 'libmsgpack-cxx-dev', 'nlohmann-json3-dev',
                         'libcli11-dev', 'libspdlog-dev', 'libtomlplusplus-dev'):
@@ -62,6 +68,17 @@ class Packages(unittest.TestCase):
             self.assertEqual((documents / 'libraftcs0/licenses' / source).read_bytes(),
                              Path('/usr/share/doc', package, 'copyright').read_bytes())
         self.assertTrue(list(documents.glob('libraftcs0/licenses/boost*')))
+
+    @unittest.skipUnless(shutil.which('dpkg-query'), 'needs Debian')
+    def test_concurrent_installations_each_get_all_notices(self) -> None:
+        def notices(number: int) -> list[str]:
+            time.sleep(number * 0.3)  # A later one starts while the first is half done.
+            install('library', self.folder / str(number))
+            return sorted(path.name for path in self.folder.glob(f'{number}/**/licenses/*'))
+
+        with ThreadPoolExecutor(3) as pool:
+            concurrent = list(pool.map(notices, (1, 2, 3)))
+        self.assertEqual(concurrent, 3 * [notices(0)])
 
 
 if __name__ == '__main__':

@@ -186,6 +186,9 @@ typedef struct raftcs_table_method {
  * client's raftcs_client_query_wait then runs the method itself, which is much faster. If the
  * method returns WRONG_THREAD there, a worker runs the query instead. */
 #define RAFTCS_TABLES_QUERY_ON_CALLER 1u
+/* The plugin's file is not all of its code: it loads modules that are deployed separately. The
+ * digest of that file then does not identify the code, so its deployments are unprotected. */
+#define RAFTCS_TABLES_LOADS_FILES 2u
 
 /* It and all that it points to must stay valid as long as the process runs. */
 typedef struct raftcs_table_service {
@@ -195,7 +198,7 @@ typedef struct raftcs_table_service {
   const raftcs_table_method_t* methods; /* ends with a NULL declaration */
   void* context;
   const char* doc; /* optional: a description for the service's users, in UTF-8 */
-  uint64_t flags;  /* 0, or RAFTCS_TABLES_QUERY_ON_CALLER */
+  uint64_t flags;  /* any of the RAFTCS_TABLES_ flags above */
   /* Optional: one UTF-8 line for each way in which this code may lose data unnoticed. The node logs
    * them when it loads the code, and the harness and raftcs-plugin-check show them. */
   const char* warnings;

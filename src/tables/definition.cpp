@@ -93,6 +93,8 @@ class LineParser {
       into->doc = doc();
     else if (kind == "warning")
       into->warnings.push_back(doc());
+    else if (kind == "loads_files")
+      into->loads_files = true;
     else
       into->methods.push_back(method(kind));
     return end_of(line, RAFTCS_ERR_PLUGIN_ABI);
@@ -412,6 +414,9 @@ std::string definition_text(const raftcs_table_service_t& service) {
   if (service.struct_size >= offsetof(raftcs_table_service_t, doc) + sizeof service.doc &&
       service.doc != nullptr)
     add_line("service @" + string_literal(service.doc));
+  if (service.struct_size > offsetof(raftcs_table_service_t, flags) &&
+      (service.flags & RAFTCS_TABLES_LOADS_FILES) != 0)
+    add_line("loads_files");
   const bool has_warnings = service.struct_size > offsetof(raftcs_table_service_t, warnings) &&
                             service.warnings != nullptr;
   for (std::string_view rest = has_warnings ? service.warnings : ""; !rest.empty();) {

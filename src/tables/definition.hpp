@@ -36,6 +36,8 @@ struct Definition {
   std::vector<Method> methods;
   std::string doc{};
   std::vector<std::string> warnings{};
+  std::vector<std::string> hazards{};  // set by bind(): how this code would misread stored rows
+  bool loads_files = false;            // RAFTCS_TABLES_LOADS_FILES
 
   const Method* find(Method::Kind kind, std::string_view name = {}) const;
   bool is_subscription(std::string_view name) const {

@@ -39,7 +39,7 @@ bool can_be_applied(const CallResult& result, const Limits& limits) {
 }  // namespace
 
 Result<Bytes> deployment_writes(const store::Tree& applied, Definition definition,
-                                const Limits& limits) {
+                                const Limits& limits, uint32_t) {
   const std::string_view stored = applied.get(store::kSchemaKey).value_or("");
   RCS_ASSIGN(schema, bind(stored, &definition, limits.transaction_bytes));
   ByteWriter writes;
@@ -261,6 +261,7 @@ std::vector<Request> Evaluator::take_unanswered() {
 
 Evaluator::Effects Evaluator::step(const Conditions& conditions) {
   next_ = Mono::never();
+  if (phase_ == Phase::open && !conditions.deployment_record.empty()) phase_ = Phase::draining;
   if (stage_ == BatchStage::ready) start_batch(conditions);
   if (phase_ == Phase::open && batch_.empty() && needs_upkeep(conditions)) phase_ = Phase::draining;
   if (phase_ != Phase::open && undecided_ == 0 && batch_.empty()) reopen(conditions);
@@ -288,9 +289,10 @@ void Evaluator::reopen(const Conditions& conditions) {
     std::erase_if(full_sessions_, [&](const auto& each) {
       return conditions.now > each.second && !sessions_.has_unacknowledged_pushes(each.first);
     });
-  Bytes writes;
-  if (code_ != nullptr) {
-    const Result<Bytes> schema = deployment_writes(tables_->tree(), code_->definition, limits_);
+  Bytes writes = conditions.deployment_record;
+  if (writes.empty() && code_ != nullptr) {
+    const Result<Bytes> schema =
+        deployment_writes(tables_->tree(), code_->definition, limits_, conditions.cluster_level);
     RCS_CHECK(schema.is_ok());  // the node chooses only code that fits
     if (schema) writes = *schema;
   }

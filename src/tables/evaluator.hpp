@@ -45,7 +45,7 @@ class SessionView {
 
 // The writes that must be applied before this code runs, or why it cannot run on these tables.
 Result<Bytes> deployment_writes(const store::Tree& applied, Definition definition,
-                                const Limits& limits);
+                                const Limits& limits, uint32_t cluster_level);
 
 class Evaluator {
  public:
@@ -54,6 +54,8 @@ class Evaluator {
     Clocks clocks{};
     WorkerState::Phase worker = WorkerState::Phase::idle;
     bool has_disk_space = true;  // otherwise timers and hooks wait
+    uint32_t cluster_level = rsm::kLevelMax;
+    Bytes deployment_record{};  // writes that follow from the applied tables, and precede all calls
   };
   struct Effects {
     std::vector<rsm::Transaction> proposals;

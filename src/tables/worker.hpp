@@ -45,6 +45,9 @@ class Code {
   std::string label;                        // its file and version, for messages
   std::shared_ptr<CallerCode> for_callers;  // null if only workers may run it
   bool allows_concurrent_queries = true;
+  std::string digest;          // SHA-256 in hexadecimal, of its file or else of its build id
+  bool is_identified = false;  // other code would have another digest
+  bool is_embedded = false;    // it can only be replaced by a restart
 };
 
 // A service's workers on one member. All from kFirstQueryWorker on run queries.

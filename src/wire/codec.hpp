@@ -122,6 +122,7 @@ enum class ContactReason : uint8_t {
   time_of_day = 10,   // says: `text` is the sender's, in milliseconds since 1970
   second_choice = 11,  // the sender is to lead only where no other can
   save_lags = 12,      // says: how many bytes of commands the sender keeps for a service
+  code = 13,           // says: the code that the sender has for the table service `index`
 };
 struct PeerContact {
   std::string address;  // tcp://host:port of the sender's peer socket

@@ -57,6 +57,8 @@ struct Options {
   DurationNs query_timeout_ns = 60 * kNsPerSecond;  // limits a concurrent query
   uint64_t files_memory_bytes = 64 << 20;           // memory for one service's changed pages
   uint32_t query_workers_max = 4;                   // of each table service
+  std::string build_id;                             // of embedded table services; may be empty
+  bool holds_deployments = true;                    // else hazardous changes only get warnings
   isolated::Options isolated;                       // which plugins run out of process
   std::string cluster_name = "raftcs";              // part of a new cluster's identity
   std::vector<ClusterMember> cluster;  // empty in a new directory means a one-node cluster

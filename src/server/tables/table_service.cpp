@@ -81,7 +81,7 @@ void TableService::code_loaded(CodeLoaded&& loaded) {
 }
 
 Status TableService::check_schema(const tables::Code& code) const {
-  return tables::deployment_writes(tables_->tree(), code.definition, limits_)
+  return tables::deployment_writes(tables_->tree(), code.definition, limits_, node_.cluster_level)
       .status()
       .with_context(code.label + " does not fit the stored schema");
 }
@@ -209,7 +209,8 @@ void TableService::step_commands() {
       evaluator_->step({.now = node_.now,
                         .clocks = clocks(),
                         .worker = command_worker_.phase(),
-                        .has_disk_space = node_.majority_has_space(node_.now)});
+                        .has_disk_space = node_.majority_has_space(node_.now),
+                        .cluster_level = node_.cluster_level});
   next_ = std::min(evaluator_->next(), fails_at > node_.now ? fails_at : Mono::never());
   for (const rsm::Transaction& transaction : effects.proposals)
     sessions_.proposals.add(transaction);

@@ -67,6 +67,16 @@ RAFTCS_API raftcs_status_t raftcs_harness_next_message(raftcs_harness_t* harness
                                                        uint32_t* out_is_failure,
                                                        const char** out_text, size_t* out_len);
 
+/* Returns a reason for which a cluster would hold the last deployment, counting from 0, or NULL if
+ * there are no more. Each is also a warning message. The text is valid until the next deployment.
+ */
+RAFTCS_API const char* raftcs_harness_hazard(raftcs_harness_t* harness, size_t number);
+
+/* Computes the digest by which a cluster knows a plugin's file or a build id with these bytes:
+ * their SHA-256, as 64 lowercase hexadecimal digits and a NUL. */
+#define RAFTCS_DEPLOYMENT_DIGEST_SIZE 65
+RAFTCS_API raftcs_status_t raftcs_deployment_digest(const void* data, size_t len, char* out_digest);
+
 #ifdef __cplusplus
 }
 #endif

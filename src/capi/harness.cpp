@@ -3,6 +3,7 @@
 
 #include <atomic>
 
+#include "base/sha256.hpp"
 #include "capi/call.hpp"
 #include "capi/error.hpp"
 #include "capi/guard.hpp"
@@ -169,6 +170,26 @@ raftcs_status_t raftcs_harness_next_message(raftcs_harness_t* harness, uint32_t*
     *out_len = harness->lent.size();
     return raftcs::Status::ok();
   });
+}
+
+const char* raftcs_harness_hazard(raftcs_harness_t* harness, size_t number) {
+  const char* text = nullptr;
+  with_harness(harness, nullptr, [&](auto& service) {
+    if (number < service.hazards().size()) text = service.hazards()[number].c_str();
+    return raftcs::Status::ok();
+  });
+  return text;
+}
+
+raftcs_status_t raftcs_deployment_digest(const void* data, size_t len, char* out_digest) {
+  if ((!data && len != 0) || !out_digest) return RAFTCS_ERR_INVALID_ARGUMENT;
+  try {
+    const std::string digest = raftcs::sha256_hex({static_cast<const char*>(data), len});
+    std::copy_n(digest.c_str(), RAFTCS_DEPLOYMENT_DIGEST_SIZE, out_digest);
+    return RAFTCS_OK;
+  } catch (const std::bad_alloc&) {
+    return RAFTCS_ERR_NO_MEMORY;
+  }
 }
 
 raftcs_status_t raftcs_harness_next_push(raftcs_harness_t* harness, uint64_t* out_session,

@@ -148,6 +148,14 @@ constexpr Setting kSettings[] = {
      "Maximum number of query workers of each table service. All but the first start only when "
      "slow queries delay others.",
      nullptr},
+    {"plugins.build_id", Type::text, "", "", "",
+     "Identifies the code of embedded table services, such as by a commit hash. With it, "
+     "superseded code never runs commands.",
+     nullptr},
+    {"plugins.hold_deployments", Type::boolean, "true", "", "",
+     "Hold a deployment that would misread calls or rows until it is accepted. If false, it only "
+     "gets a warning.",
+     nullptr},
     {"plugins.memory_bytes", Type::bytes, "0", "0..1099511627776", "bytes",
      "Limit of the private memory that a plugin process uses; it is replaced if it uses more. "
      "0: no limit.",

@@ -10,6 +10,7 @@
 
 #include "isolated/types.hpp"
 #include "plugin/descriptor.hpp"
+#include "plugin/directory.hpp"
 #include "sys/clock.hpp"
 
 namespace raftcs::isolated {
@@ -94,13 +95,12 @@ Result<plugin::LoadedPlugin> Loader::run(Purpose purpose, const std::string& pat
   Launch launch;
   launch.path = path;
   launch.name = path.substr(path.rfind('/') + 1);
-  if (ends_with(path, ".run") && ::access(path.c_str(), X_OK) != 0)
-    return Status(RAFTCS_ERR_PLUGIN_LOAD, "it is not executable (chmod +x)");
   launch.file = opened ? std::move(opened)
                        : std::make_shared<sys::Descriptor>(sys::open_retry(path, O_RDONLY));
   if (launch.file->get() < 0)
     return Status(RAFTCS_ERR_PLUGIN_LOAD,
                   "it cannot be opened: " + std::string(std::strerror(errno)));
+  if (ends_with(path, ".run")) RCS_TRY(plugin::check_program(path, launch.file->get()));
   launch.mark = mark;
   RCS_TRY(launch.check_file());
   RCS_ASSIGN(program, find_host());

@@ -3,6 +3,7 @@
 
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <filesystem>
@@ -27,6 +28,19 @@ Status check_plugins_directory(const std::string& directory) {
   if (!is_world_writable(directory)) return Status::ok();
   return {RAFTCS_ERR_PLUGIN_LOAD, "the plugins directory is world-writable: " + directory +
                                       "; check its files, and run 'chmod o-w' on it"};
+}
+
+Status check_program(const std::string& path, int descriptor) {
+  if (::access(path.c_str(), X_OK) != 0)
+    return {RAFTCS_ERR_PLUGIN_LOAD, "it is not executable (chmod +x)"};
+  std::string head(256, '\0');
+  if (::pread(descriptor, head.data(), head.size(), 0) < 0 || head.starts_with("\177ELF"))
+    return Status::ok();
+  if (!head.starts_with("#!"))
+    return {RAFTCS_ERR_PLUGIN_LOAD, "it must begin with a line such as #!/usr/bin/env python3"};
+  if (head.substr(0, head.find('\n')).ends_with('\r'))
+    return {RAFTCS_ERR_PLUGIN_LOAD, "its first line ends with CR LF; save it with LF line ends"};
+  return Status::ok();
 }
 
 Result<std::string> resolve_plugin_file(const std::string& path) {

@@ -14,6 +14,9 @@ bool is_world_writable(int descriptor);
 // Its mode can change while the node runs, so this precedes every load from it.
 Status check_plugins_directory(const std::string& directory);
 
+// Names the mistakes in a *.run file that the messages of exec do not.
+Status check_program(const std::string& path, int descriptor);
+
 // The path under which a directory entry is loaded and watched. Refuses a link that leads out of
 // the directory, or into a world-writable subdirectory.
 //

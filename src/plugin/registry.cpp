@@ -115,6 +115,7 @@ Status Registry::set_directory(const std::string& directory) {
       return Status(RAFTCS_ERR_PLUGIN_LOAD,
                     "the plugins directory " + directory + " does not exist");
     RCS_TRY(check_plugins_directory(directory));
+    configured_directory_ = fs::absolute(directory, ec).string();
     directory_ = canonical.string();
     refused_.clear();
   }
@@ -187,13 +188,23 @@ Result<LoadedPlugin> Registry::load_in_process(const LoadedPlugin& inspected,
   return plugin;
 }
 
+// The directory is a link that was changed after this file was loaded.
+bool Registry::is_in_former_directory(const std::string& file) const {
+  return std::any_of(plugins_.begin(), plugins_.end(), [&](const auto& plugin) {
+    return !plugin->outdated && plugin->file == file &&
+           fs::path(plugin->path).parent_path() != directory_;
+  });
+}
+
 // Table services run whatever their file holds now, so a replaced or removed file is forgotten.
 void Registry::forget_table_plugins() {
   for (const auto& plugin : plugins_) {
     const bool is_tables = std::all_of(plugin->types.begin(), plugin->types.end(), [](auto* type) {
       return (type->flags & RAFTCS_SM_TABLES) != 0 && type->extension == nullptr;
     });
-    if (plugin->outdated || !is_tables || state_of(*plugin) == "loaded") continue;
+    if (plugin->outdated || !is_tables) continue;
+    if (state_of(*plugin) == "loaded" && !is_in_former_directory(plugin->file)) continue;
+    first_.insert(plugin->file);  // or a copy of the old file could take over its types
     plugin->outdated = true;
     plugin->opened.reset();
   }
@@ -202,17 +213,20 @@ void Registry::forget_table_plugins() {
 Result<size_t> Registry::rescan() {
   const std::lock_guard<std::mutex> lock(mutex_);
   if (directory_.empty()) return size_t{0};
+  std::error_code error;
+  if (const fs::path now = fs::canonical(configured_directory_, error); !error) directory_ = now;
+  forget_table_plugins();
   RCS_ASSIGN(names, plugin_files());
   const size_t before = plugins_.size();
-  forget_table_plugins();
-  std::map<std::string, std::string> refused;
+  std::map<std::string, Status> refused;
   for (const std::string& name : names) {
+    if (is_in_former_directory(name)) continue;
     const Result<std::string> path = resolve_plugin_file((fs::path(directory_) / name).string());
     const Status status = path ? load_locked(*path).status() : path.status();
     if (status.is_ok()) continue;
-    if (refused_[name] != status.text())
+    if (refused_[name].text() != status.text())
       log(RAFTCS_LOG_WARNING, "plugin file " + name + " is refused: " + status.text());
-    refused[name] = status.text();
+    refused[name] = status;
   }
   refused_ = std::move(refused);
   return plugins_.size() - before;
@@ -262,8 +276,10 @@ std::vector<PluginInfo> Registry::list() const {
       info.error = "the replacement file is refused: " + why->second;
     all.push_back(std::move(info));
   }
-  for (const auto& [file, sentence] : refused_)
-    all.push_back({file, {}, {}, {}, sentence, "refused"});
+  for (const auto& [file, why] : refused_) {
+    all.push_back({file, {}, {}, {}, why.text(), "refused"});
+    all.back().is_duplicate = why.code() == RAFTCS_ERR_ALREADY_EXISTS;
+  }
   std::stable_sort(all.begin(), all.end(),
                    [](const PluginInfo& a, const PluginInfo& b) { return a.file < b.file; });
   return all;

@@ -47,6 +47,7 @@ struct PluginInfo {
   std::string state = "loaded";
   bool isolated = false;  // its state machines run in processes of their own
   uint64_t mark = 0;      // as in rsm::TypeOrigin
+  bool is_duplicate = false;  // it is refused because another file offers its type
 };
 
 class Registry : public rsm::TypeSource {
@@ -122,6 +123,7 @@ class Registry : public rsm::TypeSource {
   const raftcs_sm_type_t* find_locked(const std::string& type_id) const;
   Held* holder_of(const std::string& type_id, const raftcs_sm_type_t** type) const;
   void load_newer(Held* held);
+  bool is_in_former_directory(const std::string& file) const;
   void forget_table_plugins();
   const raftcs_sm_type_t* find_apart(const std::string& type_id);
   Status accept(const std::string& id, const Held* except = nullptr) const;
@@ -133,14 +135,14 @@ class Registry : public rsm::TypeSource {
   ApartLoader* apart_ = nullptr;
   bool inspects_ = false;
   std::function<bool(const std::string& file)> is_kept_in_node_;
-  std::string directory_;
+  std::string configured_directory_, directory_;  // the second has its links resolved
   std::set<std::string> first_;
   std::vector<std::unique_ptr<Held>> plugins_;
   std::vector<const raftcs_sm_type_t*> own_types_;
   std::map<std::string, rsm::TypeOrigin> own_origins_;  // by type id
   std::map<std::string, std::optional<HostWith>> contexts_;  // by extension id
   const raftcs_host_t* service_host_ = &host_;  // host_ with all of contexts_
-  std::map<std::string, std::string> refused_;   // file -> sentence
+  std::map<std::string, Status> refused_;        // by file
   std::map<std::string, std::string> no_newer_;  // path -> why the file there now is refused
   std::map<std::string, std::string> no_process_;  // path -> why no process can be made of it
   ApartTypes apart_types_{*this};

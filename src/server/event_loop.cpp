@@ -34,7 +34,8 @@ void RealServer::start_service_lanes() {
       },
       [this](TableDone&& done) {
         outbox_.post([&](Handed& o) { o.tables.push_back(std::move(done)); });
-      }});
+      },
+      [this] { return new_plugins_ ? new_plugins_->list() : std::vector<PluginFile>(); }});
   apply_worker_ = std::make_unique<Worker<ApplyJob>>(
       "rcs-apply", kWorkerRetryMs, false, [this](std::vector<ApplyJob>* jobs) { run_apply(jobs); },
       [this] {

@@ -19,6 +19,7 @@ Facts Node::Impl::facts(Mono now) {
   f.is_draining = node_.draining || node_.stopping;
   f.has_failed = node_.has(Trouble::failed);
   f.is_caught_up = caught_up_;
+  f.has_loaded_files = services_.plugin_advice.has_loaded_files();
   f.commit = s.commit;
   f.applied = node_.applied;
   f.first = s.first;

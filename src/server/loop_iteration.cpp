@@ -32,6 +32,7 @@ NodeEffects Node::Impl::take_effects(Mono now) {
     sessions_.requests.report_in_doubt();
     services_.replicas.turn();
     services_.table_services.step_commands();
+    services_.deployments.answer_accepted();
     // A follower's request does not name the service.
     services_.table_services.step_clock(read_indexes_.want_round() && !read_indexes_.may_wait());
     sessions_.propose(now);

@@ -152,6 +152,8 @@ void Node::Impl::peer_contact(const wire::PeerEnvelope& e, const wire::PeerConta
   } else if (c.reason == wire::ContactReason::save_lags) {
     if (members_.contacts.admits(e, now) && !checkpoints_.take(c, now))
       services_.replicas.save_lags_at(e.from, c, now);
+  } else if (c.reason == wire::ContactReason::code) {
+    if (members_.contacts.admits(e, now)) services_.table_services.code_reported(e, c);
   } else if (c.reason == wire::ContactReason::heal && e.cluster == node_.identity.cluster) {
     members_.healing.asked(e, c, now);
   } else if (c.reason == wire::ContactReason::admitted) {

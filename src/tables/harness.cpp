@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "tables/hook_upkeep.hpp"
+#include "tables/review.hpp"
 #include "tables/schema.hpp"
 #include "tables/tool_reader.hpp"
 #include "tables/transaction.hpp"
@@ -38,9 +39,17 @@ Status Harness::deploy(std::shared_ptr<Code> code) {
 }
 
 Status Harness::add_to_schema(Definition definition) {
-  RCS_ASSIGN(schema, bind(tables_->tree().get(store::kSchemaKey).value_or(""), &definition));
-  for (const std::string& warning : definition.warnings)
-    add_message({.text = Bytes::copy(warning)});
+  const std::string_view stored = tables_->tree().get(store::kSchemaKey).value_or("");
+  Definition bound = definition;
+  RCS_ASSIGN(schema, bind(stored, &bound));
+  const Review review = review_deployment(stored, interface_, std::move(definition));
+  interface_ = review.interface;
+  hazards_ = review.hazards();
+  for (const std::string& warning : review.warnings) add_message({.text = Bytes::copy(warning)});
+  for (std::string& hazard : hazards_) {
+    hazard.insert(0, "a cluster holds this deployment: ");
+    add_message({.text = Bytes::copy(hazard)});
+  }
   return tables_->put(store::kSchemaKey, schema);
 }
 

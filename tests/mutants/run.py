@@ -206,6 +206,7 @@ MUTANTS = [
     Mutant('T12', 'a failed worker start is not retried for an hour', [replay(9)], ''),
     Mutant('T13', 'proposed writes do not count against the quota',
            [('unit_tables', 'Quota.*'), replay(1)], ''),
+    Mutant('T14', 'a leader runs commands with code that is not active', [replay(1)], ''),
     Mutant('X11-cache', 'a command overtakes one that the reply cache refused',
            [('unit_rsm', 'RefusedRange.*'), overload(7)], ''),
     Mutant('X11-space', 'a command overtakes one that was refused for disk space',

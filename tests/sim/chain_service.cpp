@@ -251,7 +251,10 @@ class ChainCode final : public tables::Code {
     service_.tables = version.has_extra_field ? kLaterTables : kFirstTables;
     service_.methods = kChainMethods + (version.has_hooks ? 0 : kHookMethods);
     service_.context = &world;
-    definition = tables::parse_definition(tables::definition_text(service_)).value();
+    std::string text = tables::definition_text(service_);
+    if (version.purge == Purge::first) text += "command purge(dry_run: bool, force: bool)\n";
+    if (version.purge == Purge::reordered) text += "command purge(force: bool, dry_run: bool)\n";
+    definition = tables::parse_definition(text).value();
     label = "simulated code";
   }
 

@@ -51,6 +51,7 @@ struct ChainRun {
   Kind kind = Kind::command;
   ServiceNum service{};
   Term term{};
+  std::string digest{};  // of its code
   SessionNum session{};  // of a timer: the one that set it
   LedgerOp op{};
   int64_t now_ms = 0;
@@ -77,9 +78,11 @@ struct ChainWorld {
   std::vector<DurationNs> call_ends_ns{};  // of the latest batch, from its start
 };
 
+enum class Purge : uint8_t { absent, first, reordered };  // a method that is only declared
 struct ChainVersion {
   bool has_hooks = false;
   bool has_extra_field = false;
+  Purge purge = Purge::absent;
 };
 // Its workers run a batch at once, and leave the virtual time that it took in `world`.
 std::shared_ptr<tables::Code> make_chain_code(ChainWorld& world, ChainVersion version);

@@ -129,6 +129,8 @@ constexpr const char* kSometimes[] = {
     "a table query hung",
     "a table query was answered",
     "a table service got other code",
+    "a deployment became active",
+    "a member ran its copy of the active code",
     "a table service pushed",
     "a table service's code did not load",
     "a table start hook crashed",

@@ -16,6 +16,8 @@ void SimTables::take_jobs(SimNode& n) {
       run_batch(n, job.service, *run);
     else if (const auto* probe = std::get_if<server::ProbeWorker>(&job.what))
       probe_worker(n, job.service, probe->worker);
+    else if (const auto* keep = std::get_if<server::KeepCode>(&job.what))
+      keep_code(n, job.service, *keep);
     else if (std::holds_alternative<server::OpenTables>(job.what))
       load_code(n, job.service);
     else
@@ -32,6 +34,7 @@ void SimTables::run_batch(SimNode& n, ServiceNum service, const server::RunTable
       .epoch = run.epoch, .worker = run.job.worker, .result = worker.slot.run(run.job)};
   for (size_t i = first_run; i < world_.runs.size(); ++i) {
     world_.runs[i].service = service;
+    world_.runs[i].digest = run.job.code->digest;
     world_.runs[i].term = n.node->raft().term();
     if (run.job.batch.allowance.room_bytes < tables::kNoQuota / 2)
       world_.runs[i].quota_bytes = cluster_.p_.quota_bytes;

@@ -7,22 +7,27 @@
 #include "tables/evaluator.hpp"
 
 namespace raftcs::sim {
-namespace {
 
 std::string chain_name(uint64_t number) {
   const std::string type = kChainTypes[number];
   return type.substr(type.find('.') + 1);
 }
 
-}  // namespace
-
 SimTables::SimTables(Cluster& cluster)
     : cluster_(cluster),
       world_{.random = Prng(cluster.p_.seed ^ 0x7ab1e5u),
              .fault_chance = cluster.p_.method_faults ? 0.008 : 0,
              .start_failure_chance = cluster.p_.worker_faults ? 0.15 : 0},
-      oracle_(world_, cluster.model_, [this](const std::string& why) { cluster_.fail(why); }) {
+      oracle_(
+          world_, cluster.model_, [this](const std::string& why) { cluster_.fail(why); },
+          [this](const std::string& event) { cluster_.hit(event.c_str()); }) {
   cluster.model_.set_observer(&oracle_);
+  releases_.push_back({.has_hooks = cluster.p_.hooks,
+                       .has_extra_field = !cluster.p_.code_changes,
+                       .purge = Purge::first});
+  if (cluster.p_.code_changes && world_.random.chance(0.5))
+    packaging_ = static_cast<Packaging>(world_.random.between(1, 3));
+  oracle_.set_holds(packaging_ == Packaging::one_file);
 }
 
 // --- clients ------------------------------------------------------------------------------------
@@ -134,32 +139,9 @@ void SimTables::check_run(const SimNode& n, const ChainRun& run) {
 
 // --- faults -------------------------------------------------------------------------------------
 
-void SimTables::load_code(SimNode& n, ServiceNum service) {
-  const Profile& profile = cluster_.p_;
-  Hosted& hosted = hosts_[n.id].services[service];
-  hosted.has_bad_file = cluster_.faulty_ && profile.code_changes && world_.random.chance(0.05);
-  server::CodeLoaded loaded;
-  if (hosted.has_bad_file) {
-    cluster_.hit("a table service's code did not load");
-    loaded.status = {RAFTCS_ERR_PLUGIN_LOAD, "the simulated file is corrupt"};
-  } else {
-    const bool is_older = profile.code_changes && world_.random.chance(0.5);
-    const bool lacks_hooks = is_older && cluster_.faulty_ && world_.random.chance(0.3);
-    loaded.code = make_chain_code(
-        world_, {.has_hooks = profile.hooks && !lacks_hooks, .has_extra_field = !is_older});
-  }
-  cluster_.report(n, &hosted.told, [this, &n, service, loaded] {
-    n.node->table_done({service, loaded}, n.clock.local(cluster_.now_));
-  });
-}
-
-// Deploys other code on one node. At times the second service is dropped or created again.
+// At times the second service is also dropped or created again.
 void SimTables::change_code(SimNode& n) {
-  if (!n.up) return;
-  for (const auto& [service, hosted] : hosts_[n.id].services) {
-    cluster_.hit("a table service got other code");
-    load_code(n, service);
-  }
+  roll_out(n);
   SimNode* const leader = cluster_.serving_leader();
   if (leader == nullptr || cluster_.p_.tables < 2 || !cluster_.faults_.chance(0.2)) return;
   const std::string name = R"({"name":")" + chain_name(1);
@@ -172,9 +154,7 @@ void SimTables::change_code(SimNode& n) {
 void SimTables::heal() {
   world_.fault_chance = 0;
   world_.start_failure_chance = 0;
-  for (const auto& [id, host] : hosts_)
-    for (const auto& [service, hosted] : host.services)
-      if (hosted.has_bad_file) load_code(cluster_.node(id), service);
+  deploy_everywhere();
 }
 
 // T12
@@ -188,7 +168,7 @@ std::string SimTables::unfinished() {
         if (number <= tables::kFirstQueryWorker && worker.has_failed_start)
           return " node " + to_string(id) + " has not started its table worker again;";
   }
-  return {};
+  return undeployed();
 }
 
 void SimTables::check_end() {

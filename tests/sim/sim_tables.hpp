@@ -13,6 +13,8 @@ namespace raftcs::sim {
 class Cluster;
 struct OpRecord;
 
+std::string chain_name(uint64_t number);
+
 class SimTables {
  public:
   explicit SimTables(Cluster& cluster);
@@ -44,7 +46,6 @@ class SimTables {
   };
   struct Hosted {
     std::map<tables::WorkerId, Worker> workers;
-    bool has_bad_file = false;
     Mono told;
   };
   struct Host {
@@ -52,8 +53,25 @@ class SimTables {
     std::map<Index, Mono> applied_at;  // when the event loop learned of it
   };
 
-  ChainCall draw_call();
+  enum class Packaging : uint8_t { one_file, embedded, own_builds, several_files };
+  struct Machine {
+    std::optional<size_t> release = 0;  // in its plugins directory; none: a corrupt file
+    Uuid incarnation;                   // of the data directory with these copies
+    std::map<ServiceNum, server::KeepCode> copies;
+  };
+
+  // sim_deployments.cpp
+  Machine& machine_of(const SimNode& n);
+  std::shared_ptr<tables::Code> build(const SimNode& n, size_t release);
+  void report_code(SimNode& n, ServiceNum service, const server::CodeEvent& event);
+  void keep_code(SimNode& n, ServiceNum service, const server::KeepCode& request);
+  void install(SimNode& n, std::optional<size_t> release);
+  void roll_out(SimNode& n);
+  void deploy_everywhere();
+  std::string undeployed();
   void load_code(SimNode& n, ServiceNum service);
+
+  ChainCall draw_call();
   void run_batch(SimNode& n, ServiceNum service, const server::RunTables& run);
   void probe_worker(SimNode& n, ServiceNum service, tables::WorkerId id);
   void report_at(Mono when, SimNode& n, const server::TableDone& done);
@@ -64,6 +82,10 @@ class SimTables {
   ChainWorld world_;
   TableOracle oracle_;
   std::map<NodeId, Host> hosts_;
+  std::map<NodeId, Machine> machines_;
+  Packaging packaging_ = Packaging::one_file;
+  std::vector<ChainVersion> releases_;
+  size_t wanted_ = 0;    // the release that is being rolled out
   int64_t told_ms_ = 0;  // the highest now_ms of a command or linearizable query that has ended
 };
 

@@ -28,6 +28,7 @@ std::optional<LedgerOp> TableOracle::applied(const rsm::Transaction& op, Term te
   Service& service = services_[op.service];
   const uint64_t bytes_before = data_bytes();
   note_writes(service, op);
+  check_deployment(service, op);
   if (op.reply.view().ends_with(tables::kOverQuotaReason) ||
       op.writes.view().find(tables::kOverQuotaReason) != std::string_view::npos)
     ++tallies_[{op.service, term}].over_quota;
@@ -43,6 +44,10 @@ std::optional<LedgerOp> TableOracle::applied(const rsm::Transaction& op, Term te
   if (!committed_.insert(run->number).second) fail_("one run of a method was applied twice");
   if (run->service != op.service || run->read != service.states.rbegin()->second)  // T1
     fail_("transaction " + std::to_string(op.number) + " did not read the state before it");
+  if (service.record.number != 0 &&
+      (run->digest != service.record.active || service.superseded.contains(run->digest)))  // T14
+    fail_("a transaction came from " + run->digest + " while " + service.record.active +
+          " is active");
   if (run->now_ms < service.now_ms) fail_("now_ms went back between two transactions");  // T6
   service.now_ms = run->now_ms;
   const bool is_command = run->kind == ChainRun::Kind::command;
@@ -91,6 +96,30 @@ void TableOracle::note_writes(Service& service, const rsm::Transaction& op) {
       service.end_tried.insert(session);
     return true;
   });
+}
+
+// T15
+void TableOracle::check_deployment(Service& service, const rsm::Transaction& op) {
+  const tables::DeploymentRecord before = service.record;
+  const std::string superseded = tables::superseded_key("");
+  store::for_each_write(op.writes, [&](std::string_view key, std::optional<std::string_view> row) {
+    if (row && key == tables::kDeploymentKey) service.record = tables::decode_record(*row);
+    if (row && key.starts_with(superseded))
+      service.superseded.emplace(key.substr(superseded.size()));
+    return true;
+  });
+  const tables::DeploymentRecord& after = service.record;
+  if (after == before) return;
+  if (after.revision != before.revision + 1) fail_("a deployment was planned on an old record");
+  const bool is_rollback = service.superseded.erase(after.active) > 0;
+  if (after.active == before.active || after.cluster != before.cluster) return;
+  hit_(is_rollback ? "a deployment was rolled back" : "a deployment became active");
+  if (accepted_.contains(after.active)) return;
+  if (is_rollback && !deployed_.contains(after.active))
+    fail_("superseded code became active without being deployed again");
+  if (holds_ && before.may_hold && before.protection == tables::Protection::enforced &&
+      op.writes.view().find("moves from position") != std::string_view::npos)
+    fail_("a deployment that moves an argument was not held");
 }
 
 void TableOracle::check_command(Service& service, const ChainRun& run, const rsm::Transaction& op) {

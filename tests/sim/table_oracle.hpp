@@ -1,6 +1,6 @@
 // table_oracle.hpp: checks the committed transactions of table services against the recorded runs.
 //
-// The codes T1 to T13 are those of docs/internals/invariants.md.
+// The codes T1 to T16 are those of docs/internals/invariants.md.
 #pragma once
 
 #include <functional>
@@ -10,14 +10,15 @@
 
 #include "sim/chain_service.hpp"
 #include "sim/session_model.hpp"
+#include "tables/deployment_record.hpp"
 
 namespace raftcs::sim {
 
 class TableOracle final : public TransactionObserver {
  public:
   using Fail = std::function<void(const std::string& why)>;
-  TableOracle(ChainWorld& world, const SessionModel& model, Fail fail)
-      : world_(world), model_(model), fail_(std::move(fail)) {}
+  TableOracle(ChainWorld& world, const SessionModel& model, Fail fail, Fail hit)
+      : world_(world), model_(model), fail_(std::move(fail)), hit_(std::move(hit)) {}
 
   std::optional<LedgerOp> applied(const rsm::Transaction& op, Term term) override;
   void rejected(const rsm::Transaction& op, Term term) override;
@@ -28,12 +29,20 @@ class TableOracle final : public TransactionObserver {
   std::string pending_task();  // empty: all timers and hooks have run
   void check_reruns();
 
+  // What the operator has done.
+  void set_holds(bool holds) { holds_ = holds; }
+  void deployed(const std::string& digest) { deployed_.insert(digest); }  // over another file
+  void accepted(const std::string& digest) { accepted_.insert(digest); }
+  std::string active_code(ServiceNum service) { return services_[service].record.active; }
+
  private:
   struct Service {
     std::map<Index, ChainState> states{{Index(), {}}};
     int64_t now_ms = 0;
     std::map<std::string, int64_t> deadlines_ms;  // by timer
     std::map<std::string, uint64_t> row_bytes;    // of the declared tables, by key
+    tables::DeploymentRecord record;
+    std::set<std::string> superseded;
     bool has_hooks = false;
     std::set<SessionNum> start_tried, end_tried, started, ended, commanded;
   };
@@ -44,13 +53,16 @@ class TableOracle final : public TransactionObserver {
   using Leadership = std::pair<ServiceNum, Term>;
 
   static void note_writes(Service& service, const rsm::Transaction& op);
+  void check_deployment(Service& service, const rsm::Transaction& op);
   void check_command(Service& service, const ChainRun& run, const rsm::Transaction& op);
   uint64_t data_bytes();
   void check_task(Service& service, const ChainRun& run);
 
   ChainWorld& world_;
   const SessionModel& model_;
-  const Fail fail_;
+  const Fail fail_, hit_;
+  bool holds_ = false;
+  std::set<std::string> deployed_, accepted_;
   std::map<ServiceNum, Service> services_;
   std::set<uint64_t> committed_;
   std::map<std::pair<uint32_t, uint64_t>, ServiceNum> commands_;

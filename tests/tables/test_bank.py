@@ -3,6 +3,7 @@
 Money is conserved, and every acknowledged transfer is there once, with the id that its caller got.
 With RAFTCS_SANITIZED_DIR, the nodes and the bank come from that build, and must report nothing.
 """
+import json
 import os
 import random
 import sys
@@ -80,11 +81,16 @@ class Bank(unittest.TestCase):
             try:
                 self.misbehave()
                 self.kill_the_leader()
-                self.deploy(2)
+                self.deploy(2, forgets_one=True)
+                newer = self.cluster.connect().service('bank')
+                self.acknowledged['newer'] = newer.transfer('a', 'a', 0, 'newer')
                 self.assertEqual(call(self.client, 'account', 'a')['holder'], 'owner of a')
                 credits = self.credits()
                 self.kill_the_leader()
                 self.deploy(1)
+                self.acknowledged['rolled back'] = newer.transfer('a', 'a', 0, 'rolled back')
+                if not is_embedded:
+                    self.restart_with_a_bad_file()
                 self.add_a_member()
                 self.deploy(2, in_place=True)
             finally:
@@ -130,6 +136,7 @@ class Bank(unittest.TestCase):
             path.write_bytes(code(version))
             path.chmod(0o755)
         self.cluster.embedded[node] = [PROGRAMS / 'tables_node', path] if IS_LIBRARY else [path]
+        self.cluster.embedded[node].append(f'plugins.build_id=bank-{version}')
 
     def misbehave(self):
         reasons = {'an exception': 'an exception'}
@@ -155,16 +162,53 @@ class Bank(unittest.TestCase):
         self.progress()
         leader.start()
 
-    def deploy(self, version, in_place=False):
+    def is_protected(self):
+        listing = json.loads(self.cluster.must('-o', 'json', 'deployment', 'list', 'bank').stdout)
+        is_launcher = not self.is_embedded and code(1).startswith(b'#!/bin/sh')
+        self.assertEqual(listing['protected'], not is_launcher)
+        return listing['protected']
+
+    def deploy(self, version, in_place=False, forgets_one=False):
         cluster = self.cluster
-        for node in random.Random(version).sample(sorted(cluster.in_cluster),
-                                                  len(cluster.in_cluster)):
+        nodes = random.Random(version).sample(sorted(cluster.in_cluster), len(cluster.in_cluster))
+        for node in nodes:
+            if node == nodes[-1] and forgets_one and self.is_protected():
+                self.offer_leadership_to_the_forgotten(node)
             self.install(node, version, in_place)
             if self.is_embedded:
                 cluster.servers[node].stop()
                 cluster.servers[node] = cluster.server(node).start()
-            local = cluster.connect(node)
-            support.wait_until(lambda: call(local, 'version') == version, f'code on node {node}')
+            self.progress()
+        wanted = (['--build-id', f'bank-{version}'] if self.is_embedded
+                  else [cluster.folder_of(nodes[0]) / f'bank{SUFFIX}'])
+        cluster.must('deployment', 'wait', 'bank', *wanted, timeout_ms=90_000)
+        for node in nodes:
+            self.assertEqual(call(cluster.connect(node), 'version'), version)
+
+    def offer_leadership_to_the_forgotten(self, node):
+        cluster = self.cluster
+        cluster.wait('the fault of the forgotten member',
+                     lambda: (cluster.fault(node, 'bank') or {}).get('code') == 'code_superseded')
+        cluster.wait('the transfer', lambda: cluster.cli('leader', 'transfer', node).returncode == 0)
+        # Version 1 would refuse the last argument.
+        self.acknowledged['new'] = call(self.client, 'transfer', 'a', 'a', 0, 'new', 2)
+
+    def restart_with_a_bad_file(self):
+        cluster = self.cluster
+        is_protected = self.is_protected()
+        for node in cluster.in_cluster:
+            cluster.install(node, 'bank' + SUFFIX, b'no program')
+        cluster.wait('the refusals', lambda: all(
+            (cluster.fault(node, 'bank') or {}).get('code') == 'deployment_refused'
+            for node in cluster.in_cluster))
+        if not is_protected:
+            self.assertIn('no code after a restart',
+                          cluster.cli('status', '--converged', timeout_ms=2000).stderr)
+            return
+        for node in cluster.in_cluster:
+            cluster.servers[node].stop()
+            cluster.servers[node].start()
+            self.assertEqual(call(cluster.connect(node), 'version'), 1)
             self.progress()
 
     def add_a_member(self):

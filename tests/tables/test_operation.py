@@ -173,6 +173,8 @@ class Operation(unittest.TestCase):
             notes.add('first')
             (cluster.folder_of(1) / 'notes.run').unlink()
             cluster.servers[1].stop()
+            for copy in Path(cluster.data(1)).glob('deployed-*'):
+                copy.unlink()
             notes.add('second')
             for node in (2, 3):
                 cluster.must('-e', cluster.client[node], 'snapshot')

@@ -24,7 +24,8 @@ struct PluginFile {  // for administration
   std::string error;             // why the file was refused
   std::string state = "loaded";  // or refused, replaced, gone: plugin/registry.hpp
   bool isolated = false;
-  uint64_t mark = 0;  // rsm::TypeOrigin
+  uint64_t mark = 0;          // rsm::TypeOrigin
+  bool is_duplicate = false;  // it is refused because another file offers its type
 };
 
 // Log entries that an earlier process ran with other code of the same behaviour version.

@@ -104,10 +104,17 @@ const ServiceFault* NodeState::fault_or_warning(ServiceNum service) const {
   return nullptr;
 }
 
+uint64_t NodeState::unserved_services() const {
+  uint64_t count = service_faults_.size();
+  for (const auto& [service, warning] : service_warnings_) count += warning.lacks_active_code();
+  return count;
+}
+
 bool NodeState::change_service_fault(ServiceNum service, const std::optional<ServiceFault>& fault) {
   const ServiceFault* before = fault_or_warning(service);
-  const bool is_same =
-      before != nullptr ? fault && before->status.text() == fault->status.text() : !fault;
+  const bool is_same = before != nullptr ? fault && before->code == fault->code &&
+                                               before->status.text() == fault->status.text()
+                                         : !fault;
   service_faults_.erase(service);
   service_warnings_.erase(service);
   if (fault) (fault->is_warning() ? service_warnings_ : service_faults_)[service] = *fault;

@@ -34,6 +34,7 @@ enum class Trouble : uint8_t {
   nameless,       // this node started after the bootstrap, and does not vote yet
   contradicted,   // another node leads with a conflicting history
   lost_end,       // the end of the log was missing at startup
+  plugin_file,    // a plugin that the node started with does not load
   table_service,  // a table service serves, but has a warning
   table_quota,    // the tables are near their memory quota
   changed_code,   // has replayed commands after a crash (upkeep/code_changes.hpp)
@@ -47,7 +48,7 @@ enum class Trouble : uint8_t {
   halted,         // the apply thread has halted at an entry
   failed,         // storage has failed; this is permanent
 };
-constexpr size_t kTroubles = 21;
+constexpr size_t kTroubles = 22;
 
 constexpr uint64_t kRetrySoonMs = 20;  // during an election or the leader's first apply
 // A member repeats a status report at the first interval while the condition lasts. The receiver
@@ -146,6 +147,7 @@ struct NodeState {
   // (members/leader_priority.hpp).
   bool is_second_choice(NodeId id, Mono at) const { return faulty_services_of(id, at) != 0; }
   uint64_t faulty_services_of(NodeId id, Mono now) const;  // the maximum if it gave no number
+  uint64_t unserved_services() const;  // that this node could not serve as leader
   bool is_alone() const { return view.members.members.size() < 2; }
 
   const Options options;

@@ -23,15 +23,26 @@ enum class FaultCode : uint8_t {
   files_corrupt,
   files_in_transfer,
   diverged,
-  engine_mismatch,     // see engine_plan.hpp
-  checkpoint_failed,   // repeatedly; the replica still serves
+  engine_mismatch,    // see engine_plan.hpp
+  checkpoint_failed,  // repeatedly; the replica still serves
+  // All further ones are warnings.
   deployment_refused,  // the previous code of a table service still runs
   timer_failing,       // or a session hook; it is retried
+  deployment_held,     // until an admin accepts it
+  deployment_pending,  // the file lacks its majority
+  duplicate_plugin,
+  code_not_kept,
+  code_superseded,  // this member lacks the active code, and has older code
+  code_inactive,    // it lacks the active code, and has code that may become active
 };
 constexpr const char* kFaultCodeNames[] = {
-    "call_failed",     "process_crashed",   "process_killed",     "plugin_unavailable", "stalled",
-    "disk_error",      "files_missing",     "files_corrupt",      "files_in_transfer",  "diverged",
-    "engine_mismatch", "checkpoint_failed", "deployment_refused", "timer_failing"};
+    "call_failed",        "process_crashed",  "process_killed",
+    "plugin_unavailable", "stalled",          "disk_error",
+    "files_missing",      "files_corrupt",    "files_in_transfer",
+    "diverged",           "engine_mismatch",  "checkpoint_failed",
+    "deployment_refused", "timer_failing",    "deployment_held",
+    "deployment_pending", "duplicate_plugin", "code_not_kept",
+    "code_superseded",    "code_inactive"};
 
 inline const char* text_of(ReplicaPhase phase) {
   return kReplicaPhaseNames[static_cast<size_t>(phase)];
@@ -50,10 +61,14 @@ struct ServiceFault {
   Index entry{};       // 0: it is not about a log entry
   ServiceCall call{};  // the call that failed or has not returned
 
-  // Another member would do no better, so this is no reason to give up leadership.
+  // The service is still available, so a rolling restart may continue.
   bool is_warning() const {
-    return code == FaultCode::deployment_refused || code == FaultCode::timer_failing ||
+    return code >= FaultCode::deployment_refused ||
            (code == FaultCode::stalled && call.kind == ServiceCall::Kind::query);
+  }
+  // Only these warnings are a reason to give up leadership.
+  bool lacks_active_code() const {
+    return code == FaultCode::code_superseded || code == FaultCode::code_inactive;
   }
   bool needs_files() const {
     return code == FaultCode::files_missing || code == FaultCode::files_corrupt ||

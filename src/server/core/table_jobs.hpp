@@ -13,7 +13,13 @@ namespace raftcs::server {
 struct OpenTables {  // load the type's code now, and whenever its file changes
   std::string type;
 };
-struct CloseTables {};
+struct CloseTables {};  // the service was dropped
+struct KeepCode {       // gets a CodeKept
+  uint64_t token = 0;
+  uint64_t number = 0;  // of the active deployment
+  std::string digest{};
+  std::shared_ptr<tables::Code> code{};  // to copy into the data directory; null: load that copy
+};
 struct RunTables {  // a worker has one at a time, and each gets a TablesRan
   uint64_t epoch = 0;
   tables::BatchJob job;
@@ -23,7 +29,7 @@ struct ProbeWorker {  // gets a WorkerProbed at once, even if the worker hangs
 };
 struct TableJob {
   ServiceNum service;
-  std::variant<OpenTables, CloseTables, RunTables, ProbeWorker> what;
+  std::variant<OpenTables, CloseTables, KeepCode, RunTables, ProbeWorker> what;
 };
 
 // In place, because g++ 12 warns wrongly about moving the variant.
@@ -37,7 +43,21 @@ void add_table_job(std::vector<TableJob>* jobs, ServiceNum service, What what) {
 struct CodeLoaded {
   std::shared_ptr<tables::Code> code;  // null: see `status`
   Status status{};
+  std::string digest{};  // of the file that did not load
 };
+struct CodeLoading {};  // the file has changed, and a CodeLoaded follows
+struct CodeFiles {
+  std::string watched{};
+  std::vector<std::string> rivals{};  // other files that offer the type
+  bool operator==(const CodeFiles&) const = default;
+};
+struct CodeKept {
+  uint64_t token = 0;
+  Status status{};
+  std::shared_ptr<tables::Code> code{};
+};
+using CodeEvent = std::variant<CodeLoaded, CodeLoading, CodeFiles, CodeKept>;
+
 struct TablesRan {
   uint64_t epoch = 0;
   tables::WorkerId worker = 0;
@@ -49,7 +69,7 @@ struct WorkerProbed {
 };
 struct TableDone {
   ServiceNum service;
-  std::variant<CodeLoaded, TablesRan, WorkerProbed> what;
+  std::variant<CodeEvent, TablesRan, WorkerProbed> what;
 };
 
 }  // namespace raftcs::server

@@ -49,7 +49,8 @@ std::vector<UnusedPlugin> unused_plugins(const NodeState& node) {
         {.file = plugin.file,
          .type = {},
          .service = plugin.file.substr(0, plugin.file.rfind('.')),
-         .advice = "the new plugin file " + plugin.file + " cannot be loaded: " + plugin.error});
+         .advice = (plugin.state == "refused" ? "plugin file " : "the new plugin file ") +
+                   plugin.file + " cannot be loaded: " + plugin.error});
   }
   return unused;
 }

@@ -30,6 +30,14 @@ struct MethodFacts {
   const char* kind() const { return is_query ? "query" : "command"; }
 };
 
+struct CodeFacts {
+  uint64_t deployment = 0;          // the number of the active one; 0: none is recorded
+  std::string active{}, running{};  // digests
+  const char* state = "";           // of this member's file
+  bool is_protected = false;
+  bool survives_restart = true;
+};
+
 struct TableFacts {
   std::string name;
   uint64_t rows = 0, bytes = 0;

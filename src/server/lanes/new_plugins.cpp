@@ -7,6 +7,7 @@
 
 #include "base/check.hpp"
 #include "plugin/directory.hpp"
+#include "plugin/elf_file.hpp"
 #include "server/lanes/worker.hpp"
 
 namespace raftcs::server {
@@ -16,16 +17,16 @@ constexpr std::chrono::milliseconds kNewPluginsPause(1000), kChangedPluginPause(
 
 void ignore_plugin_output(const raftcs_host_t*, int32_t, const char*, size_t) {}
 
-// The registry resolves links once, when the node starts.
-std::string resolved_directory(const std::string& directory) {
-  std::error_code error;
-  return std::filesystem::canonical(directory, error);
+// Such a library may be a dependency of a plugin.
+bool is_plain_library(const std::string& path) {
+  return path.ends_with(".so") && plugin::exported_symbols(path).is_ok() &&
+         plugin::check_exports(path).code() == RAFTCS_ERR_PLUGIN_LOAD;
 }
 
 }  // namespace
 
 NewPlugins::NewPlugins(const Options& options, List loaded)
-    : directory_(resolved_directory(options.plugins_dir)),
+    : directory_(std::filesystem::absolute(options.plugins_dir)),
       loaded_(std::move(loaded)),
       loader_(options.isolated) {}
 
@@ -92,12 +93,17 @@ void NewPlugins::look(bool is_first) {
         at->status(gone).permissions() |
         (fs::status(directory_, gone).permissions() & fs::perms::others_write);
     if (mark != file.mark || permissions != file.permissions) {
-      const bool was_refused = is_first && listed != known.end();
-      file = {.mark = mark,
-              .permissions = permissions,
-              .stage = was_refused ? Stage::inspected : Stage::changed};
+      const bool was_refused = is_first && listed != known.end() && !listed->is_duplicate;
+      if (file.found.state != "refused") file.found = {};
+      if (was_refused && !is_plain_library(path)) file.found = *listed;
+      file.mark = mark;
+      file.permissions = permissions;
+      file.stage = was_refused ? Stage::inspected : Stage::changed;
     } else if (file.stage == Stage::changed) {
+      // A file that the node refused at its start keeps that state until it loads.
+      const std::string state = file.found.state;
       file.found = inspect(path);
+      if (!file.found.error.empty()) file.found.state = state;
       file.stage = Stage::inspected;
     }
     if (!file.found.file.empty()) found.push_back(file.found);

@@ -14,9 +14,8 @@ constexpr DurationNs kHandOnAgainNs = 30 * kNsPerSecond;  // after a failed tran
 void LeaderPriority::look(Mono now) {
   const CallWatch* calls = node_.environment.calls;
   const bool on_trial = calls != nullptr && calls->any_on_trial() && !node_.is_alone();
-  const bool is = node_.can_take_part() && (on_trial || node_.has(Trouble::service));
-  if (std::exchange(faults_, node_.service_faults.size()) < node_.service_faults.size())
-    since_ = now;
+  const bool is = node_.can_take_part() && (on_trial || node_.unserved_services() > 0);
+  if (std::exchange(faults_, node_.unserved_services()) < node_.unserved_services()) since_ = now;
   if (is == is_) return;
   is_ = is;
   since_ = now;
@@ -32,7 +31,7 @@ void LeaderPriority::tick(Mono now) {
   if (node_.view.leader && !node_.leads())
     node_.send_contact(node_.view.leader, node_.view.leader,
                        {node_.own.peer_address, wire::ContactReason::second_choice,
-                        Index(node_.service_faults.size()), ""});
+                        Index(node_.unserved_services()), ""});
 }
 
 // Waits kReportLifetimeNs first, so that other members with the same fault have reported it.
@@ -41,7 +40,7 @@ void LeaderPriority::hand_over_if_better(Mono now) {
   if (!node_.has(Trouble::service) || now < std::max(known_at, again_)) return;
   if (!transfer_.may_try(now) || node_.stopping) return;
   const raft::Member* best = transfer_.best_successor();
-  if (best == nullptr || node_.faulty_services_of(best->id, now) >= node_.service_faults.size())
+  if (best == nullptr || node_.faulty_services_of(best->id, now) >= node_.unserved_services())
     return;
   again_ = now + kHandOnAgainNs;
   node_.log_line(RAFTCS_LOG_WARNING, "transferring leadership to member " + to_string(best->id) +

@@ -44,6 +44,7 @@ struct Facts : MembersFacts, SessionFacts {
   bool has_quorum = false;   // a leader reaches a majority; a follower has a leader
   bool is_draining = false;  // draining or stopping
   bool has_failed = false;   // does not participate until it is restarted
+  bool has_loaded_files = false;
   bool is_caught_up = false;
   Index commit, applied, first, last, durable, snapshot;
 

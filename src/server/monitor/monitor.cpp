@@ -63,6 +63,7 @@ http::Answer Monitor::answer(std::string_view path) {
   }
   const Mono now = sys::mono_now();
   if (path == "/healthz") return answer_of(is_live(phase, *facts, now));
+  if (path == "/startupz") return answer_of(has_started(phase, *facts, now));
   if (path == "/readyz") return answer_of(is_ready(phase, *facts, now));
   if (constexpr std::string_view kOfService = "/readyz/"; path.starts_with(kOfService))
     return answer_of(is_service_ready(phase, *facts, path.substr(kOfService.size()), now));
@@ -87,7 +88,8 @@ http::Answer Monitor::answer(std::string_view path) {
     answer.body = prometheus_text(*facts, around);
   } else {
     answer.status = 404;
-    answer.body = "available paths: /, /metrics, /healthz, /readyz and /readyz/SERVICE\n";
+    answer.body =
+        "available paths: /, /metrics, /startupz, /healthz, /readyz and /readyz/SERVICE\n";
   }
   return answer;
 }

@@ -43,7 +43,7 @@ polyline { fill: none; stroke-width: 1.6; vector-effect: non-scaling-stroke; }
 <p id="hint" class="soft"></p>
 <h2>Services</h2>
 <div class="wide"><table><thead><tr><th>Name<th>Type<th>Phase<th>Calls<th>Failed<th>Lag<th>Size
-<th>State files<th>Transfers</thead><tbody id="services"></tbody></table></div>
+<th>State files<th>Transfers<th>Code</thead><tbody id="services"></tbody></table></div>
 <section class="wide"><h2>Calls since this node started</h2>
 <table><thead><tr><th>Service<th>Method<th>Kind<th>Calls<th>Refused<th>Failed<th>Mean<th>p99</thead>
 <tbody id="methods"></tbody></table></section>
@@ -91,7 +91,10 @@ const serviceKind = v => v.fault ? (v.fault.warning ? 'warning' : 'bad')
 const causes = { call_failed: 'a call failed', process_crashed: 'its process keeps crashing',
   process_killed: 'its process keeps being killed', plugin_unavailable: 'no plugin file can run it',
   stalled: 'a call has not returned', checkpoint_failed: 'its checkpoints keep failing',
-  deployment_refused: 'its new code was refused', timer_failing: 'a timer or hook keeps failing' };
+  deployment_refused: 'its new code was refused', timer_failing: 'a timer or hook keeps failing',
+  deployment_held: 'its new code is held', deployment_pending: 'its new code lacks a majority',
+  duplicate_plugin: 'two files offer it', code_not_kept: 'its code cannot be copied to the disk',
+  code_superseded: 'its code is superseded', code_inactive: 'its code is not the active one' };
 const apart = ms => `${Math.round(Math.abs(ms) / 1000)} s ${ms > 0 ? 'ahead' : 'behind'}`;
 const kinds = ['good', 'warning', 'bad'];
 
@@ -156,7 +159,9 @@ function showServices(services) {
     v.lag ? `${whole(v.lag)} entries` : 'none', 'size_bytes' in v ? bytes(v.size_bytes) : '–',
     v.files_disk_bytes ? bytes(v.files_disk_bytes) : '–',
     (v.transfers || []).map(t => `${t.to ? 'to' : 'from'} member ${t.to || t.from}: `
-      + `${bytes(t.done)} of ${bytes(t.bytes)}`).join(', ') || '–'])));
+      + `${bytes(t.done)} of ${bytes(t.bytes)}`).join(', ') || '–',
+    v.code ? `${v.code.running.slice(0, 12) || 'none'}; file ${v.code.state}`
+      + (v.code.protected ? '' : ', unprotected') : '–'])));
   section('methods', services.flatMap(v => v.methods.map(m => [v.name, m.name, m.kind,
     whole(calls(m)), whole(m.refused), failures(m.failed), duration(m.mean_ms),
     duration(m.p99_ms)])));

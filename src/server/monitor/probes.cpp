@@ -18,6 +18,12 @@ Probe is_live(Phase phase, const Facts& f, Mono now) {
   return {true, "live"};
 }
 
+Probe has_started(Phase phase, const Facts& f, Mono now) {
+  if (phase != Phase::running) return {false, is_live(phase, f, now).reason};
+  if (f.has_loaded_files) return {true, "has loaded its plugin files"};
+  return {false, "a plugin file has not loaded; see the log, or run 'raftcs plugin list'"};
+}
+
 Probe is_ready(Phase phase, const Facts& f, Mono now) {
   if (const Probe live = is_live(phase, f, now); phase != Phase::running || !live.good)
     return {false, live.reason};

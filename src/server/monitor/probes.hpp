@@ -19,6 +19,8 @@ struct Probe {
 };
 
 Probe is_live(Phase phase, const Facts& facts, Mono now);
+// The node has loaded its plugin files once. That needs neither a quorum nor an activation.
+Probe has_started(Phase phase, const Facts& facts, Mono now);
 Probe is_ready(Phase phase, const Facts& facts, Mono now);
 // The node is ready, and its replica of the service is running and healthy.
 Probe is_service_ready(Phase phase, const Facts& facts, std::string_view name, Mono now);

@@ -83,6 +83,18 @@ void write_services(Writer& w, const Facts& f, const Surroundings& around) {
   for (const ServiceFacts& s : f.services)
     for (const MethodFacts& method : s.methods)
       w.buckets(labels_of(s, method), method.calls.latency);
+  w.family("raftcs_service_deployment", "gauge",
+           "Number of the active deployment of a table service; 0 if none is recorded.");
+  for (const ServiceFacts& s : f.services)
+    if (s.code) w.sample(label("service", s.name), s.code->deployment);
+  w.family("raftcs_service_code_info", "gauge",
+           "Always 1; the labels give the digests of a table service's active code and of the code "
+           "that this member runs, and the state of its file.");
+  for (const ServiceFacts& s : f.services)
+    if (s.code)
+      w.sample(label("service", s.name) + "," + label("active", s.code->active) + "," +
+                   label("running", s.code->running) + "," + label("state", s.code->state),
+               1);
   const auto each_table = [&](uint64_t TableFacts::*value) {
     for (const ServiceFacts& s : f.services)
       for (const TableFacts& table : s.tables)

@@ -13,7 +13,8 @@ constexpr DurationNs kAdvicePauseNs = kNsPerSecond;
 PluginAdvice::PluginAdvice(NodeState& node, const Services& catalog)
     : node_(node),
       catalog_(catalog),
-      look_at_(node.environment.list_new_plugins ? node.now + kAdvicePauseNs : Mono::never()) {}
+      has_loaded_files_(!node.environment.list_new_plugins),
+      look_at_(node.environment.list_new_plugins ? node.now : Mono::never()) {}
 
 // Nothing is reported while the node may lack services that the log has, or that a new cluster is
 // about to create. Only the leader knows when a cluster without services has finished that.
@@ -28,7 +29,19 @@ std::vector<UnusedPlugin> PluginAdvice::reported() const {
   return unused;
 }
 
+void PluginAdvice::check_first_files() {
+  Status status;
+  for (const PluginFile& plugin : node_.environment.list_new_plugins())
+    if (plugin.state == "refused")
+      status = {RAFTCS_ERR_PLUGIN_LOAD, "plugin file " + plugin.file + " cannot be loaded: " +
+                                            plugin.error + ". Correct or remove it"};
+  has_loaded_files_ = status.is_ok();
+  node_.set(Trouble::plugin_file, status);
+  node_.update_health();
+}
+
 void PluginAdvice::tick() {
+  if (!has_loaded_files_) check_first_files();
   look_at_ = node_.now + kAdvicePauseNs;
   if (!node_.view.leader) return;
   if (!first_commit_) first_commit_ = node_.raft.commit_index();

@@ -1,4 +1,5 @@
 // plugin_advice.hpp: reports plugins that need `service create`, in the log and in the status.
+// A plugin that the node started with and cannot load also shows in its health.
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>
@@ -19,13 +20,16 @@ class PluginAdvice {
   void tick();
   Mono next() const { return look_at_; }
   nlohmann::json to_json() const;
+  bool has_loaded_files() const { return has_loaded_files_; }  // once true, it stays so
 
  private:
+  void check_first_files();
   std::vector<UnusedPlugin> reported() const;
 
   NodeState& node_;
   const Services& catalog_;
   std::set<std::string> logged_;  // the advice that still holds
+  bool has_loaded_files_;
   Mono look_at_;
   std::optional<Index> first_commit_;  // that the node knew, once it had a leader
 };

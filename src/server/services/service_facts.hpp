@@ -19,6 +19,7 @@ struct ServiceFacts {
   uint64_t lag_entries = 0;
   std::optional<uint64_t> size_bytes{};    // checkpoint, backlog and state files; unknown if inline
   std::optional<uint64_t> memory_bytes{};  // that the store of a table service really takes
+  std::optional<CodeFacts> code{};         // of a table service
   FilesFacts files{};
   DurationNs busy_ns = 0;
 

@@ -21,6 +21,7 @@ ServiceManager::ServiceManager(NodeState& node, Clients& clients, Sessions& sess
       statuses(node, clients),
       leaders_plugins(node, offers, replicas),
       table_services(node, clients, sessions),
+      deployments(node, clients, table_services),
       quota(node, clients, sessions.proposals, offers, table_services),
       plugin_advice(node, catalog),
       node_(node),
@@ -30,6 +31,7 @@ ServiceManager::ServiceManager(NodeState& node, Clients& clients, Sessions& sess
     if (text == kMemoryOffer) return quota.offer();
     return leaders_plugins.vote_on(text);
   };
+  catalog.describe_plugin = [this](PluginFile* plugin) { table_services.describe(plugin); };
   lists.service_facts = [this] { return facts(node_.now); };
   sessions.requests.subscribes = [this](const rsm::ServiceInfo& service,
                                         std::string_view method) -> std::optional<bool> {
@@ -146,6 +148,7 @@ std::vector<ServiceFacts> ServiceManager::facts(Mono now) const {
     if (const TableService* tables = table_services.find(info.num)) {
       one.size_bytes = tables->bytes();
       one.memory_bytes = tables->applied()->resident_bytes();
+      one.code = tables->code_facts();
       if (!tables->has_code())
         one.phase = tables->is_loading() ? ReplicaPhase::restoring : ReplicaPhase::halted;
       if (const ServiceFault* fault = node_.fault_or_warning(info.num)) one.fault = *fault;
@@ -165,6 +168,13 @@ nlohmann::json service_json(const ServiceFacts& service) {
                      {"lag", service.lag_entries}};
   if (service.size_bytes) one["size_bytes"] = *service.size_bytes;
   if (service.memory_bytes) one["memory_bytes"] = *service.memory_bytes;
+  if (service.code)
+    one["code"] = {{"deployment", service.code->deployment},
+                   {"active", service.code->active},
+                   {"running", service.code->running},
+                   {"state", service.code->state},
+                   {"protected", service.code->is_protected},
+                   {"survives_restart", service.code->survives_restart}};
   if (service.fault)
     one["fault"] = {{"code", text_of(service.fault->code)},
                     {"entry", service.fault->entry.value},

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "server/services/changes.hpp"
+#include "server/services/deployments.hpp"
 #include "server/services/file_transfers.hpp"
 #include "server/services/leaders_plugins.hpp"
 #include "server/services/levels.hpp"
@@ -48,6 +49,7 @@ class ServiceManager {
   StatusQueries statuses;
   LeadersPlugins leaders_plugins;
   TableServices table_services;
+  Deployments deployments;
   MemoryQuota quota;
   PluginAdvice plugin_advice;
 

@@ -530,7 +530,8 @@ void Services::answer_lists() { lists_.answer_all(Status::ok(), plugins_json());
 std::string Services::plugins_json() const {
   json reply = json::array();
   if (node_.environment.list_plugins)
-    for (const PluginFile& f : node_.environment.list_plugins())
+    for (PluginFile& f : node_.environment.list_plugins()) {
+      if (describe_plugin) describe_plugin(&f);
       reply.push_back({{"file", f.file},
                        {"name", f.name},
                        {"version", f.version},
@@ -538,6 +539,7 @@ std::string Services::plugins_json() const {
                        {"state", f.state},
                        {"isolated", f.isolated},
                        {"error", f.error}});
+    }
   return text_of(reply);
 }
 

@@ -46,6 +46,8 @@ class Services {
   void sessions_changed(const rsm::ApplyOutput& output);
   void answer_lists();  // answers the pending plugin lists with the files known so far
 
+  std::function<void(PluginFile*)> describe_plugin;  // adds what its services know
+
  private:
   struct Creation;
   bool is_new_cluster() const;  // and below the highest level

@@ -64,7 +64,7 @@ void Plugins::refresh() {
   std::vector<PluginFile> files;
   for (const plugin::PluginInfo& info : registry_.list())
     files.push_back({info.file, info.name, info.version, info.types, info.error, info.state,
-                     info.isolated, info.mark});
+                     info.isolated, info.mark, info.is_duplicate});
   Subscriptions declared;
   std::map<std::string, rsm::ServiceCapabilities> capabilities;
   for (const PluginFile& file : files)

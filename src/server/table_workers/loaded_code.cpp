@@ -3,17 +3,18 @@
 
 #include <fcntl.h>
 #include <sys/mman.h>
-#include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <system_error>
 
+#include "base/sha256.hpp"
 #include "isolated/program.hpp"
 #include "plugin/directory.hpp"
 #include "server/table_workers/embedded_worker.hpp"
 #include "sys/memory_file.hpp"
 #include "tables/caller_code.hpp"
+#include "tables/review.hpp"
 #include "tables/serve.hpp"
 
 namespace raftcs::server {
@@ -27,6 +28,34 @@ std::string table_types(const tables::Definition& definition) {
   return text;
 }
 
+Status code_io_error(const char* what) {
+  return {RAFTCS_ERR_PLUGIN_LOAD, what + std::generic_category().message(errno)};
+}
+
+Result<std::string> read_code(const sys::Descriptor& file) {
+  constexpr off_t kCodeBytesMax = 1 << 30;
+  struct stat status {};
+  if (::fstat(file.get(), &status) != 0) return code_io_error("it cannot be read: ");
+  if (status.st_size > kCodeBytesMax) return Status(RAFTCS_ERR_TOO_LARGE, "it exceeds 1 GiB");
+  std::string bytes(static_cast<size_t>(status.st_size), '\0');
+  for (size_t done = 0; done < bytes.size();) {
+    const ssize_t n =
+        ::pread(file.get(), &bytes[done], bytes.size() - done, static_cast<off_t>(done));
+    if (n < 0) return code_io_error("it cannot be read: ");
+    if (n == 0) bytes.resize(done);
+    done += static_cast<size_t>(n);
+  }
+  return bytes;
+}
+
+// A shell cannot serve tables, so a script without an attached archive starts some other file.
+bool is_launcher(std::string_view content) {
+  const std::string line =
+      std::string(content.substr(0, std::min<size_t>(content.find('\n'), 256))) + " ";
+  return line.starts_with("#!") && line.find("sh ") != std::string::npos &&
+         content.find('\0') == std::string_view::npos;
+}
+
 class FileCode final : public LoadedCode {
  public:
   FileCode(const WorkerSetup& setup, const std::string& path, uint64_t memory_bytes,
@@ -35,53 +64,62 @@ class FileCode final : public LoadedCode {
         path_(path),
         memory_bytes_(memory_bytes),
         prefers_copy_(prefers_copy),
-        file_(sys::open_retry(path, O_RDONLY)),
         copy_(::memfd_create(path.substr(path.rfind('/') + 1).c_str(),
                              MFD_CLOEXEC | MFD_ALLOW_SEALING)) {}
 
-  Status make_copy() {
-    RCS_ASSIGN(mark, plugin::check_file(path_));
-    mark_ = mark;
-    ssize_t n = 0;
-    while ((n = ::sendfile(copy_.get(), file_.get(), nullptr, 1 << 30)) > 0) continue;
-    if (n < 0 || ::fchmod(copy_.get(), S_IRWXU) != 0 || !sys::seal_contents(copy_.get()))
-      return {RAFTCS_ERR_PLUGIN_LOAD,
-              "it cannot be read: " + std::generic_category().message(errno)};
+  Status load_file() {
+    stamp_ = stamp_of(path_);
+    RCS_TRY(plugin::check_file(path_).status());
+    file_ = std::make_unique<sys::Descriptor>(sys::open_retry(path_, O_RDONLY));
+    if (file_->get() < 0) return code_io_error("it cannot be read: ");
+    if (path_.ends_with(".run")) RCS_TRY(plugin::check_program(path_, file_->get()));
+    RCS_ASSIGN(bytes, read_code(*file_));
+    return load_bytes(bytes);
+  }
+
+  Status load_bytes(std::string_view bytes) {
+    for (std::string_view rest = bytes; !rest.empty();) {
+      const ssize_t n = ::write(copy_.get(), rest.data(), rest.size());
+      if (n < 0) return code_io_error("it cannot be copied: ");
+      rest.remove_prefix(static_cast<size_t>(n));
+    }
+    if (::fchmod(copy_.get(), S_IRWXU) != 0 || !sys::seal_contents(copy_.get()))
+      return code_io_error("it cannot be copied: ");
     RCS_ASSIGN(host, isolated::find_host());
     host_ = std::move(host);
+    RCS_TRY(load(file()));
+    digest = sha256_hex(bytes);
+    // A library that cannot run from a copy needs others beside it.
+    is_identified = !definition.loads_files && !is_launcher(bytes) &&
+                    (prefers_copy_ || path_.ends_with(".run"));
     return Status::ok();
   }
 
-  // The messages of exec do not name these two mistakes.
-  Status check_program() const {
-    if (::access(path_.c_str(), X_OK) != 0)
-      return {RAFTCS_ERR_PLUGIN_LOAD, "it is not executable (chmod +x)"};
-    std::string head(256, '\0');
-    if (::pread(copy_.get(), head.data(), head.size(), 0) < 0 || head.starts_with("\177ELF"))
-      return Status::ok();
-    if (!head.starts_with("#!"))
-      return {RAFTCS_ERR_PLUGIN_LOAD, "it must begin with a line such as #!/usr/bin/env python3"};
-    if (head.substr(0, head.find('\n')).ends_with('\r'))
-      return {RAFTCS_ERR_PLUGIN_LOAD, "its first line ends with CR LF; save it with LF line ends"};
-    return Status::ok();
-  }
+  std::string file() const override { return path_.substr(path_.rfind('/') + 1); }
+  Result<std::string> content() const override { return read_code(copy_); }
 
  private:
-  bool is_replaced() const override { return plugin::mark_of(path_) != mark_; }
+  bool is_replaced() const override {
+    if (file_ == nullptr) return false;
+    const std::optional<FileStamp> now = stamp_of(path_);
+    return now != stamp_ &&
+           (!now || !stamp_ || now->mark != stamp_->mark || digest_of_file(path_) != digest);
+  }
   Result<std::unique_ptr<StartingWorker>> spawn() override {
     const bool uses_copy = prefers_copy_ || is_replaced();
     return LinkedWorker::start(setup_,
                                {host_, std::string(tables::kWorkerAddress), path_,
                                 std::to_string(::getpid()), std::to_string(memory_bytes_)},
-                               (uses_copy ? copy_ : file_).get(), memory_bytes_);
+                               (uses_copy ? copy_ : *file_).get(), memory_bytes_);
   }
 
   const WorkerSetup setup_;
   const std::string path_;
   const uint64_t memory_bytes_;
   const bool prefers_copy_;
-  const sys::Descriptor file_, copy_;
-  plugin::FileMark mark_;
+  const sys::Descriptor copy_;
+  std::unique_ptr<sys::Descriptor> file_;  // null if the code came from the data directory
+  std::optional<FileStamp> stamp_;
   std::string host_;
 };
 
@@ -103,6 +141,21 @@ class EmbeddedCode final : public LoadedCode {
 };
 
 }  // namespace
+
+std::optional<FileStamp> stamp_of(const std::string& path) {
+  struct stat file {};
+  if (::stat(path.c_str(), &file) != 0) return std::nullopt;
+  return FileStamp{{file.st_dev, file.st_ino, static_cast<uint64_t>(file.st_size),
+                    file.st_mtim.tv_sec, file.st_mtim.tv_nsec},
+                   file.st_ctim.tv_sec,
+                   file.st_ctim.tv_nsec};
+}
+
+std::string digest_of_file(const std::string& path) {
+  const Result<std::string> bytes =
+      read_code(sys::Descriptor(sys::open_retry(path, O_RDONLY | O_NONBLOCK)));
+  return bytes ? sha256_hex(*bytes) : "";
+}
 
 Status LoadedCode::load(const std::string& name) {
   for (int role = 0; role < 2; ++role) {
@@ -126,9 +179,11 @@ Result<std::unique_ptr<tables::Worker>> LoadedCode::start_worker() {
     spares_.pop_back();
     return spare;
   }
+  const bool was_replaced = is_replaced();
   Result<std::unique_ptr<StartingWorker>> worker = spawn();
   const Result<tables::Hello> hello =
       worker ? (*worker)->await_hello([] { return true; }) : worker.status();
+  if (!was_replaced && is_replaced()) return start_worker();  // it may have read the new file
   if (!hello) return hello.status().with_context("a worker of " + label + " did not start");
   RCS_ASSIGN(parsed, tables::parse_definition(hello->definition));
   if (table_types(parsed) == table_types(definition))
@@ -145,9 +200,7 @@ Result<std::shared_ptr<LoadedCode>> load_code_file(const WorkerSetup& setup,
   const bool is_program = name.ends_with(".run");
   const auto load = [&](bool prefers_copy) -> Result<std::shared_ptr<LoadedCode>> {
     const auto code = std::make_shared<FileCode>(setup, path, memory_bytes, prefers_copy);
-    RCS_TRY(code->make_copy());
-    if (is_program) RCS_TRY(code->check_program());
-    RCS_TRY(code->load(name));
+    RCS_TRY(code->load_file());
     return std::shared_ptr<LoadedCode>(code);
   };
   // The next start would refuse the same links.
@@ -158,12 +211,29 @@ Result<std::shared_ptr<LoadedCode>> load_code_file(const WorkerSetup& setup,
   return code.status().with_context(name + " does not load");
 }
 
+Result<std::shared_ptr<LoadedCode>> load_code_copy(const WorkerSetup& setup,
+                                                   const std::string& path,
+                                                   std::string_view content,
+                                                   uint64_t memory_bytes) {
+  const auto code = std::make_shared<FileCode>(setup, path, memory_bytes, true);
+  RCS_TRY(code->load_bytes(content));
+  return std::shared_ptr<LoadedCode>(code);
+}
+
 Result<std::shared_ptr<LoadedCode>> load_embedded_code(const WorkerSetup& setup,
                                                        const raftcs_sm_type_t& type,
                                                        const std::string& version,
+                                                       const std::string& build_id,
                                                        const std::string& notes) {
   const auto code = std::make_shared<EmbeddedCode>(setup, type, version, notes);
   RCS_TRY(code->load("the code in the node's process"));
+  code->is_embedded = true;
+  code->is_identified = !build_id.empty();
+  if (code->is_identified) code->label += ", build " + build_id;
+  code->digest =
+      sha256_hex(code->is_identified
+                     ? build_id
+                     : version + tables::review_deployment({}, {}, code->definition).interface);
   code->for_callers = tables::CallerCode::of(type);
   code->allows_concurrent_queries = code->for_callers != nullptr;
   return std::shared_ptr<LoadedCode>(code);

@@ -8,17 +8,15 @@
 #include <set>
 #include <system_error>
 
-#include "plugin/directory.hpp"
 #include "server/lanes/worker.hpp"
-#include "server/table_workers/loaded_code.hpp"
+#include "server/table_workers/code_watcher.hpp"
 #include "server/table_workers/worker_driver.hpp"
 
 namespace raftcs::server {
 namespace {
 
 constexpr int kWatchFileMs = 200;
-// A file that did not load is tried again, because the cause may be elsewhere.
-constexpr DurationNs kReloadFirstNs = 2 * kNsPerSecond, kReloadMaxNs = 60 * kNsPerSecond;
+constexpr DurationNs kLoaderRetryNs = 2 * kNsPerSecond;
 // After this time no client is still resending a call from before the restart.
 constexpr DurationNs kCrashNoteNs = 600 * kNsPerSecond, kQueryCrashNoteNs = 30 * kNsPerSecond;
 
@@ -28,75 +26,6 @@ std::string no_thread_text(const std::system_error& error) {
 }
 
 }  // namespace
-
-// Finds the code of a type, and loads it again whenever its file changes.
-class CodeWatcher {
- public:
-  CodeWatcher(const TableThreads::Environment& environment, WorkerSetup setup, std::string notes)
-      : environment_(environment), setup_(std::move(setup)), notes_(std::move(notes)) {}
-
-  // Returns nullopt if nothing has changed.
-  std::optional<CodeLoaded> poll() {
-    if (is_embedded_) return std::nullopt;
-    const std::optional<plugin::FileMark> mark = plugin::mark_of(path_);
-    const bool is_steady = std::exchange(seen_, mark) == mark;  // else it may be half written
-    const std::shared_ptr<LoadedCode> code = code_.lock();
-    const bool has_changed = is_steady && mark != tried_;
-    if (!has_changed && sys::mono_now() < retry_at_ && !(code && code->is_outdated()))
-      return std::nullopt;
-    Result<std::shared_ptr<LoadedCode>> loaded = load();
-    if (!loaded && tried_ && plugin::mark_of(path_) != tried_) return std::nullopt;  // superseded
-    retry_ns_ = has_changed || loaded ? kReloadFirstNs : std::min(2 * retry_ns_, kReloadMaxNs);
-    retry_at_ = loaded ? Mono::never() : sys::mono_now() + (tried_ ? retry_ns_ : kReloadFirstNs);
-    code_ = loaded ? *loaded : nullptr;
-    return CodeLoaded{loaded ? *loaded : nullptr, loaded.status()};
-  }
-  // Lets `plugin list` show the new file.
-  void refresh_registry() {
-    if (!is_embedded_) environment_.plugins.look_again();
-  }
-
- private:
-  Result<std::shared_ptr<LoadedCode>> load() {
-    if (!plugin::mark_of(path_)) {
-      plugin::Registry& registry = environment_.plugins.registry();
-      if (!path_.empty() || registry.find(setup_.type) == nullptr) refresh_registry();
-      const raftcs_sm_type_t* type = registry.find(setup_.type);
-      const rsm::TypeOrigin origin = registry.origin(setup_.type);
-      seen_ = tried_ = std::nullopt;
-      if (type == nullptr) return missing();
-      if ((type->flags & RAFTCS_SM_TABLES) == 0)
-        return {RAFTCS_ERR_PLUGIN_ABI, origin.file + " offers '" + setup_.type +
-                                           "' without tables, and a service keeps its kind"};
-      if (tables::service_of(*type) != nullptr) {
-        auto code = load_embedded_code(setup_, *type, origin.version, notes_);
-        is_embedded_ = code.is_ok();
-        return code;
-      }
-      path_ = environment_.options.plugins_dir + "/" + origin.file;
-    }
-    seen_ = tried_ = plugin::mark_of(path_);
-    RCS_TRY(plugin::check_plugins_directory(environment_.options.plugins_dir));
-    return load_code_file(setup_, path_, environment_.options.isolated.memory_bytes);
-  }
-
-  Status missing() const {
-    std::string text = "no plugin or embedded class offers the type '" + setup_.type + "'";
-    for (const PluginFile& file : environment_.plugins.list())
-      if (file.state == "refused") text += "; " + file.file + " is refused: " + file.error;
-    return {RAFTCS_ERR_PLUGIN_LOAD, text};
-  }
-
-  const TableThreads::Environment& environment_;
-  const WorkerSetup setup_;
-  const std::string notes_;
-  bool is_embedded_ = false;
-  std::string path_;
-  std::optional<plugin::FileMark> seen_, tried_;
-  std::weak_ptr<LoadedCode> code_;
-  DurationNs retry_ns_ = kReloadFirstNs;
-  Mono retry_at_;
-};
 
 // The calls that embedded code was running when this node's last process ended. The client resends
 // such a call, and it would crash each leader in turn, so it fails once instead.
@@ -139,27 +68,39 @@ class TableThreads::Service {
       : environment_(environment),
         num_(num),
         note_prefix_("running-" + to_string(num) + "-"),
-        watcher_(environment,
+        watcher_(environment, num,
                  {type, environment.options.isolated.timeout_ns, is_cancelled_,
                   [log = environment.log, type](const std::string& line) {
                     log(RAFTCS_LOG_INFO, type + " says: " + line);
                   }},
-                 environment.options.data_dir + "/" + note_prefix_) {}
+                 environment.options.data_dir + "/" + note_prefix_, [this](CodeEvent&& event) {
+                   if (!*is_cancelled_) environment_.report({num_, std::move(event)});
+                 }) {}
 
   // Returns false if it must be tried again.
   bool start_loader() {
     if (loader_) return true;
     try {
       loader_.emplace(
-          "rcs-deploy", 0, false, [this](auto* jobs) { open_or_close(jobs); },
+          "rcs-deploy", 0, false, [this](auto* jobs) { run_loader_jobs(jobs); },
           [this] { return watch(); }, kWatchFileMs);
     } catch (const std::system_error& error) {
       const Status status(RAFTCS_ERR_RESOURCE_LIMIT, no_thread_text(error));
       environment_.report_later({num_, CodeLoaded{.code = nullptr, .status = status}});
       return false;
     }
-    loader_->post({true});
+    loader_->post({LoaderJob{LoaderJob::Kind::open}});
     return true;
+  }
+
+  void keep(KeepCode&& request) {
+    if (loader_) return loader_->post({LoaderJob{LoaderJob::Kind::keep, std::move(request)}});
+    const Status status(RAFTCS_ERR_NOT_FOUND, "no thread can look for a copy of the code");
+    environment_.report_later({num_, CodeKept{request.token, status}});
+  }
+  void drop() {
+    if (loader_) loader_->post({LoaderJob{LoaderJob::Kind::remove_copy}});
+    close();
   }
 
   void post(RunTables&& run) {
@@ -184,7 +125,7 @@ class TableThreads::Service {
 
   void close() {
     if (is_cancelled_->exchange(true)) return;
-    if (loader_) loader_->post({false});
+    if (loader_) loader_->post({LoaderJob{LoaderJob::Kind::close}});
     for (auto& [worker, driver] : drivers_) driver.close();
   }
   bool is_closed() const {
@@ -194,26 +135,41 @@ class TableThreads::Service {
   }
 
  private:
+  struct LoaderJob {
+    enum class Kind : uint8_t { open, keep, remove_copy, close };
+    Kind kind = Kind::open;
+    KeepCode request{};
+  };
+
   WorkerDriver::Callbacks driver_callbacks() {
     return {[this](tables::Batch* batch) { crashes_.fail_culprits(batch); },
             [this](TablesRan&& ran) {
               if (!*is_cancelled_) environment_.report({num_, std::move(ran)});
             }};
   }
-  void open_or_close(std::vector<char>* jobs) {
-    for (const char opens : std::exchange(*jobs, {})) {
-      if (opens == 0) return void(is_loader_closed_ = true);
-      crashes_.read(environment_.fs, environment_.options.data_dir, note_prefix_);
-      watch();
+  void run_loader_jobs(std::vector<LoaderJob>* jobs) {
+    for (const LoaderJob& job : std::exchange(*jobs, {})) {
+      switch (job.kind) {
+        case LoaderJob::Kind::open:
+          crashes_.read(environment_.fs, environment_.options.data_dir, note_prefix_);
+          watcher_.open();
+          watch();
+          break;
+        case LoaderJob::Kind::keep:
+          if (job.request.code != nullptr || !*is_cancelled_) watcher_.keep(job.request);
+          break;
+        case LoaderJob::Kind::remove_copy:
+          watcher_.remove_copy();
+          break;
+        case LoaderJob::Kind::close:
+          is_loader_closed_ = true;
+          break;
+      }
     }
   }
   bool watch() {
     if (*is_cancelled_) return false;
-    if (std::optional<CodeLoaded> loaded = watcher_.poll(); loaded && !*is_cancelled_) {
-      const bool has_loaded = loaded->code != nullptr;
-      environment_.report({num_, std::move(*loaded)});
-      if (has_loaded) watcher_.refresh_registry();  // a file that hangs would hold up this thread
-    }
+    watcher_.poll();
     return true;
   }
 
@@ -225,7 +181,7 @@ class TableThreads::Service {
   CodeWatcher watcher_;
   CrashNotes crashes_;
   // Last, so that the threads end first.
-  std::optional<Worker<char>> loader_;
+  std::optional<Worker<LoaderJob>> loader_;
   std::map<tables::WorkerId, WorkerDriver> drivers_;
 };
 
@@ -238,18 +194,20 @@ void TableThreads::post(TableJob&& job) {
   } else if (const auto* open = std::get_if<OpenTables>(&job.what)) {
     services_[job.service] = std::make_unique<Service>(environment_, job.service, open->type);
     start_loaders();
+  } else if (auto* keep = std::get_if<KeepCode>(&job.what)) {
+    services_.at(job.service)->keep(std::move(*keep));
   } else if (const auto* probe = std::get_if<ProbeWorker>(&job.what)) {
     services_.at(job.service)->probe(probe->worker);
   } else {
     closing_.push_back(std::move(services_.extract(job.service).mapped()));
-    closing_.back()->close();
+    closing_.back()->drop();
   }
 }
 
 void TableThreads::start_loaders() {
   retry_at_ = Mono::never();
   for (auto& [num, service] : services_)
-    if (!service->start_loader()) retry_at_ = sys::mono_now() + kReloadFirstNs;
+    if (!service->start_loader()) retry_at_ = sys::mono_now() + kLoaderRetryNs;
 }
 
 void TableThreads::sweep() {

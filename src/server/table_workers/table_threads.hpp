@@ -26,6 +26,7 @@ class TableThreads {
     Plugins::Log log;
     std::function<void(TableDone&& done)> report;        // [their threads]
     std::function<void(TableDone&& done)> report_later;  // for the next event-loop iteration
+    std::function<std::vector<PluginFile>()> list_new_plugins;
   };
 
   explicit TableThreads(Environment environment);

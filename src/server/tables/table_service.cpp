@@ -5,13 +5,14 @@
 #include <utility>
 
 #include "base/check.hpp"
-#include "tables/schema.hpp"
+#include "tables/review.hpp"
 
 namespace raftcs::server {
 namespace {
 
 // A leader without code first tries to transfer leadership (members/leader_priority.hpp).
 constexpr DurationNs kTransferPatienceNs = kReportLifetimeNs + 2 * kNsPerSecond;
+constexpr DurationNs kPendingWarningNs = 5 * kNsPerSecond;  // most deployments are done sooner
 
 // One frame must hold a full append, followed by an entry with a full batch and a transaction.
 tables::Limits table_limits(const Options& o) {
@@ -30,6 +31,8 @@ TableService::TableService(NodeState& node, Clients& clients, Sessions& sessions
       sessions_(sessions),
       service_(info.num),
       limits_(table_limits(node.options)),
+      member_code_(node, service_, tables_, limits_),
+      deployer_(node, service_, tables_, member_code_),
       queries_(node, clients, sessions, service_, limits_) {
   set_tables(std::move(applied));
   add_table_job(&node_.out.tables, service_, OpenTables{info.type});
@@ -42,10 +45,15 @@ std::vector<tables::Request> TableService::close() {
   return evaluator_ ? evaluator_->take_unanswered() : std::vector<tables::Request>();
 }
 
+std::string TableService::name() const {
+  for (const auto& [text, info] : node_.services)
+    if (info.num == service_) return text;
+  return {};
+}
+
 std::string TableService::label() const {
-  for (const auto& [name, info] : node_.services)
-    if (info.num == service_) return "service '" + name + "'";
-  return "a dropped service";
+  const std::string text = name();
+  return text.empty() ? "a dropped service" : "service '" + text + "'";
 }
 
 tables::Clocks TableService::clocks() const {
@@ -65,80 +73,128 @@ void TableService::set_tables(tables::Pinned applied) {
   if (evaluator_) evaluator_->set_tables(tables_);
   const store::Tree tree = tables_->tree();
   has_timers_ = tables::next_deadline_ms(tree, RAFTCS_TIMER_AFTER).has_value();
-  const std::string_view schema = tree.get(store::kSchemaKey).value_or("");
   std::string failure = tables::first_failure(tree);
-  if (schema == schema_ && failure == task_failure_) return;
-  schema_ = schema;
+  const bool has_changed = member_code_.follow_tables();
+  if (!has_changed && failure == task_failure_) return;
+  schema_ = tree.get(store::kSchemaKey).value_or("");
   task_failure_ = std::move(failure);
-  choose_code();
+  code_changed();
 }
 
-void TableService::code_loaded(CodeLoaded&& loaded) {
-  if (code_ == nullptr) without_code_since_ = node_.now;
-  load_status_ = std::move(loaded.status);
-  if (loaded.code != nullptr) newest_ = std::move(loaded.code);
-  choose_code();
+void TableService::code_event(CodeEvent&& event) {
+  member_code_.take(std::move(event));
+  code_changed();
 }
 
-Status TableService::check_schema(const tables::Code& code) const {
-  return tables::deployment_writes(tables_->tree(), code.definition, limits_, node_.cluster_level)
-      .status()
-      .with_context(code.label + " does not fit the stored schema");
-}
-
-// The newest code that fits the schema, or else the code that runs if it still does.
-void TableService::choose_code() {
-  schema_status_ = newest_ != nullptr ? check_schema(*newest_) : Status::ok();
-  std::shared_ptr<tables::Code> chosen = schema_status_.is_ok() ? newest_ : code_;
-  if (chosen != nullptr && chosen != newest_ && !check_schema(*chosen).is_ok()) chosen = nullptr;
-  if (chosen != code_) {
-    code_ = std::move(chosen);
-    without_code_since_ = node_.now;
+void TableService::code_changed() {
+  deployer_.code_changed();
+  const tables::CodeReport& report = member_code_.report();
+  const auto since = [this](bool holds, Mono before) {
+    return holds ? std::min(before, node_.now) : Mono::never();
+  };
+  without_code_since_ =
+      since(!report.can_run_commands && !member_code_.is_loading(), without_code_since_);
+  pending_since_ = since(member_code_.usable_file() != nullptr && report.digest != report.running,
+                         pending_since_);
+  log_deployment();
+  if (code_ != member_code_.running()) {
+    code_ = member_code_.running();
     start_failure_.clear();
     failures_ = {};
-    if (code_ != nullptr) {
-      node_.log_line(RAFTCS_LOG_INFO, label() + " runs " + code_->label);
-      tables::Definition bound = code_->definition;  // binding adds warnings about the schema
-      (void)tables::bind(schema_, &bound);
-      for (const std::string& warning : bound.warnings)
-        node_.log_line(RAFTCS_LOG_WARNING, label() + ": " + warning);
-    }
   }
   publish_health();
 }
 
+// The history has the findings of a deployment, also once the schema has changed.
+void TableService::log_deployment() {
+  const MemberCode::Code& code = member_code_.running();
+  if (code == nullptr) return;
+  const tables::DeploymentRecord& record = member_code_.record();
+  std::vector<std::string> warnings;
+  if (code != code_) {
+    node_.log_line(RAFTCS_LOG_INFO, label() + " runs " + code->label);
+    const tables::Review review = tables::review_deployment(
+        schema_, tables_->tree().get(tables::kInterfaceKey).value_or(""), code->definition);
+    warnings = review.hazards();
+    warnings.insert(warnings.end(), review.warnings.begin(), review.warnings.end());
+  }
+  const bool is_new = std::exchange(logged_deployment_, record.number) != record.number;
+  if (is_new && code_ != nullptr && code != code_ && code->digest == record.active)
+    if (const auto history = tables::read_history(tables_->tree()); !history.empty())
+      for (const std::string& warning : history.back().warnings)
+        if (std::ranges::count(warnings, warning) == 0) warnings.push_back(warning);
+  for (const std::string& warning : warnings)
+    node_.log_line(RAFTCS_LOG_WARNING, label() + ": " + warning);
+}
+
+CodeFacts TableService::code_facts() const {
+  const tables::DeploymentRecord& record = member_code_.record();
+  return {.deployment = record.number,
+          .active = record.active,
+          .running = member_code_.report().running,
+          .state = text_of(member_code_.state()),
+          .is_protected = record.number != 0 && record.protection == tables::Protection::enforced,
+          .survives_restart = member_code_.survives_restart()};
+}
+
 std::string TableService::why_no_code() const {
-  return label() + " has no code that it can run on node " + to_string(node_.identity.node) + ": " +
-         (load_status_.is_ok() ? schema_status_ : load_status_).text();
+  return label() + " " + member_code_.why_no_commands(name()).status.text();
 }
 
 Mono TableService::fails_calls_at() const {
-  if (code_ != nullptr || is_loading()) return Mono::never();
-  if (node_.is_alone() || !node_.leads()) return without_code_since_;
+  if (without_code_since_ == Mono::never() || !node_.leads()) return without_code_since_;
+  if (!deployer_.writes().empty()) return Mono::never();
+  if (node_.is_alone()) return without_code_since_;
   return std::max(without_code_since_, node_.serving_since) + kTransferPatienceNs;
 }
 
-void TableService::publish_health() {
-  const Status& refusal = load_status_.is_ok() ? schema_status_ : load_status_;
-  std::optional<ServiceFault> fault;
-  const auto report = [&fault](FaultCode code, const std::string& text) {
-    fault = ServiceFault{code, {RAFTCS_ERR_PLUGIN_FAILED, text}};
+// The text continues the service's label.
+std::optional<ServiceFault> TableService::find_fault() const {
+  const auto own = [](FaultCode code, const std::string& text) {
+    return ServiceFault{code, {RAFTCS_ERR_PLUGIN_FAILED, ": " + text}};
   };
-  if (code_ == nullptr && !is_loading())
-    report(FaultCode::plugin_unavailable, why_no_code() + ". Deploy corrected code");
-  else if (!start_failure_.empty())
-    report(FaultCode::plugin_unavailable, label() + ": " + start_failure_);
-  else if (!refusal.is_ok())
-    report(FaultCode::deployment_refused,
-           label() + " keeps running " + code_->label +
-               ", because the new code was refused: " + refusal.text() + ". Deploy corrected code");
-  else if (task_failure_.ends_with(tables::kOverQuotaReason))  // it has its own advice
-    report(FaultCode::timer_failing, label() + ": " + task_failure_);
-  else if (!task_failure_.empty())
-    report(FaultCode::timer_failing, label() + ": " + task_failure_ + ". Deploy corrected code");
-  if (node_.set_service_fault(Owner<TableService>(), service_, fault) && fault &&
-      fault->code != FaultCode::timer_failing)
-    node_.log_line(RAFTCS_LOG_ERROR, fault->status.text());
+  const auto of_code = [](ServiceFault fault) {
+    fault.status = {fault.status.code(), " " + fault.status.text()};
+    return fault;
+  };
+  if (without_code_since_ != Mono::never()) {
+    ServiceFault fault = member_code_.why_no_commands(name());
+    if (node_.now >= critical_at()) fault.code = FaultCode::plugin_unavailable;
+    return of_code(fault);
+  }
+  if (!start_failure_.empty()) return own(FaultCode::plugin_unavailable, start_failure_);
+  if (member_code_.report().can_run_commands)
+    if (const auto warning = member_code_.warning(name())) return of_code(*warning);
+  if (task_failure_.ends_with(tables::kOverQuotaReason))  // it has its own advice
+    return own(FaultCode::timer_failing, task_failure_);
+  if (!task_failure_.empty())
+    return own(FaultCode::timer_failing, task_failure_ + ". Deploy corrected code");
+  if (node_.now >= pending_warning_at()) return of_code(member_code_.why_pending(name()));
+  return std::nullopt;
+}
+
+// Inactive code is a warning, until it is the leader's and no other member takes over.
+Mono TableService::critical_at() const {
+  if (!evaluator_ || without_code_since_ == Mono::never()) return Mono::never();
+  return std::max(without_code_since_, node_.serving_since) + kTransferPatienceNs;
+}
+
+Mono TableService::pending_warning_at() const {
+  return pending_since_ == Mono::never() ? pending_since_ : pending_since_ + kPendingWarningNs;
+}
+
+void TableService::publish_health() {
+  health_at_ = Mono::never();
+  for (const Mono at : {critical_at(), pending_warning_at()})
+    if (at > node_.now) health_at_ = std::min(health_at_, at);
+  std::optional<ServiceFault> fault = find_fault();
+  if (fault) fault->status = {fault->status.code(), label() + fault->status.text()};
+  if (!node_.set_service_fault(Owner<TableService>(), service_, fault) || !fault ||
+      fault->code == FaultCode::timer_failing)
+    return;
+  const bool is_routine =
+      fault->lacks_active_code() || fault->code == FaultCode::deployment_pending;
+  node_.log_line(is_routine ? RAFTCS_LOG_WARNING : RAFTCS_LOG_ERROR, fault->status.text());
 }
 
 // Each method and kind of exception is counted on its own, so that one hides no other.
@@ -190,7 +246,14 @@ void TableService::begin_leading(tables::QuotaLedger& ledger) {
   RCS_CHECK(!evaluator_);
   evaluator_.emplace(service_, tables_, limits_, static_cast<const SessionView&>(*this), ledger);
   ++epoch_;
-  next_ = node_.now;
+  deployer_.begin_leading();
+  next_ = health_at_ = node_.now;
+}
+
+void TableService::stop_leading() {
+  evaluator_.reset();
+  deployer_.stop_leading();
+  health_at_ = node_.now;
 }
 
 void TableService::looked_up(const LookedUp& done) {
@@ -199,18 +262,23 @@ void TableService::looked_up(const LookedUp& done) {
 
 void TableService::step_commands() {
   next_ = Mono::never();
+  if (member_code_.is_level_outdated() && member_code_.follow_tables()) code_changed();
+  if (node_.now >= member_code_.retry_at()) member_code_.retry_copy();
+  if (node_.now >= health_at_) publish_health();
+  deployer_.step();
   if (command_worker_.change_to(code_, node_.now))
     post(0, {.worker = tables::kCommandWorker, .code = code_});
   if (!evaluator_) return;
   const Mono fails_at = fails_calls_at();
-  evaluator_->set_code(code_, node_.now >= fails_at ? why_no_code() : "");
+  evaluator_->set_code(member_code_.for_commands(), node_.now >= fails_at ? why_no_code() : "");
   if (!node_.serving()) return;
   tables::Evaluator::Effects effects =
       evaluator_->step({.now = node_.now,
                         .clocks = clocks(),
                         .worker = command_worker_.phase(),
                         .has_disk_space = node_.majority_has_space(node_.now),
-                        .cluster_level = node_.cluster_level});
+                        .cluster_level = node_.cluster_level,
+                        .deployment_record = deployer_.writes()});
   next_ = std::min(evaluator_->next(), fails_at > node_.now ? fails_at : Mono::never());
   for (const rsm::Transaction& transaction : effects.proposals)
     sessions_.proposals.add(transaction);
@@ -232,8 +300,8 @@ void TableService::step_commands() {
 
 Mono TableService::next() const {
   if (!node_.can_take_part()) return Mono::never();
-  return std::min(
-      {evaluator_ ? next_ : Mono::never(), command_worker_.retry_at(), queries_.next()});
+  return std::min({evaluator_ ? next_ : Mono::never(), command_worker_.retry_at(), queries_.next(),
+                   deployer_.next(), member_code_.retry_at(), health_at_});
 }
 
 // --- queries ------------------------------------------------------------------------------------

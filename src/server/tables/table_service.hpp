@@ -12,6 +12,7 @@
 #include "server/core/repeated_logs.hpp"
 #include "server/core/usage_facts.hpp"
 #include "server/sessions/sessions.hpp"
+#include "server/tables/deployer.hpp"
 #include "server/tables/table_queries.hpp"
 #include "tables/evaluator.hpp"
 
@@ -24,12 +25,13 @@ class TableService final : private tables::SessionView {
   std::vector<tables::Request> close();  // returns the commands without an answer
 
   void set_tables(tables::Pinned applied);
-  void code_loaded(CodeLoaded&& loaded);
+  void code_event(CodeEvent&& event);
   void ran(TablesRan&& done);
   TableQueries& queries() { return queries_; }
 
   void begin_leading(tables::QuotaLedger& ledger);
-  void stop_leading() { evaluator_.reset(); }
+  void stop_leading();
+  Deployer& deployer() { return deployer_; }
   tables::Evaluator* evaluator() { return evaluator_ ? &*evaluator_ : nullptr; }
   void looked_up(const LookedUp& done);
 
@@ -41,26 +43,32 @@ class TableService final : private tables::SessionView {
 
   const tables::Pinned& applied() const { return tables_; }
   const tables::Code* code() const { return code_.get(); }
+  const MemberCode& member_code() const { return member_code_; }
+  CodeFacts code_facts() const;
   const tables::Limits& limits() const { return limits_; }
   bool has_timers() const { return has_timers_; }
   uint64_t bytes() const { return tables_->bytes; }
   bool has_code() const { return code_ != nullptr; }
   const tables::Definition& definition() const { return code_->definition; }  // requires code
   std::vector<TableFacts> table_facts() const;                                // table_facts.cpp
-  bool is_loading() const { return newest_ == nullptr && load_status_.is_ok(); }
+  bool is_loading() const { return code_ == nullptr && member_code_.is_loading(); }
 
  private:
   bool is_open(SessionNum session) const override;
   bool has_unacknowledged_pushes(SessionNum session) const override;
 
-  Status check_schema(const tables::Code& code) const;
-  void choose_code();
+  void code_changed();
+  void log_deployment();
+  std::optional<ServiceFault> find_fault() const;
   std::string why_no_code() const;
   Mono fails_calls_at() const;
+  Mono critical_at() const;
+  Mono pending_warning_at() const;
   void publish_health();
   void note_start_failure();
   void post(uint64_t epoch, tables::BatchJob&& job);
   tables::Clocks clocks() const;
+  std::string name() const;
   std::string label() const;
 
   NodeState& node_;
@@ -72,12 +80,14 @@ class TableService final : private tables::SessionView {
   std::string schema_, task_failure_;  // as in `tables_`
   bool has_timers_ = false;
 
-  std::shared_ptr<tables::Code> code_;    // the running code; null if none fits the schema
-  std::shared_ptr<tables::Code> newest_;  // the code loaded last; it may not fit the schema
-  Status load_status_;                    // the result of the latest load
-  Status schema_status_;                  // whether `newest_` fits the schema
-  std::string start_failure_;             // as published in health
-  Mono without_code_since_;
+  MemberCode member_code_;
+  Deployer deployer_;
+  std::shared_ptr<tables::Code> code_;  // the running code, as last logged
+  std::string start_failure_;           // as published in health
+  uint64_t logged_deployment_ = 0;
+  // Since when this member cannot run commands, and since when its file waits for a majority.
+  Mono without_code_since_ = Mono::never(), pending_since_ = Mono::never();
+  Mono health_at_ = Mono::never();  // when the passing of time changes its health
 
   tables::WorkerState command_worker_;  // it also runs on followers, ready for a failover
   std::optional<tables::Evaluator> evaluator_;

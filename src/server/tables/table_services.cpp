@@ -14,7 +14,8 @@ TableServices::TableServices(NodeState& node, Clients& clients, Sessions& sessio
       clients_(clients),
       sessions_(sessions),
       ledger_(node.options.bounds.quota_headroom_bytes_min),
-      clock_(node, sessions.proposals) {
+      clock_(node, sessions.proposals),
+      leadership_(node) {
   sessions_.requests.to_tables = [this](Session& session, rsm::Command&& call, bool may_be_known) {
     command(session, std::move(call), may_be_known);
   };
@@ -23,6 +24,22 @@ TableServices::TableServices(NodeState& node, Clients& clients, Sessions& sessio
 const TableService* TableServices::find(ServiceNum service) const {
   const auto found = services_.find(service);
   return found == services_.end() ? nullptr : &found->second;
+}
+
+Deployer* TableServices::deployer(ServiceNum service) {
+  const auto found = services_.find(service);
+  return found == services_.end() ? nullptr : &found->second.deployer();
+}
+
+void TableServices::describe(PluginFile* plugin) const {
+  for (const auto& [num, service] : services_) {
+    const MemberCode& code = service.member_code();
+    if (code.file_name() != plugin->file || code.report().digest.empty()) continue;
+    const tables::FileState state = code.state();
+    if (state != tables::FileState::refused && state != tables::FileState::held) continue;
+    plugin->state = text_of(state);
+    plugin->error = code.report().reason;
+  }
 }
 
 bool TableServices::have_timers() const {
@@ -107,12 +124,20 @@ void TableServices::applied(ApplyDone& done) {
 void TableServices::done(TableDone&& done) {
   const auto at = services_.find(done.service);
   if (at == services_.end()) return;
-  if (auto* loaded = std::get_if<CodeLoaded>(&done.what))
-    at->second.code_loaded(std::move(*loaded));
+  if (auto* event = std::get_if<CodeEvent>(&done.what))
+    at->second.code_event(std::move(*event));
   else if (const auto* probed = std::get_if<WorkerProbed>(&done.what))
     at->second.queries().probed(*probed);
   else
     at->second.ran(std::move(std::get<TablesRan>(done.what)));
+}
+
+void TableServices::code_reported(const wire::PeerEnvelope& from,
+                                  const wire::PeerContact& contact) {
+  std::optional<tables::CodeReport> report = tables::decode_report(contact.text);
+  if (!report) return void(++node_.counters.malformed_peer);
+  const auto number = static_cast<decltype(ServiceNum::value)>(contact.index.value);
+  if (Deployer* to = deployer(ServiceNum(number))) to->heard(from, std::move(*report));
 }
 
 void TableServices::log_failure(ServiceNum service, const std::string& reason) {
@@ -122,6 +147,7 @@ void TableServices::log_failure(ServiceNum service, const std::string& reason) {
 
 void TableServices::began_serving() {
   is_leading_ = true;
+  leadership_.began_serving();
   for (auto& [num, service] : services_) service.begin_leading(ledger_);
 }
 
@@ -196,7 +222,12 @@ void TableServices::session_ended(SessionNum session) {
 }
 
 void TableServices::step_commands() {
-  for (auto& [num, service] : services_) service.step_commands();
+  std::vector<Successor> successors;
+  for (auto& [num, service] : services_) {
+    service.step_commands();
+    for (const Successor& each : service.deployer().successors()) successors.push_back(each);
+  }
+  if (!successors.empty()) leadership_.consider(successors);
 }
 
 // --- queries ------------------------------------------------------------------------------------

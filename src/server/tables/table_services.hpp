@@ -11,6 +11,7 @@
 #include <map>
 #include <unordered_map>
 
+#include "server/tables/code_leadership.hpp"
 #include "server/tables/query_clock.hpp"
 #include "server/tables/table_service.hpp"
 #include "tables/tool_reader.hpp"
@@ -22,6 +23,8 @@ class TableServices {
   TableServices(NodeState& node, Clients& clients, Sessions& sessions);
 
   const TableService* find(ServiceNum service) const;
+  Deployer* deployer(ServiceNum service);
+  void describe(PluginFile* plugin) const;  // if a service refuses or holds that file
   bool have_timers() const;
   bool empty() const { return services_.empty(); }
   uint64_t data_bytes() const;  // of all applied tables
@@ -29,6 +32,7 @@ class TableServices {
 
   void applied(ApplyDone& done);  // after NodeState::services is up to date
   void done(TableDone&& done);
+  void code_reported(const wire::PeerEnvelope& from, const wire::PeerContact& contact);
   void log_failure(ServiceNum service, const std::string& reason);
   void began_serving();
   void lost_leadership();
@@ -59,6 +63,7 @@ class TableServices {
   std::map<ServiceNum, TableService> services_;
   std::map<ServiceNum, tables::ToolReader> readers_;  // of the same services
   QueryClock clock_;
+  CodeLeadership leadership_;
   bool is_leading_ = false;
   std::unordered_map<SessionNum, SessionOrder> orders_;  // sessions with a command in progress
 };

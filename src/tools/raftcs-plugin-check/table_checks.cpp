@@ -87,6 +87,7 @@ class Workbench {
          raftcs_harness_next_message(harness_, &is_failure, &text, &size) == RAFTCS_OK;)
       if (is_failure == 0 && warnings->size() < kWarningsMax) warnings->emplace(text, size);
   }
+  const char* hazard(size_t number) { return raftcs_harness_hazard(harness_, number); }
   // The first page of each table.
   Document tables() {
     const auto ask = [this](const Document& words) {
@@ -288,19 +289,37 @@ class StateSearch {
   std::set<std::string> warnings_;
 };
 
-Finding check_schema(const raftcs_sm_type_t* old, const raftcs_plugin_t* plugin) {
+Findings rehearse_deployment(const raftcs_sm_type_t* old, const raftcs_sm_type_t* type) {
+  const std::string prefix = std::string(old->id) + ": ";
+  Workbench bench(old);
+  std::set<std::string> of_old_code, warnings;
+  bench.take_warnings(&of_old_code);
+  bench.deploy(type);
+  bench.take_warnings(&warnings);
+  Findings findings;
+  for (size_t i = 0; const char* hazard = bench.hazard(i); ++i) {
+    warnings.erase(hazard);
+    findings.push_back({"deployment", false, prefix + tools::escape_controls(hazard)});
+  }
+  for (const std::string& warning : warnings)
+    findings.push_back({"deployment", true, prefix + tools::escape_controls(warning), false, true});
+  if (bench.hazard(0) == nullptr)
+    findings.push_back({"schema", true, prefix + "the new code fits the tables of the old code"});
+  return findings;
+}
+
+Findings check_schema(const raftcs_sm_type_t* old, const raftcs_plugin_t* plugin) {
   const std::string id = old->id;
   for (uint32_t i = 0; i < raftcs_plugin_type_count(plugin); ++i) {
     const raftcs_sm_type_t* type = raftcs_plugin_type(plugin, i);
     if (id != type->id || (type->flags & RAFTCS_SM_TABLES) == 0) continue;
     try {
-      Workbench(old).deploy(type);
-      return {"schema", true, id + ": the new code fits the tables of the old code"};
+      return rehearse_deployment(old, type);
     } catch (const tools::Failure& failure) {
-      return {"schema", false, id + ": " + tools::escape_controls(failure.what())};
+      return {Finding{"schema", false, id + ": " + tools::escape_controls(failure.what())}};
     }
   }
-  return {"schema", false, "the new file has no table service of the type " + id};
+  return {Finding{"schema", false, "the new file has no table service of the type " + id}};
 }
 
 }  // namespace
@@ -324,7 +343,7 @@ Findings check_schemas(const std::string& old_file, const raftcs_plugin_t* plugi
   Findings findings;
   for (uint32_t i = 0; i < raftcs_plugin_type_count(opened); ++i)
     if (const auto* type = raftcs_plugin_type(opened, i); (type->flags & RAFTCS_SM_TABLES) != 0)
-      findings.push_back(check_schema(type, plugin));
+      std::ranges::copy(check_schema(type, plugin), std::back_inserter(findings));
   return findings;
 }
 

@@ -39,6 +39,7 @@ struct Context {
 void add_admin_commands(CLI::App& app, Context& context);
 void add_backup_commands(CLI::App& app, Context& context);
 void add_call_command(CLI::App& app, Context& context);
+void add_deployment_commands(CLI::App& app, Context& context);
 void add_dev_command(CLI::App& app, Context& context);
 void add_invoke_command(CLI::App& app, Context& context);
 void add_new_command(CLI::App& app, Context& context);

@@ -36,7 +36,7 @@ class NewVoterChecks : public MembershipTest {
         if (const auto* run = std::get_if<server::RunTables>(&job.what))
           done.what = server::TablesRan{run->epoch, run->job.worker, slot.run(run->job)};
         else
-          std::get<server::CodeLoaded>(done.what).code = code;
+          done.what = server::CodeLoaded{code};
         c().node(1).table_done(std::move(done), c().now());
       }
     }

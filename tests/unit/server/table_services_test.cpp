@@ -12,7 +12,7 @@ void create_without_code(NodeHarness& cluster) {
   for (const server::TableJob& job : cluster.take_table_jobs(1)) {
     server::TableDone done;
     done.service = job.service;
-    std::get<server::CodeLoaded>(done.what).status = {RAFTCS_ERR_PLUGIN_LOAD, "no file"};
+    done.what = server::CodeLoaded{nullptr, {RAFTCS_ERR_PLUGIN_LOAD, "no file"}};
     cluster.node(1).table_done(std::move(done), cluster.now());
   }
 }

@@ -340,10 +340,15 @@ std::string unlike_service(const std::vector<NodeAnswer>& nodes) {
     for (const Json& trouble : node.status.value("troubles", Json::array()))
       if (kinds.contains(field_or<std::string>(trouble, "kind", "")))
         return member + field_or<std::string>(trouble, "text", "");
-    for (const Json& service : node.status.value("services", Json::array()))
-      if (field_or(service, "behind", false))
-        return member + "service '" + field_or<std::string>(service, "name", "") +
-               "' has not run all of its commands yet";
+    for (const Json& service : node.status.value("services", Json::array())) {
+      const std::string name = member + "service '" + field_or<std::string>(service, "name", "");
+      const Json code = service.value("code", Json::object());
+      if (field_or(service, "behind", false)) return name + "' has not run all of its commands yet";
+      if (field_or<std::string>(code, "state", "") == "loading")
+        return name + "' is still loading its code";
+      if (!field_or(code, "survives_restart", true))
+        return name + "' would have no code after a restart. Correct its file first";
+    }
   }
   return {};
 }

@@ -256,6 +256,7 @@ class DevCluster {
     add("--http-listen", address(kHttp, i));
     add("--set", "server.log_level=info");
     add("--set", "log.segment_bytes=4MiB");
+    add("--set", "plugins.hold_deployments=false");
     if (!options_.plugins.empty()) add("--plugins", options_.plugins);
     for (const std::string& setting : options_.settings) add("--set", setting);
     const bool is_quiet = !options_.sets("server.log_level");

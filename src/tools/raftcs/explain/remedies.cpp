@@ -38,6 +38,7 @@ constexpr Remedy kRemedies[] = {
     {"process_crashed", kReplacePlugin, nullptr},
     {"plugin_unavailable", kReplacePlugin, nullptr},
     {"deployment_refused", kDeploy, nullptr},
+    {"code_superseded", "install ACTIVE_FILE PLUGINS_DIRECTORY/", nullptr},
     {"timer_failing", kDeploy, nullptr},
     {"engine_mismatch", kReplacePlugin, nullptr},
     {"service", kReplacePlugin, nullptr, "Rename a file of its plugin"},

@@ -1,0 +1,177 @@
+// code_watcher.cpp: see code_watcher.hpp.
+#include "server/table_workers/code_watcher.hpp"
+
+#include <algorithm>
+#include <filesystem>
+#include <utility>
+
+#include "plugin/directory.hpp"
+#include "sys/clock.hpp"
+
+namespace raftcs::server {
+namespace {
+
+// A file that did not load is tried again, because the cause may be elsewhere.
+constexpr DurationNs kReloadFirstNs = 2 * kNsPerSecond, kReloadMaxNs = 60 * kNsPerSecond;
+
+}  // namespace
+
+CodeWatcher::CodeWatcher(const TableThreads::Environment& environment, ServiceNum service,
+                         WorkerSetup setup, std::string notes, Report report)
+    : environment_(environment),
+      setup_(std::move(setup)),
+      notes_(std::move(notes)),
+      report_(std::move(report)),
+      kept_(environment.fs, environment.options.data_dir, service) {}
+
+// If the directory is a link, code stays with the release that it was loaded from.
+std::string CodeWatcher::path_of(const std::string& file) const {
+  const std::string& directory = environment_.options.plugins_dir;
+  std::error_code error;
+  const std::string resolved = std::filesystem::canonical(directory, error);
+  return (error ? directory : resolved) + "/" + file;
+}
+
+std::optional<FileStamp> CodeWatcher::stamp() const {
+  if (file_.empty()) return std::nullopt;
+  return stamp_of(environment_.options.plugins_dir + "/" + file_);
+}
+
+void CodeWatcher::open() {
+  const raftcs_sm_type_t* type = environment_.plugins.registry().find(setup_.type);
+  const bool is_in_process = type != nullptr && tables::service_of(*type) != nullptr;
+  if (kept_.read() && !is_in_process && !environment_.options.plugins_dir.empty())
+    active_file_ = kept_.head().file;
+}
+
+// Even if it does not load: a backup beside it must not take over.
+void CodeWatcher::return_to_active_file() {
+  if (active_file_.empty() || active_file_ == file_ || !stamp_of(path_of(active_file_))) return;
+  for (const PluginFile& plugin : environment_.plugins.list())
+    if (plugin.file == active_file_ && !plugin.types.empty() &&
+        std::ranges::count(plugin.types, setup_.type) == 0)
+      return;
+  file_ = active_file_;
+}
+
+void CodeWatcher::report_files() {
+  CodeFiles files{.watched = file_};
+  for (const auto& list : {environment_.plugins.list(), environment_.list_new_plugins()})
+    for (const PluginFile& plugin : list) {
+      if (file_.empty() || plugin.file == file_ ||
+          std::ranges::count(plugin.types, setup_.type) == 0)
+        continue;
+      const Result<std::string> path = plugin::resolve_plugin_file(path_of(plugin.file));
+      const Result<std::string> own = plugin::resolve_plugin_file(path_of(file_));
+      if (path && own && *path != *own) files.rivals.push_back(plugin.file);
+    }
+  if (std::exchange(reported_, files) != files) report_(std::move(files));
+}
+
+void CodeWatcher::poll() {
+  if (is_embedded_) return;
+  return_to_active_file();
+  report_files();
+  const std::optional<FileStamp> now = stamp();
+  const bool is_steady = std::exchange(seen_, now) == now;  // else it may be half written
+  const std::shared_ptr<LoadedCode> code = code_.lock();
+  const bool has_changed = is_steady && now != tried_;
+  // A new owner or hard link changes the inode just as `cp -p` does.
+  if (has_changed && code && now && tried_ && now->mark == tried_->mark &&
+      digest_of_file(path_of(file_)) == code->digest)
+    tried_ = now;
+  else if (has_changed || sys::mono_now() >= retry_at_ || (code && code->is_outdated()))
+    reload(has_changed);
+}
+
+void CodeWatcher::reload(bool has_changed) {
+  if (has_changed) report_(CodeLoading{});
+  const Result<std::shared_ptr<LoadedCode>> loaded = load();
+  CodeLoaded result{loaded ? *loaded : nullptr, loaded.status()};
+  if (!loaded && tried_) result.digest = digest_of_file(path_of(file_));
+  if (!is_embedded_ && tried_ && stamp() != tried_) {  // it was replaced again
+    retry_at_ = sys::mono_now() + kReloadFirstNs;
+    code_.reset();
+    return;
+  }
+  retry_ns_ = has_changed || loaded ? kReloadFirstNs
+                                    : std::clamp(2 * retry_ns_, kReloadFirstNs, kReloadMaxNs);
+  retry_at_ = loaded ? Mono::never() : sys::mono_now() + (tried_ ? retry_ns_ : kReloadFirstNs);
+  code_ = loaded ? *loaded : nullptr;
+  report_files();
+  report_(std::move(result));
+  // This lets `plugin list` show the new file. One that hangs would hold up this thread.
+  if (loaded && !is_embedded_ && !*setup_.is_cancelled) environment_.plugins.look_again();
+}
+
+Result<std::shared_ptr<LoadedCode>> CodeWatcher::load() {
+  if (!stamp()) {
+    plugin::Registry& registry = environment_.plugins.registry();
+    if (!file_.empty() || registry.find(setup_.type) == nullptr) environment_.plugins.look_again();
+    const raftcs_sm_type_t* type = registry.find(setup_.type);
+    const rsm::TypeOrigin origin = registry.origin(setup_.type);
+    seen_ = tried_ = std::nullopt;
+    if (type == nullptr) return missing();
+    if ((type->flags & RAFTCS_SM_TABLES) == 0)
+      return {RAFTCS_ERR_PLUGIN_ABI, origin.file + " offers '" + setup_.type +
+                                         "' without tables, and a service keeps its kind"};
+    if (tables::service_of(*type) != nullptr) {
+      auto code =
+          load_embedded_code(setup_, *type, origin.version, environment_.options.build_id, notes_);
+      is_embedded_ = code.is_ok();
+      return code;
+    }
+    file_ = origin.file;
+  }
+  seen_ = tried_ = stamp();
+  RCS_TRY(plugin::check_plugins_directory(environment_.options.plugins_dir));
+  return load_code_file(setup_, path_of(file_), environment_.options.isolated.memory_bytes);
+}
+
+Status CodeWatcher::missing() const {
+  std::string text = "no plugin or embedded class offers the type '" + setup_.type + "'";
+  for (const PluginFile& file : environment_.plugins.list())
+    if (file.state == "refused") text += "; " + file.file + " is refused: " + file.error;
+  return {RAFTCS_ERR_PLUGIN_LOAD, text};
+}
+
+// A replay of the log passes through older deployments, which must not replace the copy.
+void CodeWatcher::keep(const KeepCode& request) {
+  CodeKept done{.token = request.token};
+  if (request.code == nullptr) {
+    const Result<std::shared_ptr<LoadedCode>> found = find_active(request);
+    done.status = found.status().with_context("the copy of the active code");
+    if (found) done.code = *found;
+  } else if (request.number > kept_.head().number) {
+    const auto& code = static_cast<const LoadedCode&>(*request.code);
+    const Result<std::string> content = code.content();
+    active_file_ = code.file();
+    done.status = content ? kept_.write({request.number, code.digest, code.file()}, *content)
+                          : content.status();
+  }
+  report_(std::move(done));
+}
+
+Result<std::shared_ptr<LoadedCode>> CodeWatcher::find_active(const KeepCode& request) {
+  Status why(RAFTCS_ERR_NOT_FOUND, "there is none");
+  if (kept_.head().digest == request.digest || kept_.head().number == 0) {
+    const Result<std::string> content = kept_.read();
+    if (!content) why = content.status();
+    if (content && kept_.head().digest == request.digest)
+      return load_code_copy(setup_, path_of(kept_.head().file), *content,
+                            environment_.options.isolated.memory_bytes);
+  }
+  if (is_embedded_ || request.number < kept_.head().number) return why;
+  std::vector<std::string> others = reported_.rivals;
+  for (const PluginFile& plugin : environment_.plugins.list())
+    if (plugin.is_duplicate) others.push_back(plugin.file);
+  for (const std::string& other : others) {
+    if (other == file_ || digest_of_file(path_of(other)) != request.digest) continue;
+    file_ = active_file_ = other;
+    reload(true);
+    break;
+  }
+  return why;
+}
+
+}  // namespace raftcs::server

@@ -1,0 +1,57 @@
+// code_watcher.hpp: finds the code of a table service, loads it again whenever its file changes,
+// and keeps the copy of the active one.
+//
+// Threads: the service's loader thread.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "server/table_workers/kept_code.hpp"
+#include "server/table_workers/loaded_code.hpp"
+#include "server/table_workers/table_threads.hpp"
+
+namespace raftcs::server {
+
+class CodeWatcher {
+ public:
+  using Report = std::function<void(CodeEvent&& event)>;
+
+  // Embedded workers keep their progress in files whose paths begin with `notes`.
+  CodeWatcher(const TableThreads::Environment& environment, ServiceNum service, WorkerSetup setup,
+              std::string notes, Report report);
+
+  void open();
+  void poll();
+  void keep(const KeepCode& request);
+  void remove_copy() { kept_.remove(); }
+
+ private:
+  std::string path_of(const std::string& file) const;
+  std::optional<FileStamp> stamp() const;
+  void return_to_active_file();
+  void report_files();
+  void reload(bool has_changed);
+  Result<std::shared_ptr<LoadedCode>> load();
+  Status missing() const;
+  Result<std::shared_ptr<LoadedCode>> find_active(const KeepCode& request);
+
+  const TableThreads::Environment& environment_;
+  const WorkerSetup setup_;
+  const std::string notes_;
+  const Report report_;
+  KeptCode kept_;
+
+  bool is_embedded_ = false;
+  std::string file_;         // that is watched
+  std::string active_file_;  // from which the active code came; it wins over other files
+  CodeFiles reported_;
+  std::optional<FileStamp> seen_, tried_;
+  std::weak_ptr<LoadedCode> code_;
+  DurationNs retry_ns_ = 0;
+  Mono retry_at_;
+};
+
+}  // namespace raftcs::server

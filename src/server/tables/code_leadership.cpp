@@ -1,0 +1,34 @@
+// code_leadership.cpp: see code_leadership.hpp.
+#include "server/tables/code_leadership.hpp"
+
+#include <algorithm>
+#include <tuple>
+
+namespace raftcs::server {
+
+void CodeLeadership::consider(const std::vector<Successor>& successors) {
+  constexpr DurationNs kPauseMaxNs = 30 * kNsPerSecond;
+  if (!node_.serving() || node_.stopping || node_.now < attempt_.again_at) return;
+  const uint64_t own = node_.unserved_services();
+  std::vector<std::tuple<bool, uint64_t, NodeId>> ranked;
+  for (const Successor& one : successors) {
+    uint64_t unserved = one.unserved;
+    for (const Successor& each : successors)
+      if (each.id == one.id && each.activates && each.lacks_active && unserved > 0) --unserved;
+    if ((unserved < own || (unserved == own && one.activates)) &&
+        node_.has_space(one.id, node_.now))
+      ranked.emplace_back(one.id == attempt_.target, unserved, one.id);
+  }
+  if (ranked.empty()) return;
+  attempt_.target = std::get<NodeId>(std::ranges::min(ranked));
+  attempt_.pause_ns =
+      std::max(2 * node_.options.election_timeout_ns, std::min(2 * attempt_.pause_ns, kPauseMaxNs));
+  attempt_.again_at = node_.now + attempt_.pause_ns;
+  if (node_.raft.status().transfer_target) return;
+  node_.log_line(RAFTCS_LOG_WARNING, "transferring leadership to member " +
+                                         to_string(attempt_.target) +
+                                         ", which has the deployed code that this node lacks");
+  node_.raft.transfer_leadership(attempt_.target, node_.now);
+}
+
+}  // namespace raftcs::server

@@ -1,0 +1,33 @@
+// code_leadership.hpp: moves leadership to a voter that has better code for the table services.
+//
+// Each transfer either activates a deployment or lowers the number of services that the leader
+// cannot serve, and none raises that number. So leadership settles.
+//
+// Threads: none.
+#pragma once
+
+#include <vector>
+
+#include "server/tables/deployer.hpp"
+
+namespace raftcs::server {
+
+class CodeLeadership {
+ public:
+  explicit CodeLeadership(NodeState& node) : node_(node) {}
+
+  void began_serving() { attempt_ = {}; }
+  void consider(const std::vector<Successor>& successors);  // those of all services
+
+ private:
+  struct Attempt {  // each one blocks proposals for a while
+    NodeId target{};
+    DurationNs pause_ns = 0;
+    Mono again_at{};
+  };
+
+  NodeState& node_;
+  Attempt attempt_;
+};
+
+}  // namespace raftcs::server

@@ -1,0 +1,203 @@
+// deployer.cpp: see deployer.hpp.
+#include "server/tables/deployer.hpp"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <set>
+#include <utility>
+
+namespace raftcs::server {
+namespace {
+
+// A member that responds to Raft reports once it has restored its snapshot, unless it has halted.
+constexpr DurationNs kCodeReportPatienceNs = 30 * kNsPerSecond;
+// The leader's own file usually follows within this time, which saves an election.
+constexpr DurationNs kOutvotedPatienceNs = 2 * kNsPerSecond;
+constexpr DurationNs kUnsettledPlanNs = 200 * kNsPerMs;
+constexpr size_t kDigestPrefixMin = 8;
+
+}  // namespace
+
+void Deployer::code_changed() {
+  const tables::DeploymentRecord& record = code_.record();
+  if (term_.accepted == record.accepted || term_.accepted == record.active) term_.accepted.clear();
+  term_.planned_for.reset();
+  next_ = node_.now;
+}
+
+void Deployer::begin_leading() {
+  is_leading_ = true;
+  next_ = node_.now;
+}
+
+void Deployer::stop_leading() {
+  is_leading_ = false;
+  term_ = {};
+}
+
+Deployer::Peer& Deployer::peer(NodeId id) {
+  return term_.peers.try_emplace(id, Peer{node_.now, node_.now}).first->second;
+}
+
+// A report can arrive before the leader serves.
+void Deployer::heard(const wire::PeerEnvelope& from, tables::CodeReport report) {
+  if (!node_.leads()) return;
+  peer(from.from) = {node_.now, node_.now, node_.now, from.incarnation.hex(), std::move(report)};
+  next_ = node_.now;
+}
+
+tables::CodeReport Deployer::own_report() const {
+  tables::CodeReport report = code_.report();
+  const bool may_lead = !node_.should_not_lead() && !node_.stopping;
+  report.unserved = may_lead ? node_.unserved_services() : tables::CodeReport::kMustNotLead;
+  return report;
+}
+
+void Deployer::step() {
+  if (node_.now < next_ && reported_to_ == node_.view.leader) return;
+  reported_to_ = node_.view.leader;
+  next_ = Mono::never();
+  if (node_.cluster_level < rsm::kLevelDeployments) return;
+  next_ = node_.now + kReportIntervalNs;
+  if (is_leading_) return lead();
+  if (reported_to_ && !node_.leads())
+    node_.send_contact(reported_to_, reported_to_,
+                       {node_.own.peer_address, wire::ContactReason::code, Index(service_.value),
+                        tables::encode_report(own_report())});
+}
+
+// A delayed report could look like a change back to older code. But recording a change raises the
+// revision, so only reports about the present revision count.
+std::vector<tables::MemberView> Deployer::survey() {
+  const raft::Member* self = node_.self();
+  std::vector<tables::MemberView> members{
+      {.id = node_.identity.node,
+       .is_voter = self != nullptr && self->role == raft::MemberRole::voter,
+       .incarnation = node_.identity.incarnation.hex(),
+       .report = own_report()}};
+  const std::set<NodeId> up = node_.members_up();
+  const DurationNs down_after_ns = std::max(kNsPerSecond, node_.options.election_timeout_ns);
+  for (const raft::Member& member : node_.raft.membership().members) {
+    if (member.witness || member.id == node_.identity.node) continue;
+    Peer& known = peer(member.id);
+    (up.contains(member.id) ? known.up_at : known.expected_since) = node_.now;
+    const bool is_unreachable = node_.now - known.up_at >= down_after_ns;
+    if (is_unreachable || node_.now - known.heard_at > kReportLifetimeNs) known.report.reset();
+    const bool is_current = known.report && known.report->revision == code_.record().revision;
+    members.push_back(
+        {.id = member.id,
+         .is_voter = member.role == raft::MemberRole::voter,
+         .is_down = is_unreachable || node_.now - known.expected_since > kCodeReportPatienceNs ||
+                    (known.report && known.report->unserved == tables::CodeReport::kMustNotLead),
+         .incarnation = known.incarnation,
+         .report = is_current ? known.report : std::nullopt});
+  }
+  return members;
+}
+
+void Deployer::lead() {
+  const std::vector<tables::MemberView> members = survey();
+  if (term_.planned_for != members) {
+    term_.planned_for = members;
+    term_.plan = tables::plan_deployment(
+        applied_->tree(), {.cluster = node_.identity.cluster.hex(),
+                           .wall_ms = node_.environment.wall_ms ? node_.environment.wall_ms() : 0,
+                           .members = members,
+                           .file = code_.usable_file(),
+                           .running = code_.running().get(),
+                           .accepted = term_.accepted});
+    if (term_.plan.writes.empty()) term_.accepted.clear();  // no voter has that code any more
+  }
+  find_successors(members);
+  if (!code_.report().can_run_commands || !term_.plan.activators.empty())
+    next_ = node_.now + kUnsettledPlanNs;
+}
+
+void Deployer::find_successors(const std::vector<tables::MemberView>& members) {
+  const tables::CodeReport& own = code_.report();
+  const std::vector<NodeId>& activators = term_.plan.activators;
+  term_.successors.clear();
+  term_.outvoted_since =
+      activators.empty() ? Mono::never() : std::min(term_.outvoted_since, node_.now);
+  const bool is_loading = own.verdict == tables::CodeReport::Verdict::loading;
+  if (!term_.plan.writes.empty() || code_.is_loading()) return;
+  if (own.can_run_commands &&
+      (is_loading || activators.empty() || node_.now - term_.outvoted_since < kOutvotedPatienceNs))
+    return;
+  for (const tables::MemberView& member : members) {
+    if (!member.is_voter || member.is_down || !member.report) continue;
+    const bool activates = std::ranges::count(activators, member.id) > 0;
+    if (activates || (!own.can_run_commands && member.report->can_run_commands))
+      term_.successors.push_back(
+          {member.id, member.report->unserved, activates, !member.report->can_run_commands});
+  }
+}
+
+Result<std::string> Deployer::accept(const std::string& digest_prefix) {
+  if (digest_prefix.size() < kDigestPrefixMin)
+    return Status(RAFTCS_ERR_INVALID_ARGUMENT,
+                  "give at least the first 8 digits of a digest from 'raftcs deployment list'");
+  if (code_.record().active.starts_with(digest_prefix)) return code_.record().active;
+  Status why(RAFTCS_ERR_NOT_FOUND,
+             "no reachable voter has loaded code with that digest; see "
+             "'raftcs deployment list'");
+  for (const tables::MemberView& member : survey()) {
+    if (!member.is_voter || member.is_down) continue;
+    if (!member.report || member.report->verdict == tables::CodeReport::Verdict::loading) {
+      why = {RAFTCS_ERR_BUSY,
+             "member " + to_string(member.id) + " has not reported its code yet; try again"};
+    } else if (member.report->digest.starts_with(digest_prefix)) {
+      if (member.report->has_loaded()) {
+        term_.accepted = member.report->digest;
+        code_changed();
+        return member.report->digest;
+      }
+      why = {RAFTCS_ERR_BAD_STATE,
+             "that code is refused, and cannot run: " + member.report->reason};
+    }
+  }
+  return why;
+}
+
+nlohmann::json Deployer::to_json() {
+  using nlohmann::json;
+  const store::Tree tree = applied_->tree();
+  const tables::DeploymentRecord& record = code_.record();
+  json history = json::array(), members = json::array();
+  for (const tables::Deployment& each : tables::read_history(tree))
+    history.push_back({{"number", each.number},
+                       {"time_ms", each.wall_ms},
+                       {"digest", each.digest},
+                       {"code", each.label},
+                       {"cause", text_of(each.cause)},
+                       {"changes", each.changes},
+                       {"warnings", each.warnings}});
+  std::vector<tables::MemberView> views = survey();
+  std::ranges::sort(views, {}, &tables::MemberView::id);
+  for (const tables::MemberView& member : views) {
+    const auto recorded = record.members.find(member.id);
+    const tables::CodeReport report = member.report.value_or(tables::CodeReport{
+        .digest = recorded == record.members.end() ? "" : recorded->second.digest});
+    const char* state = member.is_down ? "unreachable" : "unknown";
+    if (member.report) state = text_of(tables::state_of_file(tree, record, member.id, report));
+    members.push_back({{"id", member.id.value},
+                       {"state", state},
+                       {"digest", report.digest},
+                       {"code", report.label},
+                       {"running", report.running},
+                       {"reason", report.reason}});
+  }
+  json all{{"active", record.active},
+           {"protected", record.protection == tables::Protection::enforced},
+           {"history", std::move(history)},
+           {"members", std::move(members)}};
+  if (record.protection == tables::Protection::own_builds)
+    all["unprotected"] = "no two voters have the same file. Build it once, and copy it";
+  if (record.protection == tables::Protection::unidentified)
+    all["unprotected"] =
+        "the code loads other files, or is embedded without a build id. Deploy one self-contained "
+        "file, or set plugins.build_id";
+  return all;
+}
+
+}  // namespace raftcs::server

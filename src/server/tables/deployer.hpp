@@ -1,0 +1,77 @@
+// deployer.hpp: one table service's part in deployments. On a follower it reports the member's
+// code. On the leader it collects those reports, and has tables/deployment_plan.hpp decide.
+//
+// Threads: none.
+#pragma once
+
+#include <map>
+#include <nlohmann/json_fwd.hpp>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "server/tables/member_code.hpp"
+
+namespace raftcs::server {
+
+// A voter that would serve a service better than this leader.
+struct Successor {
+  NodeId id{};
+  uint64_t unserved = 0;   // as in its report
+  bool activates = false;  // else it has the active code, which the leader lacks
+  bool lacks_active = false;
+};
+
+class Deployer {
+ public:
+  Deployer(NodeState& node, ServiceNum service, const tables::Pinned& applied,
+           const MemberCode& code)
+      : node_(node), service_(service), applied_(applied), code_(code) {}
+
+  void code_changed();  // or the record
+  void begin_leading();
+  void stop_leading();
+  void heard(const wire::PeerEnvelope& from, tables::CodeReport report);
+  void step();
+  Mono next() const { return next_; }
+
+  // These require: this node leads.
+  const Bytes& writes() const { return term_.plan.writes; }  // valid after step()
+  const std::vector<Successor>& successors() const { return term_.successors; }
+  Result<std::string> accept(const std::string& digest_prefix);  // returns the whole digest
+  bool is_accepting() const { return !term_.accepted.empty(); }
+  nlohmann::json to_json();
+
+ private:
+  struct Peer {
+    Mono up_at, expected_since;  // when it last responded to Raft; since when its report is due
+    Mono heard_at{};
+    std::string incarnation{};
+    std::optional<tables::CodeReport> report{};
+  };
+  struct Leadership {
+    std::map<NodeId, Peer> peers{};
+    std::string accepted{};
+    std::optional<std::vector<tables::MemberView>> planned_for{};
+    tables::DeploymentPlan plan{};
+    Mono outvoted_since = Mono::never();
+    std::vector<Successor> successors{};
+  };
+
+  tables::CodeReport own_report() const;
+  Peer& peer(NodeId id);
+  std::vector<tables::MemberView> survey();
+  void lead();
+  void find_successors(const std::vector<tables::MemberView>& members);
+
+  NodeState& node_;
+  const ServiceNum service_;
+  const tables::Pinned& applied_;
+  const MemberCode& code_;
+  bool is_leading_ = false;
+  Leadership term_;
+  NodeId reported_to_;
+  Mono next_ = Mono::never();
+};
+
+}  // namespace raftcs::server

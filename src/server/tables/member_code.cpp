@@ -1,0 +1,224 @@
+// member_code.cpp: see member_code.hpp.
+#include "server/tables/member_code.hpp"
+
+#include <utility>
+
+#include "base/check.hpp"
+#include "base/mutant.hpp"
+#include "tables/evaluator.hpp"
+#include "tables/review.hpp"
+
+namespace raftcs::server {
+namespace {
+
+constexpr DurationNs kCodeCopyRetryNs = 5 * kNsPerSecond;
+
+ServiceFault code_fault(FaultCode code, const std::string& text) {
+  return {code, {RAFTCS_ERR_PLUGIN_FAILED, text}};
+}
+
+std::string code_name(const std::string& label, const std::string& digest) {
+  return label + " [" + tables::short_digest(digest) + "]";
+}
+
+std::string accept_command(const std::string& service, const std::string& digest) {
+  return "raftcs deployment accept " + service + " " + tables::short_digest(digest);
+}
+
+}  // namespace
+
+MemberCode::MemberCode(NodeState& node, ServiceNum service, const tables::Pinned& applied,
+                       const tables::Limits& limits)
+    : node_(node),
+      service_(service),
+      applied_(applied),
+      limits_(limits),
+      cluster_(node.identity.cluster.hex()) {}
+
+// --- events -------------------------------------------------------------------------------------
+
+bool MemberCode::follow_tables() {
+  const store::Tree tree = applied_->tree();
+  const std::string_view schema = tree.get(store::kSchemaKey).value_or("");
+  const std::string_view record = tree.get(tables::kDeploymentKey).value_or("");
+  if (schema == schema_ && record == record_bytes_ && !is_level_outdated()) return false;
+  schema_ = schema;
+  record_bytes_ = record;
+  record_ = tables::decode_record(record);
+  level_ = node_.cluster_level;
+  choose();
+  return true;
+}
+
+void MemberCode::take(CodeEvent&& event) {
+  if (auto* kept = std::get_if<CodeKept>(&event)) return copy_done(std::move(*kept));
+  if (auto* loaded = std::get_if<CodeLoaded>(&event)) {
+    stage_ = FileStage::tried;
+    file_ = std::move(*loaded);
+  } else if (auto* files = std::get_if<CodeFiles>(&event)) {
+    file_name_ = std::move(files->watched);
+    rivals_ = std::move(files->rivals);
+  } else if (stage_ == FileStage::tried) {
+    stage_ = FileStage::reload;
+  }
+  choose();
+}
+
+void MemberCode::copy_done(CodeKept&& done) {
+  if (done.token != copy_.request.token || copy_.stage == Copy::Stage::unwanted) return;
+  copy_.stage = done.status.is_ok() ? Copy::Stage::done : Copy::Stage::failed;
+  copy_.retry_at = done.status.is_ok() ? Mono::never() : node_.now + kCodeCopyRetryNs;
+  copy_.failure = std::move(done.status);
+  choose(done.code);
+}
+
+void MemberCode::retry_copy() {
+  RCS_CHECK(copy_.stage == Copy::Stage::failed);
+  copy_.retry_at = Mono::never();
+  add_table_job(&node_.out.tables, service_, copy_.request);
+}
+
+// --- choosing -----------------------------------------------------------------------------------
+
+bool MemberCode::is_enforced() const {
+  return is_recorded() && record_.protection == tables::Protection::enforced;
+}
+
+MemberCode::Judgement MemberCode::judge(const tables::Code& code) const {
+  const store::Tree tree = applied_->tree();
+  if (const Status fit = tables::deployment_writes(tree, code.definition, limits_, level_).status();
+      !fit.is_ok())
+    return {Verdict::refused, code.label + " does not fit the stored schema: " + fit.text()};
+  if (!record_.may_hold || record_.protection != tables::Protection::enforced ||
+      !node_.options.holds_deployments || code.is_embedded || code.digest == record_.active ||
+      code.digest == record_.accepted)
+    return {};
+  const tables::Review review = tables::review_deployment(
+      schema_, tree.get(tables::kInterfaceKey).value_or(""), code.definition);
+  // The rows of a backup have the old layout, but its clients are long gone.
+  std::string reason;
+  for (const std::string& hazard : is_recorded() ? review.hazards() : review.row_hazards)
+    reason.append(reason.empty() ? "" : "; ").append(hazard);
+  return {reason.empty() ? Verdict::fits : Verdict::held, reason};
+}
+
+void MemberCode::choose(const Code& kept) {
+  Judgement of_file{Verdict::refused, file_.status.text()};
+  if (file_.code != nullptr) of_file = judge(*file_.code);
+  const auto is_usable = [&](const Code& code) {
+    return code != nullptr &&
+           (code == file_.code ? of_file : judge(*code)).verdict == Verdict::fits;
+  };
+  Code chosen;
+  for (const Code& code : {file_.code, running_, kept}) {
+    const bool is_better = !chosen || (is_enforced() && is_active(code) && !is_active(chosen));
+    if (is_better && is_usable(code)) chosen = code;
+  }
+  ask_for_copy(chosen);
+  if (copy_.is_loading() && running_ == nullptr) chosen = nullptr;
+  running_ = std::move(chosen);
+
+  const bool is_free = level_ < rsm::kLevelDeployments || RCS_MUTANT("T14");
+  for_commands_ = is_free || (is_recorded() && is_active(running_)) ? running_ : nullptr;
+  if (stage_ != FileStage::tried || copy_.is_loading()) of_file.verdict = Verdict::loading;
+  report_ = {.revision = record_.revision,
+             .verdict = of_file.verdict,
+             .digest = file_.code ? file_.code->digest : file_.digest,
+             .label = file_.code ? file_.code->label : file_name_,
+             .reason = std::move(of_file.reason),
+             .running = running_ ? running_->digest : "",
+             .can_run_commands =
+                 running_ && (!is_recorded() ||
+                              tables::may_run_commands(applied_->tree(), record_,
+                                                       node_.identity.node, running_->digest))};
+  RCS_CHECK(for_commands_ == nullptr || report_.can_run_commands || is_free);
+}
+
+void MemberCode::ask_for_copy(const Code& chosen) {
+  const Code active = is_active(chosen) ? chosen : nullptr;
+  const bool is_wanted = stage_ != FileStage::first_load && record_.number != 0 &&
+                         record_.protection != tables::Protection::unidentified &&
+                         (active ? !active->is_embedded : is_enforced() || !chosen);
+  const uint64_t token = copy_.request.token;
+  if (!is_wanted) {
+    copy_ = {.request = {.token = token}};
+  } else if (copy_.request.number != record_.number || copy_.request.code != active) {
+    copy_ = {.stage = Copy::Stage::asked,
+             .request = {token + 1, record_.number, record_.active, active}};
+    add_table_job(&node_.out.tables, service_, copy_.request);
+  }
+}
+
+// --- state --------------------------------------------------------------------------------------
+
+const tables::Code* MemberCode::usable_file() const {
+  return report_.verdict == Verdict::fits ? file_.code.get() : nullptr;
+}
+
+tables::FileState MemberCode::state() const {
+  return tables::state_of_file(applied_->tree(), record_, node_.identity.node, report_);
+}
+
+bool MemberCode::is_loading() const {
+  return stage_ == FileStage::first_load || copy_.is_loading();
+}
+
+bool MemberCode::survives_restart() const {
+  return !report_.can_run_commands || report_.reason.empty() || copy_.stage == Copy::Stage::done;
+}
+
+std::string MemberCode::held_text(const std::string& name) const {
+  return "the deployment of " + code_name(report_.label, report_.digest) +
+         " is held: " + report_.reason +
+         ". To deploy it all the same, run: " + accept_command(name, report_.digest);
+}
+
+ServiceFault MemberCode::why_no_commands(const std::string& name) const {
+  const std::string on_node = " on node " + to_string(node_.identity.node);
+  const std::string active = "the active code [" + tables::short_digest(record_.active) + "]";
+  const bool is_forgotten = state() == tables::FileState::superseded;
+  if (!is_forgotten && !report_.reason.empty()) {
+    if (report_.verdict == Verdict::held)
+      return code_fault(FaultCode::plugin_unavailable,
+                        "lacks " + active + on_node + ", and " + held_text(name));
+    std::string text = "has no code that it can run" + on_node + ": " + report_.reason;
+    if (!copy_.failure.is_ok() && copy_.failure.code() != RAFTCS_ERR_NOT_FOUND)
+      text += "; " + copy_.failure.text();
+    return code_fault(FaultCode::plugin_unavailable, text + ". Deploy corrected code");
+  }
+  const bool is_old = tables::is_superseded(applied_->tree(), report_.digest);
+  return code_fault(is_old ? FaultCode::code_superseded : FaultCode::code_inactive,
+                    "runs no commands" + on_node + ": " + code_name(report_.label, report_.digest) +
+                        (is_old ? " is superseded by " : " is not ") + active +
+                        ". Deploy the same code on every member; see: raftcs deployment list " +
+                        name);
+}
+
+std::optional<ServiceFault> MemberCode::warning(const std::string& name) const {
+  const std::string keeps = "keeps running " + running_->label + ", because ";
+  if (report_.verdict == Verdict::held)
+    return code_fault(FaultCode::deployment_held, keeps + held_text(name));
+  if (!report_.reason.empty())
+    return code_fault(
+        FaultCode::deployment_refused,
+        keeps + "the new code was refused: " + report_.reason + ". Deploy corrected code");
+  if (!rivals_.empty())
+    return code_fault(FaultCode::duplicate_plugin,
+                      "is offered by both " + file_name_ + " and " + rivals_.front() +
+                          ", and ignores the second. Remove one from the plugins directory");
+  if (copy_.stage == Copy::Stage::failed)
+    return code_fault(FaultCode::code_not_kept,
+                      "cannot keep a copy of its active code: " + copy_.failure.text() +
+                          ". Check the data directory; the node keeps trying");
+  return std::nullopt;
+}
+
+ServiceFault MemberCode::why_pending(const std::string& name) const {
+  return code_fault(
+      FaultCode::deployment_pending,
+      "keeps running " + code_name(running_->label, running_->digest) +
+          " until a majority has changed to " + code_name(report_.label, report_.digest) +
+          ". Deploy the same code on every member; see: raftcs deployment list " + name);
+}
+
+}  // namespace raftcs::server

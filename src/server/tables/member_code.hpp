@@ -1,0 +1,95 @@
+// member_code.hpp: the code that this member has for one table service, and which of it runs.
+//
+// There are up to three versions: that of its file, the running one, and the copy of the active one
+// in its data directory. It runs the active code if it has that, and otherwise its newest usable
+// code. That answers queries, but gets commands only once it is recorded as active.
+//
+// Threads: none. Loading and keeping code are effects of the node.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "server/core/node_state.hpp"
+#include "tables/deployment_plan.hpp"
+
+namespace raftcs::server {
+
+class MemberCode {
+ public:
+  using Code = std::shared_ptr<tables::Code>;
+
+  // `applied` is the owner's pin, which it keeps up to date.
+  MemberCode(NodeState& node, ServiceNum service, const tables::Pinned& applied,
+             const tables::Limits& limits);
+
+  bool follow_tables();  // returns whether the schema, the record or the feature level has changed
+  void take(CodeEvent&& event);
+  void retry_copy();  // requires: its time has come
+  Mono retry_at() const { return copy_.retry_at; }
+
+  const Code& running() const { return running_; }
+  const Code& for_commands() const { return for_commands_; }
+  const tables::Code* usable_file() const;
+  const tables::DeploymentRecord& record() const { return record_; }
+  const tables::CodeReport& report() const { return report_; }
+  tables::FileState state() const;
+  const std::string& file_name() const { return file_name_; }
+  bool is_level_outdated() const { return level_ != node_.cluster_level; }
+  bool is_loading() const;  // and it cannot run commands meanwhile
+
+  // The texts continue "service 'NAME' ".
+  ServiceFault why_no_commands(const std::string& name) const;
+  std::optional<ServiceFault> warning(const std::string& name) const;
+  ServiceFault why_pending(const std::string& name) const;
+  bool survives_restart() const;
+
+ private:
+  using Verdict = tables::CodeReport::Verdict;
+  enum class FileStage : uint8_t { first_load, reload, tried };
+  struct Judgement {
+    Verdict verdict = Verdict::fits;
+    std::string reason{};
+  };
+  // The last request to the thread that keeps the copy.
+  struct Copy {
+    enum class Stage : uint8_t { unwanted, asked, done, failed };
+    Stage stage = Stage::unwanted;
+    KeepCode request{};
+    Status failure{};
+    Mono retry_at = Mono::never();
+
+    bool is_loading() const { return stage == Stage::asked && request.code == nullptr; }
+  };
+
+  bool is_recorded() const { return record_.cluster == cluster_; }
+  bool is_enforced() const;
+  bool is_active(const Code& code) const { return code && code->digest == record_.active; }
+  Judgement judge(const tables::Code& code) const;
+  void choose(const Code& kept = nullptr);
+  void ask_for_copy(const Code& chosen);
+  void copy_done(CodeKept&& done);
+  std::string held_text(const std::string& name) const;
+
+  NodeState& node_;
+  const ServiceNum service_;
+  const tables::Pinned& applied_;
+  const tables::Limits limits_;
+  const std::string cluster_;
+
+  std::string schema_, record_bytes_;  // as in `applied_`
+  uint32_t level_ = 0;
+  tables::DeploymentRecord record_;
+
+  FileStage stage_ = FileStage::first_load;
+  CodeLoaded file_;
+  std::string file_name_;
+  std::vector<std::string> rivals_;
+  Copy copy_;
+
+  Code running_, for_commands_;
+  tables::CodeReport report_;
+};
+
+}  // namespace raftcs::server

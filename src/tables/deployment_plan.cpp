@@ -1,0 +1,278 @@
+// deployment_plan.cpp: see deployment_plan.hpp.
+#include "tables/deployment_plan.hpp"
+
+#include <algorithm>
+#include <array>
+#include <set>
+
+#include "tables/review.hpp"
+
+namespace raftcs::tables {
+namespace {
+
+class DeploymentPlanner {
+ public:
+  DeploymentPlanner(const store::Tree& applied, const LeaderView& view)
+      : applied_(applied), view_(view), before_(read_record(applied)), record_(before_) {}
+
+  DeploymentPlan plan() {
+    if (!view_.accepted.empty() && view_.accepted != record_.active)
+      record_.accepted = view_.accepted;
+    if (record_.cluster == view_.cluster) {
+      note_files();
+      choose();
+      if (record_.protection != Protection::unidentified)
+        record_.protection = are_own_builds() ? Protection::own_builds : Protection::enforced;
+      if (record_.protection == Protection::enforced) supersede_abandoned();
+    } else if (view_.running != nullptr) {
+      adopt();
+    }
+    if (record_ == before_) return {.activators = activators()};
+    ++record_.revision;
+    append_record(&writes_, record_);
+    return {.writes = writes_.take_bytes()};
+  }
+
+ private:
+  const MemberView& leader() const { return view_.members.front(); }
+
+  const MemberFile* file_of(const MemberView& member) const {
+    const auto found = record_.members.find(member.id);
+    return found == record_.members.end() ? nullptr : &found->second;
+  }
+
+  template <class Matches>
+  size_t count_voters(const Matches& matches) const {
+    size_t count = 0;
+    for (const MemberView& member : view_.members) count += member.is_voter && matches(member);
+    return count;
+  }
+
+  bool has(const MemberView& member, const std::string& digest) const {
+    return file_of(member) != nullptr && file_of(member)->digest == digest;
+  }
+
+  size_t holders_of(const std::string& digest) const {
+    return count_voters([&](const MemberView& member) { return has(member, digest); });
+  }
+
+  static bool is_undecided(const MemberView& member) {
+    return !member.is_down &&
+           (!member.report || member.report->verdict == CodeReport::Verdict::loading);
+  }
+
+  // A member that is about to report for the first time probably has the active code.
+  bool had_active(const MemberView& member) const {
+    return file_of(member) != nullptr ? file_of(member)->had_active : is_undecided(member);
+  }
+
+  // The first file of a data directory is no change, so an old image does not vote.
+  void note_files() {
+    std::erase_if(record_.members, [this](const auto& each) {
+      return std::ranges::count(view_.members, each.first, &MemberView::id) == 0;
+    });
+    for (const MemberView& member : view_.members) {
+      if (!member.report) continue;
+      if (file_of(member) != nullptr && file_of(member)->incarnation != member.incarnation)
+        record_.members.erase(member.id);
+      if (!member.report->has_loaded()) continue;
+      const std::string& digest = member.report->digest;
+      MemberFile& file =
+          record_.members.try_emplace(member.id, MemberFile{member.incarnation, digest})
+              .first->second;
+      file.has_changed = file.has_changed || file.digest != digest;
+      file.had_active = file.had_active || digest == record_.active;
+      file.digest = digest;
+    }
+    if (holders_of(record_.accepted) == 0) record_.accepted.clear();
+  }
+
+  // Why this code is to replace the active one, if it is.
+  std::optional<Activation> mandate_of(const std::string& digest) const {
+    if (digest == record_.active) return std::nullopt;
+    if (digest == record_.accepted) return Activation::accepted;
+    if (record_.protection != Protection::enforced) return std::nullopt;
+    size_t voters = 0, changed = 0, electors = 0, in_favour = 0, reachable = 0, against = 0;
+    for (const MemberView& member : view_.members) {
+      if (!member.is_voter) continue;
+      ++voters;
+      changed += record_.has_changed_to(member.id, digest);
+      if (!had_active(member)) continue;
+      ++electors;
+      in_favour += has(member, digest);
+      reachable += !member.is_down;
+      against += !member.is_down && !has(member, digest);
+    }
+    if (2 * in_favour > electors || 2 * changed > voters) return Activation::majority;
+    if (changed > 0 && holders_of(digest) == voters) return Activation::majority;
+    if (reachable > 0 && against == 0) return Activation::reachable;
+    return std::nullopt;
+  }
+
+  // All have replaced the active file, but not with the same one.
+  bool is_split() const {
+    return had_active(leader()) && !has(leader(), record_.active) &&
+           count_voters([this](const MemberView& member) {
+             const MemberFile* file = file_of(member);
+             if (file != nullptr && file->digest != record_.active)
+               return mandate_of(file->digest).has_value();
+             return had_active(member) && !member.is_down;
+           }) == 0;
+  }
+
+  bool is_active_unreachable() const {
+    return count_voters([](const MemberView& member) {
+             return is_undecided(member) ||
+                    (!member.is_down && member.report && member.report->can_run_commands);
+           }) == 0;
+  }
+
+  void choose() {
+    const bool is_enforced = record_.protection == Protection::enforced;
+    if (view_.file != nullptr) {
+      if (const auto cause = mandate_of(view_.file->digest))
+        return activate(*view_.file, *cause, true);
+      if (is_enforced && is_split()) return activate(*view_.file, Activation::leader, true);
+    }
+    if (view_.running == nullptr) return;
+    const Code& code = *view_.running;
+    if (code.digest == record_.active) {
+      if (has_other_interface(code)) activate(code, Activation::reloaded, false);
+      return;
+    }
+    // A member that is only down must be able to lead again with its file.
+    const bool is_abandoned = holders_of(record_.active) == 0;
+    if (may_run_commands(applied_, record_, leader().id, code.digest))
+      activate(code, Activation::leader, is_abandoned && holders_of(code.digest) > 1);
+    else if (is_enforced && !is_superseded(applied_, code.digest) && is_active_unreachable() &&
+             activators().empty())
+      activate(code, Activation::leader, is_abandoned);
+  }
+
+  // Code that was replaced without a vote is superseded once the last voter has given it up.
+  void supersede_abandoned() {
+    for (const auto& [id, file] : before_.members) {
+      if (record_.members == before_.members || file.digest == record_.active ||
+          holders_of(file.digest) > 0)
+        continue;
+      if (std::ranges::count(read_history(applied_), file.digest, &Deployment::digest) > 0)
+        store::append_write(&writes_, superseded_key(file.digest), "");
+    }
+  }
+
+  Review review_of(const Code& code) const {
+    return review_deployment(applied_.get(store::kSchemaKey).value_or(""),
+                             applied_.get(kInterfaceKey).value_or(""), code.definition);
+  }
+
+  bool has_other_interface(const Code& code) const {
+    return code.is_identified == (record_.protection == Protection::unidentified) ||
+           review_of(code).interface != applied_.get(kInterfaceKey);
+  }
+
+  void adopt() {
+    if (record_.number == 0) record_.may_hold = !applied_.get(store::kSchemaKey);
+    record_.cluster = view_.cluster;
+    record_.members = {{leader().id, {leader().incarnation, view_.running->digest, true}}};
+    activate(*view_.running, Activation::adopted, false);
+  }
+
+  void activate(const Code& code, Activation cause, bool supersedes) {
+    if (supersedes && record_.protection != Protection::unidentified) {
+      superseded_ = record_.active;
+      store::append_write(&writes_, superseded_key(superseded_), "");
+    }
+    if (cause != Activation::reloaded) {
+      for (auto& [id, file] : record_.members) {
+        file.had_active = file.digest == code.digest;
+        if (supersedes) file.has_changed = false;
+      }
+      record_.accepted.clear();
+    }
+    record_.active = code.digest;
+    record_.protection = code.is_identified ? Protection::enforced : Protection::unidentified;
+    store::append_write(&writes_, superseded_key(code.digest), std::nullopt);
+    const Review review = review_of(code);
+    store::append_write(&writes_, kInterfaceKey, review.interface);
+    std::vector<std::string> warnings = review.hazards();
+    warnings.insert(warnings.end(), review.warnings.begin(), review.warnings.end());
+    append_history(&writes_, {.number = ++record_.number,
+                              .wall_ms = view_.wall_ms,
+                              .digest = code.digest,
+                              .label = code.label,
+                              .cause = cause,
+                              .changes = review.changes,
+                              .warnings = std::move(warnings)});
+  }
+
+  // A superseded file, or two voters that had the active one, show that files are copied.
+  bool are_own_builds() const {
+    if (count_voters([this](const MemberView& member) {
+          return file_of(member) == nullptr && is_undecided(member);
+        }) > 0 &&
+        before_.protection != Protection::own_builds)
+      return false;
+    std::set<std::string> digests;
+    size_t electors = 0;
+    for (const MemberView& member : view_.members) {
+      const MemberFile* file = file_of(member);
+      if (!member.is_voter || file == nullptr) continue;
+      const bool is_old = file->digest != record_.active &&
+                          (file->digest == superseded_ || is_superseded(applied_, file->digest));
+      if (is_old || !digests.insert(file->digest).second) return false;
+      electors += file->had_active;
+    }
+    return digests.size() > 1 && electors <= 1;
+  }
+
+  std::vector<NodeId> activators() const {
+    std::vector<NodeId> all;
+    if (record_.cluster != view_.cluster) return all;
+    for (const MemberView& member : view_.members)
+      if (member.id != leader().id && member.is_voter && !member.is_down && member.report &&
+          member.report->verdict == CodeReport::Verdict::fits && mandate_of(member.report->digest))
+        all.push_back(member.id);
+    return all;
+  }
+
+  const store::Tree& applied_;
+  const LeaderView& view_;
+  const DeploymentRecord before_;
+  DeploymentRecord record_;
+  std::string superseded_;  // by this plan
+  ByteWriter writes_;
+};
+
+}  // namespace
+
+DeploymentPlan plan_deployment(const store::Tree& applied, const LeaderView& view) {
+  return DeploymentPlanner(applied, view).plan();
+}
+
+bool may_run_commands(const store::Tree& applied, const DeploymentRecord& record, NodeId member,
+                      const std::string& digest) {
+  if (digest == record.active) return true;
+  return record.protection != Protection::enforced &&
+         (!is_superseded(applied, digest) || record.has_changed_to(member, digest));
+}
+
+const char* text_of(FileState state) {
+  constexpr std::array kNames{"loading", "refused", "held", "pending", "superseded", "active"};
+  return kNames.at(static_cast<size_t>(state));
+}
+
+FileState state_of_file(const store::Tree& applied, const DeploymentRecord& record, NodeId member,
+                        const CodeReport& report) {
+  using Verdict = CodeReport::Verdict;
+  if (report.verdict == Verdict::loading) return FileState::loading;
+  if (report.verdict == Verdict::fits && report.can_run_commands && report.running == report.digest)
+    return FileState::active;
+  const auto file = record.members.find(member);
+  if (file != record.members.end() && file->second.digest == report.digest &&
+      !file->second.has_changed && is_superseded(applied, report.digest))
+    return FileState::superseded;
+  if (report.verdict == Verdict::fits) return FileState::pending;
+  return report.verdict == Verdict::held ? FileState::held : FileState::refused;
+}
+
+}  // namespace raftcs::tables

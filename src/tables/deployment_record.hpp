@@ -1,0 +1,92 @@
+// deployment_record.hpp: the replicated facts about a service's code, and the members' reports.
+//
+// The facts are rows of the service's store (docs/internals/storage-format.md). The leader writes
+// them in ordinary transactions, so they are ordered with those of methods.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/strong_id.hpp"
+#include "store/layout.hpp"
+#include "store/tree.hpp"
+
+namespace raftcs::tables {
+
+constexpr std::string_view kDeploymentKey("\0\0deployment", 12);
+constexpr std::string_view kInterfaceKey("\0\0deployment.interface", 22);  // see review.hpp
+constexpr uint64_t kDeploymentsListed = 100;
+
+enum class Protection : uint8_t {
+  enforced,      // only the active code runs commands
+  unidentified,  // its digest does not cover all of the code, so each leader runs its own
+  own_builds     // no two voters have the same file, so each leader runs its own
+};
+
+struct MemberFile {
+  std::string incarnation{};
+  std::string digest{};
+  bool had_active = false;   // the active code has been its file since the activation
+  bool has_changed = false;  // its file has changed since code was last superseded
+  bool operator==(const MemberFile&) const = default;
+};
+
+struct DeploymentRecord {
+  uint64_t revision = 0;  // rises with each change of this record; 0: there is none
+  std::string cluster{};  // differs after a restore or a forced new cluster
+  uint64_t number = 0;    // of the active deployment
+  std::string active{};
+  Protection protection = Protection::enforced;
+  bool may_hold = false;   // false for a service that is older than its record
+  std::string accepted{};  // the digest that an admin has accepted, until it is active
+  std::map<NodeId, MemberFile> members{};
+  bool operator==(const DeploymentRecord&) const = default;
+
+  bool has_changed_to(NodeId member, const std::string& digest) const;
+};
+
+enum class Activation : uint8_t { adopted, majority, reachable, accepted, leader, reloaded };
+const char* text_of(Activation cause);
+
+struct Deployment {
+  uint64_t number = 0;
+  int64_t wall_ms = 0;
+  std::string digest{}, label{};
+  Activation cause = Activation::adopted;
+  std::vector<std::string> changes{}, warnings{};
+};
+
+// What a member has. Each one sends this to the leader.
+struct CodeReport {
+  enum class Verdict : uint8_t { loading, refused, held, fits };
+  static constexpr uint64_t kMustNotLead = UINT64_MAX;
+
+  uint64_t revision = 0;  // of the record that the member has applied
+  Verdict verdict = Verdict::loading;
+  std::string digest{}, label{};  // of its file; empty if that cannot be read
+  std::string reason{};           // why that is refused or held
+  std::string running{};          // the digest of the code in its workers
+  bool can_run_commands = false;
+  uint64_t unserved = 0;  // the number of services that it could not serve as leader
+  bool operator==(const CodeReport&) const = default;
+
+  bool has_loaded() const { return verdict == Verdict::held || verdict == Verdict::fits; }
+};
+
+DeploymentRecord read_record(const store::Tree& tree);
+DeploymentRecord decode_record(std::string_view bytes);
+std::vector<Deployment> read_history(const store::Tree& tree);  // oldest first
+std::string superseded_key(std::string_view digest);
+bool is_superseded(const store::Tree& tree, std::string_view digest);
+
+void append_record(ByteWriter* writes, const DeploymentRecord& record);
+void append_history(ByteWriter* writes, const Deployment& deployment);
+
+std::string encode_report(const CodeReport& report);
+std::optional<CodeReport> decode_report(std::string_view bytes);
+
+inline std::string short_digest(const std::string& digest) { return digest.substr(0, 12); }
+
+}  // namespace raftcs::tables

@@ -1,0 +1,190 @@
+// review.cpp: see review.hpp.
+#include "tables/review.hpp"
+
+#include <algorithm>
+#include <array>
+#include <map>
+
+#include "tables/schema.hpp"
+
+namespace raftcs::tables {
+namespace {
+
+// An entry can exceed the limit of a transaction by 1 MiB and still fit into a frame.
+constexpr size_t kInterfaceBytesMax = 512 << 10;
+constexpr std::array kMethodLabels{"command", "query", "the timer hook", "the session start hook",
+                                   "the session end hook"};
+
+struct CodeInterface {
+  std::map<std::string, std::string> signatures;  // of tables, their fields, and methods
+  // The names of values that travel by position. Those of removed methods and arguments stay,
+  // because their clients may still run when a later deployment brings them back.
+  std::map<std::string, std::vector<std::string>> positions;
+  std::map<std::string, std::vector<Field>> arguments;  // for their former names; not stored
+
+  static CodeInterface decode(std::string_view bytes) {
+    CodeInterface all;
+    ByteReader in(Bytes::copy(bytes));
+    for (uint64_t left = in.varint(); left > 0 && !in.failed(); --left) {
+      std::string& signature = all.signatures[in.text()];
+      signature = in.text();
+    }
+    for (uint64_t left = in.varint(); left > 0 && !in.failed(); --left) {
+      std::vector<std::string>& names = all.positions[in.text()];
+      for (uint64_t count = in.varint(); count > 0 && !in.failed(); --count)
+        names.push_back(in.text());
+    }
+    return all;
+  }
+
+  std::string encode() const {
+    ByteWriter out;
+    out.varint(signatures.size());
+    for (const auto& [name, signature] : signatures) {
+      out.text(name);
+      out.text(signature);
+    }
+    out.varint(positions.size());
+    for (const auto& [place, names] : positions) {
+      out.text(place);
+      out.varint(names.size());
+      for (const std::string& name : names) out.text(name);
+    }
+    return out.take_bytes().str();
+  }
+
+  void add(const Table& table) {
+    const bool is_record = table.row.kind == Type::Kind::record;
+    signatures["table " + table.name] =
+        text_of(table.key) + " -> " + (is_record ? "record" : text_of(table.row));
+    for (const Field& field : table.row.fields)
+      signatures["table " + table.name + ", field " + field.name] = text_of(field.type);
+  }
+
+  void add(const Method& method) {
+    std::string label = kMethodLabels.at(static_cast<size_t>(method.kind));
+    if (method.kind != Method::Kind::command && method.kind != Method::Kind::query) {
+      signatures.try_emplace(label);
+      return;
+    }
+    label += " " + method.name;
+    signatures[label] = "(" + text_of(method.arguments) + ") -> " + text_of(method.result);
+    arguments[label] = method.arguments;
+    for (const Field& argument : method.arguments) {
+      positions[label].push_back(argument.name);
+      add_tuples(argument.type, label + ", argument " + std::to_string(positions[label].size()));
+    }
+    add_tuples(method.result, label + ", result");
+  }
+
+  void add_tuples(const Type& type, const std::string& place) {
+    if (!type.element_names.empty()) positions[place] = type.element_names;
+    for (size_t i = 0; i < type.parts.size(); ++i)
+      add_tuples(type.parts[i],
+                 type.kind == Type::Kind::optional ? place : place + "." + std::to_string(i + 1));
+    for (const Field& field : type.fields) {
+      add_tuples(field.type, place + "." + field.name);
+      for (const std::string& other : field.other_names)
+        add_tuples(field.type, std::string(place).append(".").append(other));
+    }
+  }
+};
+
+std::string loss_by_removing(const std::string& label) {
+  const auto is = [&label](Method::Kind kind) {
+    return label == kMethodLabels.at(static_cast<size_t>(kind));
+  };
+  if (is(Method::Kind::session_end))
+    return "the end of a session is discarded while this code runs, so rows that the hook would "
+           "delete remain";
+  if (is(Method::Kind::timer)) return "timers that are set keep failing until it returns";
+  return {};
+}
+
+void compare_signatures(const CodeInterface& before, const CodeInterface& after, Review* review) {
+  for (const auto& [label, signature] : after.signatures) {
+    const auto old = before.signatures.find(label);
+    if (old == before.signatures.end())
+      review->changes.push_back("adds " + label + (signature.empty() ? "" : ": " + signature));
+    else if (old->second != signature)
+      review->changes.push_back(("changes " + label + " from " + old->second + " to ") +=
+                                signature);
+  }
+  for (const auto& [label, signature] : before.signatures) {
+    if (after.signatures.contains(label)) continue;
+    review->changes.push_back("removes " + label);
+    if (const std::string loss = loss_by_removing(label); !loss.empty())
+      review->warnings.push_back((label + " is missing from the code: ") += loss);
+  }
+}
+
+void compare_positions(const std::string& place, const std::vector<std::string>& before,
+                       const std::vector<std::string>& after, Review* review) {
+  for (size_t i = 0; i < after.size(); ++i) {
+    const auto old = static_cast<size_t>(std::ranges::find(before, after[i]) - before.begin());
+    if (old == i || old == before.size()) continue;
+    review->call_hazards.push_back(
+        place + ": '" + after[i] + "' moves from position " + std::to_string(old + 1) + " to " +
+        std::to_string(i + 1) +
+        ", so running clients would mix up the values. Keep the order, or use a method of another "
+        "name");
+    return;
+  }
+  for (size_t i = 0; i < std::min(before.size(), after.size()); ++i)
+    if (before[i] != after[i])
+      review->warnings.push_back(place + ": '" + after[i] + "' takes the position of '" +
+                                 before[i] + "', and running clients use it in the old meaning");
+}
+
+void apply_renames(const std::vector<Field>& arguments, std::vector<std::string>* names) {
+  for (const Field& argument : arguments) {
+    if (std::ranges::count(*names, argument.name) > 0) continue;
+    const auto former = std::ranges::find_first_of(*names, argument.other_names);
+    if (former != names->end()) *former = argument.name;
+  }
+}
+
+// Adds the names that the new code has dropped from the end.
+void keep_positions(const std::vector<std::string>& before, std::vector<std::string>* after) {
+  for (size_t i = after->size(); i < before.size(); ++i) {
+    if (std::ranges::count(*after, before[i]) > 0) return;
+    after->push_back(before[i]);
+  }
+}
+
+}  // namespace
+
+std::vector<std::string> Review::hazards() const {
+  std::vector<std::string> all = row_hazards;
+  all.insert(all.end(), call_hazards.begin(), call_hazards.end());
+  return all;
+}
+
+Review review_deployment(std::string_view schema, std::string_view interface, Definition code) {
+  CodeInterface before = CodeInterface::decode(interface);
+  CodeInterface after;
+  for (const Table& table : code.tables) after.add(table);
+  for (const Method& method : code.methods) after.add(method);
+  (void)bind(schema, &code);
+  Review review{.warnings = std::move(code.warnings), .row_hazards = std::move(code.hazards)};
+  compare_signatures(before, after, &review);
+  CodeInterface merged = after;
+  for (auto& [place, names] : before.positions) {
+    apply_renames(after.arguments[place], &names);
+    compare_positions(place, names, merged.positions[place], &review);
+    keep_positions(names, &merged.positions[place]);
+  }
+  review.interface = merged.encode();
+  if (review.interface.size() > kInterfaceBytesMax) review.interface = after.encode();
+  after.signatures.clear();
+  if (review.interface.size() > kInterfaceBytesMax) review.interface = after.encode();
+  if (review.interface.size() > kInterfaceBytesMax) {
+    review.interface.clear();
+    review.warnings.emplace_back(
+        "the code has too many methods to record, so the next deployment cannot be compared with "
+        "it");
+  }
+  return review;
+}
+
+}  // namespace raftcs::tables

@@ -1,0 +1,27 @@
+// review.hpp: what a deployment changes for stored rows and for running clients.
+//
+// Nodes, the harness and raftcs-plugin-check all report these findings.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "tables/definition.hpp"
+
+namespace raftcs::tables {
+
+struct Review {
+  std::vector<std::string> changes{};       // of tables, fields and methods
+  std::vector<std::string> warnings{};      // including those that the code has declared
+  std::vector<std::string> row_hazards{};   // the code would misread stored rows
+  std::vector<std::string> call_hazards{};  // it would misread calls, or clients its results
+  std::string interface {};                 // encoded, for the review of the next deployment
+
+  std::vector<std::string> hazards() const;  // of both kinds
+};
+
+// `interface` is that of the previous review, or empty. Requires: the code fits the schema.
+Review review_deployment(std::string_view schema, std::string_view interface, Definition code);
+
+}  // namespace raftcs::tables

@@ -1,0 +1,211 @@
+// deployment.cpp: `raftcs deployment list`, `wait` and `accept`.
+#include <array>
+#include <chrono>
+#include <cstdio>
+#include <ctime>
+#include <filesystem>
+#include <fstream>
+#include <memory>
+#include <thread>
+
+#include "common/payload.hpp"
+#include "raftcs/context.hpp"
+#include "raftcs_harness.h"
+
+namespace tools {
+namespace {
+
+constexpr size_t kShownDigestDigits = 12;
+constexpr int64_t kDeploymentPollMs = 100;
+
+struct DeploymentArguments {
+  std::string service, file, build_id, digest;
+};
+
+std::string shown_digest(const Json& digest) {
+  return digest.get<std::string>().substr(0, kShownDigestDigits);
+}
+
+std::string digest_of_deployment(const DeploymentArguments& arguments) {
+  if (arguments.file.empty() == arguments.build_id.empty())
+    throw Failure(kUsage, "give either the deployed FILE, or --build-id for embedded code");
+  std::string bytes = arguments.build_id;
+  if (!arguments.file.empty()) {
+    std::error_code error;
+    const uintmax_t size = std::filesystem::file_size(arguments.file, error);
+    bytes.resize(error ? 0 : size);
+    if (error || !std::ifstream(arguments.file).read(bytes.data(), std::ssize(bytes)))
+      throw Failure(kUsage, "cannot read " + arguments.file + ": " +
+                                (error ? error.message() : "check its permissions"));
+  }
+  std::array<char, RAFTCS_DEPLOYMENT_DIGEST_SIZE> digest{};
+  if (raftcs_deployment_digest(bytes.data(), bytes.size(), digest.data()) != RAFTCS_OK)
+    throw Failure(kFailed, "there is not enough memory to compute the digest");
+  return digest.data();
+}
+
+std::string describe_deployment(const Json& deployment) {
+  const std::time_t seconds = deployment.at("time_ms").get<int64_t>() / 1000;
+  std::tm utc{};
+  std::array<char, 32> when{};
+  if (gmtime_r(&seconds, &utc) != nullptr) std::strftime(when.data(), when.size(), "%FT%TZ", &utc);
+  std::string text = cell_of(deployment.at("number")) + "  " + when.data() + "  " +
+                     shown_digest(deployment.at("digest")) + "  " +
+                     escape_controls(deployment.value("code", "")) +
+                     ", cause: " + cell_of(deployment.at("cause")) + "\n";
+  for (const Json& line : deployment.at("changes"))
+    text += "     " + escape_controls(line.get<std::string>()) + "\n";
+  for (const Json& line : deployment.at("warnings"))
+    text += "     warning: " + escape_controls(line.get<std::string>()) + "\n";
+  return text;
+}
+
+std::string describe_protection(const Json& all) {
+  if (!all.contains("unprotected")) return {};
+  return "unprotected: each leader runs its own code, because " + all.value("unprotected", "") +
+         "\n";
+}
+
+std::string describe_member_code(const Json& member) {
+  const std::string name = "member " + cell_of(member.at("id")), state = member.value("state", "");
+  if (state == "unreachable") return name + " is unreachable";
+  if (state == "unknown") return name + " has not reported its code";
+  if (state == "loading") return name + " is loading its code";
+  const std::string digest = shown_digest(member.at("digest")), reason = member.value("reason", "");
+  return name + " has " + (digest.empty() ? "no file" : digest + ", which is " + state) +
+         (reason.empty() ? "" : ": " + escape_controls(reason));
+}
+
+class DeploymentClient {
+ public:
+  DeploymentClient(const Context& context, std::string service)
+      : context_(context),
+        service_(std::move(service)),
+        session_(context.endpoint_list(), context.left_ms()) {}
+
+  int list() {
+    Json all = ask("deployments");
+    // After a change or an election, the reports take a moment.
+    for (int i = 0; i < 10 && has_unknown(all) && pause(); ++i) all = ask("deployments");
+    if (context_.json()) {
+      print_json(all);
+      return kDone;
+    }
+    std::string text, reasons;
+    for (const Json& deployment : all.at("history")) text += describe_deployment(deployment);
+    if (text.empty()) text = "no code has become active yet\n";
+    Json rows = Json::array();
+    for (const Json& member : all.at("members")) {
+      rows.push_back({{"member", member.at("id")},
+                      {"running", shown_digest(member.at("running"))},
+                      {"file", shown_digest(member.at("digest"))},
+                      {"state", member.at("state")},
+                      {"code", member.at("code")}});
+      if (!member.value("reason", "").empty()) reasons += describe_member_code(member) + "\n";
+    }
+    write_out(text + "\n" + table_of(rows, {}) + reasons + describe_protection(all));
+    return kDone;
+  }
+
+  int wait(const std::string& digest) {
+    while (true) {
+      const Json all = ask("deployments");
+      std::string missing;
+      for (const Json& member : all.at("members")) {
+        const bool has_file = member.at("digest") == digest;
+        if (has_file && member.at("state") == "held")
+          throw Failure(kFailed, describe_member_code(member) +
+                                     ". To deploy it all the same, run: raftcs deployment accept " +
+                                     service_ + " " + shown_digest(digest));
+        if (has_file && member.at("state") == "refused")
+          throw Failure(kFailed, describe_member_code(member));
+        if (!has_file || member.at("state") != "active")
+          missing += "; " + describe_member_code(member);
+      }
+      if (missing.empty() && all.at("active") == digest) return print_active(all, After::kAsking);
+      if (!pause())
+        throw Failure(kFailed,
+                      shown_digest(digest) + " does not run on every member yet" + missing);
+    }
+  }
+
+  int accept(const std::string& prefix) {
+    const Json digest = ask("deployment_accept", prefix).at("digest");
+    do {
+      const Json all = ask("deployments");
+      if (all.at("active") == digest) return print_active(all, After::kDoing);
+    } while (pause());
+    throw Failure(kUnknown, shown_digest(digest) +
+                                " is accepted, and becomes active once a member that has it leads. "
+                                "Deploy it on the leader");
+  }
+
+ private:
+  static bool has_unknown(const Json& all) {
+    for (const Json& member : all.at("members"))
+      if (member.at("state") == "unknown") return true;
+    return false;
+  }
+
+  bool pause() const {  // false: the time is up
+    if (context_.left_ms() <= kDeploymentPollMs) return false;
+    std::this_thread::sleep_for(std::chrono::milliseconds(kDeploymentPollMs));
+    return true;
+  }
+
+  // Both verbs can be repeated, and a deployment may move the leadership.
+  Json ask(const std::string& verb, const std::string& digest = {}) {
+    Json args{{"name", service_}};
+    if (!digest.empty()) args["digest"] = digest;
+    const std::string text = args.dump(-1, ' ', false, Json::error_handler_t::replace);
+    while (true) {
+      const raftcs::Event reply = session_.admin({}, verb, text);
+      const bool is_transient =
+          reply.status() == RAFTCS_ERR_BUSY || reply.status() == RAFTCS_ERR_DROPPED;
+      if (!is_transient || !pause()) return parse_reply(reply, verb);
+    }
+  }
+
+  int print_active(const Json& all, After after) const {
+    const Json& latest = all.at("history").back();
+    if (context_.json())
+      print_json(latest, after);
+    else
+      write_out(describe_deployment(latest), after);
+    std::fputs(describe_protection(all).c_str(), stderr);
+    return kDone;
+  }
+
+  const Context& context_;
+  const std::string service_;
+  Session session_;
+};
+
+}  // namespace
+
+void add_deployment_commands(CLI::App& app, Context& context) {
+  CLI::App* group = app.add_subcommand("deployment", "follow the code of a table service");
+  group->require_subcommand(1);
+  const auto given = std::make_shared<DeploymentArguments>();
+  const auto add = [&](const char* name, const char* help, const std::function<int()>& action) {
+    CLI::App* command = group->add_subcommand(name, help);
+    command->add_option("SERVICE", given->service, "the name of the service")->required();
+    command->callback([&context, action] { context.action = action; });
+    return command;
+  };
+  add("list", "show the history, and the code that each member has",
+      [&context, given] { return DeploymentClient(context, given->service).list(); });
+  CLI::App* wait =
+      add("wait", "wait up to --timeout until this code runs on every member", [&context, given] {
+        const std::string digest = digest_of_deployment(*given);
+        return DeploymentClient(context, given->service).wait(digest);
+      });
+  wait->add_option("FILE", given->file, "a local copy of the deployed file");
+  wait->add_option("--build-id", given->build_id, "instead of FILE: the id of embedded code");
+  add("accept", "activate code that is held or lacks its majority",
+      [&context, given] { return DeploymentClient(context, given->service).accept(given->digest); })
+      ->add_option("DIGEST", given->digest, "at least its first 8 digits")
+      ->required();
+}
+
+}  // namespace tools

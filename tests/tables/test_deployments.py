@@ -1,0 +1,262 @@
+"""The cluster's record of which code runs: majorities, copies, holds and the commands for them."""
+import hashlib
+import json
+import os
+import shutil
+import subprocess
+import unittest
+import urllib.error
+import urllib.request
+from pathlib import Path
+
+from table_cluster import BUILT, TableCluster, program, raftcs
+
+from raftcs.msgpack import pack, unpack
+
+
+def app(version, arguments='dry_run: bool = False, force: bool = False', field=''):
+    return program(f'''
+        @dataclass
+        class Row:
+            text: str
+            {field}
+
+        @raftcs.service('org.test.app')
+        class Service:
+            rows = raftcs.Table(int, Row)
+
+            @raftcs.command
+            def version(self, ctx: raftcs.Context) -> int:
+                return {version}
+
+            @raftcs.command
+            def purge(self, ctx: raftcs.Context, {arguments}) -> bool:
+                return force
+    ''')
+
+
+MOVED = app(2, 'force: bool = False, dry_run: bool = False')
+BROKEN = program('oops(')
+
+
+def digest(content):
+    return hashlib.sha256(content).hexdigest()
+
+
+class AppCluster(TableCluster):
+    def begin(self, *files, **options):
+        for node, content in enumerate(files, 1):
+            self.install(node, 'app.run', content)
+        self.found(tuple(range(1, len(files) + 1)), **options)
+        self.caller = self.connect()
+        self.call('version')
+
+    def call(self, *words):
+        return unpack(self.caller.submit('app', pack(list(words))).data)
+
+    def listing(self, service='app'):
+        return json.loads(self.must('-o', 'json', 'deployment', 'list', service).stdout)
+
+    def await_states(self, *states):
+        self.wait(f'the states {states}',
+                  lambda: tuple(each['state'] for each in self.listing()['members']) == states)
+
+    def await_fault(self, node, code):
+        self.wait(code, lambda: (self.fault(node, 'app') or {}).get('code') == code)
+        return self.fault(node, 'app')['text']
+
+    def await_file(self, content, timeout_ms=60_000):
+        path = Path(self.folder, 'wanted')
+        path.write_bytes(content)
+        return self.cli('deployment', 'wait', 'app', path, timeout_ms=timeout_ms)
+
+    def restart(self, node):
+        self.servers[node].stop()
+        self.servers[node].start()
+
+    def get(self, path):
+        address = self.settings[0].split('=')[1]
+        try:
+            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(
+                    f'http://{address}{path}') as reply:
+                return reply.status, reply.read().decode()
+        except urllib.error.HTTPError as refusal:
+            return refusal.code, refusal.read().decode()
+
+
+class Deployments(unittest.TestCase):
+    def assert_runs(self, cluster, content):
+        done = cluster.await_file(content)
+        self.assertEqual(done.returncode, 0, done.stderr)
+
+    def test_a_majority_activates_code_although_the_leader_was_forgotten(self):
+        with AppCluster(3) as cluster:
+            cluster.begin(*3 * [app(1)])
+            self.assert_runs(cluster, app(1))
+            forgotten = cluster.leader()
+            first, second = {1, 2, 3} - {forgotten}
+            new = app(2, field='stars: int = 0')
+            cluster.install(first, 'app.run', new)
+            cluster.await_states(*('pending' if node == first else 'active' for node in (1, 2, 3)))
+            cluster.must('status', '--converged', timeout_ms=60_000)
+            self.assertEqual(cluster.call('version'), 1)
+            self.assertNotIn('stars', cluster.must('-o', 'json', 'table', 'list', 'app').stdout)
+
+            cluster.install(second, 'app.run', new)
+            self.assertIn(digest(new)[:12], cluster.await_fault(forgotten, 'code_superseded'))
+            self.assertEqual(cluster.call('version'), 2)
+            self.assertIn('stars', cluster.must('-o', 'json', 'table', 'list', 'app').stdout)
+            self.assertNotEqual(cluster.cli('status', '--check').returncode, 0)
+            cluster.must('status', '--converged', timeout_ms=60_000)
+            self.assertIn(f'member {forgotten} has {digest(app(1))[:12]}, which is superseded',
+                          cluster.await_file(new, 3000).stderr)
+            self.assertRegex(cluster.must('deployment', 'list', 'app').stdout,
+                             f'{digest(new)[:12]}.*majority\n +adds table rows, field stars: int')
+
+    def test_with_a_witness_superseded_code_fails_calls_until_it_is_accepted(self):
+        with AppCluster(3) as cluster:
+            cluster.begin(*3 * [app(1)], witness=3)
+            self.assert_runs(cluster, app(1))
+            cluster.servers[2].stop()
+            cluster.install(1, 'app.run', app(2))
+            cluster.wait('the only reachable member to decide', lambda: cluster.call('version') == 2)
+            cluster.servers[2].start()
+            cluster.must('status', '--converged', timeout_ms=60_000)
+            cluster.servers[1].stop()
+            with self.assertRaisesRegex(raftcs.errors.PluginFailed, 'superseded') as caught:
+                cluster.call('version')
+            self.assertEqual(caught.exception.outcome, raftcs.NOT_APPLIED)
+            cluster.await_fault(2, 'plugin_unavailable')
+            cluster.must('deployment', 'accept', 'app', digest(app(1))[:8])
+            self.assertEqual(cluster.call('version'), 1)
+
+    def test_a_moved_argument_is_held_across_a_restart_until_it_is_accepted(self):
+        with AppCluster(1) as cluster:
+            cluster.begin(app(1))
+            cluster.install(1, 'app.run', MOVED)
+            self.assertIn("'force' moves from position 2 to 1", cluster.await_file(MOVED).stderr)
+            self.assertRegex(cluster.must('plugin', 'list').stdout, 'app.run .* held')
+            cluster.restart(1)
+            self.assertFalse(cluster.call('purge', True))
+            self.assertIn(f'deployment accept app {digest(MOVED)[:12]}',
+                          cluster.await_fault(1, 'deployment_held'))
+            self.assertIn('no reachable voter',
+                          cluster.cli('deployment', 'accept', 'app', '0' * 8).stderr)
+            cluster.must('deployment', 'accept', 'app', digest(MOVED))
+            self.assertTrue(cluster.call('purge', True))
+            cluster.must('status', '--check')
+
+    def test_without_holds_the_log_and_the_check_report_a_moved_argument(self):
+        with AppCluster(1, ['plugins.hold_deployments=false']) as cluster:
+            cluster.begin(app(1))
+            cluster.install(1, 'app.run', MOVED)
+            self.assertIn('warning: command purge', cluster.await_file(MOVED).stdout)
+            cluster.servers[1].says("'force' moves")
+            cluster.install(2, 'app.run', app(1))
+            check = subprocess.run(['raftcs-plugin-check', cluster.folder_of(1) / 'app.run',
+                                    '--against', cluster.folder_of(2) / 'app.run'],
+                                   capture_output=True, text=True, check=False)
+            self.assertEqual(check.returncode, 1)
+            self.assertRegex(check.stdout, "FAIL.*'force' moves")
+
+    def test_a_backup_beside_the_file_never_runs(self):
+        with AppCluster(1) as cluster:
+            cluster.begin(app(1))
+            cluster.install(1, 'app.old.run', app(1))
+            self.assertIn('app.run and app.old.run', cluster.await_fault(1, 'duplicate_plugin'))
+            for version in 2, 3:
+                cluster.install(1, 'app.run', app(version))
+                self.assert_runs(cluster, app(version))
+                cluster.restart(1)
+                self.assertEqual(cluster.call('version'), version)
+                cluster.await_fault(1, 'duplicate_plugin')
+            cluster.install(1, 'app.run', BROKEN)
+            cluster.restart(1)
+            self.assertEqual(cluster.call('version'), 3)
+            self.assertIn('SyntaxError', cluster.await_file(BROKEN).stderr)
+
+    def test_a_corrupt_copy_is_not_run_and_a_dropped_service_leaves_none(self):
+        with AppCluster(1) as cluster:
+            cluster.begin(app(1))
+            cluster.servers[1].stop()
+            copy, = Path(cluster.data(1)).glob('deployed-*')
+            copy.write_bytes(copy.read_bytes().replace(b'return 1', b'return 7'))
+            cluster.install(1, 'app.run', BROKEN)
+            cluster.servers[1].start()
+            with self.assertRaisesRegex(raftcs.errors.PluginFailed, 'is corrupt'):
+                cluster.call('version')
+            cluster.install(1, 'app.run', app(1))
+            cluster.wait('a new copy', lambda: copy.read_bytes().endswith(app(1)))
+            cluster.must('service', 'drop', 'app', '--yes')
+            cluster.wait('its removal', lambda: not copy.exists())
+
+    def test_own_builds_are_unprotected_and_a_restart_without_code_is_not_converged(self):
+        with AppCluster(2) as cluster:
+            cluster.begin(app(1), app(2))
+            cluster.await_states('active', 'active')
+            self.assertIn('unprotected', cluster.must('deployment', 'list', 'app').stdout)
+            for node in 1, 2, 1:
+                cluster.wait('the transfer', lambda to=node: cluster.leader() == to or
+                             cluster.cli('leader', 'transfer', to).returncode == 0)
+                self.assertEqual(cluster.call('version'), node)
+            cluster.install(2, 'app.run', BROKEN)
+            cluster.await_fault(2, 'deployment_refused')
+            self.assertIn('no code after a restart',
+                          cluster.cli('status', '--converged', timeout_ms=2000).stderr)
+
+    def test_a_file_of_equal_size_and_time_and_a_linked_directory_are_followed(self):
+        with AppCluster(1) as cluster:
+            current = cluster.folder_of(1)
+            current.rename(current.with_name('one'))
+            current.symlink_to('one')
+            cluster.begin(app(1))
+            before = (current / 'app.run').stat()
+            with open(current / 'app.run', 'r+b') as file:
+                file.write(app(2))
+            os.utime(current / 'app.run', ns=(before.st_atime_ns, before.st_mtime_ns))
+            self.assert_runs(cluster, app(2))
+            cluster.install(2, 'renamed.run', app(3))
+            current.with_name('next').symlink_to(cluster.folder_of(2))
+            current.with_name('next').rename(current)
+            self.assert_runs(cluster, app(3))
+            shutil.rmtree(current.with_name('one'))
+            self.assertRegex(cluster.must('plugin', 'list').stdout, 'renamed.run .* loaded')
+            cluster.must('status', '--check')
+
+    def test_a_cluster_that_starts_without_its_service_is_not_healthy(self):
+        with AppCluster(2) as cluster:
+            cluster.settings = [f'server.http_listen={cluster.client[2].removeprefix("tcp://")}']
+            cluster.install(1, 'app.run', app(1).replace(b'\n', b'\r\n'))
+            cluster.install(1, 'dependency.so', (BUILT / 'tables_no_threads.so').read_bytes())
+            cluster.found()
+            self.assertRegex(cluster.cli('status', '--check').stdout, 'WARNING.*app.run.*CR LF')
+            cluster.wait('readiness', lambda: cluster.get('/readyz')[0] == 200)
+            self.assertEqual(cluster.get('/startupz')[0], 503)
+            cluster.install(1, 'app.run', app(1))
+            cluster.wait('the probe', lambda: cluster.get('/startupz')[0] == 200)
+            cluster.must('service', 'create', 'app', 'org.test.app')
+            self.assert_runs(cluster, app(1))
+            cluster.must('status', '--check')
+            cluster.install(1, 'app.run', app(2, field='required: int'))
+            cluster.wait('the metric', lambda: f'running="{digest(app(1))}",state="refused"}} 1'
+                         in cluster.get('/metrics')[1])
+            self.assertRegex(cluster.must('plugin', 'list').stdout, 'app.run .* refused')
+            self.assertEqual(cluster.get('/startupz')[0], 200)
+
+    def test_calls_fail_with_the_reason_if_no_member_has_code(self):
+        with AppCluster(3) as cluster:
+            cluster.begin(*3 * [app(1)])
+            for node in 1, 2, 3:
+                cluster.servers[node].kill()
+                cluster.install(node, 'app.run', BROKEN)
+                for copy in Path(cluster.data(node)).glob('deployed-*'):
+                    copy.unlink()
+            for node in 1, 2, 3:
+                cluster.servers[node].start()
+            self.assertIn('SyntaxError', cluster.cli('invoke', 'app', 'version').stderr)
+            with self.assertRaisesRegex(raftcs.errors.PluginFailed, 'SyntaxError'):
+                cluster.call('version')
+
+
+if __name__ == '__main__':
+    unittest.main()

@@ -1,0 +1,186 @@
+// deployment_plan_test.cpp: which code becomes active. A digest is one letter here.
+#include "tables/deployment_plan.hpp"
+
+#include <gtest/gtest.h>
+
+#include <set>
+
+#include "base/prng.hpp"
+
+namespace raftcs::test::TEST_FILE {
+
+struct Letter final : tables::Code {
+  explicit Letter(char letter) {
+    digest = std::string(1, letter);
+    is_identified = letter < 'a';
+  }
+  Result<std::unique_ptr<tables::Worker>> start_worker() override {
+    return Status(RAFTCS_ERR_UNSUPPORTED, "planning starts no worker");
+  }
+};
+
+class DeploymentPlan : public testing::Test {
+ protected:
+  // Each character is a member's file, or '-' if it is down, or '?' if it has not reported yet.
+  // Returns the active code.
+  std::string settle(const std::string& files, size_t leader = 0, const std::string& accept = {}) {
+    for (int step = 0; step < 5; ++step) {
+      const tables::DeploymentRecord now = record();
+      tables::LeaderView view{.cluster = cluster, .accepted = accept};
+      for (size_t i = 0; i < files.size(); ++i) view.members.push_back(member(i, files[i], now));
+      std::swap(view.members[0], view.members[leader]);
+      const Letter file(files[leader]);
+      const Letter running(view.members[0].report.value_or(tables::CodeReport()).running[0]);
+      view.file = &file;
+      view.running = &running;
+      plan = tables::plan_deployment(rows->tree(), view);
+      if (plan.writes.empty()) return now.active;
+      EXPECT_TRUE(store::for_each_write(plan.writes, [&](auto key, auto value) {
+        return (value ? rows->put(key, *value) : rows->erase(key)).is_ok();
+      }));
+    }
+    return "the plans do not end";
+  }
+
+  tables::MemberView member(size_t i, char file, const tables::DeploymentRecord& now) {
+    tables::MemberView view{.id = NodeId(i + 1), .is_down = file == '-', .incarnation = disks[i]};
+    if (file == '-' || file == '?') return view;
+    const std::string digest(1, file);
+    if (digest == now.active && keeps_copies) copies[i] = digest;
+    const bool runs_copy = now.cluster == cluster && copies[i] == now.active &&
+                           now.protection == tables::Protection::enforced;
+    const std::string running = runs_copy ? now.active : digest;
+    view.report = {.verdict = tables::CodeReport::Verdict::fits,
+                   .digest = digest,
+                   .running = running,
+                   .can_run_commands = may_run_commands(rows->tree(), now, view.id, running)};
+    return view;
+  }
+
+  void wipe(size_t i) {
+    disks[i] += "'";
+    copies.erase(i);
+  }
+  tables::DeploymentRecord record() const { return tables::read_record(rows->tree()); }
+
+  std::unique_ptr<store::Store> rows = std::move(store::Store::create().value());
+  std::string cluster = "first";
+  bool keeps_copies = true;
+  std::map<size_t, std::string> disks, copies;
+  tables::DeploymentPlan plan;
+};
+
+TEST_F(DeploymentPlan, NeedsAMajorityAndNeverReturnsToAForgottenMember) {
+  EXPECT_EQ(settle("AAA"), "A");
+  EXPECT_EQ(settle("BAA"), "A");
+  EXPECT_EQ(settle("BBA"), "B");
+  EXPECT_EQ(settle("-BA", 2), "B");
+  EXPECT_EQ(settle("--A", 2), "B");
+  EXPECT_EQ(settle("ABA"), "B");
+  EXPECT_EQ(settle("AAA"), "A");
+}
+
+TEST_F(DeploymentPlan, AnOutvotedLeaderNamesThoseThatCanActivate) {
+  settle("AAA");
+  EXPECT_EQ(settle("ABB"), "A");
+  EXPECT_EQ(plan.activators, (std::vector{NodeId(2), NodeId(3)}));
+  EXPECT_EQ(settle("?B?", 1), "B");
+}
+
+TEST_F(DeploymentPlan, MembersThatHaveNotReportedYetAreNotOutvoted) {
+  EXPECT_EQ(settle("A??"), "A");
+  EXPECT_EQ(settle("B??"), "A");
+  EXPECT_EQ(settle("BAA"), "A");
+}
+
+TEST_F(DeploymentPlan, AnOldImageCausesNoRollback) {
+  settle("AAA");
+  settle("BBB");
+  wipe(1);
+  wipe(2);
+  EXPECT_EQ(settle("BAAAA", 1), "B");
+  EXPECT_EQ(settle("-AAAA", 1), "B");
+  EXPECT_EQ(settle("-AAAA", 1, "A"), "A");
+}
+
+TEST_F(DeploymentPlan, ReplacingAllMembersDeploysTheirImage) {
+  settle("AAA");
+  wipe(0);
+  wipe(1);
+  EXPECT_EQ(settle("BBA"), "A");
+  EXPECT_EQ(settle("BB?"), "A");
+  EXPECT_EQ(settle("BB-"), "B");
+  wipe(2);
+  settle("BBB");
+  EXPECT_EQ(settle("---AA", 3), "B");
+}
+
+TEST_F(DeploymentPlan, TwoEmbeddedMembersUpgradeAndRollBackByRestarts) {
+  keeps_copies = false;
+  settle("AA");
+  for (const char* next : {"BA", "AB"}) {
+    EXPECT_EQ(settle(next, 1), std::string(1, next[1]));
+    EXPECT_EQ(settle({next[0], '-'}), std::string(1, next[0]));
+    EXPECT_EQ(settle(next, 1), std::string(1, next[0]));
+    settle({next[0], next[0]});
+  }
+}
+
+TEST_F(DeploymentPlan, OwnBuildsRunWhereverTheyLead) {
+  settle("AAA");
+  EXPECT_EQ(settle("BCA"), "A");
+  for (const std::string files : {"BCD", "ECD", "EFG", "BCD"})
+    for (const size_t leader : {0u, 1u, 2u, 0u}) {
+      EXPECT_EQ(settle(files, leader), files.substr(leader, 1));
+      EXPECT_EQ(record().protection, tables::Protection::own_builds);
+    }
+  EXPECT_EQ(settle("HHH"), "H");
+  EXPECT_EQ(record().protection, tables::Protection::enforced);
+}
+
+TEST_F(DeploymentPlan, UnidentifiedCodeRunsWhereverItLeads) {
+  settle("aaa");
+  EXPECT_EQ(settle("baa"), "b");
+  EXPECT_EQ(settle("bba", 2), "a");
+}
+
+TEST_F(DeploymentPlan, ANewClusterAdoptsEvenSupersededCode) {
+  settle("AAA");
+  settle("BBA");
+  cluster = "restored";
+  EXPECT_EQ(settle("A"), "A");
+  EXPECT_EQ(tables::read_history(rows->tree()).size(), 3u);
+}
+
+TEST_F(DeploymentPlan, TheHistoryIsBounded) {
+  for (int i = 0; i < 150; ++i) settle(i % 2 == 0 ? "A" : "B");
+  const std::vector<tables::Deployment> history = tables::read_history(rows->tree());
+  ASSERT_EQ(history.size(), tables::kDeploymentsListed);
+  EXPECT_EQ(history.back().number, 150u);
+}
+
+// Whatever came before, replacing the file on every member is all that a deployment needs.
+TEST_F(DeploymentPlan, TheSameFileEverywhereBecomesActive) {
+  Prng random(1);
+  for (int round = 0; round < 1500; ++round) {
+    rows = std::move(store::Store::create().value());
+    copies.clear();
+    keeps_copies = random.chance(0.7);
+    std::string files(random.between(1, 5), 'A'), trace;
+    for (int step = 0; step < 14; ++step) {
+      const size_t one = random.between(0, files.size() - 1);
+      files[one] = "ABCa"[random.between(0, 3)];
+      if (random.chance(0.1)) wipe(one);
+      std::string seen = files;
+      const size_t leader = random.between(0, files.size() - 1);
+      for (size_t i = 0; i < seen.size(); ++i)
+        if (i != leader && random.chance(0.3)) seen[i] = random.chance(0.5) ? '-' : '?';
+      trace += seen + std::to_string(leader) + ">" + settle(seen, leader) + " ";
+      ASSERT_TRUE(plan.writes.empty()) << trace;
+    }
+    ASSERT_EQ(settle(std::string(files.size(), 'N')), "N") << trace;
+    ASSERT_EQ(settle(std::string(files.size(), 'A')), "A") << trace;
+  }
+}
+
+}  // namespace raftcs::test::TEST_FILE

@@ -1,0 +1,69 @@
+// review_test.cpp: the findings about methods when one version of code follows another.
+#include "tables/review.hpp"
+
+#include <gtest/gtest.h>
+
+namespace raftcs::test::TEST_FILE {
+
+using Lines = std::vector<std::string>;
+
+tables::Review review_of_last(const Lines& versions) {
+  tables::Review review;
+  for (const std::string& text : versions) {
+    const tables::Definition code = tables::parse_definition(text + "\n").value();
+    review = tables::review_deployment({}, review.interface, code);
+    // Otherwise the leader would record the same code again and again.
+    EXPECT_EQ(tables::review_deployment({}, review.interface, code).interface, review.interface);
+  }
+  return review;
+}
+
+TEST(Review, AValueThatChangesItsPositionIsAHazard) {
+  for (const Lines& versions : std::vector<Lines>{
+           {"command f(a: bool, b: bool)", "command f(b: bool, a: bool)"},
+           {"command f(a: int, b: int)", "command f(a: int, c: int = 0, b: int = 0)"},
+           {"query f(a: int, b: int)", "query f(b: int)"},
+           {"query f(p: (x: int, y: int))", "query f(q: optional[(y: int, x: int)])"},
+           {"query f() -> list[{p: (x: int, y: int)}]",
+            "query f() -> list[{q was p: (y: int, x: int)}]"},
+           {"command f(a: int, b: int)", "command f(c was b: int, d was a: int)"},
+           {"command f(a: int, b: int)", "command f()", "command f(b: int)"},
+           {"command f(a: int, b: int)", "command g()", "command f(b: int, a: int)"}})
+    EXPECT_EQ(review_of_last(versions).call_hazards.size(), 1u) << versions.back();
+}
+
+TEST(Review, AddingAndRollingBackIsHarmless) {
+  const std::string first = "command f(a: int)", second = "command f(a: int, b: int = 1)";
+  for (const Lines& versions :
+       std::vector<Lines>{{first, second},
+                          {first, second, first},
+                          {first, second, first, second},
+                          {first, "command f(z was a: int)"},
+                          {"query f(r: {a: int, b: int})", "query f(r: {b: int, a: int})"}}) {
+    const tables::Review review = review_of_last(versions);
+    EXPECT_EQ(review.hazards(), Lines());
+    EXPECT_EQ(review.warnings, Lines());
+  }
+}
+
+TEST(Review, WarnsOfAReusedPositionAndOfAMissingHook) {
+  for (const Lines& versions :
+       std::vector<Lines>{{"command f(a: int)", "command f(b: int)"},
+                          {"command f(a: int)", "command f()", "command f(b: int)"},
+                          {"command f()\nsession_end", "command f()"},
+                          {"command f()\ntimer", "command f()"}}) {
+    const tables::Review review = review_of_last(versions);
+    EXPECT_EQ(review.hazards(), Lines());
+    EXPECT_EQ(review.warnings.size(), 1u) << versions.front();
+  }
+}
+
+TEST(Review, ListsEachChange) {
+  EXPECT_EQ(review_of_last({"table t: str -> {a: int}\ncommand f()\nquery g()",
+                            "table t: str -> {a: int, b: bool = true}\ncommand f() -> int"})
+                .changes,
+            (Lines{"changes command f from () -> nil to () -> int", "adds table t, field b: bool",
+                   "removes query g"}));
+}
+
+}  // namespace raftcs::test::TEST_FILE

@@ -136,6 +136,8 @@ Bytes encode(const Hello& hello) {
 bool decode(const Bytes& message, Hello* hello) {
   ByteReader in(message);
   *hello = {in.u32(), in.text(), in.text(), in.text(), in.u32()};
+  // The node must not store a schema that this worker cannot read.
+  if (hello->protocol == kWorkerProtocolUnmetered) hello->definition.insert(0, "old_library\n");
   return !hello->is_supported() || in.at_end();
 }
 

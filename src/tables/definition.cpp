@@ -95,6 +95,10 @@ class LineParser {
       into->warnings.push_back(doc());
     else if (kind == "loads_files")
       into->loads_files = true;
+    else if (kind == "old_library")
+      into->has_old_library = true;
+    else if (kind == "schema_2" && detail_ == Detail::stored)
+      doc();
     else
       into->methods.push_back(method(kind));
     return end_of(line, RAFTCS_ERR_PLUGIN_ABI);
@@ -174,13 +178,18 @@ class LineParser {
     return number;
   }
 
+  bool take_dropped_mark() { return detail_ == Detail::stored && take("-"); }
+
   Table table() {
-    Table made{word()};
+    const bool is_dropped = take_dropped_mark();
+    Table made{.name = word(), .is_dropped = is_dropped};
+    while (take("was ")) made.other_names.push_back(word());
     expect(":");
     made.key = type(1);
     if (!is_key(made.key)) fail("a key is " + std::string(kKeyTypes));
     expect("->");
     made.row = type(1);
+    made.skips_unreadable = take("skip_unreadable");
     return made;
   }
 
@@ -266,22 +275,24 @@ class LineParser {
     std::vector<Field> all;
     if (take(end)) return all;
     std::set<std::string> names;
-    const auto new_name = [&] {
+    const auto new_name = [&](bool is_dropped) {
       std::string name = word();
-      if (!names.insert(name).second) fail("the name '" + name + "' occurs twice");
+      if (!is_dropped && !names.insert(name).second) fail("the name '" + name + "' occurs twice");
       return name;
     };
     do {
-      Field field{new_name()};
+      const bool is_dropped = take_dropped_mark();
+      Field field{.name = new_name(is_dropped), .is_dropped = is_dropped};
       Out(&field.packed_name).text(field.name);
-      while (take("was ")) field.other_names.push_back(new_name());
+      while (take("was ")) field.other_names.push_back(new_name(is_dropped));
       expect(":");
       field.type = type(depth);
       const bool is_argument = end == ")";
       if (take("="))
         field.fallback = fallback(field.type, is_argument ? Source::caller : Source::other);
       field.is_computed = !is_argument && take("computed");
-      if (!field.fallback && !field.is_computed && field.type.kind == Type::Kind::optional)
+      if (!field.fallback && !field.is_computed && !is_dropped &&
+          field.type.kind == Type::Kind::optional)
         field.fallback = kNil;
       field.doc = doc();
       all.push_back(std::move(field));
@@ -352,9 +363,14 @@ Result<Definition> parse_lines(std::string_view text, Detail detail) {
     text.remove_prefix(std::min(text.size(), line.size() + 1));
   }
   std::set<std::string> names;
-  for (const Table& table : all.tables)
-    if (!names.insert("table " + table.name).second)
-      return {RAFTCS_ERR_PLUGIN_ABI, "the table '" + table.name + "' is declared twice"};
+  for (const Table& table : all.tables) {
+    if (table.is_dropped) continue;
+    std::vector<std::string> its_names = table.other_names;
+    its_names.push_back(table.name);
+    for (const std::string& name : its_names)
+      if (!names.insert("table " + name).second)
+        return {RAFTCS_ERR_PLUGIN_ABI, "the table '" + name + "' is declared twice"};
+  }
   for (const Method& method : all.methods)
     if (method.name.empty() ? all.find(method.kind) != &method : !names.insert(method.name).second)
       return {RAFTCS_ERR_PLUGIN_ABI, "the method or hook '" + method.name + "' is declared twice"};
@@ -364,6 +380,10 @@ Result<Definition> parse_lines(std::string_view text, Detail detail) {
 }
 
 }  // namespace
+
+bool Table::is_named(std::string_view wanted) const {
+  return !is_dropped && (name == wanted || std::ranges::count(other_names, wanted) != 0);
+}
 
 const Method* Definition::find(Method::Kind kind, std::string_view name) const {
   for (const Method& method : methods)

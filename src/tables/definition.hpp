@@ -1,7 +1,7 @@
 // definition.hpp: what the code of a table service declares: its tables and methods.
 //
 // The text has one declaration on each line (docs/extend/table-interface.md). The stored schema is
-// the same text, with only tables and the line of element_names.hpp.
+// the same text, with only tables and the additions of stored_schema.hpp.
 #pragma once
 
 #include <string>
@@ -19,6 +19,11 @@ struct Table {
   store::Space space{};              // set by bind()
   bool has_unknown_choices = false;  // set by bind(): the code lacks a stored enum value
   Type schema_row{};  // set by bind() if `row.has_unknown`: the type with all stored fields
+  std::vector<std::string> other_names{};
+  bool skips_unreadable = false;  // scans pass over rows with an enum value that the code lacks
+  bool is_dropped = false;        // only in a stored schema, where it keeps its space
+
+  bool is_named(std::string_view wanted) const;  // a dropped table has given up its names
 };
 
 struct Method {
@@ -38,6 +43,7 @@ struct Definition {
   std::vector<std::string> warnings{};
   std::vector<std::string> hazards{};  // set by bind(): how this code would misread stored rows
   bool loads_files = false;            // RAFTCS_TABLES_LOADS_FILES
+  bool has_old_library = false;        // its workers run the libraftcs of release 0.5
 
   const Method* find(Method::Kind kind, std::string_view name = {}) const;
   bool is_subscription(std::string_view name) const {

@@ -32,45 +32,55 @@ bool has_moved_a_name(const Names& before, const Names& now) {
 }
 
 // A place consists of slots, because fields can be renamed.
-Status bind_names(const Type& type, const std::string& place, NamesByPlace* all) {
-  if (!type.element_names.empty()) {
-    Names& stored = (*all)[place];
-    if (has_moved_a_name(stored, type.element_names))
-      return {RAFTCS_ERR_VERSION_MISMATCH,
-              "the elements (" + joined_names(stored, ", ") +
-                  ") are stored by position, and cannot become (" +
-                  joined_names(type.element_names, ", ") +
-                  "). Keep their order, or add a table or field of another name"};
-    stored = type.element_names;
-  }
+template <class AnyType, class Visit>
+void visit_tuples(AnyType& type, const std::string& place, const Visit& visit) {
+  if (type.kind == Type::Kind::tuple) visit(type, place);
   for (size_t i = 0; i < type.parts.size(); ++i)
-    RCS_TRY(bind_names(type.parts[i], place + "." + std::to_string(i), all));
-  for (const Field& field : type.fields)
-    if (const Status bound = bind_names(field.type, place + "." + std::to_string(field.slot), all);
-        !bound.is_ok())
-      return bound.with_context("field '" + field.name + "'");
-  return Status::ok();
+    visit_tuples(type.parts[i], place + "." + std::to_string(i), visit);
+  for (size_t slot = 0; slot < type.fields.size(); ++slot)
+    visit_tuples(type.fields[slot].type, place + "." + std::to_string(slot), visit);
+}
+
+template <class Tables, class Visit>
+void for_each_tuple(Tables& tables, const Visit& visit) {
+  for (auto& table : tables) {
+    if (table.is_dropped) continue;  // another table may have its name
+    visit_tuples(table.key, table.name + ".key", visit);
+    visit_tuples(table.row, table.name + ".row", visit);
+  }
 }
 
 }  // namespace
 
-Result<std::string> bind_element_names(std::string_view stored, const std::vector<Table>& code) {
+void read_element_names(std::string_view text, std::vector<Table>* tables) {
+  if (text.empty()) return;
   NamesByPlace all;
-  while (!stored.empty()) {
-    const std::string line = take_part(&stored, '\n');
+  while (!text.empty()) {
+    const std::string line = take_part(&text, '\n');
     std::string_view words = line;
     Names& names = all[take_part(&words, ' ')];
     while (!words.empty()) names.push_back(take_part(&words, ' '));
   }
-  for (const Table& table : code) {
-    if (const Status key = bind_names(table.key, table.name + ".key", &all); !key.is_ok())
-      return key.with_context("the key of table '" + table.name + "'");
-    if (const Status row = bind_names(table.row, table.name + ".row", &all); !row.is_ok())
-      return row.with_context("table '" + table.name + "'");
-  }
+  for_each_tuple(
+      *tables, [&all](Type& tuple, const std::string& place) { tuple.element_names = all[place]; });
+}
+
+std::string write_element_names(const std::vector<Table>& tables) {
+  NamesByPlace all;
+  for_each_tuple(tables, [&all](const Type& tuple, const std::string& place) {
+    if (!tuple.element_names.empty()) all[place] = tuple.element_names;
+  });
   std::string text;
   for (const auto& [place, names] : all) text += place + " " + joined_names(names, " ") + "\n";
   return text;
+}
+
+std::string moved_elements(const Type& stored, const Type& code) {
+  if (!has_moved_a_name(stored.element_names, code.element_names)) return {};
+  return "the elements (" + joined_names(stored.element_names, ", ") +
+         ") are stored by position, so this code reads them as (" +
+         joined_names(code.element_names, ", ") +
+         "). Keep their order, or add a table or field of another name";
 }
 
 }  // namespace raftcs::tables

@@ -1,4 +1,4 @@
-// element_names.hpp: refuses code that reorders the named elements of a tuple.
+// element_names.hpp: notices code that reorders the named elements of a tuple.
 //
 // A record that is a key or an item of a set is stored as a tuple, by position. If two of its
 // fields had the same type and changed places, each would read the other's value. So the schema
@@ -13,8 +13,11 @@
 
 namespace raftcs::tables {
 
-// Returns the names to store: those of `code`, and the `stored` ones of all other tuples.
-// Requires: the tables are bound.
-Result<std::string> bind_element_names(std::string_view stored, const std::vector<Table>& code);
+// Both take the tables of a stored schema.
+void read_element_names(std::string_view text, std::vector<Table>* tables);
+std::string write_element_names(const std::vector<Table>& tables);
+
+// Describes how `code` would misread this tuple. Empty if no name has moved.
+std::string moved_elements(const Type& stored, const Type& code);
 
 }  // namespace raftcs::tables

@@ -10,6 +10,9 @@
 #include "rsm/hash.hpp"
 #include "tables/growth_meter.hpp"
 #include "tables/schema.hpp"
+#include "tables/stored_schema.hpp"
+#include "tables/sweep.hpp"
+#include "tables/tool_drop.hpp"
 #include "tables/tool_import.hpp"
 #include "tables/transaction.hpp"
 
@@ -39,9 +42,10 @@ bool can_be_applied(const CallResult& result, const Limits& limits) {
 }  // namespace
 
 Result<Bytes> deployment_writes(const store::Tree& applied, Definition definition,
-                                const Limits& limits, uint32_t) {
+                                const Limits& limits, uint32_t cluster_level) {
   const std::string_view stored = applied.get(store::kSchemaKey).value_or("");
   RCS_ASSIGN(schema, bind(stored, &definition, limits.transaction_bytes));
+  RCS_TRY(check_schema_level(stored, schema, cluster_level));
   ByteWriter writes;
   if (schema != stored) store::append_write(&writes, store::kSchemaKey, schema);
   if (definition.has_hooks() && !applied.get(store::kHooksKey))
@@ -58,6 +62,7 @@ Evaluator::Evaluator(ServiceNum service, Pinned tables, const Limits& limits,
       limits_(limits),
       sessions_(sessions),
       tables_(std::move(tables)),
+      needs_sweep_(needs_sweep(tables_->tree())),
       tasks_(tables_),
       quota_(ledger),
       window_(kWindowFirst) {
@@ -82,6 +87,7 @@ void Evaluator::set_code(const std::shared_ptr<Code>& code, std::string why_none
 
 void Evaluator::set_tables(Pinned tables) {
   tables_ = std::move(tables);
+  needs_sweep_ = needs_sweep(tables_->tree());
   tasks_.set_tables(tables_);
   quota_.set_applied(tables_->data_bytes());
 }
@@ -176,7 +182,7 @@ void Evaluator::end_batch(size_t proposed) {
 }
 
 void Evaluator::put_back(Item&& item) {
-  if (item.flow == kNodeFlow) return;  // reopen() proposes it again
+  if (item.flow == kNodeFlow || item.flow == kSweepFlow) return;  // step() finds it again
   if (!item.is_task() && !sessions_.is_open(item.session())) return;
   item.result = rsm::Transaction::Result::replied;
   waiting_.put_back(std::move(item));
@@ -237,7 +243,7 @@ void Evaluator::note_answer(const Item& item, const rsm::TransactionEnded& ended
   if (item.flow == kTimerFlow) tasks_.timer_done();
   if (item.flow == kHookFlow) tasks_.hook_done();
   if (item.flow == kAwaitedHookFlow) tasks_.awaited_done();
-  if (item.is_task() && item.flow != kNodeFlow) count_hook_event();
+  if (item.is_task() && item.flow != kNodeFlow && item.flow != kSweepFlow) count_hook_event();
   const RequestId id = item.request.command.id;
   if (ended.will_be_resent && !RCS_MUTANT("T11-replies") && sessions_.is_open(item.session())) {
     RequestId& last = refused_up_to_[item.session()];
@@ -266,6 +272,8 @@ Evaluator::Effects Evaluator::step(const Conditions& conditions) {
   if (phase_ == Phase::open && batch_.empty() && needs_upkeep(conditions)) phase_ = Phase::draining;
   if (phase_ != Phase::open && undecided_ == 0 && batch_.empty()) reopen(conditions);
   if (code_ != nullptr) queue_tasks(conditions);
+  if (phase_ == Phase::open && needs_sweep_ && waiting_.size(kSweepFlow) == 0)
+    waiting_.push({.flow = kSweepFlow});
   if (phase_ == Phase::open && batch_.empty() && waiting_.size() > 0) {
     if (code_ == nullptr && !why_no_code_.empty()) fail_waiting(why_no_code_);
     choose_batch(conditions);
@@ -382,7 +390,8 @@ bool Evaluator::can_run_methods(const Conditions& conditions) const {
   if (conditions.worker != WorkerState::Phase::failed)
     return conditions.worker == WorkerState::Phase::idle;
   return !batch_.empty() || waiting_.size() > waiting_.size(kTimerFlow) + waiting_.size(kHookFlow) +
-                                                  waiting_.size(kAwaitedHookFlow);
+                                                  waiting_.size(kAwaitedHookFlow) +
+                                                  waiting_.size(kSweepFlow);
 }
 
 void Evaluator::choose_batch(const Conditions& conditions) {
@@ -400,7 +409,9 @@ void Evaluator::choose_batch(const Conditions& conditions) {
   const auto choose = [&](const Item& item) {
     if (push_retry_ && item.flow != push_retry_->flow) return Pick::skip_flow;
     if (running_alone.contains(item.session())) return Pick::skip_flow;
-    if (item.is_tool()) return proposed_.empty() ? Pick::take_alone : Pick::stop;
+    if (item.flow == kSweepFlow && !conditions.has_disk_space) return Pick::skip_flow;
+    if (item.is_tool() || item.flow == kSweepFlow)
+      return proposed_.empty() ? Pick::take_alone : Pick::stop;
     if (!has_worker) return Pick::skip_flow;
     if (is_refused(item)) return Pick::take;
     if (item.flow == kHookFlow && item.is_start_hook() && exceeds_hook_limit(owed_hooks_.failing))
@@ -450,7 +461,8 @@ void Evaluator::start_batch(const Conditions& conditions) {
   };
   if (stage_ == BatchStage::ready) std::erase_if(batch_, has_ended);
   if (phase_ != Phase::open || batch_.empty()) return end_batch(0);
-  if (batch_.front().is_tool()) return run_tool();
+  if (batch_.front().is_tool()) return run_tool(conditions);
+  if (batch_.front().flow == kSweepFlow) return run_sweep();
   if (!can_run_methods(conditions)) return end_batch(0);
   if (!push_retry_ && !RCS_MUTANT("T7"))
     std::erase_if(full_sessions_, [&](const auto& each) { return conditions.now > each.second; });
@@ -482,19 +494,30 @@ void Evaluator::start_batch(const Conditions& conditions) {
   running_since_ = conditions.now;
 }
 
-// An import needs no code. It reads the applied tables, and its writes are in no worker's overlay,
-// so it runs between two drained states. Those cost the other flows about a time slice.
-void Evaluator::run_tool() {
-  RCS_CHECK(proposed_.empty() && batch_.size() == 1);
-  Item& item = batch_.front();
+void Evaluator::run_tool(const Conditions& conditions) {
+  const Item& item = batch_.front();
+  const std::string_view payload = item.request.command.payload.view();
   CallResult result;
-  if (item.runs())
-    result = run_tool_command(tables_->tree(), item.request.command.payload.view(), limits_);
+  if (item.runs() && is_drop_call(payload))
+    return propose_alone(run_drop(tables_->tree(), payload,
+                                  {.code = code_ != nullptr ? &code_->definition : nullptr,
+                                   .limits = limits_,
+                                   .cluster_level = conditions.cluster_level}));
+  if (item.runs()) result = run_tool_command(tables_->tree(), payload, limits_);
   result.growth_bytes = growth_bytes_of(result.writes, tables_->tree());
   if (const std::string_view refusal = refusal_of(item, result); !refusal.empty())
     result = failed_call("the import failed: " + std::string(refusal));
+  propose_alone(std::move(result));
+}
+
+void Evaluator::run_sweep() { propose_alone({.writes = sweep_step(tables_->tree(), limits_)}); }
+
+// Tools and sweeps need no worker. They read the applied tables, and their writes are in no
+// overlay, so they run between two drained states. Those cost the other flows about a time slice.
+void Evaluator::propose_alone(CallResult&& result) {
+  RCS_CHECK(proposed_.empty() && batch_.size() == 1);
   waiting_.charge(batch_, kBatchSliceNs);
-  propose(std::move(item), std::move(result));
+  propose(std::move(batch_.front()), std::move(result));
   end_batch(1);
   phase_ = Phase::draining;
 }

@@ -85,9 +85,10 @@ class Evaluator {
   std::vector<Request> take_unanswered();  // the service was dropped
 
  private:
-  // The flow of a command is its session's number. The node's own writes never wait in a flow.
+  // The flow of a command is its session's number. Writes of kNodeFlow never wait in the queue.
   static constexpr FlowId kNodeFlow = UINT64_MAX, kTimerFlow = kNodeFlow - 1,
-                          kHookFlow = kNodeFlow - 2, kAwaitedHookFlow = kNodeFlow - 3;
+                          kHookFlow = kNodeFlow - 2, kAwaitedHookFlow = kNodeFlow - 3,
+                          kSweepFlow = kNodeFlow - 4;
 
   enum class Phase : uint8_t {
     open,      // the worker's overlay has exactly the proposed transactions
@@ -142,12 +143,15 @@ class Evaluator {
   bool needs_lookup(const Item& item) const;
   void start_lookup();
   void start_batch(const Conditions& conditions);
-  void run_tool();
+  void run_tool(const Conditions& conditions);
+  void run_sweep();
+  void propose_alone(CallResult&& result);
 
   const ServiceNum service_;
   const Limits limits_;
   const SessionView& sessions_;
   Pinned tables_;
+  bool needs_sweep_;  // of `tables_`
   TaskFeed tasks_;
   QuotaAccount quota_;
   std::shared_ptr<Code> code_;

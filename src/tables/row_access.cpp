@@ -9,12 +9,27 @@
 namespace raftcs::tables {
 namespace {
 
+std::string key_text(const Table& table, std::string_view stored_key) {
+  std::string key, text;
+  Out out(&key);
+  decode_key(table, stored_key, &out);
+  In in(key);
+  if (table.key.kind != Type::Kind::tuple) return scalar_text(table.key, &in);
+  in.array();
+  for (const Type& part : table.key.parts)
+    text += (text.empty() ? "[" : ",") + scalar_text(part, &in);
+  return text + "]";
+}
+
 // Other code may have stored a value of an enumeration that this code lacks.
-Status check_choices(const Table& table, const Type& type, std::string_view value) {
+Status check_choices(const Table& table, std::string_view stored_key, const Type& type,
+                     std::string_view value) {
   std::string canonical;
   const Status status = canonicalize(type, value, &canonical, {.source = Source::method});
   if (status.is_ok()) return Status::ok();
-  return status.with_context("table '" + table.name + "' has an enum value that this code lacks");
+  return status.with_context("table '" + table.name +
+                             "' has an enum value that this code lacks, at the key " +
+                             key_text(table, stored_key));
 }
 
 }  // namespace
@@ -24,16 +39,16 @@ Status too_large(const std::string& what, uint64_t bytes, uint64_t bytes_max) {
                                     std::to_string(bytes_max)};
 }
 
-Status append_row(const Table& table, std::string_view stored, Layout layout, std::string* out) {
+Status append_row(const Table& table, const store::Row& stored, Layout layout, std::string* out) {
   const size_t begin = out->size();
   Out row(out);
-  if (!from_stored(table.row, stored, &row, layout))
+  if (!from_stored(table.row, stored.value, &row, layout))
     return {RAFTCS_ERR_TOO_LARGE,
             "a row of table '" + table.name +
                 "' exceeds 64 MiB with the defaults of its newer fields. Deploy code without them, "
                 "and shorten the row"};
   if (!table.has_unknown_choices) return Status::ok();
-  return check_choices(table, table.row, std::string_view(*out).substr(begin));
+  return check_choices(table, stored.key, table.row, std::string_view(*out).substr(begin));
 }
 
 Status append_row_key(const Table& table, std::string_view stored_key, std::string* out) {
@@ -41,7 +56,15 @@ Status append_row_key(const Table& table, std::string_view stored_key, std::stri
   Out key(out);
   decode_key(table, stored_key, &key);
   if (!table.has_unknown_choices) return Status::ok();
-  return check_choices(table, table.key, std::string_view(*out).substr(begin));
+  return check_choices(table, stored_key, table.key, std::string_view(*out).substr(begin));
+}
+
+bool is_skipped(const Table& table, const store::Row& stored, bool reads_rows) {
+  if (!table.skips_unreadable || !table.has_unknown_choices) return false;
+  std::string unused;
+  if (!append_row_key(table, stored.key, &unused).is_ok()) return true;
+  return reads_rows && append_row(table, stored, Layout::by_position, &unused).code() ==
+                           RAFTCS_ERR_INVALID_ARGUMENT;
 }
 
 Result<KeyRange> key_range_of(const Table& table, const raftcs_range_t& range) {

@@ -12,8 +12,11 @@
 namespace raftcs::tables {
 
 // Both append to `out`, and fail for an enum value that the code lacks.
-Status append_row(const Table& table, std::string_view stored, Layout layout, std::string* out);
+Status append_row(const Table& table, const store::Row& stored, Layout layout, std::string* out);
 Status append_row_key(const Table& table, std::string_view stored_key, std::string* out);
+// Whether scans pass over this row, because the table asks for that and the code cannot read it.
+// A scan of only keys needs only those, so that clearing a table also deletes unreadable rows.
+bool is_skipped(const Table& table, const store::Row& stored, bool reads_rows);
 
 // Stored keys from `low` up to but not including `high`.
 struct KeyRange {

@@ -33,6 +33,10 @@ void Runtime::bind_schema() {
   if (schema_ == schema) return;
   schema_ = schema;
   binding_ = bind(schema, &definition_).status();
+  // Active code has no hazards. Other code may still get queries, and must not answer them wrongly.
+  if (binding_.is_ok() && !definition_.hazards.empty())
+    binding_ = {RAFTCS_ERR_VERSION_MISMATCH,
+                "this member's code would misread the tables: " + definition_.hazards[0]};
 }
 
 std::vector<CallResult> Runtime::run(const Batch& batch, const store::Tree& applied,

@@ -6,14 +6,26 @@
 
 #include "tables/element_names.hpp"
 #include "tables/stored_rows.hpp"
+#include "tables/stored_schema.hpp"
 
 namespace raftcs::tables {
 namespace {
 
-Status incompatible(const std::string& table, const std::string& path, const std::string& why) {
-  return {RAFTCS_ERR_VERSION_MISMATCH,
-          "table '" + table + "'" + (path.empty() ? "" : ", field '" + path + "'") + ": " + why};
-}
+// What a finding or a refusal is about.
+struct SchemaPlace {
+  std::string table;
+  std::string path{};  // of a field
+  bool is_key = false;
+
+  SchemaPlace field(const std::string& name) const {
+    return {table, path.empty() ? name : path + "." + name};
+  }
+  std::string says(const std::string& text) const {
+    return (is_key ? "the key of table '" : "table '") + table +
+           (path.empty() ? "" : "', field '" + path) + "': " + text;
+  }
+  Status refuses(const std::string& why) const { return {RAFTCS_ERR_VERSION_MISMATCH, says(why)}; }
+};
 
 // The same type without the fields of its records, which bind_type() then adds.
 Type outline_of(const Type& type) {
@@ -31,168 +43,320 @@ bool fits(const Type& stored, const Type& code) {
   return stored.name == code.name && std::ranges::equal(stored.parts, code.parts, fits);
 }
 
-class TableBinder {
- public:
-  TableBinder(const std::string& table, std::vector<std::string>* warnings)
-      : table_(table), warnings_(warnings) {}
-  bool has_unknown_choices() const { return has_unknown_choices_; }
+// Widens `stored` towards `code` wherever the stored bytes stay valid. Fields are left alone.
+Type widened(Type stored, const Type& code) {
+  if (code.kind == Type::Kind::optional && stored.kind != Type::Kind::optional) {
+    Type optional(code.kind, code.name);
+    optional.parts.push_back(widened(std::move(stored), code.parts[0]));
+    return optional;
+  }
+  const auto is_plain_integer = [](const Type& type) {
+    return type.kind == Type::Kind::integer && type.format == Type::Format::none;
+  };
+  if (is_plain_integer(stored) && is_plain_integer(code) && code.min <= stored.min &&
+      code.max >= stored.max)
+    return outline_of(code);
+  for (size_t i = 0; i < std::min(stored.parts.size(), code.parts.size()); ++i)
+    stored.parts[i] = widened(std::move(stored.parts[i]), code.parts[i]);
+  return stored;
+}
 
-  // `is_new`: no row can hold a value of this type yet, so its fields need no defaults.
-  Status bind_type(Type* stored, Type* code, const std::string& path, bool is_new) {
-    if (!fits(*stored, *code))
-      return incompatible(table_, path,
-                          "its type is " + text_of(*stored) + ", and cannot become " +
-                              text_of(*code) + ". Add a " + (path.empty() ? "table" : "field") +
-                              " of another name instead");
-    if (code->kind == Type::Kind::record) return bind_record(stored, code, path, is_new);
-    // It keeps its name, so canonicalize() refuses a string that it would have to change.
-    if (code->name == "str")
-      code->format = stored->name == "uuid" ? Type::Format::uuid : Type::Format::none;
-    for (const std::string& choice : code->choices)
-      if (std::count(stored->choices.begin(), stored->choices.end(), choice) == 0)
-        stored->choices.push_back(choice);
-    has_unknown_choices_ = has_unknown_choices_ || stored->choices.size() > code->choices.size();
-    for (size_t i = 0; i < code->parts.size(); ++i)
-      RCS_TRY(bind_type(&stored->parts[i], &code->parts[i], path, is_new));
-    summarize(code);
+bool can_become(const Type& from, const Type& to) {
+  return fits(widened(outline_of(from), to), to);
+}
+
+Status refuse_type(const Type& stored, const Type& code, const SchemaPlace& place) {
+  std::string why = (place.is_key ? "its key is " : "its type is ") + text_of(stored) +
+                    ", and cannot become " + text_of(code);
+  if (can_become(code, stored))
+    why += ", which cannot hold every stored value. Declare the wider type, also in a rollback";
+  else
+    why += std::string(". Add a ") + (place.path.empty() ? "table" : "field") +
+           " of another name instead";
+  return SchemaPlace{place.table, place.path}.refuses(why);
+}
+
+// --- names, for which tables and fields have the same rules -------------------------------------
+
+template <class Named>
+bool has_former_name_of(const Named& stored, const Named& code) {
+  return std::ranges::any_of(code.other_names,
+                             [&](const std::string& name) { return stored.is_named(name); });
+}
+
+template <class Named>
+bool shares_a_name(const Named& one, const Named& other) {
+  return one.is_named(other.name) || has_former_name_of(one, other);
+}
+
+// The size of `all` if there is none.
+template <class Named>
+size_t index_by_name(const std::vector<Named>& all, const Named& wanted) {
+  const auto matches = [&wanted](const Named& each) { return shares_a_name(each, wanted); };
+  return static_cast<size_t>(std::ranges::find_if(all, matches) - all.begin());
+}
+
+template <class Named>
+void adopt_names(Named* stored, const Named& code) {
+  if (!stored->is_named(code.name))  // tools show the first name
+    stored->other_names.push_back(std::exchange(stored->name, code.name));
+  for (const std::string& name : code.other_names)
+    if (!stored->is_named(name)) stored->other_names.push_back(name);
+}
+
+template <class Named>
+std::string displaced_name(const std::vector<Named>& stored, const std::string& name) {
+  Named unused{name + "_displaced"};
+  for (int n = 2; index_by_name(stored, unused) < stored.size(); ++n)
+    unused.name = name + "_displaced" + std::to_string(n);
+  return unused.name;
+}
+
+// --- binding ------------------------------------------------------------------------------------
+
+class SchemaBinder {
+ public:
+  std::vector<std::string> warnings, hazards;
+
+  Status bind_tables(std::vector<Table>* stored, std::vector<Table>* code) {
+    const size_t stored_before = stored->size();
+    std::vector<bool> is_bound(stored->size() + code->size());
+    for (const Table& table : *code) correct_rename(stored, *code, table, {table.name});
+    std::vector<const Table*> added;
+    for (Table& table : *code) {
+      const size_t index = index_by_name(*stored, table);
+      if (is_bound[index])
+        return SchemaPlace{table.name}.refuses(
+            "it is another name of a table that the code also declares");
+      is_bound[index] = true;
+      const bool is_new = index == stored->size();
+      if (is_new) {
+        check_dropped(*stored, table, {table.name});
+        stored->push_back({table.name, table.key, outline_of(table.row)});
+        added.push_back(&table);
+      }
+      RCS_TRY(bind_table(&(*stored)[index], &table, is_new));
+      table.space =
+          static_cast<store::Space>(static_cast<size_t>(store::Space::first_table) + index);
+    }
+    for (size_t index = 0; index < stored_before; ++index)
+      if (const Table& missing = (*stored)[index]; !is_bound[index] && !missing.is_dropped)
+        for (const Table* table : added)
+          if (can_become(missing.key, table->key) && can_become(missing.row, table->row))
+            warn_of_rename({table->name}, "empty", missing.name);
     return Status::ok();
   }
 
  private:
-  Status bind_record(Type* stored, Type* code, const std::string& path, bool is_new) {
-    const std::string prefix = path.empty() ? path : path + ".";
-    std::vector<bool> is_bound(stored->fields.size() + code->fields.size());
-    const size_t stored_before = stored->fields.size();
-    for (Field& field : code->fields) {
-      RCS_TRY(bind_field(&stored->fields, &field, prefix + field.name, is_new));
-      if (is_bound[field.slot])
-        return incompatible(table_, prefix + field.name,
-                            "it is another name of a field that the code also declares");
-      is_bound[field.slot] = true;
+  Status bind_table(Table* stored, Table* code, bool is_new) {
+    adopt_names(stored, *code);
+    has_unknown_choices_ = false;
+    skips_unreadable_ = code->skips_unreadable;
+    RCS_TRY(bind_type(&stored->key, &code->key, {.table = code->name, .is_key = true}, is_new));
+    RCS_TRY(bind_type(&stored->row, &code->row, {code->name}, is_new));
+    code->has_unknown_choices = has_unknown_choices_;
+    if (code->row.has_unknown) code->schema_row = stored->row;
+    return Status::ok();
+  }
+
+  // `is_new`: no row can hold a value of this type yet, so its fields need no defaults.
+  Status bind_type(Type* stored, Type* code, const SchemaPlace& place, bool is_new) {
+    if (!fits(*stored, *code)) {
+      if (!can_become(*stored, *code)) return refuse_type(*stored, *code, place);
+      warnings.push_back(place.says("its type widens from " + text_of(*stored) + " to " +
+                                    text_of(*code) +
+                                    ". That ends the rollback to code with the narrower type"));
+      *stored = widened(std::move(*stored), *code);
     }
-    code->slot_defaults.clear();
-    for (size_t slot = 0; slot < stored->fields.size(); ++slot) {
-      const Field& field = stored->fields[slot];
-      code->slot_defaults.push_back(field.fallback.value_or(std::string(kNil)));
-      if (is_bound[slot]) continue;
-      for (const Field& added : code->fields)
-        if (added.slot >= stored_before && !added.other_names.empty())
-          return incompatible(table_, prefix + added.name,
-                              "its old name '" + added.other_names[0] + "' is not stored, and '" +
-                                  field.name + "' is missing from the code. Correct the old " +
-                                  "name, or omit it if the field is new");
-      if (!field.fallback)
-        return incompatible(table_, prefix + field.name,
-                            "it is missing from the code, and has no default. Declare its new name "
-                            "as a rename, or deploy it with a default before you remove it");
-      for (const Field& added : code->fields)
-        if (added.slot >= stored_before && fits(field.type, added.type))
-          warn_of_rename(prefix + added.name, field.name);
-    }
+    if (code->kind == Type::Kind::record) return bind_record(stored, code, place, is_new);
+    // It keeps its name, so canonicalize() refuses a string that it would have to change.
+    if (code->name == "str")
+      code->format = stored->name == "uuid" ? Type::Format::uuid : Type::Format::none;
+    bind_choices(stored, *code, place);
+    if (const std::string moved = moved_elements(*stored, *code); !moved.empty())
+      hazards.push_back(place.says(moved));
+    if (!code->element_names.empty()) stored->element_names = code->element_names;
+    for (size_t i = 0; i < code->parts.size(); ++i)
+      RCS_TRY(bind_type(&stored->parts[i], &code->parts[i], place, is_new));
     summarize(code);
     return Status::ok();
   }
 
-  // A binding cannot see every rename: older versions of serde hide an alias.
-  void warn_of_rename(const std::string& path, const std::string& missing) {
-    std::string warning = "table '" + table_ + "', field '" + path +
-                          "': it is new and starts with its default, while '" + missing +
-                          "' is missing from the code. If this is a rename, declare the old name "
-                          "to raftcs, with a new name that was never deployed";
-    if (std::ranges::count(*warnings_, warning) == 0) warnings_->push_back(std::move(warning));
+  void bind_choices(Type* stored, const Type& code, const SchemaPlace& place) {
+    for (const std::string& choice : code.choices)
+      if (std::ranges::count(stored->choices, choice) == 0) stored->choices.push_back(choice);
+    if (stored->choices.size() == code.choices.size()) return;
+    has_unknown_choices_ = true;
+    std::string missing;
+    for (const std::string& choice : stored->choices)
+      if (In value(choice); std::ranges::count(code.choices, choice) == 0)
+        missing += (missing.empty() ? "" : ", ") + scalar_text(code, &value);
+    warnings.push_back(place.says(
+        "the enum lacks " + missing + ", which rows may hold. " +
+        (skips_unreadable_ ? "Scans skip such a row, and reading it by its key fails"
+                           : "A call that reads such a row fails. Declare every value, or let "
+                             "the table skip unreadable rows")));
   }
 
-  Status bind_field(std::vector<Field>* stored, Field* field, const std::string& path,
-                    bool is_new) {
-    std::vector<std::string> names = field->other_names;
-    names.insert(names.begin(), field->name);
-    const auto matches = [&names](const Field& each) {
-      return std::any_of(names.begin(), names.end(),
-                         [&](const std::string& name) { return each.is_named(name); });
-    };
-    if (std::count_if(stored->begin(), stored->end(), matches) > 1)
-      return incompatible(table_, path,
-                          "its old and its new name are two stored fields, because it was once "
-                          "deployed without the rename. Rename the old field to a third name");
-    field->slot = static_cast<size_t>(std::find_if(stored->begin(), stored->end(), matches) -
-                                      stored->begin());
-    const bool is_added = field->slot == stored->size();
-    if (is_added && !is_new && !field->fallback && field->is_computed)
-      return incompatible(table_, path,
-                          "it is new and its default is computed, so all existing rows would share "
-                          "one value. First deploy it with a constant default, and fill it in "
-                          "commands");
-    if (is_added && !is_new && !field->fallback)
-      return incompatible(table_, path,
-                          "it is new, so existing rows need a default for it. Give it one, or "
-                          "declare its old name if it was renamed");
-    if (is_added) stored->push_back({field->name, {}, outline_of(field->type)});
-    Field& known = (*stored)[field->slot];
-    if (!known.is_named(field->name))  // tools show the first name
-      known.other_names.push_back(std::exchange(known.name, field->name));
-    for (const std::string& name : names)
-      if (!known.is_named(name)) known.other_names.push_back(name);
-    RCS_TRY(bind_type(&known.type, &field->type, path, is_added));
-    if (!known.fallback && field->fallback) {
-      std::string canonical;
-      if (!canonicalize(field->type, *field->fallback, &canonical).is_ok())
-        return incompatible(table_, path,
-                            "its default is no " + text_of(known.type) + ". Use another default");
-      Out out(&known.fallback.emplace());
-      to_stored(field->type, *field->fallback, {}, &out);
+  Status bind_record(Type* stored, Type* code, const SchemaPlace& place, bool is_new) {
+    std::vector<bool> is_bound(stored->fields.size() + code->fields.size());
+    const size_t stored_before = stored->fields.size();
+    for (const Field& field : code->fields)
+      correct_rename(&stored->fields, code->fields, field, place.field(field.name));
+    for (Field& field : code->fields) {
+      RCS_TRY(bind_field(&stored->fields, &field, place.field(field.name), is_new));
+      if (is_bound[field.slot])
+        return place.field(field.name)
+            .refuses("it is another name of a field that the code also declares");
+      is_bound[field.slot] = true;
     }
+    for (size_t slot = 0; slot < stored_before; ++slot)
+      if (!is_bound[slot] && !stored->fields[slot].is_dropped)
+        RCS_TRY(check_missing(stored->fields[slot], *code, stored_before, place));
+    set_slots(stored->fields, code);
+    summarize(code);
     return Status::ok();
   }
 
-  const std::string& table_;
-  std::vector<std::string>* warnings_;
-  bool has_unknown_choices_ = false;
+  Status check_missing(const Field& missing, const Type& code, size_t first_new_slot,
+                       const SchemaPlace& place) {
+    for (const Field& added : code.fields) {
+      if (added.slot < first_new_slot) continue;
+      if (!added.other_names.empty())
+        return place.field(added.name)
+            .refuses("its old name '" + added.other_names[0] + "' is not stored, and '" +
+                     missing.name + "' is missing from the code. Correct the old name, or omit " +
+                     "it if the field is new");
+      if (can_become(missing.type, added.type))
+        warn_of_rename(place.field(added.name), "with its default", missing.name);
+    }
+    if (missing.fallback) return Status::ok();
+    return place.field(missing.name)
+        .refuses(
+            "it is missing from the code, and has no default. Declare its new name as a "
+            "rename, or deploy it with a default before you remove it");
+  }
+
+  Status bind_field(std::vector<Field>* stored, Field* field, const SchemaPlace& place,
+                    bool is_new) {
+    field->slot = index_by_name(*stored, *field);
+    const bool is_added = field->slot == stored->size();
+    if (is_added && !is_new) {
+      const bool was_dropped = check_dropped(*stored, *field, place);
+      if (!field->fallback) return place.refuses(why_default_is_needed(*field, was_dropped));
+    }
+    if (is_added) stored->push_back({field->name, {}, outline_of(field->type)});
+    Field& known = (*stored)[field->slot];
+    adopt_names(&known, *field);
+    RCS_TRY(bind_type(&known.type, &field->type, place, is_added));
+    if (!known.fallback && field->fallback) {
+      std::string canonical;
+      if (!canonicalize(field->type, *field->fallback, &canonical).is_ok())
+        return place.refuses("its default is no " + text_of(known.type) + ". Use another default");
+      Out out(&known.fallback.emplace());
+      to_stored(field->type, *field->fallback, {}, &out);
+    }
+    if (!known.fallback && known.type.kind == Type::Kind::optional)
+      known.fallback = kNil;  // as the parser will read it
+    return Status::ok();
+  }
+
+  static const char* why_default_is_needed(const Field& added, bool was_dropped) {
+    if (was_dropped)
+      return "it was dropped, which has ended the rollback to code that needs its values. Remove "
+             "it, or give it a constant default";
+    if (added.is_computed)
+      return "it is new and its default is computed, so all existing rows would share one value. "
+             "First deploy it with a constant default, and fill it in commands";
+    return "it is new, so existing rows need a default for it. Give it one, or declare its old "
+           "name if it was renamed";
+  }
+
+  // A binding cannot see every rename: older versions of serde hide an alias.
+  void warn_of_rename(const SchemaPlace& place, const std::string& start,
+                      const std::string& missing) {
+    warnings.push_back(place.says("it is new and starts " + start + ", while '" + missing +
+                                  "' is missing from the code. If this is a rename, declare the "
+                                  "old name to raftcs"));
+  }
+
+  // A rename that is declared late finds data under both names. Only the application can merge
+  // them: a balance that restarted at 0 must be added, and an address replaced. So the former name
+  // wins, as if the rename had been declared in time, and the other data gets a name of its own.
+  template <class Named>
+  void correct_rename(std::vector<Named>* stored, const std::vector<Named>& code,
+                      const Named& renamed, const SchemaPlace& place) {
+    const auto original = std::ranges::find_if(
+        *stored, [&renamed](const Named& each) { return has_former_name_of(each, renamed); });
+    if (original == stored->end()) return;
+    const std::string former = original->name;
+    for (Named& other : *stored) {
+      if (&other == &*original || !shares_a_name(other, renamed)) continue;
+      adopt_names(&*original, other);
+      const std::string name = std::exchange(other.name, displaced_name(*stored, other.name));
+      other.other_names.clear();
+      const bool is_declared = index_by_name(code, other) < code.size();
+      std::string text = "it gets the data of '" + former;
+      text += "'. What was written to '" + name + "' before this rename was declared is kept as '";
+      text += other.name + (is_declared ? "'"
+                                        : "', which this code does not read. Declare that too, "
+                                          "and merge the data in commands");
+      (is_declared ? warnings : hazards).push_back(place.says(text));
+    }
+  }
+
+  // A dropped name is free. But code that declares it as it was is probably from before the drop,
+  // and expects the data. Returns whether the name was dropped.
+  template <class Named>
+  bool check_dropped(const std::vector<Named>& stored, const Named& added,
+                     const SchemaPlace& place) {
+    bool was_dropped = false, is_unchanged = false;
+    for (const Named& each : stored) {
+      if (!each.is_dropped || !shares_a_name(added, each)) continue;
+      was_dropped = true;
+      is_unchanged = is_unchanged || is_declared_as(each, added);
+    }
+    if (is_unchanged)
+      hazards.push_back(place.says(
+          "it was dropped, and this code declares it as it was. Its data is gone, so do not roll "
+          "back to code that needs the data"));
+    else if (was_dropped)
+      warnings.push_back(place.says("it reuses a dropped name, and has none of the old data"));
+    return was_dropped;
+  }
+
+  static bool is_declared_as(Table dropped, Table code) {
+    return SchemaBinder().bind_table(&dropped, &code, false).is_ok();
+  }
+
+  static bool is_declared_as(Field dropped, Field code) {
+    if (!SchemaBinder().bind_type(&dropped.type, &code.type, {}, false).is_ok()) return false;
+    if (!dropped.fallback || !code.fallback) return true;
+    std::string fallback;
+    Out out(&fallback);
+    return from_stored(code.type, *dropped.fallback, &out) && fallback == *code.fallback;
+  }
+
+  bool has_unknown_choices_ = false, skips_unreadable_ = false;  // of the table that is being bound
 };
 
-size_t bytes_of_defaults(const Type& type);
-
-size_t bytes_of_defaults(const Field& field) {
-  return (field.fallback ? field.fallback->size() : 0) + bytes_of_defaults(field.type);
-}
-
-size_t bytes_of_defaults(const Type& type) {
-  size_t bytes = 0;
-  for (const Type& part : type.parts) bytes += bytes_of_defaults(part);
-  for (const Field& field : type.fields) bytes += bytes_of_defaults(field);
-  return bytes;
-}
-
-// Requires: there is a table.
-std::string place_of_largest_defaults(const std::vector<Table>& tables) {
-  const auto table = std::ranges::max_element(
-      tables, {}, [](const Table& each) { return bytes_of_defaults(each.row); });
-  const auto field = std::ranges::max_element(
-      table->row.fields, {}, [](const Field& each) { return bytes_of_defaults(each); });
-  std::string place = "table '" + table->name + "'";
-  if (field != table->row.fields.end()) place += ", field '" + field->name + "'";
-  return place;
-}
-
-Status check_schema_size(const std::vector<Table>& tables, uint64_t bytes,
-                         uint64_t transaction_bytes) {
-  constexpr uint64_t kOtherBytes = 32;  // its key and length, and the write of store::kHooksKey
-  const uint64_t bytes_max =
-      std::clamp<uint64_t>(transaction_bytes, kOtherBytes, store::kValueBytesMax) - kOtherBytes;
-  if (bytes <= bytes_max) return Status::ok();
-  return {RAFTCS_ERR_TOO_LARGE, "the schema would have " + std::to_string(bytes) +
-                                    " bytes, and the limit is " + std::to_string(bytes_max) +
-                                    ". Its largest defaults are in " +
-                                    place_of_largest_defaults(tables) +
-                                    ". Use smaller defaults, and keep large values in rows"};
-}
-
 }  // namespace
+
+void set_slots(const std::vector<Field>& stored, Type* record) {
+  record->slot_defaults.clear();
+  record->dropped_slots.clear();
+  for (const Field& field : stored) {
+    if (field.is_dropped) record->dropped_slots.push_back(record->slot_defaults.size());
+    record->slot_defaults.emplace_back(field.fallback && !field.is_dropped ? *field.fallback
+                                                                           : kNil);
+  }
+}
 
 void summarize(Type* type) {
   const bool is_record = type->kind == Type::Kind::record;
   type->has_records = false;
   type->has_tuples = type->kind == Type::Kind::tuple;
-  type->has_unknown = type->slot_defaults.size() > type->fields.size();
+  type->has_unknown = type->slot_defaults.size() > type->fields.size() + type->dropped_slots.size();
   type->is_in_slot_order = !type->has_unknown;
   const auto include = [type](const Type& inner) {
     type->has_records |= inner.has_records;
@@ -210,34 +374,18 @@ void summarize(Type* type) {
 }
 
 Result<std::string> bind(std::string_view schema, Definition* code, uint64_t transaction_bytes) {
-  std::string stored_names;
-  RCS_ASSIGN(stored, parse_schema(schema, &stored_names));
-  for (Table& table : code->tables) {
-    auto known = std::find_if(stored.begin(), stored.end(),
-                              [&](const Table& each) { return each.name == table.name; });
-    const bool is_new = known == stored.end();
-    if (is_new) known = stored.insert(known, {table.name, table.key, outline_of(table.row)});
-    if (!fits(known->key, table.key))
-      return incompatible(table.name, {},
-                          "its key is " + text_of(known->key) + ", and cannot become " +
-                              text_of(table.key) + ". Add a table of another name instead");
-    TableBinder binder(table.name, &code->warnings);
-    RCS_TRY(binder.bind_type(&known->key, &table.key, {}, is_new));
-    RCS_TRY(binder.bind_type(&known->row, &table.row, {}, is_new));
-    table.has_unknown_choices = binder.has_unknown_choices();
-    if (table.row.has_unknown) table.schema_row = known->row;
-    table.space = static_cast<store::Space>(static_cast<uint16_t>(store::Space::first_table) +
-                                            (known - stored.begin()));
-  }
-  std::string text;
-  for (const Table& table : stored)
-    text += "table " + table.name + ": " + text_of(table.key) + " -> " +
-            text_of(table.row, Detail::stored) + "\n";
-  RCS_ASSIGN(names, bind_element_names(stored_names, code->tables));
-  if (!names.empty()) text += "service @" + string_literal(names) + "\n";
-  if (text == schema) return text;
-  RCS_TRY(check_schema_size(stored, text.size(), transaction_bytes));
-  RCS_TRY(parse_schema(text).status());  // the number of tables is limited
+  RCS_ASSIGN(stored, read_schema(schema));
+  SchemaBinder binder;
+  RCS_TRY(binder.bind_tables(&stored, &code->tables));
+  RCS_ASSIGN(text, write_schema(stored, schema, transaction_bytes));
+  if (code->has_old_library && is_extended_schema(text))
+    return Status(RAFTCS_ERR_VERSION_MISMATCH,
+                  "the code loads the libraftcs of release 0.5, which cannot read a schema with a "
+                  "renamed table or a drop. Deploy it with the node's library");
+  code->hazards = std::move(binder.hazards);
+  for (std::string& warning : binder.warnings)
+    if (std::ranges::count(code->warnings, warning) == 0)
+      code->warnings.push_back(std::move(warning));
   return text;
 }
 

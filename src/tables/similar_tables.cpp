@@ -10,6 +10,7 @@ namespace {
 void count_field_names(const Type& type, int step, std::map<std::string_view, int>* counts) {
   for (const Type& part : type.parts) count_field_names(part, step, counts);
   for (const Field& field : type.fields) {
+    if (field.is_dropped) continue;
     (*counts)[field.name] += step;
     count_field_names(field.type, step, counts);
   }

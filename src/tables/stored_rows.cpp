@@ -125,7 +125,8 @@ bool can_hold(const Type& to, const Type& from) {
     return std::ranges::find(to.choices, choice) != to.choices.end();
   };
   const auto has_value = [&from](const Field& field) {
-    return field.fallback || std::ranges::any_of(from.fields, [&field](const Field& each) {
+    return field.is_dropped || field.fallback ||
+           std::ranges::any_of(from.fields, [&field](const Field& each) {
              return each.is_named(field.name) && can_hold(field.type, each.type);
            });
   };
@@ -159,7 +160,9 @@ void translate_value(const Type& from, const Type& to, std::string_view stored, 
       return each.is_named(field.name) && can_hold(field.type, each.type);
     });
     const auto slot = static_cast<size_t>(same - from.fields.begin());
-    if (same == from.fields.end())
+    if (field.is_dropped)
+      out->raw(kNil);
+    else if (same == from.fields.end())
       out->raw(field.fallback.value_or(std::string(kNil)));
     else if (slot < slots.size())
       translate_value(same->type, field.type, slots[slot], out);
@@ -209,6 +212,7 @@ void to_stored(const Type& type, std::string_view value, std::string_view replac
     std::vector<std::string_view> slots = before.values(before.array());
     for (size_t slot = slots.size(); slot < type.slot_defaults.size(); ++slot)
       slots.emplace_back(type.slot_defaults[slot]);
+    for (const size_t slot : type.dropped_slots) slots[slot] = kNil;
     const std::vector<std::string_view> pairs = in.values(size_t{2} * in.map());
     std::vector<const Field*> fields(slots.size());
     for (const Field& field : type.fields) fields[field.slot] = &field;
@@ -267,6 +271,7 @@ std::string unknown_field_in(const Type& code, const Type& schema, std::string_v
        ++slot) {
     const std::string_view value = in.value();
     const Field& field = schema.fields[slot];
+    if (field.is_dropped) continue;
     const auto known = std::ranges::find(code.fields, slot, &Field::slot);
     if (known == code.fields.end() && value != code.slot_defaults[slot]) return field.name;
     if (known != code.fields.end()) found = unknown_field_in(known->type, field.type, value);
@@ -296,14 +301,42 @@ void for_each_partial_record(const Type& code, const Type& schema, std::string_v
     const auto known = std::ranges::find(code.fields, slot, &Field::slot);
     if (known != code.fields.end()) {
       for_each_partial_record(known->type, schema.fields[slot].type, value, visit);
-    } else if (value != code.slot_defaults[slot]) {
+    } else if (!schema.fields[slot].is_dropped && value != code.slot_defaults[slot]) {
       record.field = schema.fields[slot].name;
       Out(&record.unknown).text(record.field).raw(value);
     }
   }
   Out out(&record.known);
-  if (code.slot_defaults.size() > code.fields.size() && from_stored(code, stored, &out))
+  if (code.slot_defaults.size() > code.fields.size() + code.dropped_slots.size() &&
+      from_stored(code, stored, &out))
     visit(record);
+}
+
+void clear_dropped_fields(const Type& schema, std::string_view stored, Out* out) {
+  const bool is_record = schema.kind == Type::Kind::record;
+  if (stored == kNil || (!is_record && schema.parts.empty())) return void(out->raw(stored));
+  if (schema.kind == Type::Kind::optional)
+    return clear_dropped_fields(schema.parts[0], stored, out);
+  In in(stored);
+  if (!is_record) {
+    const bool is_list = schema.kind == Type::Kind::list;
+    const uint32_t count = is_list ? in.array() : in.map();
+    is_list ? out->array(count) : out->map(count);
+    for_each_item(schema, in, count,
+                  [&](size_t part, std::string_view name, std::string_view value) {
+                    clear_dropped_fields(schema.parts[part], value, &out->raw(name));
+                    return true;
+                  });
+    return;
+  }
+  size_t count = std::min<size_t>(in.array(), schema.fields.size());
+  while (count > 0 && schema.fields[count - 1].is_dropped) --count;
+  out->array(count);
+  for (size_t slot = 0; slot < count; ++slot) {
+    const Field& field = schema.fields[slot];
+    const std::string_view value = in.value();
+    clear_dropped_fields(field.type, field.is_dropped ? kNil : value, out);
+  }
 }
 
 std::string translate_stored(const Type& from, const Type& to, std::string_view stored) {

@@ -37,6 +37,9 @@ struct PartialRecord {
 void for_each_partial_record(const Type& code, const Type& schema, std::string_view stored,
                              const std::function<void(const PartialRecord&)>& visit);
 
+// Copies a stored value without the values of dropped fields. The copy is never longer.
+void clear_dropped_fields(const Type& schema, std::string_view stored, Out* out);
+
 // A stored value of one type of the schema as one of another, for the `replaced` of to_stored().
 // Fields are matched by name, and the rest get their defaults. Empty: the types are unrelated.
 std::string translate_stored(const Type& from, const Type& to, std::string_view stored);

@@ -3,6 +3,7 @@
 
 #include "tables/schema.hpp"
 #include "tables/stored_rows.hpp"
+#include "tables/stored_schema.hpp"
 #include "tables/transaction.hpp"
 
 namespace raftcs::tables {
@@ -11,13 +12,14 @@ namespace {
 // Each field is at its own slot, and gets its default in the form that a caller would write.
 void bind_to_itself(Type* type) {
   for (Type& part : type->parts) bind_to_itself(&part);
+  set_slots(type->fields, type);
+  for (size_t slot = 0; slot < type->fields.size(); ++slot) type->fields[slot].slot = slot;
+  std::erase_if(type->fields, [](const Field& field) { return field.is_dropped; });
   for (Field& field : type->fields) {
     bind_to_itself(&field.type);
-    field.slot = type->slot_defaults.size();
-    type->slot_defaults.push_back(field.fallback.value_or(std::string(kNil)));
     if (!field.fallback) continue;
     Out out(&field.fallback.emplace());
-    if (!from_stored(field.type, type->slot_defaults.back(), &out)) field.fallback.reset();
+    if (!from_stored(field.type, type->slot_defaults[field.slot], &out)) field.fallback.reset();
   }
   summarize(type);
 }
@@ -25,18 +27,15 @@ void bind_to_itself(Type* type) {
 }  // namespace
 
 Result<std::vector<Table>> stored_tables(const store::Tree& tree) {
-  RCS_ASSIGN(all, parse_schema(tree.get(store::kSchemaKey).value_or("")));
-  auto space = static_cast<uint16_t>(store::Space::first_table);
-  for (Table& table : all) {
-    table.space = static_cast<store::Space>(space++);
-    bind_to_itself(&table.row);
-  }
+  RCS_ASSIGN(all, read_schema(tree.get(store::kSchemaKey).value_or("")));
+  std::erase_if(all, [](const Table& table) { return table.is_dropped; });
+  for (Table& table : all) bind_to_itself(&table.row);
   return all;
 }
 
 Result<const Table*> find_table(const std::vector<Table>& tables, std::string_view name) {
   for (const Table& table : tables)
-    if (table.name == name) return &table;
+    if (table.is_named(name)) return &table;
   return {RAFTCS_ERR_INVALID_ARGUMENT, "there is no table '" + message_of(name, 200) + "'"};
 }
 

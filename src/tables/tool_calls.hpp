@@ -17,7 +17,7 @@ namespace raftcs::tables {
 constexpr std::string_view kToolMark = "\xc1raftcs.tables/1";
 inline bool is_tool_call(std::string_view payload) { return payload.starts_with(kToolMark); }
 
-// As code would see them that declares every stored field.
+// As code would see them that declares every stored field. Nothing that was dropped is in them.
 Result<std::vector<Table>> stored_tables(const store::Tree& tree);
 Result<const Table*> find_table(const std::vector<Table>& tables, std::string_view name);
 uint64_t stored_row_count(const store::Tree& tree, const Table& table);

@@ -6,6 +6,7 @@
 #include "tables/description.hpp"
 #include "tables/keys.hpp"
 #include "tables/row_access.hpp"
+#include "tables/sweep.hpp"
 #include "tables/tool_import.hpp"
 
 namespace raftcs::tables {
@@ -43,7 +44,7 @@ Status read_page(const store::Tree& tree, In* in, Out* out) {
       return Status::ok();
     }
     decode_key(*table, row->key, &page.array(2));
-    RCS_TRY(append_row(*table, row->value, Layout::by_name, &rows));
+    RCS_TRY(append_row(*table, *row, Layout::by_name, &rows));
     after = row->key;
   }
 }
@@ -56,7 +57,7 @@ Status read_row(const store::Tree& tree, In* in, std::string* out) {
   RCS_ASSIGN(stored_key, encode_key(*table, key, KeyUse::whole));
   const std::optional<std::string_view> row = tree.get(stored_key);
   if (!row) return {RAFTCS_ERR_NOT_FOUND, "table '" + table->name + "' has no row with this key"};
-  return append_row(*table, *row, Layout::by_name, out);
+  return append_row(*table, {stored_key, *row}, Layout::by_name, out);
 }
 
 }  // namespace
@@ -93,10 +94,13 @@ CallResult ToolReader::answer(std::string_view payload, SessionNum session, Mono
 Status ToolReader::list(Out* out) const {
   const store::Tree tree = applied_->tree();
   RCS_ASSIGN(tables, stored_tables(tree));
-  out->map(3).text("state").natural(applied_->head).text("pins").natural(pins_.size());
+  out->map(4).text("state").natural(applied_->head).text("pins").natural(pins_.size());
+  out->text("sweeping").boolean(needs_sweep(tree));
   out->text("tables").array(tables.size());
   for (const Table& table : tables) {
-    out->map(4).text("name").text(table.name).text("rows").natural(stored_row_count(tree, table));
+    out->map(5).text("name").text(table.name).text("rows").natural(stored_row_count(tree, table));
+    out->text("was").array(table.other_names.size());
+    for (const std::string& name : table.other_names) out->text(name);
     describe_with_formats(table.key, &out->text("key"));
     describe_with_formats(table.row, &out->text("row"));
   }

@@ -78,7 +78,7 @@ class FetchedValues {
     } else if (std::string unused; table_.has_unknown_choices) {
       RCS_TRY(append_row_key(table_, row.key, &unused));
     }
-    return has_rows_ ? append_row(table_, row.value, Layout::by_position, &out_) : Status::ok();
+    return has_rows_ ? append_row(table_, row, Layout::by_position, &out_) : Status::ok();
   }
 
   const Table& table_;
@@ -121,7 +121,7 @@ RowOrigins* Transaction::origins_of(const Table& table) {
 Status Transaction::give_row(const Table& table, const store::Row& row, Layout layout,
                              raftcs_row_t* out_row) {
   buffers_.row.clear();
-  RCS_TRY(append_row(table, row.value, layout, &buffers_.row));
+  RCS_TRY(append_row(table, row, layout, &buffers_.row));
   RowOrigins* origins = origins_of(table);
   *out_row = {.value = packed_of(buffers_.row),
               .origin = origins == nullptr ? 0 : origins->given_out(table, row)};
@@ -211,7 +211,8 @@ Status Transaction::complete_moves() {
   add_note(ending.warning);
   for (const RowOrigins::Correction& move : ending.corrections) {
     std::string row;
-    RCS_TRY(append_row(*move.table, tables_.get(move.key).value_or(""), Layout::by_name, &row));
+    RCS_TRY(append_row(*move.table, {move.key, tables_.get(move.key).value_or("")}, Layout::by_name,
+                       &row));
     const RowWrite write{.stored_key = move.key, .row = row, .continues = move.continues};
     RCS_TRY(buffers_.writer.put(*move.table, write, batch_.limits, &tables_).status());
   }
@@ -245,8 +246,10 @@ Status Transaction::scan(uint32_t index, const raftcs_range_t* range, const void
   RCS_ASSIGN(table, table_at(index));
   RCS_ASSIGN(keys, rest_of(*table, range, after, after_len));
   const bool is_reversed = range != nullptr && range->reverse != 0;
-  const auto row =
-      is_reversed ? tables_.last(keys.low, keys.high) : tables_.first(keys.low, keys.high);
+  auto row = is_reversed ? tables_.last(keys.low, keys.high) : tables_.first(keys.low, keys.high);
+  while (row && is_skipped(*table, *row, out_row != nullptr))
+    row = is_reversed ? tables_.last(keys.low, row->key)
+                      : tables_.first(std::string(row->key) + '\0', keys.high);
   if (!row) return no_row();
   buffers_.key.clear();
   RCS_TRY(append_row_key(*table, row->key, &buffers_.key));
@@ -286,6 +289,7 @@ Status Transaction::fetch(uint32_t index, const raftcs_range_t* range, const voi
   FetchedValues values(*table, batch->flags, &buffers_.row);
   std::string_view last_key;
   const auto take = [&, &of = *table](const store::Row& row) {
+    if (of.skips_unreadable && is_skipped(of, row, has_rows)) return true;
     if (!values.add(row)) return false;
     if (origins != nullptr) batch->first_origin = origins->given_out(of, row);
     last_key = row.key;

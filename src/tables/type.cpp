@@ -280,6 +280,7 @@ Type::Type(Kind its_kind, std::string_view its_name, int64_t lowest, uint64_t hi
     : kind(its_kind), name(its_name), min(lowest), max(highest) {}
 
 bool Field::is_named(std::string_view wanted) const {
+  if (is_dropped) return false;
   return name == wanted ||
          std::find(other_names.begin(), other_names.end(), wanted) != other_names.end();
 }
@@ -287,7 +288,8 @@ bool Field::is_named(std::string_view wanted) const {
 std::string text_of(const std::vector<Field>& fields, Detail detail) {
   std::string text;
   for (const Field& field : fields) {
-    text += (text.empty() ? "" : ", ") + field.name;
+    if (field.is_dropped && detail != Detail::stored) continue;
+    text.append(text.empty() ? "" : ", ").append(field.is_dropped ? "-" : "").append(field.name);
     if (detail == Detail::stored)
       for (const std::string& other : field.other_names) text += " was " + other;
     text += ": " + text_of(field.type, detail);
@@ -305,7 +307,7 @@ std::string text_of(const Type& type, Detail detail) {
   for (const std::string& choice : type.choices) {
     In in(choice);
     parts += parts.empty() ? "" : ", ";
-    parts += type.kind == Type::Kind::text ? string_literal(in.text()) : integer_text(in);
+    parts += scalar_text(type, &in);
   }
   if (type.format == Type::Format::fixed_size) parts = std::to_string(type.max);
   if (type.kind == Type::Kind::tuple) return "(" + parts + ")";
@@ -326,6 +328,14 @@ std::string string_literal(std::string_view text) {
     literal += each == '\n' ? 'n' : each;
   }
   return literal + '"';
+}
+
+std::string scalar_text(const Type& type, In* value) {
+  if (type.kind == Type::Kind::integer) return integer_text(*value);
+  if (type.kind == Type::Kind::text) return string_literal(value->text());
+  std::string text = "0x";
+  append_hex(value->text(), &text);
+  return text;
 }
 
 std::string quoted_name(std::string_view name) {

@@ -57,6 +57,7 @@ struct Type {
 
   // Set by bind() in schema.hpp.
   std::vector<std::string> slot_defaults;  // of a record: one for each stored field
+  std::vector<size_t> dropped_slots;       // of a record: they are never read, and written as nil
   bool has_records = false;                // here or below: the stored form differs
   bool has_unknown = false;                // here or below: stored fields that the code lacks
   bool has_tuples = false;                 // here or below: the form by position differs
@@ -74,8 +75,9 @@ struct Field {  // also an argument
   std::string packed_name{};  // set by the parser
   bool is_computed =
       false;  // if a caller omits it, the code supplies it; `fallback` is for old rows
+  bool is_dropped = false;  // only in a stored schema, where it keeps its slot
 
-  bool is_named(std::string_view wanted) const;
+  bool is_named(std::string_view wanted) const;  // a dropped field has given up its names
 };
 
 // Equal, apart from the fields of records and the values of enumerations.
@@ -86,6 +88,8 @@ enum class Detail : uint8_t { signature, stored };
 std::string text_of(const Type& type, Detail detail = Detail::signature);
 std::string text_of(const std::vector<Field>& fields, Detail detail = Detail::signature);
 std::string string_literal(std::string_view text);  // as a string in a declaration
+// For messages. Requires: a canonical integer, string or byte string.
+std::string scalar_text(const Type& type, In* value);
 // For a message about a caller's name of a field, which may be any bytes.
 std::string quoted_name(std::string_view name);
 

@@ -81,18 +81,18 @@ void replace_row(const tables::Table& table, std::string* stored) {
   require(read_row(table, *stored) == canonical, "storing a row has changed it");
 }
 
-void read_as_tool(const std::string& schema, std::map<std::string, std::string>& rows) {
+void read_as_tool(const std::string& schema, std::map<store::Space, std::string>& rows) {
   const auto store = store::Store::create().value();
   require(store->put(store::kSchemaKey, schema).is_ok(), "the schema cannot be stored");
   const auto stored = tables::stored_tables(store->tree());
   require(stored.is_ok(), "the tools cannot read the schema", stored.status().text());
   for (const tables::Table& table : *stored)
-    if (!rows[table.name].empty()) read_row(table, rows[table.name]);
+    if (!rows[table.space].empty()) read_row(table, rows[table.space]);
 }
 
 void deploy_all(std::string_view input) {
   std::string schema;
-  std::map<std::string, std::string> rows;  // one for each table
+  std::map<store::Space, std::string> rows;  // one for each table
   while (!input.empty()) {
     Result<tables::Definition> code = tables::parse_definition(take_until('|', &input));
     if (!code) continue;
@@ -107,7 +107,8 @@ void deploy_all(std::string_view input) {
     const Result<std::string> again = tables::bind(schema, &*code);
     require(again.is_ok(), "code does not fit its own schema", again.status().text());
     require(*again == schema, "a second binding has changed the schema", *again);
-    for (const tables::Table& table : code->tables) replace_row(table, &rows[table.name]);
+    require(code->hazards.empty(), "code has a hazard against its own schema");
+    for (const tables::Table& table : code->tables) replace_row(table, &rows[table.space]);
   }
   if (schema.empty()) return;
   ++accepted;
@@ -131,6 +132,10 @@ void make_seeds(const SeedSink& sink) {
   sink("nested",
        "table t: str -> {a: list[{b: int = 1}] = #928080}|"
        "table t: str -> {a: list[{c: {d: enum[1] = 1} = {}}]}|table t: str -> {}");
+  sink("late_rename",
+       "table t: int -> {a: int = 1}|table t: int -> {b: int = 2}|table u: int -> int|"
+       "table u was t: int -> {b was a: int} skip_unreadable");
+  sink("widening", "table t: int8 -> {a: {b: uint8}}|table t: int -> {a: optional[{b: int}]}");
   sink("str_for_uuid", "table t: uuid -> {a: uuid}|table t: str -> {a: str}");
   sink("element_names",
        "table t: (a: int, b: int) -> set[(c: str)]|table t: (b: int, a: int) -> set[(str)]|"

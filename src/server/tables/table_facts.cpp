@@ -1,19 +1,24 @@
 // table_facts.cpp: the size of each table of a service, including those that its code omits.
 #include "server/tables/table_service.hpp"
+#include "tables/stored_schema.hpp"
 
 namespace raftcs::server {
 
 std::vector<TableFacts> TableService::table_facts() const {
   std::vector<TableFacts> all;
-  const auto stored = tables::parse_schema(schema_);
+  const auto stored = tables::read_schema(schema_);
   if (!stored) return all;  // health reports that no code fits the schema
   const store::Tree tree = tables_->tree();
+  uint64_t dropped_bytes = 0;  // they count against the quota until they are swept
   for (const tables::Table& table : *stored) {
-    const auto space =
-        static_cast<store::Space>(static_cast<size_t>(store::Space::first_table) + all.size());
-    const auto count = tree.get(store::key_in(store::Space::counts, store::key_in(space)));
-    all.push_back({table.name, store::number_in(count.value_or("")), tables_->space_bytes(space)});
+    const uint64_t bytes = tables_->space_bytes(table.space);
+    const auto count = tree.get(store::key_in(store::Space::counts, store::key_in(table.space)));
+    if (table.is_dropped)
+      dropped_bytes += bytes;
+    else
+      all.push_back({table.name, store::number_in(count.value_or("")), bytes});
   }
+  if (dropped_bytes != 0) all.push_back({"(dropped)", 0, dropped_bytes});
   return all;
 }
 

@@ -15,7 +15,8 @@ std::string deployed(std::string_view schema, const std::string& key, const std:
       parse_definition("table t: " + key + " -> {n: int, tags: set[" + item + "]}");
   if (!code) return code.status().text();
   const Result<std::string> grown = bind(schema, &*code);
-  return grown ? *grown : grown.status().text();
+  if (!grown) return grown.status().text();
+  return *grown + (code->hazards.empty() ? "" : code->hazards[0]);
 }
 
 TEST(ElementNames, AreStoredWithTheSchemaAndOutliveCodeWithoutNames) {
@@ -24,12 +25,13 @@ TEST(ElementNames, AreStoredWithTheSchemaAndOutliveCodeWithoutNames) {
   EXPECT_EQ(deployed(kSchema, "(str, str)", "(int, int)"), kSchema);
 }
 
-TEST(ElementNames, MayChangeButNotMove) {
+TEST(ElementNames, MayChangeButAMoveIsAHazard) {
   EXPECT_PRED2(has, deployed(kSchema, "(order: str, item: str)", "(int, int)"), "t.key order item");
+  EXPECT_PRED2(has, deployed(kSchema, "(sku: str, order: str)", "(int, int)"), "t.key sku order");
   EXPECT_PRED2(has, deployed(kSchema, "(sku: str, order: str)", "(int, int)"),
                "the key of table 't': the elements (order, sku) are stored by position");
   EXPECT_PRED2(has, deployed(kSchema, "(str, str)", "(y: int, z: int)"),
-               "table 't': field 'tags': the elements (x, y)");
+               "table 't', field 'tags': the elements (x, y)");
 }
 
 TEST(ElementNames, AreGivenForAllElementsAndOnlyOnce) {

@@ -9,6 +9,7 @@
 #include "store/store.hpp"
 #include "tables/runtime.hpp"
 #include "tables/schema.hpp"
+#include "tables/tool_drop.hpp"
 
 namespace raftcs::tables::test {
 
@@ -35,6 +36,14 @@ inline std::string take_value(std::string_view* text) {
 }
 inline std::string V(std::string_view text) { return take_value(&text); }
 
+inline std::string drop_call(std::string_view table, std::optional<std::string_view> path = {}) {
+  std::string call(kToolMark);
+  Out out(&call);
+  out.array(4).text("drop").text(table);
+  (path ? out.text(*path) : out.raw(kNil)).boolean(false);
+  return call;
+}
+
 class Rig {
  public:
   using Body = std::function<void(raftcs_txn_t*)>;
@@ -54,10 +63,24 @@ class Rig {
                                          nullptr,        0, nullptr};
     RCS_TRY(check_service(service));
     Definition definition = parse_definition(definition_text(service)).value();
-    RCS_ASSIGN(schema, bind(store->tree().get(store::kSchemaKey).value_or(""), &definition));
+    RCS_ASSIGN(bound, tables::bind(schema(), &definition));
+    code = std::move(definition);
     tables_ = std::move(tables), methods_ = std::move(all), service_ = service;
     runtime_.emplace("org.test.rig", service_);
-    return store->put(store::kSchemaKey, schema);
+    return store->put(store::kSchemaKey, bound);
+  }
+  std::string schema() const {
+    return std::string(store->tree().get(store::kSchemaKey).value_or(""));
+  }
+  // Returns the refusal, if there is one.
+  std::string drop(std::string_view table, std::optional<std::string_view> path = {}) {
+    const CallResult result = run_drop(store->tree(), drop_call(table, path), {.code = &code});
+    write(result.writes);
+    return result.app_code == 0 ? "" : result.reply.str();
+  }
+  void write(const Bytes& writes) {
+    proposed_.push_back(writes);
+    apply();
   }
 
   // Its writes stay in the overlay until apply().
@@ -108,6 +131,7 @@ class Rig {
   }
 
   std::unique_ptr<store::Store> store = store::Store::create().value();
+  Definition code;  // with the findings of its deployment
   Clocks now{1000, 5000};
   Limits limits;
   Allowance allowance;

@@ -126,12 +126,11 @@ TEST(Schema, AnIncompatibleChangeNamesTheTableAndTheField) {
       {"t: str -> {a: int, in: {b: int}}", "table 't': its key is int"},
       {"t: int -> int", "table 't': its type is {"},
       {"t: int -> {a: str, in: {b: int}}", "table 't', field 'a': its type is int"},
-      {"t: int -> {a: int, in: {b: optional[int]}}", "field 'in.b': its type is int"},
+      {"t: int -> {a: int, in: {b: list[int]}}", "field 'in.b': its type is int"},
       {"t: int -> {a: int, in: {b: int, e: int}}", "field 'in.e': it is new"},
       {"t: int -> {in: {b: int}}", "field 'c': it is missing"},
       {"t: int -> {a: int, c: int, in: {b: int}}", "field 'c': it is another name"},
-      {"t: int -> {a: int, in: {b: int}, e was typo: int = 0}", "'typo' is not stored, and 'd'"},
-      {"t: int -> {d was a: int, in: {b: int}}", "field 'd': its old and its new name"}};
+      {"t: int -> {a: int, in: {b: int}, e was typo: int = 0}", "'typo' is not stored, and 'd'"}};
   for (const auto& [table, message] : changes)
     EXPECT_PRED2(has, rig.deploy({table}).text(), message);
 }
@@ -143,6 +142,8 @@ TEST(Definition, AMistakeIsQuotedAndExplained) {
       {"table t: int -> {a: int, a: int}", "the name 'a' occurs twice"},
       {"table t: int -> {a: uint8 = 256}", "the default is wrong: expected uint8"},
       {"table t: int -> int\ntable t: int -> int", "the table 't' is declared twice"},
+      {"table t: int -> int\ntable u was t: int -> int", "the table 't' is declared twice"},
+      {"table t: int -> {-a: int}", "expected a name"},
       {"table t: int -> map[float, int]", "the keys of a map"},
       {"command f(a: int", "expected ')'"},
       {"comand f()", "a method is a command"},

@@ -1,4 +1,5 @@
 // table.cpp: the commands `raftcs table`, which read and write a service's tables without its code.
+#include <cstdio>
 #include <memory>
 #include <utility>
 
@@ -6,6 +7,7 @@
 #include "common/payload.hpp"
 #include "raftcs/process/interrupt.hpp"
 #include "raftcs/table/table_client.hpp"
+#include "raftcs/table/table_drop.hpp"
 #include "raftcs/table/table_quota.hpp"
 #include "raftcs/table/table_transfer.hpp"
 
@@ -48,6 +50,8 @@ int list_tables(const Context& context, const TableLookup& lookup) {
                    {"key", table.key.text},
                    {"row", text_with_defaults(table.row)}});
   context.json() ? print_json(all) : write_out(table_of(all, {"table", "rows", "key", "row"}));
+  if (listing.document.value("sweeping", false))
+    std::fputs("raftcs: the memory of dropped data is still being freed\n", stderr);
   return kDone;
 }
 
@@ -138,7 +142,7 @@ CLI::App* add_transfer(CLI::App& parent, Context& context, const char* name, con
 
 void add_table_commands(CLI::App& app, Context& context) {
   CLI::App& table =
-      *app.add_subcommand("table", "read, export and import the tables of a table service");
+      *app.add_subcommand("table", "read, export, import and drop the tables of a table service");
   table.require_subcommand(1);
   const auto lookup = std::make_shared<TableLookup>();
   add_lookup(table, context, "list", "list the tables with their sizes and types", lookup,
@@ -162,6 +166,7 @@ void add_table_commands(CLI::App& app, Context& context) {
                import_tables)
       ->add_option("--encoding", transfer->encoding, "encoding of the file; default: detected")
       ->type_name("NAME");
+  add_table_drop_command(table, context);
   add_table_quota_command(table, context);
 }
 

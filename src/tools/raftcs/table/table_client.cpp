@@ -3,6 +3,7 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdio>
 #include <random>
 #include <utility>
@@ -42,13 +43,14 @@ std::string packed_text(std::string_view text) {
 TableListing::TableListing(Json reply) : document(std::move(reply)) {
   for (const Json& table : document.at("tables"))
     tables.push_back({table.at("name").get<std::string>(), table.at("rows").get<uint64_t>(),
-                      parse_stored_type(table.at("key")), parse_stored_type(table.at("row"))});
+                      parse_stored_type(table.at("key")), parse_stored_type(table.at("row")),
+                      table.value("was", std::vector<std::string>())});
 }
 
 const StoredTable& TableListing::at(const std::string& name) const {
   std::vector<std::string> names;
   for (const StoredTable& table : tables) {
-    if (table.name == name) return table;
+    if (table.name == name || std::ranges::count(table.former_names, name) != 0) return table;
     names.push_back(table.name);
   }
   throw Failure(kUsage, "there is no table '" + name + "'; the service has " +

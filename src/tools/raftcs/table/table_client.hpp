@@ -27,6 +27,7 @@ struct StoredTable {
   std::string name;
   uint64_t rows = 0;
   ValueType key{}, row{};
+  std::vector<std::string> former_names{};
 };
 
 // The tables of one state of a service.

@@ -1,0 +1,19 @@
+// sweep.hpp: frees the memory of dropped tables and fields, in bounded steps.
+//
+// Nothing reads dropped data, so a sweep changes no result. Each step stores its position together
+// with its writes, so any later leader continues it. No I/O, clock or thread.
+#pragma once
+
+#include "store/layout.hpp"
+#include "store/tree.hpp"
+#include "tables/batch.hpp"
+
+namespace raftcs::tables {
+
+// A sweep of this table that is in progress starts again.
+void start_sweep(store::Space table, ByteWriter* writes);
+bool needs_sweep(const store::Tree& applied);
+// The writes of the next step. `applied` must include every earlier transaction.
+Bytes sweep_step(const store::Tree& applied, const Limits& limits);
+
+}  // namespace raftcs::tables

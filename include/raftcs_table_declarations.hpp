@@ -14,6 +14,7 @@
 namespace raftcs {
 
 // In a record: static constexpr raftcs::Renamed kRenamed[] = {{"holder", "owner"}};
+// In the class of a service, the same renames a table.
 struct Renamed {
   std::string_view name, former_name;
 };
@@ -213,6 +214,16 @@ class Declarer {
     row(*this, place);
     return lasting(text_);
   }
+  // Adds what the service T declares about its tables. Their list ends with a null entry.
+  template <class T>
+  void add_table_options([[maybe_unused]] const char** tables) {
+    if constexpr (requires { T::kRenamed; })
+      for (const Renamed& each : T::kRenamed)
+        extend_table(tables, each.name, joined({" was ", each.former_name}), "");
+    if constexpr (requires { T::kSkipUnreadable; })
+      for (const std::string_view name : T::kSkipUnreadable)
+        extend_table(tables, name, "", " skip_unreadable");
+  }
   // The name of an argument may be followed by its default and doc comment: "limit = 10".
   [[gnu::cold]] const char* method(const MethodType& of, const char* subscriptions) {
     const std::string place = joined({"method '", of.name, "'"});
@@ -396,6 +407,19 @@ class Declarer {
            "that exist when the field is added share one date. Give the field a constant default, "
            "and set the date in commands");
     }
+  }
+  [[gnu::cold]] void extend_table(const char** tables, std::string_view name,
+                                  std::string_view after_name, std::string_view at_end) {
+    for (; *tables != nullptr; ++tables) {
+      const char* const text = *tables;
+      if (!is_same_text({text, std::strcspn(text, " :")}, name)) continue;
+      *tables = lasting(joined({name, after_name, text + name.size(), at_end}));
+      delete[] text;
+      return;
+    }
+    warn("the class of the service",
+         joined({"kRenamed or kSkipUnreadable has no effect, because there is no table '", name,
+                 "'. Give the name that RAFTCS_TABLES lists"}));
   }
   void add_former_name(Fields& fields, const Renamed& renamed, std::string_view place) {
     for (Field& field : fields) {

@@ -414,6 +414,7 @@ class __attribute__((visibility("hidden"))) TableService {
         *next_table++ = table.declare(name, declarer);
         known_bytes += sizeof table;
       });
+      declarer.add_table_options<T>(tables);
       if (sizeof(T) > known_bytes && !std::is_empty_v<T> &&
           !detail::typed::AllowsUnstoredMembers<T>)
         declarer.warn("the class of the service",

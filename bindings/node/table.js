@@ -13,7 +13,7 @@ const DEADLINE_MAX_MS = 9e12;
 const OUTSIDE_CALL = 'tables, their iterators and the context work only during their call, and ' +
   'not in a constructor, a callback or after an await';
 
-const tableTypes = new WeakMap(); // Table -> { key, row }
+const tableTypes = new WeakMap(); // Table -> { key, row, was, skipUnreadable }
 let running; // the Call on this thread
 
 class Call {
@@ -144,7 +144,8 @@ class Table {
   }
 }
 
-function table(key, row) {
+function table(key, row, { was = [], skipUnreadable = false, ...unknown } = {}) {
+  if (Object.keys(unknown).length > 0) throw new TypeError('a table takes { was, skipUnreadable }');
   const made = new Proxy(new Table(), {
     set(target, name, value) {
       refuseProperty(made, name, 'set(key, row)');
@@ -156,7 +157,7 @@ function table(key, row) {
     },
   });
   tableTypes.set(made, { key: within('the key of a table', () => describe(key)),
-    row: within('the row of a table', () => describe(row)) });
+    row: within('the row of a table', () => describe(row)), was: [was].flat(), skipUnreadable });
   return made;
 }
 

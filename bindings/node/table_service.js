@@ -70,8 +70,9 @@ function codeIdOf(Class, declarations) {
 }
 
 function declareTable([name, table]) {
-  const { key, row } = tableTypes.get(table);
-  return `${checkName(name)}: ${spell(key)} -> ${spell(row)}`;
+  const { key, row, was, skipUnreadable } = tableTypes.get(table);
+  const names = [name, ...was].map(checkName).join(' was ');
+  return `${names}: ${spell(key)} -> ${spell(row)}${skipUnreadable ? ' skip_unreadable' : ''}`;
 }
 
 function warningsOf(Class, instance, methods) {

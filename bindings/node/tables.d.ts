@@ -130,7 +130,12 @@ export interface Table<K, R> extends Iterable<[Value<K>, Value<R>]> {
 }
 
 /** Declares a table, as a public field of a service. */
-export function table<K extends KeyType, R extends Type>(key: K, row: R): Table<K, R>;
+export function table<K extends KeyType, R extends Type>(key: K, row: R, options?: {
+  /** The former names of the table. */
+  was?: string | readonly string[];
+  /** Scans pass over rows that hold an enum value which this code lacks. */
+  skipUnreadable?: boolean;
+}): Table<K, R>;
 
 export interface QueryContext {
   /** The name of the caller's key; empty without keys, and in a timer. */

@@ -141,6 +141,31 @@ void runs_timers_hooks_and_deployments() {
   CHECK(leases.take_messages().size() == 1);  // the failure, and no warning
 }
 
+enum class FewerStates : uint8_t { open };
+RAFTCS_ENUM(FewerStates, open)
+
+struct Tallies {
+  static constexpr raftcs::ServiceInfo kService{.id = "org.test.leases"};
+  raftcs::Table<std::pair<Decimal, FewerStates>, int64_t> tallies;
+  RAFTCS_TABLES(tallies)
+  static constexpr raftcs::Renamed kRenamed[] = {{"tallies", "counts"}};
+  static constexpr std::string_view kSkipUnreadable[] = {"tallies", "misspelt"};
+
+  uint64_t unreadable() const {
+    uint64_t count = tallies.size();
+    for ([[maybe_unused]] const auto& entry : tallies.scan()) --count;
+    return count;
+  }
+  static constexpr auto kMethods = std::tuple{raftcs::Method<&Tallies::unreadable>("unreadable")};
+};
+
+void skips_unreadable_rows_of_a_renamed_table() {
+  raftcs::Harness<Leases> leases;
+  leases.call<&Leases::count>(Decimal("1"), Decimal("2"));
+  CHECK(leases.deploy<Tallies>().call<&Tallies::unreadable>() == 2);
+  CHECK(leases.take_messages().size() == 2);  // of the enum and of the misspelt name
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -155,6 +180,7 @@ int main(int argc, char** argv) {
     passes_values(values);
     converts_exactly();
     runs_timers_hooks_and_deployments();
+    skips_unreadable_rows_of_a_renamed_table();
     keeps_the_idioms();
     keeps_references_valid();
     treats_a_copy_as_an_optional();

@@ -38,6 +38,21 @@ func NewTable[K, V any](s *TableService, name string) *Table[K, V] {
 	return &Table[K, V]{table}
 }
 
+// Was declares a former name of the table, and returns the table. Call it before the service's
+// first use.
+func (t *Table[K, V]) Was(formerName string) *Table[K, V] {
+	t.declaration = strings.Replace(t.declaration, ":", " was "+formerName+":", 1)
+	return t
+}
+
+// SkipUnreadable lets scans pass over rows that hold an enum value which this code lacks, and
+// returns the table. Call it before the service's first use.
+func (t *Table[K, V]) SkipUnreadable() *Table[K, V] {
+	const option = " skip_unreadable"
+	t.declaration = strings.TrimSuffix(t.declaration, option) + option
+	return t
+}
+
 // Get returns nil if there is no such row. In a command, changes through the pointer are written
 // back when the method returns.
 func (t *Table[K, V]) Get(tx *Tx, key K) *V {

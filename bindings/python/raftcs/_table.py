@@ -9,8 +9,8 @@ from ctypes import byref, c_uint64, sizeof
 from operator import itemgetter
 from pickle import loads
 from threading import get_ident
-from typing import (Any, Callable, Dict, ItemsView, Iterator, MutableMapping, Optional, Set, Tuple,
-                    Type, TypeVar, ValuesView, overload)
+from typing import (Any, Callable, Dict, ItemsView, Iterator, MutableMapping, Optional, Sequence,
+                    Set, Tuple, Type, TypeVar, Union, ValuesView, overload)
 
 from . import _ffi
 from ._direct import MEMORY, word
@@ -98,17 +98,28 @@ class Table(MutableMapping[K, V]):
 
         accounts = raftcs.Table(str, Account)
 
-    In a command, changing a row that was read changes the table, as with a dict."""
+    In a command, changing a row that was read changes the table, as with a dict.
+
+    `was` gives the table's former names. With `skip_unreadable`, scans pass over rows that hold an
+    enum value which this code lacks."""
 
     # mypy cannot infer K from the expression tuple[str, int], nor anything from Optional[int].
     @overload
-    def __init__(self: Table[Any, V], key: Type[Tuple[Any, ...]], row: Type[V]) -> None: ...
-    @overload
-    def __init__(self, key: Type[K], row: Type[V]) -> None: ...
-    @overload
-    def __init__(self: Table[Any, Any], key: object, row: object) -> None: ...
+    def __init__(self: Table[Any, V], key: Type[Tuple[Any, ...]], row: Type[V], *,
+                 was: Union[str, Sequence[str]] = (), skip_unreadable: bool = False) -> None: ...
 
-    def __init__(self, key: Any, row: Any) -> None:
+    @overload
+    def __init__(self, key: Type[K], row: Type[V], *,
+                 was: Union[str, Sequence[str]] = (), skip_unreadable: bool = False) -> None: ...
+
+    @overload
+    def __init__(self: Table[Any, Any], key: object, row: object, *,
+                 was: Union[str, Sequence[str]] = (), skip_unreadable: bool = False) -> None: ...
+
+    def __init__(self, key: Any, row: Any, *,
+                 was: Union[str, Sequence[str]] = (), skip_unreadable: bool = False) -> None:
+        self._former_names = (was,) if isinstance(was, str) else tuple(was)
+        self._options = " skip_unreadable" if skip_unreadable else ""
         self._key = table_key(key)
         self._undone: Set[str] = set()
         self._examined: Set[str] = set()  # each of those fields is examined once
@@ -133,7 +144,8 @@ class Table(MutableMapping[K, V]):
         return table
 
     def _declaration(self, name: str) -> str:
-        return f"{checked_name(name)}: {self._key.declaration} -> {self._row.declaration}"
+        names = " was ".join(map(checked_name, (name, *self._former_names)))
+        return f"{names}: {self._key.declaration} -> {self._row.declaration}{self._options}"
 
     def _encode_key(self, key: Any) -> bytes:
         try:

@@ -613,7 +613,7 @@ def table_key(annotation: Any) -> TableValue:
         raise TypeError(f"{annotation!r} cannot be a table's key: use str, bytes, int, a time, a "
                         "UUID, a Decimal, an enumeration or a tuple of those")
     text = declaration = _tuple(kind.parts).text if kind.parts else kind.text
-    if kind.record is not None:  # the names let the library refuse a changed order
+    if kind.record is not None:  # the names let the library notice a changed order
         named = (f"{each.name}: {part.text}" for each, part in zip(kind.record.fields, kind.parts))
         declaration = f"({', '.join(named)})"
     return kind._replace(text=text, declaration=declaration, write=kind.write_key)

@@ -100,10 +100,23 @@ func (olderState) EnumValues() []olderState { return []olderState{"open"} }
 
 func TestAnUnreadableRowFailsOnlyWhenReached(t *testing.T) {
 	f := deploy[olderState](newFixture[state](t, "open", "sold"))
+	f.logged("warning", `the enum lacks "sold"`)
 	f.do(func(tx tx) { equal(t, f.a.Scan(tx, service.Range{}).Next(), true) })
 	f.fails("an enum value that this code lacks", func(tx tx) {
 		for rows := f.a.Scan(tx, service.Range{}); rows.Next(); {
 		}
+	})
+}
+
+func TestARenamedTableSkipsUnreadableRows(t *testing.T) {
+	old, s := newFixture[state](t, "sold", "open"), newScript()
+	orders := service.NewTable[int, olderState](s.TableService, "orders").Was("a").SkipUnreadable()
+	s.harness = old.harness
+	must(0, s.harness.Deploy(s.TableService))
+	old.logged("warning", "Scans skip such a row")
+	s.do(func(tx tx) {
+		rows := orders.Scan(tx, service.Range{})
+		equal(t, rows.Next() && rows.Key == 2 && !rows.Next(), true)
 	})
 }
 

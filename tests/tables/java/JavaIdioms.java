@@ -253,6 +253,27 @@ final class JavaIdioms {
         };
     }
 
+    private static void tableOptions() throws Exception {
+        enum State { OPEN, SOLD }
+        enum Fewer { OPEN }
+        class Sales extends Rig.Code {
+            final Table<Integer, State> sales = new Table<>();
+        }
+        class Orders extends Rig.Code {
+            @Renamed("sales") @SkipUnreadable final Table<Integer, Fewer> orders = new Table<>();
+        }
+        new Rig<>(Sales::new)
+                .run(it -> it.sales.putAll(Map.of(1, State.SOLD, 2, State.OPEN)))
+                .deploy(Orders::new)
+                .hasWarned("Scans skip such a row")
+                .run(it -> Tests.isTrue(
+                        new HashMap<>(it.orders).equals(Map.of(2, Fewer.OPEN)), "one row is read"))
+                .run(it -> Tests.isTrue(it.orders.values().stream().toList().size() == 1
+                        && it.orders.entrySet().stream().count() == 1, "streams skip the row"))
+                .run(it -> it.orders.clear())
+                .run(it -> Tests.isTrue(it.orders.size() == 0, "all rows are deleted"));
+    }
+
     private static void promisedRow() throws Exception {
         Team other = new Team(List.of());
         new Rig<>(Rows::new)
@@ -286,6 +307,7 @@ final class JavaIdioms {
         Tests.test("a constructor must keep what is stored", JavaIdioms::constructors);
         Tests.test("a constructor may derive from a changed list", JavaIdioms::derivedFields);
         Tests.test("a client sends a set with any comparator", JavaIdioms::incomparableArgument);
+        Tests.test("a renamed table skips unreadable rows", JavaIdioms::tableOptions);
         Tests.test("stricter code reads older rows", JavaIdioms::olderRows);
         Tests.test("keys behave as in a TreeMap, or warn", JavaIdioms::keys);
         Tests.test("using a table after the call is logged", JavaIdioms::lateWork);

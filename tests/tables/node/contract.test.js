@@ -480,7 +480,7 @@ test('a template that is used twice in a call warns of its computed default', ()
 
 test('an unreadable row fails only a scan that reaches it', () => {
   const run = using(['enum', ['a', 'b']], ...'aaab');
-  run.deploy(['enum', ['a']]);
+  warns(() => run.deploy(['enum', ['a']]), /the enum lacks "b"/);
   assert.equal(run(([, , [, third]]) => third), 'a');
   assert.throws(run.rows, { code: 'PLUGIN_FAILED' });
 });

@@ -181,6 +181,22 @@ test('a deployment renames and adds fields, or is refused', () => {
   assert.deepEqual(harness.service.get(), { holder: 'ann', since: new Date(5) });
 });
 
+test('a renamed table skips unreadable rows', () => {
+  const harness = new Harness(class {
+    static service = { id: 'org.test.shop' };
+    sales = table('int', ['enum', ['open', 'sold']]);
+    fill = command({}, () => ['sold', 'open'].forEach((row, key) => this.sales.set(key, row)));
+  });
+  harness.service.fill();
+  harness.deploy(class {
+    static service = { id: 'org.test.shop' };
+    orders = table('int', ['enum', ['open']], { was: 'sales', skipUnreadable: true });
+    all = query({ result: 'str' }, () => [...this.orders].join());
+  });
+  assert.equal(harness.service.all(), '1,open');
+  assert.throws(() => table('int', 'int', { renamed: 'sales' }), /a table takes/);
+});
+
 test('mistakes in a declaration or a result', () => {
   assert.throws(() => table('str', { a: 'strng' }), /row of a table: a: 'strng' is not a type/);
   assert.throws(() => table('str', { a: field('int', { default: 'x' }) }), /a: expected/);

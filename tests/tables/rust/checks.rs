@@ -16,6 +16,7 @@ crate::tests![
     timers_and_sessions_run_hooks,
     a_push_to_an_unknown_session_succeeds,
     a_deployment_renames_and_adds_fields,
+    a_renamed_table_skips_unreadable_rows,
     values_pass_exactly_or_are_refused,
     declarations_have_defaults_and_docs,
     unsupported_types_are_refused_at_the_start,
@@ -238,6 +239,53 @@ raftcs::table_service! { struct Misfit { accounts: Table<String, Plain> } client
 
 impl TableService for Misfit {
     const ID: &'static str = "org.test.bank";
+}
+
+raftcs::data! {
+    enum FewerLevels { High = 20 }
+}
+
+raftcs::table_service! {
+    struct Sales { sales: Table<u8, Level> }
+    client SalesClient;
+    command add(key: u8, level: Level) -> ();
+}
+
+impl TableService for Sales {
+    const ID: &'static str = "org.test.shop";
+}
+
+impl Sales {
+    fn add(&mut self, _: &mut Context, key: u8, level: Level) -> Answer {
+        self.sales.insert(&key, &level);
+        Ok(())
+    }
+}
+
+raftcs::table_service! {
+    struct Orders { orders was sales: Table<u8, FewerLevels> [skip_unreadable] }
+    client OrdersClient;
+    query readable() -> usize;
+}
+
+impl TableService for Orders {
+    const ID: &'static str = "org.test.shop";
+}
+
+impl Orders {
+    fn readable(&self, _: &Context) -> Answer<usize> {
+        Ok(self.orders.scan().count())
+    }
+}
+
+fn a_renamed_table_skips_unreadable_rows() -> Result<()> {
+    let harness = Harness::new::<Sales>()?;
+    SalesClient::new(&harness).add(1, Level::Low)?;
+    SalesClient::new(&harness).add(2, Level::High)?;
+    harness.deploy::<Orders>()?;
+    assert!(harness.take_messages().concat().contains("the enum lacks -1"));
+    assert_eq!(OrdersClient::new(&harness).readable()?, 1);
+    Ok(())
 }
 
 fn values_pass_exactly_or_are_refused() -> Result<()> {

@@ -168,6 +168,9 @@ macro_rules! serde_data {
 /// Each method returns an [`Answer`](crate::tables::Answer), or any `Result` whose error converts
 /// to `Box<dyn Error>`. Doc comments become part of the service's description. A `subscription` is
 /// a `command` that a key with the role `read` may send.
+///
+/// `orders was sales: Table<u64, Order> [skip_unreadable]` declares a former name of a table, and
+/// lets its scans pass over rows that hold an enum value which this code lacks.
 #[macro_export]
 macro_rules! table_service {
     (@borrow command $value:ident) => { $value };
@@ -175,7 +178,8 @@ macro_rules! table_service {
     (@borrow query $value:ident) => { &*$value };
     (
         $(#[$($attribute:tt)*])* $vis:vis struct $service:ident {
-            $($(#[$table_meta:meta])* $table_vis:vis $table:ident: $table_type:ty),+ $(,)?
+            $($(#[$table_meta:meta])* $table_vis:vis $table:ident $(was $former:ident)*:
+                $table_type:ty $([$option:ident])?),+ $(,)?
         }
         $client_vis:vis client $client:ident;
         $($(#[doc = $doc:expr])* $kind:ident $name:ident($(
@@ -198,6 +202,8 @@ macro_rules! table_service {
             fn tables() -> Vec<$crate::tables::internal::TableType> {
                 vec![$(<$table_type as $crate::tables::internal::AnyTable>::declare(
                     $crate::methods!(@name $table), $crate::data!(@probe $table_type, key_order)
+                ).with_options(
+                    &[$($crate::methods!(@name $former)),*], &[$(stringify!($option))?]
                 )),+]
             }
             fn bind(

@@ -91,6 +91,16 @@ pub struct TableType {
     is_opaque: bool,
 }
 
+impl TableType {
+    pub fn with_options(mut self, former_names: &[&str], options: &[&str]) -> Self {
+        for name in former_names.iter().rev() {
+            self.declaration.insert_str(self.name.len(), &format!(" was {name}"));
+        }
+        self.declaration.extend(options.iter().flat_map(|option| [" ", option]));
+        self
+    }
+}
+
 /// The only type that a field of a table service can have.
 pub trait AnyTable {
     fn declare(name: &'static str, key_order: KeyOrder) -> TableType;

@@ -1,14 +1,18 @@
 package org.raftcs.service;
 
 import java.nio.ByteBuffer;
+import java.util.AbstractCollection;
 import java.util.AbstractMap;
 import java.util.AbstractSet;
 import java.util.Arrays;
+import java.util.Collection;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.NoSuchElementException;
 import java.util.Set;
+import java.util.Spliterator;
+import java.util.Spliterators;
 import java.util.function.Function;
 import java.util.stream.Stream;
 import java.util.stream.StreamSupport;
@@ -24,7 +28,8 @@ import org.raftcs.internal.Unpacker;
  */
 public final class Table<K, V> extends AbstractMap<K, V> {
     /** What the field declares. */
-    record Layout(int number, String name, Shape key, Shape row, boolean isMutable) {}
+    record Layout(int number, String name, Shape key, Shape row, boolean isMutable,
+            boolean skipsUnreadable) {}
 
     /** A row that the command may change in place, and its encoding when it was read or set. */
     record Tracked<T>(Table<?, T> table, byte[] key, T row, byte[] before) {
@@ -211,6 +216,11 @@ public final class Table<K, V> extends AbstractMap<K, V> {
             }
 
             @Override
+            public Spliterator<Map.Entry<K, V>> spliterator() {
+                return spliteratorOf(this, Spliterator.DISTINCT);
+            }
+
+            @Override
             public int size() {
                 return Table.this.size();
             }
@@ -224,6 +234,11 @@ public final class Table<K, V> extends AbstractMap<K, V> {
             @Override
             public Iterator<K> iterator() {
                 return new Cursor<>(scan(), false, Row::getKey);
+            }
+
+            @Override
+            public Spliterator<K> spliterator() {
+                return spliteratorOf(this, Spliterator.DISTINCT);
             }
 
             @Override
@@ -241,6 +256,40 @@ public final class Table<K, V> extends AbstractMap<K, V> {
                 return Table.this.size();
             }
         };
+    }
+
+    @Override
+    public Collection<V> values() {
+        Collection<V> all = super.values();
+        return new AbstractCollection<>() {
+            @Override
+            public Iterator<V> iterator() {
+                return all.iterator();
+            }
+
+            @Override
+            public Spliterator<V> spliterator() {
+                return spliteratorOf(this, 0);
+            }
+
+            @Override
+            public void clear() {
+                all.clear();
+            }
+
+            @Override
+            public int size() {
+                return all.size();
+            }
+        };
+    }
+
+    /** A stream relies on the size of its source, which also counts the rows that scans skip. */
+    private <T> Spliterator<T> spliteratorOf(Collection<T> view, int characteristics) {
+        context();
+        return layout.skipsUnreadable
+                ? Spliterators.spliteratorUnknownSize(view.iterator(), characteristics)
+                : Spliterators.spliterator(view, characteristics);
     }
 
     @Override

@@ -99,12 +99,21 @@ final class TableType {
         try {
             Shape key = Shape.of(types[0]);
             Shape row = Shape.of(types[1]);
-            texts.add(name + ": " + Formats.declareKey(key, 0) + " -> " + Formats.declare(row, 0));
-            tables.put(field, new Table.Layout(tables.size(), name, key, row, row.isMutable()));
+            texts.add(declareTable(field, key, row));
+            tables.put(field, new Table.Layout(tables.size(), name, key, row, row.isMutable(),
+                    field.isAnnotationPresent(SkipUnreadable.class)));
         } catch (IllegalArgumentException wrong) {
             throw new IllegalArgumentException("the table '" + name + "': " + wrong.getMessage());
         }
         field.setAccessible(true);
+    }
+
+    private static String declareTable(Field field, Shape key, Shape row) {
+        Renamed renamed = field.getAnnotation(Renamed.class);
+        return field.getName()
+                + (renamed == null ? "" : " was " + String.join(" was ", renamed.value()))
+                + ": " + Formats.declareKey(key, 0) + " -> " + Formats.declare(row, 0)
+                + (field.isAnnotationPresent(SkipUnreadable.class) ? " skip_unreadable" : "");
     }
 
     private TableService bound(TableService service) {

@@ -311,6 +311,15 @@ void append_typed(std::string& out, const ValueType& type, const Json& value,
   }
 }
 
+// A reply may be from other code than the description, as for a retry under an idempotency key.
+size_t field_position(const ValueType& record, const std::string& name, size_t expected) {
+  if (expected < record.parts.size() && record.parts[expected].name == name) return expected;
+  const auto found = std::ranges::find_if(record.parts, [&name](const ValueType& field) {
+    return field.name == name || std::ranges::count(field.old_names, name) != 0;
+  });
+  return static_cast<size_t>(found - record.parts.begin());
+}
+
 void append_json(std::string& out, const ValueType& type, const Json& value) {
   if (type.kind == ValueKind::optional && !value.is_null())
     return append_json(out, type.parts[0], value);
@@ -327,8 +336,8 @@ void append_json(std::string& out, const ValueType& type, const Json& value) {
   for (auto item = value.begin(); item != value.end(); ++item, ++i) {
     if (i > 0) out += ',';
     if (is_object) out.append(plain(item.key())).append(":");
-    // A value with formats is canonical, so its fields are in their declared order.
-    const size_t part = type.kind == ValueKind::record ? i : type.parts.size() - 1;
+    size_t part = type.kind == ValueKind::record ? i : type.parts.size() - 1;
+    if (type.kind == ValueKind::record && is_object) part = field_position(type, item.key(), i);
     if (part < type.parts.size())
       append_json(out, type.parts[part], *item);
     else

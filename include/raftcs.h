@@ -278,7 +278,7 @@ enum raftcs_consistency {
  * security.allow has names of commands of its own. */
 typedef struct raftcs_call_options {
     uint32_t struct_size;
-    uint32_t flags;        /* 0, or RAFTCS_CALL_ON_CALLER */
+    uint32_t flags;        /* 0, RAFTCS_CALL_ON_CALLER or RAFTCS_CALL_BLOCKING */
     int64_t timeout_ms;    /* 0: the setting client.request.timeout_ms; -1: none */
     int32_t consistency;   /* queries: raftcs_consistency */
     int32_t reserved;      /* 0 */
@@ -292,11 +292,18 @@ typedef struct raftcs_call_options {
      * for which that holds answers at once, also without a leader. 0: not wanted. */
     int64_t max_age_ms;
     uint64_t min_index;
+    /* For bindings: the client's declaration of the table service's method, as in raftcs_tables.h.
+     * The library then adapts the call and its result to the deployed code; see
+     * docs/extend/changing-methods.md. It is copied. NULL or an invalid one adapts nothing. */
+    const char *declaration;
 } raftcs_call_options_t;
 
 /* For raftcs_client_query_wait: return UNSUPPORTED instead of sending a query that cannot run on
  * the calling thread. The call then waits for at most one election timeout, besides the method. */
 #define RAFTCS_CALL_ON_CALLER 1u
+/* For a command with a declaration: its caller waits for the reply, so commands that are submitted
+ * meanwhile are concurrent, and may take effect first. raftcs_client_submit_wait implies it. */
+#define RAFTCS_CALL_BLOCKING 2u
 
 /* Checks the settings (client.endpoints is needed) and makes the object; connects nothing. `tag`
  * marks the events that belong to no operation. Without a queue (NULL) only the *_wait functions

@@ -51,6 +51,7 @@ struct raftcs_call : raftcs::capi::Handle<0x6c6c616370736372> {  // "rcspcall"
   std::unique_ptr<raftcs::capi::CallTarget> target;  // null for a push
   raftcs::Status preparation;
   raftcs::tables::Signature signature;
+  std::string declaration;  // of the signature, by which the client adapts to other code
   raftcs::tables::Type argument_type;
   values::Pool result_pool;
   values::Pool argument_pool{[this](const raftcs::Status& why) { result_pool.fail(why); }};
@@ -66,7 +67,6 @@ namespace {
 using tables::In;
 using Access = values::Root::Access;
 
-constexpr std::string_view kDescribeQuery = "\x91\xa8$methods";
 constexpr int32_t kResultNotOfItsType = 1'000'003;
 
 Status with_text(Status status) {
@@ -93,7 +93,7 @@ Status make_roots(raftcs_call* call, Access of_arguments) {
 
 Status describe(raftcs_call* call, const char* service, const char* method) {
   if (method == nullptr) return {RAFTCS_ERR_INVALID_ARGUMENT, "the name of the method is NULL"};
-  const Reply reply = call->target->invoke({.is_query = true, .payload = kDescribeQuery});
+  const Reply reply = call->target->invoke({.is_query = true, .payload = tables::kDescribeQuery});
   call->reply.is_retriable = reply.is_retriable;
   RCS_TRY(reply.status);
   auto signature = tables::read_signature(reply.app_code == 0 ? reply.data.view() : "", method);
@@ -103,6 +103,11 @@ Status describe(raftcs_call* call, const char* service, const char* method) {
     return {signature.status().code(), subject + signature.status().text()};
   }
   call->signature = std::move(*signature);
+  const tables::Method& described = call->signature.method;
+  if (call->signature.applies_defaults)
+    call->declaration = (call->is_query() ? "query " : "command ") + described.name + "(" +
+                        text_of(described.arguments, tables::Detail::stored) + ") -> " +
+                        text_of(described.result, tables::Detail::stored);
   return make_roots(call, Access::writable);
 }
 
@@ -207,9 +212,11 @@ raftcs_status_t send_call(raftcs_call_t* call, const raftcs_call_options_t* opti
                           const Send& send) noexcept {
   return with_new_result(call, [&] {
     const Result<std::string> payload = payload_of(call);
-    const std::optional<Reply> reply =
-        payload ? send({.is_query = call->is_query(), .payload = *payload, .options = options})
-                : Reply::not_sent(payload.status());
+    const std::optional<Reply> reply = payload ? send({.is_query = call->is_query(),
+                                                       .payload = *payload,
+                                                       .options = options,
+                                                       .declaration = call->declaration.c_str()})
+                                               : Reply::not_sent(payload.status());
     call->reply.outcome = reply ? reply->outcome : RAFTCS_OUTCOME_NONE;
     clear_root(call->result);
     if (call->target != nullptr) call->argument_pool.expire_loans(call->arguments);

@@ -15,6 +15,7 @@ struct Request {
   bool is_query = false;
   std::string_view payload{};
   const raftcs_call_options_t* options = nullptr;
+  const char* declaration = nullptr;
 };
 
 struct Reply {

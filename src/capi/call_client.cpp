@@ -30,6 +30,13 @@ Status refusal_of(raftcs_status_t code, const Request& request) {
   }
 }
 
+raftcs_status_t options_of(const Request& request, raftcs_call_options_t* out) {
+  const raftcs_status_t code = read_struct(request.options, kCallOptionsFirst, out);
+  out->struct_size = sizeof *out;
+  out->declaration = request.declaration;
+  return code;
+}
+
 class ClientTarget final : public CallTarget {
  public:
   ClientTarget(const raftcs_client& client, const char* service) : service_(service) {
@@ -40,8 +47,11 @@ class ClientTarget final : public CallTarget {
   Reply invoke(const Request& request) override {
     const auto wait = request.is_query ? raftcs_client_query_wait : raftcs_client_submit_wait;
     raftcs_event_t* event = nullptr;
-    const raftcs_status_t code = wait(&client_, service_.c_str(), request.payload.data(),
-                                      request.payload.size(), request.options, &event);
+    raftcs_call_options_t options;
+    raftcs_status_t code = options_of(request, &options);
+    if (code == RAFTCS_OK)
+      code = wait(&client_, service_.c_str(), request.payload.data(), request.payload.size(),
+                  &options, &event);
     if (code != RAFTCS_OK) return Reply::not_sent(refusal_of(code, request));
     const std::unique_ptr<raftcs_event_t, void (*)(raftcs_event_t*)> owned(event,
                                                                            raftcs_event_destroy);
@@ -50,8 +60,10 @@ class ClientTarget final : public CallTarget {
 
   Status submit(const Request& request, uint64_t tag, uint64_t* out_op_id) override {
     const auto post = request.is_query ? raftcs_client_query : raftcs_client_submit;
+    raftcs_call_options_t options;
+    if (const raftcs_status_t bad = options_of(request, &options)) return refusal_of(bad, request);
     return refusal_of(post(&client_, service_.c_str(), tag, request.payload.data(),
-                           request.payload.size(), request.options, out_op_id),
+                           request.payload.size(), &options, out_op_id),
                       request);
   }
 

@@ -60,11 +60,12 @@ uint64_t hash_of_same(const raftcs_call_options_t& o, const Bytes& payload) {
 // Everything but the ids, checked. The payload is still the caller's.
 raftcs_status_t check_call(ClientCore& core, Call::Kind kind, const char* name, uint64_t tag,
                            const void* data, size_t len, const raftcs_call_options_t* options,
-                           uint32_t known_flags, Call* out) {
+                           uint32_t known_flags, Call* out, Declared* declared) {
   raftcs_call_options_t o;
   if (auto bad = read_options(options, kind == Call::Kind::query, known_flags, &o)) return bad;
   if (!is_name(name) || (!data && len > 0)) return RAFTCS_ERR_INVALID_ARGUMENT;
   if (len > core.limits().payload_bytes_max) return RAFTCS_ERR_TOO_LARGE;
+  *declared = {DeclaredCalls::if_adaptable(o.declaration), (o.flags & RAFTCS_CALL_BLOCKING) != 0};
   out->kind = kind;
   out->tag = tag;
   out->service = name;
@@ -85,8 +86,10 @@ raftcs_status_t check_call(ClientCore& core, Call::Kind kind, const char* name, 
 
 raftcs_status_t make_call(ClientCore& core, Call::Kind kind, const char* name, uint64_t tag,
                           const void* data, size_t len, const raftcs_call_options_t* options,
-                          Call* out) {
-  if (auto bad = check_call(core, kind, name, tag, data, len, options, 0, out)) return bad;
+                          Call* out, Declared* declared) {
+  const uint32_t flags = kind == Call::Kind::submit ? RAFTCS_CALL_BLOCKING : 0;
+  if (auto bad = check_call(core, kind, name, tag, data, len, options, flags, out, declared))
+    return bad;
   out->payload = core.copy(data, len);
   return RAFTCS_OK;
 }
@@ -98,11 +101,13 @@ raftcs_status_t call(raftcs_client_t* client, Call::Kind kind, const char* servi
     if (auto bad = check_handle(client)) return bad;
     if (!client->core->has_queue()) return RAFTCS_ERR_BAD_STATE;
     Call op;
-    if (auto bad = make_call(*client->core, kind, service, tag, data, len, options, &op)) {
+    Declared declared;
+    if (auto bad =
+            make_call(*client->core, kind, service, tag, data, len, options, &op, &declared)) {
       return bad;
     }
     if (kind == Call::Kind::submit) LockClaim::note_command(*client, service, op.payload.view());
-    return client->core->post(*client->runtime, std::move(op), out_op_id);
+    return client->core->post(*client->runtime, std::move(op), out_op_id, declared);
   });
 }
 
@@ -114,21 +119,23 @@ raftcs_status_t call_wait(raftcs_client_t* client, Call::Kind kind, const char* 
     if (in_callback) return RAFTCS_ERR_WRONG_THREAD;
     if (!out_event) return RAFTCS_ERR_INVALID_ARGUMENT;
     const bool is_query = kind == Call::Kind::query;
-    const uint32_t flags = is_query ? RAFTCS_CALL_ON_CALLER : 0;
+    const uint32_t flags = is_query ? RAFTCS_CALL_ON_CALLER : RAFTCS_CALL_BLOCKING;
     Call op;
-    if (auto bad = check_call(*client->core, kind, service, 0, data, len, options, flags, &op)) {
+    Declared declared;
+    if (auto bad = check_call(*client->core, kind, service, 0, data, len, options, flags, &op,
+                              &declared)) {
       return bad;
     }
     if (kind == Call::Kind::submit) LockClaim::note_command(*client, service, op.payload.view());
     auto core = client->core;  // another thread may destroy the handle while this one waits
     auto runtime = client->runtime;
-    if (auto event = is_query ? core->query_here(*runtime, op) : nullptr) {
+    if (auto event = is_query ? core->query_here(*runtime, op, declared) : nullptr) {
       *out_event = event.release();
       return RAFTCS_OK;
     }
-    if (options != nullptr && options->flags != 0) return RAFTCS_ERR_UNSUPPORTED;
+    if (is_query && options != nullptr && options->flags != 0) return RAFTCS_ERR_UNSUPPORTED;
     op.payload = core->copy(data, len);
-    return core->post_and_wait(*runtime, std::move(op), out_event);
+    return core->post_and_wait(*runtime, std::move(op), out_event, declared);
   });
 }
 
@@ -138,7 +145,9 @@ raftcs_status_t make_admin(raftcs_client_t* client, const char* endpoint, uint64
   const char* args = args_json ? args_json : "{}";
   if (endpoint) out->endpoint = config::full_address(endpoint);
   if (endpoint && !config::check_endpoint(out->endpoint, false)) return RAFTCS_ERR_INVALID_ARGUMENT;
-  return make_call(*client->core, Call::Kind::admin, verb, tag, args, strlen(args), options, out);
+  Declared unused;
+  return make_call(*client->core, Call::Kind::admin, verb, tag, args, strlen(args), options, out,
+                   &unused);
 }
 
 Status create(const raftcs_config& config, raftcs_queue_t* queue, uint64_t tag,
@@ -274,7 +283,7 @@ raftcs_status_t raftcs_client_query_wait(raftcs_client_t* client, const char* se
 raftcs_status_t raftcs_client_cancel(raftcs_client_t* client, uint64_t op_id) {
   return guard([&]() -> raftcs_status_t {
     if (auto bad = check_handle(client)) return bad;
-    bool found = client->runtime->cancel(client->core->session(), op_id);
+    bool found = client->core->cancel(*client->runtime, op_id);
     return found ? RAFTCS_OK : RAFTCS_ERR_NOT_FOUND;
   });
 }
@@ -331,7 +340,7 @@ raftcs_status_t raftcs_client_export_session(raftcs_client_t* client, void* out,
   return guard([&]() -> raftcs_status_t {
     if (auto bad = check_handle(client)) return bad;
     if (!out_len || (!out && cap > 0)) return RAFTCS_ERR_INVALID_ARGUMENT;
-    auto token = client->runtime->export_session(client->core->session());
+    auto token = client->core->export_session(*client->runtime);
     if (!token) return token.status().code();
     *out_len = token->size();
     if (!out) return RAFTCS_OK;

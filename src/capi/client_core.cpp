@@ -113,6 +113,7 @@ ClientCore::ClientCore(std::shared_ptr<Queue> queue, uint64_t tag, const ClientL
 void ClientCore::bind(const std::shared_ptr<client::Runtime>& runtime,
                       client::SessionHandle session) {
   session_ = session;
+  runtime_ = runtime.get();
   account_->bind(runtime, session);
 }
 
@@ -149,7 +150,23 @@ raftcs_status_t ClientCore::resume(client::Runtime& runtime, const Bytes& token)
   if (opened_) return RAFTCS_ERR_BAD_STATE;
   Status status = runtime.resume(session_, token);
   if (status.is_ok()) opened_ = true;
+  if (status.is_ok()) declared_.never_resend_through(UINT64_MAX);
   return status.code();
+}
+
+// A client that resumes would take the refusal of a listed command for its outcome.
+Result<Bytes> ClientCore::export_session(client::Runtime& runtime) {
+  std::lock_guard hold(gate_);
+  declared_.never_resend_through(next_op_id_ - 1);
+  return runtime.export_session(session_);
+}
+
+bool ClientCore::cancel(client::Runtime& runtime, uint64_t op_id) {
+  if (!declared_.is_idle()) {
+    std::lock_guard hold(gate_);
+    declared_.never_resend_through(std::min(op_id, next_op_id_ - 1));
+  }
+  return runtime.cancel(session_, op_id);
 }
 
 // Requires: gate_ is held.
@@ -161,13 +178,16 @@ raftcs_status_t ClientCore::admit(Call* call) {
   return RAFTCS_OK;
 }
 
-raftcs_status_t ClientCore::post(client::Runtime& runtime, Call&& call, uint64_t* out_op_id) {
+raftcs_status_t ClientCore::post(client::Runtime& runtime, Call&& call, uint64_t* out_op_id,
+                                 const Declared& declared) {
   std::lock_guard hold(gate_);
   if (raftcs_status_t bad = admit(&call)) return bad;
   uint64_t op_id = call.op_id;
   try {
+    declared_.begin(&call, declared);
     runtime.call(std::move(call));
   } catch (...) {  // out of memory: nothing was posted
+    declared_.forget(op_id);
     account_->release();
     throw;
   }
@@ -176,7 +196,7 @@ raftcs_status_t ClientCore::post(client::Runtime& runtime, Call&& call, uint64_t
 }
 
 raftcs_status_t ClientCore::post_and_wait(client::Runtime& runtime, Call&& call,
-                                          raftcs_event** out_event) {
+                                          raftcs_event** out_event, const Declared& declared) {
   Waiter waiter;
   {
     std::lock_guard hold(gate_);
@@ -187,8 +207,10 @@ raftcs_status_t ClientCore::post_and_wait(client::Runtime& runtime, Call&& call,
         std::lock_guard hold_state(lock_);
         waiters_[op_id] = &waiter;
       }
+      declared_.begin(&call, {declared.text, true});
       runtime.call_blocking(std::move(call));
     } catch (...) {  // out of memory: nothing was posted
+      declared_.forget(op_id);
       std::lock_guard hold_state(lock_);
       waiters_.erase(op_id);
       account_->release();
@@ -206,11 +228,24 @@ raftcs_status_t ClientCore::post_and_wait(client::Runtime& runtime, Call&& call,
   return RAFTCS_OK;
 }
 
+bool ClientCore::needs_adapting(const Call& call, const Declared& declared, int32_t app_code,
+                                std::string_view reply) {
+  if (declared.text == nullptr) return false;
+  std::unique_lock hold(gate_);
+  const auto method = declared_.method_of(call, declared.text);
+  hold.unlock();
+  return method != nullptr && !DeclaredCalls::fits(*method, app_code, reply);
+}
+
 // It holds no event that could pile up, so it respects the limit of operations without counting.
-std::unique_ptr<raftcs_event> ClientCore::query_here(client::Runtime& runtime, const Call& call) {
+std::unique_ptr<raftcs_event> ClientCore::query_here(client::Runtime& runtime, const Call& call,
+                                                     const Declared& declared) {
   if (local_ == nullptr || account_->untaken() >= limits_.outstanding_max) return nullptr;
   std::optional<server::LocalAnswer> answer = local_->run(runtime, session_, call);
   if (!answer) return nullptr;
+  if (answer->status == RAFTCS_OK &&
+      needs_adapting(call, declared, answer->app_code, answer->data.view()))
+    return nullptr;
   auto e = std::make_unique<raftcs_event>();
   e->kind = RAFTCS_EVENT_QUERY_REPLY;
   e->status = answer->status;
@@ -234,6 +269,7 @@ void ClientCore::post_detached(client::Runtime* runtime, Call&& call) {
       ++detached_;
       waiters_[op_id] = nullptr;
     }
+    declared_.begin(&call, {});
     runtime->call(std::move(call));
   } catch (const std::bad_alloc&) {  // nothing was posted
     std::lock_guard hold_state(lock_);
@@ -326,6 +362,7 @@ client::SessionInfo ClientCore::info(client::Runtime& runtime) {
 
 std::unique_ptr<raftcs_event> ClientCore::receive(std::unique_ptr<raftcs_event> e,
                                                   client::Event&& event) {
+  if (!declared_.is_idle() && continues_operation(&event)) return nullptr;
   note(event);
   e->kind = public_kind(event.kind);
   e->status = event.status;
@@ -349,6 +386,24 @@ std::unique_ptr<raftcs_event> ClientCore::receive(std::unique_ptr<raftcs_event> 
   }
   if (is_operation || e->kind == RAFTCS_EVENT_SERVER_REQUEST) e->origin = account_;
   return e;
+}
+
+bool ClientCore::continues_operation(client::Event* event) {
+  std::lock_guard hold(gate_);
+  if (event->kind == client::EventKind::session_lost)
+    declared_.never_resend_through(next_op_id_ - 1);
+  return ends_operation(public_kind(event->kind)) && !declared_.finish(event, *this);
+}
+
+// This and discard() require gate_.
+bool ClientCore::send(const Call& call) {
+  if (!closing_) runtime_->call(call);
+  return !closing_;
+}
+
+void ClientCore::discard(const client::Event& reply) {
+  const client::Taken taken{session_, reply.life, reply.request};
+  if (reply.request != 0) runtime_->taken(&taken, 1);
 }
 
 // What wait_connected looks at.

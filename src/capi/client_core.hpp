@@ -23,6 +23,7 @@
 #include <unordered_map>
 
 #include "capi/client_local.hpp"
+#include "capi/declared_calls.hpp"
 #include "capi/event.hpp"
 #include "capi/queue.hpp"
 #include "client/payload_copies.hpp"
@@ -67,7 +68,7 @@ struct ClientLimits {
 
 using Call = client::Engine::Call;
 
-class ClientCore final : public client::Receiver {
+class ClientCore final : public client::Receiver, private DeclaredCalls::Sender {
  public:
   ClientCore(std::shared_ptr<Queue> queue, uint64_t tag, const ClientLimits& limits,
              bool acks_when_taken, std::unique_ptr<LocalReader> local = nullptr);
@@ -79,11 +80,16 @@ class ClientCore final : public client::Receiver {
 
   raftcs_status_t open(client::Runtime& runtime);
   raftcs_status_t resume(client::Runtime& runtime, const Bytes& token);
-  raftcs_status_t post(client::Runtime& runtime, Call&& call, uint64_t* out_op_id);
+  Result<Bytes> export_session(client::Runtime& runtime);
+  bool cancel(client::Runtime& runtime, uint64_t op_id);
+  raftcs_status_t post(client::Runtime& runtime, Call&& call, uint64_t* out_op_id,
+                       const Declared& declared = {});
   // Waits for the operation's own event.
-  raftcs_status_t post_and_wait(client::Runtime& runtime, Call&& call, raftcs_event** out_event);
+  raftcs_status_t post_and_wait(client::Runtime& runtime, Call&& call, raftcs_event** out_event,
+                                const Declared& declared = {});
   // Runs the query on this thread. Null: that is not possible, and it has to be posted.
-  std::unique_ptr<raftcs_event> query_here(client::Runtime& runtime, const Call& call);
+  std::unique_ptr<raftcs_event> query_here(client::Runtime& runtime, const Call& call,
+                                           const Declared& declared);
   // Drops the operation's event. close() lets the operation finish first, so it needs a deadline.
   // Does nothing after close(), when `runtime` may be gone.
   void post_detached(client::Runtime* runtime, Call&& call);
@@ -111,6 +117,11 @@ class ClientCore final : public client::Receiver {
   };
 
   raftcs_status_t admit(Call* call);
+  bool needs_adapting(const Call& call, const Declared& declared, int32_t app_code,
+                      std::string_view reply);
+  bool continues_operation(client::Event* event);
+  bool send(const Call& call) override;
+  void discard(const client::Event& reply) override;
   void note(const client::Event& event);
   void closed();
   bool give_to_waiter(std::unique_ptr<raftcs_event>& event);
@@ -130,6 +141,8 @@ class ClientCore final : public client::Receiver {
   bool opened_ = false;
   bool closing_ = false;
   std::atomic<uint64_t> next_op_id_{1};
+  DeclaredCalls declared_{limits_.payload_bytes_max};
+  client::Runtime* runtime_ = nullptr;  // valid until `closing_`
 
   std::mutex lock_;  // what receive() changes and others wait for
   std::condition_variable changed_;

@@ -1,11 +1,18 @@
 // commands.cpp: see commands.hpp.
 #include "client/commands.hpp"
 
+#include "wire/named_call.hpp"
+
 namespace raftcs::client {
 namespace {
 
 constexpr DurationNs kClaimPauseNs = kNsPerSecond;  // allowed between two claims of reserved ids
 constexpr uint64_t kFreshGapMin = 16'384;  // skips ids that were used after the token was written
+
+// A client that resumes may send the same call with or without names, and must not run it again.
+uint64_t digest_in_token(const Command& c) {
+  return command_digest(c.service, wire::without_argument_names(c.payload).value_or(c.payload));
+}
 
 }  // namespace
 
@@ -129,7 +136,7 @@ Status Commands::tell(Token* token) {
       const Command& c = ring->slot(id);
       if (c.slot == Command::Slot::empty) continue;
       const bool is_reserved = c.slot == Command::Slot::reserved;
-      token->unanswered.push_back({id, is_reserved ? c.tag : command_digest(c.service, c.payload)});
+      token->unanswered.push_back({id, is_reserved ? c.tag : digest_in_token(c)});
     }
   }
   pending_.named(token->unanswered.empty() ? 0 : token->unanswered.front().id);
@@ -140,7 +147,7 @@ Status Commands::tell(Token* token) {
 // the program may submit in another order, or new commands in between.
 bool Commands::claim(Command& command) {
   CommandRing& old = pending_.old;
-  const uint64_t digest = command_digest(command.service, command.payload);
+  const uint64_t digest = digest_in_token(command);
   const uint64_t begin = old.base(), count = old.end() - begin;
   const uint64_t start = std::max(claim_from_, begin) - begin;
   for (int pass = 0; pass < 2; ++pass) {

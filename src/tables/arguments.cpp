@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "tables/translation.hpp"
 #include "wire/named_call.hpp"
 
 namespace raftcs::tables {
@@ -41,12 +42,64 @@ bool take_names_mark(In* in, size_t count) {
   return true;
 }
 
+Status names_mismatch() {
+  return {RAFTCS_ERR_INVALID_ARGUMENT, "the names do not match the values"};
+}
+
+// `given` has the canonical value of each declared argument, which is empty if it is omitted.
+Status write_arguments(const std::vector<Field>& declared, const std::vector<std::string>& given,
+                       Out* out) {
+  for (size_t i = 0; i < declared.size(); ++i) {
+    if (given[i].empty()) RCS_TRY(default_argument(declared[i], out));
+    out->raw(given[i]);
+  }
+  return Status::ok();
+}
+
+Status take_argument_once(const Field& argument, In* in, std::string* value) {
+  if (!value->empty()) return {RAFTCS_ERR_INVALID_ARGUMENT, argument.name + " is given twice"};
+  Out out(value);
+  return take_argument(argument, in, &out);
+}
+
+// The values are those of the client's own arguments, in their order. `names` continues with the
+// client's declaration, and then has the names if the call had any.
+Status arguments_as_declared(const std::vector<Field>& declared, In& names, In* in, size_t count,
+                             Out* out) {
+  RCS_ASSIGN(client, parse_client_method(names.text()));
+  const bool has_names = !names->take_nil();
+  if (count > client.arguments.size() || (has_names && names.array() != count))
+    return names_mismatch();
+  std::vector<std::string> given(declared.size());
+  for (size_t i = 0; i < count; ++i) {
+    const Field& sent = client.arguments[i];
+    const std::string_view value = in->value();
+    if (has_names && names.value() == kNil) continue;
+    const Field* argument = counterpart_of(sent, declared);
+    // A call by position does not depend on the name of an argument.
+    if (argument == nullptr && !has_names && i < declared.size() &&
+        counterpart_of(declared[i], client.arguments) == nullptr)
+      argument = &declared[i];
+    if (argument == nullptr) {
+      const bool is_omitted = value == kNil && sent.type.kind != Type::Kind::optional;
+      if (is_omitted || is_default_of(sent, value)) continue;
+      return {RAFTCS_ERR_INVALID_ARGUMENT, "there is no argument " + quoted_name(sent.name)};
+    }
+    RCS_ASSIGN(translated, translate_argument(sent.type, argument->type, value));
+    In taken(translated);
+    RCS_TRY(take_argument_once(*argument, &taken,
+                               &given[static_cast<size_t>(argument - declared.data())]));
+  }
+  if (names.failed() || !(*in)->at_end()) return names_mismatch();
+  return write_arguments(declared, given, out);
+}
+
 Status arguments_by_name(const std::vector<Field>& declared, In* in, size_t count, Out* out) {
-  const auto malformed = [] {
-    return Status(RAFTCS_ERR_INVALID_ARGUMENT, "the names do not match the values");
-  };
   In names(in->value());
-  if (names.array() != count || names.failed()) return malformed();
+  if (names.next_is_map())
+    return names.map() == 1 ? arguments_as_declared(declared, names, in, count, out)
+                            : names_mismatch();
+  if (names.array() != count || names.failed()) return names_mismatch();
   std::vector<std::string> given(declared.size());
   for (size_t i = 0; i < count; ++i) {
     if (names->take_nil()) {
@@ -54,7 +107,7 @@ Status arguments_by_name(const std::vector<Field>& declared, In* in, size_t coun
       continue;
     }
     const std::string_view name = names.text();
-    if (names.failed()) return malformed();
+    if (names.failed()) return names_mismatch();
     auto argument = std::ranges::find(declared, name, &Field::name);
     if (argument == declared.end())
       argument = std::ranges::find_if(declared, [name](const Field& each) {
@@ -62,17 +115,11 @@ Status arguments_by_name(const std::vector<Field>& declared, In* in, size_t coun
       });
     if (argument == declared.end())
       return {RAFTCS_ERR_INVALID_ARGUMENT, "there is no argument " + quoted_name(name)};
-    Out value(&given[static_cast<size_t>(argument - declared.begin())]);
-    if (value.written_bytes() != 0)
-      return {RAFTCS_ERR_INVALID_ARGUMENT, argument->name + " is given twice"};
-    RCS_TRY(take_argument(*argument, in, &value));
+    RCS_TRY(take_argument_once(*argument, in,
+                               &given[static_cast<size_t>(argument - declared.begin())]));
   }
-  if (!(*in)->at_end()) return malformed();
-  for (size_t i = 0; i < declared.size(); ++i) {
-    if (given[i].empty()) RCS_TRY(default_argument(declared[i], out));
-    out->raw(given[i]);
-  }
-  return Status::ok();
+  if (!(*in)->at_end()) return names_mismatch();
+  return write_arguments(declared, given, out);
 }
 
 }  // namespace
@@ -81,6 +128,20 @@ Status read_arguments(const Method& method, In* in, size_t count, Out* out) {
   out->array(method.arguments.size());
   if (!take_names_mark(in, count)) return arguments_by_position(method.arguments, in, count, out);
   return arguments_by_name(method.arguments, in, count - wire::kArgumentNamesElements, out);
+}
+
+std::string with_declaration(std::string_view call, std::string_view declaration) {
+  In in(call);
+  size_t count = in.array();
+  const std::string_view method = in.value();
+  if (count == 0 || in.failed()) return std::string(call);
+  const bool has_names = take_names_mark(&in, count - 1);
+  if (!has_names) count += wire::kArgumentNamesElements;
+  std::string payload;
+  Out out(&payload);
+  out.array(count).raw(method).raw(wire::kArgumentNamesMark).map(1).text(declaration);
+  out.raw(has_names ? "" : kNil).raw(in.rest());
+  return payload;
 }
 
 void resolve_argument_names(const Definition& definition, Call* call) {

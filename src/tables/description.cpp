@@ -35,7 +35,7 @@ void describe_fields(const std::vector<Field>& fields, Form form, Out* out) {
   for (const Field& field : fields) {
     const bool has_default = field.fallback && *field.fallback != kNil;
     const bool has_format = form == Form::both && has_formats(field.type);
-    const bool has_old_names = form == Form::formats && !field.other_names.empty();
+    const bool has_old_names = !field.other_names.empty();
     out->map(size_t{2} + has_default + has_format + has_old_names + field.is_computed +
              !field.doc.empty());
     out->text("name").text(field.name);

@@ -7,6 +7,8 @@
 
 namespace raftcs::tables {
 
+constexpr std::string_view kDescribeQuery = "\x91\xa8$methods";
+
 struct Signature {
   Method method{};
   bool applies_defaults = false;  // otherwise the client must send them

@@ -175,6 +175,7 @@ class CallOptions(Structure):
         ("same_len", c_size_t),
         ("max_age_ms", c_int64),
         ("min_index", c_uint64),
+        ("declaration", c_char_p),
     ]
 
 

@@ -258,6 +258,18 @@ impl Client {
         payload: &[u8],
         read: fn(Reply) -> Result<T>,
     ) -> Call<T> {
+        self.start_declared(is_query, service, payload, read, None)
+    }
+
+    /// With the declaration of a method, the library adapts the call to the deployed code.
+    pub(crate) fn start_declared<T>(
+        &self,
+        is_query: bool,
+        service: &str,
+        payload: &[u8],
+        read: fn(Reply) -> Result<T>,
+        declaration: Option<&'static std::ffi::CStr>,
+    ) -> Call<T> {
         let shared = self.shared();
         let call = Call { shared: shared.clone(), slot: Arc::default(), read, since: 1 };
         let name = self.name.as_deref().filter(|_| !is_query).map(c_text).transpose();
@@ -275,6 +287,7 @@ impl Client {
             consistency: if self.is_stale && is_query { sys::STALE } else { sys::LINEARIZABLE },
             max_age_ms: if is_query { self.max_age_ms } else { 0 },
             min_index: if is_query { self.min_index } else { 0 },
+            declaration,
         };
         if is_query && self.is_blocking {
             shared.query_here(operation, payload);

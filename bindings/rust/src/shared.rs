@@ -6,7 +6,7 @@ use crate::slot::{Kept, Reply, Slot};
 use crate::{sys, Error, Outcome, Result};
 use std::cell::Cell;
 use std::collections::VecDeque;
-use std::ffi::CString;
+use std::ffi::{CStr, CString};
 use std::mem::replace;
 use std::os::raw::{c_char, c_void};
 use std::ptr::{null, null_mut};
@@ -29,6 +29,7 @@ pub(crate) struct Operation {
     pub consistency: i32,
     pub max_age_ms: i64,
     pub min_index: u64,
+    pub declaration: Option<&'static CStr>,
 }
 
 impl Operation {
@@ -44,6 +45,7 @@ impl Operation {
             same_len: self.same.as_ref().map_or(0, Vec::len),
             max_age_ms: self.max_age_ms,
             min_index: self.min_index,
+            declaration: self.declaration.map_or_else(null, CStr::as_ptr),
         }
     }
 }

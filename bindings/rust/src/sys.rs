@@ -149,6 +149,7 @@ pub struct CallOptions {
     pub same_len: usize,
     pub max_age_ms: i64,
     pub min_index: u64,
+    pub declaration: *const c_char,
 }
 
 #[repr(C)]

@@ -30,6 +30,7 @@ pub use server::{Leadership, Server, ServerOptions, TestCluster};
 pub use wire::{Purpose, Writer};
 
 use crate::{sys, Call, Client, Error, Outcome, Reply, Request};
+use std::ffi::CStr;
 use std::sync::Mutex;
 
 /// Fails if an argument would lose data. The service refuses one that is not valid.
@@ -64,6 +65,17 @@ pub fn call<R: Data>(
     name: &str,
     arguments: &[&dyn Data],
 ) -> Call<R> {
+    call_declared(client, service, kind, name, arguments, None)
+}
+
+pub(crate) fn call_declared<R: Data>(
+    client: &Client,
+    service: &str,
+    kind: &str,
+    name: &str,
+    arguments: &[&dyn Data],
+    declaration: Option<&'static CStr>,
+) -> Call<R> {
     let is_query = kind == "query";
     let read = if is_query { read_reply::<R, true> } else { read_reply::<R, false> };
     let out = match encode_call(name, arguments) {
@@ -73,7 +85,7 @@ pub fn call<R: Data>(
     if let Some(warning) = &out.table.warning {
         warn_once(name, warning);
     }
-    client.start(is_query, service, &out.bytes, read)
+    client.start_declared(is_query, service, &out.bytes, read, declaration)
 }
 
 pub(crate) fn read_reply<R: Data, const IS_QUERY: bool>(reply: Reply) -> crate::Result<R> {

@@ -1,6 +1,7 @@
 //! Runs a table service in a unit test, and lets one typed client call a cluster or such a test.
 
 use super::call::whole_ms;
+use super::client_method::ClientMethod;
 use super::definition::{sm_type, TableService};
 use super::sys;
 use crate::client::c_text;
@@ -106,6 +107,16 @@ pub trait Endpoint<R> {
     type Output;
     #[doc(hidden)]
     fn call(&self, service: &str, kind: &str, name: &str, arguments: &[&dyn Data]) -> Self::Output;
+    #[doc(hidden)]
+    fn call_method(
+        &self,
+        service: &str,
+        method: &ClientMethod,
+        name: &str,
+        arguments: &[&dyn Data],
+    ) -> Self::Output {
+        self.call(service, method.kind, name, arguments)
+    }
 }
 
 impl<R: Data> Endpoint<R> for Client {
@@ -113,6 +124,16 @@ impl<R: Data> Endpoint<R> for Client {
 
     fn call(&self, service: &str, kind: &str, name: &str, arguments: &[&dyn Data]) -> Call<R> {
         service::call(self, service, kind, name, arguments)
+    }
+
+    fn call_method(
+        &self,
+        service: &str,
+        method: &ClientMethod,
+        name: &str,
+        arguments: &[&dyn Data],
+    ) -> Call<R> {
+        service::call_declared(self, service, method.kind, name, arguments, method.declaration())
     }
 }
 

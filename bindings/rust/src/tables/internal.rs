@@ -1,6 +1,7 @@
 //! What the macros expand to.
 
 pub use super::call::{argument, result, Transaction};
+pub use super::client_method::ClientMethod;
 pub use super::declare::*;
 pub use super::definition::{service_type, Declared, Method};
 pub use super::probe::{HasEquality, HasKeyOrder, HasPrinter, LacksTrait, Probe};

@@ -270,8 +270,22 @@ macro_rules! table_service {
             where
                 AnyEndpoint: $crate::tables::Endpoint<$result>,
             {
+                static RAFTCS_METHOD: $crate::tables::internal::ClientMethod =
+                    $crate::tables::internal::ClientMethod::new(stringify!($kind), || {
+                        $crate::tables::internal::method::<$result>(
+                            stringify!($kind),
+                            $crate::methods!(@name $name),
+                            &[$($crate::tables::internal::parameter::<$type>(
+                                $crate::methods!(@name $name),
+                                $crate::methods!(@name $argument),
+                                $crate::data!(@default $($default)?),
+                                "",
+                            )),*],
+                            "",
+                        )
+                    });
                 let name = $crate::methods!(@name $name);
-                self.0.call(&self.1, stringify!($kind), name, &[$(&$argument),*])
+                self.0.call_method(&self.1, &RAFTCS_METHOD, name, &[$(&$argument),*])
             })*
         }
     };

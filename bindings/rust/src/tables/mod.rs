@@ -6,6 +6,7 @@
 //! panic fails one call and discards its writes. See docs/extend/tables-rust.md.
 
 mod call;
+mod client_method;
 mod declare;
 mod defaults;
 mod definition;

@@ -399,6 +399,22 @@ class __attribute__((visibility("hidden"))) TableService {
             .run = &run<kFunction>};
   }
 
+  // Unlike type_of(), this needs no definition of the method.
+  template <class>
+  friend class Proxy;
+  template <auto kFunction, bool kIsQuery, class Result, class... Arguments>
+  static const char* declare_for_client(const Method<kFunction>& method,
+                                        detail::typed::Shape<kIsQuery, Result, Arguments...>) {
+    return Declarer().method({kIsQuery,
+                              method.name_,
+                              {},
+                              method.arguments_.data(),
+                              kDeclare<Arguments..., Result>,
+                              sizeof...(Arguments),
+                              nullptr},
+                             "");
+  }
+
   struct Declarations {
     // Both lists end with a null entry.
     const char* tables[kTableCount + 1]{};

@@ -586,8 +586,10 @@ class Client {
     return raw;
   }
   uint64_t start(StartCall call, const std::string& service, std::string_view bytes,
-                 EventHandler done, const CallOptions& options, bool gives = true) {
-    const auto begin = [&](uint64_t tag, const raftcs_call_options_t* raw, uint64_t* op_id) {
+                 EventHandler done, const CallOptions& options, bool gives = true,
+                 const char* declaration = nullptr) {
+    const auto begin = [&](uint64_t tag, raftcs_call_options_t* raw, uint64_t* op_id) {
+      raw->declaration = declaration;
       return call(handle(), service.c_str(), tag, bytes.data(), bytes.size(), raw, op_id);
     };
     return start(begin, std::move(done), options, gives);
@@ -622,8 +624,9 @@ class Client {
     }
   }
   Event ended(WaitCall call, const std::string& service, std::string_view bytes,
-              const CallOptions& options) {
+              const CallOptions& options, const char* declaration = nullptr) {
     raftcs_call_options_t raw = raw_options(options);
+    raw.declaration = declaration;
     raftcs_event_t* made = nullptr;
     detail::check(call(handle(), service.c_str(), bytes.data(), bytes.size(), &raw, &made));
     return Event(made);

@@ -211,7 +211,8 @@ class Proxy {
         detail::typed::encode_call<T, kFunction>(std::forward<Values>(arguments)...);
     const auto wait =
         Shape<kFunction>::kIsQuery ? raftcs_client_query_wait : raftcs_client_submit_wait;
-    return decode<kFunction>(client_->ended(wait, service_, payload, options_));
+    return decode<kFunction>(
+        client_->ended(wait, service_, payload, options_, declaration<kFunction>()));
   }
 
   // Sends the call, and returns a future of its result. Another thread must run the pump.
@@ -252,6 +253,17 @@ class Proxy {
     return id.substr(id.rfind('.') + 1);
   }
 
+  // It lets the library adapt calls to another version of a table service.
+  template <auto kFunction>
+  static const char* declaration() {
+    if constexpr (requires { T::raftcs_table_names(); }) {
+      static const char* const text = TableService<T>::declare_for_client(
+          std::get<Method<kFunction>>(T::kMethods), Shape<kFunction>());
+      return text;
+    }
+    return nullptr;
+  }
+
   template <auto kFunction>
   static typename Shape<kFunction>::Result decode(const Event& reply) {
     reply.check();
@@ -281,7 +293,8 @@ class Proxy {
     const std::string payload =
         detail::typed::encode_call<T, kFunction>(std::forward<Values>(arguments)...);
     const auto begin = Shape<kFunction>::kIsQuery ? raftcs_client_query : raftcs_client_submit;
-    return client_->start(begin, service_, payload, std::move(handler), options_, gives);
+    return client_->start(begin, service_, payload, std::move(handler), options_, gives,
+                          declaration<kFunction>());
   }
   template <auto kFunction, class References, size_t... kAt>
   uint64_t send_leading(EventHandler handler, [[maybe_unused]] References all,

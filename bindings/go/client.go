@@ -52,7 +52,7 @@ static raftcs_status_t start(raftcs_client_t *client, int is_query, _GoString_ s
                              _GoString_ name, const void *same, size_t same_len, uint64_t tag,
                              const void *bytes, size_t len, int64_t timeout_ms, int is_stale,
                              int64_t max_age_ms, uint64_t min_index, uint64_t *out_op_id,
-                             raftcs_event_t **out_event) {
+                             raftcs_event_t **out_event, _GoString_ declaration) {
 	char service_text[256], name_text[256];
 	if (!copy(service, service_text) || !copy(name, name_text))
 		return RAFTCS_ERR_INVALID_ARGUMENT;
@@ -60,6 +60,10 @@ static raftcs_status_t start(raftcs_client_t *client, int is_query, _GoString_ s
 		.struct_size = sizeof options, .timeout_ms = timeout_ms, .consistency = is_stale,
 		.name = name_text[0] ? name_text : NULL, .same = same, .same_len = same_len,
 		.max_age_ms = is_query ? max_age_ms : 0, .min_index = is_query ? min_index : 0};
+	if (_GoStringLen(declaration) > 0) {
+		options.declaration = _GoStringPtr(declaration);
+		options.flags = is_query ? 0 : RAFTCS_CALL_BLOCKING;
+	}
 	if (out_event) {
 		options.flags = RAFTCS_CALL_ON_CALLER;
 		return raftcs_client_query_wait(client, service_text, bytes, len, &options, out_event);
@@ -79,6 +83,8 @@ import (
 	"sync/atomic"
 	"time"
 	"unsafe"
+
+	"raftcs/internal/declared"
 )
 
 // Options configure a client.
@@ -489,7 +495,8 @@ func (c *Client) queryHere(ctx context.Context, service string, query []byte,
 	bytes := addressable(query)
 	maxAge, minIndex := boundsOf(ctx)
 	if C.start(handle, 1, service, "", nil, 0, 0, unsafe.Pointer(&bytes[0]), C.size_t(len(query)),
-		c.timeoutOf(ctx, 0), consistency, maxAge, minIndex, nil, &event) != C.RAFTCS_OK {
+		c.timeoutOf(ctx, 0), consistency, maxAge, minIndex, nil, &event,
+		declared.In(ctx)) != C.RAFTCS_OK {
 		return nil
 	}
 	defer C.raftcs_event_destroy(event)
@@ -526,7 +533,7 @@ func (c *Client) start(ctx context.Context, service string, payload []byte, know
 	}
 	status := C.start(c.handle, isQuery, service, known.name, same, C.size_t(len(known.same)),
 		C.uint64_t(tag), unsafe.Pointer(&bytes[0]), C.size_t(len(payload)), timeout, consistency,
-		maxAge, minIndex, &opID, nil)
+		maxAge, minIndex, &opID, nil, declared.In(ctx))
 	return opID, refusal(status, "")
 }
 

@@ -74,7 +74,7 @@ static struct {
 #undef X
 } api;
 
-enum { kArguments = 11, kBatch = 256, kColumns = 10 };
+enum { kArguments = 12, kBatch = 256, kColumns = 10 };
 
 typedef struct {
   raftcs_queue_t* queue;
@@ -384,8 +384,16 @@ static bool service_name_of(napi_env env, napi_value value, char name[kServiceBy
          length < kServiceBytes - 1 && strlen(name) == length;
 }
 
-// start(handle, isQuery, service, tag, payload, timeoutMs, stale, name, same, maxAgeMs, minIndex):
-// the operation's number, above 0, or a status.
+// A method's declaration is a Buffer that ends with a NUL. Any other value gives NULL.
+static const char* declaration_of(napi_env env, napi_value value) {
+  void* data = NULL;
+  size_t length = 0;
+  if (!bytes_of(env, value, &data, &length) || length == 0) return NULL;
+  return ((const char*)data)[length - 1] == 0 ? data : NULL;
+}
+
+// start(handle, isQuery, service, tag, payload, timeoutMs, stale, name, same, maxAgeMs, minIndex,
+// declaration): the operation's number, above 0, or a status.
 static napi_value start(napi_env env, napi_callback_info info) {
   napi_value values[kArguments];
   client_t* self = NULL;
@@ -403,6 +411,7 @@ static napi_value start(napi_env env, napi_callback_info info) {
       .consistency = double_of(env, values[6]) != 0 ? RAFTCS_STALE : RAFTCS_LINEARIZABLE,
       .max_age_ms = (int64_t)double_of(env, values[9]),
       .min_index = (uint64_t)double_of(env, values[10]),
+      .declaration = declaration_of(env, values[11]),
   };
   napi_valuetype type = napi_undefined;
   napi_typeof(env, values[7], &type);

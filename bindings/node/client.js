@@ -191,9 +191,9 @@ class Client {
     }
     const timeoutMs = milliseconds(timeout);
     const limits = bounds(maxAge, minIndex);
-    return syncProxyOf(Class, service, (run, codeId, name, payload) => {
+    return syncProxyOf(Class, service, (run, codeId, name, payload, declaration) => {
       const reply = check(native.tables.queryWait(this.#handle, run, codeId, name, payload,
-        timeoutMs, Number(stale), limits.maxAge, limits.minIndex));
+        timeoutMs, Number(stale), limits.maxAge, limits.minIndex, declaration));
       if (Buffer.isBuffer(reply)) return { appCode: 0, data: reply };
       if (reply.status !== OK) throw new RaftcsError(reply.status, reply.text, reply.outcome, reply);
       return reply;
@@ -209,11 +209,11 @@ class Client {
   }
 
   #answer(isQuery, service, payload,
-    { timeout, stale = false, maxAge = 0, minIndex = 0, signal, name, same } = {}) {
+    { timeout, stale = false, maxAge = 0, minIndex = 0, signal, name, same, declaration } = {}) {
     return new Promise((resolve, reject) => {
       const call = { isQuery, service, payload, timeout: milliseconds(timeout),
         stale: Number(stale), ...bounds(maxAge, minIndex), name, same, signal, resolve, reject,
-        id: 0, forget: undefined };
+        declaration, id: 0, forget: undefined };
       if (typeof payload === 'string') call.payload = Buffer.from(payload);
       if (typeof same === 'string') call.same = Buffer.from(same);
       if (signal) {
@@ -228,7 +228,8 @@ class Client {
   #begin(call) {
     const tag = ++this.#lastTag;
     const id = native.start(this.#handle, call.isQuery, call.service, tag, call.payload,
-      call.timeout, call.stale, call.name, call.same, call.maxAge, call.minIndex);
+      call.timeout, call.stale, call.name, call.same, call.maxAge, call.minIndex,
+      call.declaration);
     if (id === BUSY && this.#pending.size > 0) return false;
     if (id > 0) {
       call.id = id;

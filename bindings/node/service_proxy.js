@@ -9,6 +9,7 @@ const { read, within, write } = require('./table_values.js');
 
 const MARKER = encode('raftcs.methods/1');
 const NO_CODE = -1; // the code id of a deterministic service, which never runs on the caller's thread
+const UNMATCHED = [Refused.NO_SUCH_METHOD, Refused.WRONG_ARGUMENTS]; // no method has run
 
 const callerRuns = new WeakMap(); // by definition
 
@@ -67,6 +68,9 @@ function tableArguments(method, args, areNamed) {
   }
   const named = areNamed ? args[0] ?? {} : new Map(args.map((x, i) => [members[i].name, x]));
   const given = new Map(write(['record', members], named));
+  for (const { name, was } of members) {
+    was?.forEach((former) => given.has(former) && given.set(name, given.get(former)));
+  }
   const count = members.findLastIndex(({ name }) => given.has(name)) + 1;
   return members.slice(0, count).map(({ name, default: fallback }) =>
     (given.has(name) ? given.get(name) : fallback));
@@ -111,12 +115,12 @@ function encodeCall(method, args, hasClass) {
   }
 }
 
-function decodeReply(method, { appCode, data }, keepsUnknown) {
+function decodeReply(method, { appCode, data }, readOptions) {
   const isCommand = method.kind === 'command';
   if (appCode === Refused.BAD_RESULT) throw badResult(isCommand, { appCode });
   if (appCode !== 0) throw new Refused(appCode, data.toString());
   try {
-    return read(method.result, parse(data, STATE_DEPTH_MAX), { keepsUnknown });
+    return read(method.result, parse(data, STATE_DEPTH_MAX), readOptions);
   } catch (cause) {
     throw badResult(isCommand, { cause });
   }
@@ -139,6 +143,13 @@ function proxyOf(client, target, options = {}) {
       fetching = undefined;
     }
   };
+  const declaredOptions = new Map(); // by method
+  const optionsOf = (method, common) => {
+    const { declaration } = method;
+    if (!declaration) return common;
+    if (!declaredOptions.has(method)) declaredOptions.set(method, { ...common, declaration });
+    return declaredOptions.get(method);
+  };
   const call = async (name, ...args) => {
     let payload;
     try {
@@ -150,14 +161,15 @@ function proxyOf(client, target, options = {}) {
     const method = methods.get(name);
     payload ??= encodeCall(method, args, hasClass);
     const reply = await (method.kind === 'command'
-      ? client.submit(service, payload, commandOptions)
-      : client.query(service, payload, queryOptions));
+      ? client.submit(service, payload, optionsOf(method, commandOptions))
+      : client.query(service, payload, optionsOf(method, queryOptions)));
+    if (hasClass) return decodeReply(method, reply);
     try {
-      return decodeReply(method, reply, !hasClass);
+      return decodeReply(method, reply, { keepsUnknown: true, isExact: method.applies_defaults });
     } catch (error) {
-      if (hasClass || reply.appCode !== 0) throw error;
+      if (reply.appCode !== 0 && !UNMATCHED.includes(reply.appCode)) throw error;
       await refresh().catch(() => { throw error; }); // only that error has the call's outcome
-      return decodeReply(methods.get(name) ?? method, reply, true);
+      return decodeReply(methods.get(name) ?? method, reply, { keepsUnknown: true });
     }
   };
   const isMethod = (name) => typeof name === 'string' && name !== 'then' && name !== 'toJSON';
@@ -165,8 +177,9 @@ function proxyOf(client, target, options = {}) {
 }
 
 /**
- * The queries of a class as synchronous functions. `send(run, codeId, service, payload)` returns the
- * reply. If the node in this process has the same class, the library calls `run` meanwhile.
+ * The queries of a class as synchronous functions. `send(run, codeId, service, payload,
+ * declaration)` returns the reply. If the node in this process has the same class, the library
+ * calls `run` meanwhile.
  */
 function syncProxyOf(Class, name, send) {
   if (typeof Class !== 'function') {
@@ -179,7 +192,8 @@ function syncProxyOf(Class, name, send) {
     if (method.kind !== 'query') {
       throw new TypeError(`${key} is a command: call it through service(), and await it`);
     }
-    return decodeReply(method, send(run, codeId, name ?? service, encodeCall(method, args, true)));
+    const payload = encodeCall(method, args, true);
+    return decodeReply(method, send(run, codeId, name ?? service, payload, method.declaration));
   }]));
 }
 

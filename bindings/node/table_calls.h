@@ -374,9 +374,9 @@ static napi_value pool_close(napi_env env, napi_value* in) {
   return NULL;
 }
 
-// queryWait(client, run, codeId, service, payload, timeoutMs, stale, maxAgeMs, minIndex): the
-// reply's data if it has no code, and otherwise {status, outcome, appCode, retryAfterMs, data,
-// text}. A query that is not accepted gives a status.
+// queryWait(client, run, codeId, service, payload, timeoutMs, stale, maxAgeMs, minIndex,
+// declaration): the reply's data if it has no code, and otherwise {status, outcome, appCode,
+// retryAfterMs, data, text}. A query that is not accepted gives a status.
 static napi_value query_wait(napi_env env, napi_value* in) {
   const client_t* self = external_of(env, in[0]);
   char service[kServiceBytes];
@@ -388,6 +388,7 @@ static napi_value query_wait(napi_env env, napi_value* in) {
       .consistency = uint_of(env, in[6]) != 0 ? RAFTCS_STALE : RAFTCS_LINEARIZABLE,
       .max_age_ms = (int64_t)double_of(env, in[7]),
       .min_index = (uint64_t)double_of(env, in[8]),
+      .declaration = declaration_of(env, in[9]),
   };
   const struct thread_state outer = here;
   here = (struct thread_state){.env = env, .run = in[1], .code_id = double_of(env, in[2])};

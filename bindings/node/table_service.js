@@ -94,6 +94,7 @@ function tableDefinitionOf(Class, instance) {
   const methods = methodsOf(instance);
   const methodTexts = methods.map((each) => `${each.keyword} ${each.name}(${
     spellFields(each.arguments)}) -> ${spell(each.result)}${spellDoc(each.doc)}`);
+  methods.forEach((each, i) => { each.declaration = Buffer.from(`${methodTexts[i]}\0`); });
   const declarations = [id, timeoutMs, String(doc), tablesOf(instance).map(declareTable),
     [...methodTexts, ...hooksOf(instance).map((name) => HOOKS[name])]];
   const codeId = codeIdOf(Class, declarations);

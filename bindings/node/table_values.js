@@ -188,6 +188,14 @@ function fieldOf(record, name) {
   return typeof item === 'function' && !Object.hasOwn(record, name) ? undefined : item;
 }
 
+/** A program may use the former name of a field, which older and newer code both accept. */
+function asNamedIn(value, type) {
+  const formerIn = ({ name, was }) =>
+    was?.find((each) => value?.[each] !== undefined && value[name] === undefined);
+  if (!type[1].some(formerIn)) return type;
+  return ['record', type[1].map((each) => ({ ...each, name: formerIn(each) ?? each.name }))];
+}
+
 function writeRecord(fields, record) {
   const items = [];
   for (const member of fields) {
@@ -205,7 +213,10 @@ function write(type, value) {
   if (scalar) return writeScalar(type, value, scalar);
   const [kind, first, second] = type;
   if (kind === 'optional') return (value ?? null) === null ? null : write(first, value);
-  if (kind === 'record') return writeRecord(first, fieldsOf(type, value));
+  if (kind === 'record') {
+    const named = asNamedIn(value, type);
+    return writeRecord(named[1], fieldsOf(named, value));
+  }
   checkContainer(type, value);
   if (kind === 'map') {
     return new Pairs(entriesOf(value).flatMap(([key, x]) => [write(first, key), write(second, x)]));
@@ -213,8 +224,35 @@ function write(type, value) {
   return Array.from(value, (item, i) => write(kind === 'tuple' ? type[i + 1] : first, item));
 }
 
+/** For a client by name. A program may still use a former name, which is a hidden property. */
+function readDescribedRecord(fields, given, options) {
+  const entries = [];
+  const missing = [];
+  for (const member of fields) {
+    const name = given.has(member.name) ? member.name : member.was?.find((x) => given.has(x));
+    if (name === undefined) missing.push(member);
+    else entries.push([member.name, read(member.type, given.get(name), options)]);
+    given.delete(name);
+  }
+  for (const { name, type, computed, default: fallback = null } of missing) {
+    if (given.size > 0) throw new TypeError(`the field ${name} is missing, or has another name`);
+    if (!computed) entries.push([name, read(type, fallback, options)]);
+  }
+  const record = Object.fromEntries([...entries, ...untyped([...given])]);
+  for (const { name, was } of fields) {
+    was?.forEach((former) => Object.defineProperty(record, former,
+      { get: () => record[name], set: (item) => { record[name] = item; } }));
+  }
+  return record;
+}
+
 function readRecord(fields, parsed, options) {
   const given = new Map(Array.from(parsed, ([name, item]) => [String(name), item]));
+  if (options?.isExact &&
+      (given.size !== fields.length || !fields.every((x) => given.has(x.name)))) {
+    throw new TypeError('the record has other fields than its description');
+  }
+  if (options?.keepsUnknown) return readDescribedRecord(fields, given, options);
   // A reply may be older than a computed field, and a client must not invent its value.
   const known =
     fields.filter((each) => options?.computes || !each.computed || given.has(each.name));
@@ -222,15 +260,15 @@ function readRecord(fields, parsed, options) {
     const { name, type, default: fallback = null } = member;
     if (options?.computes && !given.has(name)) return [name, defaultOf(member)];
     const item = given.has(name) ? given.get(name) : fallback;
-    given.delete(name);
     return [name, read(type, item, options)];
   });
-  return Object.fromEntries(options?.keepsUnknown ? [...entries, ...untyped([...given])] : entries);
+  return Object.fromEntries(entries);
 }
 
 /**
  * The program's form of a parsed value. Throws a TypeError. The options say whether it
- * `keepsUnknown` fields, and whether it `computes` omitted ones, which only a service may do.
+ * `keepsUnknown` fields, and whether it `computes` omitted ones, which only a service may do. With
+ * `isExact`, each record must have the fields of its type.
  */
 function read(type, parsed, options) {
   const scalar = scalarOf(type);

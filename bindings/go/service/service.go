@@ -16,6 +16,7 @@ import (
 	"strings"
 
 	"raftcs"
+	"raftcs/internal/declared"
 	"raftcs/internal/values"
 )
 
@@ -196,6 +197,9 @@ func (m Method[A, R]) Stale() Method[A, R] {
 // If the method ran but has no valid result, the *raftcs.Error has the status Malformed and, for a
 // command, the outcome Applied.
 func (m Method[A, R]) Call(ctx context.Context, client *raftcs.Client, args A) (R, error) {
+	if table := m.declared.table; table != nil && table.forClient != "" {
+		ctx = declared.With(ctx, &table.forClient)
+	}
 	return m.call(args, func(payload []byte) (raftcs.Reply, error) {
 		switch {
 		case m.declared.Kind == "command":

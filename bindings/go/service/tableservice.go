@@ -46,6 +46,7 @@ type TableService struct {
 
 type tableMethod struct {
 	declaration, doc string
+	forClient        string // the declaration and a NUL, if it has records or defaults to adapt
 	isQuery          bool
 	result           *values.Codec
 	// run returns an invalid value if the method has no result.
@@ -84,6 +85,9 @@ func declareTableMethod[A, R any](s *TableService, name, kind string,
 	}
 	added := &tableMethod{isQuery: kind == "query", declaration: fmt.Sprintf("%s %s(%s) -> %s",
 		kind, name, values.DeclareFields(typeOf[A]()), resultType)}
+	if strings.ContainsAny(added.declaration, "{=") {
+		added.forClient = added.declaration + "\x00"
+	}
 	added.result = values.NewCodec(typeOf[R]())
 	s.warn(values.Warnings(typeOf[A](), false))
 	added.run = func(tx *Tx, given []any) (reflect.Value, error) {

@@ -279,16 +279,18 @@ NATIVE(jint, info, jlong client, jlongArray out) {
 // ---- operations and events
 
 // The operation's number, above 0, or a status.
-// `name` and `same` may be null.
+// `name`, `same` and `declaration` may be null.
 NATIVE(jlong, start, jlong client, jboolean isQuery, jbyteArray service, jbyteArray name,
        jbyteArray same, jlong tag, jbyteArray payload, jlong timeoutMs, jboolean isStale,
-       jlong maxAgeMs, jlong minIndex) {
+       jlong maxAgeMs, jlong minIndex, jbyteArray declaration) {
   bytes_t place = open_bytes(env, service);
   bytes_t word = open_bytes(env, name);
   bytes_t content = open_bytes(env, same);
   bytes_t message = open_bytes(env, payload);
+  bytes_t method = open_bytes(env, declaration);
   const raftcs_call_options_t options = {
       .struct_size = sizeof options,
+      .flags = declaration != NULL && !isQuery ? RAFTCS_CALL_BLOCKING : 0,
       .timeout_ms = timeoutMs,
       .consistency = isStale ? RAFTCS_STALE : RAFTCS_LINEARIZABLE,
       .name = text_of(&word),
@@ -296,15 +298,17 @@ NATIVE(jlong, start, jlong client, jboolean isQuery, jbyteArray service, jbyteAr
       .same_len = (size_t)content.length,
       .max_age_ms = maxAgeMs,
       .min_index = (uint64_t)minIndex,
+      .declaration = text_of(&method),
   };
   uint64_t id = 0;
   raftcs_status_t status = RAFTCS_ERR_NO_MEMORY;
   if (place.data != NULL && message.data != NULL && (name == NULL || word.data != NULL) &&
-      (same == NULL || content.data != NULL)) {
+      (same == NULL || content.data != NULL) && (declaration == NULL || method.data != NULL)) {
     status = (isQuery ? api.raftcs_client_query : api.raftcs_client_submit)(
         POINTER(raftcs_client_t, client), text_of(&place), (uint64_t)tag, message.data,
         (size_t)message.length, &options, &id);
   }
+  close_bytes(env, &method);
   close_bytes(env, &message);
   close_bytes(env, &content);
   close_bytes(env, &word);
@@ -360,7 +364,9 @@ static void give_event(JNIEnv* env, raftcs_event_t* event, jsize i, jlongArray r
 
 // Runs a query on this thread and stores its event as take() does. False if it must be sent.
 NATIVE(jboolean, queryHere, jlong client, jbyteArray service, jbyteArray payload, jlong timeoutMs,
-       jboolean isStale, jlong maxAgeMs, jlong minIndex, jlongArray rows, jobjectArray bytes) {
+       jboolean isStale, jlong maxAgeMs, jlong minIndex, jbyteArray declaration, jlongArray rows,
+       jobjectArray bytes) {
+  const bytes_t method = open_bytes(env, declaration);
   const raftcs_call_options_t options = {
       .struct_size = sizeof options,
       .flags = RAFTCS_CALL_ON_CALLER,
@@ -368,13 +374,15 @@ NATIVE(jboolean, queryHere, jlong client, jbyteArray service, jbyteArray payload
       .consistency = isStale ? RAFTCS_STALE : RAFTCS_LINEARIZABLE,
       .max_age_ms = maxAgeMs,
       .min_index = (uint64_t)minIndex,
+      .declaration = text_of(&method),
   };
   const bytes_t place = open_bytes(env, service), query = open_bytes(env, payload);
   raftcs_event_t* event = NULL;
   const int has_run =
-      place.data != NULL && query.data != NULL &&
+      place.data != NULL && query.data != NULL && (declaration == NULL || method.data != NULL) &&
       api.raftcs_client_query_wait(POINTER(raftcs_client_t, client), text_of(&place), query.data,
                                    (size_t)query.length, &options, &event) == RAFTCS_OK;
+  close_bytes(env, &method);
   close_bytes(env, &query);
   close_bytes(env, &place);
   if (has_run) give_event(env, event, 0, rows, bytes);

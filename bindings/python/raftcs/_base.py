@@ -21,6 +21,7 @@ from typing import (Any, Callable, Dict, Mapping, NamedTuple, NoReturn, Optional
                     Union)
 
 from . import _ffi, errors
+from ._declared import Declared
 from ._direct import word
 from ._events import Event, Life, Queue, Reply, ServerRequest, milliseconds, sweep
 from ._library import api, c_text
@@ -98,11 +99,13 @@ def document_of(event: Event) -> Any:
 
 def call_options(timeout: Optional[float], stale: bool = False, name: Optional[str] = None,
                  same: Optional[bytes] = None, max_age: Optional[float] = None,
-                 min_index: int = 0) -> _ffi.CallOptions:
+                 min_index: int = 0, declared: Optional[Declared] = None) -> _ffi.CallOptions:
     """Not to be changed: those without a timeout are shared."""
     if timeout is None and name is None and max_age is None and min_index == 0:
-        return _SETTING[bool(stale)]
+        return (declared.options if declared else _SETTING)[bool(stale)]
     options = _options(timeout, stale)
+    if declared:
+        options.declaration, options.flags = declared.text, declared.flags
     if not 0 <= min_index < 1 << 64:  # ctypes would cut it silently
         raise OverflowError("min_index needs more than 64 bits")
     options.min_index = min_index

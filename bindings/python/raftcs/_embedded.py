@@ -7,10 +7,10 @@ from typing import Any, List, Optional, Tuple
 from . import _ffi
 from ._base import Bytes, name_of, payload_of, reply_of
 from ._callback import raise_escaped
+from ._declared import CALL_ON_CALLER
 from ._direct import MEMORY, event_destroy, event_info, query_wait, word
 from ._events import INFO_BYTES, Reply, copy_event, fields_of
 
-CALL_ON_CALLER = 1  # RAFTCS_CALL_ON_CALLER
 # The output parameters of queries that have ended, each with its byref(). New ones cost 0.5 µs.
 _idle: List[Tuple[c_void_p, Any, _ffi.EventInfo, Any]] = []
 

@@ -73,6 +73,8 @@ def write_described(kind: Any, value: Any) -> Any:
         value = _fields(value, [each["name"] for each in parts[0] if each.get("computed")])
     if name == "record" and isinstance(value, abc.Mapping):
         kinds = {each["name"]: each["type"] for each in parts[0]}
+        if not kinds.keys() >= value.keys():  # the service also takes former names
+            kinds.update({old: each["type"] for each in parts[0] for old in each.get("was", ())})
         return {key: write_described(kinds.get(key, "unknown"), item)
                 for key, item in value.items()}
     if isinstance(value, enum.Enum):
@@ -99,6 +101,25 @@ def read_described(kind: Any, value: Any) -> Any:
                 for key, item in value.items()}
     kinds = {each["name"]: each["type"] for each in parts[0]} if name == "record" else {}
     return {key: read_described(kinds.get(key, "unknown"), item) for key, item in value.items()}
+
+
+def field_check_of(kind: Any) -> Optional[Callable[[Any], bool]]:
+    """A test of whether `kind` describes each field of an unpacked value. None without records."""
+    name, *parts = [kind] if isinstance(kind, str) else kind
+    if name in ("record", "tuple"):
+        kinds = ({each["name"]: each["type"] for each in parts[0]} if name == "record"
+                 else {f"_{i}": part for i, part in enumerate(parts)})
+        inner = [(key, check) for key, part in kinds.items() if (check := field_check_of(part))]
+        knows = frozenset(kinds).issuperset
+        return lambda value: type(value) is not dict or (
+            knows(value) and (not inner or all(test(value.get(key)) for key, test in inner)))
+    item = field_check_of(parts[-1]) if name in ("optional", "list", "map") else None
+    if item is None or name == "optional":
+        return item
+    each_fits = functools.partial(map, item)
+    # The records of a list have one shape, but a nested one may be present in only some of them.
+    return lambda value: not isinstance(value, (list, dict)) or all(
+        each_fits(value.values() if isinstance(value, dict) else value))
 
 
 def write_untyped(value: Any) -> Any:

@@ -2,13 +2,16 @@
 from __future__ import annotations
 
 import dataclasses
+import functools
 import inspect
 from itertools import chain, repeat
-from typing import Any, Callable, Dict, Mapping, Optional, Sequence, Type, TypeVar, Union, overload
+from typing import (Any, Callable, Dict, Mapping, Optional, Sequence, Tuple, Type, TypeVar, Union,
+                    overload)
 
 from . import _ffi, errors
+from ._declared import Declared
 from ._events import Reply
-from ._table_described import read_described, write_described
+from ._table_described import field_check_of, read_described, write_described
 from ._typed_codec import decoder_of, encoder_of
 from ._typed_definition import METHODS_MARKER, Method, Refused, definition_of
 from ._typed_values import ValueType, pairs, parse, plain
@@ -17,6 +20,11 @@ from .msgpack import pack, unpack
 Service = TypeVar("Service")
 DESCRIBE = pack(["$methods"])
 READ_OPTIONS = ("timeout", "stale", "max_age", "min_index")
+UNMATCHED = (Refused.NO_SUCH_METHOD, Refused.WRONG_ARGUMENTS)  # no method has run
+
+
+class _UndescribedField(Exception):
+    """A result is from other code than the description, so the type of a field is unknown."""
 
 
 @dataclasses.dataclass
@@ -24,18 +32,20 @@ class Stub:
     is_query: bool
     encode: Callable[[Sequence[Any], Mapping[str, Any]], bytes]
     decode: Callable[[bytes], Any]
+    options: Mapping[str, Any] = dataclasses.field(default_factory=dict)  # of each call
+    description: Optional[Dict[str, Any]] = None
 
     def result(self, reply: Reply) -> Any:
         if code := reply.app_code:
             if code == Refused.BAD_RESULT:
-                raise self._bad_result(reply)
+                raise self.bad_result(reply)
             raise Refused(code, reply.data.decode(errors="replace"))
         try:
             return self.decode(reply.data)
         except (ValueError, Refused) as error:  # also from a dataclass that validates itself
-            raise self._bad_result(reply) from error
+            raise self.bad_result(reply) from error
 
-    def _bad_result(self, reply: Reply) -> errors.RaftcsError:
+    def bad_result(self, reply: Reply) -> errors.RaftcsError:
         what = "the query ran" if self.is_query else "the command was applied"
         return errors.make(
             _ffi.ERR_MALFORMED, f"{what}, but its result is too large or not of the declared type",
@@ -116,7 +126,7 @@ def _with_defaults(kind: Any, value: Any) -> Any:
     return value
 
 
-def _described(method: Dict[str, Any]) -> Stub:
+def _described(method: Dict[str, Any], checks_fields: bool = True) -> Stub:
     """The service checks the values. An omitted argument without a default is sent as nil."""
     def encode(values: Sequence[Any], named: Mapping[str, Any]) -> bytes:
         arguments = method["arguments"]
@@ -142,9 +152,30 @@ def _described(method: Dict[str, Any]) -> Stub:
             raise Refused(Refused.WRONG_ARGUMENTS, f"wrong arguments: {error}") from error
 
     def decode(raw: bytes) -> Any:
-        return read_described(method["result_format"], unpack(raw))
+        value = unpack(raw)
+        if knows_fields and not knows_fields(value):
+            raise _UndescribedField
+        return read_described(result, value) if "result_format" in method else value
 
-    return Stub(method["kind"] == "query", encode, decode if "result_format" in method else unpack)
+    result = method.get("result_format", method.get("result", "nil"))
+    may_change = checks_fields and method.get("applies_defaults")
+    knows_fields = field_check_of(result) if may_change else None
+    return Stub(method["kind"] == "query", encode,
+                decode if knows_fields or "result_format" in method else unpack, description=method)
+
+
+@functools.lru_cache(maxsize=1024)
+def _adapting_options(client: Any, method: Method) -> Mapping[str, Any]:
+    """Only records and defaults can be adapted. A harness takes no declaration, and a subclass of
+    a client may not either."""
+    if not method.has_tables or not {"{", "="} & set(method.declaration):
+        return {}
+    send = client.query if method.is_query else client.submit
+    if not any(each.name == "_declared" or each.kind is each.VAR_KEYWORD
+               for each in inspect.signature(send).parameters.values()):
+        return {}
+    is_blocking = not (method.is_query or inspect.iscoroutinefunction(send))
+    return {"_declared": Declared(method.declaration, is_blocking)}
 
 
 class Target:
@@ -155,13 +186,15 @@ class Target:
         self.is_async = inspect.iscoroutinefunction(client.submit)
         self.is_declared = not isinstance(service, str)
         self.stubs: Dict[str, Stub] = {}
+        self.keeps_keys_unused = False  # of calls that reach no method
         if isinstance(service, str):
             self.name = name or service
             return
         definition = definition_of(service)
         self.name = name or definition.id.rpartition(".")[2]
         for key, method in definition.methods.items():
-            self.stubs[key.decode()] = _declared(key.decode(), method)
+            self.stubs[key.decode()] = stub = _declared(key.decode(), method)
+            stub.options = _adapting_options(client.__class__, method)
 
     def learn(self, description: Reply, wanted: str) -> Stub:
         try:
@@ -172,9 +205,29 @@ class Target:
             raise errors.make(_ffi.ERR_UNSUPPORTED, f"service '{self.name}' does not describe its "
                               "methods; use submit() and query()")
         self.stubs = {method["name"]: _described(method) for method in content["methods"]}
+        self.keeps_keys_unused = bool(content.get("takes_names"))
         if wanted not in self.stubs:
             raise Refused(Refused.NO_SUCH_METHOD, "no such method")
         return self.stubs[wanted]
+
+    def known_call(self, name: str, values: Sequence[Any],
+                   named: Mapping[str, Any]) -> Optional[Tuple[Stub, bytes]]:
+        """None: the call needs a newer description."""
+        stub = self.stubs.get(name)
+        if stub is None or (stub.description and len(values) > len(stub.description["arguments"])):
+            return None
+        try:
+            return stub, stub.encode(values, named)
+        except Refused:
+            if self.is_declared:
+                raise
+            return None
+
+    def reread(self, description: Reply, name: str, reply: Reply) -> Any:
+        """Decodes a result by a newer description."""
+        described = self.learn(description, name).description
+        assert described is not None
+        return _described(described, checks_fields=False).result(reply)
 
 
 class RemoteMethod:
@@ -193,15 +246,52 @@ class RemoteMethod:
         target = self._target
         if target.is_async:
             return self._call_async(values, named)
-        stub = target.stubs.get(self._name) or target.learn(self._describe(), self._name)
+        if not target.is_declared:
+            return self._call_by_name(values, named)
+        stub = target.stubs[self._name]
         send = target.client.query if stub.is_query else target.client.submit
         return stub.result(send(target.name, stub.encode(values, named), **self._options))
 
+    def _call_by_name(self, values: Sequence[Any], named: Mapping[str, Any]) -> Any:
+        target = self._target
+        known = target.known_call(self._name, values, named)
+        stub, payload = known or self._encode(self._describe(), values, named)
+        send = target.client.query if stub.is_query else target.client.submit
+        reply = send(target.name, payload, **self._options)
+        if reply.app_code in UNMATCHED and known:
+            newer, again = self._encode(self._describe(), values, named)
+            may_repeat = target.keeps_keys_unused or not self._options.get("name")
+            if may_repeat and (newer.is_query, again) != (stub.is_query, payload):
+                return self._call_by_name(values, named)
+        try:
+            return stub.result(reply)
+        except _UndescribedField:
+            try:
+                return target.reread(self._describe(), self._name, reply)
+            except errors.RaftcsError as error:  # its outcome is not that of the call
+                raise stub.bad_result(reply) from error
+
     async def _call_async(self, values: Sequence[Any], named: Mapping[str, Any]) -> Any:
         target = self._target
-        stub = target.stubs.get(self._name) or target.learn(await self._describe(), self._name)
+        stub, payload = (target.known_call(self._name, values, named)
+                         or self._encode(await self._describe(), values, named))
         send = target.client.query if stub.is_query else target.client.submit
-        return stub.result(await send(target.name, stub.encode(values, named), **self._options))
+        reply = await send(target.name, payload, **self._options)
+        # Sending it again could put it after a later command, so only the next call benefits.
+        if reply.app_code in UNMATCHED and not target.is_declared:
+            target.learn(await self._describe(), self._name)
+        try:
+            return stub.result(reply)
+        except _UndescribedField:
+            try:
+                return target.reread(await self._describe(), self._name, reply)
+            except errors.RaftcsError as error:
+                raise stub.bad_result(reply) from error
+
+    def _encode(self, description: Reply, values: Sequence[Any],
+                named: Mapping[str, Any]) -> Tuple[Stub, bytes]:
+        stub = self._target.learn(description, self._name)
+        return stub, stub.encode(values, named)
 
     def _describe(self) -> Any:
         options = {key: value for key, value in self._options.items() if key in READ_OPTIONS}
@@ -218,8 +308,9 @@ class Proxy:
         if name.startswith(("__", "_Proxy__")) or (
                 self.__target.is_declared and name not in self.__target.stubs):
             raise AttributeError(f"the service has no command or query '{name}'")
-        method = RemoteMethod(self.__target, name, {})
-        if name in self.__target.stubs:
+        stub = self.__target.stubs.get(name)
+        method = RemoteMethod(self.__target, name, stub.options if stub else {})
+        if stub:
             vars(self)[name] = method  # the next lookup does not get here
         return method
 

@@ -27,6 +27,7 @@ from typing import (Any, AsyncIterator, Callable, Deque, Dict, Generator, List, 
 from . import _direct, _ffi, errors
 from ._base import (OPERATION_KINDS, STATE_KINDS, BaseClient, Bytes, Source, call_options,
                     document_of, name_of, payload_of, reply_of)
+from ._declared import Declared
 from ._events import BATCH, Event, Queue, Reply, ServerRequest, StateEvent
 from ._library import api
 from ._typed_client import AsyncServices
@@ -154,20 +155,22 @@ class AsyncClient(BaseClient, AsyncServices):
                            call_options(timeout, name=name, same=same))
 
     async def submit(self, service: str, command: Bytes, *, timeout: Optional[float] = None,
-                     name: Optional[str] = None, same: Optional[bytes] = None) -> Reply:
+                     name: Optional[str] = None, same: Optional[bytes] = None,
+                     _declared: Optional[Declared] = None) -> Reply:
         """Runs a command exactly once. Raises; OutcomeUnknown when it may have happened. For `name`
         and `same` see Client.submit."""
-        return reply_of(await self._call(_direct.submit, service, command,
-                                         call_options(timeout, False, name, same)))
+        return reply_of(await self._call(
+            _direct.submit, service, command,
+            call_options(timeout, False, name, same, None, 0, _declared)))
 
     async def query(self, service: str, query: Bytes, *, timeout: Optional[float] = None,
                     stale: bool = False, max_age: Optional[float] = None,
-                    min_index: int = 0) -> Reply:
+                    min_index: int = 0, _declared: Optional[Declared] = None) -> Reply:
         """Asks without changing anything; linearizable unless `stale` or with bounds, for which see
         Client.query."""
         return reply_of(await self._call(
             _direct.query, service, query,
-            call_options(timeout, stale, max_age=max_age, min_index=min_index)))
+            call_options(timeout, stale, None, None, max_age, min_index, _declared)))
 
     async def admin(self, verb: str, arguments: Optional[Mapping[str, Any]] = None, *,
                     endpoint: Optional[str] = None, timeout: Optional[float] = None) -> Any:

@@ -19,6 +19,7 @@ from typing import (Any, Callable, Deque, Dict, Iterator, List, Mapping, Optiona
 from . import _direct, _ffi, errors
 from ._base import (OPERATION_KINDS, STATE_KINDS, BaseClient, Bytes, Source, call_options,
                     admin_words, document_of, json_text, name_of, payload_of, reply_of)
+from ._declared import Declared
 from ._embedded import on_caller, query_on_caller
 from ._events import (Event, Mailbox, Reply, ServerRequest, StateEvent, copy_event, deadline,
                       slice_ms)
@@ -121,38 +122,46 @@ class Client(BaseClient, BlockingServices):
                 raise errors.make(status, self._trouble, _ffi.OUTCOME_NOT_APPLIED)
 
     def start_submit(self, service: str, command: Bytes, *, timeout: Optional[float] = None,
-                     name: Optional[str] = None, same: Optional[bytes] = None) -> Pending:
+                     name: Optional[str] = None, same: Optional[bytes] = None,
+                     _declared: Optional[Declared] = None) -> Pending:
         """Submits and does not wait for the reply: for many commands under way at once. When there
         are client.request.outstanding_max it waits until one of them has ended, or raises Busy if
         the client was made with `wait_for_room=False`."""
         pending = Pending(self)
         pending.op_id = self._when_room(timeout, lambda: self._start_bytes(
             _direct.submit, self._pending, pending, service, command,
-            call_options(timeout, name=name, same=same)))
+            call_options(timeout, False, name, same, None, 0, _declared)))
         return pending
 
     def submit(self, service: str, command: Bytes, *, timeout: Optional[float] = None,
-               name: Optional[str] = None, same: Optional[bytes] = None) -> Reply:
+               name: Optional[str] = None, same: Optional[bytes] = None,
+               _declared: Optional[Declared] = None) -> Reply:
         """Runs a command exactly once. Raises; OutcomeUnknown when it may have happened. With a
         `name`, such as "order-4711-pay", it runs once whoever submits it again, from any process:
         each gets the first reply, for a day. `same` is what must be equal then, if that is not the
         whole command."""
         if self._mail.is_below():
+            options = call_options(timeout, name=name, same=same, declared=_declared)
             return reply_of(self._wait_in_c(api.raftcs_client_submit_wait, service, command,
-                                            call_options(timeout, name=name, same=same)))
+                                            options))
+        if _declared:
+            return Client.start_submit(self, service, command, timeout=timeout, name=name,
+                                       same=same, _declared=_declared).result()
         return self.start_submit(service, command, timeout=timeout, name=name, same=same).result()
 
     def query(self, service: str, query: Bytes, *, timeout: Optional[float] = None,
-              stale: bool = False, max_age: Optional[float] = None, min_index: int = 0) -> Reply:
+              stale: bool = False, max_age: Optional[float] = None, min_index: int = 0,
+              _declared: Optional[Declared] = None) -> Reply:
         """Asks without changing anything; linearizable unless `stale`, or with bounds: no older than
         `max_age` seconds, and with all up to `min_index`, the index of a reply. Any server where
         they hold answers."""
         left = timeout
         if self._embedded_timeout is not None:
             if timeout is None and max_age is None and min_index == 0:
-                here = _ON_CALLER[1 if stale else 0]
+                here = (_declared.on_caller if _declared else _ON_CALLER)[1 if stale else 0]
             else:
-                here = on_caller(call_options(timeout, stale, None, None, max_age, min_index))
+                here = on_caller(
+                    call_options(timeout, stale, None, None, max_age, min_index, _declared))
             began = time.monotonic()
             reply = query_on_caller(self._handle(), service, query, here)
             if reply is not None:
@@ -162,7 +171,7 @@ class Client(BaseClient, BlockingServices):
             # It may have waited for a read index, and that counts towards the timeout.
             left = self._embedded_timeout if timeout is None else timeout
             left -= time.monotonic() - began
-        options = call_options(left, stale, max_age=max_age, min_index=min_index)
+        options = call_options(left, stale, None, None, max_age, min_index, _declared)
         if self._mail.is_below():
             return reply_of(self._wait_in_c(api.raftcs_client_query_wait, service, query, options))
         pending = Pending(self)

@@ -1,11 +1,13 @@
 package org.raftcs;
 
 import java.time.Duration;
+import org.raftcs.internal.Native;
 
 /** The options of a call. It is immutable: each method returns a copy. */
 public final class CallOptions {
     /** The defaults, which come from the client's settings. */
-    public static final CallOptions DEFAULTS = new CallOptions(0, false, 0, 0, true, null, null);
+    public static final CallOptions DEFAULTS =
+            new CallOptions(0, false, 0, 0, true, null, null, null);
 
     private static final long FOR_EVER = -1;
 
@@ -16,6 +18,7 @@ public final class CallOptions {
     private final boolean mayWait;
     private final String name; // null: none
     private final byte[] same; // null: the whole command
+    private final byte[] declaration; // for C; null: none
 
     private CallOptions(
             long timeoutMs,
@@ -24,7 +27,8 @@ public final class CallOptions {
             long minIndex,
             boolean mayWait,
             String name,
-            byte[] same) {
+            byte[] same,
+            byte[] declaration) {
         this.timeoutMs = timeoutMs;
         this.isStale = isStale;
         this.maxAgeMs = maxAgeMs;
@@ -32,6 +36,7 @@ public final class CallOptions {
         this.mayWait = mayWait;
         this.name = name;
         this.same = same;
+        this.declaration = declaration;
     }
 
     /**
@@ -40,23 +45,26 @@ public final class CallOptions {
      */
     public CallOptions withTimeout(Duration timeout) {
         return new CallOptions(
-                milliseconds(timeout), isStale, maxAgeMs, minIndex, mayWait, name, same);
+                milliseconds(timeout), isStale, maxAgeMs, minIndex, mayWait, name, same,
+                declaration);
     }
 
     /** Waits until the reply arrives or the client is closed. */
     public CallOptions withoutTimeout() {
-        return new CallOptions(FOR_EVER, isStale, maxAgeMs, minIndex, mayWait, name, same);
+        return new CallOptions(
+                FOR_EVER, isStale, maxAgeMs, minIndex, mayWait, name, same, declaration);
     }
 
     /** Lets any server answer queries from its local state, which may lag. */
     public CallOptions withStaleReads() {
-        return new CallOptions(timeoutMs, true, maxAgeMs, minIndex, mayWait, name, same);
+        return new CallOptions(
+                timeoutMs, true, maxAgeMs, minIndex, mayWait, name, same, declaration);
     }
 
     /** Allows queries that are not linearizable, if the state is no older than this. */
     public CallOptions withMaxAge(Duration age) {
         return new CallOptions(
-                timeoutMs, isStale, milliseconds(age), minIndex, mayWait, name, same);
+                timeoutMs, isStale, milliseconds(age), minIndex, mayWait, name, same, declaration);
     }
 
     /**
@@ -64,7 +72,8 @@ public final class CallOptions {
      * version of a key.
      */
     public CallOptions withMinIndex(long index) {
-        return new CallOptions(timeoutMs, isStale, maxAgeMs, index, mayWait, name, same);
+        return new CallOptions(
+                timeoutMs, isStale, maxAgeMs, index, mayWait, name, same, declaration);
     }
 
     /**
@@ -72,7 +81,8 @@ public final class CallOptions {
      * flight. Use it to shed load.
      */
     public CallOptions withoutWaiting() {
-        return new CallOptions(timeoutMs, isStale, maxAgeMs, minIndex, false, name, same);
+        return new CallOptions(
+                timeoutMs, isStale, maxAgeMs, minIndex, false, name, same, declaration);
     }
 
     /**
@@ -82,7 +92,7 @@ public final class CallOptions {
      */
     public CallOptions withName(String commandName) {
         return new CallOptions(
-                timeoutMs, isStale, maxAgeMs, minIndex, mayWait, commandName, same);
+                timeoutMs, isStale, maxAgeMs, minIndex, mayWait, commandName, same, declaration);
     }
 
     /**
@@ -91,7 +101,17 @@ public final class CallOptions {
      */
     public CallOptions withSame(byte[] content) {
         return new CallOptions(
-                timeoutMs, isStale, maxAgeMs, minIndex, mayWait, name, content.clone());
+                timeoutMs, isStale, maxAgeMs, minIndex, mayWait, name, content.clone(),
+                declaration);
+    }
+
+    /**
+     * For typed clients, which wait for each reply: sets their declaration of a table service's
+     * method, by which the library adapts the call to the deployed code.
+     */
+    public CallOptions withDeclaration(String method) {
+        byte[] text = Native.text(method.replace('\0', ' '));
+        return new CallOptions(timeoutMs, isStale, maxAgeMs, minIndex, mayWait, name, same, text);
     }
 
     /** Derives the idempotency key for one of a call's commands; {@code part} starts at 1. */
@@ -110,7 +130,8 @@ public final class CallOptions {
     }
 
     CallOptions linearizable() {
-        return new CallOptions(timeoutMs, false, 0, 0, mayWait, name, same);
+        return new CallOptions(
+                timeoutMs, false, 0, 0, mayWait, name, same, declaration);
     }
 
     long timeoutMs() {
@@ -123,6 +144,10 @@ public final class CallOptions {
 
     byte[] same() {
         return same;
+    }
+
+    byte[] declaration() {
+        return declaration;
     }
 
     boolean mayWait() {

@@ -183,7 +183,8 @@ public final class Client implements AutoCloseable {
                         Native.start(
                                 handle, isQuery, place, name, with.same(), tag, payload,
                                 with.timeoutMs(), with.isStale(),
-                                isQuery ? with.maxAgeMs() : 0, isQuery ? with.minIndex() : 0),
+                                isQuery ? with.maxAgeMs() : 0, isQuery ? with.minIndex() : 0,
+                                with.declaration()),
                 with,
                 read);
     }

@@ -97,7 +97,7 @@ final class Link {
             boolean hasRun =
                     Native.queryHere(
                             held, service, query, with.timeoutMs(), with.isStale(),
-                            with.maxAgeMs(), with.minIndex(), row, bytes);
+                            with.maxAgeMs(), with.minIndex(), with.declaration(), row, bytes);
             return hasRun ? Event.of(row, bytes, 0) : null;
         } finally {
             release(held);

@@ -69,7 +69,8 @@ public final class Native {
             long timeoutMs,
             boolean isStale,
             long maxAgeMs,
-            long minIndex);
+            long minIndex,
+            byte[] declaration);
 
     public static native boolean queryHere(
             long client,
@@ -79,6 +80,7 @@ public final class Native {
             boolean isStale,
             long maxAgeMs,
             long minIndex,
+            byte[] declaration,
             long[] rows,
             byte[][] bytes);
 

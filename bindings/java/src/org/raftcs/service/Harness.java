@@ -97,7 +97,7 @@ public final class Harness implements AutoCloseable {
 
     /** A client of the service, as from {@link Services#proxy}. */
     public <T> T proxy(Class<T> api) {
-        return Services.proxy(api, this::send);
+        return Services.proxy(api, declaration -> this::send);
     }
 
     private Reply send(boolean isCommand, byte[] payload) {

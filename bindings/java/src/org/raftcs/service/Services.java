@@ -6,12 +6,14 @@ import java.lang.reflect.Proxy;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BiFunction;
+import java.util.function.Function;
 import org.raftcs.CallOptions;
 import org.raftcs.Client;
 import org.raftcs.Outcome;
@@ -50,14 +52,24 @@ public final class Services {
     public static <T> T proxy(Client client, Class<T> api, String service, CallOptions options) {
         return proxy(
                 api,
-                (isCommand, payload) ->
-                        isCommand
-                                ? client.submit(service, payload, options).join()
-                                : client.queryAndWait(service, payload, options));
+                declaration -> {
+                    // Only records and defaults can be adapted to the deployed code.
+                    boolean adapts = declaration.contains("{") || declaration.contains("=");
+                    CallOptions with = adapts ? options.withDeclaration(declaration) : options;
+                    return (isCommand, payload) ->
+                            isCommand
+                                    ? client.submit(service, payload, with).join()
+                                    : client.queryAndWait(service, payload, with);
+                });
     }
 
-    static <T> T proxy(Class<T> api, BiFunction<Boolean, byte[], Reply> send) {
+    /** {@code senderFor} takes the declaration of a method, which may be empty. */
+    static <T> T proxy(
+            Class<T> api, Function<String, BiFunction<Boolean, byte[], Reply>> senderFor) {
         Map<String, Operation> operations = Operation.withDefaultsOf(api);
+        BiFunction<Boolean, byte[], Reply> send = senderFor.apply("");
+        Map<Operation, BiFunction<Boolean, byte[], Reply>> senders = new HashMap<>();
+        operations.values().forEach(each -> senders.put(each, senderFor.apply(each.declaration)));
         Set<String> offered = ConcurrentHashMap.newKeySet();
         Object identity = new Object();
         InvocationHandler handler =
@@ -75,7 +87,8 @@ public final class Services {
                         return InvocationHandler.invokeDefault(proxy, method, values);
                     }
                     byte[] call = operation.encodeCall(values);
-                    return resultOf(operation, send.apply(operation.isCommand, call));
+                    Reply reply = senders.get(operation).apply(operation.isCommand, call);
+                    return resultOf(operation, reply);
                 };
         Class<?>[] interfaces = {api};
         return api.cast(Proxy.newProxyInstance(api.getClassLoader(), interfaces, handler));

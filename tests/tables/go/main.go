@@ -71,6 +71,10 @@ var (
 )
 
 func main() {
+	if os.Getenv("SERVICE") == "versions" {
+		runShelfClients(os.Args[1])
+		return
+	}
 	chosen := map[string]*service.TableService{
 		"bank_1": firstBank(), "bank_2": secondBank(), "values": values}[os.Getenv("SERVICE")]
 	if !strings.Contains(os.Args[1], "=") {

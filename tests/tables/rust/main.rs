@@ -9,6 +9,7 @@ mod model;
 mod runner;
 mod scripted;
 mod values;
+mod versions;
 
 use raftcs::service::{serve, Servable, ServerOptions, ServiceType};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -47,6 +48,7 @@ fn main() -> raftcs::Result<()> {
         "bank_1" => run::<bank::first::Bank>(),
         "bank_2" => run::<bank::second::Bank>(),
         "values" => run::<values::Values>(),
+        "versions" => versions::run(),
         "unordered" => run::<checks::Unordered>(),
         _ => runner::run(
             &[checks::TESTS, idioms::TESTS, model::TESTS, manual::TESTS, embedded::TESTS].concat(),

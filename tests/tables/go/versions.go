@@ -1,0 +1,69 @@
+// The clients of test_versions.py in Go.
+
+package main
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"os"
+
+	"raftcs"
+	"raftcs/service"
+)
+
+type olderItem struct{ Owner *string }
+
+type newerItem struct {
+	Holder *string `was:"owner"`
+	Level  int64   `default:"7"`
+}
+
+type olderPut struct{ Item olderItem }
+
+type newerPut struct {
+	Item  newerItem
+	Count int64 `default:"1"`
+}
+
+func callShelf(client *raftcs.Client, line string) (string, error) {
+	shelf, ctx := &service.TableService{ID: "org.test.shelf"}, context.Background()
+	ann, bob := "ann", "bob"
+	args := newerPut{newerItem{&bob, 7}, 1}
+	switch line {
+	case "older":
+		put := service.TableCommand[olderPut, []olderItem](shelf, "put", nil)
+		return *must(put.Call(ctx, client, olderPut{olderItem{&ann}}))[0].Owner, nil
+	case "take":
+		_, err := service.TableCommand[none, olderItem](shelf, "take", nil).Call(ctx, client, none{})
+		return "taken", err
+	case "count":
+		args.Count = 2
+	case "level":
+		args.Item.Level = 2
+	}
+	put := service.TableCommand[newerPut, []newerItem](shelf, "put", nil)
+	items, err := put.Call(ctx, client, args)
+	if err != nil {
+		return "", err
+	}
+	return fmt.Sprintf("%s %d %d", *items[0].Holder, items[0].Level, len(items)), nil
+}
+
+func runShelfClients(endpoint string) {
+	client := must(raftcs.Open(raftcs.Options{Endpoints: []string{endpoint}}))
+	defer client.Close()
+	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
+		answer, err := callShelf(client, lines.Text())
+		switch failure := err.(type) {
+		case *service.Refused:
+			answer = fmt.Sprint(failure.Code)
+		case *raftcs.Error:
+			answer = failure.Error()
+			if failure.Status == raftcs.Malformed && failure.Outcome == raftcs.Applied {
+				answer = "malformed applied"
+			}
+		}
+		fmt.Println(answer)
+	}
+}

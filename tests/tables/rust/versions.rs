@@ -1,0 +1,74 @@
+//! The clients of test_versions.py in Rust.
+
+use raftcs::tables::{Answer, Context, Table, TableService};
+use raftcs::{status, Client, Outcome};
+
+raftcs::data! {
+    struct OlderItem { owner: Option<String> }
+    struct NewerItem { holder was owner: Option<String>, level: i64 = 7 }
+}
+
+raftcs::table_service! {
+    struct Older { puts: Table<i64, String> }
+    client OlderClient;
+    command put(item: OlderItem) -> Vec<OlderItem>;
+    command take() -> OlderItem;
+}
+
+raftcs::table_service! {
+    struct Newer { puts: Table<i64, String> }
+    client NewerClient;
+    command put(item: NewerItem, count: i64 = 1) -> Vec<NewerItem>;
+}
+
+impl TableService for Older {
+    const ID: &'static str = "org.test.shelf";
+}
+
+impl TableService for Newer {
+    const ID: &'static str = "org.test.shelf";
+}
+
+impl Older {
+    fn put(&mut self, _: &mut Context, item: OlderItem) -> Answer<Vec<OlderItem>> {
+        Ok(vec![item])
+    }
+    fn take(&mut self, _: &mut Context) -> Answer<OlderItem> {
+        Ok(OlderItem { owner: None })
+    }
+}
+
+impl Newer {
+    fn put(&mut self, _: &mut Context, item: NewerItem, _: i64) -> Answer<Vec<NewerItem>> {
+        Ok(vec![item])
+    }
+}
+
+fn answer(client: &Client, line: &str) -> raftcs::Result<String> {
+    let older = OlderClient::new(client);
+    let ann = OlderItem { owner: Some("ann".into()) };
+    let (level, count) = match line {
+        "older" => return Ok(older.put(ann).wait()?.remove(0).owner.unwrap()),
+        "take" => return Ok(older.take().wait()?.owner.unwrap()),
+        "level" => (2, 1),
+        "count" => (7, 2),
+        _ => (7, 1),
+    };
+    let bob = NewerItem { holder: Some("bob".into()), level };
+    let items = NewerClient::new(client).put(bob, count).wait()?;
+    Ok(format!("{} {} {}", items[0].holder.as_ref().unwrap(), items[0].level, items.len()))
+}
+
+pub fn run() -> raftcs::Result<()> {
+    let client = Client::open(&std::env::args().nth(1).unwrap())?;
+    for line in std::io::stdin().lines() {
+        match answer(&client, &line.unwrap()) {
+            Ok(text) => println!("{text}"),
+            Err(it) if it.status == status::ERR_MALFORMED && it.outcome == Outcome::Applied => {
+                println!("malformed applied")
+            }
+            Err(error) => println!("{}", error.app_code),
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,60 @@
+// client.cpp: the clients of test_versions.py in C++. Their methods are only declared.
+#include <iostream>
+#include <raftcs_proxy.hpp>
+#include <raftcs_tables.hpp>
+
+struct OlderItem {
+  std::optional<std::string> owner;
+  RAFTCS_FIELDS(owner)
+};
+
+struct NewerItem {
+  std::optional<std::string> holder;
+  int64_t level = 7;
+  RAFTCS_FIELDS(holder, level)
+  static constexpr raftcs::Renamed kRenamed[] = {{"holder", "owner"}};
+};
+
+struct Shelf {
+  static constexpr raftcs::ServiceInfo kService{.id = "org.test.shelf"};
+  raftcs::Table<int64_t, std::string> puts;
+  RAFTCS_TABLES(puts)
+};
+
+struct Older : Shelf {
+  std::vector<OlderItem> put(raftcs::Context&, OlderItem item);
+  OlderItem take(raftcs::Context&);
+  static constexpr std::tuple kMethods{raftcs::Method<&Older::put>("put", "item"),
+                                       raftcs::Method<&Older::take>("take")};
+};
+
+struct Newer : Shelf {
+  std::vector<NewerItem> put(raftcs::Context&, NewerItem item, int64_t count);
+  static constexpr std::tuple kMethods{raftcs::Method<&Newer::put>("put", "item", "count = 1")};
+};
+
+static std::string answer(raftcs::Client& client, const std::string& line) try {
+  const raftcs::Proxy<Older> older(client);
+  if (line == "older") return older.call<&Older::put>(OlderItem{"ann"}).at(0).owner.value();
+  if (line == "take") return older.call<&Older::take>().owner.value();
+  const NewerItem item{"bob", line == "level" ? 2 : 7};
+  const auto items =
+      raftcs::Proxy<Newer>(client).start<&Newer::put>(item, line == "count" ? 2 : 1).get();
+  return items.at(0).holder.value() + " " + std::to_string(items[0].level) + " " +
+         std::to_string(items.size());
+} catch (const raftcs::Refused& refused) {
+  return std::to_string(refused.code());
+} catch (const raftcs::Error& error) {
+  const bool is_applied = error.outcome() == raftcs::Outcome::kApplied;
+  return error.status() == RAFTCS_ERR_MALFORMED && is_applied ? "malformed applied" : error.what();
+}
+
+int main(int, char** arguments) {
+  raftcs::PumpThread pump;
+  raftcs::Config config;
+  config.set("client.endpoints", arguments[1]);
+  raftcs::Client client(config, pump);
+  client.open();
+  for (std::string line; std::getline(std::cin, line);)
+    std::cout << answer(client, line) << std::endl;
+}

@@ -1,0 +1,20 @@
+# Clients that have another version of the code than their service.
+add_executable(tables_versions_client ${CMAKE_CURRENT_LIST_DIR}/client.cpp)
+target_link_libraries(tables_versions_client PRIVATE raftcs Threads::Threads)
+rcs_compile_quickly(tables_versions_client)
+rcs_tables_program(cpp_versions "'$<TARGET_FILE:tables_versions_client>'")
+rcs_tables_test(versions cpp)
+rcs_tables_test(redeployed)
+
+# The folders of these languages come first, and have built their programs.
+set(go_versions "env SERVICE=versions '${go_program}'")
+set(java_versions "'${java_line}' Versions")
+set(node_versions "'${RAFTCS_NODE}' '${node_here}/versions.js'")
+set(rust_versions "env PROGRAM=versions '${rust_cache}/release/tables'")
+foreach(each go java node rust)
+  if(TARGET bindings_${each}_cases)
+    rcs_tables_program(${each}_versions "${${each}_versions}")
+    rcs_tables_test(versions ${each})
+    set_property(TEST tables_versions_${each} APPEND PROPERTY LABELS full)
+  endif()
+endforeach()

@@ -8,6 +8,7 @@ const { RaftcsError } = require('./errors.js');
 const { writeOutputDirectly } = require('./service_output.js');
 const { Replica } = require('./service_replica.js');
 const { encode, parse } = require('./msgpack.js');
+const { inspectPlugin } = require('./plugin_code.js');
 const { runnerOf, serviceOf, usesTables } = require('./table_service.js');
 
 const UNSUPPORTED = -6;
@@ -66,9 +67,8 @@ function versionOf(definitions) {
   return createHash('sha256').update(source).digest('hex').slice(0, 12);
 }
 
-function helloOf(definitions) {
-  return encode(['hello', 1, definitions[0].service, versionOf(definitions),
-    definitions.map(offerOf)]);
+function helloOf(definitions, version = versionOf(definitions)) {
+  return encode(['hello', 1, definitions[0].service, version, definitions.map(offerOf)]);
 }
 
 /** The definitions of these classes, by their kind. */
@@ -108,15 +108,16 @@ function serve(...classes) {
   const { all, tabled, deterministic } = servicesOf(classes);
   const address = process.argv[2] ?? '';
   writeOutputDirectly();
+  const { version, loadsFiles } = tabled.length > 0 ? inspectPlugin(classes) : {};
   if (tabled.length > 0) {
-    const declarations = tabled.map((each) => each.declarations);
-    const result = tables.serve(address, declarations, versionOf(all), runnerOf(tabled));
+    const declarations = tabled.map((each) => [...each.declarations, loadsFiles]);
+    const result = tables.serve(address, declarations, version, runnerOf(tabled));
     if (result[0] !== UNSUPPORTED) { // the node has started this process as a worker for tables
       unwrap(result);
       process.exit(0);
     }
   }
-  serveChannel(unwrap(native.connect(address, helloOf(all))), deterministic);
+  serveChannel(unwrap(native.connect(address, helloOf(all, version))), deterministic);
 }
 
 module.exports = { helloOf, serve, serveChannel, servicesOf, unwrap, versionOf };

@@ -201,7 +201,7 @@ static void free_type(table_type_t* self) {
   free(self);
 }
 
-// From [id, timeoutMs, doc, tables, methods, codeId, warnings]. NULL: it has thrown.
+// From [id, timeoutMs, doc, tables, methods, codeId, warnings, loadsFiles?]. NULL: it has thrown.
 static table_type_t* new_type(napi_env env, napi_value declared) {
   if (table_api.raftcs_harness_next_message == NULL) {
     fail(env,
@@ -229,6 +229,9 @@ static table_type_t* new_type(napi_env env, napi_value declared) {
                                            .doc = copy_text(env, element(env, declared, 2)),
                                            .flags = RAFTCS_TABLES_QUERY_ON_CALLER,
                                            .warnings = copy_text(env, element(env, declared, 6))};
+  bool loads_files = false;
+  napi_get_value_bool(env, element(env, declared, 7), &loads_files);
+  if (loads_files) self->service.flags |= RAFTCS_TABLES_LOADS_FILES;
   self->code_id = double_of(env, element(env, declared, 5));
   bool is_whole = tables && methods && self->type.id && self->service.doc && self->service.warnings;
   for (uint32_t i = 0; is_whole && i < table_count; ++i)

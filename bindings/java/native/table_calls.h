@@ -139,13 +139,15 @@ SERVER(void, registerTables, jlong server, jlong type, jbyteArray version_text) 
 }
 
 // False if the node has not started this program as a worker.
-SERVER(jboolean, serveTables, jbyteArray address_text, jlongArray handles,
-       jbyteArray version_text) {
+SERVER(jboolean, serveTables, jbyteArray address_text, jlongArray handles, jbyteArray version_text,
+       jboolean loads_files) {
   const raftcs_sm_type_t* types[kSlots] = {0};
   jsize count = 0;
   for (jlong each = 0; count < (*env)->GetArrayLength(env, handles) && count < kSlots; ++count) {
     (*env)->GetLongArrayRegion(env, handles, count, 1, &each);
-    types[count] = HANDLE(each);
+    slot_t* slot = HANDLE(each);
+    if (loads_files) slot->service.flags |= RAFTCS_TABLES_LOADS_FILES;
+    types[count] = &slot->type;
   }
   raftcs_error_t* error = NULL;
   const bytes_t address = open_bytes(env, address_text), version = open_bytes(env, version_text);

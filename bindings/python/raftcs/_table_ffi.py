@@ -6,6 +6,7 @@ from ctypes import (CFUNCTYPE, POINTER, PYFUNCTYPE, Structure, c_char_p, c_int32
 
 SM_TABLES = 64
 QUERY_ON_CALLER = 1
+LOADS_FILES = 2
 EXTENSION = b"raftcs.tables/1"
 TIMER_AFTER, TIMER_AT = 0, 1
 ORIGIN_UNKNOWN, ORIGIN_NONE = 0, 1

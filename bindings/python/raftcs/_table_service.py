@@ -162,6 +162,9 @@ class TableType:
                 lambda _, name: addressof(self._service) if name == _table_ffi.EXTENSION else None))
         self.address = addressof(self._type)
 
+    def declare_other_files(self) -> None:
+        self._service.flags |= _table_ffi.LOADS_FILES
+
     def _new_instance(self) -> Tuple[Any, Call]:
         """Each running call has its own, also one that is nested in another."""
         cls: Any = self._definition.cls

@@ -69,14 +69,17 @@ def parameters_of(function: Any) -> Tuple[str, ...]:
     return tuple(function.__code__.co_varnames[:function.__code__.co_argcount])
 
 
+def is_library_file(file: str) -> bool:
+    return file.startswith(_LIBRARIES) or "-packages/" in file
+
+
 def is_own(value: Any, owner: type) -> bool:
     """Whether it is a function of the program that declares `owner`, and not of a library."""
     if not is_a(value, types.FunctionType):
         return False
     file = value.__code__.co_filename
     package = str(value.__globals__.get("__name__")).partition(".")[0]
-    return package == owner.__module__.partition(".")[0] or not (
-        file.startswith(_LIBRARIES) or "-packages/" in file)
+    return package == owner.__module__.partition(".")[0] or not is_library_file(file)
 
 
 def constructors_of(cls: type) -> List[Any]:

@@ -2,7 +2,6 @@
 from __future__ import annotations
 
 import hashlib
-import inspect
 import io
 import struct
 import sys
@@ -14,6 +13,7 @@ from typing import Any, Callable, Dict, Iterable, List, Optional, Tuple
 
 from . import _ffi, errors
 from ._library import api
+from ._plugin_code import is_plugin_file, method_files, pin_zipapp, program_files
 from ._table_ffi import SM_TABLES
 from ._table_service import TableType
 from ._typed_codec import parse_trusted
@@ -193,7 +193,7 @@ class Program:
         self._offers = {each.id: _offer(each) for each in definitions}
         self._definitions = {each.id.encode(): each for each in definitions if not each.tables}
         self.table_types = [TableType.of(each).address for each in definitions if each.tables]
-        self._version = version or _source_hash(definitions)
+        self._version = version or _source_hash(method_files(definitions))
 
     def _hello(self, ids: Iterable[str]) -> bytes:
         return pack(["hello", 1, self._name, self._version, [self._offers[each] for each in ids]])
@@ -260,21 +260,27 @@ def _offer(service: Definition) -> List[Any]:
             b" ".join(name for name, each in service.methods.items() if each.is_subscription)]
 
 
-def _source_hash(definitions: List[Definition]) -> str:
+def _source_hash(files: Iterable[Path]) -> str:
     """Changes when the code is corrected, so that the node retries a command that crashed it."""
-    files = {Path(inspect.unwrap(method.function).__code__.co_filename)
-             for each in definitions for method in each.methods.values()}
-    sources = sorted(path.read_bytes() for path in files if path.is_file())
+    sources = sorted(path.read_bytes() for path in files)
     return hashlib.sha256(b"".join(sources)).hexdigest()[:12]
 
 
 def serve(*services: type, version: Optional[str] = None) -> None:
     """Runs these service classes for the node that started this program, NAME.run in its plugins
     directory. `version` identifies the code; the default is a hash of its source files."""
+    tabled = [each for each in map(definition_of, services) if each.tables]
+    if tabled:
+        files = program_files([definition_of(cls) for cls in services])
+        version = version or _source_hash(files)
+        if not all(map(is_plugin_file, files)):
+            for each in tabled:
+                TableType.of(each).declare_other_files()
     program = Program(services, version)
     if len(sys.argv) < 2:
         raise SystemExit("This program is a raftcs plugin. Install it as NAME.run in a plugins "
                          "directory, and try it with: raftcs dev --plugins DIRECTORY")
     if isinstance(sys.stdout, io.TextIOWrapper):
         sys.stdout.reconfigure(line_buffering=True)  # so that print() reaches the node's log
+    pin_zipapp()
     program.connect(sys.argv[1])

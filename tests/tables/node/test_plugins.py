@@ -1,9 +1,11 @@
 """Node.js plugins of both kinds: ES modules, replaced files, and a burst of output."""
 import sys
+import tempfile
 import unittest
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+from programs.worker import hello_of  # noqa: E402
 from table_cluster import ROOT, TableCluster, raftcs, support  # noqa: E402
 
 CLASSES = {
@@ -59,6 +61,25 @@ class Plugins(unittest.TestCase):
             client = start(cluster, 'module')
             for kind in CLASSES:
                 self.assertEqual(client.service(kind).run(0), 'beside')
+
+    def test_own_modules_outside_the_file_are_reported(self) -> None:
+        folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (folder / 'node_modules').mkdir()
+        (folder / 'node_modules/raftcs').symlink_to(ROOT)
+        (folder / 'node_modules/installed.js').touch()
+        (folder / 'part.js').touch()
+        (folder / 'part.mjs').write_text("export const word = 'beside';")
+        file = folder / 'tables.run'
+        for system, line, loads_files in (
+                ('commonjs', b"require('installed'); require('fs'); // from './absent'", False),
+                ('commonjs', b"require('./pa' + 'rt');", True),
+                ('commonjs', b"const later = () => require('./part');", True),
+                ('module', b'', True)):
+            file.write_bytes(plugin('tables', system).replace(b'\n', b'\n' + line + b'\n', 1))
+            hello = hello_of(file, 'org.test.tables')
+            self.assertEqual(hello.loads_files, loads_files, line)
+        (folder / 'part.mjs').write_text("export const word = 'changed';")
+        self.assertNotEqual(hello_of(file, 'org.test.tables').version, hello.version)
 
     def test_output_continues_after_a_burst(self) -> None:
         with TableCluster(1) as cluster:

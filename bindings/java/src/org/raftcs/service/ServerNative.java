@@ -111,7 +111,8 @@ final class ServerNative {
 
     static native void registerTables(long server, long type, byte[] version);
 
-    static native boolean serveTables(byte[] address, long[] types, byte[] version);
+    static native boolean serveTables(
+            byte[] address, long[] types, byte[] version, boolean loadsFiles);
 
     static native int get(long txn, int table, byte[] key, byte[][] out, long[] numbers);
 

@@ -31,7 +31,7 @@ public final class ServiceType {
     final Supplier<? extends StateMachine> factory;
     final boolean hasTimers;
     final boolean hasOwnSnapshot;
-    private final Class<?> implementation;
+    final Class<?> implementation;
     private final Set<String> overridden = new HashSet<>(HOOKS.keySet());
 
     private ServiceType(Class<?> api, Map<String, Operation> operations, TableType tables) {
@@ -143,7 +143,10 @@ public final class ServiceType {
     }
 
     static byte[] hello(List<ServiceType> types) {
-        String version = version(types);
+        return hello(types, version(types));
+    }
+
+    static byte[] hello(List<ServiceType> types, String version) {
         List<?> offers = types.stream().map(ServiceType::offer).toList();
         return Wire.encode(List.of("hello", 1, defaultName(types.get(0).info), version, offers));
     }

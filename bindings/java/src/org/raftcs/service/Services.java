@@ -32,9 +32,12 @@ public final class Services {
     public static void serve(String[] arguments, ServiceType... types) {
         byte[] address = Native.text(arguments.length > 0 ? arguments[0] : "");
         List<ServiceType> all = List.of(types);
-        byte[] version = Native.text(ServiceType.version(all));
-        if (!ServerNative.serveTables(address, ServiceType.tableHandles(all), version)) {
-            new Channel(ServerNative.connect(address, ServiceType.hello(all)), all).run();
+        PluginCode code = PluginCode.of(all);
+        byte[] version = Native.text(code.version());
+        long[] tables = ServiceType.tableHandles(all);
+        if (!ServerNative.serveTables(address, tables, version, code.loadsFiles())) {
+            byte[] hello = ServiceType.hello(all, code.version());
+            new Channel(ServerNative.connect(address, hello), all).run();
         }
     }
 

@@ -23,6 +23,7 @@
 #include "daemon/huge_pages.hpp"
 #include "node_program.hpp"
 #include "raftcs.h"
+#include "shared_library.hpp"
 
 namespace {
 
@@ -115,6 +116,7 @@ int main(int argc, char** argv) {
     prctl(PR_SET_THP_DISABLE, 0, 0, 0, 0);  // it would keep what daemon/huge_pages.cpp has set
     setenv("PYTHONUNBUFFERED", "1", 0);
     if (name_of_file(path) != path) find_modules_beside(path);
+    tools::share_library_with(kFileDescriptor);
     tools::exec_if_node_program(path, address);
     execl(name_of_file(path), path, address, static_cast<char*>(nullptr));
     std::fprintf(stderr, "it cannot be run: %s\n", std::strerror(errno));

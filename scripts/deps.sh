@@ -32,11 +32,12 @@ full_packages=(
   python3-pydantic  # its models as rows of a table
   maven junit4 libsurefire-java  # the Java project of raftcs new, built offline
   libmaven-compiler-plugin-java libmaven-resources-plugin-java libmaven-jar-plugin-java
+  libmaven-assembly-plugin-java libcommons-lang3-java
 )
 
 # PROGRAM:PACKAGE. Many have these programs from elsewhere, so only missing ones are installed.
 tools=(node:nodejs node:libnode-dev npm:npm go:golang-go cargo:cargo javac:default-jdk-headless
-       chromium:chromium tsc:node-typescript)
+       chromium:chromium tsc:node-typescript esbuild:esbuild)
 for tool in "${tools[@]}"; do
   command -v "${tool%%:*}" >/dev/null || full_packages+=("${tool#*:}")
 done

@@ -22,7 +22,7 @@ endforeach()
 find_program(RAFTCS_MAVEN mvn)
 set(java_tests bank values subscriptions project)
 foreach(package plugins/maven-compiler-plugin plugins/maven-resources-plugin
-                plugins/maven-jar-plugin surefire/surefire-junit4)
+                plugins/maven-jar-plugin plugins/maven-assembly-plugin surefire/surefire-junit4)
   if(NOT RAFTCS_MAVEN OR NOT EXISTS /usr/share/maven-repo/org/apache/maven/${package})
     set(java_tests bank values subscriptions)
   endif()

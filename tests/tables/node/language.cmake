@@ -22,9 +22,10 @@ list(APPEND node_tests tables_bank_node tables_values_node tables_subscriptions_
 
 find_program(RAFTCS_TSC tsc)
 find_program(RAFTCS_NPM npm)
+find_program(RAFTCS_ESBUILD esbuild)
 find_path(RAFTCS_NODE_TYPES worker_threads.d.ts NO_DEFAULT_PATH PATH_SUFFIXES @types/node
   PATHS /usr/share/nodejs /usr/lib/node_modules /usr/local/lib/node_modules)
-if(RAFTCS_TSC AND RAFTCS_NPM AND RAFTCS_NODE_TYPES)
+if(RAFTCS_TSC AND RAFTCS_NPM AND RAFTCS_ESBUILD AND RAFTCS_NODE_TYPES)
   rcs_tables_test(project typescript)
   set_property(TEST tables_project_typescript APPEND PROPERTY ENVIRONMENT
     RAFTCS_NODE_TYPES=${RAFTCS_NODE_TYPES})
@@ -34,6 +35,6 @@ if(RAFTCS_TSC AND RAFTCS_NPM AND RAFTCS_NODE_TYPES)
   set_tests_properties(tables_types_typescript PROPERTIES TIMEOUT 120)
   list(APPEND node_tests tables_project_typescript tables_types_typescript)
 else()
-  rcs_skip(tables_typescript "needs node-typescript, npm and @types/node")
+  rcs_skip(tables_typescript "needs node-typescript, npm, esbuild and @types/node")
 endif()
 set_property(TEST ${node_tests} APPEND PROPERTY LABELS full)

@@ -59,8 +59,6 @@ int create_project(const Context& context, const std::filesystem::path& director
     if (file.name == "README.md") advice += text;
     if (text.starts_with("#!")) std::filesystem::permissions(path, std::filesystem::perms{0755});
   }
-  if (language == "python")
-    std::filesystem::create_symlink(name + ".run", directory / "service.py");
   context.json() ? print_json({{"directory", directory.string()}}) : write_out(advice);
   return kDone;
 }

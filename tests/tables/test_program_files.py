@@ -1,0 +1,95 @@
+"""What a Python plugin of several modules reports, as loose files and as a zipapp."""
+import hashlib
+import subprocess
+import sys
+import tempfile
+import unittest
+import zipapp
+from pathlib import Path
+
+from programs.worker import Hello, hello_of
+from table_cluster import program
+
+SERVICE = '''
+@raftcs.service('org.test.files')
+class Service:
+    rows = raftcs.Table(str, str)
+
+    @raftcs.command
+    def run(self, ctx: raftcs.Context) -> None:
+        {}
+'''
+PART = 'seen = []\ndef note():\n    seen.append(1)\n'
+
+
+class Files(unittest.TestCase):
+    def setUp(self) -> None:
+        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def write(self, name: str, text: str) -> Path:
+        path = self.folder / name
+        path.parent.mkdir(exist_ok=True)
+        path.write_text(text)
+        return path
+
+    def hello(self, head: str, body: str = 'pass', from_copy: bool = False) -> Hello:
+        plugin = self.write('files.run', program(head + SERVICE.format(body)).decode())
+        return hello_of(plugin, 'org.test.files', from_copy)
+
+    def test_libraries_are_not_the_users_files(self) -> None:
+        installed = self.write('site-packages/part.py', PART).parent
+        for from_copy in (False, True):
+            self.assertFalse(self.hello(f'import sys; sys.path.append("{installed}"); import part',
+                                        'import csv, absent', from_copy).loads_files)
+
+    def test_a_module_beside_the_file_changes_the_version(self) -> None:
+        self.write('part.py', PART)
+        first = self.hello('import part')
+        self.assertTrue(first.loads_files)
+        self.assertEqual(self.hello('import part', from_copy=True), first)
+        self.write('part.py', PART + 'changed = True\n')
+        self.assertNotEqual(self.hello('import part').version, first.version)
+
+    def test_a_module_that_a_method_imports(self) -> None:
+        self.write('part.py', PART)
+        self.write('space/part.py', PART)
+        for body in ('import part', 'from space.part import note'):
+            self.assertTrue(self.hello('', body).loads_files, body)
+
+    def test_an_installed_service_is_the_users_code(self) -> None:
+        module = self.write('site-packages/mine.py', 'import raftcs' + SERVICE.format('pass'))
+        source = f'import sys; sys.path.append("{module.parent}"); from mine import Service'
+        plugin = self.write('files.run', program(source).decode())
+        self.assertTrue(hello_of(plugin, 'org.test.files').loads_files)
+
+    def test_a_zipapp_has_a_version_and_source_checks(self) -> None:
+        self.write('app/part.py', PART)
+        self.write('app/__main__.py', program(
+            'import part\nmine = []' + SERVICE.format('mine.append(part.note())')).decode())
+        plugin = self.folder / 'files.run'
+        zipapp.create_archive(self.folder / 'app', plugin, '/usr/bin/env python3')
+        for from_copy in (False, True):
+            hello = hello_of(plugin, 'org.test.files', from_copy)
+            self.assertFalse(hello.loads_files)
+            self.assertEqual(hello.version, hashlib.sha256(plugin.read_bytes()).hexdigest()[:12])
+            for name in ('seen', 'mine'):
+                self.assertRegex(hello.definition, f'warning .*{name}')
+
+    def test_native_code_needs_a_virtualenv(self) -> None:
+        subprocess.check_output(['raftcs', 'new', self.folder / 'shop', '--language', 'python'])
+        build = [sys.executable, self.folder / 'shop/build.py']
+        native = self.write('shop/app/fast.so', '')
+        refused = subprocess.run(build, capture_output=True, text=True, check=False)
+        self.assertEqual(refused.returncode, 1)
+        self.assertIn('virtualenv', refused.stderr)
+        native.unlink()
+        subprocess.check_call([sys.executable, '-m', 'venv', '--without-pip', self.folder / 'venv'])
+        (next(self.folder.glob('venv/lib/*/site-packages')) / 'fast.py').touch()
+        self.write('shop/app/__init__.py', 'import fast')
+        subprocess.check_call([*build, '--python', self.folder / 'venv/bin/python'])
+        plugin = self.folder / 'shop/plugins/shop.run'
+        self.assertFalse(hello_of(plugin, 'org.example.shop').loads_files)
+
+
+if __name__ == '__main__':
+    unittest.main()

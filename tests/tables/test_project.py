@@ -92,6 +92,9 @@ class Project(unittest.TestCase):
             with self.assertRaises(raftcs.errors.PluginFailed):
                 service.owner('exit')
             self.assertEqual(service.owner('late'), 'etal')
+            cluster.servers[1].stop()
+            cluster.servers[1].start()
+            self.assertEqual(service.owner('late'), 'etal')
 
 
 if __name__ == '__main__':

@@ -97,7 +97,15 @@ spec:
             - {name: client, containerPort: 7001}
             - {name: peer, containerPort: 7101}
             - {name: http, containerPort: 7201}
-          # No startup probe is needed: /healthz succeeds while the node reads its log.
+          # Stops a rolling update at the first pod whose plugins do not load.
+          startupProbe:
+            httpGet: {path: /startupz, port: http}
+            # Time to catch up: Kubernetes 1.32 ignores minReadySeconds with Parallel.
+            initialDelaySeconds: 30
+            periodSeconds: 2
+            timeoutSeconds: 2
+            # Such a pod still votes and replicates, and a restart would not help it.
+            failureThreshold: 1000000000
           livenessProbe:
             httpGet: {path: /healthz, port: http}
             periodSeconds: 10

@@ -9,6 +9,7 @@
 #   musl       compiles every source of the product, without linking
 #   git        pip and npm install from a git URL where no library is installed
 #   runtimes   the bindings' tests with the newest Python, Node.js, JDK, Go and Rust, and Python 3.9
+#   rollout    the manifest under the StatefulSet controllers of Kubernetes 1.32 and 1.34
 #   trixie     the README's commands on Debian 13
 #
 # Needs root on Debian 12 for x86-64, `deps.sh full`, micromamba, debootstrap, qemu-user and
@@ -87,9 +88,20 @@ check_runtimes() {
   test_bindings "$work/python3.9" python && return $status
 }
 
+check_rollout() {
+  local version
+  configure release build/release
+  compile build/release raftcs-{server,cli,plugin-host} kv
+  for version in 1.32 1.34; do
+    conda_environment "$work/kubernetes-$version" "kubernetes-server=$version" etcd
+    PATH=$work/kubernetes-$version/bin:$PATH RAFTCS_BUILD_DIR=$PWD/build/release \
+      /usr/bin/python3 tests/platforms/test_rollout.py -v
+  done
+}
+
 check_trixie() { scripts/test-bare.sh trixie; }
 
-[ $# -gt 0 ] || set -- build packages aarch64 musl git runtimes trixie
+[ $# -gt 0 ] || set -- build packages aarch64 musl git runtimes rollout trixie
 for check; do
   declare -F "check_$check" >/dev/null ||
     { echo "test-platforms.sh: unknown check '$check'; see the top of this script" >&2; exit 2; }

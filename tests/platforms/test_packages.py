@@ -100,7 +100,7 @@ class MinimalRoot(PlatformCase):
 
     def unpack_image(self) -> None:
         run('tar', '-xf', TARBALL, '-C', f'{self.root}{IMAGE["ADD"].split()[1]}')
-        self.environment.update([IMAGE['ENV'].split('=')])
+        self.environment.update(each.split('=') for each in IMAGE['ENV'].split())
 
     def raftcs(self, *arguments: str) -> str:
         return self.execute('raftcs', '--timeout', '60000', *arguments)
@@ -164,6 +164,10 @@ class MinimalRoot(PlatformCase):
         self.unpack_image()
         self.serve(*json.loads(IMAGE['ENTRYPOINT']), *json.loads(IMAGE['CMD']))
         self.write_and_read()
+
+    def test_python_finds_raftcs_in_the_image(self) -> None:
+        self.unpack_image()
+        self.execute(RUNTIMES / 'bin/python3', '-c', 'import raftcs')
 
     def test_compose_file(self) -> None:
         self.unpack_image()

@@ -26,6 +26,9 @@ STATEFUL_SET = OBJECTS['StatefulSet']
 POD = STATEFUL_SET['template']['spec']
 CONTAINER, = POD['containers']
 IMAGE = dict(re.findall(r'^([A-Z]+) (.*)', (SOURCE / 'packaging/Containerfile').read_text(), re.M))
+PAGE = (SOURCE / 'docs/operate/kubernetes.md').read_text()
+(SERVICE_MODE, SERVICE_PATH), = re.findall(r'^COPY --chmod=(\d+) seats.py (.*)', PAGE, re.M)
+SERVICE = (SOURCE / 'README.md').read_text().split('```python\n')[1].split('```')[0]
 NAMESPACE = 'default'
 NETWORK = '10.88.0.'
 NAME_SERVER = NETWORK + '1'
@@ -75,6 +78,11 @@ class Pod:
         self.network = cluster.folder / f'network-{number}'
         self.log = cluster.folder / f'log-{number}'
         self.link = f'pod{number}'
+        self.plugins = Path(support.plugins_only(cluster.folder / f'plugins-{number}'))
+        if cluster.service:
+            file = self.plugins / Path(SERVICE_PATH).name
+            file.write_text(cluster.service)
+            file.chmod(int(SERVICE_MODE, 8))
         self.network.touch()
         run('unshare', f'--net={self.network}', 'true')
         # The hardware address follows the IP address, so that ARP caches stay right.
@@ -83,7 +91,7 @@ class Pod:
         run('nsenter', f'--net={self.network}', 'sh', '-ec',
             f'ip link set lo up; ip address add {self.address}/24 dev eth0; ip link set eth0 up')
         fields = {'metadata.name': f'raftcs-{number}', 'metadata.namespace': NAMESPACE}
-        self.environment = dict([IMAGE['ENV'].split('=')])
+        self.environment = dict(each.split('=') for each in IMAGE['ENV'].split())
         for each in CONTAINER['env']:
             self.environment[each['name']] = cluster.changed_environment.get(each['name']) or (
                 expand(each['value'], self.environment) if 'value' in each
@@ -100,7 +108,8 @@ class Pod:
     def inside(self, command: list[str]) -> list[str]:
         """As PID 1, in a read-only root, with the manifest's user and volumes."""
         claims = [each['metadata']['name'] for each in STATEFUL_SET['volumeClaimTemplates']]
-        script = ['cd "$0"', 'mount -t proc proc proc']
+        script = ['cd "$0"', 'mount -t proc proc proc',
+                  f'mount --bind -o ro {self.plugins} .{Path(SERVICE_PATH).parent}']
         for mount in CONTAINER['volumeMounts']:
             source = (f'--bind {self.cluster.volume(self.number)}' if mount['name'] in claims
                       else '-t tmpfs tmpfs')
@@ -146,6 +155,7 @@ class Kubernetes:
         self.folder, self.root = folder, folder / 'root'
         self.pods: dict[int, Pod] = {}
         self.changed_environment: dict[str, str] = {}
+        self.service = ''  # seats.py in the image of new pods
         self.next_host = 10
         run('ip', 'link', 'add', 'pods', 'up', 'address', '02:00:00:00:00:01', 'type', 'bridge')
         run('ip', 'address', 'add', NAME_SERVER + '/24', 'dev', 'pods')
@@ -168,7 +178,8 @@ class Kubernetes:
             (root / 'dev' / name).touch()
             run('mount', '--bind', f'/dev/{name}', root / 'dev' / name)
         bind_read_only(Path(support.BUILD, 'bin'), prefix / 'bin')
-        support.plugins_only(prefix / 'lib/raftcs/plugins')
+        (prefix / 'lib/raftcs/plugins').mkdir(parents=True)
+        bind_read_only(SOURCE / 'bindings/python', prefix / 'lib/python3/dist-packages')
         shutil.copy(Path(support.BUILD, 'libraftcs.so.0'), prefix / 'lib')
         (root / 'etc/nsswitch.conf').write_text('hosts: dns\n')
         (root / 'etc/resolv.conf').write_text(

@@ -10,9 +10,8 @@ import unittest
 
 import namespaces
 import support
-from pods import OBJECTS, SOURCE, STATEFUL_SET, Kubernetes, dns_name
+from pods import OBJECTS, PAGE, SERVICE, STATEFUL_SET, Kubernetes, dns_name
 
-PAGE = (SOURCE / 'docs/operate/kubernetes.md').read_text()
 FIRST = STATEFUL_SET['ordinals']['start']
 ALL = range(FIRST, FIRST + STATEFUL_SET['replicas'])
 
@@ -42,6 +41,7 @@ class Life(unittest.TestCase):
 
     def start_with_late_dns(self) -> None:
         self.k.create(1, publish=False)
+        self.k.wait_for('startup', 200, 1)
         self.k.wait_for('liveness', 200, 1)
         support.wait_until(lambda: dns_name(2) in self.k.dns.missed, 'a failed lookup')
         self.assertEqual(self.k.pods[1].probe('readiness'), 503)
@@ -120,11 +120,34 @@ class Life(unittest.TestCase):
             self.from_page('member add', number)
             self.from_page('member promote', number)
 
+    def replace_image(self, service: str, *numbers: int) -> None:
+        self.k.service = service
+        for number in numbers:
+            self.k.delete(number)
+            self.k.create(number)
+            self.k.wait_for('readiness', 200, number)
+
+    def deploy_a_service(self) -> None:
+        self.replace_image(SERVICE, *reversed(ALL))
+        self.k.wait_for('startup', 200, *ALL)
+        self.from_page('service create')
+        self.from_page('deployment wait')
+        self.from_page('invoke seats hold')
+
+    def undo_a_broken_image(self) -> None:
+        self.replace_image(SERVICE.replace('import raftcs', 'import absent'), 3)
+        self.assertEqual(self.from_page('invoke seats owner'), b'"ann"\n')
+        self.assertIn("No module named 'absent'", self.k.pods[3].log.read_text())
+        self.assertEqual(self.k.pods[3].probe('startup'), 503)
+        self.replace_image(SERVICE, 3)
+        self.k.wait_for('startup', 200, 3)
+
     def test_life(self) -> None:
         self.k, self.count = Kubernetes(FOLDER), 0
         for step in (self.start_with_late_dns, self.rolling_update, self.leaders_machine_dies,
                      self.pods_exchange_addresses, self.replace_a_volume, self.scale_up,
-                     self.scale_down, self.restore):
+                     self.scale_down, self.restore, self.deploy_a_service,
+                     self.undo_a_broken_image):
             print(time.strftime('%T'), step.__name__, flush=True)
             try:
                 step()

@@ -71,14 +71,17 @@ class Packages(unittest.TestCase):
 
     @unittest.skipUnless(shutil.which('dpkg-query'), 'needs Debian')
     def test_concurrent_installations_each_get_all_notices(self) -> None:
-        def notices(number: int) -> list[str]:
-            time.sleep(number * 0.3)  # A later one starts while the first is half done.
-            install('library', self.folder / str(number))
-            return sorted(path.name for path in self.folder.glob(f'{number}/**/licenses/*'))
+        def notices(delay_s: float) -> list[str]:
+            time.sleep(delay_s)
+            destination = Path(tempfile.mkdtemp(dir=self.folder))
+            install('library', destination)
+            return sorted(path.name for path in destination.glob('**/licenses/*'))
 
-        with ThreadPoolExecutor(3) as pool:
-            concurrent = list(pool.map(notices, (1, 2, 3)))
-        self.assertEqual(concurrent, 3 * [notices(0)])
+        began = time.monotonic()
+        alone = notices(0)
+        with ThreadPoolExecutor(2) as pool:  # The second starts when the first is nearly done.
+            both = list(pool.map(notices, (0, 0.7 * (time.monotonic() - began))))
+        self.assertEqual(both, [alone, alone])
 
 
 if __name__ == '__main__':

@@ -5,10 +5,14 @@
 #include <array>
 #include <set>
 
+#include "tables/evaluator.hpp"
 #include "tables/review.hpp"
 
 namespace raftcs::tables {
 namespace {
+
+// A larger schema follows in a transaction of its own, because both might not fit into a frame.
+constexpr uint64_t kSchemaWithActivationBytesMax = 256 << 10;
 
 class DeploymentPlanner {
  public:
@@ -192,6 +196,10 @@ class DeploymentPlanner {
     record_.active = code.digest;
     record_.protection = code.is_identified ? Protection::enforced : Protection::unidentified;
     store::append_write(&writes_, superseded_key(code.digest), std::nullopt);
+    const Limits small{.transaction_bytes = kSchemaWithActivationBytesMax};
+    if (const auto schema =
+            deployment_writes(applied_, code.definition, small, rsm::kLevelDeployments))
+      writes_.raw(schema->data(), schema->size());
     const Review review = review_of(code);
     store::append_write(&writes_, kInterfaceKey, review.interface);
     std::vector<std::string> warnings = review.hazards();

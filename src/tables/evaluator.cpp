@@ -8,6 +8,7 @@
 #include "base/check.hpp"
 #include "base/mutant.hpp"
 #include "rsm/hash.hpp"
+#include "tables/deferred_hooks.hpp"
 #include "tables/growth_meter.hpp"
 #include "tables/schema.hpp"
 #include "tables/stored_schema.hpp"
@@ -50,6 +51,9 @@ Result<Bytes> deployment_writes(const store::Tree& applied, Definition definitio
   if (schema != stored) store::append_write(&writes, store::kSchemaKey, schema);
   if (definition.has_hooks() && !applied.get(store::kHooksKey))
     store::append_write(&writes, store::kHooksKey, "");
+  if (writes.size() == 0 && definition.find(Method::Kind::session_end) != nullptr)
+    resume_deferred_hooks(applied, std::min<uint64_t>(limits.transaction_bytes / 2, kBatchBytesMax),
+                          &writes);
   const CallResult result{.writes = writes.take_bytes()};
   if (can_be_applied(result, limits)) return result.writes;
   return {RAFTCS_ERR_TOO_LARGE, "the schema would have " + std::to_string(schema.size()) +

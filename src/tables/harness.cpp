@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "tables/deferred_hooks.hpp"
 #include "tables/hook_upkeep.hpp"
 #include "tables/review.hpp"
 #include "tables/schema.hpp"
@@ -24,17 +25,28 @@ Status Harness::deploy(const raftcs_sm_type_t& type) {
             "a harness runs only table services; test other services in a test cluster"};
   RCS_TRY(check_service(*service));
   RCS_ASSIGN(definition, parse_definition(definition_text(*service)));
-  RCS_TRY(add_to_schema(std::move(definition)));
+  RCS_TRY(add_to_schema(definition));
   runtime_.emplace(type.id, *service);
   code_ = nullptr;
   worker_ = {};
-  return Status::ok();
+  return run_deferred_hooks(definition);
 }
 
 Status Harness::deploy(std::shared_ptr<Code> code) {
   RCS_TRY(add_to_schema(code->definition));
   code_ = std::move(code);
   worker_ = {};
+  return run_deferred_hooks(code_->definition);
+}
+
+// One that fails is retried by advance(), and does not undo the deployment.
+Status Harness::run_deferred_hooks(const Definition& definition) {
+  if (definition.find(Method::Kind::session_end) == nullptr) return Status::ok();
+  ByteWriter writes;
+  resume_deferred_hooks(tables_->tree(), UINT64_MAX, &writes);
+  RCS_TRY(apply(writes.take_bytes()));
+  for (const std::string& key : hooks_after(tables_->tree(), {}, SIZE_MAX))
+    (void)run({Call::Kind::task, {}, {}, Bytes::copy(key)});
   return Status::ok();
 }
 

@@ -69,6 +69,7 @@ struct CodeInterface {
     }
     label += " " + method.name;
     signatures[label] = "(" + text_of(method.arguments) + ") -> " + text_of(method.result);
+    positions.try_emplace(label);
     arguments[label] = method.arguments;
     for (const Field& argument : method.arguments) {
       positions[label].push_back(argument.name);
@@ -95,8 +96,8 @@ std::string loss_by_removing(const std::string& label) {
     return label == kMethodLabels.at(static_cast<size_t>(kind));
   };
   if (is(Method::Kind::session_end))
-    return "the end of a session is discarded while this code runs, so rows that the hook would "
-           "delete remain";
+    return "for the sessions that are open now, it is deferred until it returns. Others that end "
+           "meanwhile never get it";
   if (is(Method::Kind::timer)) return "timers that are set keep failing until it returns";
   return {};
 }
@@ -136,6 +137,17 @@ void compare_positions(const std::string& place, const std::vector<std::string>&
                                  before[i] + "', and running clients use it in the old meaning");
 }
 
+// Clients of release 0.5 send nil for an argument that they omit, so a surplus nil is ignored.
+void check_new_arguments(const std::string& place, const std::vector<Field>& arguments,
+                         size_t first_new, Review* review) {
+  for (size_t i = first_new; i < arguments.size(); ++i)
+    if (arguments[i].type.kind == Type::Kind::optional && arguments[i].fallback != kNil)
+      review->warnings.push_back(
+          place + ": the new argument '" + arguments[i].name +
+          "' is optional and has a default. After a rollback, a call that "
+          "sets it to nil runs as if it were omitted. Prefer the default nil");
+}
+
 void apply_renames(const std::vector<Field>& arguments, std::vector<std::string>* names) {
   for (const Field& argument : arguments) {
     if (std::ranges::count(*names, argument.name) > 0) continue;
@@ -171,6 +183,7 @@ Review review_deployment(std::string_view schema, std::string_view interface, De
   CodeInterface merged = after;
   for (auto& [place, names] : before.positions) {
     apply_renames(after.arguments[place], &names);
+    check_new_arguments(place, after.arguments[place], names.size(), &review);
     compare_positions(place, names, merged.positions[place], &review);
     keep_positions(names, &merged.positions[place]);
   }

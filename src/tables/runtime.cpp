@@ -3,6 +3,7 @@
 
 #include "base/mutant.hpp"
 #include "tables/arguments.hpp"
+#include "tables/deferred_hooks.hpp"
 #include "tables/description.hpp"
 #include "tables/growth_meter.hpp"
 #include "tables/schema.hpp"
@@ -114,7 +115,14 @@ CallResult Runtime::run_call(const Batch& batch, const Call& call, uint64_t numb
 }
 
 CallResult Runtime::run_task(const Batch& batch, const Call& call, uint64_t number) {
-  const std::optional<Task> task = take_task(&tables_, call.payload.view());
+  const auto take = [&] {
+    std::optional<Task> taken = take_task(&tables_, call.payload.view());
+    if (taken && taken->kind != store::TaskKind::timer &&
+        definition_.find(Method::Kind::session_end) == nullptr)
+      note_hook_without_end(&tables_, *taken);
+    return taken;
+  };
+  const std::optional<Task> task = take();
   if (!task) return {};
   const bool is_timer = task->kind == store::TaskKind::timer;
   const Method* method = definition_.find(method_for(task->kind));
@@ -132,7 +140,7 @@ CallResult Runtime::run_task(const Batch& batch, const Call& call, uint64_t numb
     result.note = Bytes::adopt(task->label() + ": " + result.note.str());
   if (!result.has_failed && result.app_code == 0) return result;
   tables_.roll_back();
-  take_task(&tables_, call.payload.view());
+  take();
   if (!result.has_failed) return {};  // a refusal is final
   schedule_retry(&tables_, *task, result.reply.str(), batch.now.cluster_ms);
   if (tables_.growth_bytes() > allowance_.reserved_bytes)

@@ -159,6 +159,34 @@ class Deployments(unittest.TestCase):
             self.assertEqual(check.returncode, 1)
             self.assertRegex(check.stdout, "FAIL.*'force' moves")
 
+    def test_an_end_hook_waits_for_the_end_of_a_rollback(self):
+        hooked = app(2).replace(b'\nraftcs.serve', b"""
+    @raftcs.command
+    def me(self, ctx: raftcs.Context) -> int:
+        return ctx.session
+
+    @raftcs.command
+    def ended(self, ctx: raftcs.Context) -> list[int]:
+        return list(self.rows)
+
+    def on_session_end(self, ctx):
+        self.rows[ctx.session] = Row('ended')
+\nraftcs.serve""")
+        with AppCluster(1) as cluster:
+            cluster.begin(hooked)
+            early = cluster.connect()
+            session = early.service('app').me()
+            cluster.install(1, 'app.run', app(1))
+            self.assertIn('end hook is missing', cluster.await_file(app(1)).stdout)
+            early.close()
+            cluster.must('invoke', 'app', 'version')  # a session that the hook's code never saw
+            cluster.restart(1)
+            cluster.connect().service('app').version()  # its start hook follows both ends
+            cluster.install(1, 'app.run', hooked)
+            self.assert_runs(cluster, hooked)
+            cluster.wait('the hook', lambda: cluster.call('ended'))
+            self.assertEqual(cluster.call('ended'), [session])
+
     def test_a_backup_beside_the_file_never_runs(self):
         with AppCluster(1) as cluster:
             cluster.begin(app(1))

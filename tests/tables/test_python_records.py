@@ -236,11 +236,11 @@ class Patch(TypedDict, total=False):
 
 
 class Tables(RowTest):
-    def test_the_fields_of_a_key_cannot_change_places(self):
-        rig = Rig(int, NamedTuple('Key', [('order', str), ('sku', str)]))
-        with self.assertRaisesRegex(raftcs.errors.VersionMismatch, r'\(order, sku\) are stored'):
+    def test_reordering_the_fields_of_a_key_is_a_hazard(self):
+        rig = Rig(int, NamedTuple('Key', [('number', str), ('sku', str)]))
+        rig.deploy(int, NamedTuple('Key', [('order', str), ('sku', str)]))
+        with self.warns(r'holds this deployment.*\(order, sku\) are stored'):
             rig.deploy(int, NamedTuple('Key', [('sku', str), ('order', str)]))
-        rig.deploy(int, NamedTuple('Key', [('number', str), ('sku', str)]))
 
     def test_a_copy_is_a_dict(self):
         rig = Rig(Job).fill(ANN, BOB)

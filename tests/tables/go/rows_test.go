@@ -20,11 +20,14 @@ func keyedBy[K any]() *service.TableService {
 	return s
 }
 
-func TestTheFieldsOfAKeyCannotChangePlaces(t *testing.T) {
-	harness := harnessOf(t, keyedBy[struct{ Order, Item string }]())
-	err := harness.Deploy(keyedBy[struct{ Item, Order string }]())
-	equal(t, strings.Contains(fmt.Sprint(err), "are stored by position"), true)
-	must(0, harness.Deploy(keyedBy[struct{ Number, Item string }]()))
+func TestReorderingTheFieldsOfAKeyIsAHazard(t *testing.T) {
+	f := newFixture[job](t)
+	must(0, f.harness.Deploy(keyedBy[struct{ Order, Item string }]()))
+	f.log.Reset()
+	must(0, f.harness.Deploy(keyedBy[struct{ Number, Item string }]()))
+	equal(t, f.log.String(), "")
+	must(0, f.harness.Deploy(keyedBy[struct{ Item, Number string }]()))
+	f.logged("a cluster holds this deployment", "are stored by position")
 }
 
 func TestValuesAreReadBackOrRefused(t *testing.T) {

@@ -292,14 +292,13 @@ final class JavaIdioms {
         class ReorderedLines extends Rig.Code {
             final Table<Reordered, Integer> lines = new Table<>();
         }
-        Rig<Lines> rig = new Rig<>(Lines::new);
-        String error = Tests.fails(org.raftcs.RaftcsException.class,
-                () -> rig.deploy(ReorderedLines::new)).sentence();
-        Tests.isTrue(error.contains("(order, item) are stored by position"), error);
+        new Rig<>(Lines::new)
+                .deploy(ReorderedLines::new)
+                .hasWarned("holds this deployment: the key of table 'lines'");
     }
 
     static void testAll() {
-        Tests.test("the fields of a key cannot change places", JavaIdioms::reorderedKey);
+        Tests.test("reordering the fields of a key is a hazard", JavaIdioms::reorderedKey);
         Tests.test("next() returns the row that hasNext() found", JavaIdioms::promisedRow);
         Tests.test("an annotated default method is a transaction", JavaIdioms::defaultMethods);
         Tests.test("a client keeps the meaning of arguments", JavaIdioms::arguments);

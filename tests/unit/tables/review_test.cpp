@@ -51,6 +51,7 @@ TEST(Review, WarnsOfAReusedPositionAndOfAMissingHook) {
        std::vector<Lines>{{"command f(a: int)", "command f(b: int)"},
                           {"command f(a: int)", "command f()", "command f(b: int)"},
                           {"command f()\nsession_end", "command f()"},
+                          {"command f()", "command f(a: optional[int] = 2)"},
                           {"command f()\ntimer", "command f()"}}) {
     const tables::Review review = review_of_last(versions);
     EXPECT_EQ(review.hazards(), Lines());

@@ -1,2 +1,0 @@
-# Changes of the stored schema.
-rcs_tables_test(changing_tables)

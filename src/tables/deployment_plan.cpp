@@ -81,9 +81,11 @@ class DeploymentPlanner {
         record_.members.erase(member.id);
       if (!member.report->has_loaded()) continue;
       const std::string& digest = member.report->digest;
-      MemberFile& file =
-          record_.members.try_emplace(member.id, MemberFile{member.incarnation, digest})
-              .first->second;
+      // Its file may have changed before its first report. It then still runs the active code.
+      const bool runs_active = member.report->running == record_.active;
+      const MemberFile first{member.incarnation, runs_active ? record_.active : digest,
+                             runs_active};
+      MemberFile& file = record_.members.try_emplace(member.id, first).first->second;
       file.has_changed = file.has_changed || file.digest != digest;
       file.had_active = file.had_active || digest == record_.active;
       file.digest = digest;

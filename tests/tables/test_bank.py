@@ -189,7 +189,7 @@ class Bank(unittest.TestCase):
         cluster = self.cluster
         cluster.wait('the fault of the forgotten member',
                      lambda: (cluster.fault(node, 'bank') or {}).get('code') == 'code_superseded')
-        cluster.wait('the transfer', lambda: cluster.cli('leader', 'transfer', node).returncode == 0)
+        cluster.wait('its turn', lambda: cluster.cli('leader', 'transfer', node).returncode == 0)
         # Version 1 would refuse the last argument.
         self.acknowledged['new'] = call(self.client, 'transfer', 'a', 'a', 0, 'new', 2)
 

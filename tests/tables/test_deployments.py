@@ -119,7 +119,7 @@ class Deployments(unittest.TestCase):
             self.assert_runs(cluster, app(1))
             cluster.servers[2].stop()
             cluster.install(1, 'app.run', app(2))
-            cluster.wait('the only reachable member to decide', lambda: cluster.call('version') == 2)
+            cluster.wait('the reachable member to decide', lambda: cluster.call('version') == 2)
             cluster.servers[2].start()
             cluster.must('status', '--converged', timeout_ms=60_000)
             cluster.servers[1].stop()

@@ -176,9 +176,13 @@ std::string MemberCode::held_text(const std::string& name) const {
 ServiceFault MemberCode::why_no_commands(const std::string& name) const {
   const std::string on_node = " on node " + to_string(node_.identity.node);
   const std::string active = "the active code [" + tables::short_digest(record_.active) + "]";
-  const bool is_forgotten = state() == tables::FileState::superseded;
+  tables::CodeReport settled = report_;  // as it was before a reload began
+  settled.verdict = file_.code ? judge(*file_.code).verdict : Verdict::refused;
+  const bool is_held = settled.verdict == Verdict::held;
+  const bool is_forgotten = tables::state_of_file(applied_->tree(), record_, node_.identity.node,
+                                                  settled) == tables::FileState::superseded;
   if (!is_forgotten && !report_.reason.empty()) {
-    if (report_.verdict == Verdict::held)
+    if (is_held)
       return code_fault(FaultCode::plugin_unavailable,
                         "lacks " + active + on_node + ", and " + held_text(name));
     std::string text = "has no code that it can run" + on_node + ": " + report_.reason;
@@ -196,7 +200,7 @@ ServiceFault MemberCode::why_no_commands(const std::string& name) const {
 
 std::optional<ServiceFault> MemberCode::warning(const std::string& name) const {
   const std::string keeps = "keeps running " + running_->label + ", because ";
-  if (report_.verdict == Verdict::held)
+  if (!report_.reason.empty() && file_.code && judge(*file_.code).verdict == Verdict::held)
     return code_fault(FaultCode::deployment_held, keeps + held_text(name));
   if (!report_.reason.empty())
     return code_fault(

@@ -138,7 +138,8 @@ CodeFacts TableService::code_facts() const {
 }
 
 std::string TableService::why_no_code() const {
-  return label() + " " + member_code_.why_no_commands(name()).status.text();
+  const ServiceFault* fault = node_.fault_or_warning(service_);
+  return fault != nullptr ? fault->status.text() : label() + " has no code that it can run";
 }
 
 Mono TableService::fails_calls_at() const {

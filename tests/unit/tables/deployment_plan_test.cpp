@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include <set>
+#include <map>
 
 #include "base/prng.hpp"
 
@@ -91,6 +91,12 @@ TEST_F(DeploymentPlan, MembersThatHaveNotReportedYetAreNotOutvoted) {
   EXPECT_EQ(settle("A??"), "A");
   EXPECT_EQ(settle("B??"), "A");
   EXPECT_EQ(settle("BAA"), "A");
+}
+
+TEST_F(DeploymentPlan, AChangeBeforeAMembersFirstReportCounts) {
+  settle("A??");
+  copies[1] = copies[2] = "A";
+  EXPECT_EQ(settle("-BB", 1), "B");
 }
 
 TEST_F(DeploymentPlan, AnOldImageCausesNoRollback) {

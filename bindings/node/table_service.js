@@ -94,7 +94,11 @@ function tableDefinitionOf(Class, instance) {
   const methods = methodsOf(instance);
   const methodTexts = methods.map((each) => `${each.keyword} ${each.name}(${
     spellFields(each.arguments)}) -> ${spell(each.result)}${spellDoc(each.doc)}`);
-  methods.forEach((each, i) => { each.declaration = Buffer.from(`${methodTexts[i]}\0`); });
+  for (const each of methods) { // A client sends no trailing defaults, so none may be dropped.
+    const sent = spellFields(each.arguments.map((one) => ({ ...one, default: undefined })));
+    each.declaration =
+      Buffer.from(`${each.keyword} ${each.name}(${sent}) -> ${spell(each.result)}\0`);
+  }
   const declarations = [id, timeoutMs, String(doc), tablesOf(instance).map(declareTable),
     [...methodTexts, ...hooksOf(instance).map((name) => HOOKS[name])]];
   const codeId = codeIdOf(Class, declarations);

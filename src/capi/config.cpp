@@ -150,6 +150,7 @@ Result<server::Options> server_options(const config::Config& v) {
   o.isolated.blocking_query_ns = ms(v, "plugins.blocking_query_ms");
   o.isolated.memory_bytes = u64(v, "plugins.memory_bytes");
   o.build_id = v.text("plugins.build_id");
+  o.protects_deployments = v.boolean("plugins.protect_deployments");
   o.holds_deployments = v.boolean("plugins.hold_deployments");
   o.query_workers_max = static_cast<uint32_t>(u64(v, "plugins.query_workers"));
   o.cluster_name = v.text("cluster.name");

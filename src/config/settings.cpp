@@ -152,6 +152,10 @@ constexpr Setting kSettings[] = {
      "Identifies the code of embedded table services, such as by a commit hash. With it, "
      "superseded code never runs commands.",
      nullptr},
+    {"plugins.protect_deployments", Type::boolean, "true", "", "",
+     "Run commands only with the active code of a table service. Set it to false on all members if "
+     "they need different builds.",
+     nullptr},
     {"plugins.hold_deployments", Type::boolean, "true", "", "",
      "Hold a deployment that would misread calls or rows until it is accepted. If false, it only "
      "gets a warning.",

@@ -188,6 +188,23 @@ Result<LoadedPlugin> Registry::load_in_process(const LoadedPlugin& inspected,
   return plugin;
 }
 
+void Registry::set_watched(const std::string& file, const FileMark& tried) {
+  const std::lock_guard<std::mutex> lock(watched_mutex_);
+  watched_[file] = tried;
+}
+
+void Registry::unwatch(const std::string& file) {
+  const std::lock_guard<std::mutex> lock(watched_mutex_);
+  watched_.erase(file);
+}
+
+bool Registry::is_untried(const std::string& file) const {
+  const std::optional<FileMark> now = mark_of(directory_ + "/" + file);
+  const std::lock_guard<std::mutex> lock(watched_mutex_);
+  const auto found = watched_.find(file);
+  return found != watched_.end() && now && *now != found->second;
+}
+
 // The directory is a link that was changed after this file was loaded.
 bool Registry::is_in_former_directory(const std::string& file) const {
   return std::any_of(plugins_.begin(), plugins_.end(), [&](const auto& plugin) {
@@ -202,7 +219,7 @@ void Registry::forget_table_plugins() {
     const bool is_tables = std::all_of(plugin->types.begin(), plugin->types.end(), [](auto* type) {
       return (type->flags & RAFTCS_SM_TABLES) != 0 && type->extension == nullptr;
     });
-    if (plugin->outdated || !is_tables) continue;
+    if (plugin->outdated || !is_tables || is_untried(plugin->file)) continue;
     if (state_of(*plugin) == "loaded" && !is_in_former_directory(plugin->file)) continue;
     first_.insert(plugin->file);  // or a copy of the old file could take over its types
     plugin->outdated = true;
@@ -221,6 +238,10 @@ Result<size_t> Registry::rescan() {
   std::map<std::string, Status> refused;
   for (const std::string& name : names) {
     if (is_in_former_directory(name)) continue;
+    if (is_untried(name)) {
+      refused.insert(refused_.extract(name));
+      continue;
+    }
     const Result<std::string> path = resolve_plugin_file((fs::path(directory_) / name).string());
     const Status status = path ? load_locked(*path).status() : path.status();
     if (status.is_ok()) continue;

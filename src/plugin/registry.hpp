@@ -77,6 +77,10 @@ class Registry : public rsm::TypeSource {
   // is no directory that can be read, or one that everybody may write to. Refused files are no
   // failure: see list().
   Status set_directory(const std::string& directory);
+  // A table service tries each version of its file on its own thread. A rescan runs only the
+  // version `tried`, because one that hangs would block the apply thread. These two never wait.
+  void set_watched(const std::string& file, const FileMark& tried);
+  void unwatch(const std::string& file);
   // Loads what is new. Gives the number of plugins that were added.
   Result<size_t> rescan();
   // One file from anywhere, as a tool wants it. Loaded before: the same answer again.
@@ -124,11 +128,14 @@ class Registry : public rsm::TypeSource {
   Held* holder_of(const std::string& type_id, const raftcs_sm_type_t** type) const;
   void load_newer(Held* held);
   bool is_in_former_directory(const std::string& file) const;
+  bool is_untried(const std::string& file) const;
   void forget_table_plugins();
   const raftcs_sm_type_t* find_apart(const std::string& type_id);
   Status accept(const std::string& id, const Held* except = nullptr) const;
   void log(int level, std::string_view text) const;
 
+  mutable std::mutex watched_mutex_;
+  std::map<std::string, FileMark> watched_;
   mutable std::mutex mutex_;
   LogFn log_;
   raftcs_host_t host_{};

@@ -82,7 +82,8 @@ Status arguments_as_declared(const std::vector<Field>& declared, In& names, In* 
       argument = &declared[i];
     if (argument == nullptr) {
       const bool is_omitted = value == kNil && sent.type.kind != Type::Kind::optional;
-      if (is_omitted || is_default_of(sent, value)) continue;
+      // A call with names has set this argument itself.
+      if (is_omitted || (!has_names && is_default_of(sent, value))) continue;
       return {RAFTCS_ERR_INVALID_ARGUMENT, "there is no argument " + quoted_name(sent.name)};
     }
     RCS_ASSIGN(translated, translate_argument(sent.type, argument->type, value));

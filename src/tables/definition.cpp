@@ -97,6 +97,8 @@ class LineParser {
       into->loads_files = true;
     else if (kind == "old_library")
       into->has_old_library = true;
+    else if (kind == "old_binding")
+      into->has_old_binding = true;
     else if (kind == "schema_2" && detail_ == Detail::stored)
       doc();
     else
@@ -437,6 +439,7 @@ std::string definition_text(const raftcs_table_service_t& service) {
   if (service.struct_size > offsetof(raftcs_table_service_t, flags) &&
       (service.flags & RAFTCS_TABLES_LOADS_FILES) != 0)
     add_line("loads_files");
+  if (service.struct_size <= offsetof(raftcs_table_service_t, warnings)) add_line("old_binding");
   const bool has_warnings = service.struct_size > offsetof(raftcs_table_service_t, warnings) &&
                             service.warnings != nullptr;
   for (std::string_view rest = has_warnings ? service.warnings : ""; !rest.empty();) {

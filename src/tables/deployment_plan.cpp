@@ -6,7 +6,7 @@
 #include <set>
 
 #include "tables/evaluator.hpp"
-#include "tables/review.hpp"
+#include "tables/stored_schema.hpp"
 
 namespace raftcs::tables {
 namespace {
@@ -79,6 +79,7 @@ class DeploymentPlanner {
       if (!member.report) continue;
       if (file_of(member) != nullptr && file_of(member)->incarnation != member.incarnation)
         record_.members.erase(member.id);
+      if (member.report->verdict == CodeReport::Verdict::refused) withdraw_vote(member);
       if (!member.report->has_loaded()) continue;
       const std::string& digest = member.report->digest;
       // Its file may have changed before its first report. It then still runs the active code.
@@ -91,11 +92,24 @@ class DeploymentPlanner {
       file.digest = digest;
     }
     if (holders_of(record_.accepted) == 0) record_.accepted.clear();
+    if (holders_of(record_.active) > 1) record_.was_copied = true;
+  }
+
+  // A member that has lost the new code could not run it after a failover.
+  void withdraw_vote(const MemberView& member) {
+    const auto file = record_.members.find(member.id);
+    if (record_.protection == Protection::enforced && file != record_.members.end() &&
+        file->second.has_changed && file->second.digest != record_.active)
+      file->second.digest.clear();
+  }
+
+  static bool has_usable_file(const MemberView& member) {
+    return member.report && member.report->verdict == CodeReport::Verdict::fits;
   }
 
   // Why this code is to replace the active one, if it is.
   std::optional<Activation> mandate_of(const std::string& digest) const {
-    if (digest == record_.active) return std::nullopt;
+    if (digest == record_.active || digest.empty()) return std::nullopt;
     if (digest == record_.accepted) return Activation::accepted;
     if (record_.protection != Protection::enforced) return std::nullopt;
     size_t voters = 0, changed = 0, electors = 0, in_favour = 0, reachable = 0, against = 0;
@@ -121,7 +135,7 @@ class DeploymentPlanner {
            count_voters([this](const MemberView& member) {
              const MemberFile* file = file_of(member);
              if (file != nullptr && file->digest != record_.active)
-               return mandate_of(file->digest).has_value();
+               return mandate_of(file->digest) || (file->had_active && !has_usable_file(member));
              return had_active(member) && !member.is_down;
            }) == 0;
   }
@@ -138,7 +152,10 @@ class DeploymentPlanner {
     if (view_.file != nullptr) {
       if (const auto cause = mandate_of(view_.file->digest))
         return activate(*view_.file, *cause, true);
-      if (is_enforced && is_split()) return activate(*view_.file, Activation::leader, true);
+      if (is_enforced && is_split()) {
+        record_.was_copied = false;
+        return activate(*view_.file, Activation::leader, true);
+      }
     }
     if (view_.running == nullptr) return;
     const Code& code = *view_.running;
@@ -166,19 +183,15 @@ class DeploymentPlanner {
     }
   }
 
-  Review review_of(const Code& code) const {
-    return review_deployment(applied_.get(store::kSchemaKey).value_or(""),
-                             applied_.get(kInterfaceKey).value_or(""), code.definition);
-  }
-
   bool has_other_interface(const Code& code) const {
     return code.is_identified == (record_.protection == Protection::unidentified) ||
-           review_of(code).interface != applied_.get(kInterfaceKey);
+           review_code(applied_, code).interface != applied_.get(kInterfaceKey);
   }
 
   void adopt() {
     if (record_.number == 0) record_.may_hold = !applied_.get(store::kSchemaKey);
     record_.cluster = view_.cluster;
+    record_.was_copied = false;
     record_.members = {{leader().id, {leader().incarnation, view_.running->digest, true}}};
     activate(*view_.running, Activation::adopted, false);
   }
@@ -202,8 +215,9 @@ class DeploymentPlanner {
     if (const auto schema =
             deployment_writes(applied_, code.definition, small, rsm::kLevelDeployments))
       writes_.raw(schema->data(), schema->size());
-    const Review review = review_of(code);
+    const Review review = review_code(applied_, code);
     store::append_write(&writes_, kInterfaceKey, review.interface);
+    store::append_write(&writes_, layout_key(code.digest), review.layout);
     std::vector<std::string> warnings = review.hazards();
     warnings.insert(warnings.end(), review.warnings.begin(), review.warnings.end());
     append_history(&writes_, {.number = ++record_.number,
@@ -215,12 +229,18 @@ class DeploymentPlanner {
                               .warnings = std::move(warnings)});
   }
 
+  // Neither a held file nor an old image may end the protection.
+  bool may_be_own_build(const MemberView& member) const {
+    const MemberFile* file = file_of(member);
+    if (file == nullptr) return !is_undecided(member);
+    return file->digest == record_.active ||
+           (has_usable_file(member) && (file->has_changed || !record_.was_copied));
+  }
+
   // A superseded file, or two voters that had the active one, show that files are copied.
   bool are_own_builds() const {
-    if (count_voters([this](const MemberView& member) {
-          return file_of(member) == nullptr && is_undecided(member);
-        }) > 0 &&
-        before_.protection != Protection::own_builds)
+    if (before_.protection != Protection::own_builds &&
+        count_voters([this](const MemberView& member) { return !may_be_own_build(member); }) > 0)
       return false;
     std::set<std::string> digests;
     size_t electors = 0;
@@ -239,8 +259,8 @@ class DeploymentPlanner {
     std::vector<NodeId> all;
     if (record_.cluster != view_.cluster) return all;
     for (const MemberView& member : view_.members)
-      if (member.id != leader().id && member.is_voter && !member.is_down && member.report &&
-          member.report->verdict == CodeReport::Verdict::fits && mandate_of(member.report->digest))
+      if (member.id != leader().id && member.is_voter && !member.is_down &&
+          has_usable_file(member) && mandate_of(member.report->digest))
         all.push_back(member.id);
     return all;
   }
@@ -257,6 +277,19 @@ class DeploymentPlanner {
 
 DeploymentPlan plan_deployment(const store::Tree& applied, const LeaderView& view) {
   return DeploymentPlanner(applied, view).plan();
+}
+
+// The schema alone cannot tell code from before a drop from code that reuses the name.
+Review review_code(const store::Tree& applied, const Code& code) {
+  const std::string_view schema = applied.get(store::kSchemaKey).value_or("");
+  Review review =
+      review_deployment(schema, applied.get(kInterfaceKey).value_or(""), code.definition);
+  if (code.is_identified && review.row_hazards.empty() && is_extended_schema(schema) &&
+      applied.get(layout_key(code.digest)).value_or(review.layout) != review.layout)
+    review.row_hazards.emplace_back(
+        "a table or a field of this code was dropped or displaced after the code last ran, so it "
+        "would read other data under that name. Do not roll back past that change");
+  return review;
 }
 
 bool may_run_commands(const store::Tree& applied, const DeploymentRecord& record, NodeId member,

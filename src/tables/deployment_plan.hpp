@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "tables/deployment_record.hpp"
+#include "tables/review.hpp"
 #include "tables/worker.hpp"
 
 namespace raftcs::tables {
@@ -36,6 +37,9 @@ struct DeploymentPlan {
 };
 
 DeploymentPlan plan_deployment(const store::Tree& applied, const LeaderView& view);
+
+// Compares the code with the recorded deployments. Requires: it fits the schema.
+Review review_code(const store::Tree& applied, const Code& code);
 
 // Whether a leader with this code may run commands, once it has recorded that.
 bool may_run_commands(const store::Tree& applied, const DeploymentRecord& record, NodeId member,

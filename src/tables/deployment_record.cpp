@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <array>
 
+#include "store/store.hpp"
 #include "tables/transaction.hpp"
 
 namespace raftcs::tables {
@@ -11,6 +12,7 @@ namespace {
 
 constexpr std::string_view kHistoryPrefix("\0\0deployment.history.", 21);
 constexpr std::string_view kSupersededPrefix("\0\0deployment.superseded.", 24);
+constexpr std::string_view kLayoutPrefix("\0\0deployment.layout.", 20);
 constexpr size_t kHistoryLinesMax = 50, kHistoryLineBytesMax = 500;
 constexpr size_t kReportReasonBytesMax = 3000;  // a contact's text has at most 4096 bytes
 
@@ -60,6 +62,7 @@ DeploymentRecord decode_record(std::string_view bytes) {
     MemberFile& file = record.members[NodeId(in.varint())];
     file = {in.text(), in.text(), in.u8() != 0, in.u8() != 0};
   }
+  record.was_copied = in.u8() != 0;
   return record;
 }
 
@@ -84,6 +87,7 @@ void append_record(ByteWriter* writes, const DeploymentRecord& record) {
     out.u8(file.had_active ? 1 : 0);
     out.u8(file.has_changed ? 1 : 0);
   }
+  out.u8(record.was_copied ? 1 : 0);
   store::append_write(writes, kDeploymentKey, out.take_bytes().view());
 }
 
@@ -117,12 +121,26 @@ void append_history(ByteWriter* writes, const Deployment& deployment) {
     store::append_write(writes, history_key(deployment.number - kDeploymentsListed), std::nullopt);
 }
 
+std::string layout_key(std::string_view digest) {
+  return std::string(kLayoutPrefix).append(digest);
+}
+
 std::string superseded_key(std::string_view digest) {
   return std::string(kSupersededPrefix).append(digest);
 }
 
 bool is_superseded(const store::Tree& tree, std::string_view digest) {
   return tree.get(superseded_key(digest)).has_value();
+}
+
+uint64_t deployment_bytes(const store::Tree& tree) {
+  uint64_t bytes = 0;
+  tree.for_each_from(kDeploymentKey, [&bytes](const store::Row& row) {
+    if (!row.key.starts_with(kDeploymentKey)) return false;
+    bytes += row.key.size() + row.value.size() + store::kRowOverheadBytes;
+    return true;
+  });
+  return bytes;
 }
 
 std::string encode_report(const CodeReport& report) {

@@ -27,7 +27,7 @@ enum class Protection : uint8_t {
 
 struct MemberFile {
   std::string incarnation{};
-  std::string digest{};
+  std::string digest{};      // empty once a refused file has replaced a vote
   bool had_active = false;   // the active code has been its file since the activation
   bool has_changed = false;  // its file has changed since code was last superseded
   bool operator==(const MemberFile&) const = default;
@@ -42,6 +42,7 @@ struct DeploymentRecord {
   bool may_hold = false;   // false for a service that is older than its record
   std::string accepted{};  // the digest that an admin has accepted, until it is active
   std::map<NodeId, MemberFile> members{};
+  bool was_copied = false;  // two voters have had the same active file
   bool operator==(const DeploymentRecord&) const = default;
 
   bool has_changed_to(NodeId member, const std::string& digest) const;
@@ -78,8 +79,11 @@ struct CodeReport {
 DeploymentRecord read_record(const store::Tree& tree);
 DeploymentRecord decode_record(std::string_view bytes);
 std::vector<Deployment> read_history(const store::Tree& tree);  // oldest first
+std::string layout_key(std::string_view digest);  // of code that has been active; see review.hpp
 std::string superseded_key(std::string_view digest);
 bool is_superseded(const store::Tree& tree, std::string_view digest);
+// What these rows add to the data of the store. Users cannot delete them, so the quota omits them.
+uint64_t deployment_bytes(const store::Tree& tree);
 
 void append_record(ByteWriter* writes, const DeploymentRecord& record);
 void append_history(ByteWriter* writes, const Deployment& deployment);

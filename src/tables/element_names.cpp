@@ -75,6 +75,15 @@ std::string write_element_names(const std::vector<Table>& tables) {
   return text;
 }
 
+std::string renamed_elements(const Type& stored, const Type& code) {
+  size_t count = 0;
+  for (size_t i = 0; i < std::min(stored.element_names.size(), code.element_names.size()); ++i)
+    count += stored.element_names[i] != code.element_names[i];
+  if (count < 2) return {};
+  return "this code reads the elements (" + joined_names(stored.element_names, ", ") + ") as (" +
+         joined_names(code.element_names, ", ") + "), by position. Check their order";
+}
+
 std::string moved_elements(const Type& stored, const Type& code) {
   if (!has_moved_a_name(stored.element_names, code.element_names)) return {};
   return "the elements (" + joined_names(stored.element_names, ", ") +

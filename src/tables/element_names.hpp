@@ -19,5 +19,7 @@ std::string write_element_names(const std::vector<Table>& tables);
 
 // Describes how `code` would misread this tuple. Empty if no name has moved.
 std::string moved_elements(const Type& stored, const Type& code);
+// Empty unless several names have changed, which could hide a move.
+std::string renamed_elements(const Type& stored, const Type& code);
 
 }  // namespace raftcs::tables

@@ -5,7 +5,9 @@
 #include <array>
 #include <map>
 
+#include "base/sha256.hpp"
 #include "tables/schema.hpp"
+#include "tables/stored_schema.hpp"
 
 namespace raftcs::tables {
 namespace {
@@ -102,6 +104,28 @@ std::string loss_by_removing(const std::string& label) {
   return {};
 }
 
+// Gives `from`, and the fields of a table of that label, the label `to`.
+void rename_signatures(const std::string& from, const std::string& to, CodeInterface* code,
+                       Review* review) {
+  std::map<std::string, std::string>& all = code->signatures;
+  if (!all.contains(from) || all.contains(to)) return;
+  review->changes.push_back("renames " + from + " to " + to.substr(to.rfind(' ') + 1));
+  for (auto at = all.find(from);
+       at != all.end() && (at->first == from || at->first.starts_with(from + ","));) {
+    all[to + at->first.substr(from.size())] = at->second;
+    at = all.erase(at);
+  }
+}
+
+void follow_renames(const Table& table, CodeInterface* before, Review* review) {
+  const std::string label = "table " + table.name, of_field = label + ", field ";
+  for (const std::string& former : table.other_names)
+    rename_signatures("table " + former, label, before, review);
+  for (const Field& field : table.row.fields)
+    for (const std::string& former : field.other_names)
+      rename_signatures(of_field + former, of_field + field.name, before, review);
+}
+
 void compare_signatures(const CodeInterface& before, const CodeInterface& after, Review* review) {
   for (const auto& [label, signature] : after.signatures) {
     const auto old = before.signatures.find(label);
@@ -137,15 +161,68 @@ void compare_positions(const std::string& place, const std::vector<std::string>&
                                  before[i] + "', and running clients use it in the old meaning");
 }
 
-// Clients of release 0.5 send nil for an argument that they omit, so a surplus nil is ignored.
-void check_new_arguments(const std::string& place, const std::vector<Field>& arguments,
-                         size_t first_new, Review* review) {
-  for (size_t i = first_new; i < arguments.size(); ++i)
-    if (arguments[i].type.kind == Type::Kind::optional && arguments[i].fallback != kNil)
-      review->warnings.push_back(
-          place + ": the new argument '" + arguments[i].name +
-          "' is optional and has a default. After a rollback, a call that "
-          "sets it to nil runs as if it were omitted. Prefer the default nil");
+// A rollback passes over an argument that has its default. It also takes nil for an omitted one,
+// as clients of release 0.5 expect.
+void check_defaults(const std::string& place, const std::vector<Field>& arguments,
+                    const std::string& old_signature, Review* review) {
+  const auto had = [&old_signature](const std::string& text) {
+    return old_signature.find("(" + text) != std::string::npos ||
+           old_signature.find(", " + text) != std::string::npos;
+  };
+  for (const Field& argument : arguments) {
+    const std::string subject = place + ": the argument '" + argument.name + "' ";
+    if (argument.type.kind == Type::Kind::optional && argument.fallback != kNil &&
+        !had(argument.name + ": optional["))
+      review->warnings.push_back(subject +
+                                 "now takes nil and has another default. After a rollback, a call "
+                                 "that sets it to nil runs as if it were omitted");
+    if (argument.fallback == "\xc3" && !had(argument.name + ": "))
+      review->warnings.push_back(subject +
+                                 "is new and true by default. After a rollback, such calls run "
+                                 "without it, so its default must mean the previous behaviour");
+  }
+}
+
+// bind() suspects a rename only while the new name is not stored. After a rollback both are.
+void check_exchanged_fields(const std::vector<Table>& stored, const CodeInterface& before,
+                            const CodeInterface& after, Review* review) {
+  for (const Table& table : stored) {
+    const auto declares = [&table](const CodeInterface& code, const Field& field) {
+      const auto has = [&](const std::string& name) {
+        return code.signatures.contains("table " + table.name + ", field " + name);
+      };
+      return has(field.name) || std::ranges::any_of(field.other_names, has);
+    };
+    std::vector<const Field*> gone, back;
+    for (const Field& field : table.row.fields)
+      if (!table.is_dropped && !field.is_dropped &&
+          declares(before, field) != declares(after, field))
+        (declares(after, field) ? back : gone).push_back(&field);
+    for (const Field* old : gone)
+      for (const Field* field : back)
+        if (has_same_outline(old->type, field->type))
+          review->warnings.push_back("table '" + table.name + "', field '" + field->name +
+                                     "': it does not have the values of '" + old->name +
+                                     "', which is missing from the code. If this is a rename, "
+                                     "declare the old name to raftcs");
+  }
+}
+
+void append_slots(const Type& type, std::string* layout) {
+  for (const Type& part : type.parts) append_slots(part, layout);
+  for (const Field& field : type.fields) {
+    store::append_number(layout, field.slot);
+    append_slots(field.type, layout);
+  }
+}
+
+std::string layout_of(const Definition& bound) {
+  std::string layout;
+  for (const Table& table : bound.tables) {
+    layout += store::key_in(table.space);
+    append_slots(table.row, &layout);
+  }
+  return sha256_hex(layout).substr(0, 16);
 }
 
 void apply_renames(const std::vector<Field>& arguments, std::vector<std::string>* names) {
@@ -179,11 +256,16 @@ Review review_deployment(std::string_view schema, std::string_view interface, De
   for (const Method& method : code.methods) after.add(method);
   (void)bind(schema, &code);
   Review review{.warnings = std::move(code.warnings), .row_hazards = std::move(code.hazards)};
+  review.layout = layout_of(code);
+  for (const Table& table : code.tables) follow_renames(table, &before, &review);
   compare_signatures(before, after, &review);
+  if (const auto stored = read_schema(schema))
+    check_exchanged_fields(*stored, before, after, &review);
   CodeInterface merged = after;
   for (auto& [place, names] : before.positions) {
     apply_renames(after.arguments[place], &names);
-    check_new_arguments(place, after.arguments[place], names.size(), &review);
+    if (const auto old = before.signatures.find(place); old != before.signatures.end())
+      check_defaults(place, after.arguments[place], old->second, &review);
     compare_positions(place, names, merged.positions[place], &review);
     keep_positions(names, &merged.positions[place]);
   }

@@ -175,6 +175,8 @@ class SchemaBinder {
     bind_choices(stored, *code, place);
     if (const std::string moved = moved_elements(*stored, *code); !moved.empty())
       hazards.push_back(place.says(moved));
+    else if (const std::string renamed = renamed_elements(*stored, *code); !renamed.empty())
+      warnings.push_back(place.says(renamed));
     if (!code->element_names.empty()) stored->element_names = code->element_names;
     for (size_t i = 0; i < code->parts.size(); ++i)
       RCS_TRY(bind_type(&stored->parts[i], &code->parts[i], place, is_new));
@@ -222,13 +224,13 @@ class SchemaBinder {
                        const SchemaPlace& place) {
     for (const Field& added : code.fields) {
       if (added.slot < first_new_slot) continue;
+      if (!can_become(missing.type, added.type) && !can_become(added.type, missing.type)) continue;
       if (!added.other_names.empty())
         return place.field(added.name)
             .refuses("its old name '" + added.other_names[0] + "' is not stored, and '" +
                      missing.name + "' is missing from the code. Correct the old name, or omit " +
                      "it if the field is new");
-      if (can_become(missing.type, added.type))
-        warn_of_rename(place.field(added.name), "with its default", missing.name);
+      warn_of_rename(place.field(added.name), "with its default", missing.name);
     }
     if (missing.fallback) return Status::ok();
     return place.field(missing.name)

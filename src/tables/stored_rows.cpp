@@ -174,6 +174,7 @@ void translate_value(const Type& from, const Type& to, std::string_view stored, 
 }  // namespace
 
 std::string_view first_field(const Type& type, std::string_view value) {
+  if (type.kind == Type::Kind::optional && value != kNil) return first_field(type.parts[0], value);
   if (type.kind != Type::Kind::record || type.fields.empty()) return {};
   In in(value);
   in.map();

@@ -46,6 +46,7 @@ class ChangingTables(unittest.TestCase):
             @raftcs.command
             def drain(self, ctx: raftcs.Context) -> tuple[dict[int, str], int]:
                 readable = dict(self.orders.items())
+                assert self.orders.popitem() == (2, 'open')
                 self.orders.clear()
                 return readable, len(self.orders)
 

@@ -1,5 +1,6 @@
 """The cluster's record of which code runs: majorities, copies, holds and the commands for them."""
 import hashlib
+import io
 import json
 import os
 import shutil
@@ -7,6 +8,7 @@ import subprocess
 import unittest
 import urllib.error
 import urllib.request
+import zipfile
 from pathlib import Path
 
 from table_cluster import BUILT, TableCluster, program, raftcs
@@ -121,7 +123,10 @@ class Deployments(unittest.TestCase):
             cluster.install(1, 'app.run', app(2))
             cluster.wait('the reachable member to decide', lambda: cluster.call('version') == 2)
             cluster.servers[2].start()
-            cluster.must('status', '--converged', timeout_ms=60_000)
+            cluster.await_states('active', 'superseded')
+            self.assertIn('only member 1',
+                          cluster.cli('status', '--converged', timeout_ms=3000).stderr)
+            cluster.wait('two copies', lambda: cluster.status(1).get('minority_may_fail'))
             cluster.servers[1].stop()
             with self.assertRaisesRegex(raftcs.errors.PluginFailed, 'superseded') as caught:
                 cluster.call('version')
@@ -202,6 +207,91 @@ class Deployments(unittest.TestCase):
             cluster.restart(1)
             self.assertEqual(cluster.call('version'), 3)
             self.assertIn('SyntaxError', cluster.await_file(BROKEN).stderr)
+            (cluster.folder_of(1) / 'app.run').unlink()
+            cluster.restart(1)
+            self.assertIn('touch it', cluster.await_fault(1, 'deployment_refused'))
+            self.assertEqual(cluster.call('version'), 3)
+            (cluster.folder_of(1) / 'app.old.run').touch()
+            self.assert_runs(cluster, app(1))
+
+    def test_an_archive_that_needs_a_file_beside_it_is_unprotected_but_ignores_a_backup(self):
+        def archive(version):
+            packed = io.BytesIO()
+            with zipfile.ZipFile(packed, 'w') as members:
+                members.writestr(zipfile.ZipInfo('__main__.py'),
+                                 b'import sys; open(sys.argv[0][:-7] + "kv.so")\n' + app(version))
+            return b'#!/usr/bin/env python3\n' + packed.getvalue()
+
+        with AppCluster(1) as cluster:
+            cluster.begin(archive(1))
+            self.assertFalse(cluster.listing()['protected'])
+            cluster.install(1, 'app.old.run', app(1))
+            cluster.install(1, 'app.run', archive(2))
+            self.assert_runs(cluster, archive(2))
+            cluster.restart(1)
+            self.assertEqual(cluster.call('version'), 2)
+
+    def test_a_drop_holds_every_version_that_ran_with_the_field(self):
+        first, second, third = (app(1, field=f'level: int = {n}') for n in (1, 2, 3))
+        with AppCluster(1) as cluster:
+            def deploy(content):
+                cluster.install(1, 'app.run', content)
+                return cluster.await_file(content).stderr
+
+            cluster.begin(first)
+            self.assertEqual(deploy(second) + deploy(app(2)), '')
+            cluster.must('table', 'drop', 'app', 'rows', '--field', 'level', '--yes')
+            self.assertRegex(deploy(second), 'held.*dropped')
+            self.assertEqual(deploy(third), '')
+            self.assertRegex(deploy(first), 'held.*dropped')
+
+    def test_a_leader_whose_file_hangs_gives_way(self):
+        hangs = app(1).replace(b'import raftcs', b"""import raftcs, sys
+while sys.argv[1].startswith('tables'):
+    time.sleep(1)""")
+        with AppCluster(2, ['plugins.timeout_ms=600000']) as cluster:
+            cluster.begin(app(1), app(1))
+            self.assert_runs(cluster, app(1))
+            cluster.servers[2].stop()
+            cluster.install(2, 'app.run', hangs)
+            cluster.servers[2].start()
+            cluster.wait('its turn', lambda: cluster.cli('leader', 'transfer', 2).returncode == 0)
+            self.assertEqual(cluster.call('version'), 1)
+            self.assertIn('still loading', cluster.await_fault(2, 'code_inactive'))
+
+    def test_listing_the_plugins_does_not_run_a_new_file_that_hangs(self):
+        with AppCluster(1, ['plugins.timeout_ms=600000']) as cluster:
+            cluster.begin(app(1))
+            cluster.install(1, 'app.run', program('time.sleep(999)'))
+            cluster.await_states('loading')
+            self.assertRegex(cluster.must('plugin', 'list').stdout, 'app.run .* replaced')
+            self.assertEqual(cluster.call('version'), 1)
+
+    def test_health_names_the_hazard_of_inactive_code_that_answers_queries(self):
+        with AppCluster(3, ['plugins.hold_deployments=false']) as cluster:
+            cluster.begin(app(1), app(1))
+            self.assert_runs(cluster, app(1))
+            cluster.install(3, 'app.run', MOVED)
+            cluster.add_voter(3)
+            self.assertIn("'force' moves", cluster.await_fault(3, 'code_inactive'))
+
+    def test_a_forced_new_cluster_keeps_a_hold(self):
+        with AppCluster(2) as cluster:
+            cluster.begin(app(1), app(1))
+            self.assert_runs(cluster, app(1))
+            for node in 2, 1:
+                cluster.servers[node].stop()
+            cluster.install(1, 'app.run', MOVED)
+            cluster.must('force-new-cluster', '--data', cluster.data(1), '--yes')
+            cluster.found((1,))
+            self.assertFalse(cluster.connect().service('app').purge(True))
+            cluster.await_fault(1, 'deployment_held')
+
+    def test_members_with_different_builds_can_opt_out(self):
+        with AppCluster(3, ['plugins.protect_deployments=false']) as cluster:
+            cluster.begin(app(1), app(1), app(2))
+            cluster.await_states('active', 'active', 'active')
+            self.assertFalse(cluster.listing()['protected'])
 
     def test_a_corrupt_copy_is_not_run_and_a_dropped_service_leaves_none(self):
         with AppCluster(1) as cluster:

@@ -182,6 +182,20 @@ class MixedRelease(unittest.TestCase):
             self.assertEqual(call(self.client.query, bank, 'account', 'c')['cents'], 0)
         with self.assertRaisesRegex(Exception, "there is no argument 'euros'"):
             open_by(['euros', 'name'])
+        self.deploy_a_moved_argument()
+
+    def deploy_a_moved_argument(self):
+        """The raised level has adopted the code. A service of the earlier release only warns."""
+        cluster = self.cluster
+        moved = python_bank(self.release).replace(
+            b'name: str, cents: int', b'cents: int, name: str')
+        for node in NODES:
+            cluster.install(node, 'pybank.run', moved)
+        cluster.must('deployment', 'wait', 'pybank', cluster.folder_of(1) / 'pybank.run',
+                     timeout_ms=60_000)
+        self.assertRegex(cluster.must('deployment', 'list', 'pybank').stdout,
+                         "(?s)adopted.*warning: command open: 'cents' moves.*unprotected")
+        self.assertNotIn('unprotected', cluster.must('deployment', 'list', 'bank').stdout)
 
 
 class PlainC(unittest.TestCase):

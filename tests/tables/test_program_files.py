@@ -56,6 +56,9 @@ class Files(unittest.TestCase):
         for body in ('import part', 'from space.part import note'):
             self.assertTrue(self.hello('', body).loads_files, body)
 
+    def test_a_script_that_finds_files_by_its_own_path(self) -> None:
+        self.assertTrue(self.hello('', 'open(os.path.dirname(__file__) + "/rate")').loads_files)
+
     def test_an_installed_service_is_the_users_code(self) -> None:
         module = self.write('site-packages/mine.py', 'import raftcs' + SERVICE.format('pass'))
         source = f'import sys; sys.path.append("{module.parent}"); from mine import Service'

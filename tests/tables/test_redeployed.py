@@ -58,6 +58,8 @@ class Redeployed(unittest.TestCase):
     def test_a_newer_client_loses_only_defaults(self) -> None:
         for _ in range(2):  # the second time, its calls carry the declaration
             self.assert_refused(self.newer.put, BOB, 2)
+            self.assert_refused(self.newer.put, BOB, 1)
+            self.assert_refused(lambda: self.newer.put(BOB, count=1))
             self.assert_refused(self.newer.put, NEWER.Item('bob', 2))
             self.assertEqual(self.newer.put(BOB), [BOB])
         self.assertEqual(self.puts(), ['bob'] * 2)
@@ -216,7 +218,7 @@ class Redeployed(unittest.TestCase):
         item = first_item(newer)
         self.assertEqual((c.raftcs_get_str(item, b'holder'), c.raftcs_get_int(item, b'level')),
                          (b'cy', 7))
-        c.raftcs_set_int(c.raftcs_call_arguments(newer), b'count', ctypes.c_int64(2))
+        c.raftcs_set_int(c.raftcs_call_arguments(newer), b'count', ctypes.c_int64(1))
         c.raftcs_call_invoke(newer, None)
         self.assertEqual(c.raftcs_call_app_code(newer), raftcs.Refused.WRONG_ARGUMENTS)
 

@@ -31,6 +31,8 @@ class Versions(unittest.TestCase):
             shelf.deploy(version)
             if LANGUAGE == 'node' and version in BY_NAME:
                 answers = {**answers, 'by name': BY_NAME[version], 'sync': 'bob 7'}
+            if LANGUAGE == 'node' and version == 'older':
+                answers['passed default'] = '1000002'
             for call, expected in answers.items():
                 print(call, file=client.stdin, flush=True)
                 self.assertEqual(client.stdout.readline().strip(), expected, (version, call))

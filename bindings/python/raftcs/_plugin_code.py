@@ -6,6 +6,7 @@ import ctypes
 import importlib.util
 import inspect
 import os
+import re
 import shutil
 import sys
 import zipimport
@@ -58,6 +59,12 @@ def is_plugin_file(path: Path) -> bool:
         return os.path.samestat(path.stat(), os.fstat(_PLUGIN_DESCRIPTOR))
     except OSError:
         return False
+
+
+def reads_beside_itself(path: Path) -> bool:
+    """A script that runs from the node's copy has another path. The node tries out an archive."""
+    source = path.read_bytes()
+    return b"\0" not in source and bool(re.search(rb"__file__|(argv|sys\.path)\[0]", source))
 
 
 def _copy_to_memory(path: str) -> Optional[str]:

@@ -333,6 +333,14 @@ class Table(MutableMapping[K, V]):
     def values(self) -> ValuesView[V]:
         return typing.cast(ValuesView[V], _Values(self))
 
+    def popitem(self) -> Tuple[K, V]:
+        """Removes the readable row with the lowest key."""
+        if not self._options:
+            return super().popitem()
+        for key, _ in self.items():
+            return key, self.pop(key)
+        raise KeyError("the table has no readable row")
+
     def clear(self) -> None:
         for key in self:
             del self[key]

@@ -34,6 +34,7 @@ class Stub:
     decode: Callable[[bytes], Any]
     options: Mapping[str, Any] = dataclasses.field(default_factory=dict)  # of each call
     description: Optional[Dict[str, Any]] = None
+    with_defaults: Optional[Method] = None  # if the options depend on the passed arguments
 
     def result(self, reply: Reply) -> Any:
         if code := reply.app_code:
@@ -165,9 +166,9 @@ def _described(method: Dict[str, Any], checks_fields: bool = True) -> Stub:
 
 
 @functools.lru_cache(maxsize=1024)
-def _adapting_options(client: Any, method: Method) -> Mapping[str, Any]:
+def _adapting_options(client: Any, method: Method, passed: int = 0) -> Mapping[str, Any]:
     """Only records and defaults can be adapted. A harness takes no declaration, and a subclass of
-    a client may not either."""
+    a client may not either. An argument that the caller has passed must never be omitted."""
     if not method.has_tables or not {"{", "="} & set(method.declaration):
         return {}
     send = client.query if method.is_query else client.submit
@@ -175,7 +176,7 @@ def _adapting_options(client: Any, method: Method) -> Mapping[str, Any]:
                for each in inspect.signature(send).parameters.values()):
         return {}
     is_blocking = not (method.is_query or inspect.iscoroutinefunction(send))
-    return {"_declared": Declared(method.declaration, is_blocking)}
+    return {"_declared": Declared(method.declare(passed), is_blocking)}
 
 
 class Target:
@@ -195,6 +196,9 @@ class Target:
         for key, method in definition.methods.items():
             self.stubs[key.decode()] = stub = _declared(key.decode(), method)
             stub.options = _adapting_options(client.__class__, method)
+            if stub.options and any(each.default is not each.empty
+                                    for each in method.parameters.parameters.values()):
+                stub.with_defaults = method
 
     def learn(self, description: Reply, wanted: str) -> Stub:
         try:
@@ -250,7 +254,18 @@ class RemoteMethod:
             return self._call_by_name(values, named)
         stub = target.stubs[self._name]
         send = target.client.query if stub.is_query else target.client.submit
-        return stub.result(send(target.name, stub.encode(values, named), **self._options))
+        options = self._options_for(stub, values, named) if stub.with_defaults else self._options
+        return stub.result(send(target.name, stub.encode(values, named), **options))
+
+    def _options_for(self, stub: Stub, values: Sequence[Any],
+                     named: Mapping[str, Any]) -> Mapping[str, Any]:
+        method, passed = stub.with_defaults, len(values)
+        if method is None:
+            return self._options
+        for position, name in enumerate(method.parameters.parameters if named else (), 1):
+            if name in named:
+                passed = position
+        return {**self._options, **_adapting_options(self._target.client.__class__, method, passed)}
 
     def _call_by_name(self, values: Sequence[Any], named: Mapping[str, Any]) -> Any:
         target = self._target
@@ -276,7 +291,7 @@ class RemoteMethod:
         stub, payload = (target.known_call(self._name, values, named)
                          or self._encode(await self._describe(), values, named))
         send = target.client.query if stub.is_query else target.client.submit
-        reply = await send(target.name, payload, **self._options)
+        reply = await send(target.name, payload, **self._options_for(stub, values, named))
         # Sending it again could put it after a later command, so only the next call benefits.
         if reply.app_code in UNMATCHED and not target.is_declared:
             target.learn(await self._describe(), self._name)

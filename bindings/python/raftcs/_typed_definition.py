@@ -92,15 +92,20 @@ class Method:
         self.writers = [table_value(hints[each], Role.SENT).write for each in kinds]
         result = table_value(hints["return"], Role.RESULT) if has_result else None
         self.result = result or NIL
-        arguments = ", ".join(
-            declare_field(checked_name(each.name), hints[each.name], kinds[each.name],
-                          MISSING if each.default is each.empty else each.default)
-            for each in self.parameters.parameters.values())
         keyword = ("query" if self.is_query
                    else "subscription" if self.is_subscription else "command")
-        self.declaration = (f"{keyword} {name}({arguments}) -> "
-                            + (result.declaration if result else "nil")
-                            + declare_doc(inspect.getdoc(self.function)))
+
+        def declare(required: int) -> str:
+            arguments = ", ".join(
+                declare_field(checked_name(each.name), hints[each.name], kinds[each.name],
+                              MISSING if each.default is each.empty or i < required
+                              else each.default)
+                for i, each in enumerate(self.parameters.parameters.values()))
+            return (f"{keyword} {name}({arguments}) -> " + (result.declaration if result else "nil")
+                    + declare_doc(inspect.getdoc(self.function)))
+
+        self.declare = declare  # without the defaults of the first arguments
+        self.declaration = declare(0)
 
 
 class Definition(NamedTuple):

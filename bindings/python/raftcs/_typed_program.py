@@ -13,7 +13,8 @@ from typing import Any, Callable, Dict, Iterable, List, Optional, Tuple
 
 from . import _ffi, errors
 from ._library import api
-from ._plugin_code import is_plugin_file, method_files, pin_zipapp, program_files
+from ._plugin_code import (is_plugin_file, method_files, pin_zipapp, program_files,
+                           reads_beside_itself)
 from ._table_ffi import SM_TABLES
 from ._table_service import TableType
 from ._typed_codec import parse_trusted
@@ -273,7 +274,7 @@ def serve(*services: type, version: Optional[str] = None) -> None:
     if tabled:
         files = program_files([definition_of(cls) for cls in services])
         version = version or _source_hash(files)
-        if not all(map(is_plugin_file, files)):
+        if not all(map(is_plugin_file, files)) or any(map(reads_beside_itself, files)):
             for each in tabled:
                 TableType.of(each).declare_other_files()
     program = Program(services, version)

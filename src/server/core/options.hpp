@@ -58,6 +58,7 @@ struct Options {
   uint64_t files_memory_bytes = 64 << 20;           // memory for one service's changed pages
   uint32_t query_workers_max = 4;                   // of each table service
   std::string build_id;                             // of embedded table services; may be empty
+  bool protects_deployments = true;                 // else no code counts as identified
   bool holds_deployments = true;                    // else hazardous changes only get warnings
   isolated::Options isolated;                       // which plugins run out of process
   std::string cluster_name = "raftcs";              // part of a new cluster's identity

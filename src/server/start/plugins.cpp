@@ -123,8 +123,11 @@ void Plugins::keep_order() {
 // Requires: the mutex is locked.
 void Plugins::write_order() {
   std::vector<std::string> order;
-  for (const PluginFile& file : list_)
-    if (!file.file.empty() && file.error.empty()) order.push_back(file.file);
+  for (const PluginFile& file : list_) {
+    // A stop can interrupt the load of a replaced file, which must not lose its place by that.
+    const bool has_run = !file.is_duplicate && std::ranges::count(order_, file.file) > 0;
+    if (!file.file.empty() && (file.error.empty() || has_run)) order.push_back(file.file);
+  }
   if (order == order_) return;
   const Status kept = write_plugin_order(fs_, options_.data_dir, order);
   if (!kept.is_ok())

@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <utility>
 
+#include "base/sha256.hpp"
 #include "plugin/directory.hpp"
 #include "sys/clock.hpp"
 
@@ -44,6 +45,11 @@ void CodeWatcher::open() {
     active_file_ = kept_.head().file;
 }
 
+void CodeWatcher::drop() {
+  kept_.remove();
+  environment_.plugins.registry().unwatch(file_);
+}
+
 // Even if it does not load: a backup beside it must not take over.
 void CodeWatcher::return_to_active_file() {
   if (active_file_.empty() || active_file_ == file_ || !stamp_of(path_of(active_file_))) return;
@@ -54,7 +60,22 @@ void CodeWatcher::return_to_active_file() {
   file_ = active_file_;
 }
 
+// A backup that has not changed since before the last deployment. It must not become a rollback
+// only because the watched file is missing for a while.
+bool CodeWatcher::is_leftover(const std::string& file) const {
+  const KeptCode::Head& head = kept_.head();
+  if (file == head.file || std::ranges::count(head.neighbours, file) == 0) return false;
+  const std::optional<FileStamp> other = stamp_of(path_of(file)), copy = stamp_of(kept_.path());
+  return other && copy &&
+         std::pair(other->changed_s, other->changed_ns) <=
+             std::pair(copy->mark.written_s, copy->mark.written_ns) &&
+         digest_of_file(path_of(file)) != head.digest;
+}
+
 void CodeWatcher::report_files() {
+  plugin::Registry& registry = environment_.plugins.registry();
+  if (reported_.watched != file_) registry.unwatch(reported_.watched);
+  if (!file_.empty()) registry.set_watched(file_, responsive_);
   CodeFiles files{.watched = file_};
   for (const auto& list : {environment_.plugins.list(), environment_.list_new_plugins()})
     for (const PluginFile& plugin : list) {
@@ -86,7 +107,10 @@ void CodeWatcher::poll() {
 
 void CodeWatcher::reload(bool has_changed) {
   if (has_changed) report_(CodeLoading{});
+  const Mono begun = sys::mono_now();
   const Result<std::shared_ptr<LoadedCode>> loaded = load();
+  if (tried_ && (loaded || sys::mono_now() - begun < kReloadFirstNs)) responsive_ = tried_->mark;
+  if (loaded && !environment_.options.protects_deployments) (*loaded)->is_identified = false;
   CodeLoaded result{loaded ? *loaded : nullptr, loaded.status()};
   if (!loaded && tried_) result.digest = digest_of_file(path_of(file_));
   if (!is_embedded_ && tried_ && stamp() != tried_) {  // it was replaced again
@@ -121,6 +145,10 @@ Result<std::shared_ptr<LoadedCode>> CodeWatcher::load() {
       is_embedded_ = code.is_ok();
       return code;
     }
+    if (is_leftover(origin.file))
+      return {RAFTCS_ERR_PLUGIN_LOAD,
+              kept_.head().file + " is missing, and " + origin.file +
+                  " is older than the active deployment; touch it to deploy it"};
     file_ = origin.file;
   }
   seen_ = tried_ = stamp();
@@ -146,8 +174,10 @@ void CodeWatcher::keep(const KeepCode& request) {
     const auto& code = static_cast<const LoadedCode&>(*request.code);
     const Result<std::string> content = code.content();
     active_file_ = code.file();
-    done.status = content ? kept_.write({request.number, code.digest, code.file()}, *content)
-                          : content.status();
+    KeptCode::Head head{request.number, code.digest, code.file()};
+    for (const PluginFile& plugin : environment_.plugins.list())
+      head.neighbours.push_back(plugin.file);
+    done.status = content ? kept_.write(head, *content) : content.status();
   }
   report_(std::move(done));
 }
@@ -166,7 +196,11 @@ Result<std::shared_ptr<LoadedCode>> CodeWatcher::find_active(const KeepCode& req
   for (const PluginFile& plugin : environment_.plugins.list())
     if (plugin.is_duplicate) others.push_back(plugin.file);
   for (const std::string& other : others) {
-    if (other == file_ || digest_of_file(path_of(other)) != request.digest) continue;
+    const Result<std::string> content = read_code_file(path_of(other));
+    if (other == file_ || !content || sha256_hex(*content) != request.digest) continue;
+    if (!active_file_.empty())  // deployments still arrive in that file
+      return load_code_copy(setup_, path_of(active_file_), *content,
+                            environment_.options.isolated.memory_bytes);
     file_ = active_file_ = other;
     reload(true);
     break;

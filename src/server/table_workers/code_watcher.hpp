@@ -26,12 +26,13 @@ class CodeWatcher {
   void open();
   void poll();
   void keep(const KeepCode& request);
-  void remove_copy() { kept_.remove(); }
+  void drop();  // the service was dropped
 
  private:
   std::string path_of(const std::string& file) const;
   std::optional<FileStamp> stamp() const;
   void return_to_active_file();
+  bool is_leftover(const std::string& file) const;
   void report_files();
   void reload(bool has_changed);
   Result<std::shared_ptr<LoadedCode>> load();
@@ -49,6 +50,7 @@ class CodeWatcher {
   std::string active_file_;  // from which the active code came; it wins over other files
   CodeFiles reported_;
   std::optional<FileStamp> seen_, tried_;
+  plugin::FileMark responsive_;  // the last version that has loaded, or failed quickly
   std::weak_ptr<LoadedCode> code_;
   DurationNs retry_ns_ = 0;
   Mono retry_at_;

@@ -24,6 +24,8 @@ Result<std::string> KeptCode::read() {
   const uint32_t checksum = in.u32();
   const bool is_intact = checksum == crc32c(0, in.peek(), in.remaining());
   head_ = {in.varint(), in.text(), in.text()};
+  for (uint64_t left = in.varint(); left > 0 && is_intact && !in.failed(); --left)
+    head_.neighbours.push_back(in.text());
   if (!is_intact || in.failed()) {
     head_ = {};
     return Status(RAFTCS_ERR_CORRUPT, path_ + " is corrupt");
@@ -42,6 +44,8 @@ Status KeptCode::write(const Head& head, std::string_view content) {
   out.varint(head.number);
   out.text(head.digest);
   out.text(head.file);
+  out.varint(head.neighbours.size());
+  for (const std::string& name : head.neighbours) out.text(name);
   out.raw(content.data(), content.size());
   out.overwrite_u32(0, crc32c(0, out.data() + begin, out.size() - begin));
   RCS_TRY(storage::replace_file(fs_, path_, out.take_bytes()));

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "base/strong_id.hpp"
 #include "sys/file_system.hpp"
@@ -15,10 +16,12 @@ class KeptCode {
   struct Head {
     uint64_t number = 0;  // of its deployment; 0: there is no intact copy
     std::string digest{}, file{};
+    std::vector<std::string> neighbours{};  // the plugin files that existed at the time
   };
 
   KeptCode(sys::FileSystem& fs, const std::string& data_dir, ServiceNum service);
 
+  const std::string& path() const { return path_; }
   const Head& head() const { return head_; }  // as last read or written
   Result<std::string> read();                 // NOT_FOUND: there is no copy
   Status write(const Head& head, std::string_view content);

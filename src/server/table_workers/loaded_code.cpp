@@ -89,9 +89,7 @@ class FileCode final : public LoadedCode {
     host_ = std::move(host);
     RCS_TRY(load(file()));
     digest = sha256_hex(bytes);
-    // A library that cannot run from a copy needs others beside it.
-    is_identified = !definition.loads_files && !is_launcher(bytes) &&
-                    (prefers_copy_ || path_.ends_with(".run"));
+    is_identified = is_self_contained(bytes);
     return Status::ok();
   }
 
@@ -99,6 +97,17 @@ class FileCode final : public LoadedCode {
   Result<std::string> content() const override { return read_code(copy_); }
 
  private:
+  // Code that cannot run from a copy needs files beside it. A script's binding checks its source.
+  bool is_self_contained(std::string_view bytes) {
+    if (definition.loads_files || is_launcher(bytes)) return false;
+    if (bytes.starts_with("#!") && (definition.has_old_binding || definition.has_old_library))
+      return false;
+    if (prefers_copy_ || bytes.find('\0') == std::string_view::npos) return true;
+    if (!path_.ends_with(".run")) return false;
+    const auto trial = spawn_from(copy_);
+    return trial && (*trial)->await_hello([this] { return !is_replaced(); }).is_ok();
+  }
+
   bool is_replaced() const override {
     if (file_ == nullptr) return false;
     const std::optional<FileStamp> now = stamp_of(path_);
@@ -106,11 +115,13 @@ class FileCode final : public LoadedCode {
            (!now || !stamp_ || now->mark != stamp_->mark || digest_of_file(path_) != digest);
   }
   Result<std::unique_ptr<StartingWorker>> spawn() override {
-    const bool uses_copy = prefers_copy_ || is_replaced();
+    return spawn_from(prefers_copy_ || is_replaced() ? copy_ : *file_);
+  }
+  Result<std::unique_ptr<StartingWorker>> spawn_from(const sys::Descriptor& source) {
     return LinkedWorker::start(setup_,
                                {host_, std::string(tables::kWorkerAddress), path_,
                                 std::to_string(::getpid()), std::to_string(memory_bytes_)},
-                               (uses_copy ? copy_ : *file_).get(), memory_bytes_);
+                               source.get(), memory_bytes_);
   }
 
   const WorkerSetup setup_;
@@ -151,9 +162,12 @@ std::optional<FileStamp> stamp_of(const std::string& path) {
                    file.st_ctim.tv_nsec};
 }
 
+Result<std::string> read_code_file(const std::string& path) {
+  return read_code(sys::Descriptor(sys::open_retry(path, O_RDONLY | O_NONBLOCK)));
+}
+
 std::string digest_of_file(const std::string& path) {
-  const Result<std::string> bytes =
-      read_code(sys::Descriptor(sys::open_retry(path, O_RDONLY | O_NONBLOCK)));
+  const Result<std::string> bytes = read_code_file(path);
   return bytes ? sha256_hex(*bytes) : "";
 }
 

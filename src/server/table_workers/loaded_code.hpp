@@ -17,6 +17,7 @@ struct FileStamp {
   bool operator==(const FileStamp&) const = default;
 };
 std::optional<FileStamp> stamp_of(const std::string& path);
+Result<std::string> read_code_file(const std::string& path);
 std::string digest_of_file(const std::string& path);  // empty if it cannot be read
 
 // Its first workers, one for each role, are running by the time that it is returned. Later ones

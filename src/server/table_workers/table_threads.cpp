@@ -99,7 +99,7 @@ class TableThreads::Service {
     environment_.report_later({num_, CodeKept{request.token, status}});
   }
   void drop() {
-    if (loader_) loader_->post({LoaderJob{LoaderJob::Kind::remove_copy}});
+    if (loader_) loader_->post({LoaderJob{LoaderJob::Kind::drop}});
     close();
   }
 
@@ -136,7 +136,7 @@ class TableThreads::Service {
 
  private:
   struct LoaderJob {
-    enum class Kind : uint8_t { open, keep, remove_copy, close };
+    enum class Kind : uint8_t { open, keep, drop, close };
     Kind kind = Kind::open;
     KeepCode request{};
   };
@@ -158,8 +158,8 @@ class TableThreads::Service {
         case LoaderJob::Kind::keep:
           if (job.request.code != nullptr || !*is_cancelled_) watcher_.keep(job.request);
           break;
-        case LoaderJob::Kind::remove_copy:
-          watcher_.remove_copy();
+        case LoaderJob::Kind::drop:
+          watcher_.drop();
           break;
         case LoaderJob::Kind::close:
           is_loader_closed_ = true;

@@ -120,13 +120,13 @@ void Deployer::find_successors(const std::vector<tables::MemberView>& members) {
   term_.outvoted_since =
       activators.empty() ? Mono::never() : std::min(term_.outvoted_since, node_.now);
   const bool is_loading = own.verdict == tables::CodeReport::Verdict::loading;
-  if (!term_.plan.writes.empty() || code_.is_loading()) return;
+  if (!term_.plan.writes.empty()) return;
   if (own.can_run_commands &&
       (is_loading || activators.empty() || node_.now - term_.outvoted_since < kOutvotedPatienceNs))
     return;
   for (const tables::MemberView& member : members) {
     if (!member.is_voter || member.is_down || !member.report) continue;
-    const bool activates = std::ranges::count(activators, member.id) > 0;
+    const bool activates = !code_.is_loading() && std::ranges::count(activators, member.id) > 0;
     if (activates || (!own.can_run_commands && member.report->can_run_commands))
       term_.successors.push_back(
           {member.id, member.report->unserved, activates, !member.report->can_run_commands});
@@ -195,8 +195,8 @@ nlohmann::json Deployer::to_json() {
     all["unprotected"] = "no two voters have the same file. Build it once, and copy it";
   if (record.protection == tables::Protection::unidentified)
     all["unprotected"] =
-        "the code loads other files, or is embedded without a build id. Deploy one self-contained "
-        "file, or set plugins.build_id";
+        "the code loads other files, has the binding of release 0.5, is embedded without "
+        "plugins.build_id, or plugins.protect_deployments is false";
   return all;
 }
 

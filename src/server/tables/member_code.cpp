@@ -6,7 +6,6 @@
 #include "base/check.hpp"
 #include "base/mutant.hpp"
 #include "tables/evaluator.hpp"
-#include "tables/review.hpp"
 
 namespace raftcs::server {
 namespace {
@@ -93,11 +92,12 @@ MemberCode::Judgement MemberCode::judge(const tables::Code& code) const {
       !node_.options.holds_deployments || code.is_embedded || code.digest == record_.active ||
       code.digest == record_.accepted)
     return {};
-  const tables::Review review = tables::review_deployment(
-      schema_, tree.get(tables::kInterfaceKey).value_or(""), code.definition);
-  // The rows of a backup have the old layout, but its clients are long gone.
+  const tables::Review review = tables::review_code(tree, code);
+  // A restore has no older code to run. Its rows have the old layout, but its clients are gone.
+  const bool is_restored =
+      !is_recorded() && copy_.stage == Copy::Stage::failed && !copy_.request.code;
   std::string reason;
-  for (const std::string& hazard : is_recorded() ? review.hazards() : review.row_hazards)
+  for (const std::string& hazard : is_restored ? review.row_hazards : review.hazards())
     reason.append(reason.empty() ? "" : "; ").append(hazard);
   return {reason.empty() ? Verdict::fits : Verdict::held, reason};
 }
@@ -136,9 +136,11 @@ void MemberCode::choose(const Code& kept) {
 
 void MemberCode::ask_for_copy(const Code& chosen) {
   const Code active = is_active(chosen) ? chosen : nullptr;
+  // Of unidentified code, the copy only remembers which file it came from.
+  const bool may_load = record_.protection == tables::Protection::enforced ||
+                        (record_.protection == tables::Protection::own_builds && !chosen);
   const bool is_wanted = stage_ != FileStage::first_load && record_.number != 0 &&
-                         record_.protection != tables::Protection::unidentified &&
-                         (active ? !active->is_embedded : is_enforced() || !chosen);
+                         (active ? !active->is_embedded : may_load);
   const uint64_t token = copy_.request.token;
   if (!is_wanted) {
     copy_ = {.request = {.token = token}};
@@ -164,7 +166,9 @@ bool MemberCode::is_loading() const {
 }
 
 bool MemberCode::survives_restart() const {
-  return !report_.can_run_commands || report_.reason.empty() || copy_.stage == Copy::Stage::done;
+  return !report_.can_run_commands || report_.reason.empty() ||
+         (copy_.stage == Copy::Stage::done &&
+          record_.protection != tables::Protection::unidentified);
 }
 
 std::string MemberCode::held_text(const std::string& name) const {
@@ -191,11 +195,16 @@ ServiceFault MemberCode::why_no_commands(const std::string& name) const {
     return code_fault(FaultCode::plugin_unavailable, text + ". Deploy corrected code");
   }
   const bool is_old = tables::is_superseded(applied_->tree(), report_.digest);
-  return code_fault(is_old ? FaultCode::code_superseded : FaultCode::code_inactive,
-                    "runs no commands" + on_node + ": " + code_name(report_.label, report_.digest) +
-                        (is_old ? " is superseded by " : " is not ") + active +
-                        ". Deploy the same code on every member; see: raftcs deployment list " +
-                        name);
+  std::string text = (running_ ? "runs no commands" : "runs no commands or queries") + on_node +
+                     ": " + code_name(report_.label, report_.digest) +
+                     (is_old ? " is superseded by " : " is not ") + active;
+  // Code that is never held answers queries, and its descriptions reach clients.
+  if (running_)
+    for (const std::string& hazard : tables::review_code(applied_->tree(), *running_).hazards())
+      text += ". It has a hazard: " + hazard;
+  return code_fault(
+      is_old ? FaultCode::code_superseded : FaultCode::code_inactive,
+      text + ". Deploy the same code on every member; see: raftcs deployment list " + name);
 }
 
 std::optional<ServiceFault> MemberCode::warning(const std::string& name) const {

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/check.hpp"
-#include "tables/review.hpp"
 
 namespace raftcs::server {
 namespace {
@@ -77,6 +76,7 @@ void TableService::set_tables(tables::Pinned applied) {
   const bool has_changed = member_code_.follow_tables();
   if (!has_changed && failure == task_failure_) return;
   schema_ = tree.get(store::kSchemaKey).value_or("");
+  if (has_changed) deployment_bytes_ = tables::deployment_bytes(tree);
   task_failure_ = std::move(failure);
   code_changed();
 }
@@ -94,8 +94,10 @@ void TableService::code_changed() {
   };
   without_code_since_ =
       since(!report.can_run_commands && !member_code_.is_loading(), without_code_since_);
-  pending_since_ = since(member_code_.usable_file() != nullptr && report.digest != report.running,
-                         pending_since_);
+  const bool is_outvoted = member_code_.usable_file() != nullptr && report.digest != report.running;
+  pending_since_ =
+      since(is_outvoted || (member_code_.is_loading() && member_code_.record().number != 0),
+            pending_since_);
   log_deployment();
   if (code_ != member_code_.running()) {
     code_ = member_code_.running();
@@ -113,8 +115,7 @@ void TableService::log_deployment() {
   std::vector<std::string> warnings;
   if (code != code_) {
     node_.log_line(RAFTCS_LOG_INFO, label() + " runs " + code->label);
-    const tables::Review review = tables::review_deployment(
-        schema_, tables_->tree().get(tables::kInterfaceKey).value_or(""), code->definition);
+    const tables::Review review = tables::review_code(tables_->tree(), *code);
     warnings = review.hazards();
     warnings.insert(warnings.end(), review.warnings.begin(), review.warnings.end());
   }
@@ -163,6 +164,9 @@ std::optional<ServiceFault> TableService::find_fault() const {
     if (node_.now >= critical_at()) fault.code = FaultCode::plugin_unavailable;
     return of_code(fault);
   }
+  if (member_code_.is_loading() && node_.now >= pending_warning_at())
+    return own(FaultCode::code_inactive,
+               "its code is still loading on node " + to_string(node_.identity.node));
   if (!start_failure_.empty()) return own(FaultCode::plugin_unavailable, start_failure_);
   if (member_code_.report().can_run_commands)
     if (const auto warning = member_code_.warning(name())) return of_code(*warning);

@@ -48,6 +48,7 @@ class TableService final : private tables::SessionView {
   const tables::Limits& limits() const { return limits_; }
   bool has_timers() const { return has_timers_; }
   uint64_t bytes() const { return tables_->bytes; }
+  uint64_t deployment_bytes() const { return deployment_bytes_; }
   bool has_code() const { return code_ != nullptr; }
   const tables::Definition& definition() const { return code_->definition; }  // requires code
   std::vector<TableFacts> table_facts() const;                                // table_facts.cpp
@@ -78,6 +79,7 @@ class TableService final : private tables::SessionView {
 
   tables::Pinned tables_;
   std::string schema_, task_failure_;  // as in `tables_`
+  uint64_t deployment_bytes_ = 0;
   bool has_timers_ = false;
 
   MemberCode member_code_;
@@ -85,7 +87,7 @@ class TableService final : private tables::SessionView {
   std::shared_ptr<tables::Code> code_;  // the running code, as last logged
   std::string start_failure_;           // as published in health
   uint64_t logged_deployment_ = 0;
-  // Since when this member cannot run commands, and since when its file waits for a majority.
+  // Since when this member cannot run commands, and since when it loads or awaits a majority.
   Mono without_code_since_ = Mono::never(), pending_since_ = Mono::never();
   Mono health_at_ = Mono::never();  // when the passing of time changes its health
 

@@ -49,7 +49,8 @@ bool TableServices::have_timers() const {
 
 uint64_t TableServices::data_bytes() const {
   uint64_t bytes = 0;
-  for (const auto& [num, service] : services_) bytes += service.applied()->data_bytes();
+  for (const auto& [num, service] : services_)
+    bytes += service.applied()->data_bytes() - service.deployment_bytes();
   return bytes;
 }
 
@@ -222,6 +223,9 @@ void TableServices::session_ended(SessionNum session) {
 }
 
 void TableServices::step_commands() {
+  uint64_t exempt_bytes = 0;
+  for (const auto& [num, service] : services_) exempt_bytes += service.deployment_bytes();
+  ledger_.set_quota(quota_bytes_ + std::min(exempt_bytes, tables::kNoQuota - quota_bytes_));
   std::vector<Successor> successors;
   for (auto& [num, service] : services_) {
     service.step_commands();

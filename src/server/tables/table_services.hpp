@@ -27,8 +27,8 @@ class TableServices {
   void describe(PluginFile* plugin) const;  // if a service refuses or holds that file
   bool have_timers() const;
   bool empty() const { return services_.empty(); }
-  uint64_t data_bytes() const;  // of all applied tables
-  void set_quota(uint64_t bytes) { ledger_.set_quota(bytes); }
+  uint64_t data_bytes() const;  // of all applied tables, as the quota counts them
+  void set_quota(uint64_t bytes) { quota_bytes_ = bytes; }
 
   void applied(ApplyDone& done);  // after NodeState::services is up to date
   void done(TableDone&& done);
@@ -59,6 +59,7 @@ class TableServices {
   NodeState& node_;
   Clients& clients_;
   Sessions& sessions_;
+  uint64_t quota_bytes_ = tables::kNoQuota;
   tables::QuotaLedger ledger_;  // outlives the evaluators in `services_`
   std::map<ServiceNum, TableService> services_;
   std::map<ServiceNum, tables::ToolReader> readers_;  // of the same services

@@ -35,7 +35,8 @@ async function answer(client, named, line) {
     const [, echoed] = client.serviceSync(Newer).echo({ items: { a: [1, item] } }).get('a');
     return `${echoed.holder} ${echoed.level}`;
   }
-  const items = await client.service(Newer).put({ item, count: line === 'count' ? 2 : 1 });
+  const items = await client.service(Newer).put(
+    { item, count: { count: 2, 'passed default': 1 }[line] });
   return `${items[0].holder} ${items[0].level} ${items.length}`;
 }
 

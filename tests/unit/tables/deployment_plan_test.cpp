@@ -22,7 +22,7 @@ struct Letter final : tables::Code {
 class DeploymentPlan : public testing::Test {
  protected:
   // Each character is a member's file, or '-' if it is down, or '?' if it has not reported yet.
-  // Returns the active code.
+  // 'X' is held and '!' is refused. Returns the active code.
   std::string settle(const std::string& files, size_t leader = 0, const std::string& accept = {}) {
     for (int step = 0; step < 5; ++step) {
       const tables::DeploymentRecord now = record();
@@ -54,6 +54,8 @@ class DeploymentPlan : public testing::Test {
                    .digest = digest,
                    .running = running,
                    .can_run_commands = may_run_commands(rows->tree(), now, view.id, running)};
+    if (file == 'X') view.report->verdict = tables::CodeReport::Verdict::held;
+    if (file == '!') view.report->verdict = tables::CodeReport::Verdict::refused;
     return view;
   }
 
@@ -107,6 +109,20 @@ TEST_F(DeploymentPlan, AnOldImageCausesNoRollback) {
   EXPECT_EQ(settle("BAAAA", 1), "B");
   EXPECT_EQ(settle("-AAAA", 1), "B");
   EXPECT_EQ(settle("-AAAA", 1, "A"), "A");
+}
+
+TEST_F(DeploymentPlan, NeitherAHeldFileNorAnUnknownImageEndsTheProtection) {
+  for (const char* files : {"A", "AX", "A-", "AA", "BX", "AA"}) {
+    EXPECT_EQ(settle(files), "A") << files;
+    EXPECT_EQ(record().protection, tables::Protection::enforced) << files;
+  }
+  wipe(1);
+  EXPECT_EQ(settle("AO", 1), "A");
+}
+
+TEST_F(DeploymentPlan, ARefusedFileWithdrawsItsMembersVote) {
+  for (const char* files : {"AAA", "ABA", "A!A", "B?A"}) EXPECT_EQ(settle(files), "A") << files;
+  EXPECT_EQ(settle("BBA"), "B");
 }
 
 TEST_F(DeploymentPlan, ReplacingAllMembersDeploysTheirImage) {

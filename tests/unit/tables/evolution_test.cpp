@@ -60,6 +60,17 @@ TEST(Evolution, TypesWidenAtAnyDepthAndNeverNarrow) {
   EXPECT_PRED2(has, rig.deploy({narrow}).text(), "Declare the wider type");
 }
 
+TEST(Evolution, AnOptionalItemKeepsItsUnknownField) {
+  const char* newer = "t: int -> list[optional[{id: int, x: int, y: int = 0}]]";
+  Rig rig;
+  ASSERT_TRUE(rig.deploy({newer}));
+  ASSERT_EQ(rig.failure_of_put("1", "[{id:1,x:2,y:4}]"), "");
+  ASSERT_TRUE(rig.deploy({"t: int -> list[optional[{id: int, x: int}]]"}));
+  ASSERT_EQ(rig.failure_of_put("1", "[{id:1,x:3},nil]"), "");
+  ASSERT_TRUE(rig.deploy({newer}));
+  EXPECT_EQ(rig.get("1"), V("[{id:1,x:3,y:4},nil]"));
+}
+
 TEST(Evolution, ARowWithAnUnknownEnumValueIsNamedOrSkipped) {
   Rig rig;
   ASSERT_TRUE(rig.deploy({"t: (str, enum[1, 2]) -> enum[1, 2]"}));

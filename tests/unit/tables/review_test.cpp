@@ -3,17 +3,21 @@
 
 #include <gtest/gtest.h>
 
+#include "tables/schema.hpp"
+
 namespace raftcs::test::TEST_FILE {
 
 using Lines = std::vector<std::string>;
 
 tables::Review review_of_last(const Lines& versions) {
   tables::Review review;
+  std::string schema;
   for (const std::string& text : versions) {
-    const tables::Definition code = tables::parse_definition(text + "\n").value();
-    review = tables::review_deployment({}, review.interface, code);
+    tables::Definition code = tables::parse_definition(text + "\n").value();
+    review = tables::review_deployment(schema, review.interface, code);
     // Otherwise the leader would record the same code again and again.
     EXPECT_EQ(tables::review_deployment({}, review.interface, code).interface, review.interface);
+    schema = tables::bind(schema, &code).value();
   }
   return review;
 }
@@ -52,6 +56,8 @@ TEST(Review, WarnsOfAReusedPositionAndOfAMissingHook) {
                           {"command f(a: int)", "command f()", "command f(b: int)"},
                           {"command f()\nsession_end", "command f()"},
                           {"command f()", "command f(a: optional[int] = 2)"},
+                          {"command f(a: int = 2)", "command f(a: optional[int] = 2)"},
+                          {"command f()", "command f(dry_run: bool = true)"},
                           {"command f()\ntimer", "command f()"}}) {
     const tables::Review review = review_of_last(versions);
     EXPECT_EQ(review.hazards(), Lines());
@@ -59,7 +65,24 @@ TEST(Review, WarnsOfAReusedPositionAndOfAMissingHook) {
   }
 }
 
+TEST(Review, WarnsOfEveryRenameThatMayHideData) {
+  const std::string first = "table t: int -> {a: optional[int]}",
+                    renamed = "table t: int -> {b: optional[int]}";
+  for (const Lines& versions : std::vector<Lines>{
+           {first, renamed, first, renamed},
+           {first, "table t: int -> {b: int = 0}"},
+           {"table t: (debtor: str, creditor: str) -> int", "table t: (to: str, by: str) -> int"}})
+    EXPECT_EQ(review_of_last(versions).warnings.size(), 1u) << versions.back();
+  EXPECT_EQ(review_of_last({first, "table t: int -> {b was a: optional[int]}", first}).warnings,
+            Lines());
+  EXPECT_EQ(review_of_last({first, "table t: int -> {c was b: bool = true}"}).warnings, Lines());
+}
+
 TEST(Review, ListsEachChange) {
+  EXPECT_EQ(review_of_last({"table t: str -> {a: int, b: int}",
+                            "table u was t: str -> {c was a: int, b: int}"})
+                .changes,
+            (Lines{"renames table t to u", "renames table u, field a to c"}));
   EXPECT_EQ(review_of_last({"table t: str -> {a: int}\ncommand f()\nquery g()",
                             "table t: str -> {a: int, b: bool = true}\ncommand f() -> int"})
                 .changes,

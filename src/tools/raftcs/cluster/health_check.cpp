@@ -67,6 +67,30 @@ std::map<uint64_t, const Json*> reachable_voters(const Json& leader) {
   return heard;
 }
 
+// Code that waits for its majority becomes active if the last member with the old code stops.
+// Superseded code does not.
+std::string last_active_code(const std::vector<NodeAnswer>& nodes) {
+  std::map<std::string, std::vector<const NodeAnswer*>> able;
+  std::set<std::string> forgotten;
+  for (const NodeAnswer& node : nodes) {
+    if (!node.reachable || field_or<std::string>(node.status, "standing", "") != "voter") continue;
+    for (const Json& service : node.status.value("services", Json::array())) {
+      const auto name = field_or<std::string>(service, "name", "");
+      const Json code = service.value("code", Json::object());
+      if (code.value("state", "") == "superseded" &&
+          code.value("running", "") != code.value("active", ""))
+        forgotten.insert(name);
+      else
+        able[name].push_back(&node);
+    }
+  }
+  for (const std::string& name : forgotten)
+    if (able[name].size() == 1)
+      return "only member " + names_of(able[name]) + " has the active code of service '" + name +
+             "'. Deploy it on the others before you restart that member";
+  return {};
+}
+
 class Judge {
  public:
   explicit Judge(const std::vector<NodeAnswer>& nodes) : nodes_(nodes) {}
@@ -326,6 +350,7 @@ std::string endurance_of(const std::vector<NodeAnswer>& nodes, const Json& leade
       return "it is not known whether a member may be lost: " + name + " does not answer here";
     if (health_of(node->status) == Level::critical) return none + name + " is unhealthy";
   }
+  if (const std::string last = last_active_code(nodes); !last.empty()) return none + last;
   if (const auto cut = cut_links(nodes, leader); !cut.empty()) return none + cut.front().text;
   return voters < 5 ? "any one may be lost" : "any " + std::to_string(voters / 2) + " may be lost";
 }
@@ -350,7 +375,7 @@ std::string unlike_service(const std::vector<NodeAnswer>& nodes) {
         return name + "' would have no code after a restart. Correct its file first";
     }
   }
-  return {};
+  return last_active_code(nodes);
 }
 
 bool converged(const std::vector<NodeAnswer>& nodes) {

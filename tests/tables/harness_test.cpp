@@ -138,7 +138,7 @@ void runs_timers_hooks_and_deployments() {
   const auto misfit = thrown<raftcs::Error>([&] { leases.deploy<Counts<std::string>>(); });
   CHECK(misfit && misfit->status() == RAFTCS_ERR_VERSION_MISMATCH);
   CHECK(leases.deploy<Counts<int64_t>>().call<&Counts<int64_t>::size>() == 1);
-  CHECK(leases.take_messages().size() == 1);  // the failure, and no warning
+  CHECK(leases.take_messages().size() == 3);  // the failure, and the two removed hooks
 }
 
 enum class FewerStates : uint8_t { open };
@@ -163,7 +163,7 @@ void skips_unreadable_rows_of_a_renamed_table() {
   raftcs::Harness<Leases> leases;
   leases.call<&Leases::count>(Decimal("1"), Decimal("2"));
   CHECK(leases.deploy<Tallies>().call<&Tallies::unreadable>() == 2);
-  CHECK(leases.take_messages().size() == 2);  // of the enum and of the misspelt name
+  CHECK(leases.take_messages().size() == 4);  // the enum, the misspelt name and two hooks
 }
 
 }  // namespace

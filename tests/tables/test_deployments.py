@@ -86,55 +86,13 @@ class AppCluster(TableCluster):
             return refusal.code, refusal.read().decode()
 
 
-class Deployments(unittest.TestCase):
+class Case(unittest.TestCase):
     def assert_runs(self, cluster, content):
         done = cluster.await_file(content)
         self.assertEqual(done.returncode, 0, done.stderr)
 
-    def test_a_majority_activates_code_although_the_leader_was_forgotten(self):
-        with AppCluster(3) as cluster:
-            cluster.begin(*3 * [app(1)])
-            self.assert_runs(cluster, app(1))
-            forgotten = cluster.leader()
-            first, second = {1, 2, 3} - {forgotten}
-            new = app(2, field='stars: int = 0')
-            cluster.install(first, 'app.run', new)
-            cluster.await_states(*('pending' if node == first else 'active' for node in (1, 2, 3)))
-            cluster.must('status', '--converged', timeout_ms=60_000)
-            self.assertEqual(cluster.call('version'), 1)
-            self.assertNotIn('stars', cluster.must('-o', 'json', 'table', 'list', 'app').stdout)
 
-            cluster.install(second, 'app.run', new)
-            self.assertIn(digest(new)[:12], cluster.await_fault(forgotten, 'code_superseded'))
-            self.assertEqual(cluster.call('version'), 2)
-            self.assertIn('stars', cluster.must('-o', 'json', 'table', 'list', 'app').stdout)
-            self.assertNotEqual(cluster.cli('status', '--check').returncode, 0)
-            cluster.must('status', '--converged', timeout_ms=60_000)
-            self.assertIn(f'member {forgotten} has {digest(app(1))[:12]}, which is superseded',
-                          cluster.await_file(new, 3000).stderr)
-            self.assertRegex(cluster.must('deployment', 'list', 'app').stdout,
-                             f'{digest(new)[:12]}.*majority\n +adds table rows, field stars: int')
-
-    def test_with_a_witness_superseded_code_fails_calls_until_it_is_accepted(self):
-        with AppCluster(3) as cluster:
-            cluster.begin(*3 * [app(1)], witness=3)
-            self.assert_runs(cluster, app(1))
-            cluster.servers[2].stop()
-            cluster.install(1, 'app.run', app(2))
-            cluster.wait('the reachable member to decide', lambda: cluster.call('version') == 2)
-            cluster.servers[2].start()
-            cluster.await_states('active', 'superseded')
-            self.assertIn('only member 1',
-                          cluster.cli('status', '--converged', timeout_ms=3000).stderr)
-            cluster.wait('two copies', lambda: cluster.status(1).get('minority_may_fail'))
-            cluster.servers[1].stop()
-            with self.assertRaisesRegex(raftcs.errors.PluginFailed, 'superseded') as caught:
-                cluster.call('version')
-            self.assertEqual(caught.exception.outcome, raftcs.NOT_APPLIED)
-            cluster.await_fault(2, 'plugin_unavailable')
-            cluster.must('deployment', 'accept', 'app', digest(app(1))[:8])
-            self.assertEqual(cluster.call('version'), 1)
-
+class OneMember(Case):
     def test_a_moved_argument_is_held_across_a_restart_until_it_is_accepted(self):
         with AppCluster(1) as cluster:
             cluster.begin(app(1))
@@ -245,53 +203,14 @@ class Deployments(unittest.TestCase):
             self.assertEqual(deploy(third), '')
             self.assertRegex(deploy(first), 'held.*dropped')
 
-    def test_a_leader_whose_file_hangs_gives_way(self):
-        hangs = app(1).replace(b'import raftcs', b"""import raftcs, sys
-while sys.argv[1].startswith('tables'):
-    time.sleep(1)""")
-        with AppCluster(2, ['plugins.timeout_ms=600000']) as cluster:
-            cluster.begin(app(1), app(1))
-            self.assert_runs(cluster, app(1))
-            cluster.servers[2].stop()
-            cluster.install(2, 'app.run', hangs)
-            cluster.servers[2].start()
-            cluster.wait('its turn', lambda: cluster.cli('leader', 'transfer', 2).returncode == 0)
-            self.assertEqual(cluster.call('version'), 1)
-            self.assertIn('still loading', cluster.await_fault(2, 'code_inactive'))
-
-    def test_listing_the_plugins_does_not_run_a_new_file_that_hangs(self):
+    def test_a_new_file_that_hangs_blocks_neither_the_plugin_list_nor_a_stop(self):
         with AppCluster(1, ['plugins.timeout_ms=600000']) as cluster:
             cluster.begin(app(1))
             cluster.install(1, 'app.run', program('time.sleep(999)'))
             cluster.await_states('loading')
             self.assertRegex(cluster.must('plugin', 'list').stdout, 'app.run .* replaced')
             self.assertEqual(cluster.call('version'), 1)
-
-    def test_health_names_the_hazard_of_inactive_code_that_answers_queries(self):
-        with AppCluster(3, ['plugins.hold_deployments=false']) as cluster:
-            cluster.begin(app(1), app(1))
-            self.assert_runs(cluster, app(1))
-            cluster.install(3, 'app.run', MOVED)
-            cluster.add_voter(3)
-            self.assertIn("'force' moves", cluster.await_fault(3, 'code_inactive'))
-
-    def test_a_forced_new_cluster_keeps_a_hold(self):
-        with AppCluster(2) as cluster:
-            cluster.begin(app(1), app(1))
-            self.assert_runs(cluster, app(1))
-            for node in 2, 1:
-                cluster.servers[node].stop()
-            cluster.install(1, 'app.run', MOVED)
-            cluster.must('force-new-cluster', '--data', cluster.data(1), '--yes')
-            cluster.found((1,))
-            self.assertFalse(cluster.connect().service('app').purge(True))
-            cluster.await_fault(1, 'deployment_held')
-
-    def test_members_with_different_builds_can_opt_out(self):
-        with AppCluster(3, ['plugins.protect_deployments=false']) as cluster:
-            cluster.begin(app(1), app(1), app(2))
-            cluster.await_states('active', 'active', 'active')
-            self.assertFalse(cluster.listing()['protected'])
+            self.assertEqual(cluster.servers[1].stop(), 0)
 
     def test_a_corrupt_copy_is_not_run_and_a_dropped_service_leaves_none(self):
         with AppCluster(1) as cluster:
@@ -307,20 +226,6 @@ while sys.argv[1].startswith('tables'):
             cluster.wait('a new copy', lambda: copy.read_bytes().endswith(app(1)))
             cluster.must('service', 'drop', 'app', '--yes')
             cluster.wait('its removal', lambda: not copy.exists())
-
-    def test_own_builds_are_unprotected_and_a_restart_without_code_is_not_converged(self):
-        with AppCluster(2) as cluster:
-            cluster.begin(app(1), app(2))
-            cluster.await_states('active', 'active')
-            self.assertIn('unprotected', cluster.must('deployment', 'list', 'app').stdout)
-            for node in 1, 2, 1:
-                cluster.wait('the transfer', lambda to=node: cluster.leader() == to or
-                             cluster.cli('leader', 'transfer', to).returncode == 0)
-                self.assertEqual(cluster.call('version'), node)
-            cluster.install(2, 'app.run', BROKEN)
-            cluster.await_fault(2, 'deployment_refused')
-            self.assertIn('no code after a restart',
-                          cluster.cli('status', '--converged', timeout_ms=2000).stderr)
 
     def test_a_file_of_equal_size_and_time_and_a_linked_directory_are_followed(self):
         with AppCluster(1) as cluster:
@@ -360,6 +265,106 @@ while sys.argv[1].startswith('tables'):
                          in cluster.get('/metrics')[1])
             self.assertRegex(cluster.must('plugin', 'list').stdout, 'app.run .* refused')
             self.assertEqual(cluster.get('/startupz')[0], 200)
+
+
+class Members(Case):
+    def test_a_majority_activates_code_although_the_leader_was_forgotten(self):
+        with AppCluster(3) as cluster:
+            cluster.begin(*3 * [app(1)])
+            self.assert_runs(cluster, app(1))
+            forgotten = cluster.leader()
+            first, second = {1, 2, 3} - {forgotten}
+            new = app(2, field='stars: int = 0')
+            cluster.install(first, 'app.run', new)
+            cluster.await_states(*('pending' if node == first else 'active' for node in (1, 2, 3)))
+            cluster.must('status', '--converged', timeout_ms=60_000)
+            self.assertEqual(cluster.call('version'), 1)
+            self.assertNotIn('stars', cluster.must('-o', 'json', 'table', 'list', 'app').stdout)
+
+            cluster.install(second, 'app.run', new)
+            self.assertIn(digest(new)[:12], cluster.await_fault(forgotten, 'code_superseded'))
+            self.assertEqual(cluster.call('version'), 2)
+            self.assertIn('stars', cluster.must('-o', 'json', 'table', 'list', 'app').stdout)
+            self.assertNotEqual(cluster.cli('status', '--check').returncode, 0)
+            cluster.must('status', '--converged', timeout_ms=60_000)
+            self.assertIn(f'member {forgotten} has {digest(app(1))[:12]}, which is superseded',
+                          cluster.await_file(new, 3000).stderr)
+            self.assertRegex(cluster.must('deployment', 'list', 'app').stdout,
+                             f'{digest(new)[:12]}.*majority\n +adds table rows, field stars: int')
+
+    def test_with_a_witness_superseded_code_fails_calls_until_it_is_accepted(self):
+        with AppCluster(3) as cluster:
+            cluster.begin(*3 * [app(1)], witness=3)
+            self.assert_runs(cluster, app(1))
+            cluster.servers[2].stop()
+            cluster.install(1, 'app.run', app(2))
+            cluster.wait('the reachable member to decide', lambda: cluster.call('version') == 2)
+            cluster.servers[2].start()
+            cluster.await_states('active', 'superseded')
+            self.assertIn('only member 1',
+                          cluster.cli('status', '--converged', timeout_ms=3000).stderr)
+            cluster.wait('two copies', lambda: cluster.status(1).get('minority_may_fail'))
+            cluster.servers[1].stop()
+            with self.assertRaisesRegex(raftcs.errors.PluginFailed, 'superseded') as caught:
+                cluster.call('version')
+            self.assertEqual(caught.exception.outcome, raftcs.NOT_APPLIED)
+            cluster.await_fault(2, 'plugin_unavailable')
+            cluster.must('deployment', 'accept', 'app', digest(app(1))[:8])
+            self.assertEqual(cluster.call('version'), 1)
+
+    def test_a_leader_whose_file_hangs_gives_way(self):
+        hangs = app(1).replace(b'import raftcs', b"""import raftcs, sys
+while sys.argv[1].startswith('tables'):
+    time.sleep(1)""")
+        with AppCluster(2, ['plugins.timeout_ms=600000']) as cluster:
+            cluster.begin(app(1), app(1))
+            self.assert_runs(cluster, app(1))
+            cluster.servers[2].stop()
+            cluster.install(2, 'app.run', hangs)
+            cluster.servers[2].start()
+            cluster.wait('its turn', lambda: cluster.cli('leader', 'transfer', 2).returncode == 0)
+            self.assertEqual(cluster.call('version'), 1)
+            self.assertIn('still loading', cluster.await_fault(2, 'code_inactive'))
+
+    def test_health_names_the_hazard_of_inactive_code_that_answers_queries(self):
+        with AppCluster(3, ['plugins.hold_deployments=false']) as cluster:
+            cluster.begin(app(1), app(1))
+            self.assert_runs(cluster, app(1))
+            cluster.install(3, 'app.run', MOVED)
+            cluster.add_voter(3)
+            self.assertIn("'force' moves", cluster.await_fault(3, 'code_inactive'))
+
+    def test_a_forced_new_cluster_keeps_a_hold(self):
+        with AppCluster(2) as cluster:
+            cluster.begin(app(1), app(1))
+            self.assert_runs(cluster, app(1))
+            for node in 2, 1:
+                cluster.servers[node].stop()
+            cluster.install(1, 'app.run', MOVED)
+            cluster.must('force-new-cluster', '--data', cluster.data(1), '--yes')
+            cluster.found((1,))
+            self.assertFalse(cluster.connect().service('app').purge(True))
+            cluster.await_fault(1, 'deployment_held')
+
+    def test_members_with_different_builds_can_opt_out(self):
+        with AppCluster(3, ['plugins.protect_deployments=false']) as cluster:
+            cluster.begin(app(1), app(1), app(2))
+            cluster.await_states('active', 'active', 'active')
+            self.assertFalse(cluster.listing()['protected'])
+
+    def test_own_builds_are_unprotected_and_a_restart_without_code_is_not_converged(self):
+        with AppCluster(2) as cluster:
+            cluster.begin(app(1), app(2))
+            cluster.await_states('active', 'active')
+            self.assertIn('unprotected', cluster.must('deployment', 'list', 'app').stdout)
+            for node in 1, 2, 1:
+                cluster.wait('the transfer', lambda to=node: cluster.leader() == to or
+                             cluster.cli('leader', 'transfer', to).returncode == 0)
+                self.assertEqual(cluster.call('version'), node)
+            cluster.install(2, 'app.run', BROKEN)
+            cluster.await_fault(2, 'deployment_refused')
+            self.assertIn('no code after a restart',
+                          cluster.cli('status', '--converged', timeout_ms=2000).stderr)
 
     def test_calls_fail_with_the_reason_if_no_member_has_code(self):
         with AppCluster(3) as cluster:

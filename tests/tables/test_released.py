@@ -80,6 +80,15 @@ class Released(unittest.TestCase):
                 self.assertIn('mode: warn' if sample.name == 'level-7.tar.xz' else 'quota: 2.0 MiB',
                               cluster.must('table', 'quota').stdout)
 
+    def test_the_history_and_the_copy_of_the_active_code(self):
+        with TableCluster(1) as cluster:
+            with tarfile.open(ROOT / 'tests/released/tables/deployments.tar.xz') as tar:
+                tar.extractall(cluster.folder)
+            cluster.found()
+            self.assertIn("Item(holder='bob', n=7)", cluster.connect().service('stock').dump())
+            self.assertRegex(cluster.must('deployment', 'list', 'stock').stdout,
+                             '(?s)adopted.*majority.*renames table items, field owner to holder')
+
 
 if __name__ == '__main__':
     make(sys.argv[2]) if sys.argv[1:2] == ['--make'] else unittest.main()

@@ -10,9 +10,10 @@ constexpr DurationNs kAdvicePauseNs = kNsPerSecond;
 
 }  // namespace
 
-PluginAdvice::PluginAdvice(NodeState& node, const Services& catalog)
+PluginAdvice::PluginAdvice(NodeState& node, const Services& catalog, const TableServices& tables)
     : node_(node),
       catalog_(catalog),
+      tables_(tables),
       has_loaded_files_(!node.environment.list_new_plugins),
       look_at_(node.environment.list_new_plugins ? node.now : Mono::never()) {}
 
@@ -31,11 +32,14 @@ std::vector<UnusedPlugin> PluginAdvice::reported() const {
 
 void PluginAdvice::check_first_files() {
   Status status;
-  for (const PluginFile& plugin : node_.environment.list_new_plugins())
-    if (plugin.state == "refused")
-      status = {RAFTCS_ERR_PLUGIN_LOAD, "plugin file " + plugin.file + " cannot be loaded: " +
-                                            plugin.error + ". Correct or remove it"};
-  has_loaded_files_ = status.is_ok();
+  has_loaded_files_ = true;
+  for (const PluginFile& plugin : node_.environment.list_new_plugins()) {
+    if (plugin.state != "refused") continue;
+    has_loaded_files_ = false;
+    if (tables_.watches(plugin.file)) continue;  // its service reports that
+    status = {RAFTCS_ERR_PLUGIN_LOAD, "plugin file " + plugin.file + " cannot be loaded: " +
+                                          plugin.error + ". Correct or remove it"};
+  }
   node_.set(Trouble::plugin_file, status);
   node_.update_health();
 }

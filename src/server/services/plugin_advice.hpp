@@ -10,12 +10,13 @@
 
 #include "server/core/unused_plugins.hpp"
 #include "server/services/services.hpp"
+#include "server/tables/table_services.hpp"
 
 namespace raftcs::server {
 
 class PluginAdvice {
  public:
-  PluginAdvice(NodeState& node, const Services& catalog);
+  PluginAdvice(NodeState& node, const Services& catalog, const TableServices& tables);
 
   void tick();
   Mono next() const { return look_at_; }
@@ -28,6 +29,7 @@ class PluginAdvice {
 
   NodeState& node_;
   const Services& catalog_;
+  const TableServices& tables_;
   std::set<std::string> logged_;  // the advice that still holds
   bool has_loaded_files_;
   Mono look_at_;

@@ -23,7 +23,7 @@ ServiceManager::ServiceManager(NodeState& node, Clients& clients, Sessions& sess
       table_services(node, clients, sessions),
       deployments(node, clients, table_services),
       quota(node, clients, sessions.proposals, offers, table_services),
-      plugin_advice(node, catalog),
+      plugin_advice(node, catalog, table_services),
       node_(node),
       sessions_(sessions) {
   offers.plugin_of = [this](const std::string& type) { return leaders_plugins.plugin_of(type); };

@@ -84,7 +84,8 @@ Result<tables::Hello> LinkedWorker::await_hello(const std::function<bool()>& is_
   Bytes message;
   tables::Hello hello;
   const auto in_time = [&](short events) {
-    for (Mono slice = sys::mono_now(); slice < until && sys::mono_now() >= slice && is_wanted();)
+    for (Mono slice = sys::mono_now();
+         slice < until && sys::mono_now() >= slice && !*setup_.is_cancelled && is_wanted();)
       if (wait(events, slice = std::min(until, sys::mono_now() + kCancelCheckNs))) return true;
     return false;
   };

@@ -31,6 +31,12 @@ Deployer* TableServices::deployer(ServiceNum service) {
   return found == services_.end() ? nullptr : &found->second.deployer();
 }
 
+bool TableServices::watches(const std::string& file) const {
+  return std::ranges::any_of(services_, [&file](const auto& each) {
+    return each.second.member_code().file_name() == file;
+  });
+}
+
 void TableServices::describe(PluginFile* plugin) const {
   for (const auto& [num, service] : services_) {
     const MemberCode& code = service.member_code();

@@ -24,6 +24,7 @@ class TableServices {
 
   const TableService* find(ServiceNum service) const;
   Deployer* deployer(ServiceNum service);
+  bool watches(const std::string& file) const;
   void describe(PluginFile* plugin) const;  // if a service refuses or holds that file
   bool have_timers() const;
   bool empty() const { return services_.empty(); }

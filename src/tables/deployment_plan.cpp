@@ -31,7 +31,8 @@ class DeploymentPlanner {
     } else if (view_.running != nullptr) {
       adopt();
     }
-    if (record_ == before_) return {.activators = activators()};
+    if (record_ == before_)
+      return {.activators = activators().empty() ? stand_ins() : activators()};
     ++record_.revision;
     append_record(&writes_, record_);
     return {.writes = writes_.take_bytes()};
@@ -201,11 +202,14 @@ class DeploymentPlanner {
       superseded_ = record_.active;
       store::append_write(&writes_, superseded_key(superseded_), "");
     }
+    // The changes that brought the outgoing code must not count as votes for its return.
+    const bool was_unidentified = record_.protection == Protection::unidentified;
+    for (auto& [id, file] : record_.members)
+      if (supersedes || file.digest == record_.active || (was_unidentified && code.is_identified))
+        file.has_changed = false;
+    if (was_unidentified) record_.was_copied = false;
     if (cause != Activation::reloaded) {
-      for (auto& [id, file] : record_.members) {
-        file.had_active = file.digest == code.digest;
-        if (supersedes) file.has_changed = false;
-      }
+      for (auto& [id, file] : record_.members) file.had_active = file.digest == code.digest;
       record_.accepted.clear();
     }
     record_.active = code.digest;
@@ -233,8 +237,7 @@ class DeploymentPlanner {
   bool may_be_own_build(const MemberView& member) const {
     const MemberFile* file = file_of(member);
     if (file == nullptr) return !is_undecided(member);
-    return file->digest == record_.active ||
-           (has_usable_file(member) && (file->has_changed || !record_.was_copied));
+    return file->digest == record_.active || (has_usable_file(member) && !record_.was_copied);
   }
 
   // A superseded file, or two voters that had the active one, show that files are copied.
@@ -261,6 +264,17 @@ class DeploymentPlanner {
     for (const MemberView& member : view_.members)
       if (member.id != leader().id && member.is_voter && !member.is_down &&
           has_usable_file(member) && mandate_of(member.report->digest))
+        all.push_back(member.id);
+    return all;
+  }
+
+  // The voters whose own code would become active, as the leader's has not.
+  std::vector<NodeId> stand_ins() const {
+    std::vector<NodeId> all;
+    if (!is_active_unreachable()) return all;
+    for (const MemberView& member : view_.members)
+      if (member.is_voter && !member.is_down && member.report && !member.report->running.empty() &&
+          !is_superseded(applied_, member.report->running))
         all.push_back(member.id);
     return all;
   }

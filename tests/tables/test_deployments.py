@@ -166,6 +166,7 @@ class OneMember(Case):
             self.assertEqual(cluster.call('version'), 3)
             self.assertIn('SyntaxError', cluster.await_file(BROKEN).stderr)
             (cluster.folder_of(1) / 'app.run').unlink()
+            (cluster.folder_of(1) / 'app.old.run').chmod(0o750)
             cluster.restart(1)
             self.assertIn('touch it', cluster.await_fault(1, 'deployment_refused'))
             self.assertEqual(cluster.call('version'), 3)
@@ -211,6 +212,17 @@ class OneMember(Case):
             self.assertRegex(cluster.must('plugin', 'list').stdout, 'app.run .* replaced')
             self.assertEqual(cluster.call('version'), 1)
             self.assertEqual(cluster.servers[1].stop(), 0)
+
+    def test_a_restore_adopts_its_file_although_the_code_of_the_backup_is_beside_it(self):
+        with AppCluster(2) as cluster:
+            cluster.begin(app(1))
+            backup = Path(cluster.folder, 'backup')
+            cluster.must('backup', backup)
+            cluster.install(2, 'app.run', MOVED)
+            cluster.install(2, 'app_old.run', app(1))
+            cluster.servers[2] = cluster.server(2, '--restore', backup).start()
+            cluster.in_cluster = {2}
+            self.assertEqual(cluster.connect().service('app').version(), 2)
 
     def test_a_corrupt_copy_is_not_run_and_a_dropped_service_leaves_none(self):
         with AppCluster(1) as cluster:

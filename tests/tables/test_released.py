@@ -5,6 +5,7 @@ With --make FILE it writes a sample, with half of its history in a snapshot and 
 import sys
 import tarfile
 import unittest
+from pathlib import Path
 
 from table_cluster import ROOT, TableCluster, program, raftcs, support
 
@@ -54,6 +55,8 @@ def make(path):
         cluster.install(1, 'stock.run', program(SECOND))
         stock = cluster.connect().service('stock')
         support.wait_until(lambda: 'holder' in stock.dump(), 'the deployment')
+        copy, = Path(cluster.data(1)).glob('deployed-?')
+        support.wait_until(lambda: b'holder' in copy.read_bytes(), 'the copy of the code')
         stock.add('a\0', 1 << 40, 'bob')
         try:
             stock.add('a' * 2000, 0, 'too long')

@@ -15,6 +15,12 @@ namespace {
 // A file that did not load is tried again, because the cause may be elsewhere.
 constexpr DurationNs kReloadFirstNs = 2 * kNsPerSecond, kReloadMaxNs = 60 * kNsPerSecond;
 
+std::string dated_name(const std::string& path) {
+  const plugin::FileMark mark = plugin::mark_of(path).value_or(plugin::FileMark());
+  return path.substr(path.rfind('/') + 1) + " " + std::to_string(mark.size) + " " +
+         std::to_string(mark.written_s) + " " + std::to_string(mark.written_ns);
+}
+
 }  // namespace
 
 CodeWatcher::CodeWatcher(const TableThreads::Environment& environment, ServiceNum service,
@@ -64,11 +70,7 @@ void CodeWatcher::return_to_active_file() {
 // only because the watched file is missing for a while.
 bool CodeWatcher::is_leftover(const std::string& file) const {
   const KeptCode::Head& head = kept_.head();
-  if (file == head.file || std::ranges::count(head.neighbours, file) == 0) return false;
-  const std::optional<FileStamp> other = stamp_of(path_of(file)), copy = stamp_of(kept_.path());
-  return other && copy &&
-         std::pair(other->changed_s, other->changed_ns) <=
-             std::pair(copy->mark.written_s, copy->mark.written_ns) &&
+  return file != head.file && std::ranges::count(head.neighbours, dated_name(path_of(file))) > 0 &&
          digest_of_file(path_of(file)) != head.digest;
 }
 
@@ -176,7 +178,7 @@ void CodeWatcher::keep(const KeepCode& request) {
     active_file_ = code.file();
     KeptCode::Head head{request.number, code.digest, code.file()};
     for (const PluginFile& plugin : environment_.plugins.list())
-      head.neighbours.push_back(plugin.file);
+      head.neighbours.push_back(dated_name(path_of(plugin.file)));
     done.status = content ? kept_.write(head, *content) : content.status();
   }
   report_(std::move(done));
@@ -191,7 +193,7 @@ Result<std::shared_ptr<LoadedCode>> CodeWatcher::find_active(const KeepCode& req
       return load_code_copy(setup_, path_of(kept_.head().file), *content,
                             environment_.options.isolated.memory_bytes);
   }
-  if (is_embedded_ || request.number < kept_.head().number) return why;
+  if (is_embedded_ || !request.may_use_rivals || request.number < kept_.head().number) return why;
   std::vector<std::string> others = reported_.rivals;
   for (const PluginFile& plugin : environment_.plugins.list())
     if (plugin.is_duplicate) others.push_back(plugin.file);

@@ -16,12 +16,11 @@ class KeptCode {
   struct Head {
     uint64_t number = 0;  // of its deployment; 0: there is no intact copy
     std::string digest{}, file{};
-    std::vector<std::string> neighbours{};  // the plugin files that existed at the time
+    std::vector<std::string> neighbours{};  // the name, size and time of each plugin file back then
   };
 
   KeptCode(sys::FileSystem& fs, const std::string& data_dir, ServiceNum service);
 
-  const std::string& path() const { return path_; }
   const Head& head() const { return head_; }  // as last read or written
   Result<std::string> read();                 // NOT_FOUND: there is no copy
   Status write(const Head& head, std::string_view content);

@@ -146,7 +146,7 @@ void MemberCode::ask_for_copy(const Code& chosen) {
     copy_ = {.request = {.token = token}};
   } else if (copy_.request.number != record_.number || copy_.request.code != active) {
     copy_ = {.stage = Copy::Stage::asked,
-             .request = {token + 1, record_.number, record_.active, active}};
+             .request = {token + 1, record_.number, record_.active, active, is_recorded()}};
     add_table_job(&node_.out.tables, service_, copy_.request);
   }
 }
@@ -202,9 +202,9 @@ ServiceFault MemberCode::why_no_commands(const std::string& name) const {
   if (running_)
     for (const std::string& hazard : tables::review_code(applied_->tree(), *running_).hazards())
       text += ". It has a hazard: " + hazard;
-  return code_fault(
-      is_old ? FaultCode::code_superseded : FaultCode::code_inactive,
-      text + ". Deploy the same code on every member; see: raftcs deployment list " + name);
+  text += ". Deploy the same code on every member";
+  if (running_) text += ", or activate this code with: " + accept_command(name, report_.digest);
+  return code_fault(is_old ? FaultCode::code_superseded : FaultCode::code_inactive, text);
 }
 
 std::optional<ServiceFault> MemberCode::warning(const std::string& name) const {

@@ -166,6 +166,25 @@ TEST_F(DeploymentPlan, UnidentifiedCodeRunsWhereverItLeads) {
   EXPECT_EQ(settle("bba", 2), "a");
 }
 
+TEST_F(DeploymentPlan, ChangesOfUnidentifiedCodeAreNoVotesLater) {
+  for (const char* files : {"aaa", "baa", "bbb", "Cbb"}) settle(files);
+  EXPECT_TRUE(plan.activators.empty());
+  EXPECT_EQ(settle("Cbb", 1), "C");
+}
+
+TEST_F(DeploymentPlan, ASupersededLeaderGivesWayToOtherCode) {
+  settle("AAA");
+  EXPECT_EQ(settle("BC-"), "B");
+  EXPECT_EQ(settle("-CA", 2), "B");
+  EXPECT_EQ(plan.activators, std::vector{NodeId(2)});
+  EXPECT_EQ(settle("-CA", 1), "C");
+}
+
+TEST_F(DeploymentPlan, AMemberThatSkipsVersionsDoesNotEndTheProtection) {
+  for (const char* files : {"AA", "B-", "C-", "CD"}) settle(files);
+  EXPECT_EQ(record().protection, tables::Protection::enforced);
+}
+
 TEST_F(DeploymentPlan, ANewClusterAdoptsEvenSupersededCode) {
   settle("AAA");
   settle("BBA");

@@ -70,25 +70,25 @@ std::map<uint64_t, const Json*> reachable_voters(const Json& leader) {
 // Code that waits for its majority becomes active if the last member with the old code stops.
 // Superseded code does not.
 std::string last_active_code(const std::vector<NodeAnswer>& nodes) {
-  std::map<std::string, std::vector<const NodeAnswer*>> able;
+  std::vector<const NodeAnswer*> able;  // to serve all services
   std::set<std::string> forgotten;
   for (const NodeAnswer& node : nodes) {
     if (!node.reachable || field_or<std::string>(node.status, "standing", "") != "voter") continue;
+    bool is_able = !field_or(node.status, "witness", false);
     for (const Json& service : node.status.value("services", Json::array())) {
-      const auto name = field_or<std::string>(service, "name", "");
       const Json code = service.value("code", Json::object());
-      if (code.value("state", "") == "superseded" &&
-          code.value("running", "") != code.value("active", ""))
-        forgotten.insert(name);
-      else
-        able[name].push_back(&node);
+      if (code.value("state", "") != "superseded" ||
+          code.value("running", "") == code.value("active", ""))
+        continue;
+      forgotten.insert(field_or<std::string>(service, "name", ""));
+      is_able = false;
     }
+    if (is_able) able.push_back(&node);
   }
-  for (const std::string& name : forgotten)
-    if (able[name].size() == 1)
-      return "only member " + names_of(able[name]) + " has the active code of service '" + name +
-             "'. Deploy it on the others before you restart that member";
-  return {};
+  if (forgotten.empty() || able.size() > 1) return {};
+  return (able.empty() ? "no member" : "only member " + names_of(able)) +
+         " has the active code of all services. Before a restart, see: raftcs deployment list " +
+         *forgotten.begin();
 }
 
 class Judge {

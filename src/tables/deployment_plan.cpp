@@ -170,7 +170,17 @@ class DeploymentPlanner {
       activate(code, Activation::leader, is_abandoned && holders_of(code.digest) > 1);
     else if (is_enforced && !is_superseded(applied_, code.digest) && is_active_unreachable() &&
              activators().empty())
-      activate(code, Activation::leader, is_abandoned);
+      take_over(code);
+  }
+
+  // No reachable voter has the active code. A file that changes now is a deployment. One that
+  // changed earlier has stood beside the active file, as own builds do.
+  void take_over(const Code& code) {
+    const size_t holders = holders_of(record_.active);
+    const bool changed_earlier = before_.has_changed_to(leader().id, code.digest);
+    const bool is_deployed = !changed_earlier && record_.has_changed_to(leader().id, code.digest);
+    if (changed_earlier && holders == 1) record_.was_copied = false;
+    activate(code, Activation::leader, is_deployed || holders == 0);
   }
 
   // Code that was replaced without a vote is superseded once the last voter has given it up.

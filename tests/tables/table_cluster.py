@@ -71,6 +71,10 @@ class TableCluster(Members):
         self.clients.append(raftcs.Client(settings))
         return self.clients[-1]
 
+    def code(self, node, service):
+        return next(each['code'] for each in self.status(node)['services']
+                    if each['name'] == service)
+
     def fault(self, node, service):
         services = self.status(node).get('services', [])
         return next((each.get('fault') for each in services if each['name'] == service), None)

@@ -201,9 +201,10 @@ class Bank(unittest.TestCase):
         cluster.wait('the refusals', lambda: all(
             (cluster.fault(node, 'bank') or {}).get('code') == 'deployment_refused'
             for node in cluster.in_cluster))
+        cluster.wait('the copies', lambda: all(
+            cluster.code(node, 'bank')['survives_restart'] == is_protected
+            for node in cluster.in_cluster))
         if not is_protected:
-            self.assertIn('no code after a restart',
-                          cluster.cli('status', '--converged', timeout_ms=2000).stderr)
             return
         for node in cluster.in_cluster:
             cluster.servers[node].stop()

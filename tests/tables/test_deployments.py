@@ -224,6 +224,17 @@ class OneMember(Case):
             cluster.in_cluster = {2}
             self.assertEqual(cluster.connect().service('app').version(), 2)
 
+    def test_a_restore_prefers_the_file_that_deployments_came_from(self):
+        with AppCluster(2) as cluster:
+            cluster.begin(app(2))
+            backup = Path(cluster.folder, 'backup')
+            cluster.must('backup', backup)
+            cluster.install(2, 'app.old.run', app(1))
+            cluster.install(2, 'app.run', app(3))
+            cluster.servers[2] = cluster.server(2, '--restore', backup).start()
+            cluster.in_cluster = {2}
+            self.assertEqual(cluster.connect().service('app').version(), 3)
+
     def test_a_corrupt_copy_is_not_run_and_a_dropped_service_leaves_none(self):
         with AppCluster(1) as cluster:
             cluster.begin(app(1))
@@ -313,9 +324,9 @@ class Members(Case):
             cluster.wait('the reachable member to decide', lambda: cluster.call('version') == 2)
             cluster.servers[2].start()
             cluster.await_states('active', 'superseded')
-            self.assertIn('only member 1',
-                          cluster.cli('status', '--converged', timeout_ms=3000).stderr)
-            cluster.wait('two copies', lambda: cluster.status(1).get('minority_may_fail'))
+            cluster.wait('two copies', lambda: 'lost now: only member 1'
+                         in cluster.cli('status').stderr)
+            self.assertNotEqual(cluster.cli('status', '--converged', timeout_ms=2000).returncode, 0)
             cluster.servers[1].stop()
             with self.assertRaisesRegex(raftcs.errors.PluginFailed, 'superseded') as caught:
                 cluster.call('version')
@@ -375,8 +386,8 @@ while sys.argv[1].startswith('tables'):
                 self.assertEqual(cluster.call('version'), node)
             cluster.install(2, 'app.run', BROKEN)
             cluster.await_fault(2, 'deployment_refused')
-            self.assertIn('no code after a restart',
-                          cluster.cli('status', '--converged', timeout_ms=2000).stderr)
+            self.assertFalse(cluster.code(2, 'app')['survives_restart'])
+            self.assertNotEqual(cluster.cli('status', '--converged', timeout_ms=2000).returncode, 0)
 
     def test_calls_fail_with_the_reason_if_no_member_has_code(self):
         with AppCluster(3) as cluster:

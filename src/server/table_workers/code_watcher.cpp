@@ -21,6 +21,10 @@ std::string dated_name(const std::string& path) {
          std::to_string(mark.written_s) + " " + std::to_string(mark.written_ns);
 }
 
+bool names_file(const std::string& label, const std::string& file) {
+  return label == file || label.starts_with(file + " (version ");
+}
+
 }  // namespace
 
 CodeWatcher::CodeWatcher(const TableThreads::Environment& environment, ServiceNum service,
@@ -193,13 +197,18 @@ Result<std::shared_ptr<LoadedCode>> CodeWatcher::find_active(const KeepCode& req
       return load_code_copy(setup_, path_of(kept_.head().file), *content,
                             environment_.options.isolated.memory_bytes);
   }
-  if (is_embedded_ || !request.may_use_rivals || request.number < kept_.head().number) return why;
+  if (is_embedded_ || request.number < kept_.head().number) return why;
   std::vector<std::string> others = reported_.rivals;
   for (const PluginFile& plugin : environment_.plugins.list())
     if (plugin.is_duplicate) others.push_back(plugin.file);
   for (const std::string& other : others) {
     const Result<std::string> content = read_code_file(path_of(other));
-    if (other == file_ || !content || sha256_hex(*content) != request.digest) continue;
+    if (other == file_ || !content) continue;
+    // A restore adopts whatever is in the file that deployments came from.
+    const bool is_wanted = request.restored_label.empty()
+                               ? sha256_hex(*content) == request.digest
+                               : active_file_.empty() && names_file(request.restored_label, other);
+    if (!is_wanted) continue;
     if (!active_file_.empty())  // deployments still arrive in that file
       return load_code_copy(setup_, path_of(active_file_), *content,
                             environment_.options.isolated.memory_bytes);

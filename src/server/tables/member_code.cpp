@@ -146,7 +146,10 @@ void MemberCode::ask_for_copy(const Code& chosen) {
     copy_ = {.request = {.token = token}};
   } else if (copy_.request.number != record_.number || copy_.request.code != active) {
     copy_ = {.stage = Copy::Stage::asked,
-             .request = {token + 1, record_.number, record_.active, active, is_recorded()}};
+             .request = {token + 1, record_.number, record_.active, active}};
+    if (!is_recorded())
+      for (const tables::Deployment& each : tables::read_history(applied_->tree()))
+        if (each.number == record_.number) copy_.request.restored_label = each.label;
     add_table_job(&node_.out.tables, service_, copy_.request);
   }
 }

@@ -185,6 +185,20 @@ TEST_F(DeploymentPlan, AMemberThatSkipsVersionsDoesNotEndTheProtection) {
   EXPECT_EQ(record().protection, tables::Protection::enforced);
 }
 
+TEST_F(DeploymentPlan, AFixOnTheOnlyReachableMemberSupersedesTheCodeThatItMissed) {
+  for (const char* files : {"AA", "B-", "BA"}) settle(files);
+  EXPECT_EQ(settle("-C", 1), "C");
+  EXPECT_EQ(settle("BC", 1), "C");
+  EXPECT_EQ(settle("B-"), "C");
+}
+
+TEST_F(DeploymentPlan, TwoMembersChangeToOwnBuildsByRestarts) {
+  for (const char* files : {"AA", "B-", "BC"}) settle(files);
+  EXPECT_EQ(settle("-C", 1), "C");
+  EXPECT_EQ(settle("BC"), "B");
+  EXPECT_EQ(record().protection, tables::Protection::own_builds);
+}
+
 TEST_F(DeploymentPlan, ANewClusterAdoptsEvenSupersededCode) {
   settle("AAA");
   settle("BBA");

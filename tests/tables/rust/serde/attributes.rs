@@ -471,6 +471,9 @@ fn a_hidden_rename_warns() -> Result<()> {
         assert_logged(&harness, &["warning: ", "field 'visits': it is new", "'logins' is missing"]);
     }
     harness.deploy::<whole::Code>()?;
+    if !serde_lists_aliases {
+        assert_logged(&harness, &["warning: ", "'logins': it does not have the values"]);
+    }
     assert!(harness.take_messages().is_empty());
     Ok(())
 }

@@ -105,10 +105,18 @@ class Redeployed(unittest.TestCase):
     def test_pipelined_commands_keep_their_order(self) -> None:
         items = [NEWER.Item(str(number)) for number in range(50)]
 
-        def calls(client: Any) -> list[Any]:
-            return [client.service(NEWER.Service).put(item) for item in items]
+        # A command that began after the first refusal could be applied, and keep the rest refused.
+        async def run() -> list[Any]:
+            settings = {'client.endpoints': self.shelf.endpoints(),
+                        'client.request.timeout_ms': 90_000}
+            async with raftcs.AsyncClient(settings, open=False) as client:
+                calls = asyncio.gather(*(client.service(NEWER.Service).put(item) for item in items))
+                while len(client._pending) < len(items) and not calls.done():
+                    await asyncio.sleep(0)
+                client.reopen()
+                return await calls
 
-        self.assertEqual(self.gather(calls), [[item] for item in items])
+        self.assertEqual(asyncio.run(run()), [[item] for item in items])
         self.assertEqual(self.puts(), [item.holder for item in items])
 
     def unopened(self, **options: Any) -> Any:

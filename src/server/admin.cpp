@@ -90,11 +90,20 @@ json unconnected_json(const NodeState& node) {
   return all;
 }
 
+// Other changes of members need no feature level, and may replace the member that delays it.
+bool adds_witness(const json& args) {
+  const auto changes = args.find("changes");
+  return changes != args.end() && std::any_of(changes->begin(), changes->end(), [](auto& change) {
+           return flag_arg(change, "witness");
+         });
+}
+
 }  // namespace
 
 void Node::Impl::admin(const AdminOrigin& asker, const std::string& name,
                        const std::string& args_json, Mono now) {
-  enum class Needs { nothing, data, leader };
+  // `cluster`: the leader, once a new cluster has its feature level and its first services.
+  enum class Needs { nothing, data, leader, cluster };
   struct Verb {
     const char* name;
     Needs needs;
@@ -183,13 +192,13 @@ void Node::Impl::admin(const AdminOrigin& asker, const std::string& name,
        }},
       {"service_skip", Needs::data, false,
        [](Impl& n, auto& from, auto& with, Mono) { n.services_.catalog.skip(from, with); }},
-      {"service_refuse", Needs::leader, false,
+      {"service_refuse", Needs::cluster, false,
        [](Impl& n, auto& from, auto& with, Mono) { n.services_.skips.request(from, with); }},
-      {"service_drop", Needs::leader, false,
+      {"service_drop", Needs::cluster, false,
        [](Impl& n, auto& from, auto& with, Mono) { n.services_.changes.drop(from, with); }},
-      {"service_rename", Needs::leader, false,
+      {"service_rename", Needs::cluster, false,
        [](Impl& n, auto& from, auto& with, Mono) { n.services_.changes.rename(from, with); }},
-      {"service_set", Needs::leader, false,
+      {"service_set", Needs::cluster, false,
        [](Impl& n, auto& from, auto& with, Mono) {
          n.services_.changes.set_reply_mode(from, with);
        }},
@@ -207,21 +216,21 @@ void Node::Impl::admin(const AdminOrigin& asker, const std::string& name,
              from, Status::ok(),
              engine_replicas_json(n.node_, n.services_.replicas, rsm::legacy::kEngineType));
        }},
-      {"engine_change", Needs::leader, false, change_engine},
-      {rsm::legacy::kEngineChangeVerb, Needs::leader, false, change_engine},
-      {"table_quota", Needs::leader, true,
+      {"engine_change", Needs::cluster, false, change_engine},
+      {rsm::legacy::kEngineChangeVerb, Needs::cluster, false, change_engine},
+      {"table_quota", Needs::cluster, true,
        [](Impl& n, auto& from, auto&, Mono) {
          n.clients_.answer(from, Status::ok(), text_of(n.services_.quota.to_json()));
        }},
-      {"table_quota_set", Needs::leader, false,
+      {"table_quota_set", Needs::cluster, false,
        [](Impl& n, auto& from, auto& with, Mono) { n.services_.quota.set(from, with); }},
-      {"deployments", Needs::leader, true,
+      {"deployments", Needs::cluster, true,
        [](Impl& n, auto& from, auto& with, Mono) { n.services_.deployments.list(from, with); }},
-      {"deployment_accept", Needs::leader, false,
+      {"deployment_accept", Needs::cluster, false,
        [](Impl& n, auto& from, auto& with, Mono) { n.services_.deployments.accept(from, with); }},
       {"level_raise", Needs::leader, false,
        [](Impl& n, auto& from, auto& with, Mono) { n.services_.levels.raise(from, with); }},
-      {"service_upgrade", Needs::leader, false,
+      {"service_upgrade", Needs::cluster, false,
        [](Impl& n, auto& from, auto& with, Mono) { n.services_.upgrades.upgrade(from, with); }},
   };
   node_.set_now(Owner<Node>(), now);
@@ -247,7 +256,7 @@ void Node::Impl::admin(const AdminOrigin& asker, const std::string& name,
     if (const Status allowed = node_.access.to_administer(key, name, only_looks);
         !allowed.is_ok())
       return clients_.answer(asker, allowed);
-  if (verb->needs == Needs::leader && !node_.serving())
+  if (verb->needs >= Needs::leader && !node_.serving())
     return clients_.answer(asker, {RAFTCS_ERR_NOT_LEADER, "this server is not the leader"},
                            asker.local ? kNeedsLeaderJson : "");
   if (verb->needs == Needs::data && node_.identity.witness)  // who names no server asks the leader
@@ -258,7 +267,20 @@ void Node::Impl::admin(const AdminOrigin& asker, const std::string& name,
   if (!only_looks && verb->told)
     origin.audit = clients_.audit.begin(asker.local ? "this process" : node_.access.name_of(key),
                                         name, text_of(args));
-  verb->run(*this, origin, args, now);
+  if (!is_bootstrapping() || (verb->needs != Needs::cluster && !adds_witness(args)))
+    return verb->run(*this, origin, args, now);
+  early_admin_calls_.add(origin, [this, verb, args](const AdminOrigin& from, Mono at) {
+    verb->run(*this, from, args, at);
+  });
+}
+
+bool Node::Impl::is_bootstrapping() const {
+  return services_.levels.is_choosing() || node_.is_creating_services();
+}
+
+void Node::Impl::run_early_admin_calls(Mono now) {
+  if (early_admin_calls_.empty() || !node_.serving() || is_bootstrapping()) return;
+  for (const auto& [origin, run] : early_admin_calls_.take_all()) run(origin, now);
 }
 
 std::string Node::Impl::status_json() const {

@@ -29,6 +29,7 @@ NodeEffects Node::Impl::take_effects(Mono now) {
   if (checkpoints_.may_stop() && !node_.stopping) members_.transfer.begin_stop(now);
   if (node_.can_take_part()) {
     roles_changed(now);  // before batches are proposed in a role that has ended
+    run_early_admin_calls(now);
     sessions_.requests.report_in_doubt();
     services_.replicas.turn();
     services_.table_services.step_commands();

@@ -76,6 +76,8 @@ struct Node::Impl {
   // admin.cpp
   void admin(const AdminOrigin& origin, const std::string& verb, const std::string& args_json,
              Mono now);
+  bool is_bootstrapping() const;
+  void run_early_admin_calls(Mono now);
   std::string status_json() const;
 
   NodeState node_;
@@ -91,6 +93,12 @@ struct Node::Impl {
   Gateway gateway_;
   Relays relays_;
   Sending sending_;
+
+  using EarlyAdminCall = std::function<void(const AdminOrigin& origin, Mono now)>;
+  static constexpr size_t kEarlyAdminCallsMax = 256;
+  WaitingCalls<EarlyAdminCall> early_admin_calls_{
+      clients_, AnsweredBy::leader, kEarlyAdminCallsMax, "a new cluster is still starting",
+      Status(RAFTCS_ERR_NOT_LEADER, "this node is no longer the leader")};
 
   bool served_ = false;  // began_serving was done for this leadership
   uint64_t read_token_ = 0;

@@ -61,7 +61,13 @@ Levels::Levels(NodeState& node, Clients& clients, Proposals& proposals, Offers& 
 }
 
 void Levels::began_serving() {
-  if (node_.services_made == 0 && node_.cluster_level < rsm::kLevelMax) ask_for_new_cluster();
+  is_choosing_ = node_.services_made == 0 && node_.cluster_level < rsm::kLevelMax;
+  if (is_choosing_) ask_for_new_cluster();
+}
+
+void Levels::lost() {
+  is_choosing_ = false;
+  ask_again_at_ = Mono::never();
 }
 
 void Levels::ask_for_new_cluster() {
@@ -70,7 +76,9 @@ void Levels::ask_for_new_cluster() {
               [this](const OffersByType& by_type, Mono now) {
                 const MemberOffers& offers = by_type.at(rsm::kLevelType);
                 if (!node_.serving() || node_.cluster_level >= rsm::kLevelMax) return;
-                if (const uint32_t level = level_of_all(node_, offers); level > node_.cluster_level)
+                const uint32_t level = level_of_all(node_, offers);
+                is_choosing_ = level > node_.cluster_level;
+                if (is_choosing_)
                   proposals_.add_alone(rsm::RaiseLevel{level});
                 else if (!who_was_not_asked(offers).empty())
                   ask_again_at_ = now + kAskSilentAgainNs;
@@ -114,6 +122,7 @@ void Levels::raised(const rsm::LevelRaised& raised) {
                                         to_string(raised.index) +
                                         " on: members of older releases can no longer participate");
   node_.edit(Owner<Levels>()).cluster_level = raised.level;
+  is_choosing_ = false;
   if (node_.cluster_level >= rsm::kLevelMax) ask_again_at_ = Mono::never();
   for (const Call& call : proposed_.take_all())
     answer(call, Status::ok(), raised.level, raised.index);

@@ -22,7 +22,9 @@ class Levels {
   void raise(const AdminOrigin& origin, const nlohmann::json& args);
   void restored(uint32_t level) { node_.edit(Owner<Levels>()).cluster_level = level; }
   void raised(const rsm::LevelRaised& raised);
-  void lost() { ask_again_at_ = Mono::never(); }  // this node has lost leadership
+  void lost();  // this node has lost leadership
+  // A new cluster is choosing its first level, so the present one says nothing about its members.
+  bool is_choosing() const { return is_choosing_; }
   void tick();
   Mono next() const { return ask_again_at_; }
 
@@ -42,6 +44,7 @@ class Levels {
   Proposals& proposals_;
   Offers& offers_;
   WaitingCalls<LevelRequest> asked_, proposed_;
+  bool is_choosing_ = false;
   Mono ask_again_at_ = Mono::never();  // when to poll the members that were silent at bootstrap
 };
 

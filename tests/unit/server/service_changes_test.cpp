@@ -37,6 +37,23 @@ class ServiceChangesTest : public testing::Test {
   uint64_t leader_ = 0;
 };
 
+TEST(NewCluster, CallsWaitForItsLevelAndItsFirstServices) {
+  for (const auto& [verb, args] :
+       {std::pair{"table_quota_set", R"({"mode": "off"})"},
+        std::pair{"service_rename", R"({"name": "ledger", "to": "book"})"},
+        std::pair{"service_drop", R"({"name": "ledger"})"}}) {
+    NodeHarness c(3);
+    uint64_t leader = 0;
+    const auto has_leader = [&] {
+      for (uint64_t id = 1; id <= c.size(); ++id)
+        if (c.node(id).serving()) leader = id;
+      return leader != 0;
+    };
+    ASSERT_TRUE(c.run_until(has_leader, 10 * kNsPerSecond));
+    EXPECT_EQ(c.admin(leader, verb, args).status.text(), "") << verb;
+  }
+}
+
 TEST_F(ServiceChangesTest, ARenameOrDropAppliesOnAllMembersAndSurvivesRestarts) {
   ASSERT_TRUE(create("old").status.is_ok());
   const auto renamed = ask("service_rename", {{"name", "old"}, {"to", "new"}});

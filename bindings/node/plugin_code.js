@@ -8,6 +8,8 @@ const path = require('node:path');
 
 const PLUGIN_DESCRIPTOR = 3; // the node passes the plugin's file
 const IMPORT = /\b(?:from|import|require)[\s(]*['"`]([^'"`\s]+)['"`]/g;
+const OWN_PATH =
+  /\b(__(dir|file)name|import\.meta\.(url|(dir|file)name)|argv\[1]|(main|module)\.(filename|path)\b)/;
 
 /** Empty if no node has started this program. Workers share the descriptor's position. */
 function readPluginFile() {
@@ -34,6 +36,16 @@ function importedFiles(source, main) {
 const isOwn = (file) => path.isAbsolute(file) && !file.startsWith(`${__dirname}/`) &&
   !file.includes('/node_modules/') && !file.startsWith('/usr/share/nodejs/') && fs.existsSync(file);
 
+/** Whether the user's code asks for its own path. esbuild puts a module's path before its code. */
+function readsBesideItself(source) {
+  return source.split(/^(?=\/\/ \S+\.[cm]?[jt]sx?$)/m)
+    .filter((module) => !/^\/\/ \S*node_modules\//.test(module))
+    .flatMap((module) => module.split('\n'))
+    // Comments, and the usual ways to get require() and to test for the main module, read nothing.
+    .map((line) => line.replace(/^\s*\/\/.*|createRequire\([\w.]+|^if \(.*argv\[1].*/, ''))
+    .some((line) => OWN_PATH.test(line));
+}
+
 /** A hash of the user's own code, and whether any of that is outside the plugin's file. */
 function inspectPlugin(classes) {
   const bytes = readPluginFile();
@@ -47,7 +59,8 @@ function inspectPlugin(classes) {
       .map((file) => fs.readFileSync(file, 'latin1')),
   ];
   const hash = createHash('sha256').update(bytes).update(outside.sort().join(''));
-  return { version: hash.digest('hex').slice(0, 12), loadsFiles: outside.length > 0 };
+  return { version: hash.digest('hex').slice(0, 12),
+    loadsFiles: outside.length > 0 || readsBesideItself(source) };
 }
 
 module.exports = { inspectPlugin };

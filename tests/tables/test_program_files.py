@@ -59,6 +59,15 @@ class Files(unittest.TestCase):
     def test_a_script_that_finds_files_by_its_own_path(self) -> None:
         self.assertTrue(self.hello('', 'open(os.path.dirname(__file__) + "/rate")').loads_files)
 
+    def test_a_zipapp_whose_own_module_asks_for_its_path_later(self) -> None:
+        self.write('app/__main__.py', program(SERVICE.format('pass')).decode())
+        self.write('app/dep-1.dist-info/RECORD', 'dep.py,,')
+        plugin = self.folder / 'files.run'
+        for module, loads_files in (('dep', False), ('site-packages/dep', False), ('late', True)):
+            self.write(f'app/{module}.py', 'def rate(): return open(sys.argv[0] + ".rate").read()')
+            zipapp.create_archive(self.folder / 'app', plugin, sys.executable, compressed=True)
+            self.assertEqual(hello_of(plugin, 'org.test.files').loads_files, loads_files, module)
+
     def test_an_installed_service_is_the_users_code(self) -> None:
         module = self.write('site-packages/mine.py', 'import raftcs' + SERVICE.format('pass'))
         source = f'import sys; sys.path.append("{module.parent}"); from mine import Service'

@@ -11,6 +11,7 @@ import subprocess
 import sys
 import tempfile
 import unittest
+import zipfile
 from pathlib import Path
 
 from programs.grown import GROW, REBUILD
@@ -76,6 +77,11 @@ class Project(unittest.TestCase):
                 other.write_bytes(f'#!/bin/sh\nexec java -cp "{path}:{BUILD}/raftcs.jar" '
                                   'org.example.SeatMapService "$@"\n'.encode() + jar.read_bytes())
                 self.assertEqual(hello_of(other, TYPE).loads_files, loads_files, path)
+            for name, loads_files in (('org/library/A', False), ('org/example/util/A', True)):
+                shutil.copy(plugin, other)
+                with zipfile.ZipFile(other, 'a') as archive:
+                    archive.writestr(f'{name}.class', 'getCodeSource')
+                self.assertEqual(hello_of(other, TYPE).loads_files, loads_files, name)
 
     def check_replacement(self, plugin: Path, in_place: bool) -> None:
         """The file alone is enough, and its code outlives the file."""

@@ -5,6 +5,7 @@ import contextlib
 import ctypes
 import importlib.util
 import inspect
+import io
 import os
 import re
 import shutil
@@ -61,10 +62,27 @@ def is_plugin_file(path: Path) -> bool:
         return False
 
 
+def _own_sources(path: Path) -> Iterator[bytes]:
+    """A script, or the modules of a zipapp that pip has not installed."""
+    content = path.read_bytes()
+    if b"\0" not in content:
+        yield content
+        return
+    import zipfile  # Most programs never need it, and it loads slowly.
+    with contextlib.suppress(zipfile.BadZipFile), zipfile.ZipFile(io.BytesIO(content)) as archive:
+        installed = {line.partition(",")[0] for name in archive.namelist()
+                     if name.endswith(".dist-info/RECORD")
+                     for line in archive.read(name).decode(errors="replace").splitlines()}
+        for name in archive.namelist():
+            is_library = name in installed or is_library_file(name) or name.startswith("raftcs/")
+            if name.endswith(".py") and not is_library:
+                yield re.sub(rb"(?m)^sys\.path\.insert\(.*site-packages.*", b"", archive.read(name))
+
+
 def reads_beside_itself(path: Path) -> bool:
-    """A script that runs from the node's copy has another path. The node tries out an archive."""
-    source = path.read_bytes()
-    return b"\0" not in source and bool(re.search(rb"__file__|(argv|sys\.path)\[0]", source))
+    """Whether the code asks for its own path. A method may do that long after the start."""
+    return any(re.search(rb"(?m)^[^#\n]*(__file__|(argv|sys\.path)\[0])", source)
+               for source in _own_sources(path))
 
 
 def _copy_to_memory(path: str) -> Optional[str]:

@@ -12,6 +12,7 @@
 #include "isolated/program.hpp"
 #include "plugin/directory.hpp"
 #include "server/table_workers/embedded_worker.hpp"
+#include "server/table_workers/sibling_files.hpp"
 #include "sys/memory_file.hpp"
 #include "tables/caller_code.hpp"
 #include "tables/review.hpp"
@@ -104,6 +105,7 @@ class FileCode final : public LoadedCode {
       return false;
     if (prefers_copy_ || bytes.find('\0') == std::string_view::npos) return true;
     if (!path_.ends_with(".run")) return false;
+    if (!bytes.starts_with("#!") && names_sibling_file(path_, bytes)) return false;
     const auto trial = spawn_from(copy_);
     return trial && (*trial)->await_hello([this] { return !is_replaced(); }).is_ok();
   }

@@ -74,6 +74,8 @@ class Plugins(unittest.TestCase):
                 ('commonjs', b"require('installed'); require('fs'); // from './absent'", False),
                 ('commonjs', b"require('./pa' + 'rt');", True),
                 ('commonjs', b"const later = () => require('./part');", True),
+                ('commonjs', b"const later = () => `${__dirname}/rates.json`;", True),
+                ('commonjs', b"// node_modules/a/b.js\nvar c = __dirname;\n// src/d.ts", False),
                 ('module', b'', True)):
             file.write_bytes(plugin('tables', system).replace(b'\n', b'\n' + line + b'\n', 1))
             hello = hello_of(file, 'org.test.tables')

@@ -4,11 +4,14 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.net.URISyntaxException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.CodeSource;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
+import java.util.jar.JarEntry;
 import java.util.jar.JarFile;
 import java.util.jar.Manifest;
 import java.util.zip.CRC32;
@@ -33,7 +36,8 @@ record PluginCode(String version, boolean loadsFiles) {
     private static boolean isSelfContained(List<ServiceType> types)
             throws IOException, URISyntaxException {
         for (ServiceType type : types) {
-            if (!isPluginFile(originOf(type.implementation))) {
+            if (!isPluginFile(originOf(type.implementation))
+                    || readsBesideItself(type.implementation)) {
                 return false;
             }
         }
@@ -47,6 +51,31 @@ record PluginCode(String version, boolean loadsFiles) {
             }
         }
         return true;
+    }
+
+    /** Whether a class of the service's organization asks for the path of its jar. */
+    private static boolean readsBesideItself(Class<?> service)
+            throws IOException, URISyntaxException {
+        String organization = organizationOf(service.getName().replace('.', '/'));
+        try (JarFile jar = new JarFile(originOf(service).toFile())) {
+            for (JarEntry entry : Collections.list(jar.entries())) {
+                String name = entry.getName();
+                if (!name.endsWith(".class") || !organizationOf(name).equals(organization)) {
+                    continue;
+                }
+                byte[] bytes = jar.getInputStream(entry).readAllBytes();
+                String constants = new String(bytes, StandardCharsets.ISO_8859_1);
+                if (constants.contains("getCodeSource") || constants.contains("java.class.path")) {
+                    return true;
+                }
+            }
+        }
+        return false;
+    }
+
+    /** The first two directories, or three for a code host such as io/github/NAME/. */
+    private static String organizationOf(String entry) {
+        return entry.replaceFirst("^(\\w+/git(hub|lab)/\\w+/|(\\w+/){0,2}).*", "$1");
     }
 
     /** Compares the contents, because a program may run from a copy of its file. */

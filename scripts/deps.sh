@@ -65,17 +65,18 @@ with_lists() {
   "$@" >/dev/null 2>&1 || { "${as_root[@]}" apt-get update -q && "$@"; }
 }
 
-# unpack PACKAGE: puts its programs in the cache, where test.sh finds them. Installing Prometheus
-# would start a daemon that listens on all interfaces.
+# unpack PACKAGE DIRECTORY: puts that directory of the package in the cache, where tests find it.
+# Installing Prometheus would start a daemon that listens on all interfaces.
 unpack() (
-  echo "deps: unpacking $1 into $cache/bin"
-  mkdir -p "$cache/bin"
+  target=$cache/${2##*/}
+  echo "deps: unpacking $1 into $target"
+  mkdir -p "$target"
   work=$(mktemp -d "$cache/unpack.XXXXXX")
   trap 'rm -rf "$work"' EXIT
   cd "$work"
   with_lists apt-get download -q "$1"
   dpkg-deb --extract ./*.deb .
-  mv usr/bin/* "$cache/bin"
+  mv "$2"/* "$target"
 )
 
 missing=()
@@ -95,7 +96,12 @@ if [ ${#missing[@]} -gt 0 ]; then
 fi
 if [ "$tier" = full ]; then
   for program in prometheus promtool; do  # one package in Debian 12, two in Debian 13
-    PATH=$PATH:$cache/bin command -v $program >/dev/null || unpack $program
+    PATH=$PATH:$cache/bin command -v $program >/dev/null || unpack $program usr/bin
   done
+  # Debian's Node.js has @types/node, but other builds do not.
+  if [ ! -d /usr/share/nodejs/@types/node ] && [ ! -d "$cache/@types/node" ]; then
+    debians=$(apt-cache madison nodejs | awk '/dfsg/ { version = $3 } END { print version }')
+    [ -z "$debians" ] || unpack "nodejs=$debians" usr/share/nodejs/@types
+  fi
 fi
 echo "deps: all ${#wanted[@]} packages are installed"

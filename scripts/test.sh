@@ -43,7 +43,7 @@ done
 
 jobs=${RAFTCS_JOBS:-$(nproc)}
 reports=$PWD/build/reports
-export PATH=$PATH:$cache/bin
+export PATH=$PATH:$cache/bin RAFTCS_TEST_CACHE=$cache
 # Short stacks of allocations, and memory that is used again after 64 MiB, save a sixth of the time.
 export ASAN_OPTIONS=malloc_context_size=6:quarantine_size_mb=64:${ASAN_OPTIONS:-}
 export ASAN_OPTIONS=detect_leaks=1:abort_on_error=1:$ASAN_OPTIONS

@@ -6,6 +6,7 @@
 
 #include "raftcs_method.h"
 #include "tables/runtime.hpp"
+#include "tables/tool_calls.hpp"
 #include "wire/named_call.hpp"
 
 namespace raftcs::sim {
@@ -141,7 +142,10 @@ class ChainMethod {
     if (uses_handles())
       return void(raftcs_set_bytes(row_at(table, key), "mark", mark.data(), mark.size()));
     std::string row;
-    Out(&row).map(1).text("mark").bytes(mark);
+    const bool has_extra =
+        table == kSlotsTable && world_.writes_extra_field && world_.has_extra_field;
+    Out(&row).map(has_extra ? 2 : 1).text("mark").bytes(mark);
+    if (has_extra) Out(&row).text("extra").raw(kExtraValue);
     txn_->put(txn_, table, &key, 1, row.data(), row.size());
   }
 
@@ -213,6 +217,7 @@ class ChainWorker final : public tables::Worker {
 
   BatchResult run(const tables::Batch& batch, const tables::Pinned& applied) override {
     std::vector<DurationNs>& ends_ns = world_.call_ends_ns;
+    world_.has_extra_field = service_.tables == kLaterTables;
     size_t counted = world_.runs.size();
     const ChainRun* lost = nullptr;
     // Duplicates and calls that have already failed reach no method.
@@ -274,15 +279,25 @@ class ChainCode final : public tables::Code {
 Bytes encode_call(const LedgerOp& op, bool is_query, const ChainCall& call) {
   std::string payload;
   Out out(&payload);
-  // Half of the large calls have names in place of some padding.
+  // Half of the large calls have names or a newer declaration in place of some padding.
   std::string names;
-  if (call.padding_bytes >= 512 && op.what % 2 == 0)
+  constexpr std::string_view kNewer =
+      "command step(steps was call: list[int], padding: bytes, rush: bool = false)";
+  if (call.padding_bytes >= 512 && op.what % 4 == 0 && !is_query)
+    Out(&names).raw(wire::kArgumentNamesMark).map(1).text(kNewer).raw(tables::kNil);
+  else if (call.padding_bytes >= 512 && op.what % 2 == 0)
     Out(&names).raw(wire::kArgumentNamesMark).array(2).text("call").text("padding");
   out.array(3 + (names.empty() ? 0 : wire::kArgumentNamesElements));
   out.text(is_query ? "peek" : "step").raw(names).array(3 + std::size(kCallNumbers));
   out.natural(op.who).natural(op.what).natural(static_cast<uint64_t>(call.ending));
   for (const auto field : kCallNumbers) out.natural(call.*field);
   out.bytes(std::string(call.padding_bytes - names.size(), '.'));
+  return Bytes::adopt(std::move(payload));
+}
+
+Bytes encode_drop() {
+  std::string payload(tables::kToolMark);
+  Out(&payload).array(4).text("drop").text("slots").text("extra").boolean(false);
   return Bytes::adopt(std::move(payload));
 }
 

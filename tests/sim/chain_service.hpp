@@ -35,6 +35,10 @@ struct ChainCall {
   uint32_t padding_bytes = 0;
 };
 Bytes encode_call(const LedgerOp& op, bool is_query, const ChainCall& call);
+Bytes encode_drop();  // of the extra field
+constexpr std::string_view kExtraValue =
+    "\xce"
+    "EXTR";  // an integer that is easy to find in a row
 
 // The numbers of the runs that wrote each row last.
 struct ChainState {
@@ -73,7 +77,9 @@ struct ChainWorld {
   Prng random;
   double fault_chance = 0;  // scales how often methods are slow or fail
   double start_failure_chance = 0;
+  bool writes_extra_field = false;  // if the code has it
   uint32_t hook_cost_ms = 0;
+  bool has_extra_field = false;  // the code of the running batch
   std::deque<ChainRun> runs{};
   std::vector<DurationNs> call_ends_ns{};  // of the latest batch, from its start
 };

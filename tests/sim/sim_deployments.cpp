@@ -90,7 +90,8 @@ void SimTables::roll_out(SimNode& n) {
 void SimTables::deploy_everywhere() {
   if (!cluster_.p_.code_changes || cluster_.p_.tables == 0) return;
   wanted_ = releases_.size();
-  releases_.push_back({.has_hooks = cluster_.p_.hooks, .has_extra_field = true});
+  releases_.push_back(
+      {.has_hooks = cluster_.p_.hooks, .has_extra_field = !cluster_.p_.field_drops});
   for (const auto& n : cluster_.nodes_) install(*n, wanted_);
 }
 

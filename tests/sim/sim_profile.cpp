@@ -119,6 +119,7 @@ constexpr Field kFields[] = {
     {"method_faults", &Profile::method_faults},
     {"worker_faults", &Profile::worker_faults},
     {"code_changes", &Profile::code_changes},
+    {"field_drops", &Profile::field_drops},
     {"tiny_limits", &Profile::tiny_limits},
     {"pressure", &Profile::pressure},
     {"quota_bytes", &Profile::quota_bytes},
@@ -357,6 +358,7 @@ void draw_tables(Profile* p) {
   p->code_changes = r.chance(0.4);
   p->tiny_limits = r.chance(0.25) || pressure >= Pressure::replies;
   if (r.chance(0.2)) p->quota_bytes = static_cast<uint32_t>(512 * r.between(3, 8));
+  p->field_drops = p->code_changes && r.chance(0.5);
 }
 
 // Few faults of other kinds, so that services get enough work for checkpoints and merges.

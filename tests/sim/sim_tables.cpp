@@ -21,9 +21,10 @@ SimTables::SimTables(Cluster& cluster)
       oracle_(
           world_, cluster.model_, [this](const std::string& why) { cluster_.fail(why); },
           [this](const std::string& event) { cluster_.hit(event.c_str()); }) {
+  world_.writes_extra_field = cluster.p_.field_drops;
   cluster.model_.set_observer(&oracle_);
   releases_.push_back({.has_hooks = cluster.p_.hooks,
-                       .has_extra_field = !cluster.p_.code_changes,
+                       .has_extra_field = !cluster.p_.code_changes || cluster.p_.field_drops,
                        .purge = Purge::first});
   if (cluster.p_.code_changes && world_.random.chance(0.5))
     packaging_ = static_cast<Packaging>(world_.random.between(1, 3));
@@ -56,6 +57,8 @@ void SimTables::redirect(OpRecord* r) {
   ChainCall call = draw_call();
   call.padding_bytes = r->load.padding;
   prepare(r, chain_name(number), call);
+  if (cluster_.p_.field_drops && !r->is_query && world_.random.chance(0.1))
+    r->payload = encode_drop();
 }
 
 void SimTables::prepare(OpRecord* r, const std::string& service, const ChainCall& call) const {
@@ -74,7 +77,7 @@ void SimTables::replied(const OpRecord& r, const client::Event& e) {
   if (e.text.ends_with(tables::kTooManyHooksText))
     cluster_.hit("a table service refused a new session");
   if (e.status == RAFTCS_ERR_MISUSE) cluster_.fail("a table command was taken for misuse");
-  if (e.status != RAFTCS_OK) return;
+  if (e.status != RAFTCS_OK || r.payload == encode_drop()) return;
   if (run == nullptr || run->ending != (e.app_code == 0 ? Ending::returns : Ending::refuses))
     return cluster_.fail("a table call got a reply that its method did not give");
   cluster_.hit(r.is_query ? "a table query was answered" : "a table command was answered");

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "rsm/hash.hpp"
 #include "store/layout.hpp"
 #include "tables/tasks.hpp"
 
@@ -35,6 +36,7 @@ std::optional<LedgerOp> TableOracle::applied(const rsm::Transaction& op, Term te
   const bool has_failed = op.result == rsm::Transaction::Result::failed;
   if ((has_failed || op.app_code != 0) && (!op.writes.empty() || !op.pushes.empty()))
     fail_("a failed or refused table command has effects");  // T2
+  if (check_drop(service, op)) return std::nullopt;
   const ChainRun* run = world_.marked_in(op.command.session ? op.reply.view() : op.writes.view());
   if (run == nullptr && op.command.session && !has_failed)
     fail_("a table command has a reply that no method gave");
@@ -122,6 +124,27 @@ void TableOracle::check_deployment(Service& service, const rsm::Transaction& op)
     fail_("a deployment that moves an argument was not held");
 }
 
+// T17. Returns true for a drop or a step of its sweep. T1 checks that they change no other field.
+bool TableOracle::check_drop(Service& service, const rsm::Transaction& op) {
+  bool is_sweep = false;
+  store::for_each_write(op.writes, [&](std::string_view key, auto) {
+    is_sweep = is_sweep || key.starts_with(store::key_in(store::Space::meta, "sweep"));
+    return true;
+  });
+  store::for_each_write(op.writes, [&](std::string_view key, std::optional<std::string_view> row) {
+    const bool has_value = row && row->find(kExtraValue) != std::string_view::npos;
+    const bool was_dropped = service.with_dropped.erase(std::string(key)) > 0;
+    if (is_sweep && was_dropped) hit_("a dropped field was swept from a row");
+    const bool had_value = service.with_extra.erase(std::string(key)) > 0;
+    if (is_sweep && has_value != had_value) fail_("a sweep cleared the wrong field");
+    if (has_value) service.with_extra.emplace(key);
+    return true;
+  });
+  if (is_sweep && op.command.session) service.with_dropped.merge(service.with_extra);
+  const Bytes drop = encode_drop();
+  return is_sweep || op.digest == rsm::hash64(op.service.value, drop.data(), drop.size());
+}
+
 void TableOracle::check_command(Service& service, const ChainRun& run, const rsm::Transaction& op) {
   if (run.session != op.command.session) fail_("a table command ran for another session");
   if (service.has_hooks && !service.start_tried.contains(run.session))  // T4
@@ -160,6 +183,7 @@ std::string TableOracle::pending_task() {
   for (const auto& [num, name] : model_.table_services()) {
     const Service& service = services_[num];
     if (!service.deadlines_ms.empty()) return "timer " + service.deadlines_ms.begin()->first;
+    if (!service.with_dropped.empty()) return "a sweep";
     if (!service.has_hooks) continue;
     for (const rsm::SessionInfo& session : model_.live_sessions())
       if (!service.start_tried.contains(session.num)) return "a start hook";

@@ -1,6 +1,6 @@
 // table_oracle.hpp: checks the committed transactions of table services against the recorded runs.
 //
-// The codes T1 to T16 are those of docs/internals/invariants.md.
+// The codes T1 to T17 are those of docs/internals/invariants.md.
 #pragma once
 
 #include <functional>
@@ -43,6 +43,7 @@ class TableOracle final : public TransactionObserver {
     std::map<std::string, uint64_t> row_bytes;    // of the declared tables, by key
     tables::DeploymentRecord record;
     std::set<std::string> superseded;
+    std::set<std::string> with_extra, with_dropped;  // the rows that have a value of such a field
     bool has_hooks = false;
     std::set<SessionNum> start_tried, end_tried, started, ended, commanded;
   };
@@ -54,6 +55,7 @@ class TableOracle final : public TransactionObserver {
 
   static void note_writes(Service& service, const rsm::Transaction& op);
   void check_deployment(Service& service, const rsm::Transaction& op);
+  bool check_drop(Service& service, const rsm::Transaction& op);
   void check_command(Service& service, const ChainRun& run, const rsm::Transaction& op);
   uint64_t data_bytes();
   void check_task(Service& service, const ChainRun& run);

@@ -75,11 +75,8 @@ Status arguments_as_declared(const std::vector<Field>& declared, In& names, In* 
     const Field& sent = client.arguments[i];
     const std::string_view value = in->value();
     if (has_names && names.value() == kNil) continue;
-    const Field* argument = counterpart_of(sent, declared);
-    // A call by position does not depend on the name of an argument.
-    if (argument == nullptr && !has_names && i < declared.size() &&
-        counterpart_of(declared[i], client.arguments) == nullptr)
-      argument = &declared[i];
+    const Field* argument =
+        has_names ? counterpart_of(sent, declared) : argument_for(client.arguments, i, declared);
     if (argument == nullptr) {
       const bool is_omitted = value == kNil && sent.type.kind != Type::Kind::optional;
       // A call with names has set this argument itself.
@@ -129,6 +126,37 @@ Status read_arguments(const Method& method, In* in, size_t count, Out* out) {
   out->array(method.arguments.size());
   if (!take_names_mark(in, count)) return arguments_by_position(method.arguments, in, count, out);
   return arguments_by_name(method.arguments, in, count - wire::kArgumentNamesElements, out);
+}
+
+const Field* argument_for(const std::vector<Field>& sent, size_t position,
+                          const std::vector<Field>& declared) {
+  if (const Field* named = counterpart_of(sent[position], declared)) return named;
+  if (position >= declared.size() || counterpart_of(declared[position], sent) != nullptr)
+    return nullptr;
+  return &declared[position];
+}
+
+std::optional<SentCall> split_call(std::string_view payload) {
+  constexpr size_t kValuesMax = 4096;
+  In in(payload);
+  size_t count = in.array();
+  if (count-- == 0 || count > kValuesMax) return std::nullopt;
+  SentCall call{.method = in.text()};
+  if (take_names_mark(&in, count)) {
+    count -= wire::kArgumentNamesElements;
+    In names(in.value());
+    if (!names.next_is_map()) {
+      if (names.array() != count) return std::nullopt;
+      while (call.arguments.size() < count)
+        call.arguments.push_back({.name = std::string(names->take_nil() ? "" : names.text())});
+    } else if (names.map() == 1) {
+      if (Result<Method> client = parse_client_method(names.text()))
+        call.arguments = std::move(client->arguments);
+    }
+    if (names.failed() || call.arguments.size() < count) return std::nullopt;
+  }
+  call.values = in.values(count);
+  return in->at_end() ? std::optional(std::move(call)) : std::nullopt;
 }
 
 std::string with_declaration(std::string_view call, std::string_view declaration) {

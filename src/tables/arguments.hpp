@@ -10,6 +10,19 @@ namespace raftcs::tables {
 // array of all declared arguments, with defaults for those that the caller has omitted.
 Status read_arguments(const Method& method, In* in, size_t count, Out* out);
 
+// The one of `declared` that takes argument `position` of a client that declares `sent`, or null.
+// An argument whose name is unknown keeps its position, unless another one has that by its name.
+const Field* argument_for(const std::vector<Field>& sent, size_t position,
+                          const std::vector<Field>& declared);
+
+struct SentCall {
+  std::string_view method{};
+  std::vector<std::string_view> values{};
+  std::vector<Field> arguments{};  // at least one for each value, or none if they go by position
+};
+// Nothing: no method would take this call.
+std::optional<SentCall> split_call(std::string_view payload);
+
 // The same call with the client's declaration of its method, by which read_arguments() adapts it.
 std::string with_declaration(std::string_view call, std::string_view declaration);
 

@@ -5,6 +5,7 @@
 #include <array>
 #include <set>
 
+#include "tables/argument_order.hpp"
 #include "tables/evaluator.hpp"
 #include "tables/stored_schema.hpp"
 
@@ -232,6 +233,7 @@ class DeploymentPlanner {
     const Review review = review_code(applied_, code);
     store::append_write(&writes_, kInterfaceKey, review.interface);
     store::append_write(&writes_, layout_key(code.digest), review.layout);
+    append_argument_orders(applied_, code.definition, review, &writes_);
     std::vector<std::string> warnings = review.hazards();
     warnings.insert(warnings.end(), review.warnings.begin(), review.warnings.end());
     append_history(&writes_, {.number = ++record_.number,

@@ -8,6 +8,7 @@
 #include "base/check.hpp"
 #include "base/mutant.hpp"
 #include "rsm/hash.hpp"
+#include "tables/argument_order.hpp"
 #include "tables/deferred_hooks.hpp"
 #include "tables/growth_meter.hpp"
 #include "tables/schema.hpp"
@@ -205,6 +206,9 @@ void Evaluator::propose(Item&& item, CallResult&& result) {
   made.pushes = std::move(result.pushes);
   if (!item.is_task()) {
     made.set_command(item.request.command);
+    if (made.command.name != nullptr)
+      if (auto key = key_in_first_order(tables_->tree(), item.request.command))
+        made.command.name = std::move(key);
     made.result = item.result;
     made.app_code = result.app_code;
     made.reply = std::move(result.reply);

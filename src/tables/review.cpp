@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <array>
 #include <map>
+#include <set>
 
 #include "base/sha256.hpp"
 #include "tables/schema.hpp"
@@ -14,6 +15,7 @@ namespace {
 
 // An entry can exceed the limit of a transaction by 1 MiB and still fit into a frame.
 constexpr size_t kInterfaceBytesMax = 512 << 10;
+constexpr std::string_view kOfArgument = ", argument ";
 constexpr std::array kMethodLabels{"command", "query", "the timer hook", "the session start hook",
                                    "the session end hook"};
 
@@ -22,7 +24,12 @@ struct CodeInterface {
   // The names of values that travel by position. Those of removed methods and arguments stay,
   // because their clients may still run when a later deployment brings them back.
   std::map<std::string, std::vector<std::string>> positions;
-  std::map<std::string, std::vector<Field>> arguments;  // for their former names; not stored
+  // A method, and the path of an argument or of a field in one, whose default is not nil.
+  std::set<std::pair<std::string, std::string>> defaults;
+
+  // These are not stored.
+  std::map<std::string, std::vector<Field>> arguments;                // for their former names
+  std::map<std::pair<std::string, std::string>, std::string> inputs;  // each path, and its default
 
   static CodeInterface decode(std::string_view bytes) {
     CodeInterface all;
@@ -36,6 +43,8 @@ struct CodeInterface {
       for (uint64_t count = in.varint(); count > 0 && !in.failed(); --count)
         names.push_back(in.text());
     }
+    for (uint64_t left = in.varint(); left > 0 && !in.failed(); --left)
+      all.defaults.insert({in.text(), in.text()});
     return all;
   }
 
@@ -51,6 +60,11 @@ struct CodeInterface {
       out.text(place);
       out.varint(names.size());
       for (const std::string& name : names) out.text(name);
+    }
+    out.varint(defaults.size());
+    for (const auto& [label, path] : defaults) {
+      out.text(label);
+      out.text(path);
     }
     return out.take_bytes().str();
   }
@@ -75,9 +89,32 @@ struct CodeInterface {
     arguments[label] = method.arguments;
     for (const Field& argument : method.arguments) {
       positions[label].push_back(argument.name);
-      add_tuples(argument.type, label + ", argument " + std::to_string(positions[label].size()));
+      add_tuples(argument.type,
+                 label + std::string(kOfArgument) + std::to_string(positions[label].size()));
+      add_input(label, "", argument);
     }
     add_tuples(method.result, label + ", result");
+  }
+
+  // A path has former names, so that a declared rename and its rollback remove nothing.
+  void add_input(const std::string& label, const std::string& prefix, const Field& field) {
+    const std::string path =
+        prefix + (field.other_names.empty() ? field.name : field.other_names.back());
+    const std::string fallback = field.fallback.value_or(std::string(kNil));
+    inputs[{label, path}] = inputs[{label, prefix + field.name}] = fallback;
+    if (fallback != kNil) defaults.emplace(label, path);
+    add_inputs(label, path + ".", field.type);
+  }
+
+  void add_inputs(const std::string& label, const std::string& prefix, const Type& type) {
+    for (const Type& part : type.parts) add_inputs(label, prefix, part);
+    for (const Field& field : type.fields) add_input(label, prefix, field);
+  }
+
+  bool has_tuple_in_arguments(const std::string& label) const {
+    const std::string prefix = label + std::string(kOfArgument);
+    const auto first = positions.lower_bound(prefix);
+    return first != positions.end() && first->first.starts_with(prefix);
   }
 
   void add_tuples(const Type& type, const std::string& place) {
@@ -143,7 +180,8 @@ void compare_signatures(const CodeInterface& before, const CodeInterface& after,
   }
 }
 
-void compare_positions(const std::string& place, const std::vector<std::string>& before,
+// Returns whether a value has moved.
+bool compare_positions(const std::string& place, const std::vector<std::string>& before,
                        const std::vector<std::string>& after, Review* review) {
   for (size_t i = 0; i < after.size(); ++i) {
     const auto old = static_cast<size_t>(std::ranges::find(before, after[i]) - before.begin());
@@ -153,34 +191,57 @@ void compare_positions(const std::string& place, const std::vector<std::string>&
         std::to_string(i + 1) +
         ", so running clients would mix up the values. Keep the order, or use a method of another "
         "name");
-    return;
+    return true;
   }
   for (size_t i = 0; i < std::min(before.size(), after.size()); ++i)
     if (before[i] != after[i])
       review->warnings.push_back(place + ": '" + after[i] + "' takes the position of '" +
                                  before[i] + "', and running clients use it in the old meaning");
+  return false;
 }
 
-// A rollback passes over an argument that has its default. It also takes nil for an omitted one,
-// as clients of release 0.5 expect.
-void check_defaults(const std::string& place, const std::vector<Field>& arguments,
-                    const std::string& old_signature, Review* review) {
-  const auto had = [&old_signature](const std::string& text) {
-    return old_signature.find("(" + text) != std::string::npos ||
-           old_signature.find(", " + text) != std::string::npos;
-  };
+// Tuples are compared by the positions of their arguments, so a move of those can hide their own.
+void note_move(const std::string& place, const CodeInterface& before, Review* review) {
+  constexpr std::string_view kCommand = "command ";
+  const std::string label = place.substr(0, place.find(kOfArgument));
+  const auto arguments = before.positions.find(label);
+  if (label.starts_with(kCommand) && label.find(',') == std::string::npos &&
+      arguments != before.positions.end())
+    review->moves[label.substr(kCommand.size())] = {arguments->second,
+                                                    before.has_tuple_in_arguments(label)};
+}
+
+// A rollback takes nil for an omitted argument, as clients of release 0.5 expect.
+void check_optionals(const std::string& place, const std::vector<Field>& arguments,
+                     const std::string& old_signature, Review* review) {
   for (const Field& argument : arguments) {
-    const std::string subject = place + ": the argument '" + argument.name + "' ";
+    const std::string text = argument.name + ": optional[";
     if (argument.type.kind == Type::Kind::optional && argument.fallback != kNil &&
-        !had(argument.name + ": optional["))
-      review->warnings.push_back(subject +
-                                 "now takes nil and has another default. After a rollback, a call "
-                                 "that sets it to nil runs as if it were omitted");
-    if (argument.fallback == "\xc3" && !had(argument.name + ": "))
-      review->warnings.push_back(subject +
-                                 "is new and true by default. After a rollback, such calls run "
-                                 "without it, so its default must mean the previous behaviour");
+        old_signature.find("(" + text) == std::string::npos &&
+        old_signature.find(", " + text) == std::string::npos)
+      review->warnings.push_back(place + ": the argument '" + argument.name +
+                                 "' now takes nil and has another default. After a rollback, a "
+                                 "call that sets it to nil runs as if it were omitted");
   }
+}
+
+// Code that lacks an argument or a field still takes the calls that leave it at its default. Only
+// the programmer knows whether it then does what that default asks for.
+void check_defaults(const CodeInterface& before, const CodeInterface& after, Review* review) {
+  const auto warn = [review](const auto& input, const char* text) {
+    review->warnings.push_back(input.first + ": the argument '" + input.second + "' " + text);
+  };
+  for (const auto& input : before.defaults)
+    if (after.signatures.contains(input.first) && !after.inputs.contains(input))
+      warn(input,
+           "is missing from the code. Calls that leave it at its default now run without it. If "
+           "this code does not behave as that default says, stop those clients");
+  for (const auto& input : after.defaults)
+    if (before.signatures.contains(input.first) && !before.defaults.contains(input) &&
+        after.inputs.at(input) == "\xc3")
+      warn(input,
+           "is now true by default. After a rollback to code that lacks it, calls run without it, "
+           "so its default must mean the previous behaviour");
 }
 
 // bind() suspects a rename only while the new name is not stored. After a rollback both are.
@@ -261,17 +322,20 @@ Review review_deployment(std::string_view schema, std::string_view interface, De
   compare_signatures(before, after, &review);
   if (const auto stored = read_schema(schema))
     check_exchanged_fields(*stored, before, after, &review);
+  check_defaults(before, after, &review);
   CodeInterface merged = after;
   for (auto& [place, names] : before.positions) {
     apply_renames(after.arguments[place], &names);
     if (const auto old = before.signatures.find(place); old != before.signatures.end())
-      check_defaults(place, after.arguments[place], old->second, &review);
-    compare_positions(place, names, merged.positions[place], &review);
+      check_optionals(place, after.arguments[place], old->second, &review);
+    if (compare_positions(place, names, merged.positions[place], &review))
+      note_move(place, before, &review);
     keep_positions(names, &merged.positions[place]);
   }
   review.interface = merged.encode();
   if (review.interface.size() > kInterfaceBytesMax) review.interface = after.encode();
   after.signatures.clear();
+  after.defaults.clear();
   if (review.interface.size() > kInterfaceBytesMax) review.interface = after.encode();
   if (review.interface.size() > kInterfaceBytesMax) {
     review.interface.clear();

@@ -3,6 +3,7 @@
 // Nodes, the harness and raftcs-plugin-check all report these findings.
 #pragma once
 
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -12,12 +13,18 @@
 namespace raftcs::tables {
 
 struct Review {
+  struct Move {
+    std::vector<std::string> arguments_before{};
+    bool may_be_in_tuple = false;
+  };
+
   std::vector<std::string> changes{};       // of tables, fields and methods
   std::vector<std::string> warnings{};      // including those that the code has declared
   std::vector<std::string> row_hazards{};   // the code would misread stored rows
   std::vector<std::string> call_hazards{};  // it would misread calls, or clients its results
   std::string interface {};                 // encoded, for the review of the next deployment
   std::string layout{};                     // a hash of the spaces and slots that the code uses
+  std::map<std::string, Move> moves{};      // the commands whose arguments have a call hazard
 
   std::vector<std::string> hazards() const;  // of both kinds
 };

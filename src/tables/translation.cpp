@@ -9,6 +9,9 @@ namespace {
 // A service parses it for each call that carries it.
 constexpr size_t kClientMethodBytesMax = 64 << 10;
 
+// The client leaves out the default of each argument that its caller has passed.
+constexpr std::string_view kFillsDefaults = "\nfills_defaults";
+
 using RecordRule = Status (*)(const Type& client, const Type& service, In& in, Out* out);
 
 const Type& present_type(const Type& type) {
@@ -167,14 +170,25 @@ bool next_lacks_fields(const Type* declared, In& in) {
   return false;
 }
 
+// Nil, false, zero or empty. In Go and Rust, that is how a caller leaves an argument unset.
+bool is_unset_value(std::string_view canonical) {
+  constexpr std::string_view kHeads("\x00\x80\x90\xa0\xc0\xc2\xc4\xcb", 8);
+  return canonical.find_first_of(kHeads) == 0 &&
+         canonical.find_first_not_of('\0', 1) == std::string_view::npos;
+}
+
 }  // namespace
 
 Result<Method> parse_client_method(std::string_view declaration) {
   if (declaration.size() > kClientMethodBytesMax)
     return {RAFTCS_ERR_TOO_LARGE, "the client's declaration exceeds 64 KiB"};
+  const bool fills_defaults = declaration.ends_with(kFillsDefaults);
+  if (fills_defaults) declaration.remove_suffix(kFillsDefaults.size());
   Result<Definition> parsed = parse_definition(declaration);
   if (!parsed || parsed->methods.size() != 1 || parsed->methods[0].name.empty())
     return {RAFTCS_ERR_INVALID_ARGUMENT, "the client's declaration is not that of one method"};
+  for (Field& argument : parsed->methods[0].arguments)
+    if (!fills_defaults && !is_unset_value(argument.fallback.value_or(""))) argument.fallback = {};
   return std::move(parsed->methods[0]);
 }
 

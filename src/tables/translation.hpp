@@ -8,7 +8,8 @@
 
 namespace raftcs::tables {
 
-// A client's declaration of one command or query.
+// A client's declaration of one command or query. An argument keeps its default only if that value
+// means that the caller has not passed it.
 Result<Method> parse_client_method(std::string_view declaration);
 
 // The field that has a present or former name of `field`, or null.

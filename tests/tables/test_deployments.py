@@ -122,6 +122,21 @@ class OneMember(Case):
             self.assertEqual(check.returncode, 1)
             self.assertRegex(check.stdout, "FAIL.*'force' moves")
 
+    def test_an_idempotency_key_follows_moved_arguments(self):
+        with AppCluster(1, ['plugins.hold_deployments=false']) as cluster:
+            def purge(key, force):
+                return cluster.connect().service('app').purge.options(name=key)(
+                    force=force, dry_run=not force)
+
+            cluster.begin(app(1))
+            for number, content in enumerate((MOVED, app(3))):
+                self.assertTrue(purge(f'key{number}', True))
+                cluster.install(1, 'app.run', content)
+                self.assert_runs(cluster, content)
+                for key in ('key0', f'key{number}'):
+                    self.assertRaises(raftcs.errors.Misuse, purge, key, False)
+                    self.assertTrue(purge(key, True))
+
     def test_an_end_hook_waits_for_the_end_of_a_rollback(self):
         hooked = app(2).replace(b'\nraftcs.serve', b"""
     @raftcs.command
@@ -178,7 +193,7 @@ class OneMember(Case):
             packed = io.BytesIO()
             with zipfile.ZipFile(packed, 'w') as members:
                 members.writestr(zipfile.ZipInfo('__main__.py'),
-                                 b'import sys; open(sys.argv[0][:-7] + "kv.so")\n' + app(version))
+                                 b'open(__loader__.archive[:-7] + "kv.so")\n' + app(version))
             return b'#!/usr/bin/env python3\n' + packed.getvalue()
 
         with AppCluster(1) as cluster:
@@ -213,27 +228,24 @@ class OneMember(Case):
             self.assertEqual(cluster.call('version'), 1)
             self.assertEqual(cluster.servers[1].stop(), 0)
 
-    def test_a_restore_adopts_its_file_although_the_code_of_the_backup_is_beside_it(self):
+    def restored_version(self, backed_up, files):
         with AppCluster(2) as cluster:
-            cluster.begin(app(1))
+            cluster.begin(backed_up)
             backup = Path(cluster.folder, 'backup')
             cluster.must('backup', backup)
-            cluster.install(2, 'app.run', MOVED)
-            cluster.install(2, 'app_old.run', app(1))
+            for name, content in files.items():
+                cluster.install(2, name, content)
             cluster.servers[2] = cluster.server(2, '--restore', backup).start()
             cluster.in_cluster = {2}
-            self.assertEqual(cluster.connect().service('app').version(), 2)
+            return cluster.connect().service('app').version()
+
+    def test_a_restore_adopts_its_file_although_the_code_of_the_backup_is_beside_it(self):
+        files = {'app.run': MOVED, 'app_old.run': app(1)}
+        self.assertEqual(self.restored_version(app(1), files), 2)
 
     def test_a_restore_prefers_the_file_that_deployments_came_from(self):
-        with AppCluster(2) as cluster:
-            cluster.begin(app(2))
-            backup = Path(cluster.folder, 'backup')
-            cluster.must('backup', backup)
-            cluster.install(2, 'app.old.run', app(1))
-            cluster.install(2, 'app.run', app(3))
-            cluster.servers[2] = cluster.server(2, '--restore', backup).start()
-            cluster.in_cluster = {2}
-            self.assertEqual(cluster.connect().service('app').version(), 3)
+        files = {'app.old.run': app(1), 'app.run': app(3)}
+        self.assertEqual(self.restored_version(app(2), files), 3)
 
     def test_a_corrupt_copy_is_not_run_and_a_dropped_service_leaves_none(self):
         with AppCluster(1) as cluster:

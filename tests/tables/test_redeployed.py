@@ -68,6 +68,14 @@ class Redeployed(unittest.TestCase):
         self.shelf.deploy('other_defaults')
         self.assertEqual(self.newer.put(BOB, 1), [BOB])
 
+    def test_a_passed_default_is_omitted_only_if_it_is_an_empty_value(self) -> None:
+        for kind, empty, other in (('bool', False, True), ('int', 0, 256), ('float', 0.0, 2.0),
+                                   ('str', '', 'EUR'), ('list[int]', [], [0])):
+            for value, code in ((empty, 0), (other, raftcs.Refused.WRONG_ARGUMENTS)):
+                declared = Declared(f'command take(new: {kind} = #{pack(value).hex()})', True)
+                reply = self.client.submit('shelf', pack(['take', value]), _declared=declared)
+                self.assertEqual(reply.app_code, code, value)
+
     def test_only_the_first_call_needs_more_requests(self) -> None:
         def requests(call: Callable[[], Any]) -> int:
             before = self.client.info().submitted
@@ -127,8 +135,8 @@ class Redeployed(unittest.TestCase):
 
     def test_a_command_is_not_resent_after_a_later_one(self) -> None:
         client = self.unopened()
-        declared = Declared('command put(item: {owner: str}, count: int = 1)', False)
-        first = client.start_submit('shelf', pack(['put', {'owner': 'a'}, 1]), _declared=declared)
+        declared = Declared('command put(item: {owner: str}, count: int = 0)', False)
+        first = client.start_submit('shelf', pack(['put', {'owner': 'a'}, 0]), _declared=declared)
         later = client.start_submit('shelf', pack(['put', {'owner': 'b'}]))
         client.reopen()
         self.assertEqual([first.result().app_code, later.result().app_code],
@@ -142,9 +150,9 @@ class Redeployed(unittest.TestCase):
         self.assertEqual(self.puts(), ['bob'] * 32)
 
     def test_a_resumed_session_does_not_repeat_an_adapted_command(self) -> None:
-        declared = Declared('command put(item: {owner: str}, count: int = 1)', False)
-        self.client.submit('shelf', pack(['put', {'owner': 'a'}, 1]), _declared=declared)
-        payload = pack(['put', {'owner': 'b'}, 1])
+        declared = Declared('command put(item: {owner: str}, count: int = 0)', False)
+        self.client.submit('shelf', pack(['put', {'owner': 'a'}, 0]), _declared=declared)
+        payload = pack(['put', {'owner': 'b'}, 0])
         untaken = self.client.start_submit('shelf', payload, _declared=declared)
         token = self.client.export_session()
         support.wait_until(lambda: self.puts() == ['a', 'b'], 'the command is applied')

@@ -11,10 +11,11 @@ from shelf import Shelf
 from table_cluster import BUILT
 
 LANGUAGE = sys.argv.pop(1)
-# The newer client passes its defaults, except that "count" and "level" set that one to 2.
+# The newer client leaves "count" and "level" unset, except in the step that sets one to 2.
 STEPS = [
     ('newer', {'older': 'ann', 'newer': 'bob 7 1', 'count': 'bob 7 2', 'level': 'bob 2 1'}),
-    ('older', {'count': '1000002', 'newer': 'bob 7 1', 'level': '1000002', 'older': 'ann'}),
+    ('older', {'count': '1000002', 'newer': 'bob 7 1', 'level': '1000002', 'older': 'ann',
+               'passed default': '1000002'}),
     ('undeclared', {'take': 'malformed applied'}),
 ]
 BY_NAME = {'newer': 'holder,level cy', 'older': 'owner cy'}
@@ -31,8 +32,6 @@ class Versions(unittest.TestCase):
             shelf.deploy(version)
             if LANGUAGE == 'node' and version in BY_NAME:
                 answers = {**answers, 'by name': BY_NAME[version], 'sync': 'bob 7'}
-            if LANGUAGE == 'node' and version == 'older':
-                answers['passed default'] = '1000002'
             for call, expected in answers.items():
                 print(call, file=client.stdin, flush=True)
                 self.assertEqual(client.stdout.readline().strip(), expected, (version, call))

@@ -176,7 +176,7 @@ def _adapting_options(client: Any, method: Method, passed: int = 0) -> Mapping[s
                for each in inspect.signature(send).parameters.values()):
         return {}
     is_blocking = not (method.is_query or inspect.iscoroutinefunction(send))
-    return {"_declared": Declared(method.declare(passed), is_blocking)}
+    return {"_declared": Declared(method.declare(passed) + "\nfills_defaults", is_blocking)}
 
 
 class Target:

@@ -23,13 +23,17 @@ type olderPut struct{ Item olderItem }
 
 type newerPut struct {
 	Item  newerItem
+	Count *int64
+}
+
+type newerTake struct {
 	Count int64 `default:"1"`
 }
 
 func callShelf(client *raftcs.Client, line string) (string, error) {
 	shelf, ctx := &service.TableService{ID: "org.test.shelf"}, context.Background()
-	ann, bob := "ann", "bob"
-	args := newerPut{newerItem{&bob, 7}, 1}
+	ann, bob, two := "ann", "bob", int64(2)
+	args := newerPut{newerItem{&bob, 7}, nil}
 	switch line {
 	case "older":
 		put := service.TableCommand[olderPut, []olderItem](shelf, "put", nil)
@@ -37,8 +41,12 @@ func callShelf(client *raftcs.Client, line string) (string, error) {
 	case "take":
 		_, err := service.TableCommand[none, olderItem](shelf, "take", nil).Call(ctx, client, none{})
 		return "taken", err
+	case "passed default":
+		take := service.TableCommand[newerTake, olderItem](shelf, "take", nil)
+		_, err := take.Call(ctx, client, newerTake{1})
+		return "taken", err
 	case "count":
-		args.Count = 2
+		args.Count = &two
 	case "level":
 		args.Item.Level = 2
 	}

@@ -1,5 +1,6 @@
 // Versions.java: the clients of test_versions.py in Java.
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Scanner;
 import org.raftcs.Client;
@@ -23,7 +24,7 @@ final class Versions {
     interface Newer {
         record Item(@Renamed("owner") Optional<String> holder, @Default("7") long level) {}
 
-        @Command({"item", "count"}) List<Item> put(Item item, @Default("1") long count);
+        @Command({"item", "count"}) List<Item> put(Item item, @Default("1") Long count);
     }
 
     private static String answer(Client client, String line) {
@@ -34,7 +35,8 @@ final class Versions {
             return older.take().toString();
         }
         var item = new Newer.Item(Optional.of("bob"), line.equals("level") ? 2 : 7);
-        var items = Services.proxy(client, Newer.class).put(item, line.equals("count") ? 2 : 1);
+        Long count = Map.of("count", 2L, "passed default", 1L).get(line);
+        var items = Services.proxy(client, Newer.class).put(item, count);
         return items.get(0).holder().get() + " " + items.get(0).level() + " " + items.size();
     }
 

@@ -18,7 +18,8 @@ raftcs::table_service! {
 raftcs::table_service! {
     struct Newer { puts: Table<i64, String> }
     client NewerClient;
-    command put(item: NewerItem, count: i64 = 1) -> Vec<NewerItem>;
+    command put(item: NewerItem, count: Option<i64>) -> Vec<NewerItem>;
+    command take(count: i64 = 1) -> OlderItem;
 }
 
 impl TableService for Older {
@@ -39,8 +40,11 @@ impl Older {
 }
 
 impl Newer {
-    fn put(&mut self, _: &mut Context, item: NewerItem, _: i64) -> Answer<Vec<NewerItem>> {
+    fn put(&mut self, _: &mut Context, item: NewerItem, _: Option<i64>) -> Answer<Vec<NewerItem>> {
         Ok(vec![item])
+    }
+    fn take(&mut self, _: &mut Context, _: i64) -> Answer<OlderItem> {
+        Ok(OlderItem { owner: None })
     }
 }
 
@@ -50,9 +54,10 @@ fn answer(client: &Client, line: &str) -> raftcs::Result<String> {
     let (level, count) = match line {
         "older" => return Ok(older.put(ann).wait()?.remove(0).owner.unwrap()),
         "take" => return Ok(older.take().wait()?.owner.unwrap()),
-        "level" => (2, 1),
-        "count" => (7, 2),
-        _ => (7, 1),
+        "passed default" => return Ok(NewerClient::new(client).take(1).wait()?.owner.unwrap()),
+        "level" => (2, None),
+        "count" => (7, Some(2)),
+        _ => (7, None),
     };
     let bob = NewerItem { holder: Some("bob".into()), level };
     let items = NewerClient::new(client).put(bob, count).wait()?;

@@ -29,17 +29,21 @@ struct Older : Shelf {
 };
 
 struct Newer : Shelf {
-  std::vector<NewerItem> put(raftcs::Context&, NewerItem item, int64_t count);
-  static constexpr std::tuple kMethods{raftcs::Method<&Newer::put>("put", "item", "count = 1")};
+  std::vector<NewerItem> put(raftcs::Context&, NewerItem item, std::optional<int64_t> count);
+  OlderItem take(raftcs::Context&, int64_t count);
+  static constexpr std::tuple kMethods{raftcs::Method<&Newer::put>("put", "item", "count"),
+                                       raftcs::Method<&Newer::take>("take", "count = 1")};
 };
 
 static std::string answer(raftcs::Client& client, const std::string& line) try {
   const raftcs::Proxy<Older> older(client);
   if (line == "older") return older.call<&Older::put>(OlderItem{"ann"}).at(0).owner.value();
   if (line == "take") return older.call<&Older::take>().owner.value();
+  const raftcs::Proxy<Newer> newer(client);
+  if (line == "passed default") return newer.call<&Newer::take>(1).owner.value();
+  const auto count = line == "count" ? std::optional<int64_t>(2) : std::nullopt;
   const NewerItem item{"bob", line == "level" ? 2 : 7};
-  const auto items =
-      raftcs::Proxy<Newer>(client).start<&Newer::put>(item, line == "count" ? 2 : 1).get();
+  const auto items = newer.start<&Newer::put>(item, count).get();
   return items.at(0).holder.value() + " " + std::to_string(items[0].level) + " " +
          std::to_string(items.size());
 } catch (const raftcs::Refused& refused) {

@@ -40,7 +40,8 @@ TEST(Review, AddingAndRollingBackIsHarmless) {
   const std::string first = "command f(a: int)", second = "command f(a: int, b: int = 1)";
   for (const Lines& versions :
        std::vector<Lines>{{first, second},
-                          {first, second, first},
+                          {first, "command f(a: int, b: optional[int])", first},
+                          {"query f(r: {b was a: int = 1})", "query f(r: {a: int = 1})"},
                           {first, second, first, second},
                           {first, "command f(z was a: int)"},
                           {"query f(r: {a: int, b: int})", "query f(r: {b: int, a: int})"}}) {
@@ -62,6 +63,18 @@ TEST(Review, WarnsOfAReusedPositionAndOfAMissingHook) {
     const tables::Review review = review_of_last(versions);
     EXPECT_EQ(review.hazards(), Lines());
     EXPECT_EQ(review.warnings.size(), 1u) << versions.front();
+  }
+}
+
+TEST(Review, NamesEachDefaultThatOlderCodeWouldIgnore) {
+  const std::string plain = "command f(r: list[{a: int}])";
+  for (const auto& [versions, text] : std::vector<std::pair<Lines, std::string>>{
+           {{"command f(overwrite: bool = false)", "command f()"}, "'overwrite' is missing"},
+           {{"command f(r: list[{a: int, b: int = 7}])", plain}, "'r.b' is missing"},
+           {{plain, "command f(r: list[{a: int, dry: bool = true}])"}, "'r.dry' is now true"}}) {
+    const Lines warnings = review_of_last(versions).warnings;
+    ASSERT_EQ(warnings.size(), 1u) << text;
+    EXPECT_NE(warnings[0].find(text), std::string::npos) << warnings[0];
   }
 }
 

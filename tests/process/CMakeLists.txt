@@ -115,10 +115,6 @@ if(TARGET raftcs AND TARGET raftcs-server AND TARGET raftcs-cli AND TARGET kv AN
   endif()
   if(TARGET queue AND TARGET counter)
     rcs_process_suite(process_released ${CMAKE_CURRENT_SOURCE_DIR}/test_released.py)
-    # The short form; scripts/volume.sh runs the long one.
-    rcs_process_suite(process_volume ${CMAKE_CURRENT_SOURCE_DIR}/volume.py)
-    rcs_process_suite(process_volume_files ${CMAKE_CURRENT_SOURCE_DIR}/volume_files.py)
-    set_tests_properties(process_volume process_volume_files PROPERTIES TIMEOUT 600 COST 300)
   endif()
   if(TARGET sql)
     rcs_process_suite(process_mixed_release ${CMAKE_CURRENT_SOURCE_DIR}/test_mixed_release.py)

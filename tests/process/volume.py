@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Realistic data volumes on servers with default settings, through restarts of each node and all.
 
-    volume.py          the short form, which ctest runs
+    volume.py          the short form
     volume.py --long   the full amounts (scripts/volume.sh)
 
 Each value is derived from its key, so that all data can be verified on every node afterwards.

@@ -2,7 +2,7 @@
 """State files larger than their memory budget, on three servers with default settings. All are
 killed under load, a member loses its files, and a backup is restored. Each must have all records.
 
-    volume_files.py          300 MiB, which ctest runs
+    volume_files.py          300 MiB (scripts/volume.sh)
     volume_files.py --long   5 GiB
 
 Prints the time of each step and the most memory that a server and its services took. Together

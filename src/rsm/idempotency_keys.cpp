@@ -1,6 +1,7 @@
 // idempotency_keys.cpp: see idempotency_keys.hpp.
 #include "rsm/idempotency_keys.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace raftcs::rsm {
@@ -105,6 +106,17 @@ void Names::expire(LogTime now) {
     }
     if (++first_ % kNamesBlock == 0) blocks_.pop_front();
   }
+}
+
+// The ends show whether the retention has changed, so the usual call takes constant time.
+void Names::keep_no_longer_than(LogTime until) {
+  if (empty() || (at(first_).until <= until && at(next_ - 1).until <= until)) return;
+  for (uint64_t num = first_; num != next_; ++num)
+    if (at(num).until > until) change(num).until = until;
+}
+
+uint64_t Names::used_percent(uint64_t count_max, uint64_t bytes_max) const {
+  return empty() ? 0 : std::max(100 * count() / count_max, 100 * bytes_ / bytes_max);
 }
 
 NamesView Names::view() const {

@@ -30,7 +30,7 @@ struct NamedReply {
   State state = State::gone;
   int32_t app_code = 0;
   uint64_t same = 0;  // fingerprint that a command reusing the key must match
-  LogTime until;      // the key expires no earlier than this
+  LogTime until;      // the key may expire from then on
   Index index;        // the entry that ran the command
   std::shared_ptr<const std::string> key;
   Bytes data;
@@ -51,6 +51,7 @@ class Names {
   bool empty() const { return first_ == next_; }
   uint64_t count() const { return next_ - first_; }
   uint64_t bytes() const { return bytes_; }
+  uint64_t used_percent(uint64_t count_max, uint64_t bytes_max) const;
 
   // Returns the key's record number, or 0 if the key is unknown.
   uint64_t find(std::string_view key) const;
@@ -67,6 +68,7 @@ class Names {
   std::vector<Apart::Command> take_others(uint64_t num);
 
   void expire(LogTime now);
+  void keep_no_longer_than(LogTime until);
 
   NamesView view() const;
   // To restore a snapshot, set the first record's number, then add the records in order.

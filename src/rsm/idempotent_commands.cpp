@@ -39,6 +39,9 @@ Result<bool> Applier::knows(const CommandView& op, Session* session, uint64_t* n
   if (num == 0) {
     const Apart* apart = s_.service(op.service)->apart.get();
     if (apart != nullptr && apart->stands) return false;  // rejected without using the key
+    if (s_.level >= kLevelKeyRetention &&
+        s_.names.used_percent(s_.limits.names_max, s_.limits.name_bytes_max) >= kKeysScarcePercent)
+      s_.names.keep_no_longer_than(later(now_, op.name->keep_ms));
     if (s_.names.count() >= s_.limits.names_max || s_.names.bytes() >= s_.limits.name_bytes_max) {
       refuse_for_ever(op, session, ReplyKind::too_many_names);
       return true;

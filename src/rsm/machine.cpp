@@ -318,7 +318,9 @@ bool Machine::services_changed() const { return impl_->state.service_changes != 
 uint32_t Machine::level() const { return impl_->state.level; }
 const TableQuota& Machine::table_quota() const { return impl_->state.table_quota; }
 NamesInfo Machine::names() const {
-  return {impl_->state.names.count(), impl_->state.names.bytes()};
+  const State& s = impl_->state;
+  return {s.names.count(), s.names.bytes(),
+          s.names.used_percent(s.limits.names_max, s.limits.name_bytes_max)};
 }
 
 Result<uint64_t> Machine::state_bytes(ServiceNum num, uint64_t bytes_max) const {

@@ -296,7 +296,10 @@ struct SilentSession {
 };
 struct NamesInfo {
   uint64_t count = 0, bytes = 0;  // of commands with a name, and their replies
+  uint64_t used_percent = 0;      // of the nearer limit
 };
+// From here on, a shorter retention also applies to stored keys. Logs depend on this number.
+constexpr uint64_t kKeysScarcePercent = 80;
 struct ServiceInfo {
   ServiceNum num;
   std::string name;

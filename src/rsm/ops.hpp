@@ -139,6 +139,7 @@ constexpr uint32_t kLevelOrder = 8;  // no command overtakes one that the reply 
 constexpr uint32_t kLevelQuota = 8;  // the memory quota of table services
 constexpr uint32_t kLevelArgumentNames = 8;  // wire/named_call.hpp
 constexpr uint32_t kLevelUnusedKeys = 8;  // a table call that reaches no method uses up no key
+constexpr uint32_t kLevelKeyRetention = 8;  // see kKeysScarcePercent
 constexpr uint32_t kLevelDeployments = 8;  // recorded deployments, and schemas that also shrink
 constexpr uint32_t kLevelMax = 8;
 

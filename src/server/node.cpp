@@ -5,6 +5,7 @@
 
 #include "base/earliest.hpp"
 #include "server/node_impl.hpp"
+#include "server/upkeep/key_usage.hpp"
 #include "wire/peer_limits.hpp"
 
 namespace raftcs::server {
@@ -237,6 +238,7 @@ void Node::Impl::apply_done(ApplyDone&& done, Mono now) {
     end_what_waits_for_lane(node_.why(Trouble::halted));
   node_.counters.pushes_dropped = done.pushes_dropped;
   node_.edit(Owner<Node>()).names = done.names;
+  check_key_usage(node_);
   services_.want_timers(now);
   members_.second_choice.look(now);
   maybe_snapshot(now);

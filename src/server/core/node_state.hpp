@@ -25,30 +25,31 @@ namespace raftcs::server {
 
 // Health conditions in ascending order of severity. `health` reports the most severe one.
 enum class Trouble : uint8_t {
-  leaderless,     // there has been no leader for a long time
-  slow_service,   // an inline service delays the others on the apply thread
-  slow_disk,      // the disk is much slower than those of other members
-  other_cluster,  // this cluster or another one lists an address of the other
-  standing,       // this node is not a member, or the other members reject it
-  no_newcomers,   // no new connections can be accepted
-  nameless,       // this node started after the bootstrap, and does not vote yet
-  contradicted,   // another node leads with a conflicting history
-  lost_end,       // the end of the log was missing at startup
-  plugin_file,    // a plugin that the node started with does not load
-  table_service,  // a table service serves, but has a warning
-  table_quota,    // the tables are near their memory quota
-  changed_code,   // has replayed commands after a crash (upkeep/code_changes.hpp)
-  service,        // a decoupled or table service is unhealthy
-  no_snapshot,    // a service refuses snapshots, or none is possible and the log is very long
-  no_space,       // little disk space is left
-  damaged,        // data on the disk is corrupt; the text describes the repair
-  quarantined,    // this node's state has diverged from the majority's
-  diverged,       // the members' states differ, and it is unknown which is correct
-  stalled,        // the state machine has been in one call for long
-  halted,         // the apply thread has halted at an entry
-  failed,         // storage has failed; this is permanent
+  leaderless,        // there has been no leader for a long time
+  slow_service,      // an inline service delays the others on the apply thread
+  slow_disk,         // the disk is much slower than those of other members
+  other_cluster,     // this cluster or another one lists an address of the other
+  standing,          // this node is not a member, or the other members reject it
+  no_newcomers,      // no new connections can be accepted
+  nameless,          // this node started after the bootstrap, and does not vote yet
+  contradicted,      // another node leads with a conflicting history
+  lost_end,          // the end of the log was missing at startup
+  plugin_file,       // a plugin that the node started with does not load
+  table_service,     // a table service serves, but has a warning
+  table_quota,       // the tables are near their memory quota
+  idempotency_keys,  // they are near their limit
+  changed_code,      // has replayed commands after a crash (upkeep/code_changes.hpp)
+  service,           // a decoupled or table service is unhealthy
+  no_snapshot,       // a service refuses snapshots, or none is possible and the log is very long
+  no_space,          // little disk space is left
+  damaged,           // data on the disk is corrupt; the text describes the repair
+  quarantined,       // this node's state has diverged from the majority's
+  diverged,          // the members' states differ, and it is unknown which is correct
+  stalled,           // the state machine has been in one call for long
+  halted,            // the apply thread has halted at an entry
+  failed,            // storage has failed; this is permanent
 };
-constexpr size_t kTroubles = 22;
+constexpr size_t kTroubles = 23;
 
 constexpr uint64_t kRetrySoonMs = 20;  // during an election or the leader's first apply
 // A member repeats a status report at the first interval while the condition lasts. The receiver

@@ -108,6 +108,23 @@ TEST(Names, KeysAreLimitedInCountAndBytes) {
   EXPECT_EQ(other.told(named(cmd(1, 2, "a"), "2")), kTooMany);
 }
 
+TEST(Names, NearTheLimitAShorterRetentionAlsoFreesStoredKeys) {
+  for (const uint32_t level : {kLevelKeyRetention - 1, kLevelKeyRetention})
+    for (const uint64_t stored : {7u, 8u, 10u}) {
+      NamesRig rig(Limits{.names_max = 10});
+      rig.apply({RaiseLevel{level}});
+      for (uint64_t i = 1; i <= stored; ++i)
+        rig.told(named(cmd(1, i, "a"), std::to_string(i), 0, 86'400'000));
+      rig.told(named(cmd(1, stored + 1, "a"), "new", 0, 100));
+      rig.now_ms = 99;
+      rig.apply({});
+      EXPECT_GE(rig.machine.names().count, stored);
+      rig.now_ms = 100;
+      rig.apply({});
+      EXPECT_EQ(rig.machine.names().count == 0, level == kLevelKeyRetention && stored >= 8);
+    }
+}
+
 // kNamesBlock
 TEST(Names, ASnapshotHasWhatWasKnownWhenItBegan) {
   NamesRig rig;

@@ -45,6 +45,8 @@ constexpr Remedy kRemedies[] = {
     {"no_newcomers", "systemctl edit raftcs-server  # [Service] LimitNOFILE=65536", nullptr},
     {"other_cluster", nullptr, "status --check"},
     {"table_quota", nullptr, "table quota"},
+    {"idempotency_keys", "systemctl restart raftcs-server  # with a lower limits.name_keep_ms",
+     nullptr},
     {"slow_disk", "iostat -x 1 5", nullptr},
     {"standing", nullptr, "member replace N N", "is known with another disk"},
 };

@@ -10,6 +10,8 @@ const PLUGIN_DESCRIPTOR = 3; // the node passes the plugin's file
 const IMPORT = /\b(?:from|import|require)[\s(]*['"`]([^'"`\s]+)['"`]/g;
 const OWN_PATH =
   /\b(__(dir|file)name|import\.meta\.(url|(dir|file)name)|argv\[1]|(main|module)\.(filename|path)\b)/;
+// Comments, and the usual ways to get require() and to test for the main module, read nothing.
+const HARMLESS = /^\s*(\/\/|\/?\*+ ).*|createRequire\([\w.]+|^(?=.*argv\[1])(?=.*==).{0,200}$/;
 
 /** Empty if no node has started this program. Workers share the descriptor's position. */
 function readPluginFile() {
@@ -41,8 +43,7 @@ function readsBesideItself(source) {
   return source.split(/^(?=\/\/ \S+\.[cm]?[jt]sx?$)/m)
     .filter((module) => !/^\/\/ \S*node_modules\//.test(module))
     .flatMap((module) => module.split('\n'))
-    // Comments, and the usual ways to get require() and to test for the main module, read nothing.
-    .map((line) => line.replace(/^\s*\/\/.*|createRequire\([\w.]+|^if \(.*argv\[1].*/, ''))
+    .map((line) => line.replace(HARMLESS, ''))
     .some((line) => OWN_PATH.test(line));
 }
 

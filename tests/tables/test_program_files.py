@@ -68,6 +68,16 @@ class Files(unittest.TestCase):
             zipapp.create_archive(self.folder / 'app', plugin, sys.executable, compressed=True)
             self.assertEqual(hello_of(plugin, 'org.test.files').loads_files, loads_files, module)
 
+    def test_a_zipapp_whose_service_pip_has_installed(self) -> None:
+        self.write('app/__main__.py', program('from mine import Service').decode())
+        self.write('app/mine-1.dist-info/RECORD', 'mine.py,,')
+        self.write('app/tests/conftest.py', 'HERE = __file__')
+        plugin = self.folder / 'files.run'
+        for body, loads_files in (('"__file__"; getLogger(__file__)', False), ('__file__', True)):
+            self.write('app/mine.py', 'import raftcs' + SERVICE.format(body))
+            zipapp.create_archive(self.folder / 'app', plugin, sys.executable)
+            self.assertEqual(hello_of(plugin, 'org.test.files').loads_files, loads_files, body)
+
     def test_an_installed_service_is_the_users_code(self) -> None:
         module = self.write('site-packages/mine.py', 'import raftcs' + SERVICE.format('pass'))
         source = f'import sys; sys.path.append("{module.parent}"); from mine import Service'

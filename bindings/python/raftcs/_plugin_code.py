@@ -1,6 +1,7 @@
 """Finds the files of a plugin program's code, and keeps a zipapp independent of its file."""
 from __future__ import annotations
 
+import ast
 import contextlib
 import ctypes
 import importlib.util
@@ -18,6 +19,8 @@ from ._table_source import is_library_file, members_of, methods_of, steps_of
 from ._typed_definition import Definition
 
 _PLUGIN_DESCRIPTOR = 3  # the node passes the plugin's file
+_OWN_PATH = re.compile(r"(.*\.)?(__file__|(argv|sys\.path)\[0])")
+_HARMLESS_CALL = re.compile(r"[\w.]*getLogger\(__file__\)|sys\.path\.insert\(.*'site-packages'\)+")
 
 
 def _files_on_disk(names: Iterator[object]) -> Set[Path]:
@@ -62,8 +65,8 @@ def is_plugin_file(path: Path) -> bool:
         return False
 
 
-def _own_sources(path: Path) -> Iterator[bytes]:
-    """A script, or the modules of a zipapp that pip has not installed."""
+def _own_sources(path: Path, packages: Set[str]) -> Iterator[bytes]:
+    """A script, or the modules of a zipapp that are no tests and belong to no dependency."""
     content = path.read_bytes()
     if b"\0" not in content:
         yield content
@@ -74,15 +77,35 @@ def _own_sources(path: Path) -> Iterator[bytes]:
                      if name.endswith(".dist-info/RECORD")
                      for line in archive.read(name).decode(errors="replace").splitlines()}
         for name in archive.namelist():
-            is_library = name in installed or is_library_file(name) or name.startswith("raftcs/")
-            if name.endswith(".py") and not is_library:
-                yield re.sub(rb"(?m)^sys\.path\.insert\(.*site-packages.*", b"", archive.read(name))
+            package = re.split("[/.]", name.rpartition("-packages/")[2])[0]
+            is_own = package in packages or not (
+                name in installed or is_library_file(name) or package in ("raftcs", "tests"))
+            if name.endswith(".py") and is_own:
+                yield archive.read(name)
 
 
-def reads_beside_itself(path: Path) -> bool:
+def _uses_own_path(source: bytes) -> bool:
+    if not re.search(rb"__file__|(argv|path)\[0]", source):
+        return False
+    try:
+        pending: List[ast.AST] = [ast.parse(source)]
+    except (SyntaxError, ValueError):
+        return False  # It cannot run.
+    while pending:
+        node = pending.pop()
+        is_use = isinstance(node, (ast.Name, ast.Attribute, ast.Subscript, ast.Call))
+        text = ast.unparse(node) if is_use else ""
+        if _OWN_PATH.fullmatch(text):
+            return True
+        if not _HARMLESS_CALL.fullmatch(text):
+            pending.extend(ast.iter_child_nodes(node))
+    return False
+
+
+def reads_beside_itself(files: Set[Path], definitions: List[Definition]) -> bool:
     """Whether the code asks for its own path. A method may do that long after the start."""
-    return any(re.search(rb"(?m)^[^#\n]*(__file__|(argv|sys\.path)\[0])", source)
-               for source in _own_sources(path))
+    packages = {each.cls.__module__.partition(".")[0] for each in definitions}
+    return any(_uses_own_path(source) for path in files for source in _own_sources(path, packages))
 
 
 def _copy_to_memory(path: str) -> Optional[str]:

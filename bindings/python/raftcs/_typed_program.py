@@ -274,7 +274,7 @@ def serve(*services: type, version: Optional[str] = None) -> None:
     if tabled:
         files = program_files([definition_of(cls) for cls in services])
         version = version or _source_hash(files)
-        if not all(map(is_plugin_file, files)) or any(map(reads_beside_itself, files)):
+        if not all(map(is_plugin_file, files)) or reads_beside_itself(files, tabled):
             for each in tabled:
                 TableType.of(each).declare_other_files()
     program = Program(services, version)

@@ -105,7 +105,13 @@ class FileCode final : public LoadedCode {
       return false;
     if (prefers_copy_ || bytes.find('\0') == std::string_view::npos) return true;
     if (!path_.ends_with(".run")) return false;
-    if (!bytes.starts_with("#!") && names_sibling_file(path_, bytes)) return false;
+    if (const auto data =
+            bytes.starts_with("#!") ? std::nullopt : named_sibling_file(path_, bytes)) {
+      definition.warnings.push_back("it may read " + *data +
+                                    " in the plugins directory, so its deployments are "
+                                    "unprotected. Embed that file, or move it elsewhere");
+      return false;
+    }
     const auto trial = spawn_from(copy_);
     return trial && (*trial)->await_hello([this] { return !is_replaced(); }).is_ok();
   }

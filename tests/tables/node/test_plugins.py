@@ -76,6 +76,7 @@ class Plugins(unittest.TestCase):
                 ('commonjs', b"const later = () => require('./part');", True),
                 ('commonjs', b"const later = () => `${__dirname}/rates.json`;", True),
                 ('commonjs', b"// node_modules/a/b.js\nvar c = __dirname;\n// src/d.ts", False),
+                ('commonjs', b"/** __dirname */\nlet m = process.argv[1] === __filename;", False),
                 ('module', b'', True)):
             file.write_bytes(plugin('tables', system).replace(b'\n', b'\n' + line + b'\n', 1))
             hello = hello_of(file, 'org.test.tables')

@@ -60,7 +60,9 @@ record PluginCode(String version, boolean loadsFiles) {
         try (JarFile jar = new JarFile(originOf(service).toFile())) {
             for (JarEntry entry : Collections.list(jar.entries())) {
                 String name = entry.getName();
-                if (!name.endsWith(".class") || !organizationOf(name).equals(organization)) {
+                boolean isOwn = organization.isEmpty()
+                        ? !name.contains("/") : name.startsWith(organization);
+                if (!name.endsWith(".class") || !isOwn) {
                     continue;
                 }
                 byte[] bytes = jar.getInputStream(entry).readAllBytes();

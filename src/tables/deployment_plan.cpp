@@ -72,6 +72,19 @@ class DeploymentPlanner {
     return file_of(member) != nullptr ? file_of(member)->had_active : is_undecided(member);
   }
 
+  // take_over() must see whether the leader's file changed while the active code was unreachable.
+  // A new leader does not know that yet, and a file that it alone has can win no vote meanwhile.
+  bool is_too_early_for_leaders_file() const {
+    const std::string& digest = leader().report->digest;
+    const auto decides = [&](const MemberView& member) {
+      return !member.is_down && member.report &&
+             (member.report->can_run_commands ||
+              (member.id != leader().id && member.report->digest == digest));
+    };
+    return digest != record_.accepted && holders_of(digest) == 0 && count_voters(decides) == 0 &&
+           count_voters(is_undecided) > 0;
+  }
+
   // The first file of a data directory is no change, so an old image does not vote.
   void note_files() {
     std::erase_if(record_.members, [this](const auto& each) {
@@ -83,6 +96,7 @@ class DeploymentPlanner {
         record_.members.erase(member.id);
       if (member.report->verdict == CodeReport::Verdict::refused) withdraw_vote(member);
       if (!member.report->has_loaded()) continue;
+      if (member.id == leader().id && is_too_early_for_leaders_file()) continue;
       const std::string& digest = member.report->digest;
       // Its file may have changed before its first report. It then still runs the active code.
       const bool runs_active = member.report->running == record_.active;
@@ -236,6 +250,8 @@ class DeploymentPlanner {
     append_argument_orders(applied_, code.definition, review, &writes_);
     std::vector<std::string> warnings = review.hazards();
     warnings.insert(warnings.end(), review.warnings.begin(), review.warnings.end());
+    if (record_.number != 0 && !was_unidentified && !code.is_identified)
+      warnings.emplace_back(kUnprotectedWarning);
     append_history(&writes_, {.number = ++record_.number,
                               .wall_ms = view_.wall_ms,
                               .digest = code.digest,

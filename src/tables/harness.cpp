@@ -55,11 +55,16 @@ Status Harness::add_to_schema(Definition definition) {
   Definition bound = definition;
   RCS_ASSIGN(schema, bind(stored, &bound));
   const Review review = review_deployment(stored, interface_, std::move(definition));
+  const bool was_protected = !std::exchange(loads_files_, bound.loads_files);
+  if (was_protected && loads_files_ && !interface_.empty())
+    add_message({.text = Bytes::copy(kUnprotectedWarning)});
   interface_ = review.interface;
   hazards_ = review.hazards();
   for (const std::string& warning : review.warnings) add_message({.text = Bytes::copy(warning)});
   for (std::string& hazard : hazards_) {
-    hazard.insert(0, "a cluster holds this deployment: ");
+    hazard.insert(0, was_protected
+                         ? "a cluster holds this deployment: "
+                         : "the service is unprotected, so a cluster only warns of this: ");
     add_message({.text = Bytes::copy(hazard)});
   }
   return tables_->put(store::kSchemaKey, schema);

@@ -12,6 +12,11 @@
 
 namespace raftcs::tables {
 
+constexpr const char* kUnprotectedWarning =
+    "this deployment makes the service unprotected: later ones are never held, and a failover can "
+    "bring old code back. A common cause is code that uses its own path, such as __file__; see "
+    "docs/extend/deployments.md";
+
 struct Review {
   struct Move {
     std::vector<std::string> arguments_before{};

@@ -122,6 +122,17 @@ class OneMember(Case):
             self.assertEqual(check.returncode, 1)
             self.assertRegex(check.stdout, "FAIL.*'force' moves")
 
+    def test_the_check_reports_the_end_of_the_protection(self):
+        with AppCluster(1) as cluster:
+            for name, content in (('a', app(1)), ('b', app(1) + b'__file__\n'), ('c', MOVED)):
+                cluster.install(1, f'{name}.run', content)
+            for old, new, text in (('a', 'b', 'makes the service unprotected'),
+                                   ('b', 'c', 'FAIL.*only warns')):
+                check = subprocess.run(
+                    ['raftcs-plugin-check', f'./{new}.run', '--against', f'./{old}.run'],
+                    cwd=cluster.folder_of(1), capture_output=True, text=True, check=False)
+                self.assertRegex(check.stdout, text)
+
     def test_an_idempotency_key_follows_moved_arguments(self):
         with AppCluster(1, ['plugins.hold_deployments=false']) as cluster:
             def purge(key, force):
@@ -228,24 +239,27 @@ class OneMember(Case):
             self.assertEqual(cluster.call('version'), 1)
             self.assertEqual(cluster.servers[1].stop(), 0)
 
-    def restored_version(self, backed_up, files):
-        with AppCluster(2) as cluster:
-            cluster.begin(backed_up)
-            backup = Path(cluster.folder, 'backup')
-            cluster.must('backup', backup)
-            for name, content in files.items():
-                cluster.install(2, name, content)
-            cluster.servers[2] = cluster.server(2, '--restore', backup).start()
-            cluster.in_cluster = {2}
-            return cluster.connect().service('app').version()
-
-    def test_a_restore_adopts_its_file_although_the_code_of_the_backup_is_beside_it(self):
-        files = {'app.run': MOVED, 'app_old.run': app(1)}
-        self.assertEqual(self.restored_version(app(1), files), 2)
-
-    def test_a_restore_prefers_the_file_that_deployments_came_from(self):
-        files = {'app.old.run': app(1), 'app.run': app(3)}
-        self.assertEqual(self.restored_version(app(2), files), 3)
+    def test_a_restore_follows_the_file_that_deployments_came_from(self):
+        unprotected = b'HERE = __file__\n'
+        for backed_up, name, old, new in (
+                (app(1), 'app_old.run', app(1), MOVED), (app(1), 'app.old.run', app(1), MOVED),
+                (app(3), 'app.old.run', app(1), app(2)), (app(2), 'app.old.run', app(2), app(2)),
+                (app(3) + unprotected, 'app.old.run', app(1) + unprotected, app(2) + unprotected),
+                (app(2), 'app.old.run', app(1), BROKEN)):
+            with AppCluster(2) as cluster:
+                cluster.begin(backed_up)
+                backup = Path(cluster.folder, 'backup')
+                cluster.must('backup', backup)
+                cluster.install(2, name, old)
+                cluster.install(2, 'app.run', new)
+                cluster.servers[2] = cluster.server(2, '--restore', backup).start()
+                cluster.in_cluster = {2}
+                cluster.caller = cluster.connect()
+                if new == BROKEN:
+                    self.assertRaises(raftcs.errors.PluginFailed, cluster.call, 'version')
+                    continue
+                self.assertEqual(cluster.call('version'), 2)
+                self.assertIn(f'app.run and {name}', cluster.await_fault(2, 'duplicate_plugin'))
 
     def test_a_corrupt_copy_is_not_run_and_a_dropped_service_leaves_none(self):
         with AppCluster(1) as cluster:
@@ -346,6 +360,18 @@ class Members(Case):
             cluster.await_fault(2, 'plugin_unavailable')
             cluster.must('deployment', 'accept', 'app', digest(app(1))[:8])
             self.assertEqual(cluster.call('version'), 1)
+
+    def test_a_new_member_does_not_follow_a_backup_of_the_active_file(self):
+        with AppCluster(2) as cluster:
+            cluster.begin(app(1))
+            for name in ('app.old.run', 'app.run'):
+                cluster.install(2, name, app(1))
+            cluster.start_joining(2)
+            cluster.must('member', 'add', 2, cluster.peer[2], cluster.client[2])
+            cluster.wait('its file', lambda: 'both app.run' in str(cluster.fault(2, 'app')))
+            for node in 1, 2:
+                cluster.install(node, 'app.run', app(2))
+            self.assert_runs(cluster, app(2))
 
     def test_a_leader_whose_file_hangs_gives_way(self):
         hangs = app(1).replace(b'import raftcs', b"""import raftcs, sys

@@ -19,7 +19,8 @@ struct KeepCode {       // gets a CodeKept
   uint64_t number = 0;  // of the active deployment
   std::string digest{};
   std::shared_ptr<tables::Code> code{};  // to copy into the data directory; null: load that copy
-  std::string restored_label{};          // of that deployment, if it comes from another cluster
+  std::string label{};                   // of that deployment; it begins with its file's name
+  bool is_restored = false;              // that deployment comes from another cluster
 };
 struct RunTables {  // a worker has one at a time, and each gets a TablesRan
   uint64_t epoch = 0;

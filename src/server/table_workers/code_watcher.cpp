@@ -21,10 +21,6 @@ std::string dated_name(const std::string& path) {
          std::to_string(mark.written_s) + " " + std::to_string(mark.written_ns);
 }
 
-bool names_file(const std::string& label, const std::string& file) {
-  return label == file || label.starts_with(file + " (version ");
-}
-
 }  // namespace
 
 CodeWatcher::CodeWatcher(const TableThreads::Environment& environment, ServiceNum service,
@@ -68,6 +64,18 @@ void CodeWatcher::return_to_active_file() {
         std::ranges::count(plugin.types, setup_.type) == 0)
       return;
   file_ = active_file_;
+}
+
+// Without a copy, only the record knows in which of two files deployments arrive.
+bool CodeWatcher::change_to_deployed_file(const std::string& label) {
+  const std::string file = label.substr(0, label.find(" (version "));
+  if (is_embedded_ || !active_file_.empty() || file == file_ || file.find('/') != std::string::npos)
+    return false;
+  active_file_ = file;
+  return_to_active_file();
+  if (file_ != file) return active_file_.clear(), false;
+  reload(true);
+  return true;
 }
 
 // A backup that has not changed since before the last deployment. It must not become a rollback
@@ -172,15 +180,20 @@ Status CodeWatcher::missing() const {
 // A replay of the log passes through older deployments, which must not replace the copy.
 void CodeWatcher::keep(const KeepCode& request) {
   CodeKept done{.token = request.token};
-  if (request.code == nullptr) {
+  // A member that replays the log passes through the names of older files.
+  const bool has_changed_file =
+      (request.is_restored || request.code != nullptr) && change_to_deployed_file(request.label);
+  if (has_changed_file && request.is_restored) {
+    done.status = {RAFTCS_ERR_NOT_FOUND, "a backup contains no code"};
+  } else if (request.code == nullptr) {
     const Result<std::shared_ptr<LoadedCode>> found = find_active(request);
     done.status = found.status().with_context("the copy of the active code");
     if (found) done.code = *found;
   } else if (request.number > kept_.head().number) {
     const auto& code = static_cast<const LoadedCode&>(*request.code);
     const Result<std::string> content = code.content();
-    active_file_ = code.file();
-    KeptCode::Head head{request.number, code.digest, code.file()};
+    if (!has_changed_file) active_file_ = code.file();
+    KeptCode::Head head{request.number, code.digest, active_file_};
     for (const PluginFile& plugin : environment_.plugins.list())
       head.neighbours.push_back(dated_name(path_of(plugin.file)));
     done.status = content ? kept_.write(head, *content) : content.status();
@@ -197,18 +210,13 @@ Result<std::shared_ptr<LoadedCode>> CodeWatcher::find_active(const KeepCode& req
       return load_code_copy(setup_, path_of(kept_.head().file), *content,
                             environment_.options.isolated.memory_bytes);
   }
-  if (is_embedded_ || request.number < kept_.head().number) return why;
+  if (is_embedded_ || request.is_restored || request.number < kept_.head().number) return why;
   std::vector<std::string> others = reported_.rivals;
   for (const PluginFile& plugin : environment_.plugins.list())
     if (plugin.is_duplicate) others.push_back(plugin.file);
   for (const std::string& other : others) {
     const Result<std::string> content = read_code_file(path_of(other));
-    if (other == file_ || !content) continue;
-    // A restore adopts whatever is in the file that deployments came from.
-    const bool is_wanted = request.restored_label.empty()
-                               ? sha256_hex(*content) == request.digest
-                               : active_file_.empty() && names_file(request.restored_label, other);
-    if (!is_wanted) continue;
+    if (other == file_ || !content || sha256_hex(*content) != request.digest) continue;
     if (!active_file_.empty())  // deployments still arrive in that file
       return load_code_copy(setup_, path_of(active_file_), *content,
                             environment_.options.isolated.memory_bytes);

@@ -32,6 +32,7 @@ class CodeWatcher {
   std::string path_of(const std::string& file) const;
   std::optional<FileStamp> stamp() const;
   void return_to_active_file();
+  bool change_to_deployed_file(const std::string& label);
   bool is_leftover(const std::string& file) const;
   void report_files();
   void reload(bool has_changed);

@@ -83,6 +83,12 @@ bool MemberCode::is_enforced() const {
   return is_recorded() && record_.protection == tables::Protection::enforced;
 }
 
+// After a restore, the request for the copy also settles which of two files is the service's.
+bool MemberCode::may_watch_backup() const {
+  return !is_recorded() && copy_.stage == Copy::Stage::asked &&
+         (copy_.request.code == nullptr || copy_.request.code == file_.code);
+}
+
 MemberCode::Judgement MemberCode::judge(const tables::Code& code) const {
   const store::Tree tree = applied_->tree();
   if (const Status fit = tables::deployment_writes(tree, code.definition, limits_, level_).status();
@@ -115,12 +121,12 @@ void MemberCode::choose(const Code& kept) {
     if (is_better && is_usable(code)) chosen = code;
   }
   ask_for_copy(chosen);
-  if (copy_.is_loading() && running_ == nullptr) chosen = nullptr;
+  if ((copy_.is_loading() && running_ == nullptr) || may_watch_backup()) chosen = nullptr;
   running_ = std::move(chosen);
 
   const bool is_free = level_ < rsm::kLevelDeployments || RCS_MUTANT("T14");
   for_commands_ = is_free || (is_recorded() && is_active(running_)) ? running_ : nullptr;
-  if (stage_ != FileStage::tried || copy_.is_loading()) of_file.verdict = Verdict::loading;
+  if (stage_ != FileStage::tried || is_loading()) of_file.verdict = Verdict::loading;
   report_ = {.revision = record_.revision,
              .verdict = of_file.verdict,
              .digest = file_.code ? file_.code->digest : file_.digest,
@@ -137,7 +143,7 @@ void MemberCode::choose(const Code& kept) {
 void MemberCode::ask_for_copy(const Code& chosen) {
   const Code active = is_active(chosen) ? chosen : nullptr;
   // Of unidentified code, the copy only remembers which file it came from.
-  const bool may_load = record_.protection == tables::Protection::enforced ||
+  const bool may_load = !is_recorded() || record_.protection == tables::Protection::enforced ||
                         (record_.protection == tables::Protection::own_builds && !chosen);
   const bool is_wanted = stage_ != FileStage::first_load && record_.number != 0 &&
                          (active ? !active->is_embedded : may_load);
@@ -147,9 +153,9 @@ void MemberCode::ask_for_copy(const Code& chosen) {
   } else if (copy_.request.number != record_.number || copy_.request.code != active) {
     copy_ = {.stage = Copy::Stage::asked,
              .request = {token + 1, record_.number, record_.active, active}};
-    if (!is_recorded())
-      for (const tables::Deployment& each : tables::read_history(applied_->tree()))
-        if (each.number == record_.number) copy_.request.restored_label = each.label;
+    copy_.request.is_restored = !is_recorded();
+    for (const tables::Deployment& each : tables::read_history(applied_->tree()))
+      if (each.number == record_.number) copy_.request.label = each.label;
     add_table_job(&node_.out.tables, service_, copy_.request);
   }
 }
@@ -165,7 +171,7 @@ tables::FileState MemberCode::state() const {
 }
 
 bool MemberCode::is_loading() const {
-  return stage_ == FileStage::first_load || copy_.is_loading();
+  return stage_ == FileStage::first_load || copy_.is_loading() || may_watch_backup();
 }
 
 bool MemberCode::survives_restart() const {

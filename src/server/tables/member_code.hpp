@@ -65,6 +65,7 @@ class MemberCode {
 
   bool is_recorded() const { return record_.cluster == cluster_; }
   bool is_enforced() const;
+  bool may_watch_backup() const;
   bool is_active(const Code& code) const { return code && code->digest == record_.active; }
   Judgement judge(const tables::Code& code) const;
   void choose(const Code& kept = nullptr);

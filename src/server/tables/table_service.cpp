@@ -114,7 +114,8 @@ void TableService::log_deployment() {
   const tables::DeploymentRecord& record = member_code_.record();
   std::vector<std::string> warnings;
   if (code != code_) {
-    node_.log_line(RAFTCS_LOG_INFO, label() + " runs " + code->label);
+    node_.log_line(RAFTCS_LOG_INFO, label() + " runs " + code->label + " [" +
+                                        tables::short_digest(code->digest) + "]");
     const tables::Review review = tables::review_code(tables_->tree(), *code);
     warnings = review.hazards();
     warnings.insert(warnings.end(), review.warnings.begin(), review.warnings.end());

@@ -192,6 +192,19 @@ TEST_F(DeploymentPlan, AFixOnTheOnlyReachableMemberSupersedesTheCodeThatItMissed
   EXPECT_EQ(settle("B-"), "C");
 }
 
+TEST_F(DeploymentPlan, SuchAFixMayArriveWithARestart) {
+  for (const char* files : {"AA", "B-", "BA"}) settle(files);
+  for (const char* files : {"?C", "-C", "BC"}) settle(files, 1);
+  EXPECT_EQ(settle("B-"), "C");
+}
+
+TEST_F(DeploymentPlan, OnlyTheDeploymentThatEndsTheProtectionWarns) {
+  for (const char* file : {"a", "B", "c", "d"}) {
+    settle(file);
+    EXPECT_EQ(tables::read_history(rows->tree()).back().warnings.size(), *file == 'c' ? 1u : 0u);
+  }
+}
+
 TEST_F(DeploymentPlan, TwoMembersChangeToOwnBuildsByRestarts) {
   for (const char* files : {"AA", "B-", "BC"}) settle(files);
   EXPECT_EQ(settle("-C", 1), "C");

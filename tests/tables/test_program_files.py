@@ -58,6 +58,8 @@ class Files(unittest.TestCase):
 
     def test_a_script_that_finds_files_by_its_own_path(self) -> None:
         self.assertTrue(self.hello('', 'open(os.path.dirname(__file__) + "/rate")').loads_files)
+        self.assertTrue(self.hello('', 'globals()["__file__"]').loads_files)
+        self.assertFalse(self.hello(f'abs({"1+" * 400}1)  # __file__').loads_files)
 
     def test_a_zipapp_whose_own_module_asks_for_its_path_later(self) -> None:
         self.write('app/__main__.py', program(SERVICE.format('pass')).decode())
@@ -73,7 +75,8 @@ class Files(unittest.TestCase):
         self.write('app/mine-1.dist-info/RECORD', 'mine.py,,')
         self.write('app/tests/conftest.py', 'HERE = __file__')
         plugin = self.folder / 'files.run'
-        for body, loads_files in (('"__file__"; getLogger(__file__)', False), ('__file__', True)):
+        for body, loads_files in (('"no __file__"; getLogger(__file__)', False),
+                                  ('__file__', True)):
             self.write('app/mine.py', 'import raftcs' + SERVICE.format(body))
             zipapp.create_archive(self.folder / 'app', plugin, sys.executable)
             self.assertEqual(hello_of(plugin, 'org.test.files').loads_files, loads_files, body)

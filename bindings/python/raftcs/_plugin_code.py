@@ -19,8 +19,6 @@ from ._table_source import is_library_file, members_of, methods_of, steps_of
 from ._typed_definition import Definition
 
 _PLUGIN_DESCRIPTOR = 3  # the node passes the plugin's file
-_OWN_PATH = re.compile(r"(.*\.)?(__file__|(argv|sys\.path)\[0])")
-_HARMLESS_CALL = re.compile(r"[\w.]*getLogger\(__file__\)|sys\.path\.insert\(.*'site-packages'\)+")
 
 
 def _files_on_disk(names: Iterator[object]) -> Set[Path]:
@@ -84,20 +82,45 @@ def _own_sources(path: Path, packages: Set[str]) -> Iterator[bytes]:
                 yield archive.read(name)
 
 
+def _name_of(node: ast.AST) -> str:
+    """At most the last two parts of a dotted name."""
+    if isinstance(node, ast.Attribute):
+        return f"{getattr(node.value, 'id', getattr(node.value, 'attr', ''))}.{node.attr}"
+    return node.id if isinstance(node, ast.Name) else ""
+
+
+def _is_constant(node: ast.AST, value: object) -> bool:
+    return isinstance(node, ast.Constant) and node.value == value
+
+
+def _is_own_path(node: ast.AST) -> bool:
+    if isinstance(node, ast.Subscript):
+        return _is_constant(node.slice, 0) and _name_of(node.value).endswith(("argv", "sys.path"))
+    return _name_of(node).endswith("__file__") or _is_constant(node, "__file__")
+
+
+def _reads_no_file(node: ast.AST) -> bool:
+    """It names a logger, or adds a zipapp's own dependencies to the path."""
+    called = _name_of(node.func) if isinstance(node, ast.Call) else ""
+    if called == "path.insert":
+        return any(_is_constant(each, "site-packages") for each in ast.walk(node))
+    return called.endswith("getLogger")
+
+
 def _uses_own_path(source: bytes) -> bool:
-    if not re.search(rb"__file__|(argv|path)\[0]", source):
+    if not re.search(rb"__file__|(argv|sys\.path)\[0]", source):
         return False
     try:
         pending: List[ast.AST] = [ast.parse(source)]
     except (SyntaxError, ValueError):
         return False  # It cannot run.
+    except (RecursionError, MemoryError):
+        return True
     while pending:
         node = pending.pop()
-        is_use = isinstance(node, (ast.Name, ast.Attribute, ast.Subscript, ast.Call))
-        text = ast.unparse(node) if is_use else ""
-        if _OWN_PATH.fullmatch(text):
+        if _is_own_path(node):
             return True
-        if not _HARMLESS_CALL.fullmatch(text):
+        if not _reads_no_file(node):
             pending.extend(ast.iter_child_nodes(node))
     return False
 

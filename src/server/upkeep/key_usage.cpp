@@ -10,10 +10,11 @@ void check_key_usage(NodeState& node) {
   if ((percent >= rsm::kKeysScarcePercent) == had_warning) return;
   Status warning;
   if (!had_warning) {
-    warning = {RAFTCS_ERR_RESOURCE_LIMIT,
-               "idempotency keys have reached " + std::to_string(rsm::kKeysScarcePercent) +
-                   "% of their limit, beyond which commands with a new key are refused. Lower "
-                   "limits.name_keep_ms on every member"};
+    warning = {
+        RAFTCS_ERR_RESOURCE_LIMIT,
+        "idempotency keys have reached " + std::to_string(rsm::kKeysScarcePercent) +
+            "% of their limit. At 100%, commands with a new key are refused. Lower "
+            "limits.name_keep_ms on every member; that frees room once the new time has passed"};
     node.log_line(RAFTCS_LOG_WARNING, warning.text());
   }
   node.set(Trouble::idempotency_keys, warning);

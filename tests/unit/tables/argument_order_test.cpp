@@ -37,7 +37,6 @@ class ArgumentOrder : public testing::Test {
     return key != nullptr ? key->same : sent->same;
   }
 
- private:
   std::unique_ptr<store::Store> rows_ = std::move(store::Store::create().value());
   std::string interface_;
 };
@@ -90,6 +89,15 @@ TEST_F(ArgumentOrder, FollowsRenamedAndRemovedArguments) {
   EXPECT_NE(hash_of(call_of("1")), only_a);
   deploy(declare("zy"));
   EXPECT_EQ(hash_of(call_of("12")), both);
+}
+
+// The bytes are a sample of the stored format.
+TEST_F(ArgumentOrder, ReadsAStoredRow) {
+  using namespace std::string_view_literals;
+  const uint64_t first = hash_of(call_of("12"));
+  ASSERT_TRUE(rows_->put("\0\0deployment.order.f"sv, "\0\2\1y\1\1\1b\1a\0\0"sv).is_ok());
+  EXPECT_EQ(hash_of(call_of("21")), first);
+  EXPECT_EQ(hash_of(call_of("12", "ab")), first);
 }
 
 TEST_F(ArgumentOrder, NoCallEqualsOneFromBeforeTheElementsOfItsTupleMoved) {

@@ -39,6 +39,7 @@ void SimTables::load_code(SimNode& n, ServiceNum service) {
 void SimTables::keep_code(SimNode& n, ServiceNum service, const server::KeepCode& request) {
   server::KeepCode& copy = machine_of(n).copies[service];
   server::CodeKept done{.token = request.token};
+  if (!request.wants_copy) return report_code(n, service, done);
   if (world_.random.chance(world_.start_failure_chance)) {
     done.status = {RAFTCS_ERR_IO, "the simulated copy has failed"};
   } else if (request.code != nullptr) {

@@ -361,17 +361,19 @@ class Members(Case):
             cluster.must('deployment', 'accept', 'app', digest(app(1))[:8])
             self.assertEqual(cluster.call('version'), 1)
 
-    def test_a_new_member_does_not_follow_a_backup_of_the_active_file(self):
-        with AppCluster(2) as cluster:
-            cluster.begin(app(1))
-            for name in ('app.old.run', 'app.run'):
-                cluster.install(2, name, app(1))
-            cluster.start_joining(2)
-            cluster.must('member', 'add', 2, cluster.peer[2], cluster.client[2])
-            cluster.wait('its file', lambda: 'both app.run' in str(cluster.fault(2, 'app')))
-            for node in 1, 2:
-                cluster.install(node, 'app.run', app(2))
-            self.assert_runs(cluster, app(2))
+    def test_a_new_member_does_not_follow_a_backup(self):
+        for name, old, new, end in (('app.old.run', 1, 1, b''), ('app_old.run', 1, 2, b''),
+                                    ('app.old.run', 0, 1, b'HERE = __file__\n')):
+            with AppCluster(2) as cluster:
+                cluster.begin(app(1) + end)
+                cluster.install(2, name, app(old) + end)
+                cluster.install(2, 'app.run', app(new) + end)
+                cluster.start_joining(2)
+                cluster.must('member', 'add', 2, cluster.peer[2], cluster.client[2])
+                cluster.await_states('active', 'active' if new == 1 else 'pending')
+                for node in 1, 2:
+                    cluster.install(node, 'app.run', app(3) + end)
+                self.assert_runs(cluster, app(3) + end)
 
     def test_a_leader_whose_file_hangs_gives_way(self):
         hangs = app(1).replace(b'import raftcs', b"""import raftcs, sys
@@ -406,6 +408,17 @@ while sys.argv[1].startswith('tables'):
             cluster.found((1,))
             self.assertFalse(cluster.connect().service('app').purge(True))
             cluster.await_fault(1, 'deployment_held')
+
+    def test_a_forced_new_cluster_runs_no_copy_of_unprotected_code(self):
+        with AppCluster(2, ['plugins.protect_deployments=false']) as cluster:
+            cluster.begin(app(1), app(1))
+            self.assert_runs(cluster, app(1))
+            for node in 2, 1:
+                cluster.servers[node].stop()
+            cluster.install(1, 'app.run', BROKEN)
+            cluster.must('force-new-cluster', '--data', cluster.data(1), '--yes')
+            cluster.found((1,))
+            self.assertIn('SyntaxError', cluster.await_fault(1, 'plugin_unavailable'))
 
     def test_members_with_different_builds_can_opt_out(self):
         with AppCluster(3, ['plugins.protect_deployments=false']) as cluster:

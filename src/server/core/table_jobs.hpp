@@ -21,6 +21,7 @@ struct KeepCode {       // gets a CodeKept
   std::shared_ptr<tables::Code> code{};  // to copy into the data directory; null: load that copy
   std::string label{};                   // of that deployment; it begins with its file's name
   bool is_restored = false;              // that deployment comes from another cluster
+  bool wants_copy = true;                // false: only find the file that the label names
 };
 struct RunTables {  // a worker has one at a time, and each gets a TablesRan
   uint64_t epoch = 0;

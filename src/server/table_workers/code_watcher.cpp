@@ -21,6 +21,10 @@ std::string dated_name(const std::string& path) {
          std::to_string(mark.written_s) + " " + std::to_string(mark.written_ns);
 }
 
+std::string file_in_label(const std::string& label) {
+  return label.substr(0, label.find(" (version "));
+}
+
 }  // namespace
 
 CodeWatcher::CodeWatcher(const TableThreads::Environment& environment, ServiceNum service,
@@ -57,23 +61,21 @@ void CodeWatcher::drop() {
 }
 
 // Even if it does not load: a backup beside it must not take over.
-void CodeWatcher::return_to_active_file() {
-  if (active_file_.empty() || active_file_ == file_ || !stamp_of(path_of(active_file_))) return;
+bool CodeWatcher::change_to(const std::string& file) {
+  if (file.empty() || file == file_ || !stamp_of(path_of(file))) return false;
   for (const PluginFile& plugin : environment_.plugins.list())
-    if (plugin.file == active_file_ && !plugin.types.empty() &&
+    if (plugin.file == file && !plugin.types.empty() &&
         std::ranges::count(plugin.types, setup_.type) == 0)
-      return;
-  file_ = active_file_;
+      return false;
+  file_ = file;
+  return true;
 }
 
 // Without a copy, only the record knows in which of two files deployments arrive.
-bool CodeWatcher::change_to_deployed_file(const std::string& label) {
-  const std::string file = label.substr(0, label.find(" (version "));
-  if (is_embedded_ || !active_file_.empty() || file == file_ || file.find('/') != std::string::npos)
-    return false;
-  active_file_ = file;
-  return_to_active_file();
-  if (file_ != file) return active_file_.clear(), false;
+bool CodeWatcher::change_to_deployed_file(const std::string& file) {
+  const bool is_plugin =
+      file.find('/') == std::string::npos && !environment_.options.plugins_dir.empty();
+  if (is_embedded_ || !active_file_.empty() || !is_plugin || !change_to(file)) return false;
   reload(true);
   return true;
 }
@@ -105,7 +107,7 @@ void CodeWatcher::report_files() {
 
 void CodeWatcher::poll() {
   if (is_embedded_) return;
-  return_to_active_file();
+  change_to(active_file_);
   report_files();
   const std::optional<FileStamp> now = stamp();
   const bool is_steady = std::exchange(seen_, now) == now;  // else it may be half written
@@ -180,9 +182,9 @@ Status CodeWatcher::missing() const {
 // A replay of the log passes through older deployments, which must not replace the copy.
 void CodeWatcher::keep(const KeepCode& request) {
   CodeKept done{.token = request.token};
-  // A member that replays the log passes through the names of older files.
-  const bool has_changed_file =
-      (request.is_restored || request.code != nullptr) && change_to_deployed_file(request.label);
+  const std::string deployed_file = file_in_label(request.label);
+  const bool has_changed_file = change_to_deployed_file(deployed_file);
+  if (!request.wants_copy) return report_(std::move(done));
   if (has_changed_file && request.is_restored) {
     done.status = {RAFTCS_ERR_NOT_FOUND, "a backup contains no code"};
   } else if (request.code == nullptr) {
@@ -192,7 +194,7 @@ void CodeWatcher::keep(const KeepCode& request) {
   } else if (request.number > kept_.head().number) {
     const auto& code = static_cast<const LoadedCode&>(*request.code);
     const Result<std::string> content = code.content();
-    if (!has_changed_file) active_file_ = code.file();
+    active_file_ = file_ == deployed_file ? file_ : code.file();
     KeptCode::Head head{request.number, code.digest, active_file_};
     for (const PluginFile& plugin : environment_.plugins.list())
       head.neighbours.push_back(dated_name(path_of(plugin.file)));
@@ -217,8 +219,9 @@ Result<std::shared_ptr<LoadedCode>> CodeWatcher::find_active(const KeepCode& req
   for (const std::string& other : others) {
     const Result<std::string> content = read_code_file(path_of(other));
     if (other == file_ || !content || sha256_hex(*content) != request.digest) continue;
-    if (!active_file_.empty())  // deployments still arrive in that file
-      return load_code_copy(setup_, path_of(active_file_), *content,
+    const std::string& own = active_file_.empty() ? file_ : active_file_;
+    if (own == file_in_label(request.label) || !active_file_.empty())  // deployments arrive there
+      return load_code_copy(setup_, path_of(own), *content,
                             environment_.options.isolated.memory_bytes);
     file_ = active_file_ = other;
     reload(true);

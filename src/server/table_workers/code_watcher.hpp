@@ -31,8 +31,8 @@ class CodeWatcher {
  private:
   std::string path_of(const std::string& file) const;
   std::optional<FileStamp> stamp() const;
-  void return_to_active_file();
-  bool change_to_deployed_file(const std::string& label);
+  bool change_to(const std::string& file);
+  bool change_to_deployed_file(const std::string& file);
   bool is_leftover(const std::string& file) const;
   void report_files();
   void reload(bool has_changed);

@@ -83,10 +83,11 @@ bool MemberCode::is_enforced() const {
   return is_recorded() && record_.protection == tables::Protection::enforced;
 }
 
-// After a restore, the request for the copy also settles which of two files is the service's.
+// On a restored or new member, the request also settles which of two files is the service's.
 bool MemberCode::may_watch_backup() const {
-  return !is_recorded() && copy_.stage == Copy::Stage::asked &&
-         (copy_.request.code == nullptr || copy_.request.code == file_.code);
+  if (copy_.stage != Copy::Stage::asked) return false;
+  if (is_recorded()) return !copy_.request.wants_copy && running_ == nullptr;
+  return copy_.request.code == nullptr || copy_.request.code == file_.code;
 }
 
 MemberCode::Judgement MemberCode::judge(const tables::Code& code) const {
@@ -143,16 +144,17 @@ void MemberCode::choose(const Code& kept) {
 void MemberCode::ask_for_copy(const Code& chosen) {
   const Code active = is_active(chosen) ? chosen : nullptr;
   // Of unidentified code, the copy only remembers which file it came from.
-  const bool may_load = !is_recorded() || record_.protection == tables::Protection::enforced ||
-                        (record_.protection == tables::Protection::own_builds && !chosen);
-  const bool is_wanted = stage_ != FileStage::first_load && record_.number != 0 &&
-                         (active ? !active->is_embedded : may_load);
+  const bool wants_copy = active || record_.protection == tables::Protection::enforced ||
+                          (record_.protection == tables::Protection::own_builds && !chosen);
+  const bool has_no_file = chosen && chosen->is_embedded && (active || !wants_copy);
   const uint64_t token = copy_.request.token;
-  if (!is_wanted) {
+  if (stage_ == FileStage::first_load || record_.number == 0 || has_no_file) {
     copy_ = {.request = {.token = token}};
-  } else if (copy_.request.number != record_.number || copy_.request.code != active) {
+  } else if (copy_.request.number != record_.number || copy_.request.code != active ||
+             copy_.request.wants_copy != wants_copy) {
     copy_ = {.stage = Copy::Stage::asked,
              .request = {token + 1, record_.number, record_.active, active}};
+    copy_.request.wants_copy = wants_copy;
     copy_.request.is_restored = !is_recorded();
     for (const tables::Deployment& each : tables::read_history(applied_->tree()))
       if (each.number == record_.number) copy_.request.label = each.label;
@@ -176,7 +178,7 @@ bool MemberCode::is_loading() const {
 
 bool MemberCode::survives_restart() const {
   return !report_.can_run_commands || report_.reason.empty() ||
-         (copy_.stage == Copy::Stage::done &&
+         (copy_.stage == Copy::Stage::done && copy_.request.wants_copy &&
           record_.protection != tables::Protection::unidentified);
 }
 

@@ -60,7 +60,9 @@ class MemberCode {
     Status failure{};
     Mono retry_at = Mono::never();
 
-    bool is_loading() const { return stage == Stage::asked && request.code == nullptr; }
+    bool is_loading() const {
+      return stage == Stage::asked && request.wants_copy && request.code == nullptr;
+    }
   };
 
   bool is_recorded() const { return record_.cluster == cluster_; }

@@ -102,7 +102,8 @@ bool adds_witness(const json& args) {
 
 void Node::Impl::admin(const AdminOrigin& asker, const std::string& name,
                        const std::string& args_json, Mono now) {
-  // `cluster`: the leader, once a new cluster has its feature level and its first services.
+  // `cluster`: the leader, once a new cluster has its feature level and its first services. A verb
+  // that names a service gets BUSY meanwhile instead.
   enum class Needs { nothing, data, leader, cluster };
   struct Verb {
     const char* name;
@@ -192,13 +193,13 @@ void Node::Impl::admin(const AdminOrigin& asker, const std::string& name,
        }},
       {"service_skip", Needs::data, false,
        [](Impl& n, auto& from, auto& with, Mono) { n.services_.catalog.skip(from, with); }},
-      {"service_refuse", Needs::cluster, false,
+      {"service_refuse", Needs::leader, false,
        [](Impl& n, auto& from, auto& with, Mono) { n.services_.skips.request(from, with); }},
-      {"service_drop", Needs::cluster, false,
+      {"service_drop", Needs::leader, false,
        [](Impl& n, auto& from, auto& with, Mono) { n.services_.changes.drop(from, with); }},
-      {"service_rename", Needs::cluster, false,
+      {"service_rename", Needs::leader, false,
        [](Impl& n, auto& from, auto& with, Mono) { n.services_.changes.rename(from, with); }},
-      {"service_set", Needs::cluster, false,
+      {"service_set", Needs::leader, false,
        [](Impl& n, auto& from, auto& with, Mono) {
          n.services_.changes.set_reply_mode(from, with);
        }},
@@ -224,13 +225,13 @@ void Node::Impl::admin(const AdminOrigin& asker, const std::string& name,
        }},
       {"table_quota_set", Needs::cluster, false,
        [](Impl& n, auto& from, auto& with, Mono) { n.services_.quota.set(from, with); }},
-      {"deployments", Needs::cluster, true,
+      {"deployments", Needs::leader, true,
        [](Impl& n, auto& from, auto& with, Mono) { n.services_.deployments.list(from, with); }},
-      {"deployment_accept", Needs::cluster, false,
+      {"deployment_accept", Needs::leader, false,
        [](Impl& n, auto& from, auto& with, Mono) { n.services_.deployments.accept(from, with); }},
       {"level_raise", Needs::leader, false,
        [](Impl& n, auto& from, auto& with, Mono) { n.services_.levels.raise(from, with); }},
-      {"service_upgrade", Needs::cluster, false,
+      {"service_upgrade", Needs::leader, false,
        [](Impl& n, auto& from, auto& with, Mono) { n.services_.upgrades.upgrade(from, with); }},
   };
   node_.set_now(Owner<Node>(), now);

@@ -112,7 +112,7 @@ PRINTED = {'docs/extend/statuses.md': statuses, 'docs/operate/metrics.md': metri
 
 def first_columns():
     """(page, what it says, what the source says) of the tables written by hand."""
-    by = {'leader': 'leader', 'nothing': 'any', 'data': 'any'}
+    by = {'leader': 'leader', 'cluster': 'leader', 'nothing': 'any', 'data': 'any'}
     source = read('src/server/admin.cpp')
     verbs = sorted((name, by[of_leader]) for name, of_leader in VERB.findall(source))
     page = 'docs/extend/administration.md'

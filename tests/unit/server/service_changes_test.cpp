@@ -37,12 +37,13 @@ class ServiceChangesTest : public testing::Test {
   uint64_t leader_ = 0;
 };
 
-TEST(NewCluster, CallsWaitForItsLevelAndItsFirstServices) {
+TEST(NewCluster, CallsWaitForItsLevel) {
   for (const auto& [verb, args] :
        {std::pair{"table_quota_set", R"({"mode": "off"})"},
-        std::pair{"service_rename", R"({"name": "ledger", "to": "book"})"},
-        std::pair{"service_drop", R"({"name": "ledger"})"}}) {
-    NodeHarness c(3);
+        std::pair{"member_change", R"({"dry_run": true, "changes": [{"do": "add", "id": 4,
+            "witness": true, "peer_address": "tcp://10.0.0.4:7101",
+            "client_address": "tcp://10.0.0.4:7001"}]})"}}) {
+    NodeHarness c(2);
     uint64_t leader = 0;
     const auto has_leader = [&] {
       for (uint64_t id = 1; id <= c.size(); ++id)

@@ -35,6 +35,12 @@ class Rig:
         self._key = key or self._key
         self.harness.deploy(self._service(row, {}))
 
+    def roll_back(self, row, lost_field):
+        with unittest.TestCase().assertWarns(RuntimeWarning) as caught:
+            self.deploy(row)
+        warning, = caught.warnings
+        assert f"'row.{lost_field}' is missing" in str(warning.message), warning
+
     def run(self, function):
         self._function = function
         self.typed.run()

@@ -215,7 +215,7 @@ class Records(RowTest):
         for cls in (NamedTuple('Row', fields), TypedDict('Row', dict(fields)),
                     *(make_dataclass('Row', fields, **{each: True}) for each in options)):
             rig = Rig(NewerJob).fill(NEWER_ANN)
-            rig.deploy(cls)
+            rig.roll_back(cls, 'token')
             rig.do('t[1] = t.pop(0); t[2] = new', new=cls(holder='bob', cents=2))
             rig.deploy(NewerJob)
             self.assertEqual(rig.rows(), {1: NEWER_ANN, 2: NewerJob('bob', 2)})

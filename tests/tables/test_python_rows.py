@@ -20,7 +20,7 @@ from python_rig import Rig, RowTest, raftcs
 
 def after_rollback(source):
     rig = Rig(NewerJob).fill(NEWER_ANN, NEWER_BOB)
-    rig.deploy(Job)
+    rig.roll_back(Job, 'token')
     rig.do(source, Job=Job, copy=copy.copy)
     rig.deploy(NewerJob)
     return rig

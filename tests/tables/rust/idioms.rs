@@ -110,6 +110,8 @@ fn after_rollback(owners: &'static [i64], script: fn(&mut jobs::Code)) -> Result
         put(&harness, &id, &OwnedJob { owner: 10 + id, id, steps: vec![id] })?;
     }
     harness.deploy::<jobs::Code>()?;
+    let warnings = harness.take_messages();
+    assert!(warnings.len() == 1 && warnings[0].contains("'row.owner' is missing"), "{warnings:?}");
     jobs::run(&harness, script)?;
     harness.deploy::<owned::Code>()?;
     owned::run(&harness, move |t| {

@@ -115,9 +115,6 @@ void Requests::command(Connection& c, Session& s, const wire::Request& m,
     ++node_.counters.too_large;
     return refuse(RAFTCS_ERR_TOO_LARGE, 0, too_large(m.payload.size()));
   }
-  if (name != nullptr)
-    if (const Status knows = check_name(*name); !knows.is_ok())
-      return refuse(knows.code(), 0, knows.text());
   const bool is_new = m.id > s.highest_request;  // a retry skips some checks: its reply exists
   const bool has_space = !is_new || node_.majority_has_space(now);
   const auto no_space = [&] {  // a client resends the command if an earlier attempt is in doubt
@@ -133,6 +130,10 @@ void Requests::command(Connection& c, Session& s, const wire::Request& m,
   // name. Only the log can decide that.
   if (service == node_.services.end() && !node_.services_changed)
     return refuse(RAFTCS_ERR_NOT_FOUND, 0, no_service(m.service));
+  // A new cluster raises its feature level before it creates its services.
+  if (name != nullptr)
+    if (const Status knows = check_name(*name); !knows.is_ok())
+      return refuse(knows.code(), 0, knows.text());
   const ServiceNum num = service == node_.services.end() ? ServiceNum() : service->second.num;
   if (is_new && node_.backlog_full.contains(num))
     return refuse(RAFTCS_ERR_PLUGIN_FAILED, 0, kBacklogFullText);

@@ -15,6 +15,7 @@ constexpr std::string_view kSupersededPrefix("\0\0deployment.superseded.", 24);
 constexpr std::string_view kLayoutPrefix("\0\0deployment.layout.", 20);
 constexpr size_t kHistoryLinesMax = 50, kHistoryLineBytesMax = 500;
 constexpr size_t kReportReasonBytesMax = 3000;  // a contact's text has at most 4096 bytes
+constexpr size_t kReportFilesBytesMax = 300;
 
 std::string history_key(uint64_t number) {
   std::string key(kHistoryPrefix);
@@ -153,6 +154,7 @@ std::string encode_report(const CodeReport& report) {
   out.text(report.running);
   out.u8(report.can_run_commands ? 1 : 0);
   out.varint(report.unserved);
+  out.text(message_of(report.other_files, kReportFilesBytesMax));
   return out.take_bytes().str();
 }
 
@@ -166,7 +168,8 @@ std::optional<CodeReport> decode_report(std::string_view bytes) {
                     .reason = in.text(),
                     .running = in.text(),
                     .can_run_commands = in.u8() != 0,
-                    .unserved = in.varint()};
+                    .unserved = in.varint(),
+                    .other_files = in.text()};
   if (in.failed() || report.verdict > CodeReport::Verdict::fits ||
       report.digest.size() > kDigestBytesMax)
     return std::nullopt;

@@ -70,7 +70,8 @@ struct CodeReport {
   std::string reason{};           // why that is refused or held
   std::string running{};          // the digest of the code in its workers
   bool can_run_commands = false;
-  uint64_t unserved = 0;  // the number of services that it could not serve as leader
+  uint64_t unserved = 0;      // the number of services that it could not serve as leader
+  std::string other_files{};  // in its plugins directory; the digest does not cover them
   bool operator==(const CodeReport&) const = default;
 
   bool has_loaded() const { return verdict == Verdict::held || verdict == Verdict::fits; }

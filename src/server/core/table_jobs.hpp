@@ -52,6 +52,7 @@ struct CodeLoading {};  // the file has changed, and a CodeLoaded follows
 struct CodeFiles {
   std::string watched{};
   std::vector<std::string> rivals{};  // other files that offer the type
+  std::string others{};               // see describe_other_files()
   bool operator==(const CodeFiles&) const = default;
 };
 struct CodeKept {

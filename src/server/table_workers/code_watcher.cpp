@@ -7,6 +7,7 @@
 
 #include "base/sha256.hpp"
 #include "plugin/directory.hpp"
+#include "server/table_workers/sibling_files.hpp"
 #include "sys/clock.hpp"
 
 namespace raftcs::server {
@@ -14,6 +15,7 @@ namespace {
 
 // A file that did not load is tried again, because the cause may be elsewhere.
 constexpr DurationNs kReloadFirstNs = 2 * kNsPerSecond, kReloadMaxNs = 60 * kNsPerSecond;
+constexpr DurationNs kListOthersEveryNs = 2 * kNsPerSecond;
 
 std::string dated_name(const std::string& path) {
   const plugin::FileMark mark = plugin::mark_of(path).value_or(plugin::FileMark());
@@ -92,7 +94,11 @@ void CodeWatcher::report_files() {
   plugin::Registry& registry = environment_.plugins.registry();
   if (reported_.watched != file_) registry.unwatch(reported_.watched);
   if (!file_.empty()) registry.set_watched(file_, responsive_);
-  CodeFiles files{.watched = file_};
+  CodeFiles files{.watched = file_, .others = reported_.others};
+  if (!file_.empty() && sys::mono_now() >= list_others_at_) {
+    files.others = describe_other_files(environment_.options.plugins_dir);
+    list_others_at_ = sys::mono_now() + kListOthersEveryNs;
+  }
   for (const auto& list : {environment_.plugins.list(), environment_.list_new_plugins()})
     for (const PluginFile& plugin : list) {
       if (file_.empty() || plugin.file == file_ ||
@@ -138,6 +144,7 @@ void CodeWatcher::reload(bool has_changed) {
                                     : std::clamp(2 * retry_ns_, kReloadFirstNs, kReloadMaxNs);
   retry_at_ = loaded ? Mono::never() : sys::mono_now() + (tried_ ? retry_ns_ : kReloadFirstNs);
   code_ = loaded ? *loaded : nullptr;
+  list_others_at_ = {};
   report_files();
   report_(std::move(result));
   // This lets `plugin list` show the new file. One that hangs would hold up this thread.

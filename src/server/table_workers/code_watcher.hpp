@@ -50,6 +50,7 @@ class CodeWatcher {
   std::string file_;         // that is watched
   std::string active_file_;  // from which the active code came; it wins over other files
   CodeFiles reported_;
+  Mono list_others_at_;
   std::optional<FileStamp> seen_, tried_;
   plugin::FileMark responsive_;  // the last version that has loaded, or failed quickly
   std::weak_ptr<LoadedCode> code_;

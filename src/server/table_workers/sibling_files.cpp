@@ -5,6 +5,7 @@
 #include <array>
 #include <cstring>
 #include <filesystem>
+#include <set>
 
 namespace raftcs::server {
 namespace {
@@ -20,7 +21,31 @@ bool is_data_file_name(const std::filesystem::path& name) {
          std::ranges::count(kCode, extension) == 0;
 }
 
+bool is_plugin_or_backup(std::filesystem::path name) {
+  constexpr std::array kBackups{".bak", ".old", ".new", ".orig", ".tmp"};
+  if (std::ranges::count(kBackups, name.extension().string()) > 0) name = name.stem();
+  return name.extension() == ".run" || name.extension() == ".so";
+}
+
 }  // namespace
+
+std::string describe_other_files(const std::string& directory) {
+  constexpr size_t kNamedMax = 3;
+  std::set<std::string> names;
+  std::error_code error;
+  for (std::filesystem::directory_iterator at(directory, error); !error && at != end(at);
+       at.increment(error)) {
+    std::string name = at->path().filename();
+    // A Kubernetes volume keeps its versions under names that begin with two dots.
+    if (!is_plugin_or_backup(name) && !name.starts_with("..") && name != "node_modules" &&
+        name != "__pycache__")
+      names.insert(std::move(name));
+  }
+  std::string text;
+  for (size_t i = 0; i < kNamedMax && !names.empty(); ++i)
+    text += (i == 0 ? "" : ", ") + names.extract(names.begin()).value();
+  return names.empty() ? text : text + " and " + std::to_string(names.size()) + " more";
+}
 
 std::optional<std::string> named_sibling_file(const std::string& path, std::string_view content) {
   namespace fs = std::filesystem;

@@ -185,7 +185,8 @@ nlohmann::json Deployer::to_json() {
                        {"digest", report.digest},
                        {"code", report.label},
                        {"running", report.running},
-                       {"reason", report.reason}});
+                       {"reason", report.reason},
+                       {"other_files", report.other_files}});
   }
   json all{{"active", record.active},
            {"protected", record.protection == tables::Protection::enforced},

@@ -57,6 +57,7 @@ void MemberCode::take(CodeEvent&& event) {
   } else if (auto* files = std::get_if<CodeFiles>(&event)) {
     file_name_ = std::move(files->watched);
     rivals_ = std::move(files->rivals);
+    other_files_ = std::move(files->others);
   } else if (stage_ == FileStage::tried) {
     stage_ = FileStage::reload;
   }
@@ -137,7 +138,8 @@ void MemberCode::choose(const Code& kept) {
              .can_run_commands =
                  running_ && (!is_recorded() ||
                               tables::may_run_commands(applied_->tree(), record_,
-                                                       node_.identity.node, running_->digest))};
+                                                       node_.identity.node, running_->digest)),
+             .other_files = other_files_};
   RCS_CHECK(for_commands_ == nullptr || report_.can_run_commands || is_free);
 }
 

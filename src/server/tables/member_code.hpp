@@ -87,7 +87,7 @@ class MemberCode {
 
   FileStage stage_ = FileStage::first_load;
   CodeLoaded file_;
-  std::string file_name_;
+  std::string file_name_, other_files_;
   std::vector<std::string> rivals_;
   Copy copy_;
 

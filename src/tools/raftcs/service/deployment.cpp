@@ -60,8 +60,20 @@ std::string describe_deployment(const Json& deployment) {
   return text;
 }
 
+std::string describe_other_files(const Json& members) {
+  std::string text;
+  for (const Json& member : members)
+    if (const std::string files = member.value("other_files", ""); !files.empty())
+      text += "not protected on member " + cell_of(member.at("id")) + ": " +
+              escape_controls(files) + "\n";
+  if (text.empty()) return text;
+  return text +
+         "These files in the plugins directory are no part of the deployment. If the code reads "
+         "one, pack it into the plugin, or set plugins.protect_deployments = false\n";
+}
+
 std::string describe_protection(const Json& all) {
-  if (!all.contains("unprotected")) return {};
+  if (!all.contains("unprotected")) return describe_other_files(all.at("members"));
   return "unprotected: each leader runs its own code, because " + all.value("unprotected", "") +
          "\n";
 }

@@ -133,6 +133,16 @@ class OneMember(Case):
                     cwd=cluster.folder_of(1), capture_output=True, text=True, check=False)
                 self.assertRegex(check.stdout, text)
 
+    def test_files_that_code_may_read_by_a_computed_path_are_named(self):
+        with AppCluster(1) as cluster:
+            cluster.begin(app(1))
+            self.assertNotIn('not protected', cluster.must('deployment', 'list', 'app').stdout)
+            rate = cluster.folder_of(1) / 'rate'
+            rate.write_text('2')
+            code = app(f'int(open("{rate}").read())')
+            cluster.install(1, 'app.run', code)
+            self.assertIn('not protected on member 1: rate\n', cluster.await_file(code).stderr)
+
     def test_an_idempotency_key_follows_moved_arguments(self):
         with AppCluster(1, ['plugins.hold_deployments=false']) as cluster:
             def purge(key, force):

@@ -181,6 +181,9 @@ Result<server::Options> server_options(const config::Config& v) {
   o.restore_until = restore_until;
   if (o.restore.empty() && !o.restore_until.is_none())
     return invalid("server.restore_until requires server.restore");
+  o.restore_pauses_timers = v.boolean("server.restore_pauses_timers");
+  if (o.restore.empty() && o.restore_pauses_timers)
+    return invalid("server.restore_pauses_timers requires server.restore");
   o.security = {v.text("security.key"), v.text("security.allow"), v.text("security.server_keys"),
                 v.text("security.stage") != "prepare", v.text("security.stage") != "done"};
   o.heartbeat_ns = ms(v, "raft.heartbeat_ms");

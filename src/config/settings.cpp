@@ -107,6 +107,9 @@ constexpr Setting kSettings[] = {
      "Backup file, or archive of raftcs backup --follow, to restore into an empty data directory "
      "as a new single-node cluster.",
      nullptr},
+    {"server.restore_pauses_timers", Type::boolean, "false", "", "",
+     "Pause the timers of the table services in server.restore, until raftcs timer resume.",
+     nullptr},
     {"server.restore_until", Type::text, "", "", "",
      "Recovery target for an archive in server.restore: a log index, or a time such as 2026-12-20 "
      "14:03:10 (UTC) or 2026-12-20T15:03:10+01:00. Empty: the whole archive.",

@@ -150,6 +150,7 @@ class Applier {
   [[gnu::noinline]] Status commit(const CommandView& op, Session* session, Service& service,
                                   uint64_t name);
   Status write_tables(Service& service, const Transaction& op);
+  Status begin_import(Service& service, const ExportedService& exported);
   Status record_hook(Service& service, const Session& session, bool has_ended);
 
   // decoupled_ops.cpp

@@ -352,6 +352,10 @@ TableVersions Machine::pin_tables() {
   return all;
 }
 
+Status Machine::put_table_row(ServiceNum service, std::string_view key, std::string_view value) {
+  return store_of(*impl_->state.service(service)).put(key, value);
+}
+
 TablesTrimmed Machine::trim_tables() {
   TablesTrimmed trimmed;
   for (const auto& s : impl_->state.services) {

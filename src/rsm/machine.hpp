@@ -456,6 +456,8 @@ class Machine {
   bool is_apart(ServiceNum service) const;
   bool has_tables(ServiceNum service) const;
   TableVersions pin_tables();  // of all table services; none while failed
+  // Bypasses the log, so it is only for the initial state of a new cluster. Requires: has_tables().
+  Status put_table_row(ServiceNum service, std::string_view key, std::string_view value);
   TablesTrimmed trim_tables(); // as Store::trim(), for all of them
   std::vector<bool> forecast(const std::vector<Command>& commands) const;  // see forecast.hpp
   // Back to how it was made.

@@ -30,6 +30,7 @@
 //                     idempotency key: keep_ms same[8] owner name
 //  26 SetQuota        mode(u8) fixed_bytes
 //  27 SetMemoryLimit  member bytes
+//  28 CreateService   name type apply_version id head next_session, of an imported table service
 //
 //  In the work of a service apart only:
 // 200 MeetSessions    are_all(u8) count (session connected(u8) pushes count (name value)*)*
@@ -74,6 +75,7 @@ enum class Kind : uint8_t {  // stored: do not renumber
   transaction = 25,
   set_quota = 26,
   set_memory_limit = 27,
+  create_imported = 28,
   meet_sessions = 200,
   part_session = 201,
   take_pushes = 202,
@@ -174,6 +176,12 @@ Kind body_of(const CreateService& op, ByteWriter* out) {
   out->text(op.name);
   out->text(op.type);
   out->varint(op.apply_version);
+  if (op.exported) {
+    out->varint(op.exported->id);
+    out->varint(op.exported->head);
+    out->varint(op.exported->next_session.value);
+    return Kind::create_imported;
+  }
   put_declared(op.capabilities, out);
   if (op.tables) return Kind::create_tables;
   if (!op.apart) return Kind::create_service;
@@ -434,6 +442,15 @@ bool decode(Kind kind, Bytes body, Op* op) {
     }
     case Kind::set_memory_limit:
       *op = SetMemoryLimit{NodeId(in.varint()), in.varint()};
+      break;
+    case Kind::create_imported:
+      *op = CreateService{.name = in.text(),
+                          .type = in.text(),
+                          .apply_version = get_u32(&in, &ok),
+                          .tables = true,
+                          .exported = ExportedService{.id = in.varint(),
+                                                      .head = in.varint(),
+                                                      .next_session = SessionNum(in.varint())}};
       break;
     case Kind::create_tables:
     case Kind::create_early:

@@ -86,6 +86,12 @@ struct Touch {
 struct Expire {
   std::vector<SessionNum> sessions;
 };
+// The table service that a new one continues (store/imported.hpp).
+struct ExportedService {
+  uint64_t id = 0;
+  uint64_t head = 0;          // the number of its last transaction
+  SessionNum next_session{};  // above all that it has seen
+};
 struct CreateService {
   std::string name;
   std::string type;            // id of a raftcs_sm_type_t
@@ -94,6 +100,7 @@ struct CreateService {
   bool early_replies = false;  // requires `apart` and kLevelReplyModes
   bool tables = false;         // a table service; requires kLevelTables, and excludes `apart`
   std::optional<ServiceCapabilities> capabilities{};  // requires kLevelCapabilities
+  std::optional<ExportedService> exported{};          // requires `tables` and kLevelImports
 };
 // Raises the behaviour version of a service on every replica at the same entry. A replica whose
 // plugin does not cover it stops there and says so (D10). Never lowers.
@@ -141,6 +148,8 @@ constexpr uint32_t kLevelArgumentNames = 8;  // wire/named_call.hpp
 constexpr uint32_t kLevelUnusedKeys = 8;  // a table call that reaches no method uses up no key
 constexpr uint32_t kLevelKeyRetention = 8;  // see kKeysScarcePercent
 constexpr uint32_t kLevelDeployments = 8;  // recorded deployments, and schemas that also shrink
+constexpr uint32_t kLevelImports = 8;      // of whole table services
+constexpr uint32_t kLevelPausedTimers = 8;
 constexpr uint32_t kLevelMax = 8;
 
 // The codes with which a table service refuses a call before any method runs.

@@ -3,6 +3,7 @@
 // Each operation replies even if it changes nothing, because a caller may be waiting.
 #include "rsm/applier.hpp"
 #include "rsm/table_state.hpp"
+#include "store/imported.hpp"
 
 namespace raftcs::rsm {
 namespace {
@@ -70,6 +71,10 @@ Status Applier::on(const CreateService& op, uint64_t* outcome) {
     created.refused = "the cluster has as many services as it allows";
   } else if (op.tables && s_.level < kLevelTables) {
     created.refused = "table services need feature level 7";
+  } else if (op.exported && s_.level < kLevelImports) {
+    created.refused = "importing a service needs feature level 8";
+  } else if (op.exported && s_.sessions.size() > store::kSessionAliasesMax) {
+    created.refused = "a service cannot be imported while over a million sessions are open";
   }
   if (created.refused.empty() && !created.existed && op.apart) {
     auto service = std::make_shared<Service>();
@@ -87,6 +92,7 @@ Status Applier::on(const CreateService& op, uint64_t* outcome) {
     RCS_ASSIGN(service, op.tables
                             ? open_table_service(op.name, op.type)
                             : open_service(types_, op.name, op.type, op.apply_version, index_));
+    if (op.exported) RCS_TRY(begin_import(*service, *op.exported));
     created.tables = op.tables;
     service->num = ServiceNum(++s_.services_made);
     created.num = service->num;

@@ -8,6 +8,7 @@
 #include "base/mutant.hpp"
 #include "rsm/applier.hpp"
 #include "rsm/table_state.hpp"
+#include "store/imported.hpp"
 #include "store/layout.hpp"
 
 namespace raftcs::rsm {
@@ -144,6 +145,21 @@ Status Applier::write_tables(Service& service, const Transaction& op) {
   return Status::ok();
 }
 
+// Requires: the service is new. A failure changes nothing else.
+Status Applier::begin_import(Service& service, const ExportedService& exported) {
+  std::vector<SessionNum> open;
+  open.reserve(s_.sessions.size());
+  for (const Session* session : s_.sessions.sorted()) open.push_back(session->num);
+  const SessionNum first_alias = std::max(s_.sessions.next_num(), exported.next_session);
+  const store::ImportState state{.stage = store::ImportStage::loading, .export_id = exported.id};
+  store::Store& tables = store_of(service);
+  RCS_TRY(tables.put(store::kImportStateKey, state.encode()));
+  RCS_TRY(tables.put(store::kSessionAliasesKey, store::SessionAliases::encode(first_alias, open)));
+  tables.set_head(exported.head);
+  s_.sessions.set_next_num(SessionNum(first_alias.value + open.size()));
+  return Status::ok();
+}
+
 // The leader runs the hook later, in a transaction that deletes this row.
 Status Applier::record_hook(Service& service, const Session& session, bool has_ended) {
   if (!wants_hooks(service)) return Status::ok();
@@ -151,8 +167,11 @@ Status Applier::record_hook(Service& service, const Session& session, bool has_e
   for (const auto& [name, value] : session.capabilities)
     if (name == kKeyCapability) key_name = value;
   const auto kind = has_ended ? store::TaskKind::session_end : store::TaskKind::session_start;
-  return failed_ = store_of(service).put(store::hook_key(index_.value, session.num.value, kind),
-                                         key_name);
+  store::Store& tables = store_of(service);
+  const std::string_view aliases = tables.tree().get(store::kSessionAliasesKey).value_or("");
+  const SessionNum seen =
+      store::SessionAliases(Bytes::borrow(aliases.data(), aliases.size())).in_service(session.num);
+  return failed_ = tables.put(store::hook_key(index_.value, seen.value, kind), key_name);
 }
 
 }  // namespace raftcs::rsm

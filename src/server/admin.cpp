@@ -187,6 +187,14 @@ void Node::Impl::admin(const AdminOrigin& asker, const std::string& name,
        }},
       {"member_change", Needs::leader, false,
        [](Impl& n, auto& from, auto& with, Mono at) { n.members_.changes.change(from, with, at); }},
+      {"service_import", Needs::leader, false,
+       [](Impl& n, auto& from, auto& with, Mono) {
+         const rsm::ExportedService exported{
+             .id = number_arg(with, "id"),
+             .head = number_arg(with, "head"),
+             .next_session = SessionNum(number_arg(with, "next_session"))};
+         n.services_.catalog.create(from, text_arg(with, "name"), text_arg(with, "type"), exported);
+       }},
       {"service_create", Needs::leader, false,
        [](Impl& n, auto& from, auto& with, Mono) {
          n.services_.catalog.create(from, text_arg(with, "name"), text_arg(with, "type"));

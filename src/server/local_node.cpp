@@ -33,7 +33,7 @@ void Node::update_view(LocalView* view) const {
     const TableService* hosted =
         may_read && info.tables ? impl_->services_.table_services.find(info.num) : nullptr;
     if (hosted == nullptr || hosted->code() == nullptr || hosted->code()->for_callers == nullptr ||
-        node.has_diverged_replica(info.num))
+        hosted->is_importing() || node.has_diverged_replica(info.num))
       continue;
     if (count == view->services.size()) view->services.emplace_back();
     LocalView::Service& service = view->services[count++];
@@ -42,6 +42,8 @@ void Node::update_view(LocalView* view) const {
     service.tables = hosted->applied();
     service.code = hosted->code()->for_callers;
     service.limits = hosted->limits();
+    service.aliases = hosted->aliases();
+    service.clock_offset_ms = hosted->clock_offset_ms();
   }
   view->services.resize(count);
   view->granted = requests.tickets.granted();

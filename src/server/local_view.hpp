@@ -8,6 +8,7 @@
 #include "server/core/access.hpp"
 #include "server/reads/freshness.hpp"
 #include "server/sessions/call_meter.hpp"
+#include "store/imported.hpp"
 #include "tables/worker.hpp"
 
 namespace raftcs::server {
@@ -21,6 +22,8 @@ struct LocalView {
     tables::Pinned tables;
     std::shared_ptr<tables::CallerCode> code;
     tables::Limits limits;
+    store::SessionAliases aliases{};
+    int64_t clock_offset_ms = 0;
   };
   std::vector<Service> services;  // only those that callers may read now
   Access::List access;

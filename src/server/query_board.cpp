@@ -185,10 +185,11 @@ std::optional<LocalAnswer> QueryBoard::evaluate(const LocalQuery& query, Mono si
   batch.head = service->tables->head;
   batch.cluster_level = view_.cluster_level;
   batch.limits = service->limits;
-  batch.now.cluster_ms = view_.applied_time.ns / kNsPerMs;
+  batch.now.cluster_ms = view_.applied_time.ns / kNsPerMs + service->clock_offset_ms;
   // On a follower, queries travel outside of their session.
   const tables::Call call{
-      tables::Call::Kind::query, view_.is_serving ? query.session : SessionNum(),
+      tables::Call::Kind::query,
+      view_.is_serving ? service->aliases.in_service(query.session) : SessionNum(),
       grant != nullptr ? Bytes::borrow(grant->name.data(), grant->name.size()) : Bytes(),
       Bytes::borrow(query.payload.data(), query.payload.size())};
   const Mono until = std::min(query.deadline, now + code->timeout_ns());

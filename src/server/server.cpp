@@ -125,10 +125,11 @@ Status RealServer::find_cluster() {
 
 Status RealServer::leap(int64_t wall_ms, raft::BootImage* image) {
   std::vector<std::string> notes;
-  const Status leapt =
-      leap_if_marked(*fs_, options_.data_dir, *dir_, *apply_watch_, wall_ms, image, &notes);
+  const Status leapt = leap_if_marked(*fs_, options_.data_dir, *dir_, *apply_watch_, wall_ms, image,
+                                      &notes, options_.restore_pauses_timers);
   apply_watch_->run_ends();
   for (const std::string& note : notes) log(RAFTCS_LOG_WARNING, note);
+  if (options_.restore_pauses_timers) return leapt.with_context("the timers cannot be paused");
   // The node will stand there too, and only one that runs can be told to go past that call.
   if (leapt.code() == RAFTCS_ERR_PLUGIN_FAILED && apply_watch_->stands()) return Status::ok();
   return leapt;

@@ -21,6 +21,22 @@ void note_hook_without_end(Overlay* tables, const Task& hook) {
     tables->set(kFirstHooklessKey, session);
 }
 
+std::vector<Task> deferred_hooks(const store::Tree& applied) {
+  std::vector<Task> all;
+  visit_prefix(applied, kDeferredEndPrefix, [&all](const store::Row& row) {
+    all.push_back({.kind = store::TaskKind::session_end,
+                   .name = std::string(row.value),
+                   .session = store::number_in(row.key.substr(kDeferredEndPrefix.size()))});
+    return true;
+  });
+  return all;
+}
+
+std::optional<uint64_t> first_hookless_session(const store::Tree& applied) {
+  const std::optional<std::string_view> first = applied.get(kFirstHooklessKey);
+  return first ? std::optional(store::number_in(*first)) : std::nullopt;
+}
+
 void resume_deferred_hooks(const store::Tree& applied, uint64_t bytes_max, ByteWriter* writes) {
   applied.for_each_from(kDeferredEndPrefix, [&](const store::Row& row) {
     if (!row.key.starts_with(kDeferredEndPrefix)) return false;

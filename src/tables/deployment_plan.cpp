@@ -215,7 +215,7 @@ class DeploymentPlanner {
   }
 
   void adopt() {
-    if (record_.number == 0) record_.may_hold = !applied_.get(store::kSchemaKey);
+    if (record_.number == 0 && !applied_.get(store::kSchemaKey)) record_.may_hold = true;
     record_.cluster = view_.cluster;
     record_.was_copied = false;
     record_.members = {{leader().id, {leader().incarnation, view_.running->digest, true}}};

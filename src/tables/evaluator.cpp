@@ -12,8 +12,10 @@
 #include "tables/deferred_hooks.hpp"
 #include "tables/growth_meter.hpp"
 #include "tables/schema.hpp"
+#include "tables/service_import.hpp"
 #include "tables/stored_schema.hpp"
 #include "tables/sweep.hpp"
+#include "tables/timers.hpp"
 #include "tables/tool_drop.hpp"
 #include "tables/tool_import.hpp"
 #include "tables/transaction.hpp"
@@ -26,6 +28,7 @@ constexpr size_t kWindowFirst = 16;
 constexpr DurationNs kFullForNs = 250 * kNsPerMs;  // then a push to the session is tried again
 // Cluster time can stand still, and the time of day can jump.
 constexpr int64_t kTimerWaitMaxMs = 1000;
+constexpr int64_t kRetrySearchMs = 100;  // while timers are held
 // A search for excess hooks reads all that are kept, so it waits until many may have changed.
 constexpr uint64_t kHooksSearchedPerEvent = 64;
 
@@ -67,11 +70,23 @@ Evaluator::Evaluator(ServiceNum service, Pinned tables, const Limits& limits,
       limits_(limits),
       sessions_(sessions),
       tables_(std::move(tables)),
-      needs_sweep_(needs_sweep(tables_->tree())),
+      aliases_(store::SessionAliases::of(tables_->tree())),
       tasks_(tables_),
       quota_(ledger),
       window_(kWindowFirst) {
+  follow_tables();
+}
+
+// A pause is proposed alone, so each timer that was handed out is still waiting.
+void Evaluator::follow_tables() {
+  const store::Tree tree = tables_->tree();
   quota_.set_applied(tables_->data_bytes());
+  needs_sweep_ = needs_sweep(tree);
+  import_ = store::ImportState::of(tree);
+  const bool holds = are_timers_paused(tree) || import_.stage != store::ImportStage::done;
+  if (std::exchange(holds_timers_, holds) == holds || !holds) return;
+  for (size_t left = waiting_.size(kTimerFlow); left > 0; --left) tasks_.timer_done();
+  if (waiting_.size(kTimerFlow) > 0) waiting_.take_flow(kTimerFlow);
 }
 
 void Evaluator::check_invariants() const {
@@ -80,6 +95,7 @@ void Evaluator::check_invariants() const {
                                     : undecided_ == proposed_.size());
   RCS_CHECK(phase_ != Phase::open || next_number_ == tables_->head + 1 + proposed_.size());
   RCS_CHECK(!proposed_.empty() || proposed_bytes_ == 0);
+  RCS_CHECK(import_.stage != store::ImportStage::loading || code_ == nullptr);
 }
 
 // --- events -------------------------------------------------------------------------------------
@@ -92,9 +108,8 @@ void Evaluator::set_code(const std::shared_ptr<Code>& code, std::string why_none
 
 void Evaluator::set_tables(Pinned tables) {
   tables_ = std::move(tables);
-  needs_sweep_ = needs_sweep(tables_->tree());
   tasks_.set_tables(tables_);
-  quota_.set_applied(tables_->data_bytes());
+  follow_tables();
 }
 
 void Evaluator::submit(Request request) {
@@ -106,8 +121,8 @@ void Evaluator::session_ended(SessionNum session) {
   if (waiting_.size(session.value) > 0 && !RCS_MUTANT("T9")) waiting_.take_flow(session.value);
   refused_up_to_.erase(session);
   full_sessions_.erase(session);
-  failed_starts_.erase(session);
-  tasks_.session_ended(session);
+  failed_starts_.erase(aliases_.in_service(session));
+  tasks_.session_ended(aliases_.in_service(session));
   count_hook_event();
 }
 
@@ -195,6 +210,7 @@ void Evaluator::put_back(Item&& item) {
 
 void Evaluator::propose(Item&& item, CallResult&& result) {
   item.proposed_bytes = result.bytes();
+  item.app_code = result.app_code;
   proposed_bytes_ += item.proposed_bytes;
   quota_.proposed(result);
   if (result.has_failed) item.result = rsm::Transaction::Result::failed;
@@ -204,6 +220,7 @@ void Evaluator::propose(Item&& item, CallResult&& result) {
   made.number = next_number_++;
   made.writes = std::move(result.writes);
   made.pushes = std::move(result.pushes);
+  for (rsm::Answers::Push& push : made.pushes) push.session = aliases_.in_cluster(push.session);
   if (!item.is_task()) {
     made.set_command(item.request.command);
     if (made.command.name != nullptr)
@@ -248,6 +265,7 @@ std::optional<Request> Evaluator::transaction_ended(const rsm::TransactionEnded&
 
 void Evaluator::note_answer(const Item& item, const rsm::TransactionEnded& ended) {
   push_retry_.reset();
+  if (item.is_task() && item.app_code != 0) ++effects_.refused_tasks;
   if (item.flow == kTimerFlow) tasks_.timer_done();
   if (item.flow == kHookFlow) tasks_.hook_done();
   if (item.flow == kAwaitedHookFlow) tasks_.awaited_done();
@@ -319,7 +337,13 @@ void Evaluator::reopen(const Conditions& conditions) {
 }
 
 bool Evaluator::needs_upkeep(const Conditions& conditions) const {
-  return conditions.has_disk_space && (!failed_starts_.empty() || is_hook_search_due());
+  return conditions.has_disk_space &&
+         (!failed_starts_.empty() || is_hook_search_due() || can_finish_import());
+}
+
+bool Evaluator::can_finish_import() const {
+  return import_.stage == store::ImportStage::ending_sessions && code_ != nullptr &&
+         have_exported_sessions_ended(tables_->tree(), aliases_);
 }
 
 Bytes Evaluator::upkeep_writes() {
@@ -327,6 +351,11 @@ Bytes Evaluator::upkeep_writes() {
   const uint64_t bytes_max = std::min<uint64_t>(limits_.transaction_bytes / 2, kBatchBytesMax);
   Overlay rows;
   rows.rebase(applied, 0);
+  if (can_finish_import()) {
+    store::ImportState finished = import_;
+    finished.stage = store::ImportStage::done;
+    rows.set(store::kImportStateKey, finished.encode());
+  }
   for (const SessionNum session : std::exchange(failed_starts_, {}))
     if (rows.written_bytes() < bytes_max) abandon_start_hook(&rows, session);
   if (is_hook_search_due()) {
@@ -356,7 +385,8 @@ bool Evaluator::exceeds_hook_limit(uint64_t hooks) const {
 }
 
 bool Evaluator::is_from_unseen_session(const Item& item) const {
-  return !item.is_task() && !item.is_tool() && tasks_.is_starting(item.session());
+  return !item.is_task() && !item.is_tool() &&
+         tasks_.is_starting(aliases_.in_service(item.session()));
 }
 
 // A start hook that ran after a command of its session could overwrite that command's writes.
@@ -381,9 +411,12 @@ void Evaluator::queue_tasks(const Conditions& conditions) {
   };
   queue(kHookFlow, tasks_.take_hooks());
   queue(kAwaitedHookFlow, tasks_.take_awaited());
-  queue(kTimerFlow, tasks_.take_timers(conditions.clocks));
+  queue(kTimerFlow, holds_timers_ ? tasks_.take_retries(conditions.clocks)
+                                  : tasks_.take_timers(conditions.clocks));
+  const int64_t wait_min_ms = holds_timers_ ? kRetrySearchMs : 1;
   if (const std::optional<int64_t> due_in_ms = tasks_.next_timer_in_ms(conditions.clocks))
-    next_ = conditions.now + std::clamp<int64_t>(*due_in_ms, 1, kTimerWaitMaxMs) * kNsPerMs;
+    next_ =
+        conditions.now + std::clamp<int64_t>(*due_in_ms, wait_min_ms, kTimerWaitMaxMs) * kNsPerMs;
 }
 
 // A failure has no writes, so it needs no worker. The log still answers duplicates as such.
@@ -411,7 +444,9 @@ void Evaluator::choose_batch(const Conditions& conditions) {
   const bool has_worker = can_run_methods(conditions);
   // Once a session has had any effect, its end hook must run, and there is no room to keep that.
   const bool is_closed = exceeds_hook_limit(owed_hooks_.failing + owed_hooks_.waiting);
+  const bool is_importing = import_.stage != store::ImportStage::done;
   const auto is_refused = [&](const Item& item) {
+    if (is_importing) return !item.is_task() && !item.is_tool();
     return is_closed && is_from_unseen_session(item);
   };
   const auto choose = [&](const Item& item) {
@@ -424,7 +459,8 @@ void Evaluator::choose_batch(const Conditions& conditions) {
     if (is_refused(item)) return Pick::take;
     if (item.flow == kHookFlow && item.is_start_hook() && exceeds_hook_limit(owed_hooks_.failing))
       return Pick::skip_flow;
-    if (item.is_task() ? !conditions.has_disk_space : waits_for_start_hook(item.session()))
+    if (item.is_task() ? !conditions.has_disk_space
+                       : waits_for_start_hook(aliases_.in_service(item.session())))
       return Pick::skip_flow;
     return item.crashes != 0 ? Pick::take_alone : Pick::take;
   };
@@ -436,7 +472,8 @@ void Evaluator::choose_batch(const Conditions& conditions) {
   }
   if (batch_.empty()) return;
   for (Item& item : batch_)
-    if (is_refused(item)) item.failure = Bytes::copy(kTooManyHooksText);
+    if (is_refused(item))
+      item.failure = Bytes::copy(is_importing ? kImportingText : kTooManyHooksText);
   if (std::any_of(batch_.begin(), batch_.end(), [this](const Item& i) { return needs_lookup(i); }))
     start_lookup();
   else
@@ -485,12 +522,13 @@ void Evaluator::start_batch(const Conditions& conditions) {
               .now = conditions.clocks,
               .limits = limits_,
               .allowance = quota_.begin_batch()};
-  for (const auto& [session, until] : full_sessions_) batch.full_sessions.push_back(session);
+  for (const auto& [session, until] : full_sessions_)
+    batch.full_sessions.push_back(aliases_.in_service(session));
   batch.calls.reserve(batch_.size());
   for (const Item& item : batch_) {
     const Call::Kind kind = item.runs() ? Call::Kind::command : Call::Kind::duplicate;
     batch.calls.push_back({.kind = item.is_task() ? Call::Kind::task : kind,
-                           .session = item.session(),
+                           .session = aliases_.in_service(item.session()),
                            .caller = item.request.caller,
                            .payload = item.request.command.payload,
                            .failure = item.failure,
@@ -502,20 +540,33 @@ void Evaluator::start_batch(const Conditions& conditions) {
   running_since_ = conditions.now;
 }
 
+// Only imports count against the quota, so that an admin can always make room or stop timers.
+CallResult Evaluator::tool_result(const Item& item, const Conditions& conditions) const {
+  const store::Tree tree = tables_->tree();
+  const std::string_view call = item.request.command.payload.view(), verb = tool_verb(call);
+  if (import_.stage == store::ImportStage::loading && verb != "load" && verb != "pause_timers")
+    return tool_refusal({RAFTCS_ERR_BUSY, std::string(kImportingText)});
+  if (is_timer_command(verb)) return run_timer_command(tree, call, conditions.cluster_level);
+  if (verb == "drop")
+    return run_drop(tree, call,
+                    {.code = code_ != nullptr ? &code_->definition : nullptr,
+                     .limits = limits_,
+                     .cluster_level = conditions.cluster_level});
+  const Code* loaded = conditions.loaded_code;
+  const LoadConditions loading{.code = loaded != nullptr ? &loaded->definition : nullptr,
+                               .limits = limits_,
+                               .cluster_ms = conditions.clocks.cluster_ms};
+  CallResult result =
+      verb == "load" ? run_load(tree, call, loading) : run_tool_command(tree, call, limits_);
+  result.growth_bytes = growth_bytes_of(result.writes, tree);
+  if (const std::string_view refusal = refusal_of(item, result); !refusal.empty())
+    return failed_call("the import failed: " + std::string(refusal));
+  return result;
+}
+
 void Evaluator::run_tool(const Conditions& conditions) {
   const Item& item = batch_.front();
-  const std::string_view payload = item.request.command.payload.view();
-  CallResult result;
-  if (item.runs() && is_drop_call(payload))
-    return propose_alone(run_drop(tables_->tree(), payload,
-                                  {.code = code_ != nullptr ? &code_->definition : nullptr,
-                                   .limits = limits_,
-                                   .cluster_level = conditions.cluster_level}));
-  if (item.runs()) result = run_tool_command(tables_->tree(), payload, limits_);
-  result.growth_bytes = growth_bytes_of(result.writes, tables_->tree());
-  if (const std::string_view refusal = refusal_of(item, result); !refusal.empty())
-    result = failed_call("the import failed: " + std::string(refusal));
-  propose_alone(std::move(result));
+  propose_alone(item.runs() ? tool_result(item, conditions) : CallResult());
 }
 
 void Evaluator::run_sweep() { propose_alone({.writes = sweep_step(tables_->tree(), limits_)}); }

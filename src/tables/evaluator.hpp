@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "rsm/machine.hpp"
+#include "store/imported.hpp"
 #include "tables/fair_queue.hpp"
 #include "tables/quota.hpp"
 #include "tables/task_feed.hpp"
@@ -56,6 +57,7 @@ class Evaluator {
     bool has_disk_space = true;  // otherwise timers and hooks wait
     uint32_t cluster_level = rsm::kLevelMax;
     Bytes deployment_record{};  // writes that follow from the applied tables, and precede all calls
+    const Code* loaded_code = nullptr;  // this member's, even if it is not active
   };
   struct Effects {
     std::vector<rsm::Transaction> proposals;
@@ -63,6 +65,7 @@ class Evaluator {
     std::vector<rsm::Command> lookup;  // for rsm::forecast_runs()
     std::vector<std::string> log;      // failures and warnings of calls
     uint64_t skipped_sessions = 0;     // of which no hook or command has run or will
+    uint64_t refused_tasks = 0;
   };
 
   // Requires: every entry of earlier terms is applied in `tables`.
@@ -82,6 +85,7 @@ class Evaluator {
 
   Effects step(const Conditions& conditions);
   Mono next() const { return next_; }
+  int64_t lateness_ms(Clocks now) const { return holds_timers_ ? 0 : tasks_.lateness_ms(now); }
   std::vector<Request> take_unanswered();  // the service was dropped
 
  private:
@@ -103,6 +107,7 @@ class Evaluator {
     uint8_t crashes = 0;
     Bytes failure{};
     uint64_t proposed_bytes = 0;
+    int32_t app_code = 0;  // as proposed
 
     SessionNum session() const { return request.command.session; }
     size_t payload_bytes() const { return request.command.payload.size(); }
@@ -121,6 +126,7 @@ class Evaluator {
   };
 
   void check_invariants() const;
+  void follow_tables();
   void worker_lost(const BatchResult& lost, Mono now);
   std::string_view refusal_of(const Item& item, const CallResult& result) const;
   void end_batch(size_t proposed);
@@ -130,6 +136,7 @@ class Evaluator {
 
   void reopen(const Conditions& conditions);
   bool needs_upkeep(const Conditions& conditions) const;
+  bool can_finish_import() const;
   Bytes upkeep_writes();
   void count_hook_event();
   bool is_hook_search_due() const;
@@ -143,6 +150,7 @@ class Evaluator {
   bool needs_lookup(const Item& item) const;
   void start_lookup();
   void start_batch(const Conditions& conditions);
+  CallResult tool_result(const Item& item, const Conditions& conditions) const;
   void run_tool(const Conditions& conditions);
   void run_sweep();
   void propose_alone(CallResult&& result);
@@ -151,7 +159,12 @@ class Evaluator {
   const Limits limits_;
   const SessionView& sessions_;
   Pinned tables_;
-  bool needs_sweep_;  // of `tables_`
+  // Workers, `tasks_` and `failed_starts_` have the service's numbers of sessions.
+  const store::SessionAliases aliases_;
+  // These three follow from `tables_`.
+  store::ImportState import_;
+  bool needs_sweep_ = false;
+  bool holds_timers_ = false;
   TaskFeed tasks_;
   QuotaAccount quota_;
   std::shared_ptr<Code> code_;

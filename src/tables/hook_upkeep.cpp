@@ -19,13 +19,6 @@ std::string failed_start_prefix(uint64_t session) {
   return store::key_in(store::Space::tasks, hook.id());
 }
 
-// In order, until `visit` returns false.
-template <class Visit>
-void visit_prefix(const store::Tree& tables, const std::string& prefix, const Visit& visit) {
-  tables.for_each_from(
-      prefix, [&](const store::Row& row) { return row.key.starts_with(prefix) && visit(row); });
-}
-
 }  // namespace
 
 StartHook start_hook_of(const store::Tree& tables, SessionNum session) {
@@ -54,9 +47,7 @@ void abandon_start_hook(Overlay* tables, SessionNum session) {
 HookSearch skip_unseen_sessions(const store::Tree& applied, uint64_t kept, uint64_t bytes_max,
                                 Overlay* tables) {
   HookSearch found;
-  const std::string failed_ends =
-      store::key_in(store::Space::tasks) + static_cast<char>(store::TaskKind::session_end);
-  visit_prefix(applied, failed_ends,
+  visit_prefix(applied, task_prefix(store::TaskKind::session_end),
                [&](const store::Row&) { return ++found.owed.failing < kept; });
   uint64_t hooks = found.owed.failing;
   std::map<uint64_t, std::string_view> start_keys;

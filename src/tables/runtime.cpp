@@ -14,6 +14,7 @@ namespace {
 constexpr size_t kWritesBytesExpected = 160;  // of a call; only for reserving
 // A batch of queries ends here, so that the node sends these replies while the next ones are made.
 constexpr uint64_t kQueryResultBytesMax = 128 << 10;
+constexpr size_t kLoggedRefusalBytesMax = 2000;
 
 Method::Kind method_for(store::TaskKind kind) {
   if (kind == store::TaskKind::timer) return Method::Kind::timer;
@@ -141,7 +142,12 @@ CallResult Runtime::run_task(const Batch& batch, const Call& call, uint64_t numb
   if (!result.has_failed && result.app_code == 0) return result;
   tables_.roll_back();
   take();
-  if (!result.has_failed) return {};  // a refusal is final
+  if (!result.has_failed)
+    return {.app_code = result.app_code,
+            .note = Bytes::adopt(task->label() + " was refused with code " +
+                                 std::to_string(result.app_code) +
+                                 ", so it has no effect and is not retried: " +
+                                 message_of(result.reply.view(), kLoggedRefusalBytesMax))};
   schedule_retry(&tables_, *task, result.reply.str(), batch.now.cluster_ms);
   if (tables_.growth_bytes() > allowance_.reserved_bytes)
     omit_further_reason(&tables_, store::key_in(store::Space::failures, task->id()));

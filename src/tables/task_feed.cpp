@@ -1,6 +1,9 @@
 // task_feed.cpp: see task_feed.hpp.
 #include "tables/task_feed.hpp"
 
+#include <algorithm>
+#include <utility>
+
 #include "base/check.hpp"
 
 namespace raftcs::tables {
@@ -51,6 +54,26 @@ std::optional<int64_t> TaskFeed::next_timer_in_ms(Clocks now) const {
 std::vector<std::string> TaskFeed::take_timers(Clocks now) {
   if (next_timer_in_ms(now).value_or(1) > 0) return {};
   std::vector<std::string> keys = due_tasks(tables_->tree(), now, kTimersAtOnce);
+  timers_ = keys.size();
+  return keys;
+}
+
+// By deadline, the hooks could be behind millions of overdue timers. By name they come first.
+std::vector<std::string> TaskFeed::take_retries(Clocks now) {
+  if (next_timer_in_ms(now).value_or(1) > 0) return {};
+  const std::string from =
+      std::max(std::exchange(retries_from_, {}), store::key_in(store::Space::tasks));
+  const std::string end = task_prefix(store::TaskKind::timer);
+  std::vector<std::string> keys;
+  size_t visited = 0;
+  tables_->tree().for_each_from(from, [&](const store::Row& row) {
+    if (row.key >= end) return false;
+    if (visited++ == kTimersAtOnce)
+      retries_from_ = row.key;
+    else if (const Timer retry = timer_of(row); retry.deadline_ms <= now.of(retry.clock))
+      keys.push_back(due_key_of(row));
+    return retries_from_.empty();
+  });
   timers_ = keys.size();
   return keys;
 }

@@ -24,6 +24,8 @@ class TaskFeed {
   // Both return the keys of rows. Call the matching function below when the log has accepted one.
   std::vector<std::string> take_timers(Clocks now);
   std::vector<std::string> take_hooks();
+  // In the place of take_timers(), while timers must not run: only the retries of hooks.
+  std::vector<std::string> take_retries(Clocks now);
   void timer_done();
   void hook_done();
 
@@ -38,6 +40,8 @@ class TaskFeed {
 
   // When take_timers() will next return any. Nothing: not before the tables change.
   std::optional<int64_t> next_timer_in_ms(Clocks now) const;
+  // Of the most overdue timer or retry; 0 or less if none is due.
+  int64_t lateness_ms(Clocks now) const { return -summary_.next_due_in_ms(now).value_or(0); }
   // The first attempt of the session's start hook is not applied yet.
   bool is_starting(SessionNum session) const;
   StartHook start_hook(SessionNum session) const {
@@ -53,6 +57,7 @@ class TaskFeed {
   size_t timers_ = 0, hooks_ = 0;                 // handed out and not done
   std::string last_hook_;                         // the key of the last one that was handed out
   std::string searched_to_;                       // the key from which find_starts() continues
+  std::string retries_from_;                      // the key from which take_retries() continues
   std::map<SessionNum, std::string> start_keys_;  // of open sessions; their rows may be gone
   std::set<SessionNum> awaited_;
   size_t awaited_out_ = 0;  // handed out and not done

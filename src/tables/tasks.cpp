@@ -17,14 +17,6 @@ constexpr int64_t kRetryFirstMs = 1000, kRetryMaxMs = 60'000;
 
 std::string count_key(Space space) { return store::key_in(Space::counts, store::key_in(space)); }
 
-std::string due_prefix(int32_t clock) {
-  return store::key_in(Space::due) + static_cast<char>(clock);
-}
-
-int64_t deadline_in(std::string_view due_key) {
-  return static_cast<int64_t>(store::number_in(due_key.substr(store::kSpaceBytes + 1, 8)));
-}
-
 Task task_of(std::string_view id) {
   Task task{static_cast<store::TaskKind>(id[0])};
   const size_t session_bytes = task.kind == store::TaskKind::timer ? 0 : 8;
@@ -53,6 +45,24 @@ void collect_keys(const store::Tree& tables, std::string from, size_t count_max,
 }
 
 }  // namespace
+
+int64_t Clocks::of(int32_t clock) const { return clock == RAFTCS_TIMER_AT ? wall_ms : cluster_ms; }
+
+std::string task_prefix(store::TaskKind kind) { return prefix_of(Space::tasks, kind); }
+
+std::string due_prefix(int32_t clock) {
+  return store::key_in(Space::due) + static_cast<char>(clock);
+}
+
+int64_t deadline_in(std::string_view due_key) {
+  return static_cast<int64_t>(store::number_in(due_key.substr(store::kSpaceBytes + 1, 8)));
+}
+
+Timer timer_of(const store::Row& row) {
+  return {.name = scheduled_task_of(row).name,
+          .clock = static_cast<uint8_t>(row.value[0]),
+          .deadline_ms = static_cast<int64_t>(store::number_in(row.value.substr(1, 8)))};
+}
 
 std::string Task::id() const {
   std::string bytes(1, static_cast<char>(kind));
@@ -181,7 +191,7 @@ std::vector<std::string> due_tasks(const store::Tree& tables, Clocks now, size_t
   std::vector<std::string> keys;
   for (const int32_t clock : {RAFTCS_TIMER_AFTER, RAFTCS_TIMER_AT}) {
     const std::string prefix = due_prefix(clock);
-    const int64_t now_ms = clock == RAFTCS_TIMER_AT ? now.wall_ms : now.cluster_ms;
+    const int64_t now_ms = now.of(clock);
     const auto is_due = [&](std::string_view key) {
       return key.starts_with(prefix) && (deadline_in(key) <= now_ms || RCS_MUTANT("T5"));
     };

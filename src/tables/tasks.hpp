@@ -15,6 +15,8 @@ namespace raftcs::tables {
 
 struct Clocks {
   int64_t cluster_ms = 0, wall_ms = 0;
+
+  int64_t of(int32_t clock) const;  // a raftcs_timer_clock_t
 };
 
 struct Task {
@@ -27,6 +29,23 @@ struct Task {
   std::string label() const;  // for messages
 };
 
+struct Timer {
+  std::string name{};
+  int32_t clock = 0;
+  int64_t deadline_ms = 0;
+};
+
+// In order, until `visit` returns false.
+template <class Visit>
+void visit_prefix(const store::Tree& tables, std::string_view prefix, const Visit& visit) {
+  tables.for_each_from(
+      prefix, [&](const store::Row& row) { return row.key.starts_with(prefix) && visit(row); });
+}
+
+std::string task_prefix(store::TaskKind kind);  // in the space `tasks`
+std::string due_prefix(int32_t clock);
+int64_t deadline_in(std::string_view due_key);
+Timer timer_of(const store::Row& row);               // of the space `tasks`
 Task hook_of(const store::Row& row);                 // of the space `hooks`
 Task scheduled_task_of(const store::Row& row);       // of the space `tasks`
 std::string due_key_of(const store::Row& row);       // of the space `tasks`

@@ -26,8 +26,25 @@ void bind_to_itself(Type* type) {
 
 }  // namespace
 
+std::string_view tool_verb(std::string_view tool_call) {
+  In in(tool_call.substr(kToolMark.size()));
+  in.array();
+  return in.text();
+}
+
+std::string_view tool_arguments(std::string_view tool_call) {
+  In in(tool_call.substr(kToolMark.size()));
+  in.array();
+  in.text();
+  return in.rest();
+}
+
 Result<std::vector<Table>> stored_tables(const store::Tree& tree) {
-  RCS_ASSIGN(all, read_schema(tree.get(store::kSchemaKey).value_or("")));
+  return stored_tables(tree.get(store::kSchemaKey).value_or(""));
+}
+
+Result<std::vector<Table>> stored_tables(std::string_view schema) {
+  RCS_ASSIGN(all, read_schema(schema));
   std::erase_if(all, [](const Table& table) { return table.is_dropped; });
   for (Table& table : all) bind_to_itself(&table.row);
   return all;
@@ -43,6 +60,12 @@ uint64_t stored_row_count(const store::Tree& tree, const Table& table) {
   Overlay rows;
   rows.rebase(tree, 0);
   return count_rows(rows, table.space);
+}
+
+CallResult tool_count(uint64_t count, Bytes writes) {
+  std::string reply;
+  Out(&reply).natural(count);
+  return {.reply = Bytes::adopt(std::move(reply)), .writes = std::move(writes)};
 }
 
 Status malformed_tool_call() {

@@ -107,11 +107,6 @@ Result<CallResult> drop_result(const store::Tree& applied, const DropRequest& re
 
 }  // namespace
 
-bool is_drop_call(std::string_view tool_call) {
-  In in(tool_call.substr(kToolMark.size()));
-  return in.array() == 4 && in.text() == "drop";
-}
-
 CallResult run_drop(const store::Tree& applied, std::string_view tool_call,
                     const DropConditions& conditions) {
   In in(tool_call.substr(kToolMark.size()));

@@ -17,7 +17,6 @@ struct DropConditions {
   uint32_t cluster_level = rsm::kLevelMax;
 };
 
-bool is_drop_call(std::string_view tool_call);
 // The call is [drop, table, path of a field or nil, is a dry run], and the reply is the number of
 // the table's rows. `applied` must include every earlier transaction, and the code's schema.
 CallResult run_drop(const store::Tree& applied, std::string_view tool_call,

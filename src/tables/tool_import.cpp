@@ -51,12 +51,11 @@ class ImportStep {
   // The reply is the number of rows that were replaced.
   CallResult commit() {
     rows_.set(kImportsKey, imports_.empty() ? std::nullopt : Overlay::Value(imports_));
-    std::string reply;
-    Out(&reply).natural(replaced_);
     ByteWriter writes;
     rows_.commit(&writes);
-    return {false, 0, Bytes::adopt(std::move(reply)), writes.take_bytes()};
+    return tool_count(replaced_, writes.take_bytes());
   }
+  uint64_t added() const { return done_ - replaced_; }
   uint64_t done() const { return done_; }
 
  private:
@@ -103,8 +102,7 @@ CallResult run_tool_command(const store::Tree& applied, std::string_view payload
 CallResult check_rows(const store::Tree& applied, In* rows, const Limits& limits) {
   ImportStep writer(applied, limits);
   const Status status = writer.put_all(rows);
-  return status.is_ok() ? CallResult{false, 0, Bytes::copy(kNil)}
-                        : tool_refusal(status, writer.done());
+  return status.is_ok() ? tool_count(writer.added()) : tool_refusal(status, writer.done());
 }
 
 }  // namespace raftcs::tables

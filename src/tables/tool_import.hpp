@@ -13,7 +13,8 @@ namespace raftcs::tables {
 // Runs a tool's command. `applied` must include every earlier transaction.
 CallResult run_tool_command(const store::Tree& applied, std::string_view payload,
                             const Limits& limits);
-// Refuses what an import of these rows would refuse, and writes nothing.
+// Refuses what an import of these rows would refuse, and writes nothing. The reply is the number of
+// their keys that the tables lack.
 CallResult check_rows(const store::Tree& applied, In* rows, const Limits& limits);
 
 }  // namespace raftcs::tables

@@ -2,11 +2,14 @@
 #include "tables/tool_reader.hpp"
 
 #include <algorithm>
+#include <array>
 
 #include "tables/description.hpp"
 #include "tables/keys.hpp"
 #include "tables/row_access.hpp"
+#include "tables/service_import.hpp"
 #include "tables/sweep.hpp"
+#include "tables/timers.hpp"
 #include "tables/tool_import.hpp"
 
 namespace raftcs::tables {
@@ -60,42 +63,90 @@ Status read_row(const store::Tree& tree, In* in, std::string* out) {
   return append_row(*table, {stored_key, *row}, Layout::by_name, out);
 }
 
+// The caller's session is there for an export: a new one is above all that a pinned state has seen.
+void describe_import(const store::Tree& tree, SessionNum session, const std::string& type,
+                     Out* out) {
+  constexpr std::array kStages{"done", "loading", "ending_sessions"};
+  const auto state = store::ImportState::of(tree);
+  out->map(6).text("type").text(type);
+  out->text("stage").text(kStages.at(static_cast<size_t>(state.stage)));
+  out->text("id").natural(state.export_id).text("bytes").natural(state.received_bytes);
+  out->text("failure").text(first_failure(tree)).text("session").natural(session.value);
+}
+
+Status state_is_gone() {
+  return {RAFTCS_ERR_EVICTED,
+          "the tables have changed, and the state that was being read is no longer kept: the "
+          "leader has changed, or the pause was too long"};
+}
+
 }  // namespace
 
-CallResult ToolReader::answer(std::string_view payload, SessionNum session, Mono now) {
-  In in(payload.substr(kToolMark.size()));
-  in.array();
-  const std::string_view verb = in.text();
-  if (verb == "check") return check_rows(applied_->tree(), &in, {});
+CallResult ToolReader::answer(std::string_view payload, SessionNum session, Mono now,
+                              const Surroundings& cluster) {
+  const store::Tree tree = applied_->tree();
+  const std::string_view verb = tool_verb(payload);
+  In in(tool_arguments(payload));
   std::string reply;
   Out out(&reply);
-  Status status = malformed_tool_call();
-  const uint64_t holder = verb == "get" ? 0 : in->read_uint("", UINT64_MAX);
-  if (verb == "get") {
-    status = read_row(applied_->tree(), &in, &reply);
-  } else if (verb == "list" && holder != 0 && !hold(holder, {applied_, session, now})) {
-    status = {RAFTCS_ERR_RESOURCE_LIMIT, std::to_string(kPinsMax) +
-                                             " scans or exports of this service are running, which "
-                                             "is the limit. Wait for one of them, or end it"};
-  } else if (verb == "list") {
-    status = list(&out);
-  } else if (verb == "read") {
-    const Result<Pinned> state = state_for(holder, in->read_uint("", UINT64_MAX), session, now);
-    status = state ? read_page((*state)->tree(), &in, &out) : state.status();
-  } else if (verb == "release") {
-    out.boolean(pins_.erase(holder) != 0);
-    status = Status::ok();
-  }
+  Status status;
+  if (verb == "import_state")
+    describe_import(tree, session, cluster.type, &out);
+  else if (store::ImportState::of(tree).stage == store::ImportStage::loading)
+    status = {RAFTCS_ERR_BUSY, std::string(kImportingText)};
+  else if (verb == "check")
+    return check_rows(tree, &in, {});
+  else if (verb == "get")
+    status = read_row(tree, &in, &reply);
+  else if (verb == "timers")
+    status = list_timers(tree, cluster.clocks, &in, &out);
+  else
+    status = answer_for_holder(verb, {.tables = applied_, .session = session, .seen = now}, cluster,
+                               &in, &out);
   if (status.is_ok() && !in->at_end()) status = malformed_tool_call();
-  return status.is_ok() ? CallResult{false, 0, Bytes::adopt(std::move(reply))}
+  return status.is_ok() ? CallResult{.reply = Bytes::adopt(std::move(reply))}
                         : tool_refusal(status);
+}
+
+Status ToolReader::answer_for_holder(std::string_view verb, Pin present,
+                                     const Surroundings& cluster, In* in, Out* out) {
+  const uint64_t holder = (*in)->read_uint("", UINT64_MAX);
+  if (verb == "list" || verb == "export") {
+    if (verb == "export")
+      present.whole.emplace(applied_->tree(), cluster.sessions ? cluster.sessions() : SessionKeys(),
+                            cluster.applied_ms);
+    if (holder != 0) RCS_TRY(hold(holder, std::move(present)));
+    return list(out);
+  }
+  if (verb == "read") {
+    RCS_ASSIGN(state,
+               state_for(holder, (*in)->read_uint("", UINT64_MAX), present.session, present.seen));
+    return read_page(state->tree(), in, out);
+  }
+  if (verb == "read_export") return read_export(holder, in, out);
+  if (verb != "release") return malformed_tool_call();
+  out->boolean(pins_.erase(holder) != 0);
+  return Status::ok();
+}
+
+// A resent call may have pinned another state for the holder, so the head is checked.
+Status ToolReader::read_export(uint64_t holder, In* in, Out* out) const {
+  const uint64_t head = (*in)->read_uint("", UINT64_MAX), offset = (*in)->read_uint("", UINT64_MAX);
+  const auto found = pins_.find(holder);
+  if (found == pins_.end()) return state_is_gone();
+  const Pin& pin = found->second;
+  if (!pin.whole || pin.tables->head != head) return state_is_gone();
+  RCS_ASSIGN(page, pin.whole->read(pin.tables->tree(), offset, in->text()));
+  out->array(2).bytes(page.bytes);
+  page.next_key ? out->bytes(*page.next_key) : out->raw(kNil);
+  return Status::ok();
 }
 
 Status ToolReader::list(Out* out) const {
   const store::Tree tree = applied_->tree();
   RCS_ASSIGN(tables, stored_tables(tree));
-  out->map(4).text("state").natural(applied_->head).text("pins").natural(pins_.size());
-  out->text("sweeping").boolean(needs_sweep(tree));
+  out->map(5).text("state").natural(applied_->head).text("pins").natural(pins_.size());
+  out->text("sweeping").boolean(needs_sweep(tree)).text("timers").natural(count_timers(tree));
   out->text("tables").array(tables.size());
   for (const Table& table : tables) {
     out->map(5).text("name").text(table.name).text("rows").natural(stored_row_count(tree, table));
@@ -108,28 +159,29 @@ Status ToolReader::list(Out* out) const {
 }
 
 // A pin whose holder has gone makes room for a new one.
-bool ToolReader::hold(uint64_t holder, Pin pin) {
+Status ToolReader::hold(uint64_t holder, Pin pin) {
   if (pins_.size() >= kPinsMax && !pins_.contains(holder)) {
     const auto oldest = std::min_element(pins_.begin(), pins_.end(), [](auto& a, auto& b) {
       return a.second.has_holder != b.second.has_holder ? b.second.has_holder
                                                         : a.second.seen < b.second.seen;
     });
-    if (oldest->second.has_holder) return false;
+    if (oldest->second.has_holder)
+      return {RAFTCS_ERR_RESOURCE_LIMIT, std::to_string(kPinsMax) +
+                                             " scans or exports of this service are running, which "
+                                             "is the limit. Wait for one of them, or end it"};
     pins_.erase(oldest);
   }
   pins_.insert_or_assign(holder, std::move(pin));
-  return true;
+  return Status::ok();
 }
 
 Result<Pinned> ToolReader::state_for(uint64_t holder, uint64_t head, SessionNum session, Mono now) {
   const auto pin = pins_.find(holder);
   Pinned state =
       pin != pins_.end() && pin->second.tables->head == head ? pin->second.tables : applied_;
-  if (state->head != head)
-    return {RAFTCS_ERR_EVICTED,
-            "the tables have changed, and the state that was being read is no longer kept: the "
-            "leader has changed, or the pause was too long"};
-  if (holder != 0) hold(holder, {state, session, now});  // without room it lasts until a write
+  if (state->head != head) return state_is_gone();
+  if (holder != 0)
+    (void)hold(holder, {state, session, now});  // without room it lasts until a write
   return state;
 }
 

@@ -9,6 +9,7 @@
 #include <map>
 #include <string>
 
+#include "tables/service_export.hpp"
 #include "tables/tool_calls.hpp"
 #include "tables/worker.hpp"
 
@@ -19,8 +20,17 @@ class ToolReader {
   static constexpr size_t kPinsMax = 4;
   static constexpr DurationNs kKeptForNs = 60 * kNsPerSecond;
 
+  // The cluster, in the same state as the applied tables.
+  struct Surroundings {
+    int64_t applied_ms;  // the time of the last applied entry
+    Clocks clocks;       // the service's present time
+    std::function<SessionKeys()> sessions;
+    std::string type;  // of the service
+  };
+
   void set_tables(Pinned applied) { applied_ = std::move(applied); }
-  CallResult answer(std::string_view payload, SessionNum session, Mono now);
+  CallResult answer(std::string_view payload, SessionNum session, Mono now,
+                    const Surroundings& cluster = {});
 
   void expire(Mono now, const std::function<bool(SessionNum)>& is_open);
   Mono next() const { return pins_.empty() ? Mono::never() : checked_ + kNsPerSecond; }
@@ -31,9 +41,13 @@ class ToolReader {
     SessionNum session;
     Mono seen;
     bool has_holder = true;  // its session is open
+    std::optional<ServiceExport> whole{};
   };
 
-  bool hold(uint64_t holder, Pin pin);
+  Status answer_for_holder(std::string_view verb, Pin present, const Surroundings& cluster, In* in,
+                           Out* out);
+  Status hold(uint64_t holder, Pin pin);
+  Status read_export(uint64_t holder, In* in, Out* out) const;
   Status list(Out* out) const;
   Result<Pinned> state_for(uint64_t holder, uint64_t head, SessionNum session, Mono now);
 

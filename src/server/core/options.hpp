@@ -68,6 +68,7 @@ struct Options {
   bool witness = false;                // for an empty directory; `cluster` decides for its members
   std::string restore;                 // a backup or archive to restore into an empty directory
   config::Moment restore_until;        // the point in the archive; by default its end
+  bool restore_pauses_timers = false;
 
   SecurityFiles security;
 

@@ -32,6 +32,9 @@ enum class FaultCode : uint8_t {
   deployment_pending,  // the file lacks its majority
   duplicate_plugin,
   code_not_kept,
+  import_unfinished,
+  timers_paused,
+  timers_late,
   code_superseded,  // this member lacks the active code, and has older code
   code_inactive,    // it lacks the active code, and has code that may become active
 };
@@ -42,6 +45,7 @@ constexpr const char* kFaultCodeNames[] = {
     "diverged",           "engine_mismatch",  "checkpoint_failed",
     "deployment_refused", "timer_failing",    "deployment_held",
     "deployment_pending", "duplicate_plugin", "code_not_kept",
+    "import_unfinished",  "timers_paused",    "timers_late",
     "code_superseded",    "code_inactive"};
 
 inline const char* text_of(ReplicaPhase phase) {

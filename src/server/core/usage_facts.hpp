@@ -38,6 +38,13 @@ struct CodeFacts {
   bool survives_restart = true;
 };
 
+struct TimerFacts {
+  uint64_t count = 0;
+  int64_t lateness_ms = 0;  // of the most overdue one
+  bool are_paused = false;
+  uint64_t refusals = 0;  // also of session hooks, while this member has led
+};
+
 struct TableFacts {
   std::string name;
   uint64_t rows = 0, bytes = 0;

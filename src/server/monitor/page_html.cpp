@@ -93,6 +93,8 @@ const causes = { call_failed: 'a call failed', process_crashed: 'its process kee
   stalled: 'a call has not returned', checkpoint_failed: 'its checkpoints keep failing',
   deployment_refused: 'its new code was refused', timer_failing: 'a timer or hook keeps failing',
   deployment_held: 'its new code is held', deployment_pending: 'its new code lacks a majority',
+  timers_paused: 'its timers are paused', timers_late: 'its timers are late',
+  import_unfinished: 'its import is not complete',
   duplicate_plugin: 'two files offer it', code_not_kept: 'its code cannot be copied to the disk',
   code_superseded: 'its code is superseded', code_inactive: 'its code is not the active one' };
 const apart = ms => `${Math.round(Math.abs(ms) / 1000)} s ${ms > 0 ? 'ahead' : 'behind'}`;

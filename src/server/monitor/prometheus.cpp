@@ -95,6 +95,20 @@ void write_services(Writer& w, const Facts& f, const Surroundings& around) {
       w.sample(label("service", s.name) + "," + label("active", s.code->active) + "," +
                    label("running", s.code->running) + "," + label("state", s.code->state),
                1);
+  const auto each_timers = [&](const auto& value) {
+    for (const ServiceFacts& s : f.services)
+      if (s.timers) w.sample(label("service", s.name), value(*s.timers));
+  };
+  w.family("raftcs_service_timers", "gauge", "Timers that are set in a table service.");
+  each_timers([](const TimerFacts& t) { return t.count; });
+  w.family("raftcs_service_timer_lateness_seconds", "gauge",
+           "Time since the deadline of a table service's most overdue timer; 0 if none is due.");
+  each_timers([](const TimerFacts& t) { return static_cast<double>(t.lateness_ms) / 1000; });
+  w.family("raftcs_service_timers_paused", "gauge", "1 if a table service's timers are paused.");
+  each_timers([](const TimerFacts& t) { return uint64_t{t.are_paused}; });
+  w.family("raftcs_service_hook_refusals_total", "counter",
+           "Timers and session hooks that ended with a refusal while this member was the leader.");
+  each_timers([](const TimerFacts& t) { return t.refusals; });
   const auto each_table = [&](uint64_t TableFacts::*value) {
     for (const ServiceFacts& s : f.services)
       for (const TableFacts& table : s.tables)

@@ -10,6 +10,7 @@
 #include "server/core/engine_plan.hpp"
 #include "server/core/library_record.hpp"
 #include "server/recovery/recovery.hpp"
+#include "server/recovery/restored_timers.hpp"
 #include "storage/identity_file.hpp"
 #include "storage/record.hpp"
 
@@ -169,7 +170,7 @@ Index index_jump_target(Index last, int64_t wall_ms) {
 
 Status leap_if_marked(sys::FileSystem& fs, const std::string& directory, storage::DataDir& dir,
                       rsm::TypeSource& types, int64_t wall_ms, raft::BootImage* image,
-                      std::vector<std::string>* notes) {
+                      std::vector<std::string>* notes, bool pauses_timers) {
   const std::string path = storage::join_path(directory, kLeapName);
   RCS_ASSIGN(there, fs.exists(path));
   if (!there) return Status::ok();
@@ -183,6 +184,7 @@ Status leap_if_marked(sys::FileSystem& fs, const std::string& directory, storage
   const auto unaware =
       machine.leap(index_jump_target(machine.applied(), wall_ms), engines.unchanged);
   if (!unaware) return {RAFTCS_ERR_PLUGIN_LOAD, unaware.status().text()};  // not tied to an entry
+  RCS_TRY(review_restored_timers(&machine, wall_ms, pauses_timers, notes));
   const auto snapshot = write_snapshot(dir, machine, *image);
   RCS_TRY(snapshot.status().with_context("writing the initial snapshot of the new cluster"));
   image->snapshot = *snapshot;

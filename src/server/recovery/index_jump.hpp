@@ -34,6 +34,6 @@ Index index_jump_target(Index last, int64_t wall_ms);
 // fails at an entry. In these cases nothing has changed, and a later start tries again.
 Status leap_if_marked(sys::FileSystem& fs, const std::string& directory, storage::DataDir& dir,
                       rsm::TypeSource& types, int64_t wall_ms, raft::BootImage* image,
-                      std::vector<std::string>* notes);
+                      std::vector<std::string>* notes, bool pauses_timers = false);
 
 }  // namespace raftcs::server

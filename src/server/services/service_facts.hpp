@@ -20,6 +20,7 @@ struct ServiceFacts {
   std::optional<uint64_t> size_bytes{};    // checkpoint, backlog and state files; unknown if inline
   std::optional<uint64_t> memory_bytes{};  // that the store of a table service really takes
   std::optional<CodeFacts> code{};         // of a table service
+  std::optional<TimerFacts> timers{};      // of a table service
   FilesFacts files{};
   DurationNs busy_ns = 0;
 

@@ -149,6 +149,7 @@ std::vector<ServiceFacts> ServiceManager::facts(Mono now) const {
       one.size_bytes = tables->bytes();
       one.memory_bytes = tables->applied()->resident_bytes();
       one.code = tables->code_facts();
+      one.timers = tables->timer_facts();
       if (!tables->has_code())
         one.phase = tables->is_loading() ? ReplicaPhase::restoring : ReplicaPhase::halted;
       if (const ServiceFault* fault = node_.fault_or_warning(info.num)) one.fault = *fault;
@@ -175,6 +176,10 @@ nlohmann::json service_json(const ServiceFacts& service) {
                    {"state", service.code->state},
                    {"protected", service.code->is_protected},
                    {"survives_restart", service.code->survives_restart}};
+  if (service.timers)
+    one["timers"] = {{"count", service.timers->count},
+                     {"lateness_ms", service.timers->lateness_ms},
+                     {"paused", service.timers->are_paused}};
   if (service.fault)
     one["fault"] = {{"code", text_of(service.fault->code)},
                     {"entry", service.fault->entry.value},

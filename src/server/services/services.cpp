@@ -42,6 +42,7 @@ std::string name_for(const std::string& type) { return type.substr(type.rfind('.
 
 // Members of an older release would halt at the operation.
 uint32_t level_needed(const rsm::CreateService& op) {
+  if (op.exported) return rsm::kLevelImports;
   return op.tables ? rsm::kLevelTables : op.apart ? rsm::kLevelServices : 0;
 }
 
@@ -245,13 +246,19 @@ void Services::not_made(const std::string& name, const Status& why) {
   node_.log_line(RAFTCS_LOG_WARNING, "no service is created: " + why.text());
 }
 
-void Services::create(const AdminOrigin& origin, const std::string& name, const std::string& type) {
+void Services::create(const AdminOrigin& origin, const std::string& name, const std::string& type,
+                      const std::optional<rsm::ExportedService>& exported) {
+  constexpr uint64_t kExportedNumberMax = uint64_t{1} << 53;  // JSON is exact up to here
+  if (exported && (exported->id == 0 || !exported->next_session ||
+                   std::max(exported->head, exported->next_session.value) > kExportedNumberMax))
+    return clients_.answer(origin, {RAFTCS_ERR_INVALID_ARGUMENT,
+                                    "give id, head and next_session as the export has them"});
   if (const Status good = check_service_name(name); !good.is_ok())
     return clients_.answer(origin, good);
   if (node_.services.contains(name))
     return clients_.answer(
         origin, {RAFTCS_ERR_ALREADY_EXISTS, "service '" + name + "' already exists"}, {});
-  const uint64_t token = creations_.add(origin, {name, type, Stage::early, {}});
+  const uint64_t token = creations_.add(origin, {name, type, Stage::early, {}, 1, exported});
   // The initial services are created only in a cluster without services, so no other service may be
   // created before them.
   if (token == 0 || node_.is_creating_services()) return;
@@ -300,7 +307,7 @@ void Services::turn() {
   if (creations_.empty() || node_.is_creating_services()) return;
   for (const auto& [origin, asked] :
        creations_.take_if([](const Creation& c) { return c.stage == Stage::early; }))
-    create(origin, asked.name, asked.type);
+    create(origin, asked.name, asked.type, asked.exported);
 }
 
 // All initial services are proposed together. If the leader crashed between two of them, the rest
@@ -463,6 +470,9 @@ void Services::tried(ServicesTried&& done) {
   if (status.is_ok() && !op.apart && !op.tables && runs_apart(op.type, creation->level))
     return node_.out.apply.push_back(ApplyTryServices{
         done.token, {creation_of(op.name, op.type, op.apply_version, creation->level)}});
+  op.exported = creation->exported;
+  if (status.is_ok() && op.exported && !op.tables)
+    status = {RAFTCS_ERR_UNSUPPORTED, "the type '" + op.type + "' is not a table service here"};
   if (status.is_ok() && creation->level < level_needed(op))
     status = check_level(node_, level_needed(op));
   if (status.is_ok() && (op.apart || op.tables)) status = check_descriptors(op);

@@ -31,7 +31,8 @@ class Services {
 
   void try_first();  // on becoming the serving leader: creates a new cluster's initial services
   // Verbs. create requires: serving.
-  void create(const AdminOrigin& origin, const std::string& name, const std::string& type);
+  void create(const AdminOrigin& origin, const std::string& name, const std::string& type,
+              const std::optional<rsm::ExportedService>& exported = {});
   void list_plugins(const AdminOrigin& origin);
   void skip(const AdminOrigin& origin, const nlohmann::json& args);  // CallWatch::skip
 
@@ -86,6 +87,7 @@ class Services {
     Stage stage = Stage::early;
     std::string not_asked;  // members that may lack its plugin
     uint32_t level = 1;     // in force when it is applied
+    std::optional<rsm::ExportedService> exported{};
   };
   WaitingCalls<Creation> creations_;
   std::vector<rsm::CreateService> held_;  // initial services that wait for the decoupled ones

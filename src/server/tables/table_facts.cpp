@@ -1,8 +1,17 @@
-// table_facts.cpp: the size of each table of a service, including those that its code omits.
+// table_facts.cpp: monitoring data about the timers and all stored tables of a service.
 #include "server/tables/table_service.hpp"
 #include "tables/stored_schema.hpp"
+#include "tables/timers.hpp"
 
 namespace raftcs::server {
+
+TimerFacts TableService::timer_facts() const {
+  const store::Tree tree = tables_->tree();
+  return {.count = tables::count_timers(tree),
+          .lateness_ms = is_importing() ? 0 : tables::timer_lateness_ms(tree, clocks()),
+          .are_paused = are_timers_paused_,
+          .refusals = refused_tasks_};
+}
 
 std::vector<TableFacts> TableService::table_facts() const {
   std::vector<TableFacts> all;

@@ -20,14 +20,15 @@ TableQueries::TableQueries(NodeState& node, Clients& clients, Sessions& sessions
                  [this](tables::QueryId id) { return has_caller(id); }) {}
 
 // Each method of a client is a flow, so that a gateway's quick queries pass its slow ones.
-void TableQueries::add(QueryItem&& item) {
+void TableQueries::add(QueryItem&& item, const store::SessionAliases& aliases) {
   const Connection* connection = clients_.find(item.conn);
   Bytes caller = connection ? Bytes::copy(node_.access.name_of(connection->key)) : Bytes();
   const std::string_view method = method_of(item.payload.view());
   const tables::FlowId flow =
       rsm::hash64(rsm::mix(item.session.value, item.conn),
                   reinterpret_cast<const uint8_t*>(method.data()), method.size());
-  scheduler_.add(++last_id_, flow, item.session, std::move(caller), item.payload);
+  scheduler_.add(++last_id_, flow, aliases.in_service(item.session), std::move(caller),
+                 item.payload);
   items_.emplace(last_id_, std::move(item));
 }
 
@@ -70,14 +71,15 @@ void TableQueries::probed(const WorkerProbed& done) {
 }
 
 // A query's time is that of the state that it reads (query_clock.hpp).
-void TableQueries::step(const std::shared_ptr<tables::Code>& code, const tables::Pinned& applied) {
+void TableQueries::step(const std::shared_ptr<tables::Code>& code, const tables::Pinned& applied,
+                        int64_t clock_offset_ms) {
   const LogTime time = RCS_MUTANT("T6") ? node_.raft.cluster_time(node_.now) : node_.applied_time;
   tables::QueryScheduler::Effects effects =
       scheduler_.step({.now = node_.now,
                        .code = code,
                        .tables = applied,
                        .applied = node_.applied,
-                       .clocks = {.cluster_ms = time.ns / kNsPerMs},
+                       .clocks = {.cluster_ms = time.ns / kNsPerMs + clock_offset_ms},
                        .cluster_level = node_.cluster_level});
   for (tables::BatchJob& job : effects.jobs)
     add_table_job(&node_.out.tables, service_, RunTables{.job = std::move(job)});

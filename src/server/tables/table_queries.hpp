@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "server/sessions/sessions.hpp"
+#include "store/imported.hpp"
 #include "tables/query_scheduler.hpp"
 
 namespace raftcs::server {
@@ -21,10 +22,11 @@ class TableQueries {
   TableQueries(const TableQueries&) = delete;
   TableQueries& operator=(const TableQueries&) = delete;
 
-  void add(QueryItem&& item);
+  void add(QueryItem&& item, const store::SessionAliases& aliases);
   std::vector<std::string> ran(TablesRan&& done);  // returns why calls have failed
   void probed(const WorkerProbed& done);
-  void step(const std::shared_ptr<tables::Code>& code, const tables::Pinned& applied);
+  void step(const std::shared_ptr<tables::Code>& code, const tables::Pinned& applied,
+            int64_t clock_offset_ms);
   void refuse_waiting(const Status& why);
   void close(const Status& why);  // also refuses the running queries; no event may follow
 

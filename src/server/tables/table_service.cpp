@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "base/check.hpp"
+#include "tables/service_import.hpp"
+#include "tables/timers.hpp"
 
 namespace raftcs::server {
 namespace {
@@ -12,6 +14,7 @@ namespace {
 // A leader without code first tries to transfer leadership (members/leader_priority.hpp).
 constexpr DurationNs kTransferPatienceNs = kReportLifetimeNs + 2 * kNsPerSecond;
 constexpr DurationNs kPendingWarningNs = 5 * kNsPerSecond;  // most deployments are done sooner
+constexpr int64_t kLateTimerMs = 5000;
 
 // One frame must hold a full append, followed by an entry with a full batch and a transaction.
 tables::Limits table_limits(const Options& o) {
@@ -29,7 +32,9 @@ TableService::TableService(NodeState& node, Clients& clients, Sessions& sessions
     : node_(node),
       sessions_(sessions),
       service_(info.num),
+      type_(info.type),
       limits_(table_limits(node.options)),
+      aliases_(store::SessionAliases::of(applied->tree())),
       member_code_(node, service_, tables_, limits_),
       deployer_(node, service_, tables_, member_code_),
       queries_(node, clients, sessions, service_, limits_) {
@@ -56,7 +61,7 @@ std::string TableService::label() const {
 }
 
 tables::Clocks TableService::clocks() const {
-  return {node_.raft.cluster_time(node_.now).ns / kNsPerMs,
+  return {node_.raft.cluster_time(node_.now).ns / kNsPerMs + clock_offset_ms(),
           node_.environment.wall_ms ? node_.environment.wall_ms() : 0};
 }
 
@@ -74,7 +79,12 @@ void TableService::set_tables(tables::Pinned applied) {
   has_timers_ = tables::next_deadline_ms(tree, RAFTCS_TIMER_AFTER).has_value();
   std::string failure = tables::first_failure(tree);
   const bool has_changed = member_code_.follow_tables();
-  if (!has_changed && failure == task_failure_) return;
+  const bool was_importing = is_importing();
+  import_ = store::ImportState::of(tree);
+  const bool were_paused = std::exchange(are_timers_paused_, tables::are_timers_paused(tree));
+  if (!has_changed && failure == task_failure_ && was_importing == is_importing() &&
+      were_paused == are_timers_paused_)
+    return;
   schema_ = tree.get(store::kSchemaKey).value_or("");
   if (has_changed) deployment_bytes_ = tables::deployment_bytes(tree);
   task_failure_ = std::move(failure);
@@ -176,7 +186,24 @@ std::optional<ServiceFault> TableService::find_fault() const {
   if (!task_failure_.empty())
     return own(FaultCode::timer_failing, task_failure_ + ". Deploy corrected code");
   if (node_.now >= pending_warning_at()) return of_code(member_code_.why_pending(name()));
+  if (is_importing()) return own(FaultCode::import_unfinished, std::string(tables::kImportingText));
+  if (are_timers_paused_)
+    return own(FaultCode::timers_paused,
+               "its timers are paused. To let them run: raftcs timer resume " + name());
+  if (node_.now >= late_warning_at_)
+    return own(FaultCode::timers_late,
+               "its timers are over 5 s late. Make its timers or commands faster, or cancel "
+               "timers; see: raftcs timer list " +
+                   name());
   return std::nullopt;
+}
+
+// A timer that is set for a past time is late for a moment, so only lasting lateness counts.
+void TableService::watch_lateness(tables::Clocks now) {
+  const bool is_late = evaluator_ && evaluator_->lateness_ms(now) > kLateTimerMs;
+  if (is_late == (late_warning_at_ != Mono::never())) return;
+  late_warning_at_ = is_late ? node_.now + kLateTimerMs * kNsPerMs : Mono::never();
+  publish_health();
 }
 
 // Inactive code is a warning, until it is the leader's and no other member takes over.
@@ -191,7 +218,7 @@ Mono TableService::pending_warning_at() const {
 
 void TableService::publish_health() {
   health_at_ = Mono::never();
-  for (const Mono at : {critical_at(), pending_warning_at()})
+  for (const Mono at : {critical_at(), pending_warning_at(), late_warning_at_})
     if (at > node_.now) health_at_ = std::min(health_at_, at);
   std::optional<ServiceFault> fault = find_fault();
   if (fault) fault->status = {fault->status.code(), label() + fault->status.text()};
@@ -199,7 +226,8 @@ void TableService::publish_health() {
       fault->code == FaultCode::timer_failing)
     return;
   const bool is_routine =
-      fault->lacks_active_code() || fault->code == FaultCode::deployment_pending;
+      fault->lacks_active_code() || fault->code == FaultCode::deployment_pending ||
+      fault->code == FaultCode::import_unfinished || fault->code == FaultCode::timers_paused;
   node_.log_line(is_routine ? RAFTCS_LOG_WARNING : RAFTCS_LOG_ERROR, fault->status.text());
 }
 
@@ -259,6 +287,7 @@ void TableService::begin_leading(tables::QuotaLedger& ledger) {
 void TableService::stop_leading() {
   evaluator_.reset();
   deployer_.stop_leading();
+  late_warning_at_ = Mono::never();
   health_at_ = node_.now;
 }
 
@@ -276,15 +305,22 @@ void TableService::step_commands() {
     post(0, {.worker = tables::kCommandWorker, .code = code_});
   if (!evaluator_) return;
   const Mono fails_at = fails_calls_at();
-  evaluator_->set_code(member_code_.for_commands(), node_.now >= fails_at ? why_no_code() : "");
+  const bool is_loading_rows = import_.stage == store::ImportStage::loading;
+  if (is_loading_rows)
+    evaluator_->set_code(nullptr, std::string(tables::kImportingText));
+  else
+    evaluator_->set_code(member_code_.for_commands(), node_.now >= fails_at ? why_no_code() : "");
   if (!node_.serving()) return;
+  const tables::Clocks now = clocks();
   tables::Evaluator::Effects effects =
       evaluator_->step({.now = node_.now,
-                        .clocks = clocks(),
+                        .clocks = now,
                         .worker = command_worker_.phase(),
                         .has_disk_space = node_.majority_has_space(node_.now),
                         .cluster_level = node_.cluster_level,
-                        .deployment_record = deployer_.writes()});
+                        .deployment_record = is_loading_rows ? Bytes() : deployer_.writes(),
+                        .loaded_code = code_.get()});
+  refused_tasks_ += effects.refused_tasks;
   next_ = std::min(evaluator_->next(), fails_at > node_.now ? fails_at : Mono::never());
   for (const rsm::Transaction& transaction : effects.proposals)
     sessions_.proposals.add(transaction);
@@ -302,6 +338,7 @@ void TableService::step_commands() {
             " sessions that ended without a command: the tables exceed their memory quota, and " +
             std::to_string(limits_.pending_hooks) +
             " older hooks are waiting or failing. Correct the hooks, or see 'raftcs table quota'");
+  watch_lateness(now);
 }
 
 Mono TableService::next() const {
@@ -316,7 +353,9 @@ void TableService::step_queries() {
   // An entry that failed half-way leaves no new pin, so `tables_` may lack applied entries.
   if (node_.has(Trouble::halted))
     queries_.refuse_waiting({RAFTCS_ERR_BUSY, node_.why(Trouble::halted).text()});
-  queries_.step(code_, tables_);
+  if (is_importing())
+    queries_.refuse_waiting({RAFTCS_ERR_PLUGIN_FAILED, std::string(tables::kImportingText)});
+  queries_.step(code_, tables_, clock_offset_ms());
   if (code_ != nullptr || is_loading() || queries_.empty()) return;
   const bool is_final = node_.now >= fails_calls_at();
   queries_.refuse_waiting({is_final ? RAFTCS_ERR_PLUGIN_FAILED : RAFTCS_ERR_BUSY, why_no_code()});

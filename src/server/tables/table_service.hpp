@@ -45,6 +45,13 @@ class TableService final : private tables::SessionView {
   const tables::Code* code() const { return code_.get(); }
   const MemberCode& member_code() const { return member_code_; }
   CodeFacts code_facts() const;
+  TimerFacts timer_facts() const;  // table_facts.cpp
+  std::string name() const;
+  const std::string& type() const { return type_; }
+  tables::Clocks clocks() const;  // as its methods see them
+  int64_t clock_offset_ms() const { return import_.clock_offset_ms; }
+  const store::SessionAliases& aliases() const { return aliases_; }
+  bool is_importing() const { return import_.stage != store::ImportStage::done; }
   const tables::Limits& limits() const { return limits_; }
   bool has_timers() const { return has_timers_; }
   uint64_t bytes() const { return tables_->bytes; }
@@ -65,22 +72,24 @@ class TableService final : private tables::SessionView {
   Mono fails_calls_at() const;
   Mono critical_at() const;
   Mono pending_warning_at() const;
+  void watch_lateness(tables::Clocks now);
   void publish_health();
   void note_start_failure();
   void post(uint64_t epoch, tables::BatchJob&& job);
-  tables::Clocks clocks() const;
-  std::string name() const;
   std::string label() const;
 
   NodeState& node_;
   Sessions& sessions_;
   const ServiceNum service_;
+  const std::string type_;
   const tables::Limits limits_;
+  const store::SessionAliases aliases_;
 
   tables::Pinned tables_;
   std::string schema_, task_failure_;  // as in `tables_`
   uint64_t deployment_bytes_ = 0;
-  bool has_timers_ = false;
+  bool has_timers_ = false, are_timers_paused_ = false;
+  store::ImportState import_;
 
   MemberCode member_code_;
   Deployer deployer_;
@@ -89,7 +98,8 @@ class TableService final : private tables::SessionView {
   uint64_t logged_deployment_ = 0;
   // Since when this member cannot run commands, and since when it loads or awaits a majority.
   Mono without_code_since_ = Mono::never(), pending_since_ = Mono::never();
-  Mono health_at_ = Mono::never();  // when the passing of time changes its health
+  Mono late_warning_at_ = Mono::never();  // unless the timers catch up before
+  Mono health_at_ = Mono::never();        // when the passing of time changes its health
 
   tables::WorkerState command_worker_;  // it also runs on followers, ready for a failover
   std::optional<tables::Evaluator> evaluator_;
@@ -97,6 +107,7 @@ class TableService final : private tables::SessionView {
   Mono next_ = Mono::never();
   TableQueries queries_;
   Repeats failures_;
+  uint64_t refused_tasks_ = 0;
 };
 
 }  // namespace raftcs::server

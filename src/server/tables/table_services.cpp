@@ -15,7 +15,8 @@ TableServices::TableServices(NodeState& node, Clients& clients, Sessions& sessio
       sessions_(sessions),
       ledger_(node.options.bounds.quota_headroom_bytes_min),
       clock_(node, sessions.proposals),
-      leadership_(node) {
+      leadership_(node),
+      audit_(node, clients.audit) {
   sessions_.requests.to_tables = [this](Session& session, rsm::Command&& call, bool may_be_known) {
     command(session, std::move(call), may_be_known);
   };
@@ -85,6 +86,8 @@ void TableServices::applied(ApplyDone& done) {
     // Its id has a cached reply, so the log answers the command without running it.
     const rsm::Command& call = request->command;
     if (undecided.contains({call.session, call.id})) sessions_.proposals.add(call);
+    if (tables::is_tool_call(call.payload.view()))
+      audit_.answered(at->second.name(), *request, done.output.replies);
     answered(*request);
   }
   const auto info_of = [this](ServiceNum num) {
@@ -161,6 +164,7 @@ void TableServices::began_serving() {
 // Clients send their commands again to the next leader.
 void TableServices::lost_leadership() {
   is_leading_ = false;
+  audit_.lost_leadership();
   for (auto& [num, service] : services_) service.stop_leading();
   for (const auto& [num, order] : std::exchange(orders_, {}))
     if (Session* session = sessions_.table.find(num)) session->waits_for = {};
@@ -223,6 +227,7 @@ void TableServices::answered(const tables::Request& request) {
 // The log would refuse its commands, so they need not run.
 void TableServices::session_ended(SessionNum session) {
   if (!is_leading_) return;
+  audit_.session_ended(session);
   for (auto& [num, service] : services_) service.evaluator()->session_ended(session);
   if (const auto order = orders_.extract(session))
     sessions_.admission.move(Admission::asker(session), order.mapped().service, {});
@@ -250,13 +255,23 @@ void TableServices::ask(QueryItem&& item) {
     return sessions_.requests.answer_queries(refusal);
   }
   if (tables::is_tool_call(item.payload.view())) {
+    const auto open_sessions = [this] {
+      tables::SessionKeys all;
+      sessions_.table.for_each(
+          [&all](const Session& each) { all.emplace(each.num, each.key_name); });
+      return all;
+    };
+    const tables::ToolReader::Surroundings cluster{.applied_ms = node_.applied_time.ns / kNsPerMs,
+                                                   .clocks = at->second.clocks(),
+                                                   .sessions = open_sessions,
+                                                   .type = at->second.type()};
     const tables::CallResult result =
-        readers_.at(item.service).answer(item.payload.view(), item.session, node_.now);
+        readers_.at(item.service).answer(item.payload.view(), item.session, node_.now, cluster);
     std::vector<QueryDone> answer{
         {std::move(item), {{}, result.app_code, result.reply}, node_.applied}};
     return sessions_.requests.answer_queries(answer);
   }
-  at->second.queries().add(std::move(item));
+  at->second.queries().add(std::move(item), at->second.aliases());
 }
 
 void TableServices::step_clock(bool has_follower_reads) {

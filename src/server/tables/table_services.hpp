@@ -14,6 +14,7 @@
 #include "server/tables/code_leadership.hpp"
 #include "server/tables/query_clock.hpp"
 #include "server/tables/table_service.hpp"
+#include "server/tables/tool_audit.hpp"
 #include "tables/tool_reader.hpp"
 
 namespace raftcs::server {
@@ -66,6 +67,7 @@ class TableServices {
   std::map<ServiceNum, tables::ToolReader> readers_;  // of the same services
   QueryClock clock_;
   CodeLeadership leadership_;
+  ToolAudit audit_;
   bool is_leading_ = false;
   std::unordered_map<SessionNum, SessionOrder> orders_;  // sessions with a command in progress
 };

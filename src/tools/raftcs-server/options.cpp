@@ -97,6 +97,8 @@ bool parse_command_line(int argc, char** argv, ServerOptions& options, int& exit
   app.add_flag("--print-settings", options.print_settings, "print all settings (markdown)");
   bool witness = false;
   app.add_flag("--witness", witness, "run as a witness, which votes but stores no data");
+  bool pauses_timers = false;
+  app.add_flag("--pause-timers", pauses_timers, "with --restore: pause table services' timers");
   bool version = false;
   app.add_flag("--version", version, "print the version");
   try {
@@ -117,6 +119,7 @@ bool parse_command_line(int argc, char** argv, ServerOptions& options, int& exit
     return false;
   }
   if (witness) options.settings.emplace_back("server.witness", "true");
+  if (pauses_timers) options.settings.emplace_back("server.restore_pauses_timers", "true");
   for (size_t i = 0; i < std::size(kFlags); ++i) {
     if (app.count(kFlags[i].flag) == 0) continue;
     if (std::string(kFlags[i].flag) == "--join") values[i] = join(parse_endpoints(values[i]), ",");

@@ -59,10 +59,12 @@ void add_service_change_commands(CLI::App& service, Context& context);
 void add_service_describe_command(CLI::App& service, Context& context);
 void add_service_list_command(CLI::App& service, Context& context);
 void add_service_skip_command(CLI::App& service, Context& context);
+void add_service_transfer_commands(CLI::App& service, Context& context);
 void add_service_upgrade_command(CLI::App& service, Context& context);
 void add_queue_work_command(CLI::App& queue, Context& context);
 void add_sql_command(CLI::App& app, Context& context);
 void add_status_command(CLI::App& app, Context& context);
+void add_timer_commands(CLI::App& app, Context& context);
 void add_table_commands(CLI::App& app, Context& context);
 
 // A number on the command line is decimal and in range: CLI11 reads 010 as 8, and makes what is too

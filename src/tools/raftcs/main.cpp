@@ -112,6 +112,7 @@ int parse_and_run(int argc, char** argv) {
   tools::add_call_command(app, context);
   tools::add_invoke_command(app, context);
   tools::add_table_commands(app, context);
+  tools::add_timer_commands(app, context);
   tools::add_deployment_commands(app, context);
   tools::add_new_command(app, context);
   tools::add_dev_command(app, context);

@@ -121,6 +121,7 @@ void add_service_change_commands(CLI::App& service, Context& context) {
     context.action = [&context, from, to] { return rename_service(context, *from, *to); };
   });
   add_set_command(service, context);
+  add_service_transfer_commands(service, context);
 }
 
 void add_level_commands(CLI::App& app, Context& context) {

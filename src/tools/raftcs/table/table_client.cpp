@@ -78,6 +78,10 @@ Json TableClient::result_of(const raftcs::Event& reply) const {
   expect_ok(reply, "the tables of " + service_);
   std::optional<Json> result = json_of_msgpack(reply.data(), BytesAs::object);
   if (result && reply.app_code() == 0) return std::move(*result);
+  if (reply.app_code() == -RAFTCS_ERR_MALFORMED)
+    throw TableRefusal(
+        RAFTCS_ERR_MALFORMED, 0,
+        "the leader does not understand this command; it may run an earlier release");
   if (result && result->is_array() && result->size() == 2 && result->front().is_number_unsigned())
     throw TableRefusal(-reply.app_code(), result->front().get<uint64_t>(), cell_of(result->back()));
   throw Failure(kFailed, "service " + service_ + " is not a table service");

@@ -3,17 +3,15 @@
 // An export to a file writes FILE.partial, and notes its place in FILE.progress after each page. So
 // FILE is either complete or absent, and a repeated export continues if the state is still there.
 #include <fcntl.h>
-#include <unistd.h>
 
-#include <cerrno>
 #include <cstdio>
-#include <cstring>
 #include <filesystem>
 #include <fstream>
 #include <functional>
 #include <utility>
 
 #include "raftcs/process/interrupt.hpp"
+#include "raftcs/table/export_file.hpp"
 #include "raftcs/table/table_client.hpp"
 #include "raftcs/table/table_transfer.hpp"
 
@@ -32,7 +30,14 @@ struct ExportPlace {
 ExportPlace begin_export(TableClient& client, const TableTransfer& transfer) {
   if (!transfer.table.empty()) client.list().at(transfer.table);  // before anything is pinned
   const uint64_t holder = new_holder();
-  return {client.list(holder).document, holder};
+  Json listing = client.list(holder).document;
+  const std::string timers =
+      listing.contains("timers") ? " (" + cell_of(listing["timers"]) + ")" : "";
+  std::fprintf(stderr,
+               "raftcs: this exports only rows, and no schema, timers%s, sessions, ctx.index or "
+               "ctx.now_ms. To move a service, use 'raftcs service export'\n",
+               timers.c_str());
+  return {std::move(listing), holder};
 }
 
 // Calls `write` with the lines of each page, when `place` is past them.
@@ -60,35 +65,6 @@ void export_from(TableClient& client, const std::string& only, ExportPlace* plac
     progress.update(place->rows);
   }
 }
-
-class ExportFile {
- public:
-  // The rows are what only an administrator may read, so the file is private.
-  ExportFile(std::string path, int flags)
-      : path_(std::move(path)), fd_(open(path_.c_str(), flags | O_WRONLY | O_CLOEXEC, 0600)) {
-    check(fd_ >= 0);
-  }
-  ExportFile(const ExportFile&) = delete;
-  ~ExportFile() { close(fd_); }
-
-  void append(std::string_view bytes) const {
-    while (!bytes.empty()) {
-      const ssize_t written = write(fd_, bytes.data(), bytes.size());
-      check(written > 0);
-      bytes.remove_prefix(static_cast<size_t>(written));
-    }
-  }
-  void truncate(uint64_t size) const { check(ftruncate(fd_, static_cast<off_t>(size)) == 0); }
-  void sync() const { check(fdatasync(fd_) == 0); }
-
- private:
-  void check(bool is_done) const {
-    if (!is_done) throw Failure(kFailed, "cannot write " + path_ + ": " + std::strerror(errno));
-  }
-
-  const std::string path_;
-  const int fd_;
-};
 
 class ResumableExport {
  public:
@@ -195,11 +171,7 @@ uint64_t export_to_stream(TableClient& client, const TableTransfer& transfer) {
 int export_tables(const Context& context, const TableTransfer& transfer) {
   TableClient client(context, transfer.service);
   catch_interrupts(true);
-  // A rename would replace a link, a pipe or a device.
-  std::error_code missing;
-  const auto target = std::filesystem::symlink_status(transfer.file, missing);
-  const bool is_stream = transfer.file.empty() || (std::filesystem::exists(target) &&
-                                                   !std::filesystem::is_regular_file(target));
+  const bool is_stream = is_export_stream(transfer.file);
   const uint64_t rows =
       is_stream ? export_to_stream(client, transfer) : ResumableExport(client, transfer).run();
   if (context.json() && !is_stream) print_json({{"rows", rows}});

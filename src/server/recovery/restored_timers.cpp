@@ -1,0 +1,37 @@
+// restored_timers.cpp: see restored_timers.hpp.
+#include "server/recovery/restored_timers.hpp"
+
+#include <algorithm>
+
+#include "store/imported.hpp"
+#include "store/store.hpp"
+#include "tables/timers.hpp"
+
+namespace raftcs::server {
+
+Status review_restored_timers(rsm::Machine* machine, int64_t wall_ms, bool pauses,
+                              std::vector<std::string>* notes) {
+  const std::vector<rsm::ServiceInfo> services = machine->services();
+  for (const auto& [num, pinned] : machine->pin_tables()) {
+    // An end hook may set a timer, so a service that has none yet is paused too.
+    if (pauses) RCS_TRY(machine->put_table_row(num, tables::kTimersPausedKey, ""));
+    const store::Tree tree = pinned->tree();
+    const uint64_t count = tables::count_timers(tree);
+    if (count == 0) continue;
+    const std::string& name = std::ranges::find(services, num, &rsm::ServiceInfo::num)->name;
+    const tables::Clocks now{
+        .cluster_ms = machine->time().ns / kNsPerMs + store::ImportState::of(tree).clock_offset_ms,
+        .wall_ms = wall_ms};
+    std::string note = "service '" + name + "' has " + std::to_string(count) +
+                       " timers, of which " +
+                       std::to_string(tables::count_overdue_timers(tree, now)) + " are overdue. ";
+    if (pauses || tables::are_timers_paused(tree))
+      note += "They are paused until: raftcs timer resume " + name;
+    else
+      note += "They run from now on; a restore with --pause-timers prevents that";
+    notes->push_back(std::move(note));
+  }
+  return Status::ok();
+}
+
+}  // namespace raftcs::server

@@ -1,0 +1,31 @@
+// tool_audit.hpp: writes the commands that bypass a service's methods to the audit log.
+//
+// Threads: none.
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "server/core/clients.hpp"
+#include "tables/evaluator.hpp"
+
+namespace raftcs::server {
+
+class ToolAudit {
+ public:
+  ToolAudit(NodeState& node, Audit& audit) : node_(node), audit_(audit) {}
+
+  // `replies` were applied together with the command.
+  void answered(const std::string& service, const tables::Request& request,
+                const std::vector<rsm::Reply>& replies);
+  void session_ended(SessionNum session) { last_lines_.erase(session); }
+  void lost_leadership() { last_lines_.clear(); }
+
+ private:
+  NodeState& node_;
+  Audit& audit_;
+  std::map<SessionNum, std::string> last_lines_;  // an import is many commands, and one line
+};
+
+}  // namespace raftcs::server

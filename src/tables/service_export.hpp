@@ -1,0 +1,46 @@
+// service_export.hpp: writes one state of a whole service as a stream of records.
+//
+// The stream is a stored format (docs/internals/storage-format.md). No I/O, clock or thread.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "tables/tool_calls.hpp"
+
+namespace raftcs::tables {
+
+enum class ExportRecord : uint8_t {  // stored: do not renumber
+  schema = 0,
+  layout = 1,
+  session = 2,
+  timer = 3,
+  row = 4,
+  end = 5
+};
+constexpr size_t kExportRecordHeadBytes = 4;
+
+using SessionKeys = std::map<SessionNum, std::string>;  // the names of the keys that opened them
+
+struct ExportPage {
+  std::string bytes{};
+  std::optional<std::string> next_key{};  // nothing: the stream has ended
+};
+
+// Keeps what cannot be read from the state later. Every function needs the same `tree`.
+class ServiceExport {
+ public:
+  // `open` and `cluster_ms` are the cluster's sessions and time in that state.
+  ServiceExport(const store::Tree& tree, const SessionKeys& open, int64_t cluster_ms);
+
+  // The page after `offset` bytes. `key` comes from the previous page, and is empty at first.
+  Result<ExportPage> read(const store::Tree& tree, uint64_t offset, std::string_view key) const;
+
+ private:
+  std::string prologue_;
+  int64_t now_ms_;
+};
+
+}  // namespace raftcs::tables

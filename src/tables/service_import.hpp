@@ -1,0 +1,32 @@
+// service_import.hpp: turns the stream of service_export.hpp into the writes of transactions.
+//
+// The service is created empty, and passes through each store::ImportStage once. The stream arrives
+// in pieces of any size, and each transaction records how far it has come. No I/O, clock or thread.
+#pragma once
+
+#include <string_view>
+
+#include "store/imported.hpp"
+#include "tables/tool_calls.hpp"
+
+namespace raftcs::tables {
+
+constexpr std::string_view kImportingText =
+    "the service takes no calls until its import is complete. If 'raftcs service import' was "
+    "interrupted, repeat it, or drop the service";
+
+struct LoadConditions {
+  const Definition* code = nullptr;  // that this member has loaded
+  Limits limits{};
+  int64_t cluster_ms = 0;
+};
+
+// The call is [load, id of the export, offset, bytes]. The reply is the next offset that is wanted,
+// also if the call had another one. `applied` must include every earlier transaction.
+CallResult run_load(const store::Tree& applied, std::string_view tool_call,
+                    const LoadConditions& conditions);
+
+// Whether the end hook of each exported session has run.
+bool have_exported_sessions_ended(const store::Tree& applied, const store::SessionAliases& aliases);
+
+}  // namespace raftcs::tables

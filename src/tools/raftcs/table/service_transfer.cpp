@@ -1,0 +1,267 @@
+// service_transfer.cpp: `raftcs service export` and `import`, which move a whole table service.
+//
+// The file's first block is JSON. The nodes write and read the rest
+// (src/tables/service_export.hpp).
+#include <algorithm>
+#include <chrono>
+#include <cstdio>
+#include <memory>
+#include <thread>
+
+#include "common/packing.hpp"
+#include "common/payload.hpp"
+#include "raftcs/process/interrupt.hpp"
+#include "raftcs/table/export_file.hpp"
+#include "raftcs/table/service_file.hpp"
+#include "raftcs/table/table_client.hpp"
+
+namespace tools {
+namespace {
+
+struct ServiceTransfer {
+  std::string service, file;
+  bool pauses_timers = false;
+};
+
+std::string packed_blob(std::string_view bytes) {
+  std::string packed;
+  put_blob(packed, bytes);
+  return packed;
+}
+
+std::string unpacked_blob(const Json& value) {
+  std::optional<std::string> bytes = from_base64(value.at("base64").get<std::string>());
+  if (!bytes) throw Failure(kFailed, "the leader's reply is malformed");
+  return std::move(*bytes);
+}
+
+std::string describe_contents(const Json& head) {
+  return cell_of(head.at("rows")) + " rows and " + cell_of(head.at("timers")) + " timers";
+}
+
+// --- export -------------------------------------------------------------------------------------
+
+// Returns the first block of the file.
+Json pin_service(const Context& context, const std::string& service, TableClient& client,
+                 uint64_t holder) {
+  const TableListing state(client.query("export", {packed_number(holder)}));
+  uint64_t rows = 0;
+  for (const StoredTable& table : state.tables) rows += table.rows;
+  // The number of a session that opens now is above all that the state has seen.
+  const Json later = TableClient(context, service).query("import_state", {});
+  return {{"type", later.at("type")},
+          {"id", holder},
+          {"head", state.document.at("state")},
+          {"next_session", later.at("session")},
+          {"rows", rows},
+          {"timers", state.document.at("timers")}};
+}
+
+// Without a file, it writes to standard output.
+Json write_service(const Context& context, const std::string& service, const ExportFile* file) {
+  TableClient client(context, service);
+  const uint64_t holder = new_holder();
+  ServiceFileEncoder encoder;
+  const auto write = [&](std::string_view block) {
+    file != nullptr ? file->append(encoder.encode(block)) : write_out(encoder.encode(block));
+  };
+  try {
+    Json head = pin_service(context, service, client, holder);
+    write(head.dump());
+    uint64_t offset = 0;
+    for (std::optional<std::string> key = ""; key;) {
+      if (interrupted()) throw Failure(kFailed, "interrupted");
+      const Json page = client.query(
+          "read_export", {packed_number(holder), packed_number(head.at("head").get<uint64_t>()),
+                          packed_number(offset), packed_blob(*key)});
+      const std::string block = unpacked_blob(page.at(0));
+      write(block);
+      offset += block.size();
+      key = page.at(1).is_null() ? std::nullopt : std::optional(unpacked_blob(page.at(1)));
+    }
+    write("");
+    client.release(holder);
+    return head;
+  } catch (const Failure& failure) {
+    if (failure.exit_code() != kUnavailable) client.release(holder);
+    throw;
+  }
+}
+
+Json write_service_file(const Context& context, const ServiceTransfer& given) {
+  constexpr int kAttemptsMax = 3;
+  const std::string partial = given.file + ".partial";
+  for (int attempt = 1;; ++attempt) {
+    const ExportFile file(partial, O_CREAT | O_TRUNC | O_NOFOLLOW);
+    try {
+      Json head = write_service(context, given.service, &file);
+      file.sync();
+      std::filesystem::rename(partial, given.file);
+      return head;
+    } catch (const Failure& failure) {
+      std::filesystem::remove(partial);
+      const auto* refusal = dynamic_cast<const TableRefusal*>(&failure);
+      if (refusal == nullptr || refusal->status != RAFTCS_ERR_EVICTED || attempt == kAttemptsMax)
+        throw;
+      std::fputs("raftcs: the leader has changed, so the export starts again\n", stderr);
+    }
+  }
+}
+
+int export_service(const Context& context, const ServiceTransfer& given) {
+  if (given.file.empty() && isatty(STDOUT_FILENO) == 1)
+    throw Failure(kUsage, "an export is binary; give a file, or redirect the output");
+  catch_interrupts(true);
+  const bool is_stream = is_export_stream(given.file);
+  std::optional<ExportFile> stream;
+  if (is_stream && !given.file.empty()) stream.emplace(given.file, O_CREAT | O_TRUNC);
+  const Json head = is_stream ? write_service(context, given.service, stream ? &*stream : nullptr)
+                              : write_service_file(context, given);
+  if (context.json() && !is_stream)
+    print_json({{"rows", head.at("rows")}, {"timers", head.at("timers")}});
+  std::fprintf(stderr, "exported %s, without the code and the idempotency keys\n",
+               describe_contents(head).c_str());
+  return kDone;
+}
+
+// --- import -------------------------------------------------------------------------------------
+
+class ServiceImport {
+ public:
+  ServiceImport(const Context& context, const ServiceTransfer& given)
+      : context_(context),
+        given_(given),
+        file_(given.file),
+        head_(Json::parse(file_.next())),
+        client_(context, given.service) {}
+
+  int run() {
+    const Json state = create();
+    const bool was_complete = state.at("stage") == "done";
+    try {
+      if (given_.pauses_timers) client_.command("pause_timers", {});
+      load(state.at("bytes").get<uint64_t>());
+      await_hooks();
+    } catch (const Failure& failure) {
+      throw Failure(failure.exit_code(),
+                    std::string(failure.what()) +
+                        ". Repeat the command with the same export to resume, or drop service " +
+                        given_.service);
+    }
+    const Json timers =
+        client_.query("timers", {packed_text(""), packed_text(""), packed_number(0)});
+    if (context_.json())
+      print_json({{"rows", head_.at("rows")},
+                  {"timers", head_.at("timers")},
+                  {"paused", timers.at("paused")},
+                  {"repeated", was_complete}},
+                 After::kDoing);
+    else if (was_complete)
+      write_out("an earlier run has completed this import, so no row was changed\n", After::kDoing);
+    else
+      write_out("imported " + describe_contents(head_) + "\n", After::kDoing);
+    if (timers.at("paused") == true)
+      std::fprintf(stderr, "raftcs: the timers are paused until: raftcs timer resume %s\n",
+                   given_.service.c_str());
+    return kDone;
+  }
+
+ private:
+  // Returns the state of the import, which an earlier run may have begun.
+  Json create() {
+    Json args = {{"name", given_.service}};
+    for (const char* name : {"type", "id", "head", "next_session"}) args[name] = head_.at(name);
+    const raftcs::Event reply = Session(context_.endpoint_list(), context_.timeout_ms)
+                                    .admin({}, "service_import", args.dump());
+    if (reply.status() != RAFTCS_ERR_ALREADY_EXISTS) parse_reply(reply, "service import");
+    Json state = client_.query("import_state", {});
+    if (state.at("id") == head_.at("id")) return state;
+    throw Failure(kFailed, "service " + given_.service +
+                               " already exists, and an import creates its service. Import under "
+                               "another name, or first run: raftcs service drop " +
+                               given_.service);
+  }
+
+  bool pause() const {  // false: the time is up
+    constexpr int64_t kPollMs = 50;
+    if (context_.left_ms() <= kPollMs) return false;
+    std::this_thread::sleep_for(std::chrono::milliseconds(kPollMs));
+    return true;
+  }
+
+  void load(uint64_t wanted) {
+    uint64_t begin = 0;
+    for (std::string block; !(block = file_.next()).empty(); begin += block.size()) {
+      while (wanted < begin + block.size()) {
+        if (wanted < begin) throw Failure(kFailed, "another run has restarted this import");
+        wanted = send(wanted, std::string_view(block).substr(wanted - begin));
+      }
+    }
+  }
+
+  // Sends some of the bytes, and returns the offset that the service wants next.
+  uint64_t send(uint64_t offset, std::string_view bytes) {
+    for (context_.restart_timeout();;) {
+      try {
+        return client_
+            .command("load", {packed_number(head_.at("id").get<uint64_t>()), packed_number(offset),
+                              packed_blob(bytes.substr(0, piece_bytes_))})
+            .get<uint64_t>();
+      } catch (const TableRefusal& refusal) {
+        if (refusal.status == RAFTCS_ERR_TOO_LARGE && piece_bytes_ > 1)
+          piece_bytes_ /= 2;
+        else if (refusal.status != RAFTCS_ERR_BUSY || !pause())
+          throw;
+      }
+    }
+  }
+
+  void await_hooks() {
+    for (context_.restart_timeout();;) {
+      const Json state = client_.query("import_state", {});
+      if (state.at("stage") == "done") return;
+      if (pause()) continue;
+      const std::string failure = escape_controls(state.value("failure", ""));
+      throw Failure(kUnknown,
+                    "all rows are stored, but the service takes calls only once its code has ended "
+                    "the exported sessions: " +
+                        (failure.empty() ? "see 'raftcs status'" : failure));
+    }
+  }
+
+  const Context& context_;
+  const ServiceTransfer& given_;
+  ServiceFileReader file_;
+  const Json head_;
+  TableClient client_;
+  size_t piece_bytes_ = 128 << 10;  // the leader's event loop works on each
+};
+
+int import_service(const Context& context, const ServiceTransfer& given) {
+  // A corrupt file is found before the service exists, unless it can be read only once.
+  if (std::error_code missing; std::filesystem::is_regular_file(given.file, missing))
+    for (ServiceFileReader file(given.file); !file.next().empty();) continue;
+  return ServiceImport(context, given).run();
+}
+
+}  // namespace
+
+void add_service_transfer_commands(CLI::App& service, Context& context) {
+  const auto given = std::make_shared<ServiceTransfer>();
+  const auto add = [&](const char* name, const char* help,
+                       int (*run)(const Context&, const ServiceTransfer&)) {
+    CLI::App* command = service.add_subcommand(name, help);
+    command->add_option("NAME", given->service, "the service's name")->required();
+    command->add_option("FILE", given->file, "the export, or - for a standard stream")->required();
+    command->callback([&context, given, run] {
+      if (given->file == "-") given->file.clear();
+      context.action = [&context, given, run] { return run(context, *given); };
+    });
+    return command;
+  };
+  add("export", "write a table service with its schema, rows and timers", export_service);
+  add("import", "create a table service from an export", import_service)
+      ->add_flag("--pause-timers", given->pauses_timers, "run no timer until raftcs timer resume");
+}
+
+}  // namespace tools

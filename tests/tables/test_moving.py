@@ -1,0 +1,123 @@
+"""`raftcs service export` and `import` move a whole table service."""
+import json
+import subprocess
+import unittest
+from pathlib import Path
+
+from desk import HOUR_MS, Desk, desk
+from table_cluster import ROOT, raftcs, support
+
+from raftcs.msgpack import unpack
+
+
+class Moving(unittest.TestCase):
+    def setUp(self):
+        self.source = self.enterContext(Desk())
+        self.target = self.enterContext(Desk())
+
+    def test_a_service_continues_in_another_cluster(self):
+        old = self.source.begin(desk('colour: str = "red"'))
+        old.login('ann')
+        old.write('x', 3 << 20)
+        old.remind('lease', HOUR_MS)
+        self.source.deploy(desk())
+        last = max(old.write('a') for _ in range(20))
+        now_ms = old.login('ann')
+        file = self.source.export()
+
+        self.target.begin(desk()).sizes()
+        client = self.target.clients[0]  # its session has the number of Ann's
+        self.assertIn('already exists', self.target.cli('service', 'import', 'desk', file).stderr)
+        self.target.must('service', 'drop', 'desk', '--yes')
+        self.assertEqual(self.target.must('service', 'import', 'desk', file).stdout,
+                         'imported 22 rows and 1 timers\n')
+        new = client.service('desk')
+        self.assertEqual(new.history(), ['ann left'])
+        self.assertEqual(new.user(), '')
+        self.assertGreaterEqual(new.now(), now_ms)
+        self.assertEqual(*(each.must('table', 'export', 'desk', 'notes').stdout
+                           for each in (self.source, self.target)))
+        self.assertGreater(new.write('b'), last)
+        self.assertEqual(self.target.timers()['timers'][0]['name'], 'lease')
+        self.target.await_log('asked for service_load')
+
+        self.assertGreaterEqual(new.login('bob'), now_ms)
+        self.target.must('snapshot')
+        self.target.servers[1].stop()
+        self.target.servers[1].start()
+        self.assertEqual(new.user(), 'bob')
+        new.greet()
+        self.assertEqual(unpack(next(iter(client.server_requests())).data), ['hello', 'bob'])
+        self.assertIn('an earlier run', self.target.must('service', 'import', 'desk', file).stdout)
+        self.assertEqual(len(new.sizes()), 22)
+
+    def test_an_unfinished_import_takes_no_calls_and_resumes(self):
+        old, cluster = self.source.begin(desk(ends=False)), self.source
+        old.login('ann')
+        for _ in range(3):
+            old.write('x', 300_000)
+        file, cut = cluster.export(), Path(cluster.folder, 'cut')
+        cut.write_bytes(file.read_bytes()[:700_000])
+        self.assertEqual(cluster.cli('service', 'import', 'copy', cut).returncode, 2)
+        self.assertNotIn('copy', cluster.must('service', 'list').stdout)
+        piped = subprocess.run([support.CLI, '-e', cluster.endpoints(), '--timeout', '60000',
+                                'service', 'import', 'copy', '-'],
+                               input=cut.read_bytes(), capture_output=True, check=False)
+        self.assertIn(b'incomplete or corrupt', piped.stderr)
+        cluster.await_fault('import_unfinished', 'copy')
+        self.assertIn('takes no calls', cluster.cli('table', 'export', 'copy').stderr)
+        self.assert_closed(cluster)
+        with subprocess.Popen([*piped.args[:-1], file]) as resumed:
+            cluster.await_fault('timer_failing', 'copy')
+            self.assert_closed(cluster)
+            cluster.deploy(desk(), 'copy')
+        self.assertEqual(resumed.returncode, 0)
+        new = cluster.connect().service('copy')
+        self.assertEqual((new.sizes(), new.history()), ([300_000] * 3, ['ann left']))
+
+    def assert_closed(self, cluster):
+        client = cluster.connect()
+        for send, call in ((client.submit, b'\x91\xa5greet'), (client.query, b'\x91\xa5sizes')):
+            with self.assertRaisesRegex(raftcs.errors.PluginFailed, 'takes no calls'):
+                send('copy', call)
+
+    def test_one_service_is_restored_to_a_point_in_time_while_another_continues(self):
+        live, scratch = self.source, self.target
+        service = live.begin(desk())
+        live.must('service', 'create', 'other', 'org.test.desk')
+        other = live.connect().service('other')
+        archive = Path(live.folder, 'archive')
+        with subprocess.Popen([support.CLI, '-e', live.endpoints(), 'backup', '--follow',
+                               archive]) as archiver:
+            try:
+                live.wait('the first backup', lambda: list(archive.glob('backup-*')))
+                service.write('good')
+                service.remind('lease', HOUR_MS)
+                index = live.status(1)['commit']
+                mistake = service.write('mistake')
+                other.write('later')
+                live.wait('the archive', lambda: json.loads(support.cli(
+                    '-o', 'json', 'backup', 'verify', archive).stdout)['last_index'] > index)
+            finally:
+                archiver.terminate()
+        scratch.begin(desk(), '--restore', archive, '--until', index, '--pause-timers')
+        live.must('service', 'import', 'desk-restored', scratch.export())
+        live.must('service', 'rename', 'desk', 'desk-old')
+        live.must('service', 'rename', 'desk-restored', 'desk')
+        self.assertTrue(live.timers()['paused'])
+        live.must('timer', 'resume', 'desk')
+        live.must('service', 'drop', 'desk-old', '--yes')
+        self.assertEqual((service.sizes(), other.sizes()), ([4], [5]))
+        self.assertGreater(service.write('next'), mistake)
+        self.assertEqual(live.timers()['count'], 1)
+
+    def test_the_first_format_of_the_file_is_read(self):
+        self.target.begin(desk())
+        self.target.must('service', 'import', 'old', ROOT / 'tests/released/service-1.export')
+        old = self.target.connect().service('old')
+        self.assertEqual((old.sizes(), old.history()), ([5], ['ann left']))
+        self.assertEqual(self.target.timers(service='old')['count'], 1)
+
+
+if __name__ == '__main__':
+    unittest.main()

@@ -1,5 +1,6 @@
 // invoke.cpp: `raftcs service describe` and `raftcs invoke`, for typed services.
 #include <algorithm>
+#include <cstdio>
 #include <memory>
 #include <optional>
 #include <sstream>
@@ -12,6 +13,7 @@
 #include "common/msgpack.hpp"
 #include "common/payload.hpp"
 #include "common/text.hpp"
+#include "common/value_input.hpp"
 #include "raftcs/context.hpp"
 
 namespace tools {
@@ -82,14 +84,35 @@ int describe_service(const Context& context, const std::string& service) {
   return kDone;
 }
 
+// Results are printed as JSON, but a word for a string is not read as JSON.
+void warn_of_json_words(const ServiceMethod& method, const Json& words, ValueInput& input) {
+  for (size_t i = 0; i < std::min(words.size(), method.arguments.size()); ++i) {
+    const ValueType& argument = method.arguments[i];
+    const std::string& type = without_optional(argument).text;
+    if (type != "str" && type != "bytes") continue;
+    const auto word = words[i].get<std::string>();
+    if (word == "null" && argument.kind == ValueType::Kind::optional)
+      input.warn(argument.name, word, "was taken as text. Pass an absent value with --json");
+    if (word.starts_with('"') && Json::accept(word))
+      input.warn(argument.name, word, "was taken with its double quotes. Pass JSON with --json");
+  }
+}
+
 std::string payload_of(const Invocation& call, const ServiceMethod& method) {
   if (method.is_query && !call.name.empty())
     throw Failure(kUsage, method.name + " is a query; --name is for commands");
   if (!method.is_query && !call.fresh.needs_leader())
     throw Failure(kUsage, method.name + " is a command; --stale and its bounds are for queries");
   try {
-    return encode_call(method, call.json ? read_json(*call.json, kTypedJsonDepthMax)
-                                         : arguments_of_words(method, call.words));
+    Json arguments = call.json ? read_json(*call.json, kTypedJsonDepthMax)
+                               : arguments_of_words(method, call.words);
+    ValueInput input;
+    if (!call.json) warn_of_json_words(method, arguments, input);
+    input.convert_fields(method.arguments, arguments, "");
+    std::string payload = encode_call(method, arguments);
+    for (const std::string& warning : input.warnings())
+      std::fprintf(stderr, "raftcs: warning: %s\n", warning.c_str());
+    return payload;
   } catch (const BadJson& bad) {
     throw Failure(kUsage, std::string("the value of --json ") + bad.what());
   } catch (const WrongArguments& wrong) {

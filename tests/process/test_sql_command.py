@@ -323,6 +323,7 @@ class Import(SqlCommand):
                 ('x\n9.123456789012345\n0.30000000000000004\n', (),
                  [(9.123456789012345,), (0.30000000000000004,)], ''),
                 ('Name;Preis, netto\nTee;1,50\n', ('--decimal-comma',), [('Tee', 1.5)], ''),
+                ('a,b\ntea,"1,200"\n', ('--thousands-comma',), [('tea', 1200)], ''),
                 ('Name;Preis, netto\nTee;1,50\n', (), [('Tee', '1,50')], "',' would fit too"),
                 ('preis;menge\n1,50;1.200\n', (), [('1,50', '1.200')], 'menge has 1.200'),
                 ('"v","n"\n"1.10",1\n', (), [('1.10', 1)], 'v was kept as text'),

@@ -2,6 +2,7 @@
 #include "raftcs/sql/csv.hpp"
 
 #include <algorithm>
+#include <memory>
 #include <utility>
 
 #include "common/api.hpp"
@@ -19,21 +20,28 @@ class CsvReader {
  public:
   CsvReader(std::string_view text, char separator, bool has_quoting = true)
       : text_(text), separator_(separator), has_quoting_(has_quoting) {}
+  CsvReader(TextPieces pieces, char separator, bool has_quoting = true)
+      : text_(std::move(pieces)), separator_(separator), has_quoting_(has_quoting) {}
 
   // The first line with a cell that begins with a quote and does not end with one, or 0.
   size_t stray_quote_line() const { return stray_quote_line_; }
 
   // Reads the next row. Returns false at the end of the text.
   bool next(CsvRow& row) {
-    if (at_ == text_.size()) return false;
+    text_.drop(std::exchange(at_, 0));
+    if (!text_.has(at_)) return false;
     row.line = line_;
     row.cells.clear();
     row.are_quoted.clear();
+    row.trimmed.clear();
     while (true) {
+      const size_t begin = at_;
       std::optional<std::string> quoted = has_quoting_ ? quoted_cell() : std::nullopt;
       row.are_quoted.push_back(quoted.has_value());
       row.cells.push_back(quoted ? std::move(quoted) : plain_cell());
-      if (at_ == text_.size() || text_[at_] != separator_) break;
+      if (!row.are_quoted.back() && at_ > begin && (text_[begin] == ' ' || text_[at_ - 1] == ' '))
+        row.trimmed.push_back(row.cells.size() - 1);
+      if (!text_.has(at_) || text_[at_] != separator_) break;
       ++at_;
     }
     end_line();
@@ -41,9 +49,8 @@ class CsvReader {
   }
 
  private:
-  bool is_at_end_of_cell() const {
-    return at_ == text_.size() || text_[at_] == separator_ || text_[at_] == '\n' ||
-           text_[at_] == '\r';
+  bool is_at_end_of_cell() {
+    return !text_.has(at_) || text_[at_] == separator_ || text_[at_] == '\n' || text_[at_] == '\r';
   }
 
   std::optional<std::string> plain_cell() {
@@ -55,18 +62,18 @@ class CsvReader {
   }
 
   void skip_blanks() {
-    while (at_ < text_.size() && text_[at_] == ' ' && separator_ != ' ') ++at_;
+    while (text_.has(at_) && text_[at_] == ' ' && separator_ != ' ') ++at_;
   }
 
   // Returns nullopt if the cell is not enclosed in quotes.
   std::optional<std::string> quoted_cell() {
     skip_blanks();
-    if (at_ == text_.size() || text_[at_] != '"') return std::nullopt;
+    if (!text_.has(at_) || text_[at_] != '"') return std::nullopt;
     const size_t begin = at_, begun = line_;
     std::string out;
-    for (++at_; at_ < text_.size(); ++at_) {
+    for (++at_; text_.has(at_); ++at_) {
       const char c = text_[at_];
-      if (c == '"' && (++at_ == text_.size() || text_[at_] != '"')) {
+      if (c == '"' && (!text_.has(++at_) || text_[at_] != '"')) {
         skip_blanks();
         if (is_at_end_of_cell()) return out;
         break;
@@ -77,7 +84,7 @@ class CsvReader {
     // A cell such as `"Heroes" live` is taken literally. Tab-separated files often have no quoting
     // at all.
     const bool is_one_cell =
-        at_ < text_.size() && line_ == begun && out.find(separator_) == std::string::npos;
+        text_.has(at_) && line_ == begun && out.find(separator_) == std::string::npos;
     if (is_one_cell || separator_ == '\t') {
       if (stray_quote_line_ == 0) stray_quote_line_ = begun;
       has_quoting_ = separator_ != '\t';
@@ -91,12 +98,12 @@ class CsvReader {
   }
 
   void end_line() {
-    if (at_ < text_.size() && text_[at_] == '\r') ++at_;
-    if (at_ < text_.size() && text_[at_] == '\n') ++at_;
+    if (text_.has(at_) && text_[at_] == '\r') ++at_;
+    if (text_.has(at_) && text_[at_] == '\n') ++at_;
     ++line_;
   }
 
-  std::string_view text_;
+  TextWindow text_;
   char separator_;
   bool has_quoting_;
   size_t stray_quote_line_ = 0;
@@ -139,6 +146,12 @@ std::string shown_separator(char separator) {
 
 void add_note(CsvNotes* notes, std::string note) {
   if (notes != nullptr) notes->push_back(std::move(note));
+}
+
+std::string stray_quote_note(size_t line, char separator) {
+  return "line " + std::to_string(line) +
+         " has a double quote that does not enclose its value, so " +
+         (separator == '\t' ? "all" : "such") + " quotes were imported as written";
 }
 
 // Guesses the separator when the rows have different lengths.
@@ -218,10 +231,7 @@ std::vector<CsvRow> read_csv(std::string_view text, char separator, const CsvOpt
   size_t stray = 0;
   std::vector<CsvRow> rows = all_rows(CsvReader(text, separator), &stray);
   if (stray != 0 && separator == '\t') rows = all_rows(CsvReader(text, separator, false), nullptr);
-  if (stray != 0)
-    add_note(notes, "line " + std::to_string(stray + lines_before) +
-                        " has a double quote that does not enclose its value, so " +
-                        (separator == '\t' ? "all" : "such") + " quotes were imported as written");
+  if (stray != 0) add_note(notes, stray_quote_note(stray + lines_before, separator));
   for (CsvRow& row : rows) row.line += lines_before;
 
   const auto is_empty = [](const CsvRow& row) { return row.is_empty(); };
@@ -233,6 +243,25 @@ std::vector<CsvRow> read_csv(std::string_view text, char separator, const CsvOpt
                       std::to_string(empty->line) + "; --keep-empty-rows imports them as NULL");
   std::erase_if(rows, is_empty);
   return rows;
+}
+
+CsvStream stream_csv(const std::function<TextPieces()>& open, char separator, CsvNotes* notes) {
+  // A stray quote anywhere decides how all lines of a tab-separated file are read.
+  CsvRow skipped;
+  size_t stray = 0;
+  if (separator == '\t' || notes != nullptr) {
+    CsvReader scout(open(), separator);
+    while (stray == 0 && scout.next(skipped)) stray = scout.stray_quote_line();
+  }
+  if (stray != 0) add_note(notes, stray_quote_note(stray, separator));
+  const auto reader =
+      std::make_shared<CsvReader>(open(), separator, stray == 0 || separator != '\t');
+  if (!separator_line(TextWindow(open()).substr(0, 8)).empty()) reader->next(skipped);
+  return [reader](CsvRow& row) {
+    while (reader->next(row))
+      if (!row.is_empty()) return true;
+    return false;
+  };
 }
 
 }  // namespace tools

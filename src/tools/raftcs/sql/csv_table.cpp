@@ -12,6 +12,7 @@
 #include "common/api.hpp"
 #include "common/packing.hpp"
 #include "common/payload.hpp"
+#include "raftcs/sql/csv_numbers.hpp"
 #include "raftcs/sql/sql_output.hpp"
 
 namespace tools {
@@ -76,24 +77,6 @@ Numeric numeric_kind(std::string_view text) {
   return is_real ? Numeric::kReal : Numeric::kNo;
 }
 
-// Converts 1.234,5 to 1234.5, and returns other text unchanged.
-std::string with_point(std::string_view text) {
-  const size_t comma = std::min(text.find(','), text.size());
-  std::string whole(text.substr(0, comma));
-  const size_t sign = whole.starts_with('-') || whole.starts_with('+') ? 1 : 0;
-  // The first group of thousands has up to three digits and no leading zero, unlike 0.125.
-  const size_t point = whole.find('.');
-  if (point != std::string::npos && (point > sign + 3 || whole[sign] == '0'))
-    return std::string(text);
-  // Remove the thousands separators, each of which precedes three digits.
-  for (size_t at = whole.size(); at > sign + 4 && whole[at - 4] == '.'; at -= 4)
-    whole.erase(at - 4, 1);
-  if (whole.size() == sign ||
-      digits_at(std::string_view(whole).substr(sign)) + sign != whole.size())
-    return std::string(text);
-  return comma == text.size() ? whole : whole + "." + std::string(text.substr(comma + 1));
-}
-
 // Recognizes values such as $12.50, 15 % and 1 234,5.
 bool is_formatted_number(std::string_view text) {
   std::string bare(text);
@@ -139,8 +122,9 @@ CsvTable::CsvTable(std::vector<CsvRow> rows, const CsvOptions& options)
       const auto& cell = row.cells[i];
       if (!cell) continue;
       has_bare_number_ = has_bare_number_ || (!row.are_quoted[i] && is_decimal(*cell));
-      has_comma_number_ = has_comma_number_ ||
-                          (cell->find(',') != std::string::npos && is_decimal(with_point(*cell)));
+      if (cell->find(',') == std::string::npos || !is_decimal(with_point(*cell))) continue;
+      // Prefer an example that cannot be thousands.
+      if (comma_number_.empty() || without_thousands_commas(*cell) == *cell) comma_number_ = *cell;
     }
 }
 
@@ -241,7 +225,9 @@ bool CsvTable::has_codes(size_t column) {
 // Whether 1.200 may mean 1200: the file has decimal commas, and no point here rules that out.
 // Semicolons alone only cause a note.
 bool CsvTable::may_have_thousands(size_t column) {
-  if (options_.has_decimal_comma || !(has_comma_number_ || options_.has_semicolons)) return false;
+  if (options_.has_decimal_comma || options_.has_thousands_comma) return false;
+  const bool has_commas = !comma_number_.empty();
+  if (!has_commas && !options_.has_semicolons) return false;
   std::string example;
   for (const CsvRow& row : rows_) {
     const auto& cell = row.cells[column];
@@ -250,14 +236,19 @@ bool CsvTable::may_have_thousands(size_t column) {
     example = *cell;
   }
   if (example.empty()) return false;
-  notes_.push_back("column " + terminal_text(columns_[column].name) + " has " + example +
-                   ", and the file has " + (has_comma_number_ ? "decimal commas" : "semicolons") +
-                   "; if that means " + with_point(example) + ", give --decimal-comma");
-  return has_comma_number_;
+  const std::string note =
+      "column " + terminal_text(columns_[column].name) + " has " + example + ", and the file has ";
+  if (without_thousands_commas(comma_number_) != comma_number_)
+    notes_.push_back(note + comma_number_ + "; " + comma_advice(comma_number_));
+  else
+    notes_.push_back(note + (has_commas ? "decimal commas" : "semicolons") + "; if that means " +
+                     with_point(example) + ", give --decimal-comma");
+  return has_commas;
 }
 
 std::string CsvTable::type_of(size_t column) {
   size_t values = 0, integers = 0, reals = 0, with_commas = 0, fractions = 0, blobs = 0;
+  size_t with_thousands = 0;
   const CsvRow* other = nullptr;  // the first row whose value is not a number
   for (const CsvRow& row : rows_) {
     const auto& cell = row.cells[column];
@@ -265,20 +256,24 @@ std::string CsvTable::type_of(size_t column) {
     if (text.empty()) continue;
     ++values;
     if (blob_at(row, column)) ++blobs;
-    const Numeric kind = numeric_kind(options_.has_decimal_comma ? with_point(text) : text);
+    const Numeric kind = numeric_kind(plain_number(text, options_));
     if (kind == Numeric::kInteger) ++integers;
     if (kind == Numeric::kReal) ++reals;
     if (kind == Numeric::kNo && other == nullptr) other = &row;
     if (kind == Numeric::kNo && is_decimal(text) && text.find('.') != std::string_view::npos)
       ++fractions;
     if (numeric_kind(with_point(text)) != Numeric::kNo) ++with_commas;
+    if (numeric_kind(without_thousands_commas(text)) != Numeric::kNo) ++with_thousands;
   }
   if (values == 0) return "TEXT";
   if (blobs == values) return "BLOB";
   if (other == nullptr && (may_have_thousands(column) || has_codes(column))) return "TEXT";
   if (other == nullptr) return reals == 0 ? "INTEGER" : "REAL";
   const std::string name = "column " + terminal_text(columns_[column].name);
-  if (with_commas == values)
+  if (with_thousands == values)
+    notes_.push_back(name + " was kept as text; to have numbers, " +
+                     comma_advice(trimmed(*other->cells[column])));
+  else if (with_commas == values)
     notes_.push_back(name +
                      " may be numbers with decimal commas, and was kept as text; to have numbers, "
                      "give --decimal-comma");
@@ -338,13 +333,12 @@ void CsvTable::read_numbers(size_t column) {
       cell.reset();
       continue;
     }
-    std::string number = options_.has_decimal_comma ? with_point(text) : std::string(text);
+    std::string number = plain_number(text, options_);
     if (!is_decimal(number)) {
-      const bool may_be_comma = numeric_kind(with_point(text)) != Numeric::kNo;
-      refuse_line(row.line,
-                  ": \"" + terminal_text(text) + "\" is not a number, and column " +
-                      terminal_text(columns_[column].name) + " has numbers" +
-                      (may_be_comma ? ". If it has a decimal comma, give --decimal-comma" : ""));
+      const std::string advice = comma_advice(text);
+      refuse_line(row.line, ": \"" + terminal_text(text) + "\" is not a number, and column " +
+                                terminal_text(columns_[column].name) + " has numbers" +
+                                (advice.empty() ? "" : "; ") + advice);
     }
     cell = std::move(number);
   }

@@ -46,7 +46,8 @@ class CsvTable {
   std::vector<TableColumn> columns_;
   std::vector<CsvRow> rows_;
   std::vector<std::string> notes_;
-  bool has_bare_number_ = false, has_comma_number_ = false;  // in any column
+  bool has_bare_number_ = false;  // in any column
+  std::string comma_number_;      // a value of any column that may have a decimal comma
 };
 
 }  // namespace tools

@@ -91,6 +91,8 @@ void add_import(CLI::App& sql, Context& context, const std::shared_ptr<SqlOption
   command->add_option("--separator", import.separator, "override the detected separator")
       ->type_name("CHARACTER");
   command->add_flag("--decimal-comma", import.csv.has_decimal_comma, "1.234,5 is a number");
+  command->add_flag("--thousands-comma", import.csv.has_thousands_comma, "1,234.5 is a number")
+      ->excludes("--decimal-comma");
   command->add_flag("--keep-empty-rows", import.csv.keeps_empty_rows,
                     "a line of separators only is a row of NULLs");
   command->add_flag("--no-header", options->no_header,

@@ -5,6 +5,9 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <memory>
+#include <optional>
+#include <utility>
 
 #include "common/api.hpp"
 #include "common/payload.hpp"
@@ -15,7 +18,78 @@ namespace {
 
 constexpr std::string_view kUtf8Mark = "\xef\xbb\xbf";
 
-class Converter {
+// What the bytes of a file reveal about its encoding.
+struct ByteSurvey {
+  std::string start;  // the first bytes
+  size_t size = 0, line = 1;
+  size_t valid = 0, invalid = 0;  // non-ASCII characters of UTF-8, and other non-ASCII bytes
+  size_t first_invalid_line = 0;
+  bool has_zero = false, has_line_feed = false;
+
+  // Counts the first character of `bytes`, and returns its size.
+  size_t add(std::string_view bytes) {
+    if (bytes[0] == '\0') has_zero = true;
+    if (bytes[0] == '\n') has_line_feed = true;
+    if (bytes[0] == '\n' || (bytes[0] == '\r' && !bytes.starts_with("\r\n"))) ++line;
+    if ((bytes[0] & 0x80) == 0) return 1;
+    for (size_t length = 2; length <= 4; ++length) {
+      if (!is_utf8(bytes.substr(0, length))) continue;
+      ++valid;
+      return length;
+    }
+    if (invalid++ == 0) first_invalid_line = line;
+    return 1;
+  }
+};
+
+ByteSurvey survey_bytes(const FileBlocks& blocks) {
+  size_t number = 0;
+  TextWindow bytes([&](std::string& out) {
+    const std::string block = blocks(number++);
+    out += block;
+    return !block.empty();
+  });
+  ByteSurvey survey{.start = std::string(bytes.substr(0, kUtf8Mark.size()))};
+  if (survey.start == kUtf8Mark) bytes.drop(kUtf8Mark.size());
+  while (bytes.has(0)) {
+    const size_t size = survey.add(bytes.substr(0, 4));
+    survey.size += size;
+    bytes.drop(size);
+  }
+  return survey;
+}
+
+// Without a byte order mark, UTF-16 is recognized by the zero byte in a leading ASCII character.
+std::string wide_encoding(std::string_view start, size_t size) {
+  if (start.starts_with("\xff\xfe")) return "UTF-16LE";
+  if (start.starts_with("\xfe\xff")) return "UTF-16BE";
+  if (size < 2 || size % 2 != 0) return {};
+  if (start[0] == '\0' && start[1] != '\0') return "UTF-16BE";
+  return start[0] != '\0' && start[1] == '\0' ? "UTF-16LE" : "";
+}
+
+// Shows the word with the first non-ASCII character, so that the user can check the guess.
+std::string guessed_encoding_note(TextPieces pieces) {
+  constexpr std::string_view kWordEnds = " \t\n\r,;\"'|";
+  TextWindow text(std::move(pieces));
+  size_t size = 0;
+  for (bool is_ascii = true; text.has(size);) {
+    if (kWordEnds.find(text[size]) == std::string_view::npos) {
+      if ((text[size++] & 0x80) != 0) is_ascii = false;
+    } else if (is_ascii) {
+      text.drop(std::exchange(size, 0) + 1);
+    } else {
+      break;
+    }
+  }
+  return "the input is not UTF-8 and was read as Windows-1252, so line " +
+         std::to_string(text.line()) + " has \"" + terminal_text(text.substr(0, size)) +
+         "\". If that is wrong, save it as UTF-8, or import it with --encoding";
+}
+
+}  // namespace
+
+class EncodedText::Converter {
  public:
   explicit Converter(const std::string& from) : handle_(iconv_open("UTF-8", from.c_str())) {
     if (!is_open())
@@ -27,7 +101,8 @@ class Converter {
   Converter(const Converter&) = delete;
   Converter& operator=(const Converter&) = delete;
 
-  // Returns false, and sets `at`, if some bytes are invalid in this encoding.
+  // Returns false if some bytes are invalid in this encoding. Sets `at` to the number of converted
+  // bytes, which leaves out an incomplete character at the end.
   bool convert(std::string_view bytes, std::string& out, size_t& at) {
     char part[1 << 14];
     char* in = const_cast<char*>(bytes.data());  // iconv only reads it
@@ -37,7 +112,7 @@ class Converter {
       const bool is_done = iconv(handle_, &in, &left, &to, &room) != static_cast<size_t>(-1);
       out.append(part, sizeof part - room);
       at = bytes.size() - left;
-      if (!is_done && errno != E2BIG) return false;
+      if (!is_done && errno != E2BIG) return errno == EINVAL;
     }
     return true;
   }
@@ -48,81 +123,80 @@ class Converter {
   iconv_t handle_;
 };
 
-size_t line_at(std::string_view text, size_t at) {
-  return 1 + static_cast<size_t>(
-                 std::count(text.begin(), text.begin() + static_cast<std::ptrdiff_t>(at), '\n'));
-}
-
-std::string converted(std::string_view bytes, const std::string& from, const std::string& advice) {
-  std::string out;
-  size_t at = 0;
-  if (!Converter(from).convert(bytes, out, at))
-    throw Failure(kUsage, "line " + std::to_string(line_at(bytes, at)) + " is not " + from +
-                              " text" + advice);
-  return out.starts_with(kUtf8Mark) ? out.substr(kUtf8Mark.size()) : out;
-}
-
-// Without a byte order mark, UTF-16 is recognized by the zero byte in a leading ASCII character.
-std::string wide_encoding(std::string_view bytes) {
-  if (bytes.starts_with("\xff\xfe")) return "UTF-16LE";
-  if (bytes.starts_with("\xfe\xff")) return "UTF-16BE";
-  if (bytes.size() < 2 || bytes.size() % 2 != 0) return {};
-  if (bytes[0] == '\0' && bytes[1] != '\0') return "UTF-16BE";
-  return bytes[0] != '\0' && bytes[1] == '\0' ? "UTF-16LE" : "";
-}
-
-// Finds the first invalid byte in text whose non-ASCII characters are mostly valid UTF-8, which is
-// rare in other encodings. Returns the size if the text is not corrupt UTF-8.
-size_t first_corrupt_byte(std::string_view bytes) {
-  size_t good = 0, bad = 0, first = bytes.size();
-  for (size_t at = 0; at < bytes.size(); ++at) {
-    if ((bytes[at] & 0x80) == 0) continue;
-    size_t size = 2;
-    while (size <= 4 && !is_utf8(bytes.substr(at, size))) ++size;
-    if (size <= 4 && at + size <= bytes.size()) {
-      ++good;
-      at += size - 1;
-    } else if (bad++ == 0) {
-      first = at;
-    }
+class EncodedText::Decoder {
+ public:
+  explicit Decoder(const EncodedText& source) : source_(source) {
+    if (!source.encoding_.empty()) converter_.emplace(source.encoding_);
   }
-  return good > bad ? first : bytes.size();
-}
 
-}  // namespace
-
-std::string utf8_of(std::string_view bytes, const std::string& encoding, std::string* note) {
-  std::string with_line_feeds;
-  if (bytes.find('\n') == std::string_view::npos && bytes.find('\r') != std::string_view::npos) {
-    with_line_feeds = bytes;
-    std::replace(with_line_feeds.begin(), with_line_feeds.end(), '\r', '\n');
-    bytes = with_line_feeds;
+  bool append_to(std::string& out) {
+    const bool is_first = number_ == 0;
+    const std::string block = source_.blocks_(number_++);
+    pending_ += block;
+    // A mark of UTF-8 may precede text that turns out to be Windows-1252.
+    if (is_first && !source_.advice_.empty()) remove_mark(pending_);
+    std::string text = converter_ ? "" : pending_;
+    size_t converted = text.size();
+    const bool is_valid = !converter_ || converter_->convert(pending_, text, converted);
+    pending_.erase(0, converted);
+    if (is_first) remove_mark(text);
+    if (!source_.has_line_feeds_) std::ranges::replace(text, '\r', '\n');
+    line_ += static_cast<size_t>(std::ranges::count(text, '\n'));
+    if (!is_valid || (block.empty() && !pending_.empty()))
+      throw Failure(kUsage, "line " + std::to_string(line_) + " is not " + source_.encoding_ +
+                                " text" + source_.advice_);
+    out += text;
+    return !block.empty();
   }
-  if (!encoding.empty()) return converted(bytes, encoding, "");
-  const std::string wide = wide_encoding(bytes);
-  if (!wide.empty()) return converted(bytes, wide, "");
-  if (bytes.starts_with(kUtf8Mark)) bytes.remove_prefix(kUtf8Mark.size());
-  if (is_utf8(bytes)) return std::string(bytes);
-  if (bytes.find('\0') != std::string_view::npos)
+
+ private:
+  static void remove_mark(std::string& text) {
+    if (text.starts_with(kUtf8Mark)) text.erase(0, kUtf8Mark.size());
+  }
+
+  const EncodedText& source_;
+  std::optional<Converter> converter_;
+  std::string pending_;  // a character that continues in the next block
+  size_t number_ = 0, line_ = 1;
+};
+
+EncodedText::EncodedText(FileBlocks blocks, const std::string& encoding)
+    : blocks_(std::move(blocks)) {
+  const ByteSurvey survey = survey_bytes(blocks_);
+  has_line_feeds_ = survey.has_line_feed;
+  encoding_ = encoding.empty() ? wide_encoding(survey.start, survey.size) : encoding;
+  if (!encoding_.empty() || survey.invalid == 0) return;
+  if (survey.has_zero)
     throw Failure(kUsage,
                   "the input is not text: save a spreadsheet as CSV, decompress a compressed file, "
                   "and copy an encrypted database without encryption");
-  if (const size_t at = first_corrupt_byte(bytes); at < bytes.size())
-    throw Failure(kUsage, "line " + std::to_string(line_at(bytes, at)) +
+  // Valid UTF-8 is rare in other encodings.
+  if (survey.valid > survey.invalid)
+    throw Failure(kUsage, "line " + std::to_string(survey.first_invalid_line) +
                               " has a byte that is not UTF-8, and the rest is: correct it, or "
                               "import the file with --encoding");
-  std::string text = converted(bytes, "WINDOWS-1252",
-                               ", nor UTF-8: save it as UTF-8, or import it with --encoding");
-  const size_t at = static_cast<size_t>(
-      std::find_if(text.begin(), text.end(), [](char c) { return (c & 0x80) != 0; }) -
-      text.begin());
-  // Show the word with the first non-ASCII character, so that the user can check the guess.
-  const size_t begin = text.find_last_of(" \t\n\r,;\"'|", at) + 1;
-  const size_t end = std::min(text.find_first_of(" \t\n\r,;\"'|", at), text.size());
-  *note = "the input is not UTF-8 and was read as Windows-1252, so line " +
-          std::to_string(line_at(text, at)) + " has \"" +
-          terminal_text(std::string_view(text).substr(begin, end - begin)) +
-          "\". If that is wrong, save it as UTF-8, or import it with --encoding";
+  encoding_ = "WINDOWS-1252";
+  advice_ = ", nor UTF-8: save it as UTF-8, or import it with --encoding";
+  note_ = guessed_encoding_note(open());
+}
+
+TextPieces EncodedText::open() const {
+  return [decoder = std::make_shared<Decoder>(*this)](std::string& out) {
+    return decoder->append_to(out);
+  };
+}
+
+std::string utf8_of(std::string_view bytes, const std::string& encoding, std::string* note) {
+  const auto blocks = [bytes](size_t number) {
+    constexpr size_t kSize = 1 << 16;
+    return std::string(bytes.substr(std::min(number * kSize, bytes.size()), kSize));
+  };
+  const EncodedText encoded(blocks, encoding);
+  std::string text;
+  text.reserve(bytes.size());
+  const TextPieces append = encoded.open();
+  for (bool has_more = true; has_more;) has_more = append(text);
+  if (!encoded.note().empty()) *note = encoded.note();
   return text;
 }
 

@@ -83,7 +83,7 @@ if(TARGET rcs_tools_common)
   foreach(name cluster/cluster_view cluster/health_check explain/explanation_common
                explain/explanation_leader explain/explanation_member explain/explanation_session
                explain/remedies process/supervised_command sql/csv sql/csv_table
-               sql/csv_numbers sql/text_encoding
+               sql/csv_numbers sql/text_encoding table/csv_values table/json_records
                sql/sql_output sql/statements)
     target_sources(unit_tools PRIVATE ${PROJECT_SOURCE_DIR}/src/tools/raftcs/${name}.cpp)
   endforeach()

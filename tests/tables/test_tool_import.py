@@ -1,5 +1,7 @@
 """`raftcs table import` stores no row twice, wherever it loses a request or a reply."""
 import contextlib
+import os
+import re
 import select
 import socket
 import socketserver
@@ -34,6 +36,8 @@ class Connection(socketserver.BaseRequestHandler):
                     self.request.sendall(data)
                     continue
                 sent += data
+                if relay.before_storing and IMPORT in sent:
+                    relay.before_storing.pop()()
                 if relay.loses(sent, 'request'):
                     return relay.is_cut.set()
                 node.sendall(data)
@@ -50,6 +54,7 @@ class Relay(socketserver.ThreadingTCPServer):
         self.is_cut = threading.Event()
         self.loss = None
         self.is_applied = None
+        self.before_storing = []  # a function to call while the first transaction waits
 
     def loses(self, sent, message):
         verb, count, lost = self.loss or (b'', 0, None)
@@ -71,13 +76,13 @@ class Import(unittest.TestCase):
         listed = self.cluster.connect().query('shop', MARK + pack(['list', 0]))
         return unpack(listed.data)['state']
 
-    def interrupt(self, loss, transactions, end, timeout_ms=60_000):
+    def interrupt(self, loss, transactions, end, timeout_ms=60_000, options=()):
         """Returns the tool's exit code and output, and then changes the first row."""
         goal = self.transactions() + transactions
         self.relay.is_applied = lambda: self.transactions() >= goal
         self.relay.loss = loss
         with subprocess.Popen([support.CLI, '-e', self.relay.address, '--timeout', str(timeout_ms),
-                               'table', 'import', 'shop', 'counts', self.file], text=True,
+                               'table', 'import', 'shop', 'counts', self.file, *options], text=True,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as tool:
             self.assertTrue(self.relay.is_cut.wait(60))
             end(tool)
@@ -101,6 +106,45 @@ class Import(unittest.TestCase):
             self.assertNotIn('imported', output)
             self.repeat(missing, SPENT)
         self.repeat(ROWS, 0)  # on purpose, after a success
+
+    def test_csv_resumes_only_with_the_same_options(self):
+        self.file.write_text('name,m,n\n' + ''.join(f'b,{n},{n}\n' for n in range(ROWS)))
+        options = ('--key-fields', 'name,n')
+        self.interrupt((IMPORT, 1, 'reply'), 1, subprocess.Popen.kill, options=options)
+        self.repeat(ROWS, 0, '--key-fields', 'name,m')
+        self.repeat(ROWS, 0, *options, '--decimal-comma')
+        self.repeat(ROWS, 0, *options, '--duration-unit', 's')
+        self.repeat(1, 0, *options)
+
+    def test_rows_that_change_after_the_check_are_not_stored(self):
+        start = self.file.read_text() + '\n' * 2**20
+        last = '{"key":["c",0],"row":1}\n'
+        for end in (last.replace('1', '2'), '', last * 2):
+            self.file.write_text(start + last)
+            self.relay.before_storing = [lambda end=end: self.file.write_text(start + end)]
+            done = support.cli('-e', self.relay.address, 'table', 'import', 'shop', 'counts',
+                               self.file, '--restart')
+            self.assertEqual(done.returncode, 1, done.stderr)
+            self.assertIn('has changed during the import. Its first 1000 rows', done.stderr)
+        self.assertNotIn('"c"', self.cluster.must('table', 'scan', 'shop', 'counts').stdout)
+
+    def test_memory_does_not_grow_with_the_input(self):
+        peaks_kib = []
+
+        def measure():
+            status = Path(f'/proc/{tool.pid}/status').read_text()
+            peaks_kib.append(int(re.search(r'VmHWM:\s*(\d+)', status)[1]))
+
+        line = b'{"key":["b",0],"row":0' + b' ' * 8000 + b'}\n'
+        environment = {**os.environ, 'ASAN_OPTIONS': 'quarantine_size_mb=0'}
+        for count in (200, 3000):
+            self.relay.before_storing = [measure]
+            with subprocess.Popen([support.CLI, '-e', self.relay.address, '--timeout', '60000',
+                                   'table', 'import', 'shop', 'counts'], env=environment,
+                                  stdin=subprocess.PIPE, stdout=subprocess.DEVNULL) as tool:
+                tool.communicate(line * count)
+            self.assertEqual(tool.returncode, 0)
+        self.assertLess(peaks_kib[1] - peaks_kib[0], 12_000)
 
     def test_success_is_reported_before_the_progress_is_deleted(self):
         _, output = self.interrupt((FORGET, 1, 'reply'), 3, subprocess.Popen.kill)

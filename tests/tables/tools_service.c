@@ -86,6 +86,8 @@ static const raftcs_table_method_t methods[] = {
 #endif
 #ifdef HAS_DETAILS
     {"query real(value: float) -> float", echo},
+    {"query span(value: duration) -> duration", echo},
+    {"query raw(value: optional[bytes]) -> optional[bytes]", echo},
     {"query fields(order: {id: int computed, at: int = 5 computed, n: int = 1}) -> int", fields},
     {"command broken()", broken},
 #endif

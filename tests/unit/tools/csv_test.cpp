@@ -6,6 +6,7 @@
 #include "common/api.hpp"
 #include "raftcs/sql/csv_table.hpp"
 #include "raftcs/sql/text_encoding.hpp"
+#include "raftcs/table/json_records.hpp"
 
 namespace tools::TEST_FILE {
 namespace {
@@ -95,6 +96,62 @@ TEST(Csv, EncodingsAreFoundOut) {
               utf8_of("a", "none", &said);
             }).find("not known"),
             std::string::npos);
+}
+
+TEST(Csv, OnlyWholeCharactersAreLineEnds) {
+  std::string note;
+  EXPECT_EQ(utf8_of("\xff\xfe\x0d\x01", "", &note), "č");
+}
+
+EncodedText in_blocks(std::string_view bytes, size_t size) {
+  return {[=](size_t number) {
+            return std::string(bytes.substr(std::min(number * size, bytes.size()), size));
+          },
+          ""};
+}
+
+TEST(Csv, BlocksMayEndAnywhere) {
+  using std::string_view_literals::operator""sv;
+  for (const std::string_view bytes :
+       {"sep=;\r\na;b\r\n\"é\"\"\r\n😀\" ; x \r\n;\r\n1;\"\""sv, "a\tb\n\"x\"\t1\n\"y\" z\t2\n"sv,
+        "a,b\r\xfc,1\r"sv, "\xff\xfex\0\n\0\x3d\xd8\x00\xde"sv}) {
+    std::string note;
+    const std::string whole = utf8_of(bytes, "", &note);
+    for (size_t size = 3; size <= bytes.size(); ++size) {
+      const EncodedText text = in_blocks(bytes, size);
+      const CsvStream next = stream_csv([&] { return text.open(); }, csv_separator(whole), nullptr);
+      std::vector<CsvRow> rows;
+      for (CsvRow row; next(row);) rows.push_back(row);
+      EXPECT_EQ(text_of(rows), read(whole)) << size;
+      EXPECT_EQ(text.note(), note);
+    }
+  }
+}
+
+TEST(JsonRecords, BlocksMayEndAnywhere) {
+  const std::string_view bytes = "[{\"a\":\"\\\"}\"},\n// {\n\xef\xbb\xbf{\n}]";
+  for (size_t size = 3; size <= bytes.size(); ++size) {
+    const EncodedText text = in_blocks(bytes, size);
+    JsonRecords records(text.open());
+    std::string found;
+    while (const auto record = records.next())
+      found.append(std::to_string(record->line)).append(record->text);
+    EXPECT_EQ(found, "1{\"a\":\"\\\"}\"}3{\n}") << size;
+  }
+}
+
+TEST(CsvTable, ACommaMaySeparateThousands) {
+  const char* text = "n,x\n\"1,200\",2.125\n";
+  const char* advice =
+      "give --thousands-comma if 1,200 means 1200, or --decimal-comma if 1,200 means 1.2";
+  CsvTable table = table_of(text);
+  table.choose_types();
+  ASSERT_EQ(table.notes().size(), 2U);
+  for (const std::string& note : table.notes()) EXPECT_TRUE(note.ends_with(advice)) << note;
+  EXPECT_TRUE(refusal_of([&] {
+                table_of(text).fit({{"n", "int"}, {"x", "real"}});
+              }).ends_with(advice));
+  EXPECT_EQ(types_of(text, {.has_thousands_comma = true}), "n INTEGER|x REAL|2:1200|2.125|");
 }
 
 TEST(CsvTable, AColumnHasTheTypeOfAllItsValues) {

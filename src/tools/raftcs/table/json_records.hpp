@@ -4,8 +4,11 @@
 // that are empty or comments.
 #pragma once
 
+#include <optional>
 #include <string_view>
-#include <vector>
+#include <utility>
+
+#include "raftcs/sql/text_window.hpp"
 
 namespace tools {
 
@@ -14,7 +17,20 @@ struct JsonRecord {
   std::string_view text;  // not checked beyond its braces
 };
 
-// Throws Failure(kUsage), which names the line.
-std::vector<JsonRecord> split_json_records(std::string_view text);
+class JsonRecords {
+ public:
+  explicit JsonRecords(TextPieces pieces) : text_(std::move(pieces)) {}
+
+  // Skips what may stand between objects, and returns the character after that.
+  std::optional<char> peek();
+  // The record is valid until the next call. Throws Failure(kUsage), which names the line.
+  std::optional<JsonRecord> next();
+
+ private:
+  [[noreturn]] void fail(const char* why) const;
+
+  TextWindow text_;
+  bool is_in_array_ = false;
+};
 
 }  // namespace tools

@@ -5,6 +5,7 @@
 
 #include "common/json_input.hpp"
 #include "common/payload.hpp"
+#include "common/value_input.hpp"
 #include "raftcs/process/interrupt.hpp"
 #include "raftcs/table/table_client.hpp"
 #include "raftcs/table/table_drop.hpp"
@@ -28,11 +29,13 @@ std::string packed_key(ValueType type, const std::string& word, bool is_bound) {
   if (type.format == "tuple" && is_bound && !word.starts_with('['))
     return packed_key(type.parts[0], word, false);
   const bool is_word =
-      !word.starts_with('"') && (type.kind == ValueType::Kind::string ||
-                                 (type.kind == ValueType::Kind::bytes && !word.starts_with('{')));
+      !word.starts_with('"') &&
+      (type.kind == ValueType::Kind::string || (type.format == "duration" && !Json::accept(word)) ||
+       (type.kind == ValueType::Kind::bytes && !word.starts_with('{')));
   try {
-    const Json key = is_word ? Json(word) : read_json(word);
+    Json key = is_word ? Json(word) : read_json(word);
     if (is_bound && key.is_array() && key.size() < type.parts.size()) type.parts.resize(key.size());
+    ValueInput().convert(type, key, "the key");
     return encode_value(type, key, "the key");
   } catch (const BadJson&) {
     throw Failure(kUsage, "the key " + word + " is not JSON of type " + type.text);
@@ -126,7 +129,7 @@ CLI::App* add_transfer(CLI::App& parent, Context& context, const char* name, con
   CLI::App* command = parent.add_subcommand(name, about);
   command->add_option("SERVICE", transfer->service, "name of the service")->required();
   command->add_option("TABLE", transfer->table, "name of the table; default: all");
-  command->add_option("FILE", transfer->file, "a file of JSON Lines; default: a standard stream");
+  command->add_option("FILE", transfer->file, "name of the file; default: a standard stream");
   command->add_flag("--restart", transfer->restart, "do not resume an interrupted run");
   command->callback([&context, transfer, run] {
     // No table has these characters in its name.
@@ -136,6 +139,35 @@ CLI::App* add_transfer(CLI::App& parent, Context& context, const char* name, con
     context.action = [&context, transfer, run] { return run(context, *transfer); };
   });
   return command;
+}
+
+void add_import_format(CLI::App& command, ImportFormat& format) {
+  const auto add_names = [&](const char* option, std::vector<std::string>& names,
+                             const char* about) {
+    return command.add_option(option, names, about)
+        ->delimiter(',')
+        ->allow_extra_args(false)
+        ->type_name("NAME,NAME");
+  };
+  CLI::Option* key = add_names("--key-fields", format.key_fields,
+                               "read CSV or flat JSON, with these columns as the key");
+  add_names("--ignore-fields", format.ignored_fields, "leave out these columns")->needs(key);
+  command.add_option("--encoding", format.encoding, "encoding of the file; default: detected")
+      ->type_name("NAME");
+  command.add_option("--separator", format.separator, "separator of CSV; default: detected")
+      ->type_name("CHARACTER")
+      ->needs(key);
+  command.add_flag("--decimal-comma", format.csv.has_decimal_comma, "1.234,5 is a number in CSV")
+      ->needs(key);
+  command
+      .add_flag("--thousands-comma", format.csv.has_thousands_comma, "1,234.5 is a number in CSV")
+      ->needs(key)
+      ->excludes("--decimal-comma");
+  command
+      .add_option("--duration-unit", format.duration_unit,
+                  "unit of durations that are numbers: s, ms, us or ns; default: ns")
+      ->type_name("UNIT");
+  command.add_flag("--assume-utc", format.assumes_utc, "read times without a time zone as UTC");
 }
 
 }  // namespace
@@ -162,10 +194,11 @@ void add_table_commands(CLI::App& app, Context& context) {
   const auto transfer = std::make_shared<TableTransfer>();
   add_transfer(table, context, "export", "write one consistent state as JSON Lines", transfer,
                export_tables);
-  add_transfer(table, context, "import", "check and store the rows of a JSON Lines file", transfer,
-               import_tables)
-      ->add_option("--encoding", transfer->encoding, "encoding of the file; default: detected")
-      ->type_name("NAME");
+  CLI::App* import =
+      add_transfer(table, context, "import", "check and store the rows of a CSV or JSON Lines file",
+                   transfer, import_tables);
+  import->add_flag("--dry-run", transfer->is_dry_run, "only check the rows and print warnings");
+  add_import_format(*import, transfer->format);
   add_table_drop_command(table, context);
   add_table_quota_command(table, context);
 }

@@ -2,16 +2,29 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "raftcs/context.hpp"
+#include "raftcs/sql/csv.hpp"
 
 namespace tools {
+
+// How an import reads its file. An option that changes the rows belongs in ImportRows::digest().
+struct ImportFormat {
+  std::string encoding, separator;      // empty: detected
+  std::vector<std::string> key_fields;  // empty: objects have "key" and "row"
+  std::vector<std::string> ignored_fields;
+  std::string duration_unit;
+  bool assumes_utc = false;
+  CsvOptions csv;
+};
 
 struct TableTransfer {
   std::string service;
   std::string table;  // empty: all
   std::string file;   // empty: standard input or output
-  std::string encoding;
+  ImportFormat format;
+  bool is_dry_run = false;
   bool restart = false;  // ignores the progress of an interrupted run
 };
 

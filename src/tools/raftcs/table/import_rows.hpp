@@ -1,0 +1,61 @@
+// import_rows.hpp: the rows of an import, as a cursor that keeps one batch in memory.
+#pragma once
+
+#include <deque>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "raftcs/table/import_file.hpp"
+#include "raftcs/table/record_reader.hpp"
+
+namespace tools {
+
+// Every pass returns the same rows, or throws ImportFileChanged. A wrong row throws
+// Failure(kUsage), which names its line.
+class ImportRows {
+ public:
+  // Reads through the file for the size and the digest. Call rewind() before each pass.
+  ImportRows(const TableTransfer& transfer, TableListing listing);
+  ImportRows(const ImportRows&) = delete;
+  ImportRows& operator=(const ImportRows&) = delete;
+
+  size_t size() const { return size_; }
+  // Clusters store it for interrupted imports, so it must stay the same in later releases.
+  uint64_t digest() const { return digest_; }
+  const std::vector<std::string>& notes() const { return notes_; }         // guesses about the file
+  std::vector<std::string> warnings() const { return input_.warnings(); }  // about values so far
+
+  void rewind();
+  size_t position() const { return position_; }
+  void advance(size_t count);
+  // Returns [table, key, row] as MessagePack. Requires position() + ahead < size().
+  const std::string& packed(size_t ahead);
+  std::string place(size_t ahead) const;  // such as "line 7"
+
+ private:
+  struct Row {
+    size_t line;
+    std::string packed;
+  };
+
+  void add_to_digest(std::string_view text);
+  void add_options_to_digest();
+  Row read_row();
+  std::string pack(Json record);
+
+  const TableTransfer& transfer_;
+  const TableListing listing_;
+  ValueInput input_;
+  ImportFile file_;
+  const EncodedText text_;
+  std::vector<std::string> notes_;
+  size_t size_ = 0;
+  uint64_t digest_ = 0xcbf29ce484222325;  // FNV-1a
+
+  std::unique_ptr<RecordReader> reader_;
+  size_t position_ = 0;
+  std::deque<Row> ahead_;  // the rows that have been read, from the position on
+};
+
+}  // namespace tools

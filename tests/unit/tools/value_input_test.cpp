@@ -1,0 +1,122 @@
+// value_input_test.cpp: values as other programs write them, in JSON and in CSV cells.
+#include "common/value_input.hpp"
+
+#include <gtest/gtest.h>
+
+#include "common/json_input.hpp"
+#include "common/time_input.hpp"
+#include "raftcs/table/csv_values.hpp"
+
+namespace tools::TEST_FILE {
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+struct Case {
+  std::string type, given;
+  std::string expected;   // JSON, or "refused"
+  std::string message{};  // a part of the warning or the error
+  CsvOptions csv{};
+};
+
+void check(const Case& each, const ValueOptions& options) {
+  SCOPED_TRACE(each.type + " " + each.given);
+  const ValueType type =
+      parse_stored_type(each.type.starts_with('[') ? Json::parse(each.type) : Json(each.type));
+  ValueInput input(options);
+  std::string result = "refused", message;
+  try {
+    Json value = options.source == ValueSource::flat_rows
+                     ? value_of_cell(type, {.text = each.given}, "x", each.csv, input).value()
+                     : read_json(each.given);
+    input.convert(type, value, "x");
+    encode_value(type, value, "x");
+    result = written_json(value);
+    for (const std::string& warning : input.warnings()) message += warning;
+  } catch (const WrongArguments& wrong) {
+    message = wrong.what();
+  }
+  EXPECT_EQ(result, each.expected);
+  EXPECT_EQ(message.empty(), each.message.empty()) << message;
+  EXPECT_NE(message.find(each.message), std::string::npos) << message;
+}
+
+TEST(ValueInput, DurationsAreExactOrRefused) {
+  const std::pair<const char*, int64_t> milliseconds[] = {
+      {"PT6M15S", 375'000},        {"P0DT0H6M15S", 375'000},
+      {"00:06:15", 375'000},       {"0 days 00:06:15.500000", 375'500},
+      {"-PT0.5S", -500},           {"PT-1M-0.5S", -60'500},
+      {"P-1DT23H59M59S", -1000},   {"-1 days +23:59:59", -1000},
+      {"-1 day, 23:59:59", -1000}, {"-00:01:01.5", -61'500},
+      {"P1W", 604'800'000},        {"2 days", 172'800'000},
+      {"PT1.5H", 5'400'000}};
+  for (const auto& [text, ms] : milliseconds)
+    EXPECT_EQ(duration_of_text(text), ms * 1'000'000) << text;
+  for (const char* text :
+       {"", "P", "PT", "P1M", "P1Y", "1 mon 2 days", "06:15", "0:60:00", "0:00:001", "PT1S1M",
+        "PTS", "PT0.0000000001S", "P106752D", "P106751DT24H", "5"})
+    EXPECT_EQ(duration_of_text(text), std::nullopt) << text;
+}
+
+TEST(ValueInput, JsonOfOtherPrograms) {
+  const Case all[] = {
+      {"timestamp", R"("2026-01-31 08:30:00.25+00")", R"("2026-01-31T08:30:00.25+00:00")"},
+      {"timestamp", R"({"$date":"2026-01-31T08:30:00-0700"})", R"("2026-01-31T08:30:00-07:00")"},
+      {"timestamp", R"({"$date":{"$numberLong":"-1"}})", R"("1969-12-31T23:59:59.999Z")"},
+      {"timestamp", R"("2026-01-31 08:30:00")", "refused", "--assume-utc"},
+      {"timestamp", "1769848200000", "refused", "date_format"},
+      {"date", R"("2026-01-31T00:00:00.000")", R"("2026-01-31")"},
+      {"int", R"({"$numberLong":"9007199254740993"})", "9007199254740993"},
+      {"decimal", R"({"$numberDecimal":"12.50"})", "12.50"},
+      {"uuid", R"({"$binary":{"base64":"Cx5sUnovTB2eM18KjSxLcQ==","subType":"04"}})",
+       R"("0b1e6c52-7a2f-4c1d-9e33-5f0a8d2c4b71")"},
+      {R"(["map","duration",["list","duration"]])", R"({"PT1S":["PT2S"]})",
+       R"({"1000000000":[2000000000]})"}};
+  for (const Case& each : all) check(each, {.source = ValueSource::exported_rows});
+  check({"duration", "375000.5", "375000500000"}, {.duration_unit_ns = 1'000'000});
+}
+
+TEST(ValueInput, ValidValuesStayAsTheyAre) {
+  const std::array<std::string, 3> all[] = {{"timestamp", R"("2026-01-31 08:30:00z")", ""},
+                                            {"duration", "375000", "nanoseconds"},
+                                            {"duration", "1500000000", ""},
+                                            {"duration", "-9223372036854775808", ""},
+                                            {"bytes", R"("\\xdeadbeef")", "not decoded"},
+                                            {"bytes", R"("plain")", ""},
+                                            {R"(["bytes",4])", R"("\\x00")", "not decoded"},
+                                            {"json", R"({"$date":5})", ""},
+                                            {R"(["map","str","str"])", R"({"$oid":"a"})", ""}};
+  for (const auto& [type, value, warning] : all)
+    check({type, value, value, warning}, {.source = ValueSource::exported_rows});
+}
+
+TEST(ValueInput, CsvCells) {
+  const Case all[] = {
+      {"str", "007", R"("007")"},
+      {"int", "+007", "7"},
+      {"int", "0", "0"},
+      {"int", "12.0", "12.0"},
+      {"float", "-.5", "-0.5"},
+      {"int", "1.000", "refused", "--decimal-comma"},
+      {"int", "1.23457E+11", "refused", "rounded"},
+      {"int", "", "refused", "is empty"},
+      {"float", "1,200", "refused", "--thousands-comma"},
+      {"float", "1,200", "1200", "", {.has_thousands_comma = true}},
+      {"float", "1,20", "refused", "--decimal-comma", {.has_thousands_comma = true}},
+      {"decimal", "1.234,50", R"("1234.50")", "", {.has_decimal_comma = true}},
+      {"float", "1.5", "refused", "decimal point", {.has_decimal_comma = true}},
+      {"float", "1.200", "1.200", "--decimal-comma", {.has_semicolons = true}},
+      {"bool", "t", "true"},
+      {"bool", "FALSE", "false"},
+      {"duration", "2592000000", "2592000000", "--duration-unit"},
+      {"bytes", "\\xdeadbeef", R"({"base64":"3q2+7w=="})"},
+      {"bytes", "3q2+7w==", R"("3q2+7w==")", "not decoded"},
+      {R"(["optional","int"])", "\\N", "null"},
+      {R"(["optional","str"])", "NULL", R"("NULL")", "as text"},
+      {R"(["optional",["enum",["EU","NA"]]])", "NA", R"("NA")"},
+      {R"(["list","int"])", "{1,2}", "refused", "JSON"}};
+  for (const Case& each : all) check(each, {.source = ValueSource::flat_rows});
+}
+
+}  // namespace
+}  // namespace tools::TEST_FILE

@@ -1,6 +1,7 @@
 """`raftcs service export` and `import` move a whole table service."""
 import json
 import subprocess
+import tarfile
 import unittest
 from pathlib import Path
 
@@ -111,12 +112,16 @@ class Moving(unittest.TestCase):
         self.assertGreater(service.write('next'), mistake)
         self.assertEqual(live.timers()['count'], 1)
 
-    def test_the_first_format_of_the_file_is_read(self):
-        self.target.begin(desk())
-        self.target.must('service', 'import', 'old', ROOT / 'tests/released/service-1.export')
-        old = self.target.connect().service('old')
-        self.assertEqual((old.sizes(), old.history()), ([5], ['ann left']))
-        self.assertEqual(self.target.timers(service='old')['count'], 1)
+    def test_the_first_formats_are_read(self):
+        cluster = self.target
+        with tarfile.open(ROOT / 'tests/released/tables/imported/level-8.tar.xz') as tar:
+            tar.extractall(cluster.folder)
+        cluster.begin(desk())
+        cluster.must('service', 'import', 'third', ROOT / 'tests/released/service-1.export')
+        for name in ('first', 'second', 'third'):
+            old, timers = cluster.connect().service(name), cluster.timers(service=name)
+            self.assertEqual((old.sizes(), old.history()), ([5], ['ann left']))
+            self.assertEqual((timers['count'], timers['paused']), (1, name != 'third'))
 
 
 if __name__ == '__main__':

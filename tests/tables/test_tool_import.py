@@ -11,7 +11,7 @@ import unittest
 from pathlib import Path
 
 from table_cluster import TableCluster, support
-from tools_support import start_shop
+from tools_support import shop, start_shop
 
 from raftcs.msgpack import pack, unpack
 
@@ -145,6 +145,18 @@ class Import(unittest.TestCase):
                 tool.communicate(line * count)
             self.assertEqual(tool.returncode, 0)
         self.assertLess(peaks_kib[1] - peaks_kib[0], 12_000)
+
+    def test_it_does_not_resume_past_rows_that_were_deleted(self):
+        self.interrupt((IMPORT, 1, 'reply'), 1, subprocess.Popen.kill)
+        self.cluster.install(1, 'shop.so', shop('HAS_UNSET'))
+        self.cluster.must('deployment', 'wait', 'shop', self.cluster.folder_of(1) / 'shop.so')
+        self.cluster.must('invoke', 'shop', 'unset', '["b",5]')
+        done = self.cluster.cli('table', 'import', 'shop', 'counts', self.file)
+        self.assertEqual(done.returncode, 1)
+        self.assertIn('1000 rows, but 1 of them were deleted', done.stderr)
+        self.assertIn('this imports only rows', done.stderr)
+        self.assertIn('asked for table_import', self.cluster.servers[1].text())
+        self.repeat(1, SPENT, '--skip-deleted')
 
     def test_success_is_reported_before_the_progress_is_deleted(self):
         _, output = self.interrupt((FORGET, 1, 'reply'), 3, subprocess.Popen.kill)

@@ -39,6 +39,12 @@ static raftcs_status_t set(raftcs_txn_t* txn) {
   return txn->put(txn, kCounts, given[0].data, given[0].len, given[1].data, given[1].len);
 }
 
+#ifdef HAS_UNSET
+static raftcs_status_t unset(raftcs_txn_t* txn) {
+  return txn->erase(txn, kCounts, txn->arguments[0].data, txn->arguments[0].len);
+}
+#endif
+
 static raftcs_status_t size(raftcs_txn_t* txn) {
   uint64_t rows = 0;
   txn->count(txn, kCounts, &rows);
@@ -81,6 +87,9 @@ static const raftcs_table_method_t methods[] = {
     {"command set(key: (str, int), count: int = 1 @\"The new count.\")", set},
     {"query size() -> int", size},
     {"query luck() -> int", luck},
+#ifdef HAS_UNSET
+    {"command unset(key: (str, int))", unset},
+#endif
 #ifdef COUNTS_IN_MEMORY
     {"command visit()", visit},
 #endif

@@ -198,6 +198,10 @@ void add_table_commands(CLI::App& app, Context& context) {
       add_transfer(table, context, "import", "check and store the rows of a CSV or JSON Lines file",
                    transfer, import_tables);
   import->add_flag("--dry-run", transfer->is_dry_run, "only check the rows and print warnings");
+  import
+      ->add_flag("--skip-deleted", transfer->skips_deleted,
+                 "resume although rows of the interrupted run were deleted")
+      ->excludes("--restart");
   add_import_format(*import, transfer->format);
   add_table_drop_command(table, context);
   add_table_quota_command(table, context);

@@ -18,16 +18,16 @@ namespace tools {
 
 namespace {
 
-// Gives all rows to `send` in batches. It returns false if it has moved the position itself.
-void send_row_batches(ImportRows& rows, const char* label,
+// Gives the rows from the position up to `end` to `send`, in batches. It returns false if it has
+// moved the position itself.
+void send_row_batches(ImportRows& rows, size_t end, const char* label,
                       const std::function<bool(const std::string& batch)>& send) {
   constexpr size_t kImportBatchBytes = 128 << 10;  // the leader's event loop works on each
-  RowProgress progress(label, rows.size());
-  rows.rewind();
-  for (size_t count_max = 1000; rows.position() < rows.size(); progress.update(rows.position())) {
+  RowProgress progress(label, end);
+  for (size_t count_max = 1000; rows.position() < end; progress.update(rows.position())) {
     std::string items = rows.packed(0), batch;
     size_t count = 1;
-    while (count < count_max && rows.position() + count < rows.size() &&
+    while (count < count_max && rows.position() + count < end &&
            items.size() + rows.packed(count).size() <= kImportBatchBytes)
       items += rows.packed(count++);
     append_count(batch, false, count);
@@ -44,11 +44,18 @@ void send_row_batches(ImportRows& rows, const char* label,
 std::unique_ptr<ImportRows> checked_rows(TableClient& client, const TableTransfer& transfer) {
   const TableListing listing = client.list();
   if (!transfer.table.empty()) listing.at(transfer.table);
+  if (transfer.format.key_fields.empty())
+    std::fputs(
+        "raftcs: this imports only rows, and no schema or timers. Values of ctx.index, ctx.session "
+        "and ctx.now_ms from another service may occur again. To move a service, use 'raftcs "
+        "service export' and 'import'\n",
+        stderr);
   try {
     auto rows = std::make_unique<ImportRows>(transfer, listing);
     for (const std::string& note : rows->notes())
       std::fprintf(stderr, "raftcs: %s\n", note.c_str());
-    send_row_batches(*rows, "checking", [&](const std::string& batch) {
+    rows->rewind();
+    send_row_batches(*rows, rows->size(), "checking", [&](const std::string& batch) {
       client.query("check", {batch});
       return true;
     });
@@ -65,15 +72,37 @@ struct ImportCounts {
   uint64_t skipped = 0;  // an earlier run has stored them
 };
 
-// Repeating the command after this would store all rows again.
-struct ImportOvertaken : Failure {
-  ImportOvertaken()
-      : Failure(kFailed,
-                "another run has finished or restarted this import. Check the result of that run "
-                "before you import these rows again") {}
+// Merely repeating the command is the wrong remedy for these.
+struct ImportConflict : Failure {
+  explicit ImportConflict(const std::string& why) : Failure(kFailed, why) {}
 };
 
-ImportCounts store_rows(TableClient& client, ImportRows& rows, bool has_restarted) {
+// Moves to `end`, past rows that an earlier run has stored. Only the user can tell whether the
+// service has consumed a missing one, or the table was emptied for a new start.
+void check_stored_rows(TableClient& client, ImportRows& rows, size_t end) {
+  uint64_t missing = 0;
+  bool is_known = true;
+  send_row_batches(rows, end, "comparing", [&](const std::string& batch) {
+    const Json count = client.query("check", {batch});
+    if (count.is_null())
+      is_known = false;
+    else
+      missing += count.get<uint64_t>();
+    return true;
+  });
+  if (missing > 0)
+    throw ImportConflict("an interrupted run has stored " + std::to_string(end) + " rows, but " +
+                         std::to_string(missing) +
+                         " of them were deleted since. Add --restart to store all rows again, or "
+                         "--skip-deleted to store only the rest");
+  if (!is_known)
+    std::fputs(
+        "raftcs: a leader of release 0.5 cannot check the rows of the interrupted run. If they "
+        "were deleted, import the file with --restart\n",
+        stderr);
+}
+
+ImportCounts store_rows(TableClient& client, ImportRows& rows, const TableTransfer& transfer) {
   const std::string id = packed_number(rows.digest());
   ImportCounts counts;
   const auto send = [&](const std::string& batch) {
@@ -83,9 +112,15 @@ ImportCounts store_rows(TableClient& client, ImportRows& rows, bool has_restarte
       return true;
     } catch (const TableRefusal& refusal) {
       if (refusal.status != RAFTCS_ERR_BAD_STATE) throw;
-      if (refusal.number < next || refusal.number > rows.size()) throw ImportOvertaken();
+      if (refusal.number < next || refusal.number > rows.size())
+        throw ImportConflict(
+            "another run has finished or restarted this import. Check the result of that run "
+            "before you import these rows again");
       counts.skipped += refusal.number - next;
-      rows.advance(refusal.number - next);
+      if (transfer.skips_deleted)
+        rows.advance(refusal.number - next);
+      else
+        check_stored_rows(client, rows, refusal.number);
       if (rows.position() == rows.size())
         std::fputs("raftcs: an earlier run has stored all rows, so the import is complete\n",
                    stderr);
@@ -96,8 +131,9 @@ ImportCounts store_rows(TableClient& client, ImportRows& rows, bool has_restarte
     }
   };
   try {
-    send_row_batches(rows, "importing", send);
-  } catch (const ImportOvertaken&) {
+    rows.rewind();
+    send_row_batches(rows, rows.size(), "importing", send);
+  } catch (const ImportConflict&) {
     throw;
   } catch (const ImportFileChanged& changed) {
     throw Failure(kFailed, std::string(changed.what()) + ". Its first " +
@@ -107,7 +143,7 @@ ImportCounts store_rows(TableClient& client, ImportRows& rows, bool has_restarte
   } catch (const Failure& failure) {
     throw Failure(failure.exit_code(), std::string(failure.what()) + ". The rows before " +
                                            rows.place(0) + " are imported; repeat the command" +
-                                           (has_restarted ? " without --restart" : "") +
+                                           (transfer.restart ? " without --restart" : "") +
                                            " to resume");
   }
   return counts;
@@ -150,7 +186,7 @@ int import_tables(const Context& context, const TableTransfer& transfer) {
     return kDone;
   }
   if (transfer.restart) client.command("forget", {packed_number(rows.digest())});
-  const ImportCounts counts = store_rows(client, rows, transfer.restart);
+  const ImportCounts counts = store_rows(client, rows, transfer);
   const uint64_t stored = rows.size() - counts.skipped;
   if (context.json())
     print_json({{"rows", stored}, {"replaced", counts.replaced}, {"skipped", counts.skipped}},

@@ -25,7 +25,8 @@ struct TableTransfer {
   std::string file;   // empty: standard input or output
   ImportFormat format;
   bool is_dry_run = false;
-  bool restart = false;  // ignores the progress of an interrupted run
+  bool skips_deleted = false;  // resumes although rows of the interrupted run are gone
+  bool restart = false;        // ignores the progress of an interrupted run
 };
 
 int export_tables(const Context& context, const TableTransfer& transfer);

@@ -175,6 +175,7 @@ void SessionModel::on(const rsm::CreateService& op) {
   services_.back().type = op.type;
   services_.back().apart = op.apart;
   services_.back().tables = op.tables;
+  if (op.exported) begin_import(services_.back(), *op.exported);
   if (op.name == "ledger") version_ = op.apply_version;
 }
 

@@ -86,6 +86,9 @@ class SessionModel {
   void set_observer(TransactionObserver* observer) { observer_ = observer; }
   std::map<ServiceNum, std::string> table_services() const;
   std::vector<rsm::SessionInfo> live_sessions() const;
+  bool is_imported(ServiceNum service) const { return aliases_.contains(service); }
+  // The session that the service knows by this number; 0 if it is an exported one.
+  SessionNum session_seen_as(ServiceNum service, SessionNum seen) const;
   std::optional<Index> ended_at(SessionNum num) const;
   std::optional<Index> window_empty_since(SessionNum num) const;  // of its pushes
 
@@ -146,6 +149,7 @@ class SessionModel {
   struct Service;
   Service* service(ServiceNum num);
   bool has_service(const std::string& name) const;
+  void begin_import(Service& tables, const rsm::ExportedService& exported);
   void write_tables(Service& tables, const rsm::Transaction& op);
   void run_spare(Service& spare, const rsm::Command& op, rsm::Reply* reply);
   void give_to_spare(Service& spare, const rsm::Command& op, rsm::Reply* reply);
@@ -218,6 +222,11 @@ class SessionModel {
   std::map<std::string, uint64_t> kinds_;  // what happened how often
   std::string broken_;
   uint64_t next_num_ = 1;
+  struct Aliases {
+    std::map<SessionNum, SessionNum> sessions;  // by alias
+    SessionNum end;
+  };
+  std::map<ServiceNum, Aliases> aliases_;
   uint64_t expired_ = 0;
   Index index_;
   LogTime now_;

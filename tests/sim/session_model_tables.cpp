@@ -37,6 +37,21 @@ void SessionModel::on(const rsm::Transaction& op) {
   }
 }
 
+void SessionModel::begin_import(Service& tables, const rsm::ExportedService& exported) {
+  if (level_ < rsm::kLevelImports) broken_ = "an operation came before its level";
+  tables.head = exported.head;
+  next_num_ = std::max(next_num_, exported.next_session.value);
+  Aliases& aliases = aliases_[ServiceNum(services_.size())];
+  for (const auto& [num, s] : sessions_) aliases.sessions[SessionNum(next_num_++)] = s.info.num;
+  aliases.end = SessionNum(next_num_);
+}
+
+SessionNum SessionModel::session_seen_as(ServiceNum service, SessionNum seen) const {
+  if (!is_imported(service) || seen >= aliases_.at(service).end) return seen;
+  const std::map<SessionNum, SessionNum>& sessions = aliases_.at(service).sessions;
+  return sessions.contains(seen) ? sessions.at(seen) : SessionNum();
+}
+
 bool SessionModel::pushes_fit(const rsm::Transaction& op) {
   std::map<SessionNum, std::vector<uint64_t>> added;
   for (const rsm::Answers::Push& push : op.pushes)

@@ -120,6 +120,7 @@ constexpr Field kFields[] = {
     {"worker_faults", &Profile::worker_faults},
     {"code_changes", &Profile::code_changes},
     {"field_drops", &Profile::field_drops},
+    {"imports", &Profile::imports},
     {"tiny_limits", &Profile::tiny_limits},
     {"pressure", &Profile::pressure},
     {"quota_bytes", &Profile::quota_bytes},
@@ -359,6 +360,7 @@ void draw_tables(Profile* p) {
   p->tiny_limits = r.chance(0.25) || pressure >= Pressure::replies;
   if (r.chance(0.2)) p->quota_bytes = static_cast<uint32_t>(512 * r.between(3, 8));
   p->field_drops = p->code_changes && r.chance(0.5);
+  p->imports = p->tables > 1 && pressure == Pressure::none && r.chance(0.5);
 }
 
 // Few faults of other kinds, so that services get enough work for checkpoints and merges.

@@ -28,7 +28,7 @@ void SimTables::take_jobs(SimNode& n) {
 void SimTables::run_batch(SimNode& n, ServiceNum service, const server::RunTables& run) {
   Worker& worker = hosts_[n.id].services.at(service).workers[run.job.worker];
   if (cluster_.now_ < worker.busy_until) return cluster_.fail("a table worker has two jobs");
-  check_batch(n, run.job.batch);
+  check_batch(n, service, run.job.batch);
   const size_t first_run = world_.runs.size();
   const server::TablesRan ran{
       .epoch = run.epoch, .worker = run.job.worker, .result = worker.slot.run(run.job)};
@@ -38,6 +38,7 @@ void SimTables::run_batch(SimNode& n, ServiceNum service, const server::RunTable
     world_.runs[i].term = n.node->raft().term();
     if (run.job.batch.allowance.room_bytes < tables::kNoQuota / 2)
       world_.runs[i].quota_bytes = cluster_.p_.quota_bytes;
+    oracle_.translate_imported(&world_.runs[i]);
     check_run(n, world_.runs[i]);
   }
   worker.has_failed_start = ran.result.loss == tables::BatchResult::Loss::no_start;

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "sim/chain_export.hpp"
 #include "sim/sim_world.hpp"
 #include "tables/evaluator.hpp"
 
@@ -53,12 +54,35 @@ ChainCall SimTables::draw_call() {
 void SimTables::redirect(OpRecord* r) {
   const uint32_t services = cluster_.p_.tables;
   if (services == 0 || !r->is_for_ledger() || !world_.random.chance(0.7)) return;
-  const uint64_t number = services > 1 && world_.random.chance(0.2) ? 1 : 0;
+  const uint64_t number =
+      services > 1 && world_.random.chance(cluster_.p_.imports ? 0.7 : 0.2) ? 1 : 0;
   ChainCall call = draw_call();
   call.padding_bytes = r->load.padding;
   prepare(r, chain_name(number), call);
   if (cluster_.p_.field_drops && !r->is_query && world_.random.chance(0.1))
     r->payload = encode_drop();
+  if (cluster_.p_.imports && number == 1 && !r->is_query) operate_second_service(r);
+  if (tables::is_tool_call(r->payload.view())) oracle_.sent_tool_call(r->payload);
+}
+
+// The service is dropped and imported. Any client continues the import, so pieces also repeat.
+void SimTables::operate_second_service(OpRecord* r) {
+  Prng& random = world_.random;
+  ServiceNum service;
+  for (const auto& [num, name] : cluster_.model_.table_services())
+    if (name == r->table) service = num;
+  SimNode* const leader = cluster_.serving_leader();
+  if (cluster_.model_.is_imported(service)) {
+    if (const auto offset = oracle_.wanted_import_offset(service); offset && random.chance(0.7))
+      r->payload = encode_load(*offset, random);
+    else if (random.chance(0.15))
+      r->payload = encode_timer_command(oracle_.some_timer(service), random);
+  } else if (leader != nullptr && !is_healed_) {
+    const std::string arguments = import_arguments(r->table, kChainTypes[1]);
+    cluster_.at(cluster_.now_, [this, leader, service, arguments] {
+      if (leader->up) cluster_.ask(*leader, service ? "service_drop" : "service_import", arguments);
+    });
+  }
 }
 
 void SimTables::prepare(OpRecord* r, const std::string& service, const ChainCall& call) const {
@@ -77,7 +101,7 @@ void SimTables::replied(const OpRecord& r, const client::Event& e) {
   if (e.text.ends_with(tables::kTooManyHooksText))
     cluster_.hit("a table service refused a new session");
   if (e.status == RAFTCS_ERR_MISUSE) cluster_.fail("a table command was taken for misuse");
-  if (e.status != RAFTCS_OK || r.payload == encode_drop()) return;
+  if (e.status != RAFTCS_OK || tables::is_tool_call(r.payload.view())) return;
   if (run == nullptr || run->ending != (e.app_code == 0 ? Ending::returns : Ending::refuses))
     return cluster_.fail("a table call got a reply that its method did not give");
   cluster_.hit(r.is_query ? "a table query was answered" : "a table command was answered");
@@ -108,11 +132,12 @@ bool SimTables::check_push(const Bytes& payload) {
 // --- workers ------------------------------------------------------------------------------------
 
 // T9
-void SimTables::check_batch(const SimNode& n, const tables::Batch& batch) {
+void SimTables::check_batch(const SimNode& n, ServiceNum service, const tables::Batch& batch) {
   for (const tables::Call& call : batch.calls) {
     const bool runs =
         call.kind == tables::Call::Kind::command || call.kind == tables::Call::Kind::query;
-    const std::optional<Index> ended = cluster_.model_.ended_at(call.session);
+    const std::optional<Index> ended =
+        cluster_.model_.ended_at(cluster_.model_.session_seen_as(service, call.session));
     if (runs && call.failure.empty() && ended && *ended <= n.told_applied)
       cluster_.fail("node " + to_string(n.id) + " starts a call of a session that has ended");
   }
@@ -155,6 +180,7 @@ void SimTables::change_code(SimNode& n) {
 }
 
 void SimTables::heal() {
+  is_healed_ = true;
   world_.fault_chance = 0;
   world_.start_failure_chance = 0;
   deploy_everywhere();

@@ -72,10 +72,11 @@ class SimTables {
   void load_code(SimNode& n, ServiceNum service);
 
   ChainCall draw_call();
+  void operate_second_service(OpRecord* r);
   void run_batch(SimNode& n, ServiceNum service, const server::RunTables& run);
   void probe_worker(SimNode& n, ServiceNum service, tables::WorkerId id);
   void report_at(Mono when, SimNode& n, const server::TableDone& done);
-  void check_batch(const SimNode& n, const tables::Batch& batch);
+  void check_batch(const SimNode& n, ServiceNum service, const tables::Batch& batch);
   void check_run(const SimNode& n, const ChainRun& run);
 
   Cluster& cluster_;
@@ -85,6 +86,7 @@ class SimTables {
   std::map<NodeId, Machine> machines_;
   Packaging packaging_ = Packaging::one_file;
   std::vector<ChainVersion> releases_;
+  bool is_healed_ = false;
   size_t wanted_ = 0;    // the release that is being rolled out
   int64_t told_ms_ = 0;  // the highest now_ms of a command or linearizable query that has ended
 };

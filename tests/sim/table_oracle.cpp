@@ -5,8 +5,10 @@
 #include <utility>
 
 #include "rsm/hash.hpp"
+#include "sim/chain_export.hpp"
 #include "store/layout.hpp"
 #include "tables/tasks.hpp"
+#include "tables/timers.hpp"
 
 namespace raftcs::sim {
 namespace {
@@ -23,6 +25,12 @@ bool abandons_hook(const rsm::Transaction& op) {
   return found;
 }
 
+store::ImportState import_state_in(std::string_view row) {
+  ByteReader in(Bytes::copy(row));
+  return {static_cast<store::ImportStage>(in.u8()), in.u64(), in.u64(),
+          static_cast<int64_t>(in.u64())};
+}
+
 }  // namespace
 
 std::optional<LedgerOp> TableOracle::applied(const rsm::Transaction& op, Term term) {
@@ -36,7 +44,8 @@ std::optional<LedgerOp> TableOracle::applied(const rsm::Transaction& op, Term te
   const bool has_failed = op.result == rsm::Transaction::Result::failed;
   if ((has_failed || op.app_code != 0) && (!op.writes.empty() || !op.pushes.empty()))
     fail_("a failed or refused table command has effects");  // T2
-  if (check_drop(service, op)) return std::nullopt;
+  check_import(service, op);
+  if (check_drop(service, op) || is_tool_command(op)) return std::nullopt;
   const ChainRun* run = world_.marked_in(op.command.session ? op.reply.view() : op.writes.view());
   if (run == nullptr && op.command.session && !has_failed)
     fail_("a table command has a reply that no method gave");
@@ -91,7 +100,8 @@ void TableOracle::note_writes(Service& service, const rsm::Transaction& op) {
       service.row_bytes[std::string(key)] = bytes;
     if (key == store::kHooksKey) service.has_hooks = true;
     if (!key.starts_with(hooks)) return true;
-    const SessionNum session(store::number_in(key.substr(hooks.size() + 8, 8)));
+    const SessionNum session = model_.session_seen_as(
+        op.service, SessionNum(store::number_in(key.substr(hooks.size() + 8, 8))));
     if (static_cast<store::TaskKind>(key.back()) == store::TaskKind::session_start)
       service.start_tried.insert(session);
     else
@@ -141,8 +151,71 @@ bool TableOracle::check_drop(Service& service, const rsm::Transaction& op) {
     return true;
   });
   if (is_sweep && op.command.session) service.with_dropped.merge(service.with_extra);
-  const Bytes drop = encode_drop();
-  return is_sweep || op.digest == rsm::hash64(op.service.value, drop.data(), drop.size());
+  return is_sweep;
+}
+
+bool TableOracle::is_tool_command(const rsm::Transaction& op) const {
+  return op.command.session && std::ranges::any_of(tool_calls_, [&op](const std::string& call) {
+           return op.digest == rsm::hash64(op.service.value,
+                                           reinterpret_cast<const uint8_t*>(call.data()),
+                                           call.size());
+         });
+}
+
+// T18. It also follows the commands for timers.
+void TableOracle::check_import(Service& service, const rsm::Transaction& op) {
+  const store::ImportStage before = service.import.stage;
+  const std::string timers = tables::task_prefix(store::TaskKind::timer);
+  store::for_each_write(op.writes, [&](std::string_view key, std::optional<std::string_view> row) {
+    if (key == tables::kTimersPausedKey) service.are_timers_paused = row.has_value();
+    if (key.starts_with(timers) && is_tool_command(op) &&
+        service.deadlines_ms.erase(std::string(key.substr(timers.size()))) > 0)
+      hit_("an operator cancelled a timer");
+    if (row && key == store::kImportStateKey) service.import = import_state_in(*row);
+    for (uint64_t session = 1; session <= kExportedSessions; ++session) {
+      const tables::Task hook{.kind = store::TaskKind::session_end, .session = session};
+      if (key != store::hook_key(0, session, hook.kind) &&
+          key != store::key_in(store::Space::tasks, hook.id()))
+        continue;
+      service.exported_hooks.erase(std::string(key));
+      if (row) service.exported_hooks.emplace(key);
+    }
+    return true;
+  });
+  if (service.import.stage == before) return;
+  const bool is_done = service.import.stage == store::ImportStage::done;
+  if (is_done) hit_("an imported service opened");
+  if (service.exported_hooks.size() != (is_done ? 0 : kExportedSessions))
+    fail_("an import did not end each exported session");
+  if (!is_done && service.row_bytes.size() != kExportedRows) fail_("an import has other rows");
+}
+
+// T18
+void TableOracle::translate_imported(ChainRun* run) {
+  if (!model_.is_imported(run->service)) return;
+  const store::ImportState& import = services_[run->service].import;
+  const bool is_hook = run->kind >= ChainRun::Kind::session_start;
+  if (import.stage != store::ImportStage::done &&
+      (!is_hook || import.stage == store::ImportStage::loading))
+    fail_("a method ran before the import of its service was complete");
+  if (run->now_ms < kExportedNowMs) fail_("now_ms went back after an import");
+  const SessionNum seen =
+      std::exchange(run->session, model_.session_seen_as(run->service, run->session));
+  if (seen && !run->session && run->kind != ChainRun::Kind::session_end)
+    fail_("a client had the number of an exported session");
+  run->now_ms -= import.clock_offset_ms;
+  run->deadline_ms -= import.clock_offset_ms;
+}
+
+std::optional<uint64_t> TableOracle::wanted_import_offset(ServiceNum service) {
+  const store::ImportState& import = services_[service].import;
+  if (import.stage != store::ImportStage::loading) return std::nullopt;
+  return import.received_bytes;
+}
+
+std::string TableOracle::some_timer(ServiceNum service) {
+  const std::map<std::string, int64_t>& timers = services_[service].deadlines_ms;
+  return timers.empty() ? "" : timers.begin()->first;
 }
 
 void TableOracle::check_command(Service& service, const ChainRun& run, const rsm::Transaction& op) {
@@ -160,6 +233,7 @@ void TableOracle::check_command(Service& service, const ChainRun& run, const rsm
 // T4, T5
 void TableOracle::check_task(Service& service, const ChainRun& run) {
   if (run.kind == ChainRun::Kind::timer) {
+    if (service.are_timers_paused) fail_("a timer fired during a pause");  // T19
     const auto timer = service.deadlines_ms.extract(run.timers.front());
     if (timer.empty())
       fail_("a timer fired twice, or was never set");
@@ -170,7 +244,8 @@ void TableOracle::check_task(Service& service, const ChainRun& run) {
       fail_("a start hook ran twice, or after the end hook");
     if (service.commanded.contains(run.session))
       fail_("a start hook took effect after a command of its session");
-  } else if (!service.ended.insert(run.session).second || !model_.ended_at(run.session)) {
+  } else if (run.session &&
+             (!service.ended.insert(run.session).second || !model_.ended_at(run.session))) {
     fail_("an end hook ran twice, or for a live session");
   }
 }
@@ -182,7 +257,9 @@ ChainState TableOracle::state_at(ServiceNum service, Index index) {
 std::string TableOracle::pending_task() {
   for (const auto& [num, name] : model_.table_services()) {
     const Service& service = services_[num];
-    if (!service.deadlines_ms.empty()) return "timer " + service.deadlines_ms.begin()->first;
+    if (service.import.stage == store::ImportStage::ending_sessions) return "an exported hook";
+    if (!service.deadlines_ms.empty() && !service.are_timers_paused)
+      return "timer " + service.deadlines_ms.begin()->first;
     if (!service.with_dropped.empty()) return "a sweep";
     if (!service.has_hooks) continue;
     for (const rsm::SessionInfo& session : model_.live_sessions())

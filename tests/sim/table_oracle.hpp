@@ -1,6 +1,6 @@
 // table_oracle.hpp: checks the committed transactions of table services against the recorded runs.
 //
-// The codes T1 to T17 are those of docs/internals/invariants.md.
+// The codes T1 to T19 are those of docs/internals/invariants.md.
 #pragma once
 
 #include <functional>
@@ -10,6 +10,7 @@
 
 #include "sim/chain_service.hpp"
 #include "sim/session_model.hpp"
+#include "store/imported.hpp"
 #include "tables/deployment_record.hpp"
 
 namespace raftcs::sim {
@@ -29,7 +30,13 @@ class TableOracle final : public TransactionObserver {
   std::string pending_task();  // empty: all timers and hooks have run
   void check_reruns();
 
+  // Gives a new run the cluster's session number and time, which all other checks use.
+  void translate_imported(ChainRun* run);
+  std::optional<uint64_t> wanted_import_offset(ServiceNum service);  // nothing: all has arrived
+  std::string some_timer(ServiceNum service);
+
   // What the operator has done.
+  void sent_tool_call(const Bytes& payload) { tool_calls_.insert(payload.str()); }
   void set_holds(bool holds) { holds_ = holds; }
   void deployed(const std::string& digest) { deployed_.insert(digest); }  // over another file
   void accepted(const std::string& digest) { accepted_.insert(digest); }
@@ -44,7 +51,9 @@ class TableOracle final : public TransactionObserver {
     tables::DeploymentRecord record;
     std::set<std::string> superseded;
     std::set<std::string> with_extra, with_dropped;  // the rows that have a value of such a field
-    bool has_hooks = false;
+    bool has_hooks = false, are_timers_paused = false;
+    store::ImportState import{.stage = store::ImportStage::loading};  // only if it is imported
+    std::set<std::string> exported_hooks;  // the rows of those that wait or fail
     std::set<SessionNum> start_tried, end_tried, started, ended, commanded;
   };
   struct Tally {  // of runs, and of the rejections and lost workers that excuse reruns
@@ -53,9 +62,11 @@ class TableOracle final : public TransactionObserver {
   };
   using Leadership = std::pair<ServiceNum, Term>;
 
-  static void note_writes(Service& service, const rsm::Transaction& op);
+  void note_writes(Service& service, const rsm::Transaction& op);
   void check_deployment(Service& service, const rsm::Transaction& op);
   bool check_drop(Service& service, const rsm::Transaction& op);
+  bool is_tool_command(const rsm::Transaction& op) const;
+  void check_import(Service& service, const rsm::Transaction& op);
   void check_command(Service& service, const ChainRun& run, const rsm::Transaction& op);
   uint64_t data_bytes();
   void check_task(Service& service, const ChainRun& run);
@@ -64,7 +75,7 @@ class TableOracle final : public TransactionObserver {
   const SessionModel& model_;
   const Fail fail_, hit_;
   bool holds_ = false;
-  std::set<std::string> deployed_, accepted_;
+  std::set<std::string> deployed_, accepted_, tool_calls_;
   std::map<ServiceNum, Service> services_;
   std::set<uint64_t> committed_;
   std::map<std::pair<uint32_t, uint64_t>, ServiceNum> commands_;

@@ -47,28 +47,66 @@ Json content_of(const char* media_type, Json schema) {
   return content;
 }
 
-Json schema_of(const ValueType& type, SchemaUse use);
+// "ending_soon" becomes "EndingSoon".
+std::string pascal_case(const std::string& name) {
+  std::string joined;
+  bool begins_word = true;
+  for (const char each : name) {
+    const auto byte = static_cast<unsigned char>(each);
+    const bool is_kept = std::isalnum(byte) != 0;
+    if (is_kept) joined += begins_word ? static_cast<char>(std::toupper(byte)) : each;
+    begins_word = !is_kept;
+  }
+  return joined.empty() ? "Record" : joined;
+}
 
-Json record_schema(const std::vector<ValueType>& fields, SchemaUse use) {
+// Where a type occurs. A description has no names of types, so a record is named after its place.
+struct SchemaPlace {
+  Json* named_schemas = nullptr;
+  SchemaUse use = SchemaUse::request;
+  std::string name{};
+
+  SchemaPlace named(std::string other) const {
+    return {.named_schemas = named_schemas, .use = use, .name = std::move(other)};
+  }
+};
+
+// Equal records share a schema, so that a generated client has one class for them.
+Json named_schema(Json schema, const SchemaPlace& place) {
+  Json& schemas = *place.named_schemas;
+  for (const auto& known : schemas.items())
+    if (known.value() == schema) return component("schemas/" + known.key());
+  const std::string stem = place.use == SchemaUse::request ? place.name + "Input" : place.name;
+  std::string name = stem;
+  for (int number = 2; schemas.contains(name); ++number) name = stem + std::to_string(number);
+  schemas[name] = std::move(schema);
+  return component("schemas/" + name);
+}
+
+Json schema_of(const ValueType& type, const SchemaPlace& place);
+
+Json record_schema(const std::vector<ValueType>& fields, const SchemaPlace& place) {
   Json schema = typed("object");
   schema["properties"] = Json::object();
   for (const ValueType& field : fields) {
-    Json& property = schema["properties"][field.name] = schema_of(field, use);
+    Json& property = schema["properties"][field.name] =
+        schema_of(field, place.named(pascal_case(field.name)));
     if (!field.doc.empty()) property["description"] = field.doc;
-    if (!field.default_json.empty() && use != SchemaUse::whole_result)
+    if (!field.default_json.empty() && place.use != SchemaUse::whole_result)
       property["default"] = Json::parse(field.default_json);
-    if (use == SchemaUse::whole_result ||
+    if (place.use == SchemaUse::whole_result ||
         (!field.encoded_default && !field.is_computed && field.kind != ValueType::Kind::optional))
       schema["required"].push_back(field.name);
   }
   // A deployment may add fields to a result.
-  if (use == SchemaUse::request) schema["additionalProperties"] = false;
+  if (place.use == SchemaUse::request) schema["additionalProperties"] = false;
   return schema;
 }
 
-Json tuple_schema(const ValueType& type, SchemaUse use) {
+Json tuple_schema(const ValueType& type, const SchemaPlace& place) {
   Json schema = typed("array");
-  for (const ValueType& part : type.parts) schema["prefixItems"].push_back(schema_of(part, use));
+  for (const ValueType& part : type.parts)
+    schema["prefixItems"].push_back(schema_of(part, place.named(place.name + "Item")));
   schema["minItems"] = type.parts.size();
   schema["maxItems"] = type.parts.size();
   return schema;
@@ -105,12 +143,12 @@ Json integer_schema(const ValueType& type) {
   return schema;
 }
 
-Json map_schema(const ValueType& type, SchemaUse use) {
+Json map_schema(const ValueType& type, const SchemaPlace& place) {
   const ValueType& key = type.parts[0];
   Json schema = typed("object");
-  schema["additionalProperties"] = schema_of(type.parts[1], use);
+  schema["additionalProperties"] = schema_of(type.parts[1], place.named(place.name + "Value"));
   if (key.kind != ValueType::Kind::integer) {
-    if (!key.format.empty()) schema["propertyNames"] = schema_of(key, use);
+    if (!key.format.empty()) schema["propertyNames"] = schema_of(key, place);
   } else if (key.choices.empty()) {
     schema["propertyNames"]["pattern"] = key.min < 0 ? "^-?[0-9]+$" : "^[0-9]+$";
   } else {
@@ -119,7 +157,7 @@ Json map_schema(const ValueType& type, SchemaUse use) {
   return schema;
 }
 
-Json schema_of(const ValueType& type, SchemaUse use) {
+Json schema_of(const ValueType& type, const SchemaPlace& place) {
   using Kind = ValueType::Kind;
   Json schema;
   if (!type.choices.empty()) {
@@ -139,26 +177,27 @@ Json schema_of(const ValueType& type, SchemaUse use) {
     case Kind::bytes:
       return bytes_schema(type);
     case Kind::map:
-      return map_schema(type, use);
+      return map_schema(type, place);
     case Kind::record:
-      return type.format == "tuple" ? tuple_schema(type, use) : record_schema(type.parts, use);
+      if (type.format == "tuple") return tuple_schema(type, place);
+      return named_schema(record_schema(type.parts, place), place);
     case Kind::real:
       schema = typed("number");
       schema["format"] = type.format.empty() ? "double" : "float";
       break;
     case Kind::list:
       schema = typed("array");
-      schema["items"] = schema_of(type.parts[0], use);
-      if (type.format == "set" && use != SchemaUse::request) schema["uniqueItems"] = true;
+      schema["items"] = schema_of(type.parts[0], place.named(place.name + "Item"));
+      if (type.format == "set" && place.use != SchemaUse::request) schema["uniqueItems"] = true;
       break;
     case Kind::optional:
-      schema["anyOf"] = Json::array({schema_of(type.parts[0], use), typed("null")});
+      schema["anyOf"] = Json::array({schema_of(type.parts[0], place), typed("null")});
       break;
   }
   return schema;
 }
 
-Json operation_of(const tools::ServiceMethod& method) {
+Json operation_of(const tools::ServiceMethod& method, Json* named_schemas) {
   Json operation;
   operation["operationId"] = method.name;
   operation["summary"] = (method.is_query ? "query " : "command ") + method.name;
@@ -168,14 +207,16 @@ Json operation_of(const tools::ServiceMethod& method) {
           ? Json::array({component("parameters/maxAge"), component("parameters/minIndex")})
           : Json::array({component("parameters/idempotencyKey")});
   if (!method.arguments.empty()) {
-    Json arguments = record_schema(method.arguments, SchemaUse::request);
+    Json arguments = record_schema(method.arguments, {.named_schemas = named_schemas});
     operation["requestBody"]["required"] = arguments.contains("required");
     operation["requestBody"]["content"] = content_of("application/json", std::move(arguments));
   }
   Json result = typed("object");
   result["required"].push_back("result");
   result["properties"]["result"] = schema_of(
-      method.result, method.applies_defaults ? SchemaUse::whole_result : SchemaUse::result);
+      method.result, {.named_schemas = named_schemas,
+                      .use = method.applies_defaults ? SchemaUse::whole_result : SchemaUse::result,
+                      .name = pascal_case(method.name) + "Result"});
   Json& responses = operation["responses"];
   responses["200"]["description"] = "The method's result.";
   responses["200"]["content"] = content_of("application/json", std::move(result));
@@ -209,11 +250,12 @@ Json openapi_of(const std::string& service, const tools::ServiceDescription& des
   if (const auto doc = description.document.find("doc"); doc != description.document.end())
     document["info"]["description"] = *doc;
   document["security"] = Json::parse(R"([{}, {"token": []}])");
+  Json components = Json::parse(kCommonParts);
   document["paths"] = Json::object();
   for (const tools::ServiceMethod& method : description.methods)
     document["paths"]["/v1/services" + path_segment(service) + path_segment(method.name)]["post"] =
-        operation_of(method);
-  document["components"] = Json::parse(kCommonParts);
+        operation_of(method, &components["schemas"]);
+  document["components"] = std::move(components);
   return document;
 }
 

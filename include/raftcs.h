@@ -296,6 +296,10 @@ typedef struct raftcs_call_options {
      * The library then adapts the call and its result to the deployed code; see
      * docs/extend/changing-methods.md. It is copied. NULL or an invalid one adapts nothing. */
     const char *declaration;
+    /* For gateways: the user that a table service sees, in 1 to 64 bytes of UTF-8 without control
+     * characters; NULL: the caller. It needs a key with the role `vouch`. All users share that
+     * key's idempotency keys, so make the user a part of `name`. */
+    const char *user;
 } raftcs_call_options_t;
 
 /* For raftcs_client_query_wait: return UNSUPPORTED instead of sending a query that cannot run on

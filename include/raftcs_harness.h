@@ -38,6 +38,10 @@ RAFTCS_API raftcs_status_t raftcs_harness_deploy(raftcs_harness_t* harness,
 RAFTCS_API raftcs_status_t raftcs_harness_use_session(raftcs_harness_t* harness, uint64_t session,
                                                       const char* caller,
                                                       raftcs_error_t** out_error);
+/* Makes the calls that follow those of `user`, as if the caller vouched for that user, until the
+ * next raftcs_harness_use_session. With NULL or "", the user is the caller again. */
+RAFTCS_API raftcs_status_t raftcs_harness_use_user(raftcs_harness_t* harness, const char* user,
+                                                   raftcs_error_t** out_error);
 /* Runs the hook of a session that has started. PLUGIN_FAILED: the hook failed. */
 RAFTCS_API raftcs_status_t raftcs_harness_end_session(raftcs_harness_t* harness, uint64_t session,
                                                       raftcs_error_t** out_error);

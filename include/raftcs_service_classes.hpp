@@ -143,6 +143,11 @@ class Context {
     if (txn_ == nullptr) throw std::logic_error("only a table service learns its caller's key");
     return txn_->caller;
   }
+  // The user for whom a gateway vouches; otherwise the caller. Table services only.
+  std::string_view user() const {
+    if (txn_ == nullptr) throw std::logic_error("only a table service learns its user");
+    return txn_->user;
+  }
   // False: the session's window is full, or the push is too large.
   template <class... Values>
   bool push(uint64_t to_session, std::string_view name, const Values&... values) {

@@ -168,6 +168,9 @@ struct raftcs_txn {
   /* Call these two through raftcs_method.h. `part` is a raftcs_txn_part. */
   struct raftcs_value* (*value)(raftcs_txn_t* txn, int32_t part, const char* name);
   raftcs_status_t (*push_value)(raftcs_txn_t* txn, uint64_t session, struct raftcs_value* message);
+  /* The user for whom the caller vouches, as the HTTP gateway can; otherwise the same as `caller`.
+   * raftcs_method.h ensures that this field exists; without it, check RAFTCS_TXN_HAS_ROWS. */
+  const char* user;
 };
 
 /* False on release 0.5, whose raftcs_txn_t ends with `fail`. */

@@ -406,6 +406,7 @@ struct CallOptions {
   // and with all up to this index, which an event gave. Any server where that holds answers.
   Milliseconds max_age{0};
   uint64_t min_index = 0;
+  std::string user{};  // for whom a gateway makes the call; needs a key with the role `vouch`
 };
 
 // A durable session with a cluster. submit and query come as callback, future and blocking
@@ -581,6 +582,9 @@ class Client {
     if (!options.name.empty()) raw.name = options.name.c_str();
     if (options.same) raw.same = options.same->data();
     if (options.same) raw.same_len = options.same->size();
+    if (!options.user.empty()) raw.user = options.user.c_str();
+    // A NUL would shorten the name to that of another user. The library refuses an empty name.
+    if (options.user.find('\0') != std::string::npos) raw.user = "";
     raw.max_age_ms = options.max_age.count();
     raw.min_index = options.min_index;
     return raw;

@@ -74,6 +74,8 @@ class Harness {
   void use_session(uint64_t session, const std::string& caller = "") {
     run(raftcs_harness_use_session, session, caller.c_str());
   }
+  // Sets the user, as a gateway does, until the next use_session().
+  void use_user(const std::string& user) { run(raftcs_harness_use_user, user.c_str()); }
   // Runs on_session_end, if that session has sent a command.
   void end_session(uint64_t session) { run(raftcs_harness_end_session, session); }
 

@@ -65,6 +65,17 @@ static napi_value harness_use_session(napi_env env, napi_value* in) {
   return outcome(env, status, error, NULL);
 }
 
+// useUser(harness, run, user)
+static napi_value harness_use_user(napi_env env, napi_value* in) {
+  char* user = copy_text(env, in[2]);
+  raftcs_error_t* error = NULL;
+  const raftcs_status_t status =
+      user == NULL ? RAFTCS_ERR_INVALID_ARGUMENT
+                   : table_api.raftcs_harness_use_user(enter_harness(env, in), user, &error);
+  free(user);
+  return outcome(env, status, error, NULL);
+}
+
 static napi_value harness_end_session(napi_env env, napi_value* in) {
   raftcs_error_t* error = NULL;
   const raftcs_status_t status = table_api.raftcs_harness_end_session(

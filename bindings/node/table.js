@@ -167,9 +167,9 @@ const timerName = (name) => within("a timer's name", () => Buffer.from(convert('
 class TableContext {
   #call;
 
-  constructor(call, index, session, nowMs, caller) {
+  constructor(call, index, session, nowMs, caller, user) {
     this.#call = call;
-    Object.assign(this, { index, session, nowMs, caller });
+    Object.assign(this, { index, session, nowMs, caller, user });
   }
 
   #setTimer(name, clock, ms) {

@@ -22,6 +22,7 @@ static struct {
 #define X(name) __typeof__(&name) name;
   TABLE_FUNCTIONS(X)
   X(raftcs_harness_next_message)  // NULL in release 0.5, which also lacks rows by position
+  X(raftcs_harness_use_user)      // NULL in release 0.5
 #undef X
 } table_api;
 
@@ -114,7 +115,8 @@ static void run_here(raftcs_txn_t* txn) {
                                natural(env, txn->index),
                                natural(env, txn->session),
                                number(env, (double)txn->now_ms),
-                               text(env, txn->caller)};
+                               text(env, txn->caller),
+                               text(env, txn->user)};
   napi_value ignored = NULL;
   here.txn = txn;
   if (napi_call_function(env, here.run, here.run, sizeof values / sizeof values[0], values,
@@ -546,6 +548,7 @@ static server_call_t table_call_table[] = {
     {"deploy", harness_deploy},
     {"call", harness_call},
     {"useSession", harness_use_session},
+    {"useUser", harness_use_user},
     {"advance", harness_advance},
     {"endSession", harness_end_session},
     {"nextPush", harness_next_push},
@@ -571,6 +574,7 @@ static void load_tables(void* library) {
 #undef X
   has_tables = has_all;
   *(void**)&table_api.raftcs_harness_next_message = dlsym(library, "raftcs_harness_next_message");
+  *(void**)&table_api.raftcs_harness_use_user = dlsym(library, "raftcs_harness_use_user");
 }
 
 static napi_value run_table_call(napi_env env, napi_callback_info info) {

@@ -65,6 +65,11 @@ class Harness {
     this.#use(native.useSession, sessionOf(session), caller);
   }
 
+  /** Sets the user, as a gateway does, until the next useSession(). */
+  useUser(user) {
+    this.#use(native.useUser, user);
+  }
+
   endSession(session) {
     this.#use(native.endSession, sessionOf(session));
   }

@@ -140,6 +140,8 @@ export function table<K extends KeyType, R extends Type>(key: K, row: R, options
 export interface QueryContext {
   /** The name of the caller's key; empty without keys, and in a timer. */
   readonly caller: string;
+  /** The user for whom a gateway vouches; otherwise the caller. */
+  readonly user: string;
   readonly session: number;
   /** Rises with each transaction, also across restores; 0 in a query. */
   readonly index: number;
@@ -200,6 +202,8 @@ export class Harness<S> {
   deploy<Next>(type: TableServiceClass<Next>): Harness<Next>;
   /** Sets the session and the caller of the calls that follow. At first they are 1 and "". */
   useSession(session: number, caller?: string): void;
+  /** Sets the user, as a gateway does, until the next useSession(). */
+  useUser(user: string): void;
   endSession(session: number): void;
   /** Moves the clock, and runs the timers that become due. */
   advance(ms: number): void;

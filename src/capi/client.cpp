@@ -12,6 +12,8 @@
 #include "client/token.hpp"
 #include "rsm/hash.hpp"
 #include "sys/clock.hpp"
+#include "tables/user_name.hpp"
+#include "wire/call_user.hpp"
 #include "wire/command_name.hpp"
 #include "wire/comparable.hpp"
 #include "wire/named_call.hpp"
@@ -70,9 +72,14 @@ raftcs_status_t check_call(ClientCore& core, Call::Kind kind, const char* name, 
   out->tag = tag;
   out->service = name;
   out->payload = Bytes::borrow(data, len);
+  if (o.user != nullptr) {
+    if (kind == Call::Kind::admin || !tables::check_user_name(o.user).is_ok())
+      return RAFTCS_ERR_INVALID_ARGUMENT;
+    out->service = wire::join_user(name, o.user);
+  }
   if (o.name != nullptr) {
     if (kind != Call::Kind::submit || !is_command_name(o)) return RAFTCS_ERR_INVALID_ARGUMENT;
-    out->service = wire::join_name(name, hash_of_same(o, out->payload), o.name);
+    out->service = wire::join_name(out->service, hash_of_same(o, out->payload), o.name);
   }
   if (o.consistency == RAFTCS_STALE) out->consistency = wire::Consistency::stale;
   out->max_age_ms = static_cast<uint64_t>(o.max_age_ms);

@@ -130,6 +130,12 @@ raftcs_status_t raftcs_harness_use_session(raftcs_harness_t* harness, uint64_t s
   });
 }
 
+raftcs_status_t raftcs_harness_use_user(raftcs_harness_t* harness, const char* user,
+                                        raftcs_error_t** out_error) {
+  return with_harness(harness, out_error,
+                      [&](auto& service) { return service.use_user(user != nullptr ? user : ""); });
+}
+
 raftcs_status_t raftcs_harness_end_session(raftcs_harness_t* harness, uint64_t session,
                                            raftcs_error_t** out_error) {
   return with_harness(harness, out_error, [&](auto& service) {

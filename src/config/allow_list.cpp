@@ -7,7 +7,7 @@
 namespace raftcs::config {
 namespace {
 
-constexpr Role kRoles[] = {Role::read, Role::write, Role::admin, Role::peer};
+constexpr Role kRoles[] = {Role::read, Role::write, Role::admin, Role::peer, Role::vouch};
 constexpr size_t kNameBytesMax = 255;  // the limit of a capability's value
 
 bool is_blank(char c) { return c == ' ' || c == '\t' || c == '\r'; }
@@ -39,8 +39,9 @@ Status add_role(std::string_view word, Grant* grant) {
   const auto* role = std::find_if(std::begin(kRoles), std::end(kRoles),
                                   [&](Role each) { return wanted == role_name(each); });
   if (role == std::end(kRoles))
-    return {RAFTCS_ERR_MALFORMED, "'" + std::string(word.substr(0, 80)) +
-                                      "' is not a role; the roles are read, write, admin and peer"};
+    return {RAFTCS_ERR_MALFORMED,
+            "'" + std::string(word.substr(0, 80)) +
+                "' is not a role; the roles are read, write, admin, peer and vouch"};
   const auto bit = static_cast<uint8_t>(*role);
   if (colon == std::string_view::npos) {
     grant->roles |= bit;
@@ -89,6 +90,8 @@ const char* role_name(Role role) {
       return "admin";
     case Role::peer:
       return "peer";
+    case Role::vouch:
+      return "vouch";
   }
   return "";
 }

@@ -23,10 +23,11 @@
 namespace raftcs::config {
 
 enum class Role : uint8_t {
-  read = 1,   // queries and read-only administration
-  write = 2,  // commands
-  admin = 4,  // administration
-  peer = 8,   // the other members
+  read = 1,    // queries and read-only administration
+  write = 2,   // commands
+  admin = 4,   // administration
+  peer = 8,    // the other members
+  vouch = 16,  // name the user of each call, as a gateway does
 };
 const char* role_name(Role role);
 

@@ -174,8 +174,8 @@ constexpr Setting kSettings[] = {
      "trusts the keys with the role peer in security.allow.",
      nullptr},
     {"security.allow", Type::text, "", "", "",
-     "Allow list file, with lines PUBLIC_KEY NAME ROLE[,ROLE...]. The roles are read, write, admin "
-     "and peer. Required for a server with a key.",
+     "Allow list file, with lines PUBLIC_KEY NAME ROLE[,ROLE...]. The roles are read, write, "
+     "admin, peer and vouch. Required for a server with a key.",
      nullptr},
     {"security.stage", Type::text, "done", "prepare|switch|done", "",
      "Stage of enabling keys in a running cluster: prepare (servers require no keys yet) or switch "

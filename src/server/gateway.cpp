@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "server/tables/tool_access.hpp"
+#include "server/tables/user_access.hpp"
 #include "wire/command_name.hpp"
 
 namespace raftcs::server {
@@ -153,6 +154,8 @@ void Gateway::on(Connection& c, wire::Request&& m, Mono now) {
     clients_.send(c, wire::RequestError{m.channel, m.id, why.code(), 0, why.text()});
     s->order.refused(m.id);  // if the refusal is lost, a resent command may find new permissions
   };
+  const Result<Bytes> user = take_vouched_user(node_.access, c.key, &m.service);
+  if (!user) return deny(user.status());
   if (tables::is_tool_call(m.payload.view())) {
     const Status why = authorize_call(node_, c.key, config::Role::write, m.service, m.payload);
     if (!why.is_ok()) return deny(why);
@@ -163,13 +166,15 @@ void Gateway::on(Connection& c, wire::Request&& m, Mono now) {
     if (!subscribes.has_value()) return;
     if (!*subscribes) return deny(node_.access.to_use(c.key, config::Role::write, m.service));
   }
-  sessions_.requests.command(c, *s, m, name, now);
+  sessions_.requests.command(c, *s, m, name, *user, now);
 }
 
 void Gateway::on(Connection& c, wire::Query&& m, Mono now) {
   if (auto it = c.channels.find(m.channel); it != c.channels.end())
     sessions_.liveness.heard(*it->second, now);
-  const Status allowed = authorize_call(node_, c.key, config::Role::read, m.service, m.payload);
+  const Result<Bytes> user = take_vouched_user(node_.access, c.key, &m.service);
+  const Status allowed =
+      user ? authorize_call(node_, c.key, config::Role::read, m.service, m.payload) : user.status();
   if (!allowed.is_ok()) {
     wire::QueryResponse refusal;
     refusal.channel = m.channel;
@@ -178,7 +183,7 @@ void Gateway::on(Connection& c, wire::Query&& m, Mono now) {
     refusal.result = Bytes::copy(allowed.text());
     return clients_.send(c, refusal);
   }
-  sessions_.requests.query(c, m, now);
+  sessions_.requests.query(c, m, *user, now);
 }
 
 void Gateway::on(Connection& c, wire::PushAck&& m, Mono now) {

@@ -134,6 +134,7 @@ const LocalView::Service* QueryBoard::admit(const LocalQuery& query,
     const auto found = view_.access->find(query.key);
     if (found == view_.access->end() || !found->second.has(config::Role::read, query.service))
       return nullptr;
+    if (found->second.has(config::Role::vouch)) return nullptr;  // the event loop checks its user
     *grant = &found->second;
   }
   return find(query.service);

@@ -46,6 +46,7 @@ Bytes encode(const Batch& batch, uint32_t protocol) {
     out.varint(call.session.value);
     for (const Bytes* each : {&call.caller, &call.payload, &call.failure}) out.blob(*each);
     out.u64(call.fingerprint);
+    if (protocol != kWorkerProtocolUnmetered) out.blob(call.user);
   }
   if (protocol != kWorkerProtocolUnmetered) {
     out.varint(batch.allowance.room_bytes);
@@ -70,7 +71,8 @@ bool decode(const Bytes& message, Batch* batch) {
                 read_blob(in),
                 read_blob(in),
                 read_blob(in),
-                in.u64()};
+                in.u64(),
+                read_blob(in)};
   });
   batch->allowance.room_bytes = in.varint();
   batch->allowance.reserved_bytes = in.varint();

@@ -17,8 +17,8 @@ namespace raftcs::tables {
 // A worker may have loaded another libraftcs than its node. Raise this with any change of these
 // messages or of store/page.hpp.
 constexpr uint32_t kWorkerProtocol = 2;
-// The protocol of release 0.5, which a node also speaks. It has no allowance, level, growth or
-// note.
+// The protocol of release 0.5, which a node also speaks. It has no allowance, level, growth,
+// note or user.
 constexpr uint32_t kWorkerProtocolUnmetered = 1;
 // A worker starts no further call of a batch after this time.
 constexpr DurationNs kBatchSliceNs = 20 * kNsPerMs;
@@ -58,6 +58,7 @@ struct Call {
   Bytes caller{}, payload{};
   Bytes failure{};           // not empty: it fails for this reason, without running
   uint64_t fingerprint = 0;  // equal for all attempts of one request
+  Bytes user{};              // for whom the caller vouches; empty: the caller
 };
 
 struct Limits {

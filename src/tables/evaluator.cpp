@@ -494,7 +494,8 @@ void Evaluator::start_batch(const Conditions& conditions) {
                            .caller = item.request.caller,
                            .payload = item.request.command.payload,
                            .failure = item.failure,
-                           .fingerprint = fingerprint_of(item.request.command)});
+                           .fingerprint = fingerprint_of(item.request.command),
+                           .user = item.request.user});
   }
   effects_.batch = {
       .worker = kCommandWorker, .code = code_, .tables = tables_, .batch = std::move(batch)};

@@ -29,6 +29,7 @@ struct Request {
   Bytes caller{};
   Mono since{};
   bool may_be_known = false;  // it may have been sent before
+  Bytes user{};               // empty: the caller
 };
 
 constexpr std::string_view kTooManyHooksText =

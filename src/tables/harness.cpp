@@ -9,6 +9,7 @@
 #include "tables/schema.hpp"
 #include "tables/tool_reader.hpp"
 #include "tables/transaction.hpp"
+#include "tables/user_name.hpp"
 
 namespace raftcs::tables {
 namespace {
@@ -73,6 +74,13 @@ Status Harness::add_to_schema(Definition definition) {
 void Harness::use_session(SessionNum session, std::string caller) {
   session_ = session;
   caller_ = std::move(caller);
+  user_.clear();
+}
+
+Status Harness::use_user(std::string user) {
+  if (!user.empty()) RCS_TRY(check_user_name(user));
+  user_ = std::move(user);
+  return Status::ok();
 }
 
 Status Harness::end_session(SessionNum session) {
@@ -89,7 +97,11 @@ Result<CallResult> Harness::call(Call::Kind kind, Bytes payload) {
   if (kind == Call::Kind::command && started_.emplace(session_, caller_).second)
     RCS_TRY(run_hook(session_, caller_, store::TaskKind::session_start));
   if (kind == Call::Kind::command) RCS_TRY(settle_start_hook());
-  return run({kind, session_, Bytes::copy(caller_), std::move(payload)});
+  return run({.kind = kind,
+              .session = session_,
+              .caller = Bytes::copy(caller_),
+              .payload = std::move(payload),
+              .user = Bytes::copy(user_)});
 }
 
 Status Harness::advance(int64_t ms) {

@@ -107,7 +107,8 @@ CallResult Runtime::run_call(const Batch& batch, const Call& call, uint64_t numb
     return {false, kWrongArguments,
             Bytes::adopt("wrong arguments: " + read.text() + "; expected " + method->name + "(" +
                          text_of(method->arguments) + ")")};
-  CallResult result = invoke(batch, *method, number, call.session.value, call.caller.str());
+  CallResult result =
+      invoke(batch, *method, number, call.session.value, call.caller.str(), call.user.str());
   if (result.has_failed) result.reply = failed(result.reply).reply;
   if (!result.has_failed && !result.note.empty())
     result.note = Bytes::adopt("method '" + method->name + "': " + result.note.str());
@@ -151,7 +152,7 @@ CallResult Runtime::run_task(const Batch& batch, const Call& call, uint64_t numb
 }
 
 CallResult Runtime::invoke(const Batch& batch, const Method& method, uint64_t number,
-                           uint64_t session, const std::string& caller) {
+                           uint64_t session, const std::string& caller, const std::string& user) {
   if (!binding_.is_ok()) return failed_call(binding_.text());
   In in(argument_array_);
   arguments_.resize(in.array());
@@ -167,6 +168,7 @@ CallResult Runtime::invoke(const Batch& batch, const Method& method, uint64_t nu
   txn.session = session;
   txn.now_ms = batch.now.cluster_ms;
   txn.caller = caller.c_str();
+  txn.user = user.empty() ? txn.caller : user.c_str();
   txn.argument_count = arguments_.size();
   txn.arguments = arguments_.data();
   txn.argument_array = {argument_array_.data(), argument_array_.size()};

@@ -36,9 +36,9 @@ struct Leases {
 
   Lease take(raftcs::Context& ctx, const Lease& lease) {
     if (!leases.empty()) throw raftcs::Refused(1, "taken");
-    leases.put(std::string(ctx.caller()), lease);
-    ctx.after(milliseconds(lease.length).count(), std::string(ctx.caller()));
-    return leases.at(std::string(ctx.caller()));
+    leases.put(std::string(ctx.user()), lease);
+    ctx.after(milliseconds(lease.length).count(), std::string(ctx.user()));
+    return leases.at(std::string(ctx.user()));
   }
   int64_t count(raftcs::Context&, const Decimal& a, const Decimal& b) {
     ++counts[{a, State::sold}];
@@ -110,7 +110,8 @@ void converts_exactly() {
 
 void runs_timers_hooks_and_deployments() {
   raftcs::Harness<Leases> leases;
-  leases.use_session(7, "ann");
+  leases.use_session(7, "gateway");
+  leases.use_user("ann");
   Lease lease;
   lease.since = system_clock::now();
   lease.length = minutes(1);

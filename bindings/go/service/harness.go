@@ -14,6 +14,12 @@ static int next_message(raftcs_harness_t *harness, uint32_t *is_failure, const c
 	__typeof__(raftcs_harness_next_message) *next = dlsym(RTLD_DEFAULT, "raftcs_harness_next_message");
 	return next != NULL && next(harness, is_failure, text, len) == RAFTCS_OK;
 }
+
+// Release 0.5 lacks this function too.
+static raftcs_status_t use_user(raftcs_harness_t *harness, const char *user, raftcs_error_t **error) {
+	__typeof__(raftcs_harness_use_user) *use = dlsym(RTLD_DEFAULT, "raftcs_harness_use_user");
+	return use != NULL ? use(harness, user, error) : RAFTCS_ERR_UNSUPPORTED;
+}
 */
 import "C"
 
@@ -126,6 +132,13 @@ func (h *Harness) send(isQuery bool, payload []byte) (raftcs.Reply, error) {
 func (h *Harness) UseSession(session uint64, caller string) error {
 	return h.call(func(failure **C.raftcs_error_t) C.raftcs_status_t {
 		return C.raftcs_harness_use_session(h.handle, C.uint64_t(session), cString(caller), failure)
+	})
+}
+
+// UseUser sets the user, as a gateway does, until the next UseSession.
+func (h *Harness) UseUser(user string) error {
+	return h.call(func(failure **C.raftcs_error_t) C.raftcs_status_t {
+		return C.use_user(h.handle, cString(user), failure)
 	})
 }
 

@@ -128,7 +128,7 @@ func takeFirst[K comparable, V any](queues map[K][]V, key K) (first V, found boo
 func (tx *Tx) runAgain(method *tableMethod, arguments []byte, isInverted bool) (
 	steps []step, isIdentical bool) {
 	again := &Tx{Index: tx.Index, Session: tx.Session, NowMs: tx.NowMs, Caller: tx.Caller,
-		service: tx.service, txn: tx.txn,
+		User: tx.User, service: tx.service, txn: tx.txn,
 		rerun: &rerun{original: tx, isInverted: isInverted, puts: map[rowID][]putRow{},
 			isPut: map[string]bool{}}}
 	again.beginCommand()

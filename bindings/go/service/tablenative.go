@@ -239,6 +239,7 @@ type Tx struct {
 	Session uint64 // of the caller, or the one that starts or ends; 0 in OnTimer
 	NowMs   int64  // cluster time, not the time of day
 	Caller  string // the name of the caller's key; empty without keys and in OnTimer
+	User    string // the user for whom a gateway vouches; otherwise Caller
 
 	service  *TableService
 	txn      *C.raftcs_txn_t
@@ -263,7 +264,7 @@ func beginTx(address unsafe.Pointer) (tx *Tx, method *tableMethod, arguments []b
 	txn := (*C.raftcs_txn_t)(address)
 	offered := offers[C.slot_of(txn)].Load()
 	tx = &Tx{Index: uint64(txn.index), Session: uint64(txn.session), NowMs: int64(txn.now_ms),
-		Caller: C.GoString(txn.caller), service: offered.service, txn: txn}
+		Caller: C.GoString(txn.caller), User: C.GoString(txn.user), service: offered.service, txn: txn}
 	if method = offered.methods[txn.method]; !method.isQuery {
 		tx.beginCommand()
 	}

@@ -44,10 +44,12 @@ static struct {
   int is_complete;
   // NULL in release 0.5, whose raftcs_txn_t also lacks rows by position.
   __typeof__(&raftcs_harness_next_message) next_message;
+  __typeof__(&raftcs_harness_use_user) use_user;
 } server_api;
 
 static void load_server(void* library) {
   *(void**)&server_api.next_message = dlsym(library, "raftcs_harness_next_message");
+  *(void**)&server_api.use_user = dlsym(library, "raftcs_harness_use_user");
   server_api.is_complete = 1;
 #define X(name) \
   server_api.is_complete &= (*(void**)& server_api.name = dlsym(library, #name)) != NULL;

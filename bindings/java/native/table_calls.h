@@ -56,14 +56,15 @@ static raftcs_status_t run_method(raftcs_txn_t* txn) {
   const slot_t* slot = txn->context;
   JNIEnv* env = attach(slot->vm);
   if (env == NULL) return RAFTCS_ERR_NO_MEMORY;
-  if ((*env)->PushLocalFrame(env, 2) == JNI_OK) {
+  if ((*env)->PushLocalFrame(env, 3) == JNI_OK) {
     jbyteArray caller = text_from(env, txn->caller);
+    jbyteArray user = caller ? text_from(env, txn->user) : NULL;
     jbyteArray arguments =
-        caller ? bytes_from(env, txn->argument_array.data, txn->argument_array.len) : NULL;
+        user ? bytes_from(env, txn->argument_array.data, txn->argument_array.len) : NULL;
     if (arguments != NULL) {
       (*env)->CallVoidMethod(env, slot->runner, slot->run, NUMBER(txn), (jint)txn->method,
                              (jlong)txn->index, (jlong)txn->session, (jlong)txn->now_ms, caller,
-                             arguments);
+                             user, arguments);
     }
     (*env)->PopLocalFrame(env, NULL);
   }
@@ -90,7 +91,8 @@ SERVER(jlong, offer, jobject runner, jbyteArray texts, jint table_count, jint me
   while (n < kSlots && slots[n].runner != NULL) ++n;
   if (n == kSlots) return 0;
   slot_t* slot = &slots[n];
-  slot->run = (*env)->GetMethodID(env, (*env)->GetObjectClass(env, runner), "run", "(JIJJJ[B[B)V");
+  slot->run =
+      (*env)->GetMethodID(env, (*env)->GetObjectClass(env, runner), "run", "(JIJJJ[B[B[B)V");
   if (slot->run == NULL) return 0;
   const jsize length = (*env)->GetArrayLength(env, texts);
   const size_t tables_size = ((size_t)table_count + 1) * sizeof(char*);
@@ -258,6 +260,13 @@ SERVER(void, useSession, jlong harness, jlong session, jbyteArray caller_text) {
   CHECK_ERROR(
       raftcs_harness_use_session(HANDLE(harness), (uint64_t)session, text_of(&caller), &error));
   close_bytes(env, &caller);
+}
+
+SERVER(void, useUser, jlong harness, jbyteArray user_text) {
+  raftcs_error_t* error = NULL;
+  const bytes_t user = open_bytes(env, user_text);
+  CHECK_ERROR(use_user(HANDLE(harness), text_of(&user), &error));
+  close_bytes(env, &user);
 }
 
 SERVER(void, endSession, jlong harness, jlong session) {

@@ -176,6 +176,7 @@ class CallOptions(Structure):
         ("max_age_ms", c_int64),
         ("min_index", c_uint64),
         ("declaration", c_char_p),
+        ("user", c_char_p),
     ]
 
 

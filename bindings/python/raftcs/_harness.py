@@ -26,6 +26,7 @@ _PROTOTYPES = {
     "close": CFUNCTYPE(None, c_void_p),
     "deploy": CFUNCTYPE(c_int32, c_void_p, c_void_p, c_void_p),
     "use_session": CFUNCTYPE(c_int32, c_void_p, c_uint64, c_char_p, c_void_p),
+    "use_user": CFUNCTYPE(c_int32, c_void_p, c_char_p, c_void_p),
     "end_session": CFUNCTYPE(c_int32, c_void_p, c_uint64, c_void_p),
     "call": CFUNCTYPE(c_int32, c_void_p, c_uint32, c_char_p, c_size_t, *[c_void_p] * 4),
     "advance": CFUNCTYPE(c_int32, c_void_p, c_int64, c_void_p),
@@ -90,6 +91,10 @@ class Harness(BlockingServices):
         """Sets ctx.session and ctx.caller of the calls that follow. At first they are 1 and ""."""
         self._run("use_session", _in_range("session", session, 1 << 64),
                   c_text("caller", caller.encode()))
+
+    def use_user(self, user: str) -> None:
+        """Sets ctx.user, as a gateway does, until the next use_session()."""
+        self._run("use_user", c_text("user", user.encode()))
 
     def end_session(self, session: int) -> None:
         """Runs on_session_end, if that session has sent a command."""

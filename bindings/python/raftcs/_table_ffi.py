@@ -53,6 +53,7 @@ class Txn(Structure):
         ("put_row", _DIRECT),
         ("fetch", _DIRECT),
         ("note", PYFUNCTYPE(c_int32, c_void_p, c_char_p, c_size_t)),
+        ("value", c_void_p), ("push_value", c_void_p), ("user", c_char_p),
     ]
 
 

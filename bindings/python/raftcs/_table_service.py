@@ -46,15 +46,19 @@ def _timer_name(name: Any) -> bytes:
 
 
 class TableContext(Context):
-    __slots__ = ("_call", "_caller")
+    __slots__ = ("_call", "_caller", "_user")
 
     def __init__(self, call: Call, txn: Txn) -> None:
-        self._call, self._caller, self.version = call, txn.caller, 1
+        self._call, self._caller, self._user, self.version = call, txn.caller, txn.user, 1
         self.index, self.session, self.now_ms = txn.index, txn.session, txn.now_ms
 
     @property
     def caller(self) -> str:
         return str(self._caller.decode(errors="replace"))
+
+    @property
+    def user(self) -> str:
+        return str(self._user.decode(errors="replace"))
 
     def _set_timer(self, name: str, clock: int, ms: float) -> None:
         txn, raw = self._call.txn(), _timer_name(name)

@@ -84,6 +84,11 @@ class Context:
         """The name of the caller's key; empty without keys. Table services only."""
         raise TypeError("only a table service learns the name of its caller's key")
 
+    @property
+    def user(self) -> str:
+        """The user for whom a gateway vouches; otherwise the caller. Table services only."""
+        raise TypeError("only a table service learns its user")
+
     def cancel(self, name: str) -> None:
         """Removes a timer, if it exists."""
         self._replica.timers.deadlines.pop(name, None)

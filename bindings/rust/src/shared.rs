@@ -46,6 +46,7 @@ impl Operation {
             max_age_ms: self.max_age_ms,
             min_index: self.min_index,
             declaration: self.declaration.map_or_else(null, CStr::as_ptr),
+            user: null(),
         }
     }
 }

@@ -150,6 +150,7 @@ pub struct CallOptions {
     pub max_age_ms: i64,
     pub min_index: u64,
     pub declaration: *const c_char,
+    pub user: *const c_char,
 }
 
 #[repr(C)]

@@ -31,6 +31,11 @@ class Access {
   Status to_open(const CurveKey& key);
   Status to_use(const CurveKey& key, config::Role role, const std::string& service);
   Status to_administer(const CurveKey& key, const std::string& verb, bool only_looks);
+  // Unlike the other permissions, no client has this one while authentication is off.
+  Status to_vouch(const CurveKey& key);
+  // For a method of a table service. If a key that vouches could omit the user, all users of an old
+  // or misconfigured gateway would silently be one.
+  Status to_omit_user(const CurveKey& key);
 
   uint64_t refused() const { return refused_; }
   // Returns the log line for the last refusal. It is empty if there was none, or if a refusal of

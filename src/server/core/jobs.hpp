@@ -75,6 +75,7 @@ struct QueryItem {
   uint8_t failures = 0;    // weighs the instances that were lost while it ran
   uint64_t status_token = 0;  // not 0: no client has sent it (services/status_queries.hpp)
   ServiceNum budget{};        // whose admission budget pays for it; 0: the shared one
+  Bytes user{};               // for whom the client vouches; empty: the caller
 };
 struct ApplyEntries {
   std::vector<raft::Entry> entries;

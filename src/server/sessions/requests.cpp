@@ -12,6 +12,7 @@
 #include "server/core/unused_plugins.hpp"
 #include "server/sessions/opening.hpp"
 #include "server/sessions/pending_bootstrap.hpp"
+#include "tables/tool_calls.hpp"
 #include "wire/command_name.hpp"
 
 namespace raftcs::server {
@@ -102,7 +103,8 @@ bool awaits_bootstrap(const NodeState& node, const std::string& service) {
 }  // namespace
 
 void Requests::command(Connection& c, Session& s, const wire::Request& m,
-                       const std::shared_ptr<const rsm::CommandName>& name, Mono now) {
+                       const std::shared_ptr<const rsm::CommandName>& name, const Bytes& user,
+                       Mono now) {
   ++node_.counters.requests;
   auto refuse = [&](raftcs_status_t status, uint64_t retry_after_ms, const std::string& text) {
     refuse_for_now(c, s, {m.channel, m.id, status, retry_after_ms, text}, Verdict::accepted);
@@ -134,6 +136,9 @@ void Requests::command(Connection& c, Session& s, const wire::Request& m,
   if (service == node_.services.end() && !node_.services_changed)
     return refuse(RAFTCS_ERR_NOT_FOUND, 0, no_service(m.service));
   const ServiceNum num = service == node_.services.end() ? ServiceNum() : service->second.num;
+  if (num && service->second.tables && user.empty() && !tables::is_tool_call(m.payload.view()))
+    if (const Status allowed = node_.access.to_omit_user(c.key); !allowed.is_ok())
+      return refuse(allowed.code(), 0, allowed.text());
   if (is_new && node_.backlog_full.contains(num))
     return refuse(RAFTCS_ERR_PLUGIN_FAILED, 0, kBacklogFullText);
   // Final refusals come first, or a pipeline of them would end at one command per retry.
@@ -166,7 +171,7 @@ void Requests::command(Connection& c, Session& s, const wire::Request& m,
     const bool may_be_known = !is_new || m.id <= s.highest_evaluated;
     if (m.id > std::max(s.highest_request, s.highest_evaluated) + 1) s.last_after_gap = m.id;
     s.highest_evaluated = std::max(s.highest_evaluated, m.id);
-    return to_tables(s, {s.num, m.id, m.lowest_pending, num, m.payload, name}, may_be_known);
+    return to_tables(s, {s.num, m.id, m.lowest_pending, num, m.payload, name}, user, may_be_known);
   }
   s.last_logged = now;
   if (name == nullptr)
@@ -211,13 +216,14 @@ Status Requests::check_name(const rsm::CommandName& name) const {
   return check_level(node_, rsm::kLevelNames);
 }
 
-void Requests::query(Connection& c, const wire::Query& m, Mono now) {
+void Requests::query(Connection& c, const wire::Query& m, const Bytes& user, Mono now) {
   ++node_.counters.queries;
   QueryItem item;
   item.conn = c.id;
   item.channel = m.channel;
   item.correlation = m.correlation;
   item.payload = m.payload;
+  item.user = user;
   item.min_index = m.min_index;
   if (auto it = c.channels.find(m.channel); it != c.channels.end()) item.session = it->second->num;
   if (!m.cluster.is_zero() && m.cluster != node_.identity.cluster)

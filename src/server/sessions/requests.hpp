@@ -37,12 +37,12 @@ class Requests {
         opening_(opening),
         log_at_start_(log_at_start) {}
 
-  // `name` is the command's idempotency key, or null.
+  // `name` is the command's idempotency key, or null. `user` is empty unless the client vouches.
   void command(Connection& c, Session& s, const wire::Request& m,
-               const std::shared_ptr<const rsm::CommandName>& name, Mono now);
-  void query(Connection& c, const wire::Query& m, Mono now);
+               const std::shared_ptr<const rsm::CommandName>& name, const Bytes& user, Mono now);
+  void query(Connection& c, const wire::Query& m, const Bytes& user, Mono now);
   // Takes the commands to table services, and those that must wait for such commands.
-  std::function<void(Session&, rsm::Command&&, bool may_be_known)> to_tables;
+  std::function<void(Session&, rsm::Command&&, const Bytes& user, bool may_be_known)> to_tables;
   // Does the service's code declare the method as a subscription? nullopt: it is still loading.
   std::function<std::optional<bool>(const rsm::ServiceInfo&, std::string_view method)> subscribes;
   // As `subscribes`, for a command. If that is not known yet, tells the client to send it again.

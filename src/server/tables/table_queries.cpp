@@ -22,12 +22,18 @@ TableQueries::TableQueries(NodeState& node, Clients& clients, Sessions& sessions
 // Each method of a client is a flow, so that a gateway's quick queries pass its slow ones.
 void TableQueries::add(QueryItem&& item) {
   const Connection* connection = clients_.find(item.conn);
+  if (connection != nullptr && item.user.empty()) {
+    if (const Status allowed = node_.access.to_omit_user(connection->key); !allowed.is_ok()) {
+      items_.emplace(++last_id_, std::move(item));
+      return refuse({last_id_}, allowed);
+    }
+  }
   Bytes caller = connection ? Bytes::copy(node_.access.name_of(connection->key)) : Bytes();
   const std::string_view method = method_of(item.payload.view());
   const tables::FlowId flow =
       rsm::hash64(rsm::mix(item.session.value, item.conn),
                   reinterpret_cast<const uint8_t*>(method.data()), method.size());
-  scheduler_.add(++last_id_, flow, item.session, std::move(caller), item.payload);
+  scheduler_.add(++last_id_, flow, item.session, std::move(caller), item.payload, item.user);
   items_.emplace(last_id_, std::move(item));
 }
 

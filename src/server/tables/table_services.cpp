@@ -16,8 +16,9 @@ TableServices::TableServices(NodeState& node, Clients& clients, Sessions& sessio
       ledger_(node.options.bounds.quota_headroom_bytes_min),
       clock_(node, sessions.proposals),
       leadership_(node) {
-  sessions_.requests.to_tables = [this](Session& session, rsm::Command&& call, bool may_be_known) {
-    command(session, std::move(call), may_be_known);
+  sessions_.requests.to_tables = [this](Session& session, rsm::Command&& call, const Bytes& user,
+                                        bool may_be_known) {
+    command(session, std::move(call), user, may_be_known);
   };
 }
 
@@ -168,14 +169,16 @@ void TableServices::lost_leadership() {
 
 // --- commands -----------------------------------------------------------------------------------
 
-void TableServices::command(Session& session, rsm::Command&& call, bool may_be_known) {
+void TableServices::command(Session& session, rsm::Command&& call, const Bytes& user,
+                            bool may_be_known) {
   SessionOrder& order = orders_[session.num];
   RCS_CHECK(order.service == session.waits_for);
   if (!order.service) order.service = session.waits_for = call.service;
   order.held.push_back({.command = std::move(call),
                         .caller = Bytes::copy(session.key_name),
                         .since = node_.now,
-                        .may_be_known = may_be_known});
+                        .may_be_known = may_be_known,
+                        .user = user});
   release(session);
 }
 

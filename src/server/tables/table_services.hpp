@@ -50,7 +50,7 @@ class TableServices {
     std::deque<tables::Request> held;
   };
 
-  void command(Session& session, rsm::Command&& command, bool may_be_known);
+  void command(Session& session, rsm::Command&& command, const Bytes& user, bool may_be_known);
   void release(Session& session);
   void settle(const SessionOrder& order, const tables::Request& request);
   void session_ended(SessionNum session);

@@ -191,7 +191,9 @@ func TestTimersHooksAndPushes(t *testing.T) {
 	s.OnSessionEnd = func(tx tx) error { return report(tx, "end") }
 	h := s.open(t).harness
 	must(0, h.UseSession(4, "ann"))
+	must(0, h.UseUser("bob"))
 	s.do(func(tx tx) {
+		equal(t, tx.Caller+" "+tx.User, "ann bob")
 		tx.After(time.Minute, "minute")
 		tx.After(time.Second, "cancelled")
 		tx.Cancel("cancelled")

@@ -213,7 +213,9 @@ final class HarnessTest {
 
     private static void hooks() throws Exception {
         harness.useSession(4, "ann");
+        harness.useUser("bob");
         command((c, context) -> {
+            Tests.equal("ann bob", context.caller() + " " + context.user());
             context.after(Duration.ofMinutes(1), "minute");
             context.after(1, "cancelled");
             context.cancel("cancelled");

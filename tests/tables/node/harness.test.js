@@ -136,6 +136,21 @@ test('nothing works after its call', () => {
   fails(() => run(() => run(() => {})), /cannot use the harness that runs it/);
 });
 
+test('the user is the caller unless a gateway names one', () => {
+  class Names {
+    static service = { id: 'org.test.names' };
+    unused = table('int', 'str');
+    who = command({ result: 'str' }, (ctx) => `${ctx.caller} ${ctx.user}`);
+  }
+  const harness = new Harness(Names);
+  harness.useSession(7, 'gateway');
+  harness.useUser('bob');
+  assert.equal(harness.service.who(), 'gateway bob');
+  harness.useSession(8, 'ann');
+  assert.equal(harness.service.who(), 'ann ann');
+  assert.throws(() => harness.useUser('a\nb'), /control characters/);
+});
+
 test('timers, pushes, sessions and callers', () => {
   class Rooms {
     static service = { id: 'org.test.rooms' };

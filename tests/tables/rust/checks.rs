@@ -14,6 +14,7 @@ crate::tests![
     scans_have_bounds_and_allow_writes,
     a_failure_discards_the_writes_of_its_call,
     timers_and_sessions_run_hooks,
+    a_method_learns_its_user,
     a_push_to_an_unknown_session_succeeds,
     a_deployment_renames_and_adds_fields,
     a_renamed_table_skips_unreadable_rows,
@@ -47,6 +48,7 @@ raftcs::table_service! {
     command misbehave(how: String) -> ();
     command remind(name: String, delay: Duration, is_time_of_day: bool) -> ();
     command notify(session: i64) -> bool;
+    command who() -> String;
     query between(start: String, stop: String, is_reversed: bool) -> Vec<(String, i64)>;
     /// Echoes.
     query echo(
@@ -73,6 +75,10 @@ thread_local! {
 }
 
 impl Words {
+    fn who(&mut self, ctx: &mut Context) -> Answer<String> {
+        Ok(format!("{} {}", ctx.caller, ctx.user))
+    }
+
     fn greet(&mut self, ctx: &Context, sign: &str) -> Answer {
         if !ctx.caller.is_empty() {
             self.counts.insert(&format!("{sign}{}", ctx.caller), &(ctx.session as i64));
@@ -190,6 +196,14 @@ fn a_failure_discards_the_writes_of_its_call() -> Result<()> {
     assert_eq!(all(&words)?, "[]");
     words.misbehave("kept".into())?;
     assert_fails(words.misbehave("kept".into()), "after its call had ended");
+    Ok(())
+}
+
+fn a_method_learns_its_user() -> Result<()> {
+    let (harness, words) = start()?;
+    harness.use_session(5, "gateway")?;
+    harness.use_user("bob")?;
+    assert_eq!(words.who()?, "gateway bob");
     Ok(())
 }
 

@@ -6,6 +6,7 @@
 
 #include "server/core/audit.hpp"
 #include "support/node_harness.hpp"
+#include "wire/call_user.hpp"
 #include "wire/command_name.hpp"
 
 namespace raftcs::test::TEST_FILE {
@@ -114,6 +115,29 @@ TEST(Access, IdempotencyKeysAreScopedToTheNameOfTheClientKey) {
   EXPECT_EQ(position(w.alice, 1), 1u);
   EXPECT_EQ(position(w.alice_later, 2), 1u) << "the same as before";
   EXPECT_EQ(position(w.bob, 3), 2u);
+}
+
+TEST(Access, OnlyAKeyThatVouchesMayNameAUser) {
+  const auto statuses = [](const server::Access::List& rights, const std::string& user) {
+    Scene w;
+    w.cluster.node(1).set_access(rights);
+    const std::string service = wire::join_user("ledger", user);
+    wire::Query query;
+    query.service = service;
+    w.alice.send(query);
+    w.alice.send(wire::Request{1, RequestId(1), RequestId(1), service, {}});
+    w.cluster.settle();
+    return std::vector<raftcs_status_t>{w.alice.last<wire::QueryResponse>().value().status,
+                                        w.alice.last<wire::RequestError>().value().status};
+  };
+  const std::vector<raftcs_status_t> denied(2, RAFTCS_ERR_PERMISSION_DENIED);
+  EXPECT_EQ(statuses(nullptr, "ann"), denied);
+  EXPECT_EQ(statuses(list(line('a', "alice read,write,admin,peer")), "ann"), denied);
+  EXPECT_EQ(statuses(list(line('a', "alice read:kv,write:kv,vouch")), "ann"), denied);
+  const std::vector<raftcs_status_t> invalid(2, RAFTCS_ERR_INVALID_ARGUMENT);
+  const std::string names[] = {"", "\xff", std::string("ann\0x", 5), std::string(65, 'a')};
+  for (const std::string& name : names)
+    EXPECT_EQ(statuses(list(line('a', "alice read,write,vouch")), name), invalid);
 }
 
 TEST(Access, OnlyAdminsMayCallAdministrativeVerbs) {

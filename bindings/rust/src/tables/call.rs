@@ -94,6 +94,8 @@ pub struct Context {
     pub now_ms: i64,
     /// The name of the caller's key; empty without keys, and in a timer.
     pub caller: String,
+    /// The user for whom a gateway vouches; otherwise the caller.
+    pub user: String,
     pub(super) transaction: Transaction,
 }
 
@@ -199,6 +201,7 @@ pub(super) unsafe fn run(
         session: (*txn).session,
         now_ms: (*txn).now_ms,
         caller: text_of((*txn).caller),
+        user: text_of((*txn).user),
         transaction: transaction.clone(),
     };
     // An error's Display and Drop are the user's code too, so they also run in here.

@@ -80,6 +80,14 @@ impl Harness {
         })
     }
 
+    /// Sets the user, as a gateway does, until the next `use_session`.
+    pub fn use_user(&self, user: &str) -> Result<()> {
+        let user = c_text(user)?;
+        self.run(|failure| unsafe {
+            sys::raftcs_harness_use_user(self.0 .0, user.as_ptr(), failure)
+        })
+    }
+
     /// Runs `ON_SESSION_END` for a session that has sent a command.
     pub fn end_session(&self, session: u64) -> Result<()> {
         self.run(|failure| unsafe { sys::raftcs_harness_end_session(self.0 .0, session, failure) })

@@ -89,6 +89,9 @@ pub struct Txn {
     pub fetch:
         unsafe extern "C" fn(*mut Txn, u32, *const Range, Buffer, usize, *mut RowBatch) -> i32,
     pub note: unsafe extern "C" fn(*mut Txn, Buffer, usize) -> i32,
+    pub value: *const c_void,
+    pub push_value: *const c_void,
+    pub user: *const c_char,
 }
 
 #[repr(C)]
@@ -128,6 +131,7 @@ extern "C" {
     pub fn raftcs_harness_close(_: Handle);
     pub fn raftcs_harness_deploy(_: Handle, _: *const c_void, _: *mut Handle) -> i32;
     pub fn raftcs_harness_use_session(_: Handle, _: u64, _: *const c_char, _: *mut Handle) -> i32;
+    pub fn raftcs_harness_use_user(_: Handle, _: *const c_char, _: *mut Handle) -> i32;
     pub fn raftcs_harness_end_session(_: Handle, _: u64, _: *mut Handle) -> i32;
     pub fn raftcs_harness_call(
         _: Handle,

@@ -112,6 +112,11 @@ public final class Harness implements AutoCloseable {
         withHandle(harness -> ServerNative.useSession(harness, session, Native.text(caller)));
     }
 
+    /** Sets the user, as a gateway does, until the next {@link #useSession}. */
+    public void useUser(String user) {
+        withHandle(harness -> ServerNative.useUser(harness, Native.text(user)));
+    }
+
     /** Runs {@link TableService#onSessionEnd} for a session that has started. */
     public void endSession(long session) {
         withHandle(harness -> ServerNative.endSession(harness, session));

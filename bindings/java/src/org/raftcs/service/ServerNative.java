@@ -146,6 +146,8 @@ final class ServerNative {
 
     static native void useSession(long harness, long session, byte[] caller);
 
+    static native void useUser(long harness, byte[] user);
+
     static native void endSession(long harness, long session);
 
     static native void advance(long harness, long ms);

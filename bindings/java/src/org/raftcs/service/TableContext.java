@@ -28,17 +28,26 @@ public final class TableContext {
     private final long session;
     private final long nowMs;
     private final String caller;
+    private final String user;
     private Map<Object, Long> origins; // null unless the code lacks fields of a row that it read
     private volatile Thread thread = Thread.currentThread(); // null after the call
     private volatile boolean isMisused;
 
-    TableContext(long txn, boolean isQuery, long index, long session, long nowMs, String caller) {
+    TableContext(
+            long txn,
+            boolean isQuery,
+            long index,
+            long session,
+            long nowMs,
+            String caller,
+            String user) {
         this.txn = txn;
         this.rows = isQuery ? null : new LinkedHashMap<>();
         this.index = index;
         this.session = session;
         this.nowMs = nowMs;
         this.caller = caller;
+        this.user = user;
     }
 
     static TableContext of(TableService service) {
@@ -141,6 +150,11 @@ public final class TableContext {
     /** The name of the caller's key; empty without keys and in a timer. */
     public String caller() {
         return caller;
+    }
+
+    /** The user for whom a gateway vouches; otherwise the caller. */
+    public String user() {
+        return user;
     }
 
     /** Sets or replaces a timer, which calls {@link TableService#onTimer} once. */

@@ -148,10 +148,19 @@ final class TableType {
 
     /** Called from C. */
     private void run(
-            long txn, int method, long index, long session, long now, byte[] caller, byte[] given) {
+            long txn,
+            int method,
+            long index,
+            long session,
+            long now,
+            byte[] caller,
+            byte[] user,
+            byte[] given) {
         Entry entry = entries.get(method);
         String name = ServerNative.text(caller);
-        TableContext context = new TableContext(txn, entry.isQuery, index, session, now, name);
+        String userName = ServerNative.text(user);
+        TableContext context =
+                new TableContext(txn, entry.isQuery, index, session, now, name, userName);
         TableService service = idle.poll();
         try {
             service = service != null ? service : bound(factory.get());

@@ -1,0 +1,22 @@
+// user_access.hpp: authorizes the user that a command or a query names.
+#pragma once
+
+#include <string>
+
+#include "base/bytes.hpp"
+#include "server/core/access.hpp"
+#include "tables/user_name.hpp"
+#include "wire/call_user.hpp"
+
+namespace raftcs::server {
+
+// Removes the user from a call's `service`. The result is empty if the call names none.
+inline Result<Bytes> take_vouched_user(Access& access, const CurveKey& key, std::string* service) {
+  const std::optional<std::string> user = wire::take_user(service);
+  if (!user) return Bytes();
+  RCS_TRY(access.to_vouch(key));
+  RCS_TRY(tables::check_user_name(*user));
+  return Bytes::copy(*user);
+}
+
+}  // namespace raftcs::server

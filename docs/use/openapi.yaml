@@ -331,6 +331,18 @@ paths:
         '500': {$ref: '#/components/responses/MethodFailed'}
         '503': {$ref: '#/components/responses/NotApplied'}
         '504': {$ref: '#/components/responses/Unknown'}
+  /health:
+    get:
+      operationId: getHealth
+      summary: Whether the gateway has its sessions with a leader. It needs no token.
+      security: []
+      responses:
+        '200':
+          description: The gateway is connected.
+          content:
+            application/json:
+              schema: {type: object, properties: {healthy: {type: boolean}}}
+        '503': {$ref: '#/components/responses/NotApplied'}
   /openapi.yaml:
     get:
       operationId: getDescription

@@ -75,6 +75,7 @@ CASES = (
     ('/v1/query/{name}', 'post', 409, '/v1/query/kv', b'odd', {}),
     ('/v1/query/{name}', 'post', 413, '/v1/query/kv', LARGE, {}),
     ('/openapi.yaml', 'get', 200, '/openapi.yaml', None, {}),
+    ('/health', 'get', 200, '/health', None, {}),
 )
 # One request for each operation that needs a token or a cluster.
 PLAIN = {(path, method): (address, body) for path, method, status, address, body, headers in CASES
@@ -123,7 +124,7 @@ class GatewayTest(unittest.TestCase):
         guarded = self.start('--tokens', self.file('described', TOKENS))
         away = self.start('--timeout', 150, endpoints='127.0.0.1:1')  # nobody listens there
         for (path, method), (address, body) in PLAIN.items():
-            if path == '/openapi.yaml':
+            if path in ('/openapi.yaml', '/health'):
                 continue
             may_not = WRITER if '/sql/' in path or '/query/' in path else READER
             if method == 'get' or '/query/' in path:  # for reads, use another service's token
@@ -135,6 +136,8 @@ class GatewayTest(unittest.TestCase):
             self.check(guarded, 401, method, address, body, UNKNOWN_TOKEN)
             self.check(away, 503, method, address, body, {})
             tried |= {(path, method, status) for status in (401, 403, 503)}
+        self.check(away, 503, 'get', '/health', None, {})
+        tried.add(('/health', 'get', 503))
         self.check_unknown(tried)
         self.assertEqual(described, tried)
 

@@ -32,12 +32,20 @@ Repetition repetition_of(const Message& message, const std::string& command_name
   return command_name.empty() ? Repetition::doubled : Repetition::named;
 }
 
-Cluster::Cluster(boost::asio::io_context& io, const raftcs::Config& config,
+Cluster::Cluster(boost::asio::io_context& io, raftcs::Config config,
                  std::chrono::milliseconds timeout)
-    : io_(io), config_(config), timeout_(timeout), events_(io, pump_.open_fd()) {
+    : io_(io), config_(std::move(config)), timeout_(timeout), events_(io, pump_.open_fd()) {
+  // Sessions can expire, and a restore or force-new-cluster gives the cluster a new id.
+  config_.set("client.expiry", "renew_any");
   clients_.reserve(kClients);
   for (size_t i = 0; i < kClients; ++i) clients_.emplace_back(config_, pump_).open();
   wait_for_events();
+}
+
+bool Cluster::is_connected() const {
+  return std::all_of(clients_.begin(), clients_.end(), [](const raftcs::Client& client) {
+    return client.info().state == RAFTCS_CLIENT_CONNECTED;
+  });
 }
 
 void Cluster::wait_for_events() {
@@ -60,6 +68,7 @@ void Cluster::send(const RequestPointer& request) {
   const auto left = std::chrono::ceil<std::chrono::milliseconds>(request->deadline - Clock::now());
   const Message& message = request->message;
   raftcs::CallOptions options{std::max(left, kPauseMin)};
+  options.user = message.user;
   if (message.is_query) {
     options.max_age = std::chrono::milliseconds{message.bounds.max_age_ms};
     options.min_index = message.bounds.min_index;

@@ -27,13 +27,15 @@ class Cluster {
   using Done = std::function<void(const Reply&)>;
 
   // Throws raftcs::Error for invalid settings. `timeout` covers a request with all its retries.
-  Cluster(boost::asio::io_context& io, const raftcs::Config& config,
-          std::chrono::milliseconds timeout);
+  Cluster(boost::asio::io_context& io, raftcs::Config config, std::chrono::milliseconds timeout);
 
   // Sends a command or query, and retries while that is safe and time remains. `name` is a
   // command's idempotency key, or "". `deadline` shortens the timeout.
   void ask(std::string service, Message message, std::string name, Done done,
            Clock::time_point deadline = Clock::time_point::max());
+
+  // Whether every client of the pool has a session with a leader.
+  bool is_connected() const;
 
   // Ends the sessions; nothing can be asked any more.
   void close() { clients_.clear(); }
@@ -58,7 +60,7 @@ class Cluster {
   void wait_for_events();
 
   boost::asio::io_context& io_;
-  const raftcs::Config config_;
+  raftcs::Config config_;
   const std::chrono::milliseconds timeout_;
   raftcs::Pump pump_;
   std::vector<raftcs::Client> clients_;

@@ -31,6 +31,15 @@ Answer service_answer(const Reply& reply, Repetition repetition, bool as_json) {
   return {.type = kJsonType, .body = text_of(json) + "\n"};
 }
 
+// The route needs no token, so it causes no work in the cluster and reveals nothing about it.
+Answer health_answer(const Cluster& cluster) {
+  if (cluster.is_connected()) return {.type = kJsonType, .body = "{\"healthy\":true}\n"};
+  return problem(503,
+                 "The gateway has no session with a leader. Check its endpoints and keys, and run "
+                 "'raftcs status'.",
+                 "not_applied");
+}
+
 Answer precondition_failed() {
   return refusal(412, "If-Match or If-None-Match does not hold.", RAFTCS_KV_CODE_COMPARE_FAILED);
 }
@@ -115,12 +124,13 @@ std::variant<Accepted, Answer> Gateway::receive(const Head& head) const {
   if (auto* nowhere = std::get_if<Answer>(&routed)) return std::move(*nowhere);
   Accepted request{.route = std::get<Route>(std::move(routed))};
   const Route& route = request.route;
-  if (!tokens_.empty() && route.action != Action::description) {
+  if (!tokens_.empty() && route.action != Action::description && route.action != Action::health) {
     request.grant = tokens_.find(head.authorization);
     if (request.grant == nullptr)
       return problem(401,
                      "The header Authorization: Bearer TOKEN is needed, with a token that the "
                      "gateway knows.");
+    if (vouches_) request.user = request.grant->name;
     const Role role = route.writes() ? Role::write : Role::read;
     // Whether SQL writes is known only later, and the write role may read too. The role for a
     // method is checked again once its kind is known.
@@ -147,6 +157,8 @@ void Gateway::run(const Accepted& request, std::string_view body, Done done) {
   switch (request.route.action) {
     case Action::description:
       return done({.type = "application/yaml", .body = std::string(description())});
+    case Action::health:
+      return done(health_answer(cluster_));
     case Action::sql:
       return run_sql(request, body, std::move(done));
     case Action::command:
@@ -190,6 +202,7 @@ void Gateway::run_service(const Accepted& request, std::string_view body, Done d
                         "The calls of 'raftcs table' need the role admin, which the gateway does "
                         "not grant. Use the command line."));
   Message message{std::string(body), request.route.action == Action::query};
+  message.user = request.user;
   message.bounds = request.route.bounds;
   const Repetition repetition = repetition_of(message, request.command_name);
   cluster_.ask(request.route.service, std::move(message), request.command_name,

@@ -25,6 +25,7 @@ struct Accepted {
   Route route;
   std::shared_ptr<const Grant> grant{};  // null if no tokens are configured
   std::string command_name{};            // the idempotency key; "": none
+  std::string user{};                    // the name of the token, if the gateway vouches for it
   Conditions conditions{};
   std::string last_event_id{};
   bool as_json = false;
@@ -35,8 +36,11 @@ class Gateway {
   using Done = std::function<void(Answer)>;
 
   // With empty `tokens`, every request is allowed.
-  Gateway(Cluster& cluster, Tokens tokens, std::vector<std::string> names)
-      : cluster_(cluster), tokens_(std::move(tokens)), names_(std::move(names)) {}
+  Gateway(Cluster& cluster, Tokens tokens, std::vector<std::string> names, bool vouches)
+      : cluster_(cluster),
+        tokens_(std::move(tokens)),
+        names_(std::move(names)),
+        vouches_(vouches) {}
 
   void set_tokens(Tokens tokens) { tokens_ = std::move(tokens); }
 
@@ -57,6 +61,7 @@ class Gateway {
   Cluster& cluster_;
   Tokens tokens_;
   const std::vector<std::string> names_;
+  const bool vouches_;
   std::shared_ptr<size_t> subscriptions_ = std::make_shared<size_t>(0);
 };
 

@@ -19,6 +19,7 @@ struct Message {
   // The bytes that must match when the idempotency key is reused; nullopt: the whole payload.
   std::optional<std::string> same{};
   ReadBounds bounds{};  // only for queries
+  std::string user{};   // for whom the gateway vouches; "": no user
 };
 
 // Whether this is a write whose conditions the service cannot check in a single command.

@@ -84,7 +84,7 @@ class Program {
   explicit Program(const Options& options)
       : options_(options),
         cluster_(io_, config_of(options), std::chrono::milliseconds{options.timeout_ms}),
-        gateway_(cluster_, read_tokens(options.tokens), options.names),
+        gateway_(cluster_, read_tokens(options.tokens), options.names, options.vouch),
         listener_(io_, listening_at(options), surroundings_, read_certificate(options)) {
     wait_for_signal();
   }

@@ -1,9 +1,11 @@
 // method_call.cpp: see method_call.hpp.
 #include "raftcs-gateway/method_call.hpp"
 
+#include <functional>
+#include <memory>
+#include <optional>
 #include <string>
 #include <utility>
-#include <variant>
 
 #include "common/json_input.hpp"
 #include "common/methods.hpp"
@@ -26,65 +28,133 @@ Answer method_answer(const Reply& reply, const tools::ValueType& type, Repetitio
   return {.type = kJsonType, .body = body.append(tools::json_text(type, *result)).append("}\n")};
 }
 
-// The call to send, or the response if the description settles the request.
-std::variant<Message, Answer> method_message(const Accepted& request, std::string_view body,
-                                             const Reply& described, tools::ValueType* result) {
-  const Route& route = request.route;
-  const auto description = tools::parse_description(described.app_code, described.data);
-  if (!description)
-    return problem(404, "The service does not describe its methods. Use /v1/call or /v1/query.");
-  if (route.action == Action::methods)
-    return Answer{.type = kJsonType, .body = text_of(description->document) + "\n"};
-  if (route.action == Action::openapi)
-    return Answer{.type = kJsonType,
-                  .body = text_of(openapi_of(route.service, *description)) + "\n"};
-  const tools::ServiceMethod* method = description->find(route.key);
-  if (method == nullptr)
-    return refusal(404, "No such method. GET /v1/services/" + route.service + " lists them.",
-                   tools::kNoSuchMethod);
-  const Role role = method->is_query ? Role::read : Role::write;
-  if (auto refused = Gateway::refuse(request.grant.get(), role, route.service))
-    return std::move(*refused);
-  if (!method->is_query && (route.bounds.max_age_ms != 0 || route.bounds.min_index != 0))
-    return problem(400, "This method is a command; max_age_ms and min_index are for queries.");
-  *result = method->result;
-  try {
-    const Json arguments = tools::read_json(body.empty() ? "{}" : body, tools::kTypedJsonDepthMax);
-    return Message{.payload = tools::encode_call(*method, arguments),
-                   .is_query = method->is_query,
-                   .bounds = route.bounds};
-  } catch (const tools::BadJson& bad) {
-    return problem(400, std::string("the body ") + bad.what());
-  } catch (const tools::WrongArguments& wrong) {
-    return refusal(400, wrong.what(), tools::kWrongArguments);
+// Fetches the service's description, and then answers from it or calls the method.
+class MethodCall : public std::enable_shared_from_this<MethodCall> {
+ public:
+  MethodCall(Cluster& cluster, Accepted request, std::string_view body, Gateway::Done done)
+      : cluster_(cluster), request_(std::move(request)), body_(body), done_(std::move(done)) {}
+
+  void begin() {
+    send({.payload = std::string(tools::kDescribeQuery), .is_query = true},
+         &MethodCall::on_description);
   }
-}
+
+ private:
+  void send(Message message, void (MethodCall::*next)(const Reply&)) {
+    message.bounds = request_.route.bounds;
+    message.user = request_.user;
+    const auto on_reply = [self = shared_from_this(), next](const Reply& reply) {
+      std::invoke(next, self, reply);
+    };
+    cluster_.ask(request_.route.service, std::move(message), request_.command_name, on_reply,
+                 deadline_);
+  }
+
+  bool has_key() const {
+    return request_.route.action == Action::invoke && !request_.command_name.empty();
+  }
+
+  bool is_table_service() const {
+    return description_->methods.empty() || description_->methods.front().applies_defaults;
+  }
+
+  void on_description(const Reply& reply) {
+    if (reply.status != RAFTCS_OK) return fail_unsent(reply);
+    description_ = tools::parse_description(reply.app_code, reply.data);
+    if (!description_)
+      return done_(
+          problem(404, "The service does not describe its methods. Use /v1/call or /v1/query."));
+    const Route& route = request_.route;
+    if (route.action == Action::invoke) return call();
+    const Json document = route.action == Action::methods
+                              ? description_->document
+                              : openapi_of(route.service, *description_);
+    done_({.type = kJsonType, .body = text_of(document) + "\n"});
+  }
+
+  // A service without code cannot describe itself, but may have applied an earlier attempt.
+  void fail_unsent(Reply reply) {
+    if (!has_key()) return done_(failure(reply, Repetition::harmless));
+    if (reply.status == RAFTCS_ERR_PLUGIN_FAILED) reply.outcome = raftcs::Outcome::kUnknown;
+    done_(failure(reply, Repetition::named));
+  }
+
+  void call() {
+    const Route& route = request_.route;
+    method_ = description_->find(route.key);
+    if (method_ == nullptr)
+      return refuse_mismatch(404,
+                             "No such method. GET /v1/services/" + route.service + " lists them.",
+                             tools::kNoSuchMethod);
+    const Role role = method_->is_query ? Role::read : Role::write;
+    if (auto refused = Gateway::refuse(request_.grant.get(), role, route.service))
+      return done_(std::move(*refused));
+    if (!method_->is_query && (route.bounds.max_age_ms != 0 || route.bounds.min_index != 0))
+      return done_(
+          problem(400, "This method is a command; max_age_ms and min_index are for queries."));
+    Message message{.payload = {}, .is_query = method_->is_query};
+    try {
+      if (body_.empty()) body_ = "{}";
+      const Json arguments = tools::read_json(std::exchange(body_, {}), tools::kTypedJsonDepthMax);
+      message.payload = tools::encode_call(*method_, arguments);
+    } catch (const tools::BadJson& bad) {
+      return done_(problem(400, std::string("the body ") + bad.what()));
+    } catch (const tools::WrongArguments& wrong) {
+      return refuse_mismatch(400, wrong.what(), tools::kWrongArguments);
+    }
+    repetition_ = repetition_of(message, request_.command_name);
+    send(std::move(message), &MethodCall::on_result);
+  }
+
+  void on_result(const Reply& reply) {
+    if (reply.status == RAFTCS_OK) return done_(method_answer(reply, method_->result, repetition_));
+    // The log reports the failure of a table service's method only if the key is unused.
+    const bool has_method_failed = is_table_service() && reply.status == RAFTCS_ERR_PLUGIN_FAILED &&
+                                   reply.outcome == raftcs::Outcome::kNotApplied;
+    done_(failure(reply, has_method_failed ? Repetition::harmless : repetition_));
+  }
+
+  // The call does not fit the deployed code, but earlier code of a table service may have run it.
+  // A command that matches no method finds that out, because the log answers MISUSE for a used key.
+  void refuse_mismatch(unsigned status, std::string reason, int32_t code) {
+    refusal_ = refusal(status, reason, code);
+    mismatch_ = std::move(reason);
+    if (!has_key() || !is_table_service()) return done_(std::move(refusal_));
+    // Below feature level 8, which `takes_names` implies, that command would use up the key.
+    if (!description_->document.contains("takes_names") ||
+        Gateway::refuse(request_.grant.get(), Role::write, request_.route.service))
+      return done_(with_unknown_outcome(refusal_));
+    send({.payload = std::string(tools::kDescribeQuery)}, &MethodCall::on_key_checked);
+  }
+
+  void on_key_checked(const Reply& reply) {
+    if (reply.status == RAFTCS_OK) return done_(std::move(refusal_));
+    if (reply.status != RAFTCS_ERR_MISUSE) return fail_unsent(reply);
+    done_(problem(
+        504,
+        "A request with this Idempotency-Key has run, but its reply cannot be fetched. Check its "
+        "effect before you use a new key. This request does not fit the deployed code: " +
+            mismatch_,
+        "unknown"));
+  }
+
+  Cluster& cluster_;
+  const Accepted request_;
+  std::string body_;
+  const Gateway::Done done_;
+  const Cluster::Clock::time_point deadline_ = Cluster::Clock::now() + cluster_.timeout();
+  std::optional<tools::ServiceDescription> description_;
+  const tools::ServiceMethod* method_ = nullptr;
+  Repetition repetition_ = Repetition::harmless;
+  Answer refusal_;  // the response if the idempotency key is unused
+  std::string mismatch_;
+};
 
 }  // namespace
 
 void run_method_call(Cluster& cluster, const Accepted& request, std::string_view body,
                      Gateway::Done done) {
-  const auto deadline = Cluster::Clock::now() + cluster.timeout();
-  auto on_description = [&cluster, request, deadline, arguments = std::string(body),
-                         respond = std::move(done)](const Reply& described) {
-    // An earlier request with the same idempotency key may have been applied.
-    const bool has_key = !request.command_name.empty();
-    if (described.status != RAFTCS_OK)
-      return respond(failure(described, has_key ? Repetition::named : Repetition::harmless));
-    tools::ValueType result;
-    auto next = method_message(request, arguments, described, &result);
-    if (auto* answer = std::get_if<Answer>(&next)) return respond(std::move(*answer));
-    auto& call = std::get<Message>(next);
-    const auto on_reply = [respond, type = std::move(result),
-                           repetition =
-                               repetition_of(call, request.command_name)](const Reply& reply) {
-      respond(reply.status == RAFTCS_OK ? method_answer(reply, type, repetition)
-                                        : failure(reply, repetition));
-    };
-    cluster.ask(request.route.service, std::move(call), request.command_name, on_reply, deadline);
-  };
-  Message describe{std::string(tools::kDescribeQuery), true, {}, request.route.bounds};
-  cluster.ask(request.route.service, std::move(describe), "", std::move(on_description), deadline);
+  std::make_shared<MethodCall>(cluster, request, body, std::move(done))->begin();
 }
 
 }  // namespace gateway

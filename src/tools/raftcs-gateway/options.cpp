@@ -28,6 +28,8 @@ void add_options(CLI::App& app, Options& options) {
   app.add_option("--tokens", options.tokens,
                  "file of bearer tokens, with lines TOKEN NAME ROLE[,ROLE...]")
       ->type_name("FILE");
+  app.add_flag("--vouch", options.vouch,
+               "give table services the token's name as ctx.user; --key needs the role vouch");
   app.add_option("--host", options.names,
                  "an accepted host name, besides IP addresses and localhost; may be repeated")
       ->delimiter(',')
@@ -82,6 +84,9 @@ bool parse_command_line(int argc, char** argv, Options& options, int& exit_code)
                     name + ": the file name is empty; name a file or omit the option");
   if (options.certificate.empty() != options.certificate_key.empty())
     throw Failure(tools::kUsage, "TLS needs both --certificate and --certificate-key");
+  if (options.vouch && (options.tokens.empty() || options.key.empty()))
+    throw Failure(tools::kUsage,
+                  "--vouch needs --tokens, which names the users, and a --key with the role vouch");
   if (!version) return true;
   std::printf("raftcs-gateway %s\n", tools::version_text().c_str());
   exit_code = tools::kDone;

@@ -14,6 +14,7 @@ struct Options {
   std::string tokens;                        // file; "": everybody may do everything
   std::string certificate, certificate_key;  // files; "": no TLS
   std::vector<std::string> names;
+  bool vouch = false;  // table services see the name of the token as their user
   int64_t timeout_ms = 10'000;
   std::string key, server_keys, stage, reads;  // the same as the options of the raftcs CLI
 };

@@ -58,11 +58,22 @@ std::string advice_of(Repetition repetition) {
          "you retry, or give such requests an Idempotency-Key.";
 }
 
+// The client opens a new session by itself.
+bool has_lost_session(raftcs_status_t status) {
+  return status == RAFTCS_ERR_SESSION_EXPIRED || status == RAFTCS_ERR_WRONG_CLUSTER;
+}
+
+// A server may refuse so without looking at the idempotency key, and the cause may be new.
+bool may_hide_earlier_attempt(raftcs_status_t status) {
+  return status == RAFTCS_ERR_NOT_FOUND || status == RAFTCS_ERR_PERMISSION_DENIED ||
+         status == RAFTCS_ERR_PLUGIN_FAILED;
+}
+
 }  // namespace
 
 bool may_repeat(const Reply& reply, Repetition repetition) {
   if (reply.status == RAFTCS_OK || reply.status == RAFTCS_ERR_TIMED_OUT) return false;
-  if (raftcs_status_is_retriable(reply.status) == 0 && reply.status != RAFTCS_ERR_SESSION_EXPIRED)
+  if (raftcs_status_is_retriable(reply.status) == 0 && !has_lost_session(reply.status))
     return false;
   return repetition != Repetition::doubled || reply.outcome == raftcs::Outcome::kNotApplied;
 }
@@ -78,6 +89,17 @@ Answer refusal(unsigned status, std::string_view detail, int32_t code, std::stri
   return answer_of(status, json);
 }
 
+Answer with_unknown_outcome(const Answer& refused) {
+  Json json = Json::parse(refused.body);
+  auto detail = json["detail"].get<std::string>();
+  if (!detail.ends_with('.')) detail += '.';
+  json["detail"] = detail +
+                   " This attempt was not applied, but an earlier one with its Idempotency-Key may "
+                   "have been. Keep the key when you retry.";
+  json["outcome"] = "unknown";
+  return answer_of(refused.status, json);
+}
+
 Answer bad_result(Repetition repetition) {
   Json json = document(500, tools::bad_result_text(repetition == Repetition::harmless), "done");
   json["code"] = int32_t{tools::kBadResult};
@@ -89,8 +111,9 @@ Answer failure(const Reply& reply, Repetition repetition) {
   if (repetition != Repetition::harmless && reply.outcome == raftcs::Outcome::kUnknown)
     return problem(504, sentence + "." + advice_of(repetition), "unknown");
   const bool is_late = reply.status == RAFTCS_ERR_TIMED_OUT || reply.status == RAFTCS_ERR_CLOSED ||
-                       reply.status == RAFTCS_ERR_CANCELLED ||
-                       reply.status == RAFTCS_ERR_SESSION_EXPIRED;
+                       reply.status == RAFTCS_ERR_CANCELLED || has_lost_session(reply.status);
+  if (repetition == Repetition::named && may_hide_earlier_attempt(reply.status))
+    return with_unknown_outcome(problem(status_of_refusal(reply.status), sentence));
   if (!is_late && raftcs_status_is_retriable(reply.status) == 0)
     return problem(status_of_refusal(reply.status), sentence);
   // This attempt was not applied, but an earlier one with the same idempotency key may have been.

@@ -43,6 +43,8 @@ bool may_repeat(const Reply& reply, Repetition repetition);
 Answer problem(unsigned status, std::string_view detail, std::string_view outcome = "refused");
 // The same for a refusal by the service, with its code and reply.
 Answer refusal(unsigned status, std::string_view detail, int32_t code, std::string_view reply = {});
+// For a refusal of a request whose idempotency key the cluster has not looked up.
+Answer with_unknown_outcome(const Answer& refused);
 // For a typed method that ran, but whose result could not be sent.
 Answer bad_result(Repetition repetition);
 

@@ -190,10 +190,11 @@ std::variant<Route, Answer> route_of(Method method, std::string_view target) {
   if (path.starts_with("/v1/query/"))
     return service_route(method, Action::query, behind("/v1/query/"), query);
   if (path.starts_with("/v1/services/")) return typed_route(method, behind("/v1/services/"), query);
-  if (path != "/openapi.yaml") return problem(404, "No such path; see /openapi.yaml.");
+  if (path != "/openapi.yaml" && path != "/health")
+    return problem(404, "No such path; see /openapi.yaml.");
   if (method != Method::get && method != Method::head) return wrong_method("GET, HEAD");
   Route route;
-  route.action = Action::description;
+  route.action = path == "/health" ? Action::health : Action::description;
   return route;
 }
 

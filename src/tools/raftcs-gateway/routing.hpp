@@ -8,6 +8,7 @@
 //   /v1/services/SERVICE      GET: its methods;  /v1/services/SERVICE/METHOD: POST
 //   /v1/services/SERVICE/openapi.json   GET
 //   /openapi.yaml             GET
+//   /health                   GET
 #pragma once
 
 #include <cstdint>
@@ -34,6 +35,7 @@ enum class Action : uint8_t {
   openapi,
   invoke,
   description,
+  health,
 };
 
 struct Route {

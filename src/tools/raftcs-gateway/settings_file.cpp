@@ -33,7 +33,10 @@ void flatten_table(const toml::table& table, const std::string& prefix,
     }
     CLI::ConfigItem& item = settings.emplace_back();
     item.name = name;
-    if (!append_values(node, item.inputs))
+    // For any other setting, a boolean is a mistake: tokens = false must not name a file.
+    if (node.is_boolean() && key.str() == "vouch")
+      item.inputs.emplace_back(node.as_boolean()->get() ? "true" : "false");
+    else if (!append_values(node, item.inputs))
       item.inputs.clear();
     else if (item.inputs.empty())
       item.inputs.emplace_back();

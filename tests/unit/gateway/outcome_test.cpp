@@ -32,6 +32,16 @@ TEST(Outcomes, EachOutcomeMapsToItsOwnHttpStatus) {
   EXPECT_EQ(answer(RAFTCS_ERR_EVICTED, Outcome::kUnknown, Repetition::named), "504 unknown");
 }
 
+TEST(Outcomes, ARefusalBeforeTheLookupOfAKeyLeavesEarlierAttemptsUnknown) {
+  const auto answer = [](raftcs_status_t status) {
+    return summary(failure(reply(status, Outcome::kNotApplied), Repetition::named));
+  };
+  EXPECT_EQ(answer(RAFTCS_ERR_NOT_FOUND), "404 unknown");
+  EXPECT_EQ(answer(RAFTCS_ERR_PERMISSION_DENIED), "403 unknown");
+  EXPECT_EQ(answer(RAFTCS_ERR_PLUGIN_FAILED), "500 unknown");
+  EXPECT_EQ(answer(RAFTCS_ERR_WRONG_CLUSTER), "504 unknown");
+}
+
 TEST(Outcomes, RetryIsAdvisedOnlyWithAnIdempotencyKey) {
   const Reply late = reply(RAFTCS_ERR_TIMED_OUT, Outcome::kUnknown);
   const std::string advice = "with the same Idempotency-Key";

@@ -12,7 +12,7 @@ from uuid import UUID, uuid4
 
 import raftcs
 
-MODERATORS = frozenset({"moderator"})  # names of keys
+MODERATORS = frozenset({"moderator"})  # names of users
 PAGE_MAX = 100
 
 
@@ -80,7 +80,7 @@ class Watched(NamedTuple):
 
 @raftcs.service("org.example.auction")
 class Auction:
-    """An auction house. A user is the name of the key that makes the call."""
+    """An auction house. A user is the name of a key, or of a token of the HTTP gateway."""
 
     lots = raftcs.Table(UUID, Lot)
     bids = raftcs.Table(BidKey, Bid)
@@ -107,16 +107,16 @@ class Auction:
         to_beat = row.best.amount if row.best else Decimal(0)
         if amount <= to_beat:
             raise raftcs.Refused(Refusal.TOO_LOW, f"bid more than {to_beat}")
-        row.best = Bid(ctx.caller, amount, datetime.now(timezone.utc))
+        row.best = Bid(ctx.user, amount, datetime.now(timezone.utc))
         self.bids[BidKey(lot, amount)] = row.best
-        self._notify(ctx, lot, "bid", ctx.caller, amount)
+        self._notify(ctx, lot, "bid", ctx.user, amount)
 
     @raftcs.command
     def withdraw(self, ctx: raftcs.Context, lot: UUID) -> None:
         """A moderator may withdraw any open lot, and its seller one that has no bids."""
         row = self._open_lot(lot)
         if user_of(ctx) not in MODERATORS:
-            if ctx.caller != row.seller:
+            if ctx.user != row.seller:
                 raise raftcs.Refused(Refusal.FORBIDDEN, "only its seller may withdraw a lot")
             if row.best:
                 raise raftcs.Refused(Refusal.HAS_BIDS, "the lot has bids; ask a moderator")
@@ -166,6 +166,9 @@ class Auction:
         row = self._lot(lot)
         if row.state is not State.OPEN:
             raise raftcs.Refused(Refusal.CLOSED, f"the lot is {row.state.value}")
+        # The timer can be late, for example after a failover.
+        if datetime.now(timezone.utc) >= row.ends:
+            raise raftcs.Refused(Refusal.CLOSED, "the lot has ended")
         return row
 
     def _close(self, ctx: raftcs.Context, lot: UUID, state: State) -> None:
@@ -185,9 +188,9 @@ class Auction:
 
 
 def user_of(ctx: raftcs.Context) -> str:
-    if not ctx.caller:
+    if not ctx.user:
         raise raftcs.Refused(Refusal.FORBIDDEN, "this call needs a key, and a cluster with keys")
-    return ctx.caller
+    return ctx.user
 
 
 if __name__ == "__main__":

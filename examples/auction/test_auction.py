@@ -35,7 +35,7 @@ class FirstRelease:
     @raftcs.command
     def offer(self, ctx: raftcs.Context, title: str, ends: datetime) -> UUID:
         lot = uuid4()
-        self.lots[lot] = FirstLot(title, ends, ctx.caller)
+        self.lots[lot] = FirstLot(title, ends, ctx.user)
         self.open_by_end[Ending(ends, lot)] = True
         ctx.at(ends, str(lot))
         return lot
@@ -119,6 +119,24 @@ class AuctionTest(unittest.TestCase):
         with self.refused(Refusal.HAS_BIDS):
             self.user("ann").withdraw(lot)
         self.user("moderator").withdraw(lot)
+
+    def test_the_users_of_a_gateway_are_distinct(self) -> None:
+        auction = self.harness.service(Auction)
+        self.harness.use_session(1, caller="gateway")
+        self.harness.use_user("ann")
+        lot = auction.offer("lamp", self.now + HOUR)
+        self.harness.use_user("bob")
+        with self.refused(Refusal.FORBIDDEN):
+            auction.withdraw(lot)
+        auction.bid(lot, Decimal(1))
+        self.assertEqual([bid.bidder for bid in self.user("ann").history(lot)], ["bob"])
+
+    def test_a_lot_ends_even_if_its_timer_is_late(self) -> None:
+        lot = self.user("ann").offer("lamp", self.now - HOUR)  # only advance() runs timers
+        with self.refused(Refusal.CLOSED):
+            self.user("bob").bid(lot, Decimal(1))
+        self.advance(hours=0)
+        self.assertEqual(self.user("bob").show(lot).state, State.UNSOLD)
 
     def test_a_deployment_and_its_rollback_keep_all_data(self) -> None:
         self.harness = raftcs.Harness(FirstRelease)

@@ -103,7 +103,7 @@ class Auction(Steps):
         """tests/tables/test_python_mypy.py runs its type check."""
         page = 'examples/auction/README.md'
         shutil.copytree(Path(ROOT, page).parent, self.folder, dirs_exist_ok=True)
-        self.assertIn('Ran 5 tests', self.shell(blocks(page, 'Test it', 'sh')[0].splitlines()[0]))
+        self.assertIn('Ran 7 tests', self.shell(blocks(page, 'Test it', 'sh')[0].splitlines()[0]))
         self.assertRegex(self.shell(blocks(page, 'Run it', 'sh')[0]),
                          r'"bidder": ?"bob",\s*"amount": ?"12.50"')
 

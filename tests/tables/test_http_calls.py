@@ -73,6 +73,7 @@ class Calls(unittest.TestCase):
         support.wait_until(lambda: self.gateway.ask('GET', '/v1/services/till').status == 500,
                            'the missing code')
         self.assertEqual(self.pay('first', cents=5), (504, 'unknown'))
+        self.assertEqual(self.cluster.cli('invoke', 'till', 'pay', 5, '--name', 'a').returncode, 3)
         self.cluster.install(1, 'till.run', program(TILL))
         self.wait_for_payment('first', 1)
 

@@ -88,6 +88,12 @@ class Formats(unittest.TestCase):
         self.assertEqual(self.get('w')['took'], ROW['took'])
         self.assertIn('blanks', self.load(HEADER + LINE.replace('é', ' é')))
 
+    def test_invoke_is_unsure_of_a_call_that_does_not_fit_only_if_its_key_is_used(self):
+        call = ('invoke', '--name', 'once', 'shop')
+        self.assertEqual(self.cluster.cli(*call, 'removed').returncode, 2)
+        self.cluster.must(*call, 'set', '["a",2]')
+        self.assertEqual(self.cluster.cli(*call, 'removed').returncode, 3)
+
     def test_invoke(self):
         binary = '{"base64":"AP8="}'
         for words, result, warning in (

@@ -28,9 +28,11 @@ struct Invocation {
 };
 
 ServiceDescription fetch_description(Session& session, const std::string& service,
-                                     const Freshness& fresh) {
+                                     const Freshness& fresh, bool may_be_retry = false) {
   session.open_for(fresh);
   const raftcs::Event reply = session.query(service, kDescribeQuery, fresh);
+  if (may_be_retry && reply.status() == RAFTCS_ERR_PLUGIN_FAILED)
+    throw Failure(kUnknown, escape_controls(reply.text()));
   expect_ok(reply, "describe " + service);
   auto description = parse_description(reply.app_code(), reply.data());
   if (!description)
@@ -147,14 +149,39 @@ int print_method_reply(const Context& context, const ServiceMethod& method,
   return kDone;
 }
 
+// Earlier code may have run a call that the deployed code cannot take. A command that matches no
+// method finds that out, because the log answers MISUSE for a used key. Below feature level 8,
+// which `takes_names` implies, it would use up the key.
+[[noreturn]] void fail_before_key_lookup(Session& session, const Invocation& call,
+                                         const std::optional<ServiceDescription>& description,
+                                         const Failure& failure) {
+  int exit_code = failure.exit_code();
+  if (description && description->document.contains("takes_names")) {
+    const raftcs::Event probe = session.submit(call.service, kDescribeQuery, call.name);
+    if (probe.ok()) throw failure;
+    if (probe.status() != RAFTCS_ERR_PERMISSION_DENIED) exit_code = kUnknown;
+  }
+  throw Failure(exit_code, std::string(failure.what()) +
+                               ". An earlier call with this --name may have been applied, so keep "
+                               "the name when you retry");
+}
+
 int invoke_method(const Context& context, const Invocation& call) {
   Session session(context.endpoint_list(), context.timeout_ms);
-  const ServiceDescription description = fetch_description(session, call.service, call.fresh);
-  const ServiceMethod* method = description.find(call.method);
-  if (method == nullptr)
-    throw Failure(kUsage, "service " + call.service + " has no method " + call.method +
-                              ". Run 'raftcs service describe " + call.service + "'");
-  const std::string payload = payload_of(call, *method);
+  std::optional<ServiceDescription> description;
+  const ServiceMethod* method = nullptr;
+  std::string payload;
+  try {
+    description = fetch_description(session, call.service, call.fresh, !call.name.empty());
+    method = description->find(call.method);
+    if (method == nullptr)
+      throw Failure(kUsage, "service " + call.service + " has no method " + call.method +
+                                ". Run 'raftcs service describe " + call.service + "'");
+    payload = payload_of(call, *method);
+  } catch (const Failure& failure) {
+    if (call.name.empty() || (method != nullptr && method->is_query)) throw;
+    fail_before_key_lookup(session, call, description, failure);
+  }
   const raftcs::Event reply = method->is_query ? session.query(call.service, payload, call.fresh)
                                                : session.submit(call.service, payload, call.name);
   expect_ok(reply, "invoke " + call.method);

@@ -71,14 +71,16 @@ final class StateTest {
         return Wire.encode(codec.encode(state, false));
     }
 
-    private static <S extends StateMachine> S restore(byte[] snapshot, S fresh)
+    private static <S extends StateMachine> S restore(byte[] snapshot, Supplier<S> build)
             throws IllegalAccessException {
-        StateCodec.restore(fresh, Wire.parse(snapshot, Wire.STATE_DEPTH_MAX));
+        S fresh = build.get();
+        Object parsed = Wire.parse(snapshot, Wire.STATE_DEPTH_MAX);
+        StateCodec.restore(fresh, parsed, new Refill(fresh, build));
         return fresh;
     }
 
     private static State restored(State state) throws IllegalAccessException {
-        return restore(Wire.encode(new StateCodec(new State()).encode(state, false)), new State());
+        return restore(Wire.encode(new StateCodec(new State()).encode(state, false)), State::new);
     }
 
     private static void expectRefusal(State state, String words) throws IllegalAccessException {
@@ -92,7 +94,7 @@ final class StateTest {
     private static void expectRefusal(Consumer<Shop> change, String words)
             throws IllegalAccessException {
         try {
-            throw new AssertionError("restored " + restore(saved(Shop::new, change), new Shop()));
+            throw new AssertionError("restored " + restore(saved(Shop::new, change), Shop::new));
         } catch (IllegalArgumentException refusal) {
             Wire.require(refusal.getMessage().contains(words), refusal.getMessage());
         }
@@ -108,7 +110,7 @@ final class StateTest {
                 };
         byte[] snapshot = saved(build, shop -> shop.limits.put("a", 1L));
         shared.clear(); // as in a new process
-        Wire.require(restore(snapshot, build.get()).limits.containsKey("a"), "the write is lost");
+        Wire.require(restore(snapshot, build).limits.containsKey("a"), "the write is lost");
     }
 
     private static void accessOrderAndConstantsSurvive() throws IllegalAccessException {
@@ -118,7 +120,7 @@ final class StateTest {
                     shop.cache.put("b", 2L);
                     shop.status = PAID;
                 };
-        Shop copy = restore(saved(Shop::new, change), new Shop());
+        Shop copy = restore(saved(Shop::new, change), Shop::new);
         copy.cache.get("a");
         Wire.require(copy.cache.toString().equals("{b=2, a=1}"), "the order is " + copy.cache);
         Wire.require(copy.status == PAID, "the constant is a copy");
@@ -132,12 +134,12 @@ final class StateTest {
         state.at = ZonedDateTime.parse("2024-10-27T02:30+01:00[Europe/Paris]");
         state.id = new UUID(1, 2);
         byte[] snapshot = Wire.encode(new StateCodec(new Library()).encode(state, false));
-        Library copy = restore(snapshot, new Library());
+        Library copy = restore(snapshot, Library::new);
         for (Shape.Member member : Shape.membersOf(Library.class)) {
             Wire.require(member.get(copy).equals(member.get(state)), member.name() + " differs");
         }
         String storedFormat = "82a6616d6f756e74a4312e3530a363757491c402d83d";
-        copy = restore(HexFormat.of().parseHex(storedFormat), new Library());
+        copy = restore(HexFormat.of().parseHex(storedFormat), Library::new);
         Wire.require(copy.amount.equals(state.amount) && copy.cut.equals(state.cut), "the sample");
     }
 
@@ -157,9 +159,37 @@ final class StateTest {
         expectRefusal(shop -> shop.limits = withFallback, "'limits'");
     }
 
+    private record Shelf(int size, List<String> items) {}
+
+    private static final class Views extends StateMachine {
+        static final List<String> DEFAULTS = new ArrayList<>();
+        final Map<String, Long> owners = new LinkedHashMap<>();
+        final TreeSet<String> names = new TreeSet<>();
+        Shelf shelf = new Shelf(0, new ArrayList<>());
+        List<String> tags = DEFAULTS;
+        final transient List<Object> views =
+                List.of(owners.keySet(), names.descendingSet(), shelf.items());
+
+        void change() {
+            owners.put("ann", 1L);
+            names.addAll(List.of("a", "b"));
+            shelf = new Shelf(1, shelf.items());
+            shelf.items().add("tea");
+            tags = new ArrayList<>(List.of("own"));
+        }
+    }
+
+    private static void viewsFollowTheRestoredState() throws IllegalAccessException {
+        Views copy = restore(saved(Views::new, Views::change), Views::new);
+        copy.owners.put("bob", 2L);
+        String seen = List.of(copy.views, copy.shelf.size(), copy.tags, Views.DEFAULTS).toString();
+        Wire.require(seen.equals("[[[ann, bob], [b, a], [tea]], 1, [own], []]"), seen);
+    }
+
     public static void main(String[] arguments) throws IllegalAccessException {
         aSharedDefaultKeepsItsChanges();
         accessOrderAndConstantsSurvive();
+        viewsFollowTheRestoredState();
         libraryClassesSurvive();
         otherValuesAreRefusedByName();
         State state = new State();

@@ -213,7 +213,7 @@ final class Decoder {
         return isState() ? constants.resolve(unchanged(made, values, parsed)) : made;
     }
 
-    private Object construct(Class<?> type, Object[] values) {
+    Object construct(Class<?> type, Object[] values) {
         try {
             return Shape.constructorOf(type).newInstance(values);
         } catch (ReflectiveOperationException error) {

@@ -181,7 +181,7 @@ final class Replica {
         if (header.get(2) == null) {
             state.readSnapshot(in, format);
         } else {
-            StateCodec.restore(state, header.get(2));
+            StateCodec.restore(state, header.get(2), new Refill(state, type.factory));
         }
         Wire.require(in.read() < 0, "the snapshot is longer than what was read of it");
     }

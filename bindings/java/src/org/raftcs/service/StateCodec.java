@@ -82,7 +82,8 @@ final class StateCodec {
     }
 
     /** Gives a new instance the fields that encode() wrote. */
-    static void restore(StateMachine fresh, Object parsed) throws IllegalAccessException {
+    static void restore(StateMachine fresh, Object parsed, Refill refill)
+            throws IllegalAccessException {
         List<?> items = Wire.as(Pairs.class, parsed).items();
         Map<String, Object> defaults =
                 items.size() > 2 && Objects.deepEquals(items.get(0), items.get(2))
@@ -98,7 +99,8 @@ final class StateCodec {
             }
             if (given.containsKey(member.name())) {
                 Object value = decoder.value(member.shape(), given.remove(member.name()));
-                member.field().set(fresh, inOrderOf(member.get(fresh), value));
+                Object own = member.get(fresh);
+                member.field().set(fresh, refill.merge(own, inOrderOf(own, value)));
             }
         }
         Decoder.refuseUnknown(given, fresh.getClass());

@@ -34,6 +34,13 @@ Status failed(const std::string& what, int error) {
           what + ": " + std::generic_category().message(error) + open_files_hint(error)};
 }
 
+std::optional<int> reap_child(pid_t child) {
+  int state = 0;
+  while (::waitpid(child, &state, 0) < 0)
+    if (errno != EINTR) return std::nullopt;
+  return state;
+}
+
 // Descriptors and signals of a child.
 class Setup {
  public:
@@ -190,23 +197,26 @@ void ChildProcess::end() {
     for (const pid_t each : {pid_, -pid_}) ::kill(each, SIGKILL);
   ::shutdown(own_end_.get(), SHUT_RDWR);
   if (watcher_.joinable()) watcher_.join();
-  while (::waitpid(pid_, &state_, 0) < 0 && errno == EINTR) continue;
+  state_ = reap_child(pid_);
   while (::getpid() == 1 && (::waitpid(-pid_, nullptr, 0) > 0 || errno == EINTR)) continue;
 }
 
 std::string ChildProcess::how_it_ended() const {
   if (is_outgrown_) return "ran out of memory (plugins.memory_bytes)";
   if (is_stopped_too_long_) return "was killed because a signal had stopped it";
-  if (WIFSIGNALED(state_)) {
-    const int signal = WTERMSIG(state_);
+  if (!state_)
+    return "exited or crashed; its status is unknown, because this program ignores SIGCHLD or "
+           "reaps all children";
+  if (WIFSIGNALED(*state_)) {
+    const int signal = WTERMSIG(*state_);
     return "was killed by signal " + std::to_string(signal) + " (" + ::strsignal(signal) + ")";
   }
-  return "exited with code " + std::to_string(WEXITSTATUS(state_));
+  return "exited with code " + std::to_string(WEXITSTATUS(*state_));
 }
 
 bool ChildProcess::was_killed_externally() const {
-  return !is_outgrown_ && WIFSIGNALED(state_) &&
-         (WTERMSIG(state_) == SIGKILL || WTERMSIG(state_) == SIGTERM);
+  return !is_outgrown_ && state_ && WIFSIGNALED(*state_) &&
+         (WTERMSIG(*state_) == SIGKILL || WTERMSIG(*state_) == SIGTERM);
 }
 
 }  // namespace raftcs::sys

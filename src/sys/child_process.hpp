@@ -16,6 +16,7 @@
 #include <atomic>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <thread>
 #include <vector>
@@ -70,7 +71,7 @@ class ChildProcess {
   std::atomic<bool> is_outgrown_{false}, is_stopped_too_long_{false};
   Mono measure_at_;
   bool ended_ = true;
-  int state_ = 0;  // the status from waitpid()
+  std::optional<int> state_;  // the status from waitpid(), unless the child was already reaped
 };
 
 }  // namespace raftcs::sys

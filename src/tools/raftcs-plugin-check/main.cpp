@@ -290,6 +290,7 @@ int main(int argc, char** argv) {
     std::fputs(kUsage, stderr);
     return 2;
   }
+  std::signal(SIGCHLD, SIG_DFL);  // if it stayed ignored, the exit status of children would be lost
   std::signal(SIGPIPE, SIG_IGN);  // else who stops reading would look like a crash of the plugin
   int code = 1;
   try {

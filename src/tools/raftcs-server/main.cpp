@@ -246,6 +246,7 @@ int serve(const tools::ServerOptions& options) {
 
 int main(int argc, char** argv) {
   tools::occupy_standard_streams();
+  signal(SIGCHLD, SIG_DFL);  // if it stayed ignored, the exit status of children would be lost
   tools::write_backtrace_on_crash();
   tools::allow_huge_pages_when_large();
   try {

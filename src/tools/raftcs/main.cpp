@@ -149,6 +149,7 @@ int parse_and_run(int argc, char** argv) {
 
 int main(int argc, char** argv) {
   tools::occupy_standard_streams();
+  signal(SIGCHLD, SIG_DFL);  // if it stayed ignored, the exit status of children would be lost
   signal(SIGPIPE, SIG_IGN);  // whoever reads us is gone: a write that fails says so
   try {
     return parse_and_run(argc, argv);

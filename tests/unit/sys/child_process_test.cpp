@@ -102,6 +102,14 @@ TEST(ChildProcess, ItsDescendantsAreKilledWhenSigchldIsIgnored) {
   expect_silence(*left);
 }
 
+TEST(ChildProcess, ClaimsNoExitCodeWhenSigchldIsIgnored) {
+  const auto before = signal(SIGCHLD, SIG_IGN);
+  const auto crashed = shell("kill -ABRT $$");
+  output_of(*crashed);
+  signal(SIGCHLD, before);
+  EXPECT_TRUE(crashed->how_it_ended().starts_with("exited or crashed; its status is unknown"));
+}
+
 TEST(ChildProcess, IsKilledWhenItStaysStopped) {
   const auto stopped = shell("kill -STOP $$");
   output_of(*stopped);

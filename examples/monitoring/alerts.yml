@@ -70,6 +70,41 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} reports a health warning."
+      - alert: RaftcsCallsFail
+        expr: >-
+          sum by (job, service, method) (rate(raftcs_service_calls_total{outcome="failed"}[5m]))
+          / sum by (job, service, method) (rate(raftcs_service_calls_total[5m])) > 0.25
+          and sum by (job, service, method) (increase(raftcs_service_calls_total{outcome="failed"}[5m])) > 4
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Many calls of {{ $labels.method }} in service {{ $labels.service }} fail.
+      - alert: RaftcsMethodBroken
+        expr: max by (job) (raftcs_trouble{kind="failing_calls"}) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: All recent calls of a method in {{ $labels.job }} have failed.
+      - alert: RaftcsMemoryLow
+        expr: raftcs_trouble{kind="low_memory"} == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is near its memory limit."
+      - alert: RaftcsTablesNearQuota
+        expr: max by (job) (raftcs_trouble{kind="table_quota"}) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: The tables of {{ $labels.job }} are near their memory quota.
+      - alert: RaftcsCodeDiffers
+        expr: >-
+          max by (job, instance, service)
+          (raftcs_service_fault{code=~"code_superseded|code_inactive|deployment_.*"}) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The file of service {{ $labels.service }} on {{ $labels.instance }} is not the active code.
       - alert: RaftcsMemberBehind
         expr: max by (job, member) (raftcs_member_lag_entries) > 10000
         for: 10m

@@ -309,7 +309,7 @@ std::vector<ServiceInfo> Machine::services() const {
                    s->apart != nullptr && s->apart->stands,
                    s->apart != nullptr && level() >= kLevelEarly &&
                        s->early_until() == kAlwaysEarly,
-                   s->has_tables, s->capabilities});
+                   s->has_tables, s->capabilities, s->snapshot_bytes});
   return all;
 }
 

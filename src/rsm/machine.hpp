@@ -15,6 +15,7 @@
 // goes on where all services allow it (RAFTCS_SM_CONCURRENT_SNAPSHOT).
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <map>
 #include <memory>
@@ -183,6 +184,7 @@ struct ServiceCreated {
   bool tables = false;
   std::optional<ServiceCapabilities> capabilities{};
   bool apart = false;
+  std::shared_ptr<const std::atomic<uint64_t>> snapshot_bytes{};  // as in ServiceInfo
 };
 struct VersionRaised {  // answers each RaiseVersion of a service that is there
   ServiceNum service;
@@ -310,6 +312,7 @@ struct ServiceInfo {
   bool early_replies = false;
   bool tables = false;
   std::optional<ServiceCapabilities> capabilities{};  // as the log has recorded them
+  std::shared_ptr<const std::atomic<uint64_t>> snapshot_bytes{};  // see Service; may be null
 
   bool has(ServiceCapabilities::Flag flag) const {
     return (capabilities ? *capabilities : legacy::capabilities(type)).has(flag);

@@ -91,6 +91,7 @@ Status Applier::on(const CreateService& op, uint64_t* outcome) {
     service->num = ServiceNum(++s_.services_made);
     created.num = service->num;
     created.apply_version = op.apply_version;
+    created.snapshot_bytes = service->snapshot_bytes;
     s_.services.push_back(service);
     if (records) service->capabilities = op.capabilities;
     service->callers.emplace();

@@ -75,6 +75,8 @@ struct Service {
   std::optional<ServiceCapabilities> capabilities;  // as the log has recorded them
   // The sessions that an inline service with kOwnSessions knows. Otherwise see Apart::writers.
   std::optional<std::set<SessionNum>> callers;
+  // The size of the last snapshot that it wrote or restored. Other threads read it for the metrics.
+  std::shared_ptr<std::atomic<uint64_t>> snapshot_bytes = std::make_shared<std::atomic<uint64_t>>();
 
   // Requires: apart. Before reply modes, exactly the built-in types replied early.
   Index early_until() const {

@@ -117,14 +117,20 @@ class StateSnapshot final : public Snapshot {
     std::optional<std::set<SessionNum>> callers;
   };
 
+  struct ServiceStream {
+    ChunkWriter* out = nullptr;
+    uint64_t bytes = 0;
+  };
+
   static Status cancelled() {
     return Status(RAFTCS_ERR_CANCELLED, "the snapshot was abandoned while it was written");
   }
 
   static raftcs_status_t write_fn(const raftcs_writer_t* writer, const void* data, size_t len) {
     if (data == nullptr && len != 0) return RAFTCS_ERR_INVALID_ARGUMENT;
-    auto* out = static_cast<ChunkWriter*>(writer->ctx);
-    return out->raw(data, len) ? RAFTCS_OK : RAFTCS_ERR_CANCELLED;
+    auto* stream = static_cast<ServiceStream*>(writer->ctx);
+    stream->bytes += len;
+    return stream->out->raw(data, len) ? RAFTCS_OK : RAFTCS_ERR_CANCELLED;
   }
 
   Status write_service(const Part& p, ChunkWriter* out) {
@@ -145,9 +151,10 @@ class StateSnapshot final : public Snapshot {
     if (about.apart)
       return rsm::write(*p.apart, head_.version(), out) && out->end_section() ? Status::ok()
                                                                                : cancelled();
+    ServiceStream stream{.out = out};
     raftcs_writer_t writer{};
     writer.struct_size = sizeof writer;
-    writer.ctx = out;
+    writer.ctx = &stream;
     writer.write = &write_fn;
     std::string what;
     const raftcs_status_t status = guarded(
@@ -156,6 +163,7 @@ class StateSnapshot final : public Snapshot {
     if (about.tables && status == RAFTCS_ERR_CORRUPT) return corrupt_tables(p.name);
     if (status != RAFTCS_OK)
       return p.service->failure("snapshot_write", head_.applied, status, what);
+    *p.service->snapshot_bytes = stream.bytes;
     return out->end_section() ? Status::ok() : cancelled();
   }
 
@@ -218,11 +226,13 @@ Status restore_service(TypeSource& types, ChunkReader* in, const SnapshotHead& h
   reader.struct_size = sizeof reader;
   reader.ctx = in;
   reader.read = &read_fn;
+  const uint64_t begin = in->taken();
   std::string what;
   const raftcs_status_t status = service->call(
       "restore", state->applied, &what, [&] { return type.restore(service->sm, &info, &reader); });
   RCS_TRY(in->status());  // the cause, if the stream was damaged
   if (status != RAFTCS_OK) return service->failure("restore", state->applied, status, what);
+  *service->snapshot_bytes = in->taken() - begin;
   in->end_section();
   RCS_TRY(in->status().with_context("the stream of service '" + about.name + "'"));
   state->services.push_back(std::move(service));

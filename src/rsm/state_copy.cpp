@@ -90,6 +90,7 @@ Result<std::shared_ptr<Service>> carry_over(TypeSource& types, const Service& se
   moved->push_bytes = service.push_bytes;
   moved->capabilities = service.capabilities;
   moved->callers = service.callers;
+  moved->snapshot_bytes = service.snapshot_bytes;
   RCS_TRY(load(*moved, format, index, &state));
   return moved;
 }

@@ -6,6 +6,7 @@
 #include "raft/membership.hpp"
 #include "server/core/admin_json.hpp"
 #include "server/core/library_record.hpp"
+#include "server/core/memory_advice.hpp"
 #include "server/node_impl.hpp"
 #include "server/server.hpp"
 #include "server/services/engines.hpp"
@@ -41,6 +42,12 @@ json refusals_json(const Admission& admission, const Counters& counters, uint64_
           {"permission", permission}};
 }
 
+json trouble_json(const TroubleKind& kind, const Status& why) {
+  json one{{"kind", kind.name}, {"level", static_cast<int>(kind.severity)}, {"text", why.text()}};
+  if (is_out_of_memory(why)) one["out_of_memory"] = true;
+  return one;
+}
+
 // All that is wrong, the worst last; `health` is the text of that one.
 json troubles_json(const NodeState& node) {
   json list = json::array();
@@ -48,18 +55,15 @@ json troubles_json(const NodeState& node) {
     const auto trouble = static_cast<Trouble>(i);
     if (!node.has(trouble)) continue;
     const TroubleKind& kind = kind_of(trouble);
-    const json one{{"kind", kind.name},
-                   {"level", static_cast<int>(kind.severity)},
-                   {"text", node.why(trouble).text()}};
     if (trouble != Trouble::service && trouble != Trouble::table_service) {
-      list.push_back(one);
+      list.push_back(trouble_json(kind, node.why(trouble)));
       continue;
     }
     for (const auto& [name, service] : node.services)
       if (const ServiceFault* fault = node.fault_or_warning(service.num);
           fault != nullptr && fault->is_warning() == (trouble == Trouble::table_service))
-        list.emplace_back(one).update(
-            {{"service", name}, {"code", text_of(fault->code)}, {"text", fault->status.text()}});
+        list.emplace_back(trouble_json(kind, fault->status))
+            .update({{"service", name}, {"code", text_of(fault->code)}});
   }
   return list;
 }

@@ -42,7 +42,11 @@ Facts Node::Impl::facts(Mono now) {
   f.services = services_.facts(now);
   for (ServiceFacts& service : f.services) {
     if (service.fault) service.fault->status = {service.fault->status.code(), public_text(service)};
-    service.num = node_.services.at(service.name).num;
+    const rsm::ServiceInfo& info = node_.services.at(service.name);
+    service.num = info.num;
+    // The status omits this size, because released tools recognize an inline service by that.
+    if (!service.size_bytes && info.snapshot_bytes)
+      service.size_bytes = info.snapshot_bytes->load();
     service.methods = sessions_.requests.meter.facts(service.num);
     if (const TableService* hosted = services_.table_services.find(service.num))
       service.tables = hosted->table_facts();
@@ -54,8 +58,16 @@ Facts Node::Impl::facts(Mono now) {
   f.permission_refused = node_.access.refused();
   f.names = node_.names;
   f.table_quota = services_.quota.facts();
+  f.memory = upkeep_.memory.usage();
   f.timings = node_.timings;
   return f;
+}
+
+void Node::Impl::review_failing_calls() {
+  sessions_.requests.meter.update_health([this](ServiceNum service) {
+    const TableService* hosted = services_.table_services.find(service);
+    return hosted == nullptr ? std::string() : hosted->code_facts().running;
+  });
 }
 
 }  // namespace raftcs::server

@@ -354,6 +354,7 @@ void Node::Impl::tick(Mono now) {
   sessions_.tick(now);
   members_.tick(now);
   services_.tick(now);
+  if (now >= sessions_.requests.meter.next()) review_failing_calls();
   members_.second_choice.look(now);
   files_scrubbing_.tick(now);
   const Upkeep::Wishes wishes = upkeep_.tick(now);
@@ -370,7 +371,8 @@ Mono Node::Impl::next_deadline() const {
   if (node_.finished) return Mono::never();
   const Mono at = earliest(idle_sweep_at_, operations_at_, sessions_.next(), members_.next(),
                            services_.next(), files_scrubbing_.next(), relays_.next(),
-                           upkeep_.next(), read_indexes_.next(), checkpoints_.next());
+                           upkeep_.next(), read_indexes_.next(), checkpoints_.next(),
+                           sessions_.requests.meter.next());
   return node_.can_take_part() ? std::min(at, node_.raft.next_deadline()) : at;
 }
 

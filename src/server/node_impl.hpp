@@ -72,6 +72,7 @@ struct Node::Impl {
 
   // facts.cpp
   Facts facts(Mono now);
+  void review_failing_calls();
 
   // admin.cpp
   void admin(const AdminOrigin& origin, const std::string& verb, const std::string& args_json,

@@ -170,6 +170,7 @@ Status RealServer::start(const std::vector<plugin::EmbeddedType>& types) {
   environment.wall_offset_ns = sys::wall_offset_ns;
   environment.process_stats = sys::process_stats;
   environment.memory_limit_bytes = [] { return sys::memory_limit_bytes("raftcs-tables"); };
+  environment.memory_usage = [] { return sys::memory_usage(); };
   environment.free_address_space_bytes = sys::free_address_space_bytes;
   if (runs_services_) RCS_TRY(watch_calls(&environment, &image));
   RCS_ASSIGN(libraries, read_known_libraries(*fs_, options_.data_dir));

@@ -154,13 +154,17 @@ uint64_t machine_memory_bytes() {
   return static_cast<uint64_t>(pages) * static_cast<uint64_t>(::sysconf(_SC_PAGESIZE));
 }
 
-}  // namespace
+struct CgroupLimit {
+  std::string directory{};
+  bool is_version_2 = false;
+  uint64_t bytes = kNoMemoryLimit;
+};
 
-std::optional<uint64_t> cgroup_memory_limit_bytes(const std::string& root) {
+std::optional<std::vector<CgroupLimit>> cgroup_limits(const std::string& root) {
   const std::optional<std::string> groups = read_kernel_file(root + "/proc/self/cgroup");
   const std::optional<std::string> mounts = read_kernel_file(root + "/proc/self/mountinfo");
   if (!groups || !mounts) return std::nullopt;
-  uint64_t lowest = kNoMemoryLimit;
+  std::vector<CgroupLimit> limits;
   for (const std::string_view line : split_at(*mounts, '\n')) {
     const std::optional<CgroupMount> mount = parse_memory_mount(line);
     if (!mount) continue;
@@ -170,11 +174,67 @@ std::optional<uint64_t> cgroup_memory_limit_bytes(const std::string& root) {
     for (std::string path = *group;; path.resize(path.rfind('/'))) {
       const std::optional<uint64_t> limit = limit_of_group(top + path, mount->is_version_2);
       if (!limit) return std::nullopt;
-      lowest = std::min(lowest, *limit);
+      limits.push_back(
+          {.directory = top + path, .is_version_2 = mount->is_version_2, .bytes = *limit});
       if (path.size() <= 1) break;
     }
   }
+  return limits;
+}
+
+// Reads a line such as "anon 4096" or "Shmem:   4 kB". Returns 0 if there is none.
+uint64_t labelled_bytes(std::string_view text, std::string_view label) {
+  for (std::string_view line : split_at(text, '\n')) {
+    if (!line.starts_with(label)) continue;
+    line.remove_prefix(std::min(line.find_first_not_of(" \t", label.size()), line.size()));
+    return leading_number(line).value_or(0) * (line.ends_with(" kB") ? 1024 : 1);
+  }
+  return 0;
+}
+
+std::optional<uint64_t> bytes_used_by(const CgroupLimit& group) {
+  const std::optional<std::string> stat = read_kernel_file(group.directory + "/memory.stat");
+  if (!stat) return std::nullopt;
+  if (group.is_version_2) return labelled_bytes(*stat, "anon ") + labelled_bytes(*stat, "shmem ");
+  return labelled_bytes(*stat, "total_rss ") + labelled_bytes(*stat, "total_shmem ");
+}
+
+}  // namespace
+
+std::optional<uint64_t> cgroup_memory_limit_bytes(const std::string& root) {
+  const std::optional<std::vector<CgroupLimit>> groups = cgroup_limits(root);
+  if (!groups) return std::nullopt;
+  uint64_t lowest = kNoMemoryLimit;
+  for (const CgroupLimit& group : *groups) lowest = std::min(lowest, group.bytes);
   return lowest;
+}
+
+std::optional<MemoryUsage> memory_usage(const std::string& root) {
+  const std::optional<std::string> machine = read_kernel_file(root + "/proc/meminfo");
+  const std::optional<std::string> process = read_kernel_file(root + "/proc/self/status");
+  const std::optional<std::vector<CgroupLimit>> groups = cgroup_limits(root);
+  if (!machine || !process || !groups) return std::nullopt;
+  std::vector<MemoryUsage> all{
+      {.used_bytes = labelled_bytes(*machine, "AnonPages:") + labelled_bytes(*machine, "Shmem:"),
+       .limit_bytes = labelled_bytes(*machine, "MemTotal:"),
+       .source = "the machine"},
+      {.used_bytes = labelled_bytes(*process, "VmSize:"),
+       .limit_bytes = soft_limit(RLIMIT_AS),
+       .source = "ulimit -v"},
+      {.used_bytes = labelled_bytes(*process, "VmData:"),
+       .limit_bytes = soft_limit(RLIMIT_DATA),
+       .source = "ulimit -d"}};
+  for (const CgroupLimit& group : *groups) {
+    if (group.bytes >= machine_memory_bytes()) continue;
+    const std::optional<uint64_t> used = bytes_used_by(group);
+    if (!used) return std::nullopt;
+    all.push_back({.used_bytes = *used, .limit_bytes = group.bytes, .source = "the cgroup"});
+  }
+  std::erase_if(all, [](const MemoryUsage& each) {
+    return each.limit_bytes == 0 || each.limit_bytes == kNoMemoryLimit;
+  });
+  if (all.empty()) return std::nullopt;
+  return std::ranges::max(all, {}, &MemoryUsage::share);
 }
 
 std::optional<uint64_t> free_address_space_bytes() { return address_space_for({}); }

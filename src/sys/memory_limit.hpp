@@ -22,4 +22,19 @@ std::optional<uint64_t> free_address_space_bytes();
 // it cannot be determined at the moment.
 std::optional<uint64_t> memory_limit_bytes(std::string_view memfd_name);
 
+struct MemoryUsage {
+  uint64_t used_bytes = 0;
+  uint64_t limit_bytes = kNoMemoryLimit;
+  const char* source = "";  // what sets the limit, for messages
+
+  double share() const {
+    return static_cast<double>(used_bytes) / static_cast<double>(limit_bytes);
+  }
+};
+
+// The fullest of the machine, the process's cgroups, RLIMIT_AS and RLIMIT_DATA. The first two
+// include other processes, but not the page cache. `root` is prepended to every path. Returns
+// nullopt if it cannot be determined at the moment.
+std::optional<MemoryUsage> memory_usage(const std::string& root = {});
+
 }  // namespace raftcs::sys

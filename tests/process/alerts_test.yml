@@ -3,6 +3,52 @@ rule_files:
   - alerts.yml
 evaluation_interval: 15s
 tests:
+  - name: failing calls, low memory and other code; an occasional failure raises nothing
+    interval: 1m
+    input_series:
+      - series: 'raftcs_service_calls_total{job="raftcs", instance="1", service="s", method="pay", outcome="failed"}'
+        values: '0+9x10 90x10'
+      - series: 'raftcs_service_calls_total{job="raftcs", instance="1", service="s", method="pay", outcome="ok"}'
+        values: '0+9x20'
+      - series: 'raftcs_service_calls_total{job="raftcs", instance="1", service="s", method="rare", outcome="failed"}'
+        values: '0x2 1x2 2x14'
+      - series: 'raftcs_trouble{job="raftcs", instance="1", kind="failing_calls"}'
+        values: '1x10 0x10'
+      - series: 'raftcs_trouble{job="raftcs", instance="1", kind="low_memory"}'
+        values: '1x20'
+      - series: 'raftcs_trouble{job="raftcs", instance="1", kind="table_quota"}'
+        values: '1x20'
+      - series: 'raftcs_service_fault{job="raftcs", instance="1", service="s", code="code_superseded"}'
+        values: '1x20'
+    alert_rule_test:
+      - {eval_time: 2m, alertname: RaftcsCodeDiffers}
+      - {eval_time: 17m, alertname: RaftcsCallsFail}
+      - {eval_time: 17m, alertname: RaftcsMethodBroken}
+      - eval_time: 9m
+        alertname: RaftcsCallsFail
+        exp_alerts:
+          - exp_labels: {severity: warning, job: raftcs, service: s, method: pay}
+            exp_annotations: {summary: Many calls of pay in service s fail.}
+      - eval_time: 9m
+        alertname: RaftcsMethodBroken
+        exp_alerts:
+          - exp_labels: {severity: warning, job: raftcs}
+            exp_annotations: {summary: All recent calls of a method in raftcs have failed.}
+      - eval_time: 9m
+        alertname: RaftcsMemoryLow
+        exp_alerts:
+          - exp_labels: {severity: warning, job: raftcs, instance: "1", kind: low_memory}
+            exp_annotations: {summary: 1 is near its memory limit.}
+      - eval_time: 9m
+        alertname: RaftcsTablesNearQuota
+        exp_alerts:
+          - exp_labels: {severity: warning, job: raftcs}
+            exp_annotations: {summary: The tables of raftcs are near their memory quota.}
+      - eval_time: 9m
+        alertname: RaftcsCodeDiffers
+        exp_alerts:
+          - exp_labels: {severity: warning, job: raftcs, instance: "1", service: s}
+            exp_annotations: {summary: The file of service s on 1 is not the active code.}
   - name: three members, all well; the leader changes once
     interval: 15s
     input_series:

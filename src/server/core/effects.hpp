@@ -11,6 +11,7 @@
 #include "server/core/service_jobs.hpp"
 #include "server/core/table_jobs.hpp"
 #include "storage/healing.hpp"
+#include "sys/memory_limit.hpp"
 #include "sys/process_stats.hpp"
 #include "sys/random.hpp"
 
@@ -60,6 +61,7 @@ struct NodeEnvironment {
   std::function<std::optional<uint64_t>()> memory_limit_bytes;
   // What this node may still map under `ulimit -v`; nullopt if that is unknown. May be empty.
   std::function<std::optional<uint64_t>()> free_address_space_bytes;
+  std::function<std::optional<sys::MemoryUsage>()> memory_usage;  // may be empty
 };
 
 struct NodeEffects {

@@ -131,6 +131,16 @@ bool NodeState::change_service_fault(ServiceNum service, const std::optional<Ser
   return true;
 }
 
+void NodeState::set_warning(Trouble trouble, const Status& warning, const char* cleared) {
+  if (warning.text() == why(trouble).text()) return;
+  set(trouble, warning);
+  if (warning.is_ok())
+    log_line(RAFTCS_LOG_INFO, cleared);
+  else
+    log_line(RAFTCS_LOG_WARNING, warning.text());
+  update_health();
+}
+
 void NodeState::update_health() {
   const Status* worst = &troubles_.front();
   for (const Status& trouble : troubles_)

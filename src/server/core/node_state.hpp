@@ -34,10 +34,12 @@ enum class Trouble : uint8_t {
   nameless,          // this node started after the bootstrap, and does not vote yet
   contradicted,      // another node leads with a conflicting history
   lost_end,          // the end of the log was missing at startup
+  failing_calls,     // all recent calls of a method have failed
   plugin_file,       // a plugin that the node started with does not load
   table_service,     // a table service serves, but has a warning
   table_quota,       // the tables are near their memory quota
   idempotency_keys,  // they are near their limit
+  low_memory,        // this node is near a memory limit
   changed_code,      // has replayed commands after a crash (upkeep/code_changes.hpp)
   service,           // a decoupled or table service is unhealthy
   no_snapshot,       // a service refuses snapshots, or none is possible and the log is very long
@@ -49,7 +51,7 @@ enum class Trouble : uint8_t {
   halted,            // the apply thread has halted at an entry
   failed,            // storage has failed; this is permanent
 };
-constexpr size_t kTroubles = 23;
+constexpr size_t kTroubles = 25;
 
 constexpr uint64_t kRetrySoonMs = 20;  // during an election or the leader's first apply
 // A member repeats a status report at the first interval while the condition lasts. The receiver
@@ -95,6 +97,8 @@ struct NodeState {
   void set(Trouble trouble, Status status = {}) {
     troubles_[static_cast<size_t>(trouble)] = std::move(status);
   }
+  // Also logs and publishes a change. `cleared` is the log line for a warning that has ended.
+  void set_warning(Trouble trouble, const Status& warning, const char* cleared);
   // Returns whether the fault has changed.
   bool set_service_fault(Owner<ServiceReplica>, ServiceNum service,
                          const std::optional<ServiceFault>& fault) {

@@ -63,6 +63,7 @@ struct Facts : MembersFacts, SessionFacts {
   rsm::NamesInfo names;             // retained idempotency keys
   Timings timings;
   QuotaFacts table_quota;
+  std::optional<sys::MemoryUsage> memory;
 
   std::map<std::string, FilesFacts> service_files() const;  // only services with state files
 };

@@ -112,6 +112,11 @@ void write_services(Writer& w, const Facts& f, const Surroundings& around) {
   if (f.table_quota.quota_bytes) w.sample("", *f.table_quota.quota_bytes);
   w.gauge("raftcs_table_quota_enforced", "1 if calls that would exceed the table quota fail.",
           uint64_t{f.table_quota.is_enforced});
+  w.family("raftcs_service_size_bytes", "gauge",
+           "Size of a table service's keys and rows, of a decoupled service's checkpoint, backlog "
+           "and state files, or of an inline service's last snapshot.");
+  for (const ServiceFacts& s : f.services)
+    if (s.size_bytes) w.sample(label("service", s.name), *s.size_bytes);
   w.family("raftcs_service_memory_bytes", "gauge",
            "Memory that the tables of a table service take, including free space and old versions "
            "that are still being read.");
@@ -126,6 +131,12 @@ void write_services(Writer& w, const Facts& f, const Surroundings& around) {
   w.gauge("raftcs_plugin_resident_memory_bytes",
           "Resident memory of plugin processes, without the tables that they share with the node.",
           around.plugins.resident_bytes);
+  w.family("raftcs_memory_limit_bytes", "gauge",
+           "The memory limit that this member is closest to: of its machine, a cgroup or ulimit.");
+  if (f.memory) w.sample("", f.memory->limit_bytes);
+  w.family("raftcs_memory_used_bytes", "gauge",
+           "Memory that counts against raftcs_memory_limit_bytes, without the page cache.");
+  if (f.memory) w.sample("", f.memory->used_bytes);
 }
 
 void write_state(Writer& w, const Facts& f, const Surroundings& around) {

@@ -138,6 +138,7 @@ void ServiceChanges::update_table(const rsm::ApplyOutput& output) {
     info.apart = created.apart;
     info.tables = created.tables;
     info.capabilities = created.capabilities;
+    info.snapshot_bytes = created.snapshot_bytes;
     table.services_made = std::max(table.services_made, created.num.value);
   }
   for (const rsm::VersionRaised& raised : output.versions_raised) {

@@ -236,13 +236,7 @@ void MemoryQuota::update_health() {
   warned_percent_ = warning_percent(facts_, warned_percent_);
   const Status status =
       warned_percent_ == 0 ? Status::ok() : Status(RAFTCS_ERR_RESOURCE_LIMIT, warning());
-  if (status.text() == node_.why(Trouble::table_quota).text()) return;
-  node_.set(Trouble::table_quota, status);
-  if (status.is_ok())
-    node_.log_line(RAFTCS_LOG_INFO, "the tables are no longer near a memory quota");
-  else
-    node_.log_line(RAFTCS_LOG_WARNING, status.text());
-  node_.update_health();
+  node_.set_warning(Trouble::table_quota, status, "the tables are no longer near a memory quota");
 }
 
 nlohmann::json MemoryQuota::to_json() const {

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "server/core/digest_schedule.hpp"
+#include "server/core/memory_advice.hpp"
 #include "server/services/service_replica.hpp"
 
 namespace raftcs::server {
@@ -185,6 +186,10 @@ std::string ServiceReplica::advice(const ServiceFault& found) const {
   }
   // Released clients look for the first words.
   std::string replace = ". Rename a file of its plugin that can run it over the old one";
+  if (is_out_of_memory(found.status))
+    replace.insert(0,
+                   ". Raise plugins.memory_bytes or the node's memory, and restart this member. If "
+                   "the plugin should not need that much, correct it");
   if (found.code == FaultCode::engine_mismatch)
     return type_ == rsm::legacy::kEngineType ? replace + rsm::legacy::kEngineRemedy : replace;
   // A skip discards commands and nothing else, so it is no remedy for any other call.

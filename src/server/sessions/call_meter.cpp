@@ -73,9 +73,33 @@ void CallMeter::flush() {
   if (row == rows.end()) row = rows.begin();
   row->second.calls.outcomes[static_cast<size_t>(ending_.outcome)] += count;
   row->second.calls.latency.add(took, count);
+  track_failures(row->first, count);
   // Health already reports why the calls of an unhealthy service wait.
   if (took >= kLoggedCallNs && !node_.service_faults.contains(call_.service))
     log_slow(row->first, &row->second, count);
+}
+
+// A full quota and an unhealthy service have their own health conditions, with other advice.
+void CallMeter::track_failures(const std::string& method, uint64_t count) {
+  const bool has_failed = ending_.outcome == CallOutcome::failed;
+  if (!ending_.has_run || (!has_failed && failing_.empty())) return;
+  const FailingCalls::Method key{
+      .service = call_.service, .is_query = ending_.is_query, .name = method};
+  if (!has_failed)
+    failing_.replied(key);
+  else if (!ending_.is_over_quota && !node_.service_faults.contains(call_.service))
+    failing_.failed(key, count, node_.now);
+}
+
+void CallMeter::update_health(const std::function<std::string(ServiceNum)>& code_of) {
+  const auto find =
+      [&](const FailingCalls::Method& method) -> std::optional<FailingCalls::Service> {
+    const rsm::ServiceInfo* info = info_of(method.service);
+    if (info == nullptr || (!method.is_query && !node_.leads())) return std::nullopt;
+    return FailingCalls::Service{.name = info->name, .code = code_of(method.service)};
+  };
+  node_.set_warning(Trouble::failing_calls, failing_.review(find, node_.now),
+                    "the warning about failing calls has cleared");
 }
 
 void CallMeter::log_slow(const std::string& method, Row* row, uint64_t count) {

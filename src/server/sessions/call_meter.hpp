@@ -12,6 +12,7 @@
 
 #include "server/core/node_state.hpp"
 #include "server/core/usage_facts.hpp"
+#include "server/sessions/failing_calls.hpp"
 #include "server/sessions/pending_calls.hpp"
 
 namespace raftcs::server {
@@ -21,6 +22,7 @@ struct CallEnding {
   CallOutcome outcome = CallOutcome::failed;
   int32_t app_code = 0;
   bool has_run = false;  // the service's code has replied, or has failed
+  bool is_over_quota = false;
   bool operator==(const CallEnding&) const = default;
 
   static CallEnding replied(bool query, int32_t code) {
@@ -45,6 +47,10 @@ class CallMeter {
 
   std::vector<MethodFacts> facts(ServiceNum service) const;
 
+  // Sets or clears the warning about failing calls. `code_of` identifies a service's running code.
+  void update_health(const std::function<std::string(ServiceNum)>& code_of);
+  Mono next() const { return failing_.next(); }
+
  private:
   struct Row {
     CallCounts calls{};
@@ -60,11 +66,13 @@ class CallMeter {
   const rsm::ServiceInfo* info_of(ServiceNum num) const;
   Service* find_service();
   bool deserves_row(const Service& service) const;
+  void track_failures(const std::string& method, uint64_t count);
   void log_slow(const std::string& method, Row* row, uint64_t count);
 
   NodeState& node_;
   std::map<ServiceNum, Service> services_;
   size_t named_rows_ = 0;  // of all services
+  FailingCalls failing_;
   AdmittedCall call_;
   CallEnding ending_;
   uint64_t count_ = 0;

@@ -12,6 +12,7 @@
 #include "server/core/unused_plugins.hpp"
 #include "server/sessions/opening.hpp"
 #include "server/sessions/pending_bootstrap.hpp"
+#include "tables/batch.hpp"
 #include "wire/command_name.hpp"
 
 namespace raftcs::server {
@@ -66,7 +67,9 @@ const char* refusal_text(rsm::RefusalCause cause) {
 CallEnding ending_of(const rsm::Reply& reply) {
   if (reply.kind == rsm::ReplyKind::applied || reply.kind == rsm::ReplyKind::duplicate)
     return CallEnding::replied(false, reply.app_code);
-  return {.has_run = reply.kind == rsm::ReplyKind::failed};
+  // The log records a failure only as text.
+  return {.has_run = reply.kind == rsm::ReplyKind::failed,
+          .is_over_quota = reply.data.view().ends_with(tables::kOverQuotaReason)};
 }
 
 CallEnding ending_of(const rsm::QueryResult& result) {

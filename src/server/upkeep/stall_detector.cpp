@@ -18,6 +18,8 @@
 #include <optional>
 #include <utility>
 
+#include "server/core/memory_advice.hpp"
+
 namespace raftcs::server {
 namespace {
 
@@ -90,7 +92,11 @@ bool StallDetector::progressed(const Status& halted, Mono now) {
     return false;
   cause_of_halt_ = halted;
   node_.set(Trouble::halted, halted);
-  if (halted.code() == RAFTCS_ERR_PLUGIN_FAILED)
+  if (is_out_of_memory(halted))
+    node_.set(Trouble::halted,
+              {halted.code(),
+               halted.text() + "; give this node more memory and restart it" + way_past()});
+  else if (halted.code() == RAFTCS_ERR_PLUGIN_FAILED)
     node_.set(Trouble::halted,
               {halted.code(), halted.text() +
                                   "; replace the plugin and restart this node, or take its state "

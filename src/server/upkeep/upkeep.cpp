@@ -13,6 +13,7 @@ Upkeep::Wishes Upkeep::tick(Mono now) {
   if (now >= scrubbing.next()) wishes.snapshot = scrubbing.tick(now);
   if (now >= stalls.next()) wishes.lane_stands = stalls.tick(now);
   if (now >= disk_space.next()) disk_space.tick(now);
+  if (now >= memory.next()) memory.tick(now);
   if (now >= backups.next()) backups.tick(now);
   if (now >= snapshots.again_at()) {  // retry even if nothing was applied
     snapshots.forget_again();
@@ -23,7 +24,7 @@ Upkeep::Wishes Upkeep::tick(Mono now) {
 
 Mono Upkeep::next() const {
   return earliest(comparison.next(), scrubbing.next(), snapshots.again_at(), disk_space.next(),
-                  stalls.next(), backups.next());
+                  memory.next(), stalls.next(), backups.next());
 }
 
 }  // namespace raftcs::server

@@ -5,6 +5,7 @@
 #include "server/upkeep/backups.hpp"
 #include "server/upkeep/comparison.hpp"
 #include "server/upkeep/disk_space.hpp"
+#include "server/upkeep/memory_watch.hpp"
 #include "server/upkeep/reseeding.hpp"
 #include "server/upkeep/scrubbing.hpp"
 #include "server/upkeep/snapshots.hpp"
@@ -18,6 +19,7 @@ struct Upkeep {
         scrubbing(node, now),
         comparison(node, members.eligibility, members.transfer),
         disk_space(node, members.transfer),
+        memory(node, now),
         stalls(node, members.eligibility, members.transfer),
         reseeding(node, clients),
         backups(node, clients) {}
@@ -51,6 +53,7 @@ struct Upkeep {
   Scrubbing scrubbing;
   Comparison comparison;
   DiskSpace disk_space;
+  MemoryWatch memory;
   StallDetector stalls;
   Reseeding reseeding;
   Backups backups;

@@ -57,5 +57,27 @@ TEST_F(CgroupLimit, Version1InAContainerIncludesHiddenAncestors) {
   EXPECT_EQ(limit(), 5000u);
 }
 
+TEST_F(CgroupLimit, UsageIsThatOfTheFullestLimitWithoutThePageCache) {
+  const auto usage = [&] {
+    const MemoryUsage found = memory_usage(root_).value_or(MemoryUsage{});
+    return std::to_string(found.used_bytes) + "/" + std::to_string(found.limit_bytes);
+  };
+  put("/proc/meminfo", "MemTotal:  100 kB\nCached:  80 kB\nAnonPages:  9 kB\nShmem:  1 kB");
+  EXPECT_EQ(usage(), "10240/102400");
+  put("/proc/self/cgroup", "4:memory:/\n0::/unit");
+  put("/proc/self/mountinfo",
+      "30 1 0:26 / /two rw - cgroup2 cgroup2 rw\n"
+      "31 1 0:27 / /one rw - cgroup cgroup rw,memory");
+  put("/two/unit/memory.max", "1000");
+  put("/two/unit/memory.stat", "active_anon 1\nanon 300\nfile 700\nshmem 200");
+  EXPECT_EQ(usage(), "500/1000");
+  put("/two/memory.max", "2000");
+  put("/two/memory.stat", "anon 1500");
+  EXPECT_EQ(usage(), "1500/2000");
+  put("/one/memory.limit_in_bytes", "100");
+  put("/one/memory.stat", "total_rss_huge 1\ntotal_rss 90\ntotal_shmem 5");
+  EXPECT_EQ(usage(), "95/100");
+}
+
 }  // namespace
 }  // namespace raftcs::sys::TEST_FILE

@@ -97,6 +97,18 @@ TEST(Explanation, SuggestsARemedyWhenNoServerAnswers) {
   }
 }
 
+TEST(Explanation, ForcesANewClusterOnlyIfAMajorityHasLostItsData) {
+  auto nodes = cluster();
+  for (NodeAnswer& node : nodes)
+    node.status.update({{"role", "follower"}, {"leader", 0}, {"quorum", false}});
+  trouble(nodes[0], "standing", 2, "node 1 is known with another disk");
+  EXPECT_TRUE(why_no_leader(facts_of(nodes)).command.starts_with("nc -vz"));
+  nodes[1].status["standing"] = "healing";
+  EXPECT_EQ(why_no_leader(facts_of(nodes)).command, "raftcs force-new-cluster --data DIR");
+  silence(nodes[2]);
+  EXPECT_EQ(why_no_leader(facts_of(nodes)).command, "systemctl start raftcs-server");
+}
+
 TEST(Explanation, ReportsTooFewVoters) {
   auto nodes = cluster();
   silence(nodes[0]);

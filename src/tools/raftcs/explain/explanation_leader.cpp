@@ -69,6 +69,43 @@ bool add_missing_writes(Explanation& e, const ClusterView& view) {
   return true;
 }
 
+size_t count_lost_voters(const ClusterView& view) {
+  return static_cast<size_t>(std::ranges::count_if(view.members, [](const MemberView& member) {
+    return member.votes && member.answers() && has_lost_data(*member.asked);
+  }));
+}
+
+// The members' own texts are left out, because they advise a replacement, which needs a leader.
+Explanation explain_lost_majority(const ClusterView& view) {
+  Explanation e;
+  e.answer = say("there is no leader: ", count_lost_voters(view), " of ", view.count_voters(false),
+                 " voters have lost their data, and the rest are no majority");
+  const MemberView* best = nullptr;
+  for (const MemberView& member : view.members) {
+    if (!member.answers()) continue;
+    if (has_lost_data(*member.asked))
+      e.facts.push_back(say(
+          member.name(),
+          " runs without its data. If its old directory is intact, start it with that instead"));
+    else if (!member.witness && (best == nullptr || end_of_log(member) > end_of_log(*best)))
+      best = &member;
+  }
+  add_silent_voters(e, view);  // one of them may have a newer log
+  if (best == nullptr) {
+    e.facts.push_back(
+        "no member that answers has the data. If all copies are lost, restore a backup");
+    return e;
+  }
+  e.facts.push_back(
+      say(best->name(),
+          " has the newest log of the members that answer. If the disks are lost, stop all "
+          "members, make it a new cluster, and start it without --cluster. Start the others with "
+          "empty directories and --join, and run 'raftcs member add' for each. Writes that only "
+          "they had are lost"));
+  suggest(e, "raftcs force-new-cluster --data DIR", best->name());
+  return e;
+}
+
 // Relaying is not a fault: the cluster serves, but more slowly.
 void add_relay_note(Explanation& e, const NodeAnswer& leader) {
   e.answer += ", and commands from here reach it through another member";
@@ -128,12 +165,16 @@ Explanation why_no_leader(const Facts& facts) {
     suggest(e, "nc -vz " + host_and_port(address));
     return e;
   }
+  const size_t lost = count_lost_voters(view);
+  if (lost > 0 && voters - lost < view.needed()) return explain_lost_majority(view);
+  const bool has_majority = answering - lost >= view.needed();
   e.answer = "there is no leader: " + count;
+  if (lost > 0) e.answer += say(", but ", lost, " cannot vote after a loss of data");
   add_strangers(e, view);
-  if (answering >= view.needed() && add_missing_writes(e, view)) return e;
-  if (answering < view.needed()) add_silent_voters(e, view);
+  if (has_majority && add_missing_writes(e, view)) return e;
+  if (!has_majority) add_silent_voters(e, view);
   for (const MemberView& member : view.members) add_reported_faults(e, view, member, 1);
-  if (answering >= view.needed()) add_failed_elections(e, facts, view);
+  if (has_majority) add_failed_elections(e, facts, view);
   return e;
 }
 

@@ -14,6 +14,9 @@ constexpr const char* kStart = "systemctl start raftcs-server";
 constexpr const char* kRestart = "systemctl restart raftcs-server";
 constexpr const char* kReplacePlugin = "mv PLUGIN.so PLUGINS_DIRECTORY/";
 constexpr const char* kDeploy = "install CORRECTED_FILE PLUGINS_DIRECTORY/  # on every member";
+constexpr const char* kInstallActive = "install ACTIVE_FILE PLUGINS_DIRECTORY/";
+constexpr const char* kAddMemory = "systemctl restart raftcs-server  # with a higher memory limit";
+constexpr std::string_view kOtherDisk = "is known with another disk";
 
 struct Remedy {
   std::string_view kind;          // a fault's kind, or the code of a service's fault
@@ -38,17 +41,22 @@ constexpr Remedy kRemedies[] = {
     {"process_crashed", kReplacePlugin, nullptr},
     {"plugin_unavailable", kReplacePlugin, nullptr},
     {"deployment_refused", kDeploy, nullptr},
-    {"code_superseded", "install ACTIVE_FILE PLUGINS_DIRECTORY/", nullptr},
+    {"deployment_pending",
+     "install ACTIVE_FILE PLUGINS_DIRECTORY/  # or the new file on every member", nullptr},
+    {"code_inactive", kInstallActive, nullptr},
+    {"code_superseded", kInstallActive, nullptr},
     {"timer_failing", kDeploy, nullptr},
     {"engine_mismatch", kReplacePlugin, nullptr},
     {"service", kReplacePlugin, nullptr, "Rename a file of its plugin"},
     {"no_newcomers", "systemctl edit raftcs-server  # [Service] LimitNOFILE=65536", nullptr},
     {"other_cluster", nullptr, "status --check"},
+    {"failing_calls", kDeploy, nullptr},
+    {"low_memory", kAddMemory, nullptr},
     {"table_quota", nullptr, "table quota"},
     {"idempotency_keys", "systemctl restart raftcs-server  # with a lower limits.name_keep_ms",
      nullptr},
     {"slow_disk", "iostat -x 1 5", nullptr},
-    {"standing", nullptr, "member replace N N", "is known with another disk"},
+    {"standing", nullptr, "member replace N N", kOtherDisk},
 };
 
 constexpr std::string_view kDeadline = "the deadline has passed; ";
@@ -80,9 +88,11 @@ std::vector<NodeFault> faults_of(const NodeAnswer& node) {
   const auto list = node.status.find("troubles");
   if (list != node.status.end() && list->is_array()) {
     for (const ordered_json& each : *list)
-      troubles.push_back({field_or<std::string>(each, "kind", ""), field_or(each, "level", 1),
-                          field_or<std::string>(each, "text", ""),
-                          field_or<std::string>(each, "code", "")});
+      troubles.push_back({.kind = field_or<std::string>(each, "kind", ""),
+                          .level = field_or(each, "level", 1),
+                          .text = field_or<std::string>(each, "text", ""),
+                          .code = field_or<std::string>(each, "code", ""),
+                          .is_out_of_memory = field_or(each, "out_of_memory", false)});
     std::reverse(troubles.begin(), troubles.end());
     std::stable_sort(troubles.begin(), troubles.end(),
                      [](const auto& a, const auto& b) { return a.level > b.level; });
@@ -91,6 +101,13 @@ std::vector<NodeFault> faults_of(const NodeAnswer& node) {
     troubles.push_back({"", std::max(1, field_or(node.status, "health_level", 1)), health});
   }
   return troubles;
+}
+
+bool has_lost_data(const NodeAnswer& node) {
+  if (field_or<std::string>(node.status, "standing", "") == "healing") return true;
+  return std::ranges::any_of(faults_of(node), [](const NodeFault& fault) {
+    return fault.kind == "standing" && fault.text.find(kOtherDisk) != std::string::npos;
+  });
 }
 
 std::string command_at(const ClusterView& view, const std::string& rest) {
@@ -110,6 +127,9 @@ void suggest_for(Explanation& explanation, const NodeFault& trouble, const Clust
                  uint64_t member) {
   // A restart would replay a command that hangs. The fault's text has the right advice.
   if (trouble.code == "stalled") return;
+  if (trouble.is_out_of_memory)
+    return suggest(explanation, kAddMemory, "member " + std::to_string(member));
+  if (trouble.kind == "standing" && view.leader == nullptr) return;  // a replacement needs a leader
   for (const Remedy& remedy : kRemedies) {
     if (remedy.kind != (trouble.code.empty() ? trouble.kind : trouble.code)) continue;
     if (trouble.text.find(remedy.only_if) == std::string::npos) continue;

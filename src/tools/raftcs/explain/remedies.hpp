@@ -14,9 +14,13 @@ struct NodeFault {
   int level = 0;     // the severity; 2 means that the node cannot do its job
   std::string text;
   std::string code{};  // identifies a service's fault; older servers leave it empty
+  bool is_out_of_memory = false;
 };
 // Returns the node's faults, most severe first.
 std::vector<NodeFault> faults_of(const NodeAnswer& node);
+
+// Whether the node has lost its data, so that it cannot vote until a leader readmits it.
+bool has_lost_data(const NodeAnswer& node);
 
 // Returns "raftcs -e ADDRESS REST", where ADDRESS belongs to a server that answered.
 std::string command_at(const ClusterView& view, const std::string& rest);

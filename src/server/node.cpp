@@ -242,6 +242,8 @@ void Node::Impl::apply_done(ApplyDone&& done, Mono now) {
   services_.want_timers(now);
   members_.second_choice.look(now);
   maybe_snapshot(now);
+  // Clients' messages may come before the end of this iteration, and must find a complete leader.
+  if (node_.serving() && !served_) began_serving(now);
 }
 
 void Node::Impl::read_beside(std::vector<QueryDone>&& done, Mono now) {

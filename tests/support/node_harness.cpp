@@ -270,6 +270,7 @@ bool NodeHarness::drive(uint64_t id) {
   take_effects(id);
   while (run_lanes(m)) {
     worked = true;
+    if (after_lanes) after_lanes(id);
     take_effects(id);
   }
   return worked;

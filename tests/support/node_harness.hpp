@@ -100,6 +100,8 @@ class NodeHarness {
   std::map<uint64_t, uint64_t> memory_limits;  // by node, in bytes; without one it is unknown
   // If set, decides whether a frame between nodes is lost.
   std::function<bool(uint64_t from, std::string_view frame)> loses;
+  // If set, runs when lanes have reported and the iteration is not over, as input can arrive.
+  std::function<void(uint64_t id)> after_lanes;
   uint64_t at_work = 0;                       // the node whose services apart ran last
   server::CallWatch* calls = nullptr;         // of nodes that start; null: each has its own
   std::map<net::ConnId, CurveKey> keys;       // that connections come with, if any

@@ -55,6 +55,17 @@ TEST(NewCluster, CallsWaitForItsLevel) {
   }
 }
 
+TEST(NewCluster, NoSessionOpensInTheIterationInWhichItsLeaderBeginsToServe) {
+  NodeHarness c(3);
+  std::optional<TestClient> client;
+  c.after_lanes = [&](uint64_t id) {
+    if (!client && c.node(id).serving()) client.emplace(c, id).ask_create(1, 1);
+  };
+  ASSERT_NE(c.wait_for_leader(), 0u);
+  c.run(kNsPerSecond);
+  EXPECT_TRUE(client && client->last<wire::SessionRejected>());
+}
+
 TEST_F(ServiceChangesTest, ARenameOrDropAppliesOnAllMembersAndSurvivesRestarts) {
   ASSERT_TRUE(create("old").status.is_ok());
   const auto renamed = ask("service_rename", {{"name", "old"}, {"to", "new"}});

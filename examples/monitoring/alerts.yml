@@ -85,6 +85,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: All recent calls of a method in {{ $labels.job }} have failed.
+      - alert: RaftcsTimersLate
+        expr: min by (job, service) (raftcs_service_timer_lateness_seconds) > 10
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: Timers of service {{ $labels.service }} are overdue.
       - alert: RaftcsMemoryLow
         expr: raftcs_trouble{kind="low_memory"} == 1
         for: 1m

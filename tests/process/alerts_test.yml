@@ -3,6 +3,20 @@ rule_files:
   - alerts.yml
 evaluation_interval: 15s
 tests:
+  - name: late timers; a member that only lags raises nothing
+    interval: 1m
+    input_series:
+      - series: 'raftcs_service_timer_lateness_seconds{job="raftcs", instance="1", service="s"}'
+        values: '0x5 60x5'
+      - series: 'raftcs_service_timer_lateness_seconds{job="raftcs", instance="2", service="s"}'
+        values: '60x11'
+    alert_rule_test:
+      - {eval_time: 5m, alertname: RaftcsTimersLate}
+      - eval_time: 10m
+        alertname: RaftcsTimersLate
+        exp_alerts:
+          - exp_labels: {severity: warning, job: raftcs, service: s}
+            exp_annotations: {summary: Timers of service s are overdue.}
   - name: failing calls, low memory and other code; an occasional failure raises nothing
     interval: 1m
     input_series:

@@ -87,7 +87,7 @@ void CallMeter::track_failures(const std::string& method, uint64_t count) {
       .service = call_.service, .is_query = ending_.is_query, .name = method};
   if (!has_failed)
     failing_.replied(key);
-  else if (!ending_.is_over_quota && !node_.service_faults.contains(call_.service))
+  else if (!ending_.has_other_warning && !node_.service_faults.contains(call_.service))
     failing_.failed(key, count, node_.now);
 }
 

@@ -21,8 +21,8 @@ struct CallEnding {
   bool is_query = false;
   CallOutcome outcome = CallOutcome::failed;
   int32_t app_code = 0;
-  bool has_run = false;  // the service's code has replied, or has failed
-  bool is_over_quota = false;
+  bool has_run = false;            // the service's code has replied, or has failed
+  bool has_other_warning = false;  // the cause is a full quota or an import, not the code
   bool operator==(const CallEnding&) const = default;
 
   static CallEnding replied(bool query, int32_t code) {

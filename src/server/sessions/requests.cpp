@@ -12,6 +12,8 @@
 #include "server/core/unused_plugins.hpp"
 #include "server/sessions/opening.hpp"
 #include "server/sessions/pending_bootstrap.hpp"
+#include "tables/evaluator.hpp"
+#include "tables/service_import.hpp"
 #include "tables/tool_calls.hpp"
 #include "wire/command_name.hpp"
 
@@ -64,17 +66,24 @@ const char* refusal_text(rsm::RefusalCause cause) {
   return "there is no such service; see: raftcs service list";
 }
 
+// The log records a failure only as text.
+bool has_other_warning(std::string_view failure) {
+  return failure.ends_with(tables::kOverQuotaReason) || failure.ends_with(tables::kImportingText) ||
+         failure.ends_with(tables::kTooManyHooksText);
+}
+
 CallEnding ending_of(const rsm::Reply& reply) {
   if (reply.kind == rsm::ReplyKind::applied || reply.kind == rsm::ReplyKind::duplicate)
     return CallEnding::replied(false, reply.app_code);
-  // The log records a failure only as text.
   return {.has_run = reply.kind == rsm::ReplyKind::failed,
-          .is_over_quota = reply.data.view().ends_with(tables::kOverQuotaReason)};
+          .has_other_warning = has_other_warning(reply.data.view())};
 }
 
 CallEnding ending_of(const rsm::QueryResult& result) {
   if (result.status.is_ok()) return CallEnding::replied(true, result.app_code);
-  return {.is_query = true, .has_run = result.status.code() == RAFTCS_ERR_PLUGIN_FAILED};
+  return {.is_query = true,
+          .has_run = result.status.code() == RAFTCS_ERR_PLUGIN_FAILED,
+          .has_other_warning = has_other_warning(result.status.text())};
 }
 
 Admission::Asker asker_of(const QueryItem& item) {

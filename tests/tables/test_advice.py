@@ -87,12 +87,18 @@ class Memory(unittest.TestCase):
         with Observed(1, {}) as cluster:
             cluster.await_sessions()
             server = cluster.servers[1]
-            status = Path(f'/proc/{server.process.pid}/status').read_text()
-            limit = int(re.findall(r'VmSize:\s*(\d+)', status)[0]) * 1024 * 108 // 100
-            resource.prlimit(server.process.pid, resource.RLIMIT_AS, (limit, limit))
+
+            def warns_under_a_tight_limit() -> bool:  # the limit follows the node's size
+                status = Path(f'/proc/{server.process.pid}/status').read_text()
+                limit = int(re.findall(r'VmSize:\s*(\d+)', status)[0]) * 1024 * 108 // 100
+                resource.prlimit(server.process.pid, resource.RLIMIT_AS,
+                                 (limit, resource.RLIM_INFINITY))
+                metrics = cluster.metrics()
+                return (metrics['raftcs_trouble{kind="low_memory"}'] == 1
+                        and metrics['raftcs_memory_limit_bytes'] == limit)
+
+            support.wait_until(warns_under_a_tight_limit, 'the warning')
             await_advice(cluster, MORE_MEMORY, 1, 'ulimit -v')
-            support.wait_until(lambda: cluster.metrics()['raftcs_memory_limit_bytes'] == limit,
-                               'the limit in the metrics')
             server.kill()
             server.start()
             await_health(cluster)

@@ -31,11 +31,6 @@ bool changes_rows(const Statement& statement) {
   return verb == "inse" || verb == "repl" || verb == "upda" || verb == "dele" || verb == "with";
 }
 
-// The service begins with the id 0. So a 0 is known to be a row's id only after another id.
-bool has_real_id(const ResultHead& result, int64_t id_before) {
-  return result.last_id != 0 || (id_before != 0 && result.changes > 0);
-}
-
 // The service refuses these too, but reports a mismatch of two equal counts.
 std::optional<std::string> too_many_parameters(const Bytes& packed) {
   const uint32_t count = wire::MsgpackIn(packed).read_array("parameters");  // 0 for a map
@@ -244,9 +239,8 @@ Turn Protocol::run_plain(const std::vector<Asked>& asked) {
       if (part.kind == Kind::kSetting && !(one.statement.is_block && name == "foreign_keys"))
         run_.settings[name] = part.text;
       if (part.busy_timeout_ms) set_busy_timeout(*part.busy_timeout_ms);
-      if (!changes_rows(part)) return;
-      run_.has_change = true;
-      run_.last_change = static_cast<uint32_t>(&one - asked.data());
+      run_.ends_with_change = changes_rows(part);
+      run_.has_change = run_.has_change || run_.ends_with_change;
     });
   }
   run_.count = run_.own + static_cast<uint32_t>(asked.size());
@@ -268,14 +262,12 @@ bool Protocol::read_results(const Answer& answer, uint32_t wanted, Turn& turn, B
   wire::MsgpackIn in(answer.data);
   const uint32_t count = in.read_array("results");
   if (count < wanted) return false;
-  int64_t id_before = 0;
-  for (uint32_t i = wanted; i < count; ++i) id_before = read_result(in, answer.data).last_id;
+  for (uint32_t i = wanted; i < count; ++i) in.skip("result");
   const size_t begin = in.position();
   for (uint32_t i = 0; i < wanted; ++i) {
     const ResultHead head = read_result(in, answer.data);
-    if (has_real_id(head, id_before)) last_id_ = head.last_id;
-    id_before = head.last_id;
-    if (is_command_ && run_.last_change == i) last_changes_ = head.changes;
+    if (head.last_id != 0) last_id_ = head.last_id;
+    if (is_command_ && run_.ends_with_change) last_changes_ = head.changes;
     more = Bytes::copy(head.more);
   }
   if (!in.at_end()) return false;
@@ -512,8 +504,7 @@ Turn Protocol::take_results(const Answer& answer) {
       step.ids = read_ids(in);
       now.ids_used[step.ids.table] += step.ids.count;
     }
-    if (has_real_id(step.head, i == 0 ? 0 : now.steps[i - 1].head.last_id))
-      last_id_ = step.head.last_id;
+    if (step.head.last_id != 0) last_id_ = step.head.last_id;
     now.has_id = now.has_id || step.head.last_id != 0;
     now.writes = now.writes || !step.reads;
     if (step.result == 0 || in.failed()) continue;

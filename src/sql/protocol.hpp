@@ -54,9 +54,8 @@ struct PlainRun {
   uint32_t count = 0;
   uint32_t own = 0;
   Moment at;
-  bool has_change = false;              // INSERT, UPDATE or DELETE
-  std::optional<uint32_t> last_change;  // the caller's statement whose result has its count
-  Bytes from;                           // where the next part begins
+  bool has_change = false, ends_with_change = false;  // INSERT, UPDATE or DELETE
+  Bytes from;                                         // where the next part begins
 
   std::map<std::string, std::string> settings;  // the connection keeps them if the run succeeds
 };

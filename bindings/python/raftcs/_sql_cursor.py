@@ -90,9 +90,8 @@ class BaseConnection:
 
     @property
     def total_changes(self) -> int:
-        """How many rows all statements so far have changed, including triggers and cascades."""
+        """How many rows all statements so far have changed."""
         self._check()
-        self._session.counts.is_watched = True
         self._flush()
         return self._session.see_changes()
 
@@ -169,10 +168,10 @@ class BaseCursor(Generic[Owner]):
     def _execute(self, sql: str, parameters: Parameters, name: Optional[str]) -> Talk[None]:
         self._begin(sql)
         session = self.connection._session
-        before = session.counts.last_id
+        before = session.last_id
         result = yield from session.execute(sql, self._convert(plain, parameters, sql), name)
         self._id_of = result
-        self._last_id = before if session.counts.last_id else 0
+        self._last_id = before
         self._show(result)
         self.description = self._reader.description
         self._register([result])

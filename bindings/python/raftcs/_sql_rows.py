@@ -27,7 +27,6 @@ class Result:
     before = 0  # rows that came in earlier parts
     changes = 0
     last_id = 0
-    final_id = 0  # after its last statement, also if that is 0
     more: Optional[List[int]] = None  # where the next part begins
     is_utf8 = True
     writes = False
@@ -61,7 +60,6 @@ class Result:
             at = self._read_one(raw, at)
             self._counts.append(self.changes)
             last_id = self.last_id or last_id
-        self.final_id = self.last_id
         self.changes, self.last_id, self.waits = sum(self._counts), last_id, False
         return at
 

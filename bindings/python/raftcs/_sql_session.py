@@ -2,18 +2,16 @@
 executemany, executescript, and the values that cursors show."""
 from __future__ import annotations
 
-from contextlib import suppress
-from sqlite3 import Error, IntegrityError, OperationalError, ProgrammingError
+from sqlite3 import Error, OperationalError, ProgrammingError
 from typing import Iterable, List, Optional, Set
 from weakref import WeakKeyDictionary
 
 from . import _ffi, _sql_ffi as ffi, msgpack
 from ._base import name_of_part
-from ._sql_counts import ID_PROBE, TOTAL_PROBE, Counts
 from ._sql_errors import BUSY, ServiceError
 from ._sql_protocol import Protocol, Talk
 from ._sql_rows import Result
-from ._sql_text import Statement, is_plain_change, statement_of, statements
+from ._sql_text import Statement, statement_of, statements
 from ._sql_values import Plain
 
 LEGACY_TRANSACTION_CONTROL = -1  # as in sqlite3 from Python 3.12 on
@@ -22,17 +20,12 @@ LOCKED_FROM = 3  # the attempt of a conflicting transaction that first takes the
 BATCH_BYTES = 512 * 1024  # a larger command may be refused
 _BEGINS = (ffi.SQL_KIND_BEGIN, ffi.SQL_KIND_BEGIN_LOCKED)
 _COMMITS = (ffi.SQL_KIND_COMMIT, ffi.SQL_KIND_RELEASE)
-_NO_RESULT = 1 << 63  # a number that no result has
-_ID_PROBE, _TOTAL_PROBE = msgpack.pack([ID_PROBE, []]), msgpack.pack([TOTAL_PROBE, []])
 
 
-def _batch(statement: Statement, all_values: List[bytes], asks_id: bool = False,
-           asks_total: bool = False) -> bytes:
-    """[[text, values], [nil, values], ...], between the probes."""
-    count = len(all_values) + asks_id + asks_total
-    return b"".join((b"\xdd", count.to_bytes(4, "big"), _ID_PROBE if asks_id else b"",
-                     b"\x92", statement.packed, b"\x92\xc0".join(all_values),
-                     _TOTAL_PROBE if asks_total else b""))
+def _batch(statement: Statement, all_values: List[bytes]) -> bytes:
+    """[[text, values], [nil, values], ...]"""
+    return b"".join((b"\xdd", len(all_values).to_bytes(4, "big"), b"\x92", statement.packed,
+                     b"\x92\xc0".join(all_values)))
 
 
 class Session:
@@ -43,13 +36,15 @@ class Session:
         self.isolation_level = isolation_level
         self.autocommit: int = LEGACY_TRANSACTION_CONTROL  # or True or False
         self.late_errors = late_errors
-        self.counts = Counts()
+        self.changes = 0  # of all statements so far
+        self.last_id = 0
         self._protocol = Protocol()
         self._turn = self._protocol.turn
         # Of the open transaction:
         self._seen: Set[Result] = set()  # read by the program since the last statement
         self.readable: WeakKeyDictionary[object, List[Result]] = WeakKeyDictionary()  # by cursor
         self._deferred: List[Result] = []
+        self._changes_before = 0
         self._is_early = False  # sqlite3 would not have begun it yet
         timeout_ms = round(min(max(lock_timeout * 1000, 0), 2 ** 31 - 1))
         next(self._control(f"PRAGMA busy_timeout = {timeout_ms}"), None)  # sends nothing
@@ -105,12 +100,11 @@ class Session:
             if self._is_legacy and self.in_transaction:
                 yield from self.commit()
             self._is_early = False
-            if not self.in_transaction and is_plain_change(script):
-                with suppress(IntegrityError):  # as in _run_counted
-                    probe = yield from self._run_script(f"{script};\n{TOTAL_PROBE}")
-                    self.counts.add_total(probe.rows[0][0])
-                    return
-            yield from self._run_script(script)
+            before = self.changes
+            try:
+                yield from self._run(msgpack.pack(script))
+            finally:
+                self.changes = before + self._turn.script_changes
             return
         kinds = [kind for kind, _ in statements(script)]
         if kinds and kinds[0] in _BEGINS and kinds[-1] == ffi.SQL_KIND_COMMIT:
@@ -120,14 +114,6 @@ class Session:
                 "an idempotency key needs a script that writes, outside of a transaction. BEGIN "
                 "and COMMIT may only enclose the whole script; run PRAGMA settings before it")
         yield from self._run(msgpack.pack([[script, []]]), name)
-
-    def _run_script(self, script: str) -> Talk[Result]:
-        before = self.counts.changes
-        try:
-            return (yield from self._run(msgpack.pack(script)))
-        finally:
-            self.counts.changes = before + self._turn.script_changes
-            self.counts.lacks_total = True
 
     def _begins(self, statement: Statement) -> bool:
         return (self._is_legacy and self.isolation_level is not None and statement.changes
@@ -148,57 +134,30 @@ class Session:
         all_values = list(packed)  # after BEGIN, because a generator may read the database
         if not all_values:
             return Result()
-        self.counts.lacks_total |= statement.may_change
+        batch = _batch(statement, all_values)
         if self.late_errors and statement.can_wait and self.in_transaction:
-            yield from self._protocol.run(_batch(statement, all_values), ffi.SQL_MODE_DEFERRED)
+            yield from self._protocol.run(batch, ffi.SQL_MODE_DEFERRED)
             result = Result(self._turn.result, len(all_values))
             result.waits = True
             self._deferred.append(result)
-        elif name is not None or not statement.may_change:
-            # Every sender of an idempotency key must send the same statements, so without probes.
-            result = yield from self._run(_batch(statement, all_values), name)
         else:
-            result = yield from self._run_change(statement, all_values, begins)
+            try:
+                result = yield from self._run(batch, name)
+            except OperationalError:
+                # sqlite3 begins no transaction for a statement that does not compile.
+                if begins and self._turn.code == ffi.SQL_ERROR and self._turn.statement == 0:
+                    yield from self.rollback()
+                raise
         result.writes = statement.kind == ffi.SQL_KIND_COMMAND
         return result
 
-    def _run_change(self, statement: Statement, all_values: List[bytes],
-                    has_begun: bool) -> Talk[Result]:
-        zeros = self.counts.suspect_zeros(statement, all_values[-1], self.in_transaction)
-        id_before = self.counts.last_id
-        try:
-            result = yield from self._run_counted(statement, all_values, zeros is not None)
-        except OperationalError:
-            # sqlite3 begins no transaction for a statement that does not compile.
-            is_first = self._turn.statement <= (1 if zeros else 0)
-            if has_begun and self._turn.code == ffi.SQL_ERROR and is_first:
-                yield from self.rollback()
-            raise
-        if zeros and result.count == 1 and result.last_id not in (0, id_before):
-            self.counts.note_harmless(zeros)
-        return result
-
-    def _run_counted(self, statement: Statement, all_values: List[bytes],
-                     asks_id: bool) -> Talk[Result]:
-        def run(asks_total: bool) -> Talk[Result]:
-            return self._run(_batch(statement, all_values, asks_id, asks_total),
-                             asks_id=asks_id, asks_total=asks_total)
-
-        if self.in_transaction:  # its commit reports the total
-            return (yield from run(self.counts.is_watched))
-        # FAIL keeps earlier rows only in the last statement of a command. With the probe, the
-        # refused command has had no effect, so it can run again.
-        with suppress(IntegrityError):
-            return (yield from run(True))
-        return (yield from run(False))
-
-    def _run(self, batch: bytes, name: Optional[str] = None, mode: int = ffi.SQL_MODE_PARTIAL,
-             asks_id: bool = False, asks_total: bool = False) -> Talk[Result]:
+    def _run(self, batch: bytes, name: Optional[str] = None,
+             mode: int = ffi.SQL_MODE_PARTIAL) -> Talk[Result]:
         turn = self._turn
         if turn.in_transaction:
             self._report_seen()
         else:
-            self.counts.restart()
+            self._changes_before = self.changes
         try:
             data = yield from self._protocol.run(batch, mode, name)
         finally:
@@ -214,18 +173,12 @@ class Session:
         if turn.result:  # else nothing was sent
             results, self._deferred = self._deferred, []
         earlier = sum(result.count for result in results) if results else 0
-        if asks_id:
-            results.append(Result(turn.result + earlier, 1))
-            earlier += 1
-        results.append(Result(turn.result + earlier, turn.count - earlier - asks_total))
+        results.append(Result(turn.result + earlier, turn.count - earlier))
         at = 0
         for result in results:
             at = result.read(data, at)
-            self.counts.add(result)
-        if asks_total:
-            probe = Result(count=1)
-            probe.read(data, at)
-            self.counts.add_total(probe.rows[0][0])
+            self.changes += result.changes
+            self.last_id = result.last_id or self.last_id
         return results[-1]
 
     def _control(self, sql: str, mode: int = ffi.SQL_MODE_PARTIAL) -> Talk[Result]:
@@ -261,16 +214,12 @@ class Session:
     def see_changes(self) -> int:
         """How many rows all statements have changed. The program knows that from now on."""
         self._protocol.saw(1, 1 << 63, ffi.SQL_SAW_BATCH | ffi.SQL_SAW_CHANGES)
-        return self.counts.changes
+        return self.changes
 
     def flush(self) -> Talk[None]:
-        """Gets the results of deferred statements, which travel with any other, and the total."""
+        """Gets the results of deferred statements, which travel with any other."""
         if self._deferred:
             yield from self._control("SELECT 1")
-        if self.counts.is_watched and self.counts.lacks_total and self.in_transaction:
-            with suppress(OperationalError):  # the next statement reports a conflict too
-                probe = yield from self._control(TOTAL_PROBE)
-                self.counts.add_total(probe.rows[0][0])
 
     # ---- transactions
 
@@ -359,13 +308,11 @@ class Session:
             flag = ffi.SQL_SAW_LAST_ID_LATER if result.count == 1 else ffi.SQL_SAW_BATCH
             self._protocol.saw(result.number, result.count if result.count != 1 else 0,
                                flag | ffi.SQL_SAW_CHANGES_LATER)
-        self._protocol.saw(_NO_RESULT, 0, ffi.SQL_SAW_CHANGES_LATER)  # asks for the total
-        changes = self.counts.changes
+        changes = self.changes
         done = yield from self._control(sql, mode)
         if not self.in_transaction:
             self.readable.clear()
             corrected = {row[0]: row[1:] for row in done.rows}
             changes += sum(result.correct(corrected) for result in readable) if corrected else 0
-            self.counts.changes = self.counts.changes_before if has_deferred else changes
-            self.counts.add_total(done.changes)
+            self.changes = self._changes_before + done.changes if has_deferred else changes
         return Result()

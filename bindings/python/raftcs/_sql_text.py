@@ -4,14 +4,13 @@ from __future__ import annotations
 import re
 from ctypes import byref, c_char_p, c_void_p, cast, sizeof, string_at
 from functools import lru_cache
-from sqlite3 import ProgrammingError, complete_statement
+from sqlite3 import ProgrammingError
 from typing import Iterator, NamedTuple, Tuple
 
 from . import _sql_ffi as ffi, msgpack
 from ._sql_protocol import api, check
 
 _CHANGING = re.compile(r"(insert|update|delete|replace)\b", re.I)
-_ZERO = re.compile(r"\b0\b")
 _RETURNING = re.compile(r"\breturning\b", re.I)
 
 
@@ -23,9 +22,6 @@ class Statement(NamedTuple):
     changes: bool  # sqlite3 begins a transaction for it, and counts its rows
     can_wait: bool  # it returns no rows, so late_errors defers it
     sets_foreign_keys: bool
-    may_change: bool  # like `changes`, but also after WITH
-    inserts: bool
-    has_zero: bool  # as a literal
 
 
 def statements(script: str) -> Iterator[Tuple[int, str]]:
@@ -52,20 +48,5 @@ def statement_of(sql: str) -> Statement:
         raise ProgrammingError("You can only execute one statement at a time.")
     # sqlite3 does not recognize a verb after a byte order mark.
     changes = bool(_CHANGING.match(text)) and not sql.startswith("\ufeff")
-    verb = text[:4].lower() if kind == ffi.SQL_KIND_COMMAND else ""
-    return Statement(
-        packed=msgpack.pack(text), kind=kind, changes=changes,
-        can_wait=changes and not _RETURNING.search(text),
-        sets_foreign_keys=kind == ffi.SQL_KIND_SETTING and "foreign_keys" in text.lower(),
-        may_change=changes or verb == "with", inserts=verb in ("inse", "repl", "with"),
-        has_zero=bool(_ZERO.search(text)))
-
-
-def is_plain_change(script: str) -> bool:
-    """Does the script change rows, as one command to which a statement can be appended?"""
-    changes = False
-    for kind, text in statements(script):
-        if kind not in (ffi.SQL_KIND_COMMAND, ffi.SQL_KIND_QUERY):
-            return False
-        changes = changes or bool(_CHANGING.match(text))
-    return changes and complete_statement(script + ";")
+    return Statement(msgpack.pack(text), kind, changes, changes and not _RETURNING.search(text),
+                     kind == ffi.SQL_KIND_SETTING and "foreign_keys" in text.lower())

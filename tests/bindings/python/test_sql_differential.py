@@ -254,60 +254,6 @@ class Differential(Programs):
                 self.compare(seed, ours, theirs)
 
 
-class Counters(OneServer, unittest.TestCase):
-    """total_changes and lastrowid."""
-
-    SCHEMA = """
-        pragma foreign_keys = on;
-        create table t(id integer primary key autoincrement, n);
-        create table child(t references t on delete cascade);
-        create table w(k primary key on conflict fail) without rowid;
-        create view v as select n from t;
-        create trigger adds after insert on t begin insert into child values (new.id); end;
-        create trigger passes instead of insert on v begin insert into t(n) values (new.n); end;
-    """
-    CALLS: Tuple[Tuple[Any, ...], ...] = (
-        ("execute", "insert into t(n) values (?)", [1]),
-        ("execute", "insert into w values (0)"),
-        ("execute", "insert into t values (?, ?)", [7, 0]),
-        ("execute", "insert into t values (?, ?)", [0, 0]),
-        ("execute", "select last_insert_rowid(), changes()"),
-        ("execute", "insert into t(n) values (2)"),
-        ("execute", "insert into t values (0, 1) on conflict do update set n = 1"),
-        ("execute", "replace into t values (0, 3)"),
-        ("execute", "insert into v values (4)"),
-        ("executemany", "replace into t values (:id, 1)", [{"id": 20}, {"id": 0}]),
-        ("execute", "delete from t where id < 8"),
-        ("executescript", "insert into t(n) values (5); delete from t; -- all"),
-        ("execute", "with one as (select 1) insert into t(n) select * from one"))
-
-    def observe(self, db: Any, commits: bool, watches: bool) -> List[Any]:
-        seen: List[Any] = []
-        with closing(db):
-            db.executescript(self.SCHEMA)
-            for how, *arguments in self.CALLS:
-                cursor = getattr(db, how)(*arguments)
-                seen.append((cursor.fetchall(), cursor.lastrowid, watches and db.total_changes))
-                del cursor  # the commit must count without a live cursor
-                if commits:
-                    db.commit()
-            db.commit()
-            seen.append(db.total_changes)
-            with self.assertRaises(sqlite3.IntegrityError):
-                db.execute("insert into w values (1), (0)")
-            return [*seen, db.execute("select * from w").fetchall()]
-
-    def test_they_equal_those_of_sqlite3(self) -> None:
-        level: Any
-        for level, commits in ((None, False), ("", False), ("", True)):
-            for watches in (False, True):
-                with self.subTest(level=level, commits=commits, watches=watches):
-                    ours = self.connect(isolation_level=level)
-                    theirs = sqlite3.connect(":memory:", isolation_level=level)
-                    self.assertEqual(self.observe(ours, commits, watches),
-                                     self.observe(theirs, commits, watches))
-
-
 class OtherLanguage(Programs):
     def test_runner(self) -> None:
         environment = {**os.environ, "RAFTCS_ENDPOINTS": self.cluster.endpoints,
@@ -323,4 +269,4 @@ if __name__ == "__main__":
     if sys.argv[1:2] == ["--runner"]:
         unittest.main(defaultTest="OtherLanguage", argv=sys.argv[:1])
     else:
-        unittest.main(defaultTest=["Differential", "Counters"])
+        unittest.main(defaultTest="Differential")

@@ -143,26 +143,6 @@ function refuseOverlaps(buffers) {
   }
 }
 
-function emptied(container) {
-  if (Array.isArray(container)) container.length = 0;
-  else if (kindOf(container) !== 'object') container.clear();
-  else for (const key of Object.keys(container)) delete container[key];
-  return container;
-}
-
-/** The fields of `state` whose collections occur nowhere else in it, nor in `others`. */
-function ownCollections(state, others) {
-  const counts = new Map();
-  const visit = (value) => {
-    counts.set(value, (counts.get(value) ?? 0) + 1);
-    if (counts.get(value) === 1) childrenOf(value, kindOf(value)).forEach(visit);
-  };
-  [...Object.values(state), ...others].forEach(visit);
-  return new Map(Object.entries(state).filter(([, value]) => counts.get(value) === 1 &&
-    ['map', 'set', 'array', 'object'].includes(kindOf(value)) && !lockOf(value) &&
-    hasOnlyChildren(value, kindOf(value))));
-}
-
 class StateReader {
   #constants;
   #shared = [];
@@ -172,9 +152,8 @@ class StateReader {
   }
 
   /** A container is numbered before it is filled, because it may contain itself. */
-  value(parsed, isShared = false, reusable = undefined) {
-    const fill = (made, items, add) => {
-      const container = reusable && kindOf(reusable) === kindOf(made) ? emptied(reusable) : made;
+  value(parsed, isShared = false) {
+    const fill = (container, items, add) => {
       if (isShared) this.#shared.push(container);
       for (const item of items) add(container, item);
       return container;
@@ -194,7 +173,7 @@ class StateReader {
       case TAG.DATE: return fill(new Date(content), []);
       case TAG.DERIVED:
         return this.#define(Object.setPrototypeOf(fill({}, []), this.value(content)), parsed[2]);
-      case TAG.SHARED: return this.#numbered(content, parsed[2], parsed[3], reusable);
+      case TAG.SHARED: return this.#numbered(content, parsed[2], parsed[3]);
       case TAG.REFERENCE: return this.#shared[content];
       default: throw new RangeError('the snapshot has an unknown tag');
     }
@@ -209,9 +188,9 @@ class StateReader {
     return object;
   }
 
-  #numbered(content, lock, name, reusable) {
+  #numbered(content, lock, name) {
     const number = this.#shared.length;
-    const copy = this.value(content, true, reusable);
+    const copy = this.value(content, true);
     if (LOCKS.includes(lock)) Object[lock](copy);
     if (name) this.#shared[number] = this.#constants.resolve(name, copy);
     return this.#shared[number];
@@ -268,25 +247,13 @@ class StateCodec {
     }
   }
 
-  /** The [name, value] of what a restore loses. Compilers turn #fields into WeakMaps. */
-  #hiddenFields(owner) {
+  /** The [name, printed value] of what a restore loses. Compilers turn #fields into WeakMaps. */
+  #hidden(owner, depth = 2) {
     const keys = Reflect.ownKeys(owner).filter((key) => typeof key === 'symbol' ||
       !Object.prototype.propertyIsEnumerable.call(owner, key));
-    return [...privateFieldsOf(owner),
+    const fields = [...privateFieldsOf(owner),
       ...keys.map((key) => [String(key), Object.getOwnPropertyDescriptor(owner, key).value]),
       ...this.#weakCollections.map(([name, all]) => [name, all.get?.(owner) ?? all.has(owner)])];
-  }
-
-  /** A private function may have captured a collection, so a restore fills that in place. */
-  #capturable(state) {
-    const hidden = this.#hiddenFields(state).map(([, value]) => value);
-    if (!hidden.some((value) => typeof value === 'function')) return new Map();
-    return ownCollections(state, [...hidden, ...Object.values(new this.#Class())]);
-  }
-
-  /** The hidden fields with printed values. */
-  #hidden(owner, depth = 2) {
-    const fields = this.#hiddenFields(owner);
     const isInstance = (value) => typeof value === 'object' && value !== null && !kindOf(value);
     return fields.map(([name, value]) => [name, inspect(value, WHOLE) +
       (depth > 1 && isInstance(value) ? this.#hidden(value, depth - 1) : '')]);
@@ -336,21 +303,19 @@ class StateCodec {
     const { items } = fields;
     const defaults = new Map(items.length > 2 && items[0] === items[2] ? parse(items[1]) : []);
     const own = this.#defaultsOf(state);
-    const capturable = this.#capturable(state);
     const stored = new Map(fields);
     if (stored.has(FIELD_LISTS)) rearrange(state, ...stored.get(FIELD_LISTS));
     stored.delete(FIELD_LISTS);
     for (const [name, bytes] of defaults) {
       if (Object.hasOwn(state, name) && !own.get(name)?.equals(bytes)) {
-        state[name] = new StateReader(this.#constants)
-          .value(parse(bytes, STATE_DEPTH_MAX), false, capturable.get(name));
+        state[name] = new StateReader(this.#constants).value(parse(bytes, STATE_DEPTH_MAX));
       }
     }
     const reader = new StateReader(this.#constants);
     for (const [name, value] of stored) {
       if (defaults.has(name)) continue;
       if (!Object.hasOwn(state, name)) throw new TypeError(`this build has no field '${name}'`);
-      state[name] = reader.value(value, false, capturable.get(name));
+      state[name] = reader.value(value);
     }
     return state;
   }

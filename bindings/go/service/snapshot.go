@@ -65,7 +65,7 @@ func (in *instance[S]) restore(format uint64) {
 	if header[2] == nil && in.ReadSnapshot != nil {
 		must(in.ReadSnapshot(in.state, stream, format))
 	} else {
-		must(values.RestoreState(header[2], in.state, in.initial))
+		must(values.DecodeState(header[2], reflect.ValueOf(in.state).Elem()))
 	}
 	if count, _ := stream.Read(make([]byte, 1)); count > 0 {
 		panic("the snapshot is longer than what was read of it")

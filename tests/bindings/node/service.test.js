@@ -40,24 +40,6 @@ test('types and order survive a restore', () => {
   assert.deepEqual([...copy[0].keys(), ...copy[1]], [2, '2', 1, 3, 1]);
 });
 
-test('a private function sees the restored collection', () => {
-  const defaults = [];
-  class Seats {
-    owners = new Map([['old', 1]]);
-    tags = defaults;
-    #keys = this.owners.keys.bind(this.owners);
-
-    names() {
-      return [...this.#keys()];
-    }
-  }
-  const copy = restore(Seats, saved(Seats, (seats) => {
-    seats.owners.set('ann', 2).delete('old');
-    seats.tags = ['own'];
-  }));
-  assert.deepEqual([copy.names(), copy.tags, defaults], [['ann'], ['own'], []]);
-});
-
 test('the stored format of dates, prototypes, locks and constants', () => {
   const bytes = Buffer.from('81a576616c756594' + '92d4000605' + '93d40007c080' +
     '94d400089101a47365616cc0' + '94d4000880a6667265657a65a750454e44494e47', 'hex');

@@ -141,24 +141,3 @@ func TestUnsupportedStateIsRefusedAtTheStart(t *testing.T) {
 		}()
 	}
 }
-
-func TestAnOmittedFieldSeesTheRestoredMap(t *testing.T) {
-	type state struct {
-		Owners, Limits map[string]int
-		view           map[string]int `raftcs:"-"`
-	}
-	defaults := map[string]int{}
-	create := func() *state {
-		owners := map[string]int{"old": 1}
-		return &state{Owners: owners, Limits: defaults, view: owners}
-	}
-	saved := state{Owners: map[string]int{"ann": 1}, Limits: map[string]int{"tea": 2}}
-	data, _ := AppendState(nil, reflect.ValueOf(saved), nil)
-	parsed, _ := Parse(data, StateDepthMax)
-	restored := create()
-	err := RestoreState(parsed, restored, create)
-	saved.view = saved.Owners
-	if err != nil || !reflect.DeepEqual(*restored, saved) || len(defaults) != 0 {
-		t.Fatal(err, restored, defaults)
-	}
-}

@@ -4,7 +4,6 @@ import java.lang.reflect.Field;
 import java.lang.reflect.Modifier;
 import java.util.Collection;
 import java.util.Collections;
-import java.util.HashMap;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
@@ -16,7 +15,8 @@ import java.util.function.Supplier;
 
 /**
  * Moves restored content into the collections that the constructor has made, because a transient
- * field may hold a view of them, such as keySet().
+ * field may hold a view of them, such as keySet(). That is right only for collections that no
+ * command can replace: those in final fields, also within records.
  */
 final class Refill {
     private final Map<Object, Integer> references = new IdentityHashMap<>();
@@ -59,7 +59,8 @@ final class Refill {
         if (!canHold(initial, restored)) {
             return restored;
         } else if (initial instanceof Map) {
-            fillMap((Map<Object, Object>) initial, (Map<?, ?>) restored);
+            ((Map<?, ?>) initial).clear();
+            ((Map<Object, Object>) initial).putAll((Map<?, ?>) restored);
         } else if (initial instanceof List) {
             fillList((List<Object>) initial, (List<Object>) restored);
         } else if (initial instanceof Set<?> set) {
@@ -86,16 +87,7 @@ final class Refill {
                 && !(initial instanceof SortedSet<?> set && set.comparator() != null);
     }
 
-    private void fillMap(Map<Object, Object> map, Map<?, ?> restored) {
-        Map<Object, Object> before = new HashMap<>(map);
-        map.clear();
-        restored.forEach((key, item) -> map.put(key, merge(before.get(key), item)));
-    }
-
-    private void fillList(List<Object> list, List<Object> restored) {
-        for (int i = 0; i < Math.min(list.size(), restored.size()); i++) {
-            restored.set(i, merge(list.get(i), restored.get(i)));
-        }
+    private static void fillList(List<Object> list, List<Object> restored) {
         if (list.size() == restored.size()) {
             Collections.copy(list, restored); // a subList() survives only this
         } else {

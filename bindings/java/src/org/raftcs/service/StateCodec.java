@@ -1,5 +1,6 @@
 package org.raftcs.service;
 
+import java.lang.reflect.Modifier;
 import java.lang.reflect.Field;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -100,7 +101,9 @@ final class StateCodec {
             if (given.containsKey(member.name())) {
                 Object value = decoder.value(member.shape(), given.remove(member.name()));
                 Object own = member.get(fresh);
-                member.field().set(fresh, refill.merge(own, inOrderOf(own, value)));
+                Object ordered = inOrderOf(own, value);
+                boolean isFinal = Modifier.isFinal(member.field().getModifiers());
+                member.field().set(fresh, isFinal ? refill.merge(own, ordered) : ordered);
             }
         }
         Decoder.refuseUnknown(given, fresh.getClass());

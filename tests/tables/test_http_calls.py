@@ -2,6 +2,7 @@
 import json
 import shutil
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
@@ -32,6 +33,11 @@ TILL = '''
             assert cents > 0
             self.payments[len(self.payments)] = cents
             return len(self.payments)
+
+        @raftcs.command
+        def hold(self, ctx: raftcs.Context, marker: str) -> None:
+            while not os.path.exists(marker):
+                time.sleep(0.01)
 
         @raftcs.query
         def report_on(self, payer: Payer) -> list[Report]:
@@ -113,6 +119,21 @@ class Calls(unittest.TestCase):
         self.cluster.servers[1] = self.server.start()
         self.wait_for_payment('third', 3)
         self.wait_for_payment('first', 1)
+
+    def test_a_slow_service_delays_no_other_and_gets_a_bounded_queue(self) -> None:
+        marker = f'{self.cluster.folder}/released'
+        self.gateway = self.enterContext(Gateway(self.cluster.endpoints(), '--timeout', 6000))
+
+        def hold(_: int) -> int:
+            body = json.dumps({'marker': marker})
+            return int(self.gateway.ask('POST', '/v1/services/till/hold', body).status)
+
+        with ThreadPoolExecutor(16) as pool:
+            statuses = list(pool.map(hold, range(16)))
+        self.assertEqual(set(statuses), {503, 504})
+        self.assertEqual(self.gateway.ask('POST', '/v1/kv/visits/incr').status, 200)
+        Path(marker).touch()
+        self.wait_for_payment('second', 2)
 
     def test_each_record_has_one_named_schema(self) -> None:
         document = self.gateway.ask('GET', '/v1/services/till/openapi.json').json()

@@ -11,6 +11,7 @@ namespace {
 
 // Each session has its own command window, so several spread the work over the library's threads.
 constexpr size_t kClients = 4;
+constexpr size_t kIsolatedServicesMax = 256;
 constexpr std::chrono::milliseconds kPauseMin{20};
 
 }  // namespace
@@ -59,9 +60,49 @@ void Cluster::wait_for_events() {
 
 void Cluster::ask(std::string service, Message message, std::string name, Done done,
                   Clock::time_point deadline) {
-  send(std::make_shared<Request>(Request{std::move(service), std::move(message), std::move(name),
-                                         std::move(done),
-                                         std::min(deadline, Clock::now() + timeout_)}));
+  const auto queue = message.is_query ? queues_.end() : queues_.find(service);
+  const auto request = std::make_shared<Request>(
+      Request{std::move(service), std::move(message), std::move(name), std::move(done),
+              std::min(deadline, Clock::now() + timeout_)});
+  if (queue == queues_.end()) return send(request);
+  queue->second.waiting.push_back(request);
+  send_waiting(queue->second);
+}
+
+void Cluster::isolate(const std::string& service) {
+  if (queues_.contains(service) || queues_.size() >= kIsolatedServicesMax) return;
+  try {
+    ServiceQueue queue{.client = raftcs::Client(config_, pump_),
+                       .window = CommandWindow(timeout_ / 10)};
+    queue.client.open();
+    queues_.emplace(service, std::move(queue));
+  } catch (const raftcs::Error&) {
+    return;  // The shared sessions serve it, and its next command tries again.
+  }
+}
+
+// The commands in flight end before the deadline of any that waits, so this needs no timer.
+void Cluster::send_waiting(ServiceQueue& queue) {
+  while (!queue.waiting.empty()) {
+    const RequestPointer request = queue.waiting.front();
+    const Clock::time_point now = Clock::now();
+    const bool is_late = request->deadline - now < timeout_ / 3;
+    if (!is_late && !queue.window.has_room()) return;
+    queue.waiting.pop_front();
+    if (is_late) {
+      request->done({.status = RAFTCS_ERR_BUSY,
+                     .outcome = raftcs::Outcome::kNotApplied,
+                     .text = "the service is too slow or too busy to run the command in time"});
+      continue;
+    }
+    queue.window.sent();
+    request->done = [this, &queue, now, respond = std::move(request->done)](const Reply& reply) {
+      queue.window.ended(Clock::now() - now);
+      respond(reply);
+      send_waiting(queue);
+    };
+    send(request);
+  }
 }
 
 void Cluster::send(const RequestPointer& request) {
@@ -76,7 +117,9 @@ void Cluster::send(const RequestPointer& request) {
     options.name = request->name;
     options.same = message.same;
   }
-  raftcs::Client& client = clients_[next_client_++ % clients_.size()];
+  const auto queue = message.is_query ? queues_.end() : queues_.find(request->service);
+  raftcs::Client& client =
+      queue != queues_.end() ? queue->second.client : clients_[next_client_++ % clients_.size()];
   const auto done = [this, request](const raftcs::Event& event) {
     ended(request, reply_of(event));
   };

@@ -9,11 +9,14 @@
 #include <boost/asio/steady_timer.hpp>
 #include <chrono>
 #include <cstdint>
+#include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
 
+#include "raftcs-gateway/command_window.hpp"
 #include "raftcs-gateway/kv_requests.hpp"
 #include "raftcs-gateway/outcome.hpp"
 #include "raftcs.hpp"
@@ -34,11 +37,18 @@ class Cluster {
   void ask(std::string service, Message message, std::string name, Done done,
            Clock::time_point deadline = Clock::time_point::max());
 
+  // Gives the commands of this table service a session of their own. In a shared one, commands
+  // for other services would wait behind them.
+  void isolate(const std::string& service);
+
   // Whether every client of the pool has a session with a leader.
   bool is_connected() const;
 
   // Ends the sessions; nothing can be asked any more.
-  void close() { clients_.clear(); }
+  void close() {
+    clients_.clear();
+    queues_.clear();
+  }
 
   raftcs::Pump& pump() { return pump_; }
   const raftcs::Config& config() const { return config_; }
@@ -54,7 +64,13 @@ class Cluster {
     Clock::time_point deadline;
   };
   using RequestPointer = std::shared_ptr<Request>;
+  struct ServiceQueue {
+    raftcs::Client client;
+    CommandWindow window;
+    std::deque<RequestPointer> waiting{};
+  };
 
+  void send_waiting(ServiceQueue& queue);
   void send(const RequestPointer& request);
   void ended(const RequestPointer& request, const Reply& reply);
   void wait_for_events();
@@ -64,6 +80,7 @@ class Cluster {
   const std::chrono::milliseconds timeout_;
   raftcs::Pump pump_;
   std::vector<raftcs::Client> clients_;
+  std::map<std::string, ServiceQueue> queues_;
   size_t next_client_ = 0;
   boost::asio::posix::stream_descriptor events_;
 };

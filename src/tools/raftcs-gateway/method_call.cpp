@@ -102,6 +102,7 @@ class MethodCall : public std::enable_shared_from_this<MethodCall> {
     } catch (const tools::WrongArguments& wrong) {
       return refuse_mismatch(400, wrong.what(), tools::kWrongArguments);
     }
+    if (!method_->is_query && is_table_service()) cluster_.isolate(route.service);
     repetition_ = repetition_of(message, request_.command_name);
     send(std::move(message), &MethodCall::on_result);
   }

@@ -553,8 +553,8 @@ CallResult Evaluator::tool_result(const Item& item, const Conditions& conditions
                     {.code = code_ != nullptr ? &code_->definition : nullptr,
                      .limits = limits_,
                      .cluster_level = conditions.cluster_level});
-  const Code* loaded = conditions.loaded_code;
-  const LoadConditions loading{.code = loaded != nullptr ? &loaded->definition : nullptr,
+  const LoadConditions loading{.code = conditions.loaded_code,
+                               .deployed_digests = conditions.deployed_digests,
                                .limits = limits_,
                                .cluster_ms = conditions.clocks.cluster_ms};
   CallResult result =

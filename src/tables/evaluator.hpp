@@ -12,6 +12,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -58,7 +59,8 @@ class Evaluator {
     bool has_disk_space = true;  // otherwise timers and hooks wait
     uint32_t cluster_level = rsm::kLevelMax;
     Bytes deployment_record{};  // writes that follow from the applied tables, and precede all calls
-    const Code* loaded_code = nullptr;  // this member's, even if it is not active
+    const Code* loaded_code = nullptr;                // this member's, even if it is not active
+    std::span<const std::string> deployed_digests{};  // see LoadConditions
   };
   struct Effects {
     std::vector<rsm::Transaction> proposals;

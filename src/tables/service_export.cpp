@@ -72,13 +72,17 @@ ServiceExport::ServiceExport(const store::Tree& tree, const SessionKeys& open, i
     : now_ms_(cluster_ms + store::ImportState::of(tree).clock_offset_ms) {
   append_export_record(&prologue_, ExportRecord::schema,
                        [&](Out& out) { out.text(tree.get(store::kSchemaKey).value_or("")); });
-  const std::string layouts = layout_key("");
-  visit_prefix(tree, layouts, [&](const store::Row& row) {
-    append_export_record(&prologue_, ExportRecord::layout, [&](Out& out) {
-      out.text(row.key.substr(layouts.size())).bytes(row.value);
+  const auto add_rows = [&](ExportRecord kind, std::string_view prefix) {
+    visit_prefix(tree, prefix, [&](const store::Row& row) {
+      append_export_record(&prologue_, kind, [&](Out& out) {
+        out.text(row.key.substr(prefix.size())).bytes(row.value);
+      });
+      return true;
     });
-    return true;
-  });
+  };
+  add_rows(ExportRecord::methods, kInterfaceKey);
+  add_rows(ExportRecord::layout, layout_key(""));
+  add_rows(ExportRecord::superseded, superseded_key(""));
   for (const auto& session : unended_sessions(tree, open))
     append_export_record(&prologue_, ExportRecord::session,
                          [&](Out& out) { out.natural(session.first.value).text(session.second); });

@@ -18,7 +18,9 @@ enum class ExportRecord : uint8_t {  // stored: do not renumber
   session = 2,
   timer = 3,
   row = 4,
-  end = 5
+  end = 5,
+  superseded = 6,
+  methods = 7
 };
 constexpr size_t kExportRecordHeadBytes = 4;
 

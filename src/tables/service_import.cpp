@@ -5,6 +5,7 @@
 
 #include "tables/deployment_record.hpp"
 #include "tables/keys.hpp"
+#include "tables/review.hpp"
 #include "tables/row_access.hpp"
 #include "tables/schema.hpp"
 #include "tables/service_export.hpp"
@@ -41,6 +42,10 @@ class LoadStep {
   }
 
   Result<Bytes> run(std::string_view piece) {
+    if (conditions_.code == nullptr)
+      return {
+          RAFTCS_ERR_BUSY,
+          "the leader is still loading the service's code, or cannot load it; see 'raftcs status'"};
     RCS_TRY(read_tables());
     std::string stream;
     std::vector<std::string_view> partial_keys;
@@ -55,6 +60,7 @@ class LoadStep {
       RCS_TRY(put_record(rest.substr(kExportRecordHeadBytes, bytes - kExportRecordHeadBytes)));
     if (first_record_bytes(rest) > kExportRecordBytesMax || (!rest.empty() && !is_loading()))
       return invalid_export();
+    RCS_TRY(check_code(*conditions_.code));
     if (rest.size() == stream.size())
       rest = piece;
     else
@@ -93,7 +99,11 @@ class LoadStep {
       case ExportRecord::schema:
         return put_schema(in->text());
       case ExportRecord::layout:
-        return put_layout(in);
+        return put_code_fact(layout_key(""), in);
+      case ExportRecord::superseded:
+        return put_code_fact(superseded_key(""), in);
+      case ExportRecord::methods:
+        return put_code_fact(std::string(kInterfaceKey), in);
       case ExportRecord::session:
         return put_session(in);
       case ExportRecord::timer:
@@ -106,25 +116,38 @@ class LoadStep {
     return invalid_export();
   }
 
-  // The service has no other code to fall back on, so code that would be held is refused too.
+  // The new service adopts the leader's file, and has no other code to fall back on. So a file that
+  // a deployment would not have activated stops the import. It may change between two steps.
+  Status check_code(const Code& code) const {
+    const auto refuse = [&code](const std::string& why) {
+      return Status(RAFTCS_ERR_VERSION_MISMATCH, "the service would run the leader's " +
+                                                     code.label + ", which " + why +
+                                                     ". Put the exported service's code on every "
+                                                     "member, and remove other files of its type");
+    };
+    const std::span<const std::string> deployed = conditions_.deployed_digests;
+    if (!deployed.empty() && std::ranges::count(deployed, code.digest) == 0)
+      return refuse("is not the active code of this cluster's other service of that type");
+    if (code.is_identified && rows_.get(superseded_key(code.digest)))
+      return refuse("the exported service has superseded");
+    const std::string_view schema = rows_.get(store::kSchemaKey).value_or("");
+    Definition bound = code.definition;
+    if (const auto fit = bind(schema, &bound, conditions_.limits.transaction_bytes); !fit)
+      return refuse("does not fit the exported tables: " + fit.status().text());
+    const std::vector<std::string> hazards =
+        review_deployment(schema, rows_.get(kInterfaceKey).value_or(""), code.definition).hazards();
+    return hazards.empty() ? Status::ok() : refuse("would be held: " + hazards.front());
+  }
+
   Status put_schema(std::string_view schema) {
-    if (conditions_.code == nullptr)
-      return {RAFTCS_ERR_BUSY, "the leader has not loaded the service's code; see 'raftcs status'"};
-    Definition code = *conditions_.code;
-    const Status fit = bind(schema, &code, conditions_.limits.transaction_bytes).status();
-    if (!fit.is_ok() || !code.hazards.empty())
-      return {RAFTCS_ERR_VERSION_MISMATCH,
-              "this cluster's code does not fit the exported tables: " +
-                  (fit.is_ok() ? code.hazards[0] : fit.text()) +
-                  ". Run the same code on both clusters"};
     rows_.set(store::kSchemaKey, schema);
     return read_tables();
   }
 
-  Status put_layout(In* in) {
+  Status put_code_fact(std::string prefix, In* in) {
     const std::string_view digest = in->text();
     if (digest.size() > kExportedNameBytesMax) return invalid_export();
-    rows_.set(layout_key(digest), in->text());
+    rows_.set(prefix.append(digest), in->text());
     return Status::ok();
   }
 

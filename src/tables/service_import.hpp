@@ -4,10 +4,13 @@
 // in pieces of any size, and each transaction records how far it has come. No I/O, clock or thread.
 #pragma once
 
+#include <span>
+#include <string>
 #include <string_view>
 
 #include "store/imported.hpp"
 #include "tables/tool_calls.hpp"
+#include "tables/worker.hpp"
 
 namespace raftcs::tables {
 
@@ -16,7 +19,8 @@ constexpr std::string_view kImportingText =
     "interrupted, repeat it, or drop the service";
 
 struct LoadConditions {
-  const Definition* code = nullptr;  // that this member has loaded
+  const Code* code = nullptr;                       // that this member has loaded
+  std::span<const std::string> deployed_digests{};  // active in the protected services of its type
   Limits limits{};
   int64_t cluster_ms = 0;
 };

@@ -106,6 +106,9 @@ CallResult run_timer_command(const store::Tree& applied, std::string_view tool_c
   ByteWriter writes;
   rows.commit(&writes);
   const uint64_t changes = writes.size() == 0 ? 0 : 1;
+  if (verb == "cancel_timer" && changes == 0)
+    return tool_refusal(
+        {RAFTCS_ERR_NOT_FOUND, "there is no such timer; it may have run. See 'raftcs timer list'"});
   return tool_count(changes, writes.take_bytes());
 }
 

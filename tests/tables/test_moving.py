@@ -76,6 +76,29 @@ class Moving(unittest.TestCase):
         new = cluster.connect().service('copy')
         self.assertEqual((new.sizes(), new.history()), ([300_000] * 3, ['ann left']))
 
+    def test_an_import_brings_back_neither_inactive_code_nor_used_numbers(self):
+        cluster, active = self.source, desk('colour: str = "red"')
+        service = cluster.begin(desk())
+        service.write('a')
+        cluster.deploy(active)
+        file = cluster.export()
+        last = max(service.write('b') for _ in range(50))
+
+        def assert_refused(code, reason):
+            cluster.install(1, 'desk.run', code)
+            cluster.wait(reason, lambda: reason in cluster.cli('service', 'import', 'copy',
+                                                               file).stderr)
+
+        held = active.replace(b'name: str, delay_ms: int', b'delay_ms: int, name: str')
+        assert_refused(held, 'is not the active code')
+        cluster.must('service', 'drop', 'desk', '--yes')
+        assert_refused(held, 'would be held')
+        assert_refused(desk(), 'has superseded')
+        cluster.install(1, 'desk.run', active)
+        cluster.wait('the import',
+                     lambda: cluster.cli('service', 'import', 'copy', file).returncode == 0)
+        self.assertGreater(cluster.connect().service('copy').write('c'), last)
+
     def assert_closed(self, cluster):
         client = cluster.connect()
         for send, call in ((client.submit, b'\x91\xa5greet'), (client.query, b'\x91\xa5sizes')):
@@ -105,6 +128,7 @@ class Moving(unittest.TestCase):
         live.must('service', 'import', 'desk-restored', scratch.export())
         live.must('service', 'rename', 'desk', 'desk-old')
         live.must('service', 'rename', 'desk-restored', 'desk')
+        self.assertRegex(live.fault(1, 'desk')['text'], 'timer resume desk$')
         self.assertTrue(live.timers()['paused'])
         live.must('timer', 'resume', 'desk')
         live.must('service', 'drop', 'desk-old', '--yes')

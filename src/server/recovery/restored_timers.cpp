@@ -31,6 +31,9 @@ Status review_restored_timers(rsm::Machine* machine, int64_t wall_ms, bool pause
       note += "They run from now on; a restore with --pause-timers prevents that";
     notes->push_back(std::move(note));
   }
+  if (pauses && machine->level() < rsm::kLevelPausedTimers)
+    notes->emplace_back(
+        "a leader of release 0.5 would run paused timers, so add only members of this release");
   return Status::ok();
 }
 

@@ -46,6 +46,15 @@ uint32_t level_needed(const rsm::CreateService& op) {
   return op.tables ? rsm::kLevelTables : op.apart ? rsm::kLevelServices : 0;
 }
 
+// An import may replace a service of its type that has continued since the export. As after a
+// restore, the microseconds since 1970 exceed every transaction number that this one has used.
+uint64_t head_floor(const NodeState& node, const std::string& type) {
+  const bool has_sibling = std::ranges::any_of(
+      node.services, [&type](const auto& each) { return each.second.type == type; });
+  if (!has_sibling || !node.environment.wall_ms) return 0;
+  return static_cast<uint64_t>(std::max<int64_t>(node.environment.wall_ms(), 0)) * 1000;
+}
+
 bool has_silent(const MemberOffers& members) {
   return std::ranges::any_of(members, [](const MemberOffer& m) { return !m.told; });
 }
@@ -471,6 +480,7 @@ void Services::tried(ServicesTried&& done) {
     return node_.out.apply.push_back(ApplyTryServices{
         done.token, {creation_of(op.name, op.type, op.apply_version, creation->level)}});
   op.exported = creation->exported;
+  if (op.exported) op.exported->head = std::max(op.exported->head, head_floor(node_, op.type));
   if (status.is_ok() && op.exported && !op.tables)
     status = {RAFTCS_ERR_UNSUPPORTED, "the type '" + op.type + "' is not a table service here"};
   if (status.is_ok() && creation->level < level_needed(op))

@@ -295,7 +295,7 @@ void TableService::looked_up(const LookedUp& done) {
   if (evaluator_ && done.epoch == epoch_) evaluator_->looked_up(done.will_run);
 }
 
-void TableService::step_commands() {
+void TableService::step_commands(std::span<const std::string> deployed_digests) {
   next_ = Mono::never();
   if (member_code_.is_level_outdated() && member_code_.follow_tables()) code_changed();
   if (node_.now >= member_code_.retry_at()) member_code_.retry_copy();
@@ -319,7 +319,8 @@ void TableService::step_commands() {
                         .has_disk_space = node_.majority_has_space(node_.now),
                         .cluster_level = node_.cluster_level,
                         .deployment_record = is_loading_rows ? Bytes() : deployer_.writes(),
-                        .loaded_code = code_.get()});
+                        .loaded_code = code_.get(),
+                        .deployed_digests = deployed_digests});
   refused_tasks_ += effects.refused_tasks;
   next_ = std::min(evaluator_->next(), fails_at > node_.now ? fails_at : Mono::never());
   for (const rsm::Transaction& transaction : effects.proposals)

@@ -35,7 +35,8 @@ class TableService final : private tables::SessionView {
   tables::Evaluator* evaluator() { return evaluator_ ? &*evaluator_ : nullptr; }
   void looked_up(const LookedUp& done);
 
-  void step_commands();
+  void renamed() { publish_health(); }
+  void step_commands(std::span<const std::string> deployed_digests);  // see LoadConditions
   void step_queries();
   Mono next() const;
 

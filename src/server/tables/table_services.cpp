@@ -120,6 +120,9 @@ void TableServices::applied(ApplyDone& done) {
         {std::move(item), {{RAFTCS_ERR_BUSY, done.halted.text()}, 0, {}}, {}}};
     sessions_.requests.answer_queries(refusal);
   }
+  if (done.restored || !done.output.services_renamed.empty())
+    for (auto& [num, service] : services_)
+      if (info_of(num) != node_.services.end()) service.renamed();
   if (!done.restored && done.output.services_dropped.empty()) return;
   for (auto next = services_.begin(); next != services_.end();) {
     if (info_of((next++)->first) != node_.services.end()) continue;
@@ -236,13 +239,22 @@ void TableServices::session_ended(SessionNum session) {
     sessions_.admission.move(Admission::asker(session), order.mapped().service, {});
 }
 
+std::vector<std::string> TableServices::deployed_digests(const std::string& type) const {
+  std::vector<std::string> digests;
+  for (const auto& [num, service] : services_)
+    if (service.type() == type && service.code_facts().is_protected)
+      digests.push_back(service.code_facts().active);
+  return digests;
+}
+
 void TableServices::step_commands() {
   uint64_t exempt_bytes = 0;
   for (const auto& [num, service] : services_) exempt_bytes += service.deployment_bytes();
   ledger_.set_quota(quota_bytes_ + std::min(exempt_bytes, tables::kNoQuota - quota_bytes_));
   std::vector<Successor> successors;
   for (auto& [num, service] : services_) {
-    service.step_commands();
+    service.step_commands(service.is_importing() ? deployed_digests(service.type())
+                                                 : std::vector<std::string>());
     for (const Successor& each : service.deployer().successors()) successors.push_back(each);
   }
   if (!successors.empty()) leadership_.consider(successors);

@@ -56,6 +56,7 @@ class TableServices {
   void settle(const SessionOrder& order, const tables::Request& request);
   void session_ended(SessionNum session);
   void answered(const tables::Request& request);
+  std::vector<std::string> deployed_digests(const std::string& type) const;
   void ask(QueryItem&& item);
 
   NodeState& node_;

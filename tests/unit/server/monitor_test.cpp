@@ -85,6 +85,7 @@ TEST(Metrics, TheSetOfSeriesIsStableFromTheStart) {
     with_ledger.insert("raftcs_service_phase{service=\"ledger\",phase=\"" + phase + "\"}");
   for (const std::string code : server::kFaultCodeNames)
     with_ledger.insert("raftcs_service_fault{service=\"ledger\",code=\"" + code + "\"}");
+  with_ledger.insert("raftcs_service_size_bytes{service=\"ledger\"}");
   with_ledger.insert("raftcs_service_files_disk_bytes{service=\"ledger\"}");
   for (const std::string kind : {"command", "query"}) {
     const std::string labels = "{service=\"ledger\",kind=\"" + kind + "\",method=\"(other)\"";

@@ -12,6 +12,12 @@ namespace {
 
 using store::TaskKind;
 
+struct DeclaredCode final : Code {
+  Result<std::unique_ptr<Worker>> start_worker() override {
+    return Status(RAFTCS_ERR_UNSUPPORTED, "an import runs no code");
+  }
+};
+
 class MovedService : public testing::Test {
  protected:
   void SetUp() override {
@@ -54,8 +60,10 @@ class MovedService : public testing::Test {
   int32_t load(uint64_t offset, std::string_view piece) {
     std::string call(kToolMark);
     Out(&call).array(4).text("load").natural(1).natural(offset).bytes(piece);
+    DeclaredCode code;
+    code.definition = source_.code;
     const CallResult result =
-        run_load(target_.store->tree(), call, {.code = &source_.code, .cluster_ms = 9000});
+        run_load(target_.store->tree(), call, {.code = &code, .cluster_ms = 9000});
     target_.write(result.writes);
     return -result.app_code;
   }

@@ -61,6 +61,8 @@ int list_services(const Context& context) {
     if (row.contains("members")) row["members"] = members_cell(row["members"]);
     if (row.contains("fault"))
       row["phase"] = cell_of(row["phase"]) + " (" + cell_of(row["fault"]["code"]) + ")";
+    if (row.contains("code")) row["code"] = cell_of(row["code"]["state"]);
+    if (row.contains("timers")) row["timers"] = cell_of(row["timers"]["count"]);
     if (row.contains("transfers")) row["transfers"] = transfers_cell(row["transfers"]);
   }
   write_out(table_of(rows, {"number", "name", "type", "version", "members", "phase", "lag",

@@ -139,7 +139,7 @@ class ServiceImport {
     const Json state = create();
     const bool was_complete = state.at("stage") == "done";
     try {
-      if (given_.pauses_timers) client_.command("pause_timers", {});
+      if (given_.pauses_timers && !was_complete) client_.command("pause_timers", {});
       load(state.at("bytes").get<uint64_t>());
       await_hooks();
     } catch (const Failure& failure) {
@@ -182,9 +182,10 @@ class ServiceImport {
                                given_.service);
   }
 
-  bool pause() const {  // false: the time is up
-    constexpr int64_t kPollMs = 50;
-    if (context_.left_ms() <= kPollMs) return false;
+  // Code may load, and hooks may run, for longer than one answer takes. False: the time is up.
+  bool pause(int64_t since_ms) const {
+    constexpr int64_t kPollMs = 100, kPatienceMs = 60'000;
+    if (mono_ms() - since_ms >= std::max(context_.timeout_ms, kPatienceMs)) return false;
     std::this_thread::sleep_for(std::chrono::milliseconds(kPollMs));
     return true;
   }
@@ -201,7 +202,7 @@ class ServiceImport {
 
   // Sends some of the bytes, and returns the offset that the service wants next.
   uint64_t send(uint64_t offset, std::string_view bytes) {
-    for (context_.restart_timeout();;) {
+    for (const int64_t since_ms = mono_ms();;) {
       try {
         return client_
             .command("load", {packed_number(head_.at("id").get<uint64_t>()), packed_number(offset),
@@ -210,17 +211,17 @@ class ServiceImport {
       } catch (const TableRefusal& refusal) {
         if (refusal.status == RAFTCS_ERR_TOO_LARGE && piece_bytes_ > 1)
           piece_bytes_ /= 2;
-        else if (refusal.status != RAFTCS_ERR_BUSY || !pause())
+        else if (refusal.status != RAFTCS_ERR_BUSY || !pause(since_ms))
           throw;
       }
     }
   }
 
   void await_hooks() {
-    for (context_.restart_timeout();;) {
+    for (const int64_t since_ms = mono_ms();;) {
       const Json state = client_.query("import_state", {});
       if (state.at("stage") == "done") return;
-      if (pause()) continue;
+      if (pause(since_ms)) continue;
       const std::string failure = escape_controls(state.value("failure", ""));
       throw Failure(kUnknown,
                     "all rows are stored, but the service takes calls only once its code has ended "

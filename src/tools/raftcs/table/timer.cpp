@@ -44,8 +44,7 @@ int list_service_timers(const Context& context, const TimerArguments& given) {
 
 int cancel_service_timer(const Context& context, const TimerArguments& given) {
   const std::string label = "timer '" + escape_controls(given.name) + "'";
-  if (TableClient(context, given.service).command("cancel_timer", {packed_text(given.name)}) == 0)
-    throw Failure(kFailed, "there is no " + label + "; it may have run. See 'raftcs timer list'");
+  TableClient(context, given.service).command("cancel_timer", {packed_text(given.name)});
   if (context.json())
     print_json({{"cancelled", given.name}}, After::kDoing);
   else

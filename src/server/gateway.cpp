@@ -154,8 +154,12 @@ void Gateway::on(Connection& c, wire::Request&& m, Mono now) {
     clients_.send(c, wire::RequestError{m.channel, m.id, why.code(), 0, why.text()});
     s->order.refused(m.id);  // if the refusal is lost, a resent command may find new permissions
   };
-  const Result<Bytes> user = take_vouched_user(node_.access, c.key, &m.service);
-  if (!user) return deny(user.status());
+  Bytes user;
+  if (wire::has_user(m.service)) {
+    Result<Bytes> vouched = take_vouched_user(node_.access, c.key, &m.service);
+    if (!vouched) return deny(vouched.status());
+    user = std::move(*vouched);
+  }
   if (tables::is_tool_call(m.payload.view())) {
     const Status why = authorize_call(node_, c.key, config::Role::write, m.service, m.payload);
     if (!why.is_ok()) return deny(why);
@@ -166,7 +170,7 @@ void Gateway::on(Connection& c, wire::Request&& m, Mono now) {
     if (!subscribes.has_value()) return;
     if (!*subscribes) return deny(node_.access.to_use(c.key, config::Role::write, m.service));
   }
-  sessions_.requests.command(c, *s, m, name, *user, now);
+  sessions_.requests.command(c, *s, m, name, user, now);
 }
 
 void Gateway::on(Connection& c, wire::Query&& m, Mono now) {

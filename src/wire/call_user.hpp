@@ -19,6 +19,10 @@ inline std::string join_user(std::string_view service, std::string_view user) {
   return std::string(service).append(1, kUserMark).append(user);
 }
 
+inline bool has_user(std::string_view service) {
+  return service.find(kUserMark) != std::string_view::npos;
+}
+
 // Removes the user from `service`, which must have no idempotency key.
 inline std::optional<std::string> take_user(std::string* service) {
   const size_t mark = service->find(kUserMark);

@@ -441,8 +441,9 @@ void Requests::refuse_here(std::vector<WaitingRead>&& reads) {
 // --- answers ------------------------------------------------------------------------------------
 
 void Requests::answer_replies(std::vector<rsm::Reply>& replies) {
+  Session* found = nullptr;  // the replies of a session usually follow each other
   for (rsm::Reply& r : replies) {
-    Session* found = sessions_.find(r.session);
+    if (found == nullptr || found->num != r.session) found = sessions_.find(r.session);
     if (found == nullptr || r.cause == rsm::RefusalCause::no_payload) continue;
     Session& s = *found;
     if (r.kind == rsm::ReplyKind::applied || r.kind == rsm::ReplyKind::duplicate ||
@@ -461,11 +462,14 @@ void Requests::answer_replies(std::vector<rsm::Reply>& replies) {
     if (s.inflight > 0) --s.inflight;
     ++node_.counters.replies;
     clients_.mark_dirty(c);
+    if (r.kind == rsm::ReplyKind::applied || r.kind == rsm::ReplyKind::duplicate) {
+      c.out.add_response(s.channel, r.id, r.app_code, r.data.data(), r.data.size(), r.index);
+      continue;
+    }
     wire::RequestError error{s.channel, r.id, RAFTCS_OK, 0, {}};
     switch (r.kind) {
       case rsm::ReplyKind::applied:
       case rsm::ReplyKind::duplicate:
-        c.out.add_response(s.channel, r.id, r.app_code, r.data.data(), r.data.size(), r.index);
         continue;
       case rsm::ReplyKind::evicted:
         error.status = RAFTCS_ERR_EVICTED;

@@ -169,6 +169,11 @@ class MixedRelease(unittest.TestCase):
         self.restart(2, BUILD)
         self.restart(3, BUILD)
         self.assertNotIn('takes_names', call(self.client.query, 'bank', '$methods')[1])
+        export = Path(self.cluster.folder, 'export')
+        # The earlier release would halt at these, or ignore them.
+        self.cluster.must('service', 'export', 'pybank', export)
+        for words in (('service', 'import', 'moved', export), ('timer', 'pause', 'bank')):
+            self.assertIn('raftcs level raise', self.cluster.cli(*words).stderr)
         self.cluster.must('level', 'raise')
         self.replace_leader(3, BUILD)
         self.assertGreater(self.status(3)['level'], level)
@@ -182,6 +187,11 @@ class MixedRelease(unittest.TestCase):
             self.assertEqual(call(self.client.query, bank, 'account', 'c')['cents'], 0)
         with self.assertRaisesRegex(Exception, "there is no argument 'euros'"):
             open_by(['euros', 'name'])
+        self.cluster.must('service', 'import', 'moved', export)
+        call(self.client.submit, 'moved', 'remind', 1)
+        self.assertEqual(unpack(next(iter(self.client.server_requests(60))).data),
+                         ['total', 2 * CENTS])
+        self.cluster.must('service', 'drop', 'moved', '--yes')
         self.deploy_a_moved_argument()
 
     def deploy_a_moved_argument(self):

@@ -21,6 +21,10 @@ void note_hook_without_end(Overlay* tables, const Task& hook) {
     tables->set(kFirstHooklessKey, session);
 }
 
+bool is_deferral_key(std::string_view key) {
+  return key.starts_with(kDeferredEndPrefix) || key == kFirstHooklessKey;
+}
+
 std::vector<Task> deferred_hooks(const store::Tree& applied) {
   std::vector<Task> all;
   visit_prefix(applied, kDeferredEndPrefix, [&all](const store::Row& row) {

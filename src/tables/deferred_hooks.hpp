@@ -11,6 +11,8 @@ namespace raftcs::tables {
 // For each session hook that a worker takes while its code has no end hook.
 void note_hook_without_end(Overlay* tables, const Task& hook);
 
+bool is_deferral_key(std::string_view key);  // of a row that the function above writes
+
 std::vector<Task> deferred_hooks(const store::Tree& applied);
 // The sessions from this one on began under code without an end hook, so none is kept for them.
 std::optional<uint64_t> first_hookless_session(const store::Tree& applied);

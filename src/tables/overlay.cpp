@@ -6,6 +6,7 @@
 #include "base/check.hpp"
 #include "store/layout.hpp"
 #include "store/store.hpp"
+#include "tables/deferred_hooks.hpp"
 
 namespace raftcs::tables {
 namespace {
@@ -27,6 +28,8 @@ int64_t exempt_bytes_of(std::string_view key, Overlay::Value value) {
     return at < key.size() && key[at] == static_cast<char>(store::TaskKind::timer);
   };
   switch (static_cast<store::Space>(store::number_in(key.substr(0, store::kSpaceBytes)))) {
+    case store::Space::meta:
+      return is_deferral_key(key) ? data_bytes_of(key, value) : 0;
     case store::Space::hooks:
     case store::Space::failures:
       return data_bytes_of(key, value);

@@ -28,7 +28,7 @@ RAFTCS_API raftcs_status_t raftcs_harness_open(const raftcs_sm_type_t* type,
 RAFTCS_API void raftcs_harness_close(raftcs_harness_t* harness);
 
 /* Replaces the code and keeps the tables and timers. VERSION_MISMATCH: the new code does not fit
- * the tables, and the old code stays. */
+ * the tables, or their rows collide in a new unique index, and the old code stays. */
 RAFTCS_API raftcs_status_t raftcs_harness_deploy(raftcs_harness_t* harness,
                                                  const raftcs_sm_type_t* type,
                                                  raftcs_error_t** out_error);
@@ -48,11 +48,21 @@ RAFTCS_API raftcs_status_t raftcs_harness_end_session(raftcs_harness_t* harness,
 
 /* Runs a command or a query: `call` is the array [method, argument...] of the calling convention.
  * A refusal is OK with a code above 0. PLUGIN_FAILED: the method failed, and nothing has changed.
+ * ALREADY_EXISTS: likewise, for a duplicate in a unique index.
  * The reply is valid until the next function of this harness is called. */
 RAFTCS_API raftcs_status_t raftcs_harness_call(raftcs_harness_t* harness, uint32_t is_query,
                                                const void* call, size_t call_len,
                                                int32_t* out_app_code, const void** out_reply,
                                                size_t* out_reply_len, raftcs_error_t** out_error);
+
+/* One step of a live query: as raftcs_harness_call of a query, but TIMED_OUT at once if its result,
+ * refusal or failure is that of the previous step. `state` is 0 at first, and the function sets it.
+ */
+RAFTCS_API raftcs_status_t raftcs_harness_watch_next(raftcs_harness_t* harness, uint64_t* state,
+                                                     const void* call, size_t call_len,
+                                                     int32_t* out_app_code, const void** out_reply,
+                                                     size_t* out_reply_len,
+                                                     raftcs_error_t** out_error);
 
 /* Advances cluster time and the time of day, and runs the timers that become due, each at its own
  * time. PLUGIN_FAILED: a timer failed; the clock stays at that time, and the timer is retried. */

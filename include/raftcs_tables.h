@@ -7,6 +7,7 @@
  * A service is an array of tables and an array of methods, both declared as text:
  *
  *   "accounts: str -> {owner: str, cents: int = 0}"
+ *   "by_owner: index accounts(owner, cents)"
  *   "command transfer(source: str, target: str, cents: int) -> str"
  *
  * Write methods in C with raftcs_method.h. The functions of raftcs_txn_t are for language bindings:
@@ -37,7 +38,10 @@ typedef struct raftcs_packed {
   size_t len;
 } raftcs_packed_t;
 
-/* The keys of a scan. A value for a tuple key may omit trailing elements. */
+/* The keys of a scan. A value for a tuple key may omit trailing elements.
+ *
+ * A value for an index is an array of its leading fields, which the key of a row may follow, or a
+ * scalar for the first field. A prefix then selects rows with equal fields, also for a string. */
 typedef struct raftcs_range {
   uint32_t struct_size;
   uint32_t reverse;       /* 1: from the highest key down */
@@ -68,7 +72,8 @@ enum raftcs_fetch_flags {
    * None, bool, int, float, str, bytes, list and dict. `last_key` stays MessagePack. */
   RAFTCS_FETCH_PICKLE = 4,
   /* As `get_row`, with `after` as the key. The range is ignored, and there is no `last_key`. Needs
-   * RAFTCS_FETCH_ROWS without RAFTCS_FETCH_KEYS. */
+   * RAFTCS_FETCH_ROWS without RAFTCS_FETCH_KEYS. For a unique index, `after` is the value of all
+   * its fields, and the batch is that of a scan with at most one row. */
   RAFTCS_FETCH_ONE = 8
 };
 
@@ -82,6 +87,8 @@ typedef struct raftcs_row_batch {
   raftcs_packed_t last_key; /* the `after` for the next batch */
   uint64_t first_origin;    /* of the first row; the others count up from it. 0: all are 0 */
   uint64_t has_ended;       /* 1: the range has no further row now. 0: it may have */
+  /* For an index: `fetch` sets this if `after` is NULL, and needs it back to continue that scan. */
+  uint64_t scan;
 } raftcs_row_batch_t;
 
 typedef enum raftcs_timer_clock {
@@ -158,7 +165,10 @@ struct raftcs_txn {
                              const void* row, size_t row_len, uint64_t origin);
   /* As `scan`, for many rows at once. A batch is a copy: after a write to the table, discard its
    * rest and fetch again after the last key that was used. So that the cost stays linear, start
-   * with few rows, also after such a write, and ask for more each time. */
+   * with few rows, also after such a write, and ask for more each time.
+   *
+   * This and `count` also take an index as `table`. The keys, rows and `after` are then those of
+   * its table. A scan of an index gives no row twice, even if a write moves the row ahead. */
   raftcs_status_t (*fetch)(raftcs_txn_t* txn, uint32_t table, const raftcs_range_t* range,
                            const void* after, size_t after_len, raftcs_row_batch_t* batch);
   /* Adds UTF-8 lines for the node's log and the harness, which the caller does not get: a traceback
@@ -171,6 +181,9 @@ struct raftcs_txn {
   /* The user for whom the caller vouches, as the HTTP gateway can; otherwise the same as `caller`.
    * raftcs_method.h ensures that this field exists; without it, check RAFTCS_TXN_HAS_ROWS. */
   const char* user;
+  /* A query sets this to 1 if it has not used `session`, `caller` or `user`. All its watchers with
+   * equal arguments then share one run. */
+  uint64_t ignores_caller;
 };
 
 /* False on release 0.5, whose raftcs_txn_t ends with `fail`. */
@@ -196,8 +209,9 @@ typedef struct raftcs_table_method {
 /* It and all that it points to must stay valid as long as the process runs. */
 typedef struct raftcs_table_service {
   uint32_t struct_size;
-  uint32_t timeout_ms;                  /* the deadline of each call; 0: 2000 */
-  const char* const* tables;            /* "NAME: KEY -> ROW"; ends with NULL */
+  uint32_t timeout_ms; /* the deadline of each call; 0: 2000 */
+  /* "NAME: KEY -> ROW", and after all those "NAME: [unique] index TABLE(FIELDS)"; ends with NULL */
+  const char* const* tables;
   const raftcs_table_method_t* methods; /* ends with a NULL declaration */
   void* context;
   const char* doc; /* optional: a description for the service's users, in UTF-8 */

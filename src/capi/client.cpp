@@ -204,6 +204,11 @@ raftcs_client_info_t public_info(const client::SessionInfo& i) {
 
 }  // namespace
 
+raftcs_status_t check_query(ClientCore& core, const char* service, const void* query, size_t len,
+                            const raftcs_call_options_t* options, Call* out, Declared* declared) {
+  return check_call(core, Call::Kind::query, service, 0, query, len, options, 0, out, declared);
+}
+
 raftcs_status_t copy_settings(const raftcs_client_t* client, raftcs_config_t** out_config) {
   if (const auto bad = check_handle(client)) return bad;
   auto config = std::make_unique<raftcs_config>();

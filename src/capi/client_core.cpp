@@ -172,6 +172,8 @@ bool ClientCore::cancel(client::Runtime& runtime, uint64_t op_id) {
 // Requires: gate_ is held.
 raftcs_status_t ClientCore::admit(Call* call) {
   if (closing_) return RAFTCS_ERR_CLOSED;
+  if (call->watch != nullptr)
+    if (const raftcs_status_t bad = watches_.check_step(*call->watch)) return bad;
   if (!account_->reserve(limits_.outstanding_max)) return RAFTCS_ERR_BUSY;
   call->session = session_;
   call->op_id = next_op_id_++;
@@ -184,9 +186,11 @@ raftcs_status_t ClientCore::post(client::Runtime& runtime, Call&& call, uint64_t
   if (raftcs_status_t bad = admit(&call)) return bad;
   uint64_t op_id = call.op_id;
   try {
+    watches_.began(call);
     declared_.begin(&call, declared);
     runtime.call(std::move(call));
   } catch (...) {  // out of memory: nothing was posted
+    watches_.ended(op_id);
     declared_.forget(op_id);
     account_->release();
     throw;
@@ -207,9 +211,11 @@ raftcs_status_t ClientCore::post_and_wait(client::Runtime& runtime, Call&& call,
         std::lock_guard hold_state(lock_);
         waiters_[op_id] = &waiter;
       }
+      watches_.began(call);
       declared_.begin(&call, {declared.text, true});
       runtime.call_blocking(std::move(call));
     } catch (...) {  // out of memory: nothing was posted
+      watches_.ended(op_id);
       declared_.forget(op_id);
       std::lock_guard hold_state(lock_);
       waiters_.erase(op_id);
@@ -277,6 +283,23 @@ void ClientCore::post_detached(client::Runtime* runtime, Call&& call) {
     --detached_;
     account_->release();
   }
+}
+
+uint64_t ClientCore::add_watch(Watches::Open watch, DurationNs patience_ns) {
+  std::lock_guard hold(gate_);
+  return watches_.add(std::move(watch), patience_ns);
+}
+
+std::optional<Watches::Open> ClientCore::find_watch(uint64_t number) {
+  std::lock_guard hold(gate_);
+  const Watches::Open* found = watches_.find(number);
+  return found != nullptr ? std::optional(*found) : std::nullopt;
+}
+
+void ClientCore::remove_watch(client::Runtime& runtime, uint64_t number) {
+  std::lock_guard hold(gate_);
+  const uint64_t op_id = watches_.remove(number);
+  if (op_id != 0 && !closing_) runtime.cancel(session_, op_id);
 }
 
 void ClientCore::wait_for_detached(Mono deadline) {
@@ -363,6 +386,10 @@ client::SessionInfo ClientCore::info(client::Runtime& runtime) {
 std::unique_ptr<raftcs_event> ClientCore::receive(std::unique_ptr<raftcs_event> e,
                                                   client::Event&& event) {
   if (!declared_.is_idle() && continues_operation(&event)) return nullptr;
+  if (event.kind == client::EventKind::query_reply && !watches_.is_idle()) {
+    std::lock_guard hold(gate_);
+    watches_.ended(event.op_id);
+  }
   note(event);
   e->kind = public_kind(event.kind);
   e->status = event.status;

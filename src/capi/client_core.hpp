@@ -26,6 +26,7 @@
 #include "capi/declared_calls.hpp"
 #include "capi/event.hpp"
 #include "capi/queue.hpp"
+#include "capi/watches.hpp"
 #include "client/payload_copies.hpp"
 #include "client/runtime.hpp"
 #include "config/settings.hpp"
@@ -93,6 +94,9 @@ class ClientCore final : public client::Receiver, private DeclaredCalls::Sender 
   // Drops the operation's event. close() lets the operation finish first, so it needs a deadline.
   // Does nothing after close(), when `runtime` may be gone.
   void post_detached(client::Runtime* runtime, Call&& call);
+  uint64_t add_watch(Watches::Open watch, DurationNs patience_ns);
+  std::optional<Watches::Open> find_watch(uint64_t number);
+  void remove_watch(client::Runtime& runtime, uint64_t number);
   void wait_for_detached(Mono deadline);
   raftcs_status_t ack(client::Runtime& runtime, uint64_t id);
   raftcs_status_t wait_connected(client::Runtime& runtime, int64_t timeout_ms);
@@ -142,6 +146,7 @@ class ClientCore final : public client::Receiver, private DeclaredCalls::Sender 
   bool closing_ = false;
   std::atomic<uint64_t> next_op_id_{1};
   DeclaredCalls declared_{limits_.payload_bytes_max};
+  Watches watches_;
   client::Runtime* runtime_ = nullptr;  // valid until `closing_`
 
   std::mutex lock_;  // what receive() changes and others wait for
@@ -155,6 +160,10 @@ class ClientCore final : public client::Receiver, private DeclaredCalls::Sender 
   bool keeps_session_ = false;
   std::shared_ptr<client::Runtime> kept_runtime_;
 };
+
+// Checks the arguments of raftcs_client_query. The payload is still the caller's.
+raftcs_status_t check_query(ClientCore& core, const char* service, const void* query, size_t len,
+                            const raftcs_call_options_t* options, Call* out, Declared* declared);
 
 }  // namespace raftcs::capi
 

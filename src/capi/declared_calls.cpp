@@ -29,6 +29,7 @@ constexpr size_t kKnownMethodsMax = 4096;
 DeclaredCalls::Call description_query(DeclaredCalls::Call call, const std::string& service) {
   call.kind = DeclaredCalls::Call::Kind::query;
   call.service = service;
+  if (call.watch) call.watch = std::make_shared<client::Watch>(call.watch->unstarted());
   call.payload = Bytes::borrow(tables::kDescribeQuery.data(), tables::kDescribeQuery.size());
   return call;
 }
@@ -100,7 +101,8 @@ void DeclaredCalls::begin(Call* call, const Declared& declared) {
     return;
   }
   Operation op{std::move(method), *call, declared.is_blocking};
-  if (op.method->sends_declaration) {
+  if (call->watch) op.stage = Stage::resent;  // the code can change while it waits
+  if (op.method->sends_declaration || call->watch) {
     std::string payload = tables::with_declaration(call->payload.view(), declared.text);
     if (payload.size() <= payload_bytes_max_) call->payload = Bytes::adopt(std::move(payload));
   }
@@ -178,6 +180,11 @@ bool DeclaredCalls::on_description(Operation& op, const client::Event& descripti
       has_answered && description.app_code == 0 ? description.data.view() : "",
       method.client->name);
   if (service) method.service_result = service->method.result;
+  if (op.call.watch && !has_answered) {
+    op.call.watch->forget_result();
+    op.held = description;
+    return true;
+  }
   if (op.stage == Stage::unread) {
     if (const Status read = translate_reply(method, &op.held); !read.is_ok())
       report_unreadable(&op.held, read);

@@ -159,6 +159,22 @@ raftcs_status_t raftcs_harness_call(raftcs_harness_t* harness, uint32_t is_query
   });
 }
 
+raftcs_status_t raftcs_harness_watch_next(raftcs_harness_t* harness, uint64_t* state,
+                                          const void* call, size_t call_len, int32_t* out_app_code,
+                                          const void** out_reply, size_t* out_reply_len,
+                                          raftcs_error_t** out_error) {
+  if (!state || !call || !out_app_code || !out_reply || !out_reply_len)
+    return RAFTCS_ERR_INVALID_ARGUMENT;
+  return with_harness(harness, out_error, [&](raftcs::tables::Harness& service) -> raftcs::Status {
+    RCS_ASSIGN(result, service.watch_next(raftcs::Bytes::copy(call, call_len), state));
+    harness->lent = std::move(result.reply);
+    *out_app_code = result.app_code;
+    *out_reply = harness->lent.data();
+    *out_reply_len = harness->lent.size();
+    return raftcs::Status::ok();
+  });
+}
+
 raftcs_status_t raftcs_harness_advance(raftcs_harness_t* harness, int64_t ms,
                                        raftcs_error_t** out_error) {
   return with_harness(harness, out_error, [&](auto& service) { return service.advance(ms); });

@@ -60,6 +60,7 @@ struct PendingCall {
   std::string service;  // or verb
   Bytes payload;
   QueryCall query;
+  std::shared_ptr<Watch> watch;
   std::unique_ptr<AdminCall> admin;  // null: it is a query
 };
 

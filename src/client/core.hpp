@@ -64,7 +64,7 @@ class Core {
   void submit(Session& s, Engine::Call&& call, Mono now);
   bool cancel(Session& s, uint64_t op_id);
   void taken(Session& s, uint32_t life, uint64_t request);
-  void query(Session& s, Engine::Call&& call);
+  void query(Session& s, Engine::Call&& call, Mono now);
   void admin(Session& s, Engine::Call&& call, Mono now);
 
   // binding.cpp, ending.cpp

@@ -210,7 +210,7 @@ void Engine::call(Call call, Mono now) {
       case Call::Kind::submit:
         return impl_->submit(s, std::move(call), now);
       case Call::Kind::query:
-        return impl_->query(s, std::move(call));
+        return impl_->query(s, std::move(call), now);
       case Call::Kind::admin:
         return impl_->admin(s, std::move(call), now);
     }

@@ -38,6 +38,7 @@
 #include "base/result.hpp"
 #include "base/time.hpp"
 #include "base/uuid.hpp"
+#include "client/watch.hpp"
 #include "net/credentials.hpp"
 #include "wire/client_messages.hpp"
 
@@ -154,6 +155,7 @@ class Engine {
     Index min_index = {};
     Kind kind = Kind::submit;
     std::string endpoint{};  // admin; empty: the leader
+    std::shared_ptr<Watch> watch{};  // query: it waits for the next result of this watch
   };
   void call(Call call, Mono now);
   bool cancel(SessionHandle session, uint64_t op_id, Mono now);  // false: it has ended

@@ -20,11 +20,15 @@ constexpr DurationNs kAvoidedNs = 60 * kNsPerSecond;  // in case the overdue que
 
 // A cluster with full disks opens no session, but its leader still answers queries.
 bool Queries::goes_without_session(const Session& s, const PendingCall& c) {
+  // A watch waits for a session that may return, because its method may depend on it.
+  if (c.watch)
+    return s.phase == Phase::lost || (s.searching() && s.search.trouble() == RAFTCS_ERR_RESOURCE_LIMIT);
   return s.searching() &&
          (c.query.needs_no_leader() || s.search.trouble() == RAFTCS_ERR_RESOURCE_LIMIT);
 }
 
-void Queries::add(Session& s, Engine::Call&& call) {
+void Queries::add(Session& s, Engine::Call&& call, Mono now) {
+  if (call.watch) call.deadline = call.watch->begin(call.deadline, now);
   PendingCall c;
   c.session = s.handle;
   c.op_id = call.op_id;
@@ -35,6 +39,7 @@ void Queries::add(Session& s, Engine::Call&& call) {
   c.query.min_index = call.min_index;
   c.service = std::move(call.service);
   c.payload = std::move(call.payload);
+  c.watch = std::move(call.watch);
   const uint32_t slot = calls_.add(&s.calls, std::move(c));
   s.count_in(call.deadline);
   s.queries.ready.push_back(calls_.correlation(slot));
@@ -50,7 +55,13 @@ void Queries::send_ready(Session& s, Mono now) {
     const uint32_t slot = calls_.find(correlation);
     if (slot == 0 || calls_.at(slot).stage != Stage::waiting) continue;
     const PendingCall& c = calls_.at(slot);
+    if (c.watch && now < c.watch->paused_until()) {
+      s.queries.look_at = std::min(s.queries.look_at, c.watch->paused_until());
+      s.queries.ready[kept++] = correlation;
+      continue;
+    }
     Link* const link = link_for(s, c, near, now);
+    if (c.watch && link != nullptr && link->too_large(c.payload)) c.watch->refused(now);
     // Also after a failed attempt: a better member may not be connected yet.
     needs_members |= (link == nullptr || c.link != 0) && goes_without_session(s, c);
     if (link == nullptr)
@@ -125,6 +136,8 @@ void Queries::send_query(Session& s, Link& link, uint32_t slot, Mono now) {
   m.payload = c.payload;
   m.max_age_ms = c.query.max_age_ms;
   m.min_index = c.query.min_index;
+  if (c.watch) c.watch->complete(&m, s.handle, link.welcome.cluster, now);
+  const auto wait_ns = static_cast<DurationNs>(m.watch.wait_ms) * kNsPerMs;
   if (m.min_index) m.cluster = s.who.cluster;
   if (!m.has_bounds()) m.consistency = c.query.consistency;
   out_.send(link, std::move(m));
@@ -143,7 +156,7 @@ void Queries::send_query(Session& s, Link& link, uint32_t slot, Mono now) {
   if (!is_outside && !s.nearby.is_used()) return;
   if (c.query.backoff_ns == 0)  // leave another member time to answer before the deadline
     c.query.backoff_ns = std::clamp((c.deadline - now) / 2, kOverdueMinNs, kOverdueNs);
-  c.query.retry_at = now + c.query.backoff_ns;
+  c.query.retry_at = now + wait_ns + c.query.backoff_ns;
   s.queries.overdue_at = std::min(s.queries.overdue_at, c.query.retry_at);
 }
 
@@ -225,13 +238,31 @@ Event& Queries::end(Session& s, uint32_t slot, raftcs_status_t status, int32_t o
 }
 
 void Queries::session_lost(Session& s, Mono now) {
-  s.queries.ready.clear();
   nearest_.leave(s, now);
+  ready_all(s);
+  if (!s.queries.ready.empty()) out_.mark(s);
 }
 
 void Queries::session_closed(Session& s, Mono now) {
   s.queries = {};
   nearest_.leave(s, now);
+}
+
+bool Queries::continues_watch(Session& s, uint32_t slot, wire::QueryResponse& m, Mono now) {
+  PendingCall& c = calls_.at(slot);
+  if (c.watch->has_result(m)) {
+    c.deadline = c.watch->confirmed(now);
+    c.query.backoff_ns = 0;
+    ask_again(s, slot);
+    return true;
+  }
+  if (m.digest == 0 && m.status == RAFTCS_OK) {  // it was answered as an ordinary query
+    m.status = RAFTCS_ERR_UNSUPPORTED;
+    m.app_code = 0;
+    m.result = Bytes::copy("only the queries of a table service can be watched, on servers after release 0.5");
+  }
+  if (m.digest == 0) c.watch->refused(now);
+  return false;
 }
 
 Queries::SessionNews Queries::on_response(Link& link, wire::QueryResponse& m, Mono now) {
@@ -242,7 +273,7 @@ Queries::SessionNews Queries::on_response(Link& link, wire::QueryResponse& m, Mo
   if (c.admin) return {};
   const bool here = c.stage == Stage::sent && c.link == link.id;
   // A slow query may have gone to several members. The first result counts.
-  const bool late = c.query.backoff_ns != 0 || c.query.needs_no_leader();
+  const bool late = !c.watch && (c.query.backoff_ns != 0 || c.query.needs_no_leader());
   if (!here && !(late && m.status == RAFTCS_OK)) return {};
   Session& s = *sessions_[c.session - 1];
   if (here && !c.query.is_outside) s.queries.answered_at = now;
@@ -266,6 +297,7 @@ Queries::SessionNews Queries::on_response(Link& link, wire::QueryResponse& m, Mo
       }
       return {};
     case RAFTCS_ERR_PLUGIN_FAILED:  // perhaps only on that member: one more is asked
+      if (m.digest != 0) break;
       if (!c.query.is_outside || !s.bound() || !std::exchange(c.query.may_retry_failure, false))
         break;
       ask_again(s, slot);
@@ -277,14 +309,17 @@ Queries::SessionNews Queries::on_response(Link& link, wire::QueryResponse& m, Mo
     default:
       break;
   }
+  if (c.watch && continues_watch(s, slot, m, now)) return {};
   const bool ok = m.status == RAFTCS_OK;
   const bool is_served = ok && here && !c.query.is_outside && s.bound();
   if (ok) s.pause.reset();
   std::string why;  // a server says it in the place of the result
   if (!ok) why = m.result.size() <= kReasonBytesMax ? m.result.str() : std::string();
   if (!ok && why.empty()) why = "the query was refused";
+  const std::shared_ptr<Watch> watch = c.watch;
   Event& e =
       end(s, slot, m.status, ok ? kApplied : kNotApplied, std::move(why), std::move(m.result));
+  if (watch && m.digest != 0) watch->delivered(m);  // only now, since memory may have run out
   e.app_code = m.app_code;
   e.index = m.index.value;
   if (is_served) {

@@ -29,7 +29,7 @@ class Queries {
         out_(out),
         nearest_(links, out) {}
 
-  void add(Session& s, Engine::Call&& call);
+  void add(Session& s, Engine::Call&& call, Mono now);
   void flush(Session& s, Mono now) {
     if (!s.queries.ready.empty()) send_ready(s, now);
   }
@@ -41,7 +41,7 @@ class Queries {
   static void end_pause(Session& s) { s.queries.held_until = Mono::never(); }
   void ready_all(Session& s);  // queues all waiting queries, in order
   void requeue(Session& s);    // requeues the queries sent on the link that the session is leaving
-  // Both require that the session's queries have ended.
+  // Both require that the session's queries have ended, but watches outlive a lost one.
   void session_lost(Session& s, Mono now);
   void session_closed(Session& s, Mono now);
 
@@ -60,6 +60,7 @@ class Queries {
   void send_query(Session& s, Link& link, uint32_t slot, Mono now);
   void no_longer_sent(Session& s, const PendingCall& c);
   void ask_again(Session& s, uint32_t slot);  // resends a query
+  bool continues_watch(Session& s, uint32_t slot, wire::QueryResponse& m, Mono now);
   void resend_overdue(Session& s, Mono now);
   Link* link_for(Session& s, const PendingCall& c, Link* near, Mono now);
   Link* any_member(const Session& s, const PendingCall& c, Mono now) const;

@@ -31,6 +31,15 @@ bool is_of_old_server(const wire::RequestError& m, const Command& c) {
          m.text.find("has this name") != std::string::npos;
 }
 
+std::string cut_off_text(const Session& s) {
+  std::string text = "the watch is cut off from the cluster, so its last result may be out of date";
+  if (s.phase == Phase::idle) return text + ": the client was never opened";
+  if (s.phase == Phase::lost && s.lost_status == RAFTCS_ERR_WRONG_CLUSTER)
+    return text + ": the servers now belong to another cluster. Open the client again";
+  if (s.searching() && s.search.trouble() != RAFTCS_OK) text += ": " + s.search.trouble_text();
+  return text;
+}
+
 }  // namespace
 
 // --- admission ----------------------------------------------------------------------------
@@ -45,7 +54,7 @@ bool Core::admit(Session& s, EventKind kind, const Engine::Call& call) {
   } else if (s.counters.outstanding >= s.options.outstanding_max) {
     status = RAFTCS_ERR_BUSY;
     text = "too many operations are outstanding";
-  } else if (s.phase == Phase::lost && kind != EventKind::admin_reply) {
+  } else if (s.phase == Phase::lost && kind != EventKind::admin_reply && !call.watch) {
     status = s.lost_status;
     text = "the session is lost";
   }
@@ -74,8 +83,8 @@ void Core::submit(Session& s, Engine::Call&& call, Mono now) {
   out_.mark(s);
 }
 
-void Core::query(Session& s, Engine::Call&& call) {
-  if (admit(s, EventKind::query_reply, call)) queries_.add(s, std::move(call));
+void Core::query(Session& s, Engine::Call&& call, Mono now) {
+  if (admit(s, EventKind::query_reply, call)) queries_.add(s, std::move(call), now);
 }
 
 void Core::admin(Session& s, Engine::Call&& call, Mono now) {
@@ -161,7 +170,8 @@ void Core::on_request_error(Session& s, const wire::RequestError& m, Mono now) {
                    is_unaware ? kNoNamesText : m.text);
   const bool is_gone = m.status == RAFTCS_ERR_EVICTED;  // its reply was evicted (CMD-10)
   // The log has recorded this failure under the request id, so no earlier attempt can be applied.
-  if (m.status == RAFTCS_ERR_PLUGIN_FAILED && m.retry_after_ms == wire::kNeverAgain)
+  if ((m.status == RAFTCS_ERR_PLUGIN_FAILED || m.status == RAFTCS_ERR_ALREADY_EXISTS) &&
+      m.retry_after_ms == wire::kNeverAgain)
     s.commands.settle(id);
   e.outcome = s.commands.refused(id, is_gone, now);
   if (e.outcome == kNotApplied) e.life = 0, e.request = 0;
@@ -226,11 +236,12 @@ void Core::end_call(Session& s, uint32_t slot, raftcs_status_t status, std::stri
     queries_.end(s, slot, status, kNotApplied, std::move(text));
 }
 
+// Watches outlive their session, as admin calls do.
 void Core::end_calls(Session& s, raftcs_status_t status, const char* text, bool admins_too) {
   for (uint32_t slot = s.calls.first; slot != 0;) {
     const PendingCall& c = calls_.at(slot);
     const uint32_t after = c.after;
-    if (!c.admin || admins_too) end_call(s, slot, status, text);
+    if (admins_too || (!c.admin && !c.watch)) end_call(s, slot, status, text);
     slot = after;
   }
 }
@@ -241,6 +252,10 @@ void Core::expire_calls(Session& s, Mono now, Mono* earliest) {
     const uint32_t after = c.after;
     if (c.deadline > now) {
       *earliest = std::min(*earliest, c.deadline);
+    } else if (c.watch && c.watch->is_cut_off(now)) {
+      end_call(s, slot, RAFTCS_ERR_UNREACHABLE, cut_off_text(s));
+    } else if (c.watch) {
+      end_call(s, slot, RAFTCS_ERR_TIMED_OUT, "the watch has had no new result within the timeout");
     } else {
       end_call(s, slot, RAFTCS_ERR_TIMED_OUT, late_text(s, c));
     }

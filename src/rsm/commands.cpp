@@ -141,7 +141,7 @@ void Applier::answer_again(const CachedReply& cached, const CommandView& op) {
     if (s_.replays || (asked != nullptr && asked->apart != nullptr && asked->apart->stands))
       add_reply(op, ReplyKind::in_doubt, 0, {}, cached.index);
   } else if (cached.state == CachedReply::State::failed) {
-    add_reply(op, ReplyKind::failed, 0, cached.data, cached.index);
+    add_reply(op, ReplyKind::failed, cached.app_code, cached.data, cached.index);
   } else if (const auto refusal = refusal_in(cached.state)) {
     add_reply(op, *refusal, 0, {}, cached.index);
     if (s_.service(op.service) != nullptr) out_->replies.back().cause = RefusalCause::forgotten;

@@ -95,6 +95,7 @@ void ApplyOutput::clear() {
   reply_modes_set.clear();
   work.clear();
   answers_taken.clear();
+  written_keys.clear();
   refusals_in_vain.clear();
   transactions.clear();
   quota_changes.clear();

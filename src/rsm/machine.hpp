@@ -264,6 +264,7 @@ struct ApplyOutput {
   std::vector<ReplyModeSet> reply_modes_set;
   std::vector<Work> work;
   std::vector<AnswersTaken> answers_taken;
+  std::vector<std::pair<ServiceNum, std::string>> written_keys;  // see store::list_key()
   std::vector<ServiceNum> refusals_in_vain;  // their entry was not the next to be answered
   std::vector<TransactionEnded> transactions;
   std::vector<TableQuota> quota_changes;  // the state after each

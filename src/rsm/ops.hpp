@@ -150,10 +150,13 @@ constexpr uint32_t kLevelKeyRetention = 8;  // see kKeysScarcePercent
 constexpr uint32_t kLevelDeployments = 8;  // recorded deployments, and schemas that also shrink
 constexpr uint32_t kLevelImports = 8;      // of whole table services
 constexpr uint32_t kLevelPausedTimers = 8;
+constexpr uint32_t kLevelIndexes = 8;
 constexpr uint32_t kLevelMax = 8;
 
 // The codes with which a table service refuses a call before any method runs.
 constexpr int32_t kNoSuchMethod = 1'000'001, kWrongArguments = 1'000'002;
+// The code of a failed transaction that would have violated a unique index.
+constexpr int32_t kFailedAsDuplicate = 1;
 // Members tell the levels that they know as the versions of this type.
 constexpr const char* kLevelType = "raftcs.level";
 

@@ -124,8 +124,11 @@ Status Applier::commit(const CommandView& op, Session* session, Service& service
 Status Applier::write_tables(Service& service, const Transaction& op) {
   store::Store& tables = store_of(service);
   bool enables_hooks = false;
+  if (out_->written_keys.empty() || out_->written_keys.back().first != op.service)
+    out_->written_keys.emplace_back(op.service, std::string());
   store::for_each_write(op.writes, [&](std::string_view key, std::optional<std::string_view> row) {
     enables_hooks = enables_hooks || (key == store::kHooksKey && !wants_hooks(service));
+    store::list_key(&out_->written_keys.back().second, key);
     failed_ = row ? tables.put(key, *row) : tables.erase(key);
     return failed_.is_ok();
   });

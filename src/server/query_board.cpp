@@ -208,7 +208,9 @@ std::optional<LocalAnswer> QueryBoard::evaluate(const LocalQuery& query, Mono si
   }
   code->put_back(std::move(runtime));
 
-  if ((result.is_wrong_thread || result.reply.size() > view_.result_bytes_max) && now < until)
+  if ((result.is_wrong_thread || result.awaits_index ||
+       result.reply.size() > view_.result_bytes_max) &&
+      now < until)
     return std::nullopt;
   std::string log_text = result.is_logged() ? result.log_text() : std::string();
   LocalAnswer answer{result.has_failed ? RAFTCS_ERR_PLUGIN_FAILED : RAFTCS_OK, result.app_code,

@@ -14,12 +14,14 @@
 namespace raftcs::store {
 
 enum class Space : uint16_t {
-  meta = 0,      // kSchemaKey and kHooksKey
-  counts = 1,    // a space -> the number of its rows
-  hooks = 2,     // log index, session, TaskKind -> the name of the session's key
-  tasks = 3,     // a task -> its place in `due`, and the number of failed attempts
-  due = 4,       // clock, deadline in ms, a task -> nothing
-  failures = 5,  // a task -> why its last attempt failed
+  meta = 0,           // kSchemaKey and kHooksKey
+  counts = 1,         // a space -> the number of its rows
+  hooks = 2,          // log index, session, TaskKind -> the name of the session's key
+  tasks = 3,          // a task -> its place in `due`, and the number of failed attempts
+  due = 4,            // clock, deadline in ms, a task -> nothing
+  failures = 5,       // a task -> why its last attempt failed
+  indexes = 6,        // the catalog, and an index -> the progress of its build
+  index_entries = 7,  // tables/index_layout.hpp
   first_table = 16
 };
 // A task is a timer or a session hook that waits for another attempt. It begins with its kind.
@@ -73,6 +75,22 @@ bool for_each_write(const Bytes& writes, const Visit& visit) {
     if (in.failed() || size > kValueBytesMax + 1 || size > in.remaining() + 1) return false;
     const auto value = size == 0 ? std::nullopt : std::optional(take(size - 1));
     if (!visit(key, value)) return false;
+  }
+  return true;
+}
+
+// A list of keys, which is not stored. Each has two bytes for its size.
+inline void list_key(std::string* list, std::string_view key) {
+  append_number(list, key.size(), 2);
+  list->append(key);
+}
+
+// False: `visit` returned false.
+template <class Visit>
+bool for_each_listed_key(std::string_view list, const Visit& visit) {
+  for (size_t bytes = 0; !list.empty(); list.remove_prefix(2 + bytes)) {
+    bytes = number_in(list.substr(0, 2));
+    if (!visit(list.substr(2, bytes))) return false;
   }
   return true;
 }

@@ -46,7 +46,9 @@ Bytes encode(const Batch& batch, uint32_t protocol) {
     out.varint(call.session.value);
     for (const Bytes* each : {&call.caller, &call.payload, &call.failure}) out.blob(*each);
     out.u64(call.fingerprint);
-    if (protocol != kWorkerProtocolUnmetered) out.blob(call.user);
+    if (protocol == kWorkerProtocolUnmetered) continue;
+    out.blob(call.user);
+    out.u8(call.is_watched ? 1 : 0);
   }
   if (protocol != kWorkerProtocolUnmetered) {
     out.varint(batch.allowance.room_bytes);
@@ -72,7 +74,8 @@ bool decode(const Bytes& message, Batch* batch) {
                 read_blob(in),
                 read_blob(in),
                 in.u64(),
-                read_blob(in)};
+                read_blob(in),
+                in.u8() != 0};
   });
   batch->allowance.room_bytes = in.varint();
   batch->allowance.reserved_bytes = in.varint();
@@ -102,6 +105,9 @@ Bytes encode(const std::vector<CallResult>& results) {
     }
     out.varint(result.growth_bytes);
     out.blob(result.note);
+    out.u8(result.awaits_index ? 1 : 0);
+    out.u8(result.depends_on_caller ? 1 : 0);
+    out.blob(result.reads);
   }
   return out.take_bytes();
 }
@@ -119,6 +125,9 @@ bool decode(const Bytes& message, std::vector<CallResult>* results, uint32_t pro
     if (protocol != kWorkerProtocolUnmetered) {
       result.growth_bytes = in.varint();
       result.note = read_blob(in);
+      result.awaits_index = in.u8() != 0;
+      result.depends_on_caller = in.u8() != 0;
+      result.reads = read_blob(in);
     }
     if (result.growth_bytes > kGrowthPerWrittenByteMax * result.writes.size()) is_valid = false;
     is_valid = is_valid && result.app_code >= 0 && store::are_valid_writes(result.writes);

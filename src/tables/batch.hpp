@@ -18,7 +18,7 @@ namespace raftcs::tables {
 // messages or of store/page.hpp.
 constexpr uint32_t kWorkerProtocol = 2;
 // The protocol of release 0.5, which a node also speaks. It has no allowance, level, growth,
-// note or user.
+// note, user, index or read set.
 constexpr uint32_t kWorkerProtocolUnmetered = 1;
 // A worker starts no further call of a batch after this time.
 constexpr DurationNs kBatchSliceNs = 20 * kNsPerMs;
@@ -59,6 +59,7 @@ struct Call {
   Bytes failure{};           // not empty: it fails for this reason, without running
   uint64_t fingerprint = 0;  // equal for all attempts of one request
   Bytes user{};              // for whom the caller vouches; empty: the caller
+  bool is_watched = false;   // the result of this query lists what it has read
 };
 
 struct Limits {
@@ -67,6 +68,7 @@ struct Limits {
   uint64_t timers = 10'000'000;
   // Session hooks that may wait or fail while the tables exceed their quota. Not sent to workers.
   uint64_t pending_hooks = 200'000;
+  uint64_t step_rows = 2000;  // that one step of an index build visits. Not sent to workers
 };
 
 struct Batch {
@@ -90,9 +92,15 @@ struct CallResult {
   bool is_wrong_thread = false;  // it failed for that reason; not part of a worker's reply
   uint64_t growth_bytes = 0;     // the net growth of the tables' data; 0 if it shrinks
   Bytes note{};  // for the node's log only: the traceback of a failure, or else a warning
+  bool awaits_index = false;  // it failed only because an index is not ready, and has no writes
+  bool depends_on_caller = true;
+  Bytes reads{};  // of a watched query; see read_set.hpp
 
   uint64_t bytes() const;
-  bool is_logged() const { return has_failed || !note.empty(); }
+  bool is_duplicate() const { return has_failed && app_code == rsm::kFailedAsDuplicate; }
+  bool is_logged() const {
+    return (has_failed || !note.empty()) && !awaits_index && !is_duplicate();
+  }
   std::string log_text() const;
 };
 

@@ -5,6 +5,8 @@
 #include <charconv>
 #include <set>
 
+#include "tables/index_fields.hpp"
+
 namespace raftcs::tables {
 namespace {
 
@@ -57,12 +59,6 @@ bool is_ordered(const Type& type) {
           type.kind == Type::Kind::integer);
 }
 
-bool is_key(const Type& type) {
-  return type.kind == Type::Kind::tuple
-             ? std::all_of(type.parts.begin(), type.parts.end(), is_ordered)
-             : is_ordered(type);
-}
-
 // The names that a programmer of C or SQL would try first.
 std::string advice_on_type(std::string_view name) {
   if (name.ends_with("_t") && type_named(name.substr(0, name.size() - 2)))
@@ -88,7 +84,7 @@ class LineParser {
     const std::string_view line = rest_;
     const std::string kind = word();
     if (kind == "table")
-      into->tables.push_back(table());
+      table_or_index(into);
     else if (kind == "service")
       into->doc = doc();
     else if (kind == "warning")
@@ -182,16 +178,31 @@ class LineParser {
 
   bool take_dropped_mark() { return detail_ == Detail::stored && take("-"); }
 
-  Table table() {
+  void table_or_index(Definition* into) {
     const bool is_dropped = take_dropped_mark();
     Table made{.name = word(), .is_dropped = is_dropped};
     while (take("was ")) made.other_names.push_back(word());
     expect(":");
+    const bool is_unique = take("unique index ");
+    if (is_unique || take("index ")) return into->indexes.push_back(index(made.name, is_unique));
+    if (!into->indexes.empty()) fail("declare all tables before the indexes");
     made.key = type(1);
-    if (!is_key(made.key)) fail("a key is " + std::string(kKeyTypes));
+    if (!is_key_type(made.key)) fail("a key is " + std::string(kKeyTypes));
     expect("->");
     made.row = type(1);
     made.skips_unreadable = take("skip_unreadable");
+    into->tables.push_back(std::move(made));
+  }
+
+  TableIndex index(const std::string& name, bool is_unique) {
+    TableIndex made{.name = name, .table_name = word(), .layout = {.is_unique = is_unique}};
+    expect("(");
+    do {
+      skip_spaces();
+      if (made.fields.emplace_back(take_span(std::string(kNameCharacters) + "$.")).empty())
+        fail("expected the name of a field");
+    } while (take(","));
+    expect(")");
     return made;
   }
 
@@ -248,7 +259,7 @@ class LineParser {
     const Type::Kind first = made.parts[0].kind;
     if (made.kind == Type::Kind::optional && first == Type::Kind::optional)
       fail("an optional type cannot hold another one");
-    if (made.format == Type::Format::set && !is_key(made.parts[0]))
+    if (made.format == Type::Format::set && !is_key_type(made.parts[0]))
       fail("an item of a set is " + std::string(kKeyTypes));
     if (made.kind == Type::Kind::map) {
       if (!is_ordered(made.parts[0]) || first == Type::Kind::bytes)
@@ -373,6 +384,10 @@ Result<Definition> parse_lines(std::string_view text, Detail detail) {
       if (!names.insert("table " + name).second)
         return {RAFTCS_ERR_PLUGIN_ABI, "the table '" + name + "' is declared twice"};
   }
+  for (const TableIndex& index : all.indexes)
+    if (!names.insert("table " + index.name).second)
+      return {RAFTCS_ERR_PLUGIN_ABI, "the table or index '" + index.name + "' is declared twice"};
+  RCS_TRY(resolve_indexes(&all));
   for (const Method& method : all.methods)
     if (method.name.empty() ? all.find(method.kind) != &method : !names.insert(method.name).second)
       return {RAFTCS_ERR_PLUGIN_ABI, "the method or hook '" + method.name + "' is declared twice"};
@@ -382,6 +397,12 @@ Result<Definition> parse_lines(std::string_view text, Detail detail) {
 }
 
 }  // namespace
+
+bool is_key_type(const Type& type) {
+  return type.kind == Type::Kind::tuple
+             ? std::all_of(type.parts.begin(), type.parts.end(), is_ordered)
+             : is_ordered(type);
+}
 
 bool Table::is_named(std::string_view wanted) const {
   return !is_dropped && (name == wanted || std::ranges::count(other_names, wanted) != 0);

@@ -9,6 +9,7 @@
 
 #include "raftcs_tables.h"
 #include "store/layout.hpp"
+#include "tables/index_layout.hpp"
 #include "tables/type.hpp"
 
 namespace raftcs::tables {
@@ -24,6 +25,16 @@ struct Table {
   bool is_dropped = false;        // only in a stored schema, where it keeps its space
 
   bool is_named(std::string_view wanted) const;  // a dropped table has given up its names
+};
+
+struct TableIndex {
+  std::string name;
+  std::string table_name{};
+  std::vector<std::string> fields{};  // their paths
+  // Set by index_fields.hpp.
+  uint32_t table = 0;         // its place among the tables of the code
+  std::vector<Type> types{};  // of the fields
+  IndexLayout layout{};
 };
 
 struct Method {
@@ -45,6 +56,7 @@ struct Definition {
   bool loads_files = false;            // RAFTCS_TABLES_LOADS_FILES
   bool has_old_library = false;        // its workers run the libraftcs of release 0.5
   bool has_old_binding = false;        // of release 0.5, which does not report `loads_files`
+  std::vector<TableIndex> indexes{};   // methods number them after the tables
 
   const Method* find(Method::Kind kind, std::string_view name = {}) const;
   bool is_subscription(std::string_view name) const {
@@ -60,6 +72,7 @@ struct Definition {
 Result<Definition> parse_definition(std::string_view text);
 // The name and the values of a push, which are declared as those of a method: "NAME(ARGUMENTS)".
 Result<Method> parse_message(std::string_view declaration);
+bool is_key_type(const Type& type);
 // A type without parts, or the outline of one with parts, such as "list".
 std::optional<Type> type_named(std::string_view name);
 // The defaults of a stored schema are in their stored form, so they are not checked.

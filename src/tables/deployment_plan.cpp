@@ -7,6 +7,7 @@
 
 #include "tables/argument_order.hpp"
 #include "tables/evaluator.hpp"
+#include "tables/schema.hpp"
 #include "tables/stored_schema.hpp"
 
 namespace raftcs::tables {
@@ -18,13 +19,18 @@ constexpr uint64_t kSchemaWithActivationBytesMax = 256 << 10;
 class DeploymentPlanner {
  public:
   DeploymentPlanner(const store::Tree& applied, const LeaderView& view)
-      : applied_(applied), view_(view), before_(read_record(applied)), record_(before_) {}
+      : applied_(applied),
+        view_(view),
+        before_(read_record(applied)),
+        record_(before_),
+        indexes_(IndexCatalog::of(applied)) {}
 
   DeploymentPlan plan() {
     if (!view_.accepted.empty() && view_.accepted != record_.active)
       record_.accepted = view_.accepted;
     if (record_.cluster == view_.cluster) {
       note_files();
+      if (is_pending_code_gone()) indexes_.cancel_pending();
       choose();
       if (record_.protection != Protection::unidentified)
         record_.protection = are_own_builds() ? Protection::own_builds : Protection::enforced;
@@ -32,7 +38,11 @@ class DeploymentPlanner {
     } else if (view_.running != nullptr) {
       adopt();
     }
-    if (record_ == before_)
+    if (record_.number == before_.number) {  // an activation has written the catalog itself
+      const Bytes of_indexes = indexes_.writes();
+      writes_.raw(of_indexes.data(), of_indexes.size());
+    }
+    if (record_ == before_ && writes_.size() == 0)
       return {.activators = activators().empty() ? stand_ins() : activators()};
     ++record_.revision;
     append_record(&writes_, record_);
@@ -163,12 +173,36 @@ class DeploymentPlanner {
            }) == 0;
   }
 
+  // A refused file is no vote, but its refusal must stay recorded, or the build would start again.
+  bool is_pending_code_gone() const {
+    const std::string& digest = indexes_.pending_digest();
+    if (digest == record_.active)  // only its modules have changed
+      return view_.file != nullptr && view_.file == view_.running;
+    return count_voters([&](const MemberView& member) {
+             return is_undecided(member) ||
+                    (member.report ? member.report->digest == digest : has(member, digest));
+           }) == 0;
+  }
+
+  // Starts to build the new indexes of the code, if older code can serve meanwhile.
+  bool waits_for_indexes(const Code& code) {
+    if (code.definition.indexes.empty() || code.is_embedded || is_active_unreachable() ||
+        (view_.running != nullptr && view_.running->definition.has_old_library))
+      return false;
+    const Definition bound = bound_to(applied_, code);
+    if (!indexes_.delays(bound)) return false;
+    indexes_.set_pending(bound, code.digest);
+    return true;
+  }
+
   void choose() {
     const bool is_enforced = record_.protection == Protection::enforced;
     if (view_.file != nullptr) {
-      if (const auto cause = mandate_of(view_.file->digest))
-        return activate(*view_.file, *cause, true);
-      if (is_enforced && is_split()) {
+      const std::optional<Activation> cause = mandate_of(view_.file->digest);
+      const bool is_next = is_enforced ? cause || is_split() : view_.file != view_.running;
+      const bool is_delayed = is_next && waits_for_indexes(*view_.file);
+      if (cause && !is_delayed) return activate(*view_.file, *cause, true);
+      if (is_enforced && is_next && !is_delayed) {
         record_.was_copied = false;
         return activate(*view_.file, Activation::leader, true);
       }
@@ -241,8 +275,11 @@ class DeploymentPlanner {
     record_.protection = code.is_identified ? Protection::enforced : Protection::unidentified;
     store::append_write(&writes_, superseded_key(code.digest), std::nullopt);
     const Limits small{.transaction_bytes = kSchemaWithActivationBytesMax};
+    // A new leader of an unprotected service records its old code, and must continue the build.
+    const bool is_stand_in = view_.file != nullptr && view_.file != &code;
     if (const auto schema =
-            deployment_writes(applied_, code.definition, small, rsm::kLevelDeployments))
+            deployment_writes(applied_, code.definition, small, rsm::kLevelDeployments,
+                              is_stand_in ? Occasion::running : Occasion::activation))
       writes_.raw(schema->data(), schema->size());
     const Review review = review_code(applied_, code);
     store::append_write(&writes_, kInterfaceKey, review.interface);
@@ -286,12 +323,22 @@ class DeploymentPlanner {
     return digests.size() > 1 && electors <= 1;
   }
 
+  // Any leader can continue a build, and one with the active code also serves meanwhile.
+  bool is_being_indexed(const std::string& digest) const {
+    const auto has_pending = [this](StoredIndex::State state) {
+      return indexes_.find(StoredIndex::Owner::pending, state) != nullptr;
+    };
+    return digest == indexes_.pending_digest() &&
+           (has_pending(StoredIndex::State::building) || has_pending(StoredIndex::State::failed));
+  }
+
   std::vector<NodeId> activators() const {
     std::vector<NodeId> all;
     if (record_.cluster != view_.cluster) return all;
     for (const MemberView& member : view_.members)
       if (member.id != leader().id && member.is_voter && !member.is_down &&
-          has_usable_file(member) && mandate_of(member.report->digest))
+          has_usable_file(member) && mandate_of(member.report->digest) &&
+          !is_being_indexed(member.report->digest))
         all.push_back(member.id);
     return all;
   }
@@ -311,6 +358,7 @@ class DeploymentPlanner {
   const LeaderView& view_;
   const DeploymentRecord before_;
   DeploymentRecord record_;
+  IndexCatalog indexes_;
   std::string superseded_;  // by this plan
   ByteWriter writes_;
 };
@@ -319,6 +367,12 @@ class DeploymentPlanner {
 
 DeploymentPlan plan_deployment(const store::Tree& applied, const LeaderView& view) {
   return DeploymentPlanner(applied, view).plan();
+}
+
+Definition bound_to(const store::Tree& applied, const Code& code) {
+  Definition bound = code.definition;
+  (void)bind(applied.get(store::kSchemaKey).value_or(""), &bound);
+  return bound;
 }
 
 // The schema alone cannot tell code from before a drop from code that reuses the name.

@@ -38,6 +38,8 @@ struct DeploymentPlan {
 
 DeploymentPlan plan_deployment(const store::Tree& applied, const LeaderView& view);
 
+// Requires: the code fits the schema.
+Definition bound_to(const store::Tree& applied, const Code& code);
 // Compares the code with the recorded deployments. Requires: it fits the schema.
 Review review_code(const store::Tree& applied, const Code& code);
 

@@ -11,6 +11,7 @@
 #include "tables/argument_order.hpp"
 #include "tables/deferred_hooks.hpp"
 #include "tables/growth_meter.hpp"
+#include "tables/index_build.hpp"
 #include "tables/schema.hpp"
 #include "tables/service_import.hpp"
 #include "tables/stored_schema.hpp"
@@ -18,6 +19,7 @@
 #include "tables/timers.hpp"
 #include "tables/tool_drop.hpp"
 #include "tables/tool_import.hpp"
+#include "tables/tool_indexes.hpp"
 #include "tables/transaction.hpp"
 
 namespace raftcs::tables {
@@ -47,12 +49,22 @@ bool can_be_applied(const CallResult& result, const Limits& limits) {
 }  // namespace
 
 Result<Bytes> deployment_writes(const store::Tree& applied, Definition definition,
-                                const Limits& limits, uint32_t cluster_level) {
+                                const Limits& limits, uint32_t cluster_level, Occasion occasion) {
   const std::string_view stored = applied.get(store::kSchemaKey).value_or("");
   RCS_ASSIGN(schema, bind(stored, &definition, limits.transaction_bytes));
   RCS_TRY(check_schema_level(stored, schema, cluster_level));
+  if (!definition.indexes.empty() && cluster_level < rsm::kLevelIndexes)
+    return {RAFTCS_ERR_UNSUPPORTED, "an index needs cluster feature level " +
+                                        std::to_string(rsm::kLevelIndexes) +
+                                        ". Upgrade all members, and run 'raftcs level raise'"};
   ByteWriter writes;
   if (schema != stored) store::append_write(&writes, store::kSchemaKey, schema);
+  IndexCatalog indexes = IndexCatalog::of(applied);
+  if (occasion == Occasion::activation) indexes.forget_failures();
+  indexes.set_active(definition);
+  if (occasion == Occasion::activation) indexes.cancel_pending();
+  const Bytes of_indexes = indexes.writes();
+  writes.raw(of_indexes.data(), of_indexes.size());
   if (definition.has_hooks() && !applied.get(store::kHooksKey))
     store::append_write(&writes, store::kHooksKey, "");
   if (writes.size() == 0 && definition.find(Method::Kind::session_end) != nullptr)
@@ -83,6 +95,11 @@ void Evaluator::follow_tables() {
   quota_.set_applied(tables_->data_bytes());
   needs_sweep_ = needs_sweep(tree);
   import_ = store::ImportState::of(tree);
+  if (const std::string_view bytes = IndexCatalog::bytes_in(*tables_);
+      bytes != indexes_.stored_bytes()) {
+    indexes_ = IndexCatalog(bytes);
+    ++catalog_version_;
+  }
   const bool holds = are_timers_paused(tree) || import_.stage != store::ImportStage::done;
   if (std::exchange(holds_timers_, holds) == holds || !holds) return;
   for (size_t left = waiting_.size(kTimerFlow); left > 0; --left) tasks_.timer_done();
@@ -158,6 +175,10 @@ void Evaluator::batch_done(BatchResult&& done, Mono now) {
   effects_.proposals.reserve(effects_.proposals.size() + done.results.size());
   size_t count = 0;
   for (CallResult& result : done.results) {
+    if (result.awaits_index && indexes_.next_to_build() != nullptr) {
+      batch_[count].awaited_catalog = catalog_version_;
+      break;
+    }
     if (const std::string_view refusal = refusal_of(batch_[count], result); !refusal.empty()) {
       batch_[count].failure = Bytes::copy(refusal);
       phase_ = Phase::draining;
@@ -202,7 +223,7 @@ void Evaluator::end_batch(size_t proposed) {
 }
 
 void Evaluator::put_back(Item&& item) {
-  if (item.flow == kNodeFlow || item.flow == kSweepFlow) return;  // step() finds it again
+  if (item.flow == kNodeFlow) return;  // step() finds it again
   if (!item.is_task() && !sessions_.is_open(item.session())) return;
   item.result = rsm::Transaction::Result::replied;
   waiting_.put_back(std::move(item));
@@ -210,7 +231,7 @@ void Evaluator::put_back(Item&& item) {
 
 void Evaluator::propose(Item&& item, CallResult&& result) {
   item.proposed_bytes = result.bytes();
-  item.app_code = result.app_code;
+  item.app_code = result.has_failed ? 0 : result.app_code;
   proposed_bytes_ += item.proposed_bytes;
   quota_.proposed(result);
   if (result.has_failed) item.result = rsm::Transaction::Result::failed;
@@ -269,7 +290,7 @@ void Evaluator::note_answer(const Item& item, const rsm::TransactionEnded& ended
   if (item.flow == kTimerFlow) tasks_.timer_done();
   if (item.flow == kHookFlow) tasks_.hook_done();
   if (item.flow == kAwaitedHookFlow) tasks_.awaited_done();
-  if (item.is_task() && item.flow != kNodeFlow && item.flow != kSweepFlow) count_hook_event();
+  if (item.is_task() && item.flow != kNodeFlow) count_hook_event();
   const RequestId id = item.request.command.id;
   if (ended.will_be_resent && !RCS_MUTANT("T11-replies") && sessions_.is_open(item.session())) {
     RequestId& last = refused_up_to_[item.session()];
@@ -295,11 +316,11 @@ Evaluator::Effects Evaluator::step(const Conditions& conditions) {
   next_ = Mono::never();
   if (phase_ == Phase::open && !conditions.deployment_record.empty()) phase_ = Phase::draining;
   if (stage_ == BatchStage::ready) start_batch(conditions);
-  if (phase_ == Phase::open && batch_.empty() && needs_upkeep(conditions)) phase_ = Phase::draining;
+  if (phase_ == Phase::open && batch_.empty() &&
+      (needs_upkeep(conditions) || conditions.now >= background_step_at(conditions)))
+    phase_ = Phase::draining;
   if (phase_ != Phase::open && undecided_ == 0 && batch_.empty()) reopen(conditions);
   if (code_ != nullptr) queue_tasks(conditions);
-  if (phase_ == Phase::open && needs_sweep_ && waiting_.size(kSweepFlow) == 0)
-    waiting_.push({.flow = kSweepFlow});
   if (phase_ == Phase::open && batch_.empty() && waiting_.size() > 0) {
     if (code_ == nullptr && !why_no_code_.empty()) fail_waiting(why_no_code_);
     choose_batch(conditions);
@@ -307,6 +328,8 @@ Evaluator::Effects Evaluator::step(const Conditions& conditions) {
         needs_upkeep(conditions) || (code_ != nullptr && tasks_.has_awaited());
     if (batch_.empty() && has_found_work) next_ = conditions.now;
   }
+  if (phase_ == Phase::open && batch_.empty())
+    next_ = std::min(next_, std::max(conditions.now, background_step_at(conditions)));
   check_invariants();
   return std::exchange(effects_, {});
 }
@@ -331,8 +354,28 @@ void Evaluator::reopen(const Conditions& conditions) {
     if (schema) writes = *schema;
   }
   if (writes.empty() && needs_upkeep(conditions)) writes = upkeep_writes();
-  if (writes.empty()) return;
-  propose({.flow = kNodeFlow}, {.writes = std::move(writes)});
+  const bool has_stepped = pacer_.drained(conditions.now);
+  if (!writes.empty()) {
+    propose({.flow = kNodeFlow}, {.writes = std::move(writes)});
+    phase_ = Phase::draining;
+  } else if (!has_stepped && conditions.now >= background_step_at(conditions)) {
+    start_background_step(conditions);
+  }
+}
+
+Mono Evaluator::background_step_at(const Conditions& conditions) const {
+  const bool has_work = needs_sweep_ || indexes_.next_to_build() != nullptr;
+  return has_work && conditions.has_disk_space ? pacer_.next_step_at() : Mono::never();
+}
+
+// Builds go first, because deployments and calls wait for them. But a sweep may make room.
+void Evaluator::start_background_step(const Conditions& conditions) {
+  const store::Tree tree = tables_->tree();
+  CallResult step = index_build_step(tree, limits_);
+  if (step.writes.empty() || !quota_.admits(step))
+    step = {.writes = needs_sweep_ ? sweep_step(tree, limits_) : fail_build_at_quota(tree)};
+  pacer_.step_proposed(conditions.now);
+  propose({.flow = kNodeFlow}, std::move(step));
   phase_ = Phase::draining;
 }
 
@@ -343,6 +386,7 @@ bool Evaluator::needs_upkeep(const Conditions& conditions) const {
 
 bool Evaluator::can_finish_import() const {
   return import_.stage == store::ImportStage::ending_sessions && code_ != nullptr &&
+         indexes_.next_to_build() == nullptr &&
          have_exported_sessions_ended(tables_->tree(), aliases_);
 }
 
@@ -431,8 +475,7 @@ bool Evaluator::can_run_methods(const Conditions& conditions) const {
   if (conditions.worker != WorkerState::Phase::failed)
     return conditions.worker == WorkerState::Phase::idle;
   return !batch_.empty() || waiting_.size() > waiting_.size(kTimerFlow) + waiting_.size(kHookFlow) +
-                                                  waiting_.size(kAwaitedHookFlow) +
-                                                  waiting_.size(kSweepFlow);
+                                                  waiting_.size(kAwaitedHookFlow);
 }
 
 void Evaluator::choose_batch(const Conditions& conditions) {
@@ -452,9 +495,8 @@ void Evaluator::choose_batch(const Conditions& conditions) {
   const auto choose = [&](const Item& item) {
     if (push_retry_ && item.flow != push_retry_->flow) return Pick::skip_flow;
     if (running_alone.contains(item.session())) return Pick::skip_flow;
-    if (item.flow == kSweepFlow && !conditions.has_disk_space) return Pick::skip_flow;
-    if (item.is_tool() || item.flow == kSweepFlow)
-      return proposed_.empty() ? Pick::take_alone : Pick::stop;
+    if (item.awaited_catalog == catalog_version_) return Pick::skip_flow;
+    if (item.is_tool()) return proposed_.empty() ? Pick::take_alone : Pick::stop;
     if (!has_worker) return Pick::skip_flow;
     if (is_refused(item)) return Pick::take;
     if (item.flow == kHookFlow && item.is_start_hook() && exceeds_hook_limit(owed_hooks_.failing))
@@ -506,8 +548,8 @@ void Evaluator::start_batch(const Conditions& conditions) {
   };
   if (stage_ == BatchStage::ready) std::erase_if(batch_, has_ended);
   if (phase_ != Phase::open || batch_.empty()) return end_batch(0);
+  pacer_.calls_ran(conditions.now);
   if (batch_.front().is_tool()) return run_tool(conditions);
-  if (batch_.front().flow == kSweepFlow) return run_sweep();
   if (!can_run_methods(conditions)) return end_batch(0);
   if (!push_retry_ && !RCS_MUTANT("T7"))
     std::erase_if(full_sessions_, [&](const auto& each) { return conditions.now > each.second; });
@@ -548,6 +590,7 @@ CallResult Evaluator::tool_result(const Item& item, const Conditions& conditions
   if (import_.stage == store::ImportStage::loading && verb != "load" && verb != "pause_timers")
     return tool_refusal({RAFTCS_ERR_BUSY, std::string(kImportingText)});
   if (is_timer_command(verb)) return run_timer_command(tree, call, conditions.cluster_level);
+  if (is_index_command(verb)) return run_index_command(tree, call);
   if (verb == "drop")
     return run_drop(tree, call,
                     {.code = code_ != nullptr ? &code_->definition : nullptr,
@@ -565,17 +608,12 @@ CallResult Evaluator::tool_result(const Item& item, const Conditions& conditions
   return result;
 }
 
+// Tools need no worker. They read the applied tables, and their writes are in no overlay, so they
+// run between two drained states. Those cost the other flows about a time slice.
 void Evaluator::run_tool(const Conditions& conditions) {
-  const Item& item = batch_.front();
-  propose_alone(item.runs() ? tool_result(item, conditions) : CallResult());
-}
-
-void Evaluator::run_sweep() { propose_alone({.writes = sweep_step(tables_->tree(), limits_)}); }
-
-// Tools and sweeps need no worker. They read the applied tables, and their writes are in no
-// overlay, so they run between two drained states. Those cost the other flows about a time slice.
-void Evaluator::propose_alone(CallResult&& result) {
   RCS_CHECK(proposed_.empty() && batch_.size() == 1);
+  CallResult result =
+      batch_.front().runs() ? tool_result(batch_.front(), conditions) : CallResult();
   waiting_.charge(batch_, kBatchSliceNs);
   propose(std::move(batch_.front()), std::move(result));
   end_batch(1);

@@ -19,7 +19,9 @@
 #include "rsm/machine.hpp"
 #include "store/imported.hpp"
 #include "tables/fair_queue.hpp"
+#include "tables/index_catalog.hpp"
 #include "tables/quota.hpp"
+#include "tables/step_pacer.hpp"
 #include "tables/task_feed.hpp"
 #include "tables/tool_calls.hpp"
 #include "tables/worker_state.hpp"
@@ -46,9 +48,12 @@ class SessionView {
   virtual bool has_unacknowledged_pushes(SessionNum session) const = 0;
 };
 
+// An activation also retries failed indexes, and ends any pending deployment.
+enum class Occasion : uint8_t { running, activation };
 // The writes that must be applied before this code runs, or why it cannot run on these tables.
 Result<Bytes> deployment_writes(const store::Tree& applied, Definition definition,
-                                const Limits& limits, uint32_t cluster_level);
+                                const Limits& limits, uint32_t cluster_level,
+                                Occasion occasion = Occasion::running);
 
 class Evaluator {
  public:
@@ -94,8 +99,7 @@ class Evaluator {
  private:
   // The flow of a command is its session's number. Writes of kNodeFlow never wait in the queue.
   static constexpr FlowId kNodeFlow = UINT64_MAX, kTimerFlow = kNodeFlow - 1,
-                          kHookFlow = kNodeFlow - 2, kAwaitedHookFlow = kNodeFlow - 3,
-                          kSweepFlow = kNodeFlow - 4;
+                          kHookFlow = kNodeFlow - 2, kAwaitedHookFlow = kNodeFlow - 3;
 
   enum class Phase : uint8_t {
     open,      // the worker's overlay has exactly the proposed transactions
@@ -110,7 +114,8 @@ class Evaluator {
     uint8_t crashes = 0;
     Bytes failure{};
     uint64_t proposed_bytes = 0;
-    int32_t app_code = 0;  // as proposed
+    int32_t app_code = 0;          // as proposed
+    uint64_t awaited_catalog = 0;  // it needs an index that this version of `indexes_` is building
 
     SessionNum session() const { return request.command.session; }
     size_t payload_bytes() const { return request.command.payload.size(); }
@@ -141,6 +146,8 @@ class Evaluator {
   bool needs_upkeep(const Conditions& conditions) const;
   bool can_finish_import() const;
   Bytes upkeep_writes();
+  Mono background_step_at(const Conditions& conditions) const;
+  void start_background_step(const Conditions& conditions);
   void count_hook_event();
   bool is_hook_search_due() const;
   bool exceeds_hook_limit(uint64_t hooks) const;
@@ -155,8 +162,6 @@ class Evaluator {
   void start_batch(const Conditions& conditions);
   CallResult tool_result(const Item& item, const Conditions& conditions) const;
   void run_tool(const Conditions& conditions);
-  void run_sweep();
-  void propose_alone(CallResult&& result);
 
   const ServiceNum service_;
   const Limits limits_;
@@ -164,10 +169,14 @@ class Evaluator {
   Pinned tables_;
   // Workers, `tasks_` and `failed_starts_` have the service's numbers of sessions.
   const store::SessionAliases aliases_;
-  // These three follow from `tables_`.
+  // These follow from `tables_`.
   store::ImportState import_;
   bool needs_sweep_ = false;
   bool holds_timers_ = false;
+  IndexCatalog indexes_;
+  uint64_t catalog_version_ = 1;
+
+  StepPacer pacer_;
   TaskFeed tasks_;
   QuotaAccount quota_;
   std::shared_ptr<Code> code_;

@@ -5,8 +5,11 @@
 
 #include "tables/deferred_hooks.hpp"
 #include "tables/hook_upkeep.hpp"
+#include "tables/index_build.hpp"
+#include "tables/live_queries.hpp"
 #include "tables/review.hpp"
 #include "tables/schema.hpp"
+#include "tables/sweep.hpp"
 #include "tables/tool_reader.hpp"
 #include "tables/transaction.hpp"
 #include "tables/user_name.hpp"
@@ -16,6 +19,8 @@ namespace {
 
 constexpr int64_t kHarnessTimeMaxMs = 4'000'000'000'000;  // below the latest deadline of a timer
 constexpr size_t kHarnessMessagesMax = 100;
+constexpr int kWatchDigestBits = 40;
+constexpr uint64_t kWatchDigestMask = (uint64_t{1} << kWatchDigestBits) - 1;
 
 }  // namespace
 
@@ -51,14 +56,32 @@ Status Harness::run_deferred_hooks(const Definition& definition) {
   return Status::ok();
 }
 
+// The steps are those of a cluster, without a pause.
+Status Harness::build_indexes(const Definition& bound) {
+  IndexCatalog indexes = IndexCatalog::of(tables_->tree());
+  indexes.set_pending(bound, {});
+  RCS_TRY(apply(indexes.writes()));
+  for (Bytes step; !(step = index_build_step(tables_->tree(), {}).writes).empty();)
+    RCS_TRY(apply(step));
+  indexes = IndexCatalog::of(tables_->tree());
+  const std::string refusal = indexes.refusal_of(bound, {});
+  if (refusal.empty()) indexes.set_active(bound);
+  indexes.cancel_pending();
+  RCS_TRY(apply(indexes.writes()));
+  while (needs_sweep(tables_->tree())) RCS_TRY(apply(sweep_step(tables_->tree(), {})));
+  return refusal.empty() ? Status::ok() : Status(RAFTCS_ERR_VERSION_MISMATCH, refusal);
+}
+
 Status Harness::add_to_schema(Definition definition) {
-  const std::string_view stored = tables_->tree().get(store::kSchemaKey).value_or("");
+  const std::string stored(tables_->tree().get(store::kSchemaKey).value_or(""));
   Definition bound = definition;
-  RCS_ASSIGN(schema, bind(stored, &bound));
+  RCS_ASSIGN(schema, tables::bind(stored, &bound));
+  RCS_TRY(build_indexes(bound));
   const Review review = review_deployment(stored, interface_, std::move(definition));
   const bool was_protected = !std::exchange(loads_files_, bound.loads_files);
   if (was_protected && loads_files_ && !interface_.empty())
     add_message({.text = Bytes::copy(kUnprotectedWarning)});
+  ++deployments_;
   interface_ = review.interface;
   hazards_ = review.hazards();
   for (const std::string& warning : review.warnings) add_message({.text = Bytes::copy(warning)});
@@ -102,6 +125,19 @@ Result<CallResult> Harness::call(Call::Kind kind, Bytes payload) {
               .caller = Bytes::copy(caller_),
               .payload = std::move(payload),
               .user = Bytes::copy(user_)});
+}
+
+// The state has the low bits of the number of changes and of the result's digest. So
+// as on a node, the passing of time alone causes no run.
+Result<CallResult> Harness::watch_next(Bytes payload, uint64_t* state) {
+  const Status unchanged(RAFTCS_ERR_TIMED_OUT, "the watch has no new result");
+  const uint64_t moment = (tables_->head() + deployments_) << kWatchDigestBits;
+  if (*state != 0 && (*state & ~kWatchDigestMask) == moment) return unchanged;
+  Result<CallResult> result = call(Call::Kind::query, std::move(payload));
+  const uint64_t digest =
+      digest_of(result ? *result : failed_call(result.status().text())) & kWatchDigestMask;
+  if ((std::exchange(*state, moment | digest) & kWatchDigestMask) == digest) return unchanged;
+  return result;
 }
 
 Status Harness::advance(int64_t ms) {
@@ -189,6 +225,7 @@ Result<CallResult> Harness::run(Call call) {
   RCS_TRY(apply(result.writes));
   if (!is_query) tables_->set_head(batch.first_number);
   if (!result.note.empty()) add_message({result.has_failed, Bytes::adopt(result.log_text())});
+  if (result.is_duplicate()) return {RAFTCS_ERR_ALREADY_EXISTS, result.reply.str()};
   if (result.has_failed) return {RAFTCS_ERR_PLUGIN_FAILED, result.reply.str()};
   pushes_.insert(pushes_.end(), result.pushes.begin(), result.pushes.end());
   return result;

@@ -114,6 +114,14 @@ bool append_key(const Type& type, std::string_view value, KeyUse use, std::strin
   return true;
 }
 
+void append_scalar_key(In* value, std::string* key) {
+  if (value->next_is_integer()) return append_integer(*value, key);
+  if (value->rest().starts_with('\xc2') || value->rest().starts_with('\xc3'))
+    return key->push_back(value->rest().front());
+  append_escaped(value->text(), key);
+  key->append(2, '\0');
+}
+
 Result<std::string> encode_key(const Table& table, std::string_view value, KeyUse use) {
   std::string key;
   RCS_TRY(encode_key(table, value, use, &key));

@@ -22,6 +22,8 @@ enum class KeyUse : uint8_t {
 
 // False: `value` is not of the type.
 bool append_key(const Type& type, std::string_view value, KeyUse use, std::string* key);
+// For a canonical integer, string or bool. A bool keeps its byte.
+void append_scalar_key(In* value, std::string* key);
 // With the table's key space.
 Result<std::string> encode_key(const Table& table, std::string_view value, KeyUse use);
 Status encode_key(const Table& table, std::string_view value, KeyUse use, std::string* key);

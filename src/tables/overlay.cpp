@@ -2,6 +2,7 @@
 #include "tables/overlay.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/check.hpp"
 #include "store/layout.hpp"
@@ -57,7 +58,13 @@ Overlay::Value Overlay::value_at(Changes::Position position) const {
   return change.is_deletion ? std::nullopt : Value(change.value);
 }
 
+Bytes Overlay::take_reads() {
+  std::optional<ReadSet> reads = std::exchange(reads_, std::nullopt);
+  return reads ? reads->encode() : Bytes();
+}
+
 Overlay::Value Overlay::get(std::string_view key) const {
+  if (reads_) reads_->add_key(key);
   const Changes::Position change = changes_.newest(key);
   return change == 0 ? applied_->get(key) : value_at(change);
 }
@@ -88,9 +95,24 @@ const Changes::ByKey::value_type* Overlay::next_change(std::string_view low, std
   return change != changes.begin() && (--change)->first >= low ? &*change : nullptr;
 }
 
-// Each round visits the applied rows up to the next change, and then that change.
+// A scan that stops early does not depend on the rest of its range.
 bool Overlay::scan(std::string_view low, std::string_view high, bool is_reversed,
                    const Visit& visit) const {
+  if (!reads_) return visit_range(low, high, is_reversed, visit);
+  ReadSet& reads = *reads_;
+  std::string_view last;
+  const bool has_ended = visit_range(low, high, is_reversed, [&](const store::Row& row) {
+    last = row.key;
+    return visit(row);
+  });
+  reads.add(std::string(has_ended || !is_reversed ? low : last),
+            has_ended || is_reversed ? std::string(high) : std::string(last) + '\0');
+  return has_ended;
+}
+
+// Each round visits the applied rows up to the next change, and then that change.
+bool Overlay::visit_range(std::string_view low, std::string_view high, bool is_reversed,
+                          const Visit& visit) const {
   std::optional<Gaps::Gap> gap;  // the deletions since the last row
   bool wants_more = true;
   const auto give = [&](const store::Row& row) {

@@ -11,6 +11,7 @@
 #include "store/tree.hpp"
 #include "tables/changes.hpp"
 #include "tables/gaps.hpp"
+#include "tables/read_set.hpp"
 
 namespace raftcs::tables {
 
@@ -21,6 +22,8 @@ class Overlay {
   // `applied` has all transactions up to `head`. It must stay pinned until the next call.
   void rebase(const store::Tree& applied, uint64_t head);
   void clear() { changes_.clear(); }
+  void record_reads() { reads_.emplace(); }
+  Bytes take_reads();  // ends the recording
 
   Value get(std::string_view key) const;
   // False: what get() returns is valid as long as the applied tables are.
@@ -45,6 +48,8 @@ class Overlay {
   void roll_back();
 
  private:
+  bool visit_range(std::string_view low, std::string_view high, bool is_reversed,
+                   const Visit& visit) const;
   Value value_at(Changes::Position position) const;
   std::optional<store::Row> nearest(std::string_view low, std::string_view high,
                                     bool is_reversed) const;
@@ -60,6 +65,7 @@ class Overlay {
   int64_t net_bytes_ = 0;
   int64_t net_exempt_bytes_ = 0;  // the part of `net_bytes_` that records hooks and failures
   mutable Gaps gaps_;
+  mutable std::optional<ReadSet> reads_;
 };
 
 }  // namespace raftcs::tables

@@ -23,14 +23,9 @@ QueryScheduler::QueryScheduler(const Limits& limits, size_t workers_max, HasCall
 
 // --- events -------------------------------------------------------------------------------------
 
-void QueryScheduler::add(QueryId id, FlowId flow, SessionNum session, Bytes caller,
-                         const Bytes& payload, Bytes user) {
-  Call call{.kind = Call::Kind::query,
-            .session = session,
-            .caller = std::move(caller),
-            .payload = payload,
-            .fingerprint = rsm::hash64(0, payload.data(), payload.size()),
-            .user = std::move(user)};
+void QueryScheduler::add(QueryId id, FlowId flow, Call call) {
+  call.kind = Call::Kind::query;
+  call.fingerprint = rsm::hash64(0, call.payload.data(), call.payload.size());
   waiting_.push({.flow = flow, .id = id, .call = std::move(call)});
 }
 

@@ -43,8 +43,7 @@ class QueryScheduler {
 
   QueryScheduler(const Limits& limits, size_t workers_max, HasCaller has_caller);
 
-  void add(QueryId id, FlowId flow, SessionNum session, Bytes caller, const Bytes& payload,
-           Bytes user = {});
+  void add(QueryId id, FlowId flow, Call call);
   std::vector<Answer> job_done(WorkerId worker, BatchResult&& done, Mono now);
   void probed(WorkerId worker, std::optional<size_t> running_call, Mono now);
   std::vector<QueryId> take_waiting();

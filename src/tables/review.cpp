@@ -7,6 +7,7 @@
 #include <set>
 
 #include "base/sha256.hpp"
+#include "tables/index_fields.hpp"
 #include "tables/schema.hpp"
 #include "tables/stored_schema.hpp"
 
@@ -315,6 +316,8 @@ Review review_deployment(std::string_view schema, std::string_view interface, De
   CodeInterface after;
   for (const Table& table : code.tables) after.add(table);
   for (const Method& method : code.methods) after.add(method);
+  for (const TableIndex& index : code.indexes)
+    after.signatures["index " + index.name] = text_of(index);
   (void)bind(schema, &code);
   Review review{.warnings = std::move(code.warnings), .row_hazards = std::move(code.hazards)};
   review.layout = layout_of(code);

@@ -9,18 +9,6 @@
 namespace raftcs::tables {
 namespace {
 
-std::string key_text(const Table& table, std::string_view stored_key) {
-  std::string key, text;
-  Out out(&key);
-  decode_key(table, stored_key, &out);
-  In in(key);
-  if (table.key.kind != Type::Kind::tuple) return scalar_text(table.key, &in);
-  in.array();
-  for (const Type& part : table.key.parts)
-    text += (text.empty() ? "[" : ",") + scalar_text(part, &in);
-  return text + "]";
-}
-
 // Other code may have stored a value of an enumeration that this code lacks.
 Status check_choices(const Table& table, std::string_view stored_key, const Type& type,
                      std::string_view value) {
@@ -33,6 +21,18 @@ Status check_choices(const Table& table, std::string_view stored_key, const Type
 }
 
 }  // namespace
+
+std::string key_text(const Table& table, std::string_view stored_key) {
+  std::string key, text;
+  Out out(&key);
+  decode_key(table, stored_key, &out);
+  In in(key);
+  if (table.key.kind != Type::Kind::tuple) return scalar_text(table.key, &in);
+  in.array();
+  for (const Type& part : table.key.parts)
+    text += (text.empty() ? "[" : ",") + scalar_text(part, &in);
+  return text + "]";
+}
 
 Status too_large(const std::string& what, uint64_t bytes, uint64_t bytes_max) {
   return {RAFTCS_ERR_TOO_LARGE, what + " " + std::to_string(bytes) + " bytes, and the limit is " +
@@ -100,9 +100,21 @@ Result<bool> RowWriter::put(const Table& table, const RowWrite& write, const Lim
   }
   if (stored_.size() > limits.row_bytes)
     return too_large("a row of table '" + table.name + "' has", stored_.size(), limits.row_bytes);
-  if (!replaced) add_to_count(rows, table.space, 1);
-  rows->replace(write.stored_key, replaced, stored_);
+  RCS_TRY(replace(table, write.stored_key, replaced, stored_, rows));
   return replaced.has_value();
+}
+
+Status RowWriter::replace(const Table& table, std::string_view stored_key, Overlay::Value before,
+                          Overlay::Value after, Overlay* rows) {
+  if (!indexes.catalog().all().empty()) {
+    // Writing an entry can move the rows of the overlay.
+    if (before && rows->has_changed(stored_key)) before = replaced_.assign(*before);
+    RCS_TRY(indexes.update(stored_key, before, after, rows));
+  }
+  if (!before) add_to_count(rows, table.space, 1);
+  rows->replace(stored_key, before, after);
+  if (!after) add_to_count(rows, table.space, -1);
+  return Status::ok();
 }
 
 }  // namespace raftcs::tables

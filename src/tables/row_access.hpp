@@ -7,6 +7,7 @@
 
 #include "tables/batch.hpp"
 #include "tables/definition.hpp"
+#include "tables/index_writer.hpp"
 #include "tables/overlay.hpp"
 
 namespace raftcs::tables {
@@ -32,16 +33,29 @@ struct RowWrite {
   std::optional<std::string_view> continues{};
 };
 
-// The one place that validates, counts and writes a row. It keeps only buffers.
+// The one place that validates, counts, indexes and writes a row.
 class RowWriter {
  public:
+  explicit RowWriter(IndexWriter::Writer writer = IndexWriter::Writer::method) : indexes(writer) {}
+
   // Returns whether a row was replaced.
   Result<bool> put(const Table& table, const RowWrite& write, const Limits& limits, Overlay* rows);
+  // `stored` is the row that the key has.
+  Status erase(const Table& table, std::string_view stored_key, std::string_view stored,
+               Overlay* rows) {
+    return replace(table, stored_key, stored, std::nullopt, rows);
+  }
+
+  IndexWriter indexes;  // the owner loads it, and begins and finishes each transaction
 
  private:
-  std::string canonical_, stored_;
+  Status replace(const Table& table, std::string_view stored_key, Overlay::Value before,
+                 Overlay::Value after, Overlay* rows);
+
+  std::string canonical_, stored_, replaced_;
 };
 
+std::string key_text(const Table& table, std::string_view stored_key);  // for a message
 Status too_large(const std::string& what, uint64_t bytes, uint64_t bytes_max);
 
 }  // namespace raftcs::tables

@@ -31,6 +31,7 @@ Runtime::Runtime(std::string type_id, const raftcs_table_service_t& service)
 
 // Tables and fields that are not registered yet read as empty and as their defaults.
 void Runtime::bind_schema() {
+  buffers_.writer.indexes.load(tables_);
   const std::string_view schema = tables_.get(store::kSchemaKey).value_or("");
   if (schema_ == schema) return;
   schema_ = schema;
@@ -59,18 +60,20 @@ std::vector<CallResult> Runtime::run(const Batch& batch, const store::Tree& appl
     const Call& call = batch.calls[i];
     const uint64_t number = call.kind == Call::Kind::query ? 0 : batch.first_number + i;
     tables_.begin(number);
+    if (call.is_watched) tables_.record_reads();
     CallResult result = call.kind == Call::Kind::task ? run_task(batch, call, number)
                                                       : run_call(batch, call, number);
     if (has_lost_tables()) return {};
+    if (call.is_watched) result.reads = tables_.take_reads();
     result.growth_bytes = tables_.growth_bytes();
-    const bool may_be_refused =
-        !result.has_failed && result.growth_bytes > allowance_.reserved_bytes;
+    const bool may_be_withheld =
+        result.has_failed ? result.awaits_index : result.growth_bytes > allowance_.reserved_bytes;
     allowance_.spend(result.growth_bytes);
     tables_.commit(&writes);
     ends.push_back(writes.size());
-    bytes += result.bytes() + result.note.size();
+    bytes += result.bytes() + result.note.size() + result.reads.size();
     results.push_back(std::move(result));
-    if (may_be_refused || (call.kind == Call::Kind::query && bytes >= kQueryResultBytesMax)) break;
+    if (may_be_withheld || (call.kind == Call::Kind::query && bytes >= kQueryResultBytesMax)) break;
   }
   const Bytes block = writes.take_bytes();
   for (size_t i = 0, begin = 0; i < results.size(); begin = ends[i++])
@@ -137,7 +140,7 @@ CallResult Runtime::run_task(const Batch& batch, const Call& call, uint64_t numb
       : method == nullptr
           ? failed_call("the deployed code has no method for timers")
           : invoke(batch, *method, number, task->session, is_timer ? "" : task->name);
-  if (has_lost_tables()) return result;
+  if (has_lost_tables() || result.awaits_index) return result;
   if (!result.has_failed && !result.note.empty())
     result.note = Bytes::adopt(task->label() + ": " + result.note.str());
   if (!result.has_failed && result.app_code == 0) return result;

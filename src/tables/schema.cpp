@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "tables/element_names.hpp"
+#include "tables/index_fields.hpp"
 #include "tables/stored_rows.hpp"
 #include "tables/stored_schema.hpp"
 
@@ -379,6 +380,7 @@ Result<std::string> bind(std::string_view schema, Definition* code, uint64_t tra
   RCS_ASSIGN(stored, read_schema(schema));
   SchemaBinder binder;
   RCS_TRY(binder.bind_tables(&stored, &code->tables));
+  RCS_TRY(resolve_indexes(code));
   RCS_ASSIGN(text, write_schema(stored, schema, transaction_bytes));
   if (code->has_old_library && is_extended_schema(text))
     return Status(RAFTCS_ERR_VERSION_MISMATCH,

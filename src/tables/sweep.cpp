@@ -10,7 +10,7 @@
 namespace raftcs::tables {
 namespace {
 
-// The space of a table follows. The value is the next key to visit, without that space.
+// The prefix of the swept keys follows. The value is the next key to visit, without that prefix.
 constexpr std::string_view kSweepPrefix("\0\0sweep", 7);
 // A step is made in the event loop, so it must take no longer than a batch of commands.
 constexpr uint64_t kSweptRowsMax = 2000, kSweptBytesMax = 256 << 10;
@@ -35,12 +35,11 @@ void sweep_row(const Table& table, const store::Row& row, uint64_t bytes_max, By
 
 // Returns the position of the next step, or nothing at the end of the table.
 std::optional<std::string_view> sweep_rows(const store::Tree& applied, const Table& table,
-                                           std::string_view position, uint64_t bytes_max,
-                                           ByteWriter* writes) {
-  const std::string space = store::key_in(table.space);
+                                           const std::string& space, std::string_view position,
+                                           uint64_t bytes_max, ByteWriter* writes) {
   std::optional<std::string_view> next;
   uint64_t rows = 0, bytes = 0;
-  applied.for_each_from(store::key_in(table.space, position), [&](const store::Row& row) {
+  applied.for_each_from(space + std::string(position), [&](const store::Row& row) {
     if (!row.key.starts_with(space)) return false;
     bytes += kWriteHeadBytesMax + row.key.size() + row.value.size();
     if (++rows > kSweptRowsMax || (rows > 1 && bytes > std::min(bytes_max, kSweptBytesMax)))
@@ -54,10 +53,21 @@ std::optional<std::string_view> sweep_rows(const store::Tree& applied, const Tab
   return next;
 }
 
+// The entries of an index go as the rows of a dropped table do.
+std::optional<Table> swept_table(const store::Tree& applied, std::string_view prefix) {
+  if (prefix.starts_with(store::key_in(store::Space::index_entries)))
+    return Table{.name = {}, .is_dropped = true};
+  auto tables = read_schema(applied.get(store::kSchemaKey).value_or(""));
+  const uint64_t place =
+      store::number_in(prefix) - static_cast<uint64_t>(store::Space::first_table);
+  if (!tables || place >= tables->size()) return std::nullopt;
+  return std::move((*tables)[place]);
+}
+
 }  // namespace
 
-void start_sweep(store::Space table, ByteWriter* writes) {
-  store::append_write(writes, std::string(kSweepPrefix) + store::key_in(table), "");
+void start_sweep(std::string_view prefix, ByteWriter* writes) {
+  store::append_write(writes, std::string(kSweepPrefix).append(prefix), "");
 }
 
 bool needs_sweep(const store::Tree& applied) { return first_sweep(applied).has_value(); }
@@ -65,16 +75,14 @@ bool needs_sweep(const store::Tree& applied) { return first_sweep(applied).has_v
 Bytes sweep_step(const store::Tree& applied, const Limits& limits) {
   const std::optional<store::Row> sweep = first_sweep(applied);
   if (!sweep) return {};
-  const auto tables = read_schema(applied.get(store::kSchemaKey).value_or(""));
-  const uint64_t index = store::number_in(sweep->key.substr(kSweepPrefix.size())) -
-                         static_cast<uint64_t>(store::Space::first_table);
-  const bool is_known = tables && index < tables->size();
-  RCS_CHECK(is_known);  // one transaction has written the schema and the sweep
+  const std::string prefix(sweep->key.substr(kSweepPrefix.size()));
+  const std::optional<Table> table = swept_table(applied, prefix);
+  RCS_CHECK(table.has_value());  // one transaction has written the schema and the sweep
   const uint64_t bytes_max =
       std::max(limits.transaction_bytes, kPositionBytesMax) - kPositionBytesMax;
   ByteWriter writes;
   std::optional<std::string_view> next;
-  if (is_known) next = sweep_rows(applied, (*tables)[index], sweep->value, bytes_max, &writes);
+  if (table) next = sweep_rows(applied, *table, prefix, sweep->value, bytes_max, &writes);
   store::append_write(&writes, sweep->key, next);
   return writes.take_bytes();
 }

@@ -7,6 +7,7 @@
 #include "tables/stored_rows.hpp"
 #include "tables/stored_schema.hpp"
 #include "tables/sweep.hpp"
+#include "tables/tool_indexes.hpp"
 
 namespace raftcs::tables {
 namespace {
@@ -99,7 +100,12 @@ Result<CallResult> drop_result(const store::Tree& applied, const DropRequest& re
   if (request.is_dry_run) return result;
   ByteWriter writes;
   store::append_write(&writes, store::kSchemaKey, after);
-  start_sweep(table->space, &writes);
+  start_sweep(store::key_in(table->space), &writes);
+  IndexCatalog indexes = IndexCatalog::of(applied);
+  indexes.remove_if(
+      [&](const StoredIndex& each) { return covers_dropped_data(each.layout, *table); });
+  const Bytes of_indexes = indexes.writes();
+  writes.raw(of_indexes.data(), of_indexes.size());
   result.writes = writes.take_bytes();
   result.note = Bytes::adopt("an admin drops " + request.label());
   return result;

@@ -1,6 +1,8 @@
 // tool_import.cpp: see tool_import.hpp.
 #include "tables/tool_import.hpp"
 
+#include <algorithm>
+
 #include "tables/keys.hpp"
 #include "tables/row_access.hpp"
 
@@ -17,6 +19,7 @@ class ImportStep {
       : applied_(applied), limits_(limits) {
     rows_.rebase(applied, 0);
     rows_.begin(1);
+    writer_.indexes.load(rows_);
   }
 
   // Each row is [table, key, row]. After an error, done() is the index of the row at fault.
@@ -28,7 +31,17 @@ class ImportStep {
       const std::string_view key = in->value();
       RCS_TRY(put(*table, key, in->value()));
     }
-    return (*in)->at_end() ? Status::ok() : malformed_tool_call();
+    return (*in)->at_end() ? finish_indexes() : malformed_tool_call();
+  }
+
+  Status finish_indexes() {
+    Result<std::string> discarded = writer_.indexes.finish(&rows_);
+    if (discarded)
+      note_ = std::move(*discarded);
+    else
+      done_ = static_cast<uint64_t>(std::ranges::find(keys_, writer_.indexes.duplicate_row()) -
+                                    keys_.begin());
+    return discarded.status();
   }
 
   // Returns the number of rows that this import has done.
@@ -53,7 +66,9 @@ class ImportStep {
     rows_.set(kImportsKey, imports_.empty() ? std::nullopt : Overlay::Value(imports_));
     ByteWriter writes;
     rows_.commit(&writes);
-    return tool_count(replaced_, writes.take_bytes());
+    CallResult result = tool_count(replaced_, writes.take_bytes());
+    result.note = Bytes::copy(note_);
+    return result;
   }
   uint64_t added() const { return done_ - replaced_; }
   uint64_t done() const { return done_; }
@@ -66,6 +81,7 @@ class ImportStep {
     const RowWrite write{.stored_key = stored_key, .row = row, .source = Source::other};
     RCS_ASSIGN(has_replaced, writer_.put(table, write, limits_, &rows_));
     if (has_replaced) ++replaced_;
+    keys_.push_back(std::move(stored_key));
     const uint64_t bytes = rows_.written_bytes() + 2 * kImportsMax * kImportBytes;
     if (bytes <= limits_.transaction_bytes) return Status::ok();
     return too_large("the transaction has", bytes, limits_.transaction_bytes);
@@ -74,8 +90,9 @@ class ImportStep {
   const store::Tree& applied_;
   const Limits& limits_;
   Overlay rows_;
-  RowWriter writer_;
-  std::string imports_;
+  RowWriter writer_{IndexWriter::Writer::import};
+  std::vector<std::string> keys_;  // of the rows that are done
+  std::string imports_, note_;
   uint64_t done_ = 0, replaced_ = 0;
 };
 

@@ -5,12 +5,14 @@
 #include <array>
 
 #include "tables/description.hpp"
+#include "tables/index_fields.hpp"
 #include "tables/keys.hpp"
 #include "tables/row_access.hpp"
 #include "tables/service_import.hpp"
 #include "tables/sweep.hpp"
 #include "tables/timers.hpp"
 #include "tables/tool_import.hpp"
+#include "tables/tool_indexes.hpp"
 
 namespace raftcs::tables {
 namespace {
@@ -19,19 +21,18 @@ namespace {
 constexpr size_t kPageRowsMax = 2000, kPageBytesMax = 256 << 10;
 
 // Reads a prefix, a start and a stop, each of which may be nil.
-Result<KeyRange> take_range(const Table& table, In* in) {
+raftcs_range_t take_range(In* in) {
   raftcs_range_t range{};
   for (raftcs_packed_t* part : {&range.prefix, &range.start, &range.stop})
     if (const std::string_view value = in->value(); value != kNil)
       *part = {value.data(), value.size()};
-  return key_range_of(table, range);
+  return range;
 }
 
 // The reply has [key, row] for each row, and the stored key to continue after, or nil at the end.
-Status read_page(const store::Tree& tree, In* in, Out* out) {
-  RCS_ASSIGN(tables, stored_tables(tree));
-  RCS_ASSIGN(table, find_table(tables, in->text()));
-  RCS_ASSIGN(range, take_range(*table, in));
+// `range` has rows of the table, or entries of one of its indexes.
+Status read_page(const store::Tree& tree, const Table& table, KeyRange range, In* in, Out* out) {
+  const std::string space = store::key_in(table.space);
   const bool is_reverse = (*in)->read_bool("");
   std::string after(in->text()), rows;
   const uint64_t limit = std::clamp<uint64_t>((*in)->read_uint("", UINT64_MAX), 1, kPageRowsMax);
@@ -46,10 +47,28 @@ Status read_page(const store::Tree& tree, In* in, Out* out) {
       has_ended ? out->raw(kNil) : out->bytes(after);
       return Status::ok();
     }
-    decode_key(*table, row->key, &page.array(2));
-    RCS_TRY(append_row(*table, *row, Layout::by_name, &rows));
     after = row->key;
+    const bool is_entry = !after.starts_with(space);
+    const std::string key = is_entry ? store::key_in(table.space, row_key_in(*row)) : after;
+    const std::optional<std::string_view> value = is_entry ? tree.get(key) : row->value;
+    if (!value) return {RAFTCS_ERR_CORRUPT, "the index has an entry without a row"};
+    decode_key(table, key, &page.array(2));
+    RCS_TRY(append_row(table, {key, *value}, Layout::by_name, &rows));
   }
+}
+
+Status read_table_page(const store::Tree& tree, In* in, Out* out) {
+  RCS_ASSIGN(tables, stored_tables(tree));
+  RCS_ASSIGN(table, find_table(tables, in->text()));
+  RCS_ASSIGN(range, key_range_of(*table, take_range(in)));
+  return read_page(tree, *table, std::move(range), in, out);
+}
+
+Status read_index_page(const store::Tree& tree, In* in, Out* out) {
+  RCS_ASSIGN(tables, stored_tables(tree));
+  RCS_ASSIGN(found, find_ready_index(tree, tables, in->text()));
+  RCS_ASSIGN(range, index_range_of(*found.table, found.index, found.prefix, take_range(in)));
+  return read_page(tree, *found.table, std::move(range), in, out);
 }
 
 Status read_row(const store::Tree& tree, In* in, std::string* out) {
@@ -118,10 +137,10 @@ Status ToolReader::answer_for_holder(std::string_view verb, Pin present,
     if (holder != 0) RCS_TRY(hold(holder, std::move(present)));
     return list(out);
   }
-  if (verb == "read") {
+  if (verb == "read" || verb == "read_index") {
     RCS_ASSIGN(state,
                state_for(holder, (*in)->read_uint("", UINT64_MAX), present.session, present.seen));
-    return read_page(state->tree(), in, out);
+    return (verb == "read" ? read_table_page : read_index_page)(state->tree(), in, out);
   }
   if (verb == "read_export") return read_export(holder, in, out);
   if (verb != "release") return malformed_tool_call();
@@ -145,8 +164,9 @@ Status ToolReader::read_export(uint64_t holder, In* in, Out* out) const {
 Status ToolReader::list(Out* out) const {
   const store::Tree tree = applied_->tree();
   RCS_ASSIGN(tables, stored_tables(tree));
-  out->map(5).text("state").natural(applied_->head).text("pins").natural(pins_.size());
+  out->map(6).text("state").natural(applied_->head).text("pins").natural(pins_.size());
   out->text("sweeping").boolean(needs_sweep(tree)).text("timers").natural(count_timers(tree));
+  list_indexes(tree, tables, &out->text("indexes"));
   out->text("tables").array(tables.size());
   for (const Table& table : tables) {
     out->map(5).text("name").text(table.name).text("rows").natural(stored_row_count(tree, table));

@@ -92,7 +92,10 @@ CallResult Transaction::run(raftcs_txn_t txn, raftcs_status_t (*function)(raftcs
   txn.note = &forward<&Transaction::note>;
   txn.value = &value;
   txn.push_value = &push_value;
+  buffers_.writer.indexes.begin(tables_);
   CallResult result = call(&txn, function);
+  result.awaits_index = awaits_index_;
+  result.depends_on_caller = txn.ignores_caller == 0;
   if (!note_.empty()) result.note = Bytes::adopt(message_of(note_, kNoteBytesMax));
   return result;
 }
@@ -120,11 +123,22 @@ CallResult Transaction::call(raftcs_txn_t* txn, raftcs_status_t (*function)(raft
   if (!has_replied_ && method_.result.kind != Type::Kind::nil)
     if (const Status nil = reply(kNil.data(), kNil.size()); !nil.is_ok())
       return failed_call(nil.text() + ", but it has set none");
-  if (origins_ != nullptr)
-    if (const Status moved = complete_moves(); !moved.is_ok()) return failed_call(moved.text());
+  if (const Status written = finish_writes(); !written.is_ok()) {
+    CallResult failed = failed_call(written.text());
+    if (written.code() == RAFTCS_ERR_ALREADY_EXISTS) failed.app_code = rsm::kFailedAsDuplicate;
+    return failed;
+  }
   Bytes result =
       reply_ == kNil ? Bytes::borrow(kNil.data(), kNil.size()) : Bytes::adopt(std::move(reply_));
   return {false, 0, std::move(result), {}, std::move(pushes_)};
+}
+
+Status Transaction::finish_writes() {
+  if (origins_ != nullptr) RCS_TRY(complete_moves());
+  if (buffers_.writer.indexes.catalog().all().empty()) return Status::ok();
+  RCS_ASSIGN(discarded, buffers_.writer.indexes.finish(&tables_));
+  add_note(discarded);
+  return Status::ok();
 }
 
 Status Transaction::check_writable() const {

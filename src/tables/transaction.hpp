@@ -9,6 +9,7 @@
 
 #include "tables/batch.hpp"
 #include "tables/definition.hpp"
+#include "tables/index_scan.hpp"
 #include "tables/lease.hpp"
 #include "tables/overlay.hpp"
 #include "tables/row_access.hpp"
@@ -94,7 +95,15 @@ class Transaction {
   Status give_row(const Table& table, const store::Row& row, Layout layout, raftcs_row_t* out_row);
   Result<KeyRange> rest_of(const Table& table, const raftcs_range_t* range, const void* after,
                            size_t after_len);
+  void warn_of_swapped_bounds(const std::string& scanned);
   Status complete_moves();
+  Status finish_writes();
+
+  const TableIndex* index_at(uint32_t number) const;  // null for any other number
+  Status note_index_wait(Status status);
+  Status fetch_indexed(uint32_t number, const raftcs_range_t* range,
+                       std::optional<std::string_view> after, raftcs_row_batch_t* batch);
+  Status fill_batch(const Table& table, IndexScan* scan, raftcs_row_batch_t* batch);
 
   const Definition& definition_;
   const Method& method_;
@@ -109,6 +118,7 @@ class Transaction {
   };
   std::unique_ptr<LentRows> lent_;  // what `get` has given out
   std::unique_ptr<RowOrigins> origins_;
+  std::vector<IndexScan> scans_;
   std::unique_ptr<values::MethodValues> values_;
   const raftcs_txn_t* caller_ = nullptr;  // through which the running function was called
   std::string reply_{kNil};
@@ -116,7 +126,8 @@ class Transaction {
   int32_t app_code_ = 0;
   std::vector<rsm::Answers::Push> pushes_;
   uint64_t push_bytes_ = 0;
-  std::string failure_;  // the first one
+  std::string failure_;        // the first one
+  bool awaits_index_ = false;  // that is the failure
   std::string note_;
 };
 

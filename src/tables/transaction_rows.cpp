@@ -1,94 +1,21 @@
 // transaction_rows.cpp: the functions of raftcs_txn_t that read and write rows.
 #include <algorithm>
 
-#include "tables/chunk.hpp"
+#include "tables/fetched_values.hpp"
 #include "tables/keys.hpp"
-#include "tables/pickle.hpp"
 #include "tables/transaction.hpp"
 #include "tables/value_method.hpp"
 
 namespace raftcs::tables {
 namespace {
 
-constexpr size_t kFetchBytesMax = 64 << 10;  // a batch ends with the row that exceeds this
-
-Status no_row() { return {RAFTCS_ERR_NOT_FOUND, {}}; }
-
-raftcs_packed_t packed_of(const std::string& value) { return {value.data(), value.size()}; }
-
-bool are_fetch_flags(uint32_t flags) {
+bool are_fetch_flags(uint32_t flags, bool is_index) {
+  if (is_index) flags &= ~uint32_t{RAFTCS_FETCH_ONE};
   const uint32_t parts = flags & ~uint32_t{RAFTCS_FETCH_PICKLE};
   return parts == RAFTCS_FETCH_KEYS || parts == RAFTCS_FETCH_ROWS ||
          parts == (RAFTCS_FETCH_KEYS | RAFTCS_FETCH_ROWS) ||
          parts == (RAFTCS_FETCH_ONE | RAFTCS_FETCH_ROWS);
 }
-
-// Gives out `buffers->row` in the form that the batch asks for. Overwrites `buffers->key`.
-void give_values(Transaction::Buffers* buffers, raftcs_row_batch_t* batch) {
-  if ((batch->flags & RAFTCS_FETCH_PICKLE) != 0) {
-    buffers->key.clear();
-    append_pickle(buffers->row, &buffers->key);
-    buffers->row.swap(buffers->key);
-  }
-  batch->values = packed_of(buffers->row);
-}
-
-// Appends the keys and rows of a batch to a string.
-class FetchedValues {
- public:
-  FetchedValues(const Table& table, uint32_t flags, std::string* out)
-      : table_(table),
-        has_keys_((flags & RAFTCS_FETCH_KEYS) != 0),
-        has_rows_((flags & RAFTCS_FETCH_ROWS) != 0),
-        is_plain_(has_rows_ && table.row.is_flat && !table.has_unknown_choices &&
-                  table.row.fields.size() < 16 &&
-                  (!has_keys_ || table.key.kind == Type::Kind::integer)),
-        whole_row_tag_(static_cast<char>(0x90 + table.row.fields.size())),
-        out_(*out) {}
-
-  // False: this code cannot read the row, and nothing of it was added.
-  [[gnu::flatten]] bool add(const store::Row& row) {
-    constexpr size_t kIntegerBytesMax = 9;
-    if (!is_plain_ || row.value.front() != whole_row_tag_ ||
-        !copied_.has_room(kIntegerBytesMax + row.value.size()))
-      return convert(row);
-    if (has_keys_) pack_key_integer(row.key.substr(store::kSpaceBytes), &copied_);
-    copied_.write(row.value);
-    return true;
-  }
-  size_t size() const { return out_.size() + copied_.size(); }
-  void flush() {
-    if (copied_.size() != 0) out_ += copied_.take();
-  }
-  const Status& unreadable() const { return unreadable_; }
-
- private:
-  [[gnu::noinline]] bool convert(const store::Row& row) {
-    flush();
-    const size_t before = out_.size();
-    Status status = append(row);
-    if (status.is_ok()) return true;
-    unreadable_ = std::move(status);
-    out_.resize(before);
-    return false;
-  }
-  Status append(const store::Row& row) {
-    if (has_keys_) {
-      RCS_TRY(append_row_key(table_, row.key, &out_));
-    } else if (std::string unused; table_.has_unknown_choices) {
-      RCS_TRY(append_row_key(table_, row.key, &unused));
-    }
-    return has_rows_ ? append_row(table_, row, Layout::by_position, &out_) : Status::ok();
-  }
-
-  const Table& table_;
-  const bool has_keys_, has_rows_;
-  const bool is_plain_;  // a row that has all its fields is only copied
-  const char whole_row_tag_;
-  std::string& out_;
-  Status unreadable_;
-  Chunk copied_;
-};
 
 }  // namespace
 
@@ -99,6 +26,9 @@ Result<const Table*> Transaction::table_at(uint32_t index) const {
                                       "' through both raftcs_table and the functions of "
                                       "raftcs_txn_t; use one of them"};
   if (index < definition_.tables.size()) return &definition_.tables[index];
+  if (const TableIndex* other = index_at(index))
+    return {RAFTCS_ERR_INVALID_ARGUMENT,
+            "'" + other->name + "' is an index; read it with fetch, and write to its table"};
   return {RAFTCS_ERR_INVALID_ARGUMENT, "there is no table number " + std::to_string(index)};
 }
 
@@ -184,7 +114,7 @@ Status Transaction::put_row(uint32_t index, const void* key, size_t key_len, con
   }
   if (origins_ != nullptr) origins_->wrote_to(*table);
   if (const auto done = buffers_.writer.put(*table, write, batch_.limits, &tables_); !done)
-    return done.status();
+    return note_index_wait(done.status());
   return check_size();
 }
 
@@ -194,13 +124,12 @@ Status Transaction::erase(uint32_t index, const void* key, size_t key_len) {
   const Overlay::Value row = tables_.get(buffers_.stored_key);
   if (!row) return no_row();
   if (RowOrigins* origins = origins_of(*table)) origins->erased(buffers_.stored_key);
-  tables_.replace(buffers_.stored_key, row, std::nullopt);
-  add_to_count(&tables_, table->space, -1);
+  RCS_TRY(buffers_.writer.erase(*table, buffers_.stored_key, *row, &tables_));
   return check_size();
 }
 
 Status Transaction::count(uint32_t index, uint64_t* out_count) {
-  RCS_ASSIGN(table, table_at(index));
+  RCS_ASSIGN(table, table_at(index_at(index) != nullptr ? index_at(index)->table : index));
   if (out_count != nullptr) *out_count = count_rows(tables_, table->space);
   return Status::ok();
 }
@@ -221,6 +150,12 @@ Status Transaction::complete_moves() {
 
 // --- scans --------------------------------------------------------------------------------------
 
+void Transaction::warn_of_swapped_bounds(const std::string& scanned) {
+  add_note("a reversed scan of " + scanned +
+           " is empty, because its start is above its stop. Give the lower bound first, as in a "
+           "forward scan");
+}
+
 // The part of the range that follows the key `after` in its direction.
 Result<KeyRange> Transaction::rest_of(const Table& table, const raftcs_range_t* range,
                                       const void* after, size_t after_len) {
@@ -229,9 +164,7 @@ Result<KeyRange> Transaction::rest_of(const Table& table, const raftcs_range_t* 
   const raftcs_range_t wanted = range != nullptr ? *range : raftcs_range_t{};
   RCS_ASSIGN(keys, key_range_of(table, wanted));
   if (keys.has_swapped_bounds && wanted.reverse != 0)
-    add_note("a reversed scan of table '" + table.name +
-             "' is empty, because its start is above its stop. Give the lower bound first, as in a "
-             "forward scan");
+    warn_of_swapped_bounds("table '" + table.name + "'");
   if (after == nullptr) return keys;
   RCS_ASSIGN(last, encode_key(table, view_of(after, after_len), KeyUse::whole));
   if (wanted.reverse != 0)
@@ -261,14 +194,18 @@ Status Transaction::scan(uint32_t index, const raftcs_range_t* range, const void
   return Status::ok();
 }
 
-// A row that this code cannot read ends the batch, so it fails only a method that gets that far.
 Status Transaction::fetch(uint32_t index, const raftcs_range_t* range, const void* after,
                           size_t after_len, raftcs_row_batch_t* batch) {
-  if (batch == nullptr || batch->struct_size < sizeof *batch || batch->rows_max == 0 ||
-      !are_fetch_flags(batch->flags))
+  const bool is_index = index_at(index) != nullptr;
+  if (batch == nullptr || batch->struct_size < offsetof(raftcs_row_batch_t, scan) ||
+      batch->rows_max == 0 || !are_fetch_flags(batch->flags, is_index))
     return {RAFTCS_ERR_INVALID_ARGUMENT, "set struct_size, flags and rows_max in a batch of rows"};
   batch->count = 0;
   batch->first_origin = 0;
+  if (is_index)
+    return fetch_indexed(index, range,
+                         after == nullptr ? std::nullopt : std::optional(view_of(after, after_len)),
+                         batch);
   if ((batch->flags & RAFTCS_FETCH_ONE) != 0) {
     batch->has_ended = 1;
     raftcs_row_t row{};
@@ -281,29 +218,11 @@ Status Transaction::fetch(uint32_t index, const raftcs_range_t* range, const voi
   }
   RCS_ASSIGN(table, table_at(index));
   RCS_ASSIGN(keys, rest_of(*table, range, after, after_len));
-  const bool has_rows = (batch->flags & RAFTCS_FETCH_ROWS) != 0;
-  RowOrigins* const origins = has_rows ? origins_of(*table) : nullptr;
-  // A row that has an origin counts as read, so it must not be fetched ahead.
-  const uint32_t rows_max = origins != nullptr ? 1 : batch->rows_max;
-  buffers_.row.clear();
-  FetchedValues values(*table, batch->flags, &buffers_.row);
-  std::string_view last_key;
-  const auto take = [&, &of = *table](const store::Row& row) {
-    if (of.skips_unreadable && is_skipped(of, row, has_rows)) return true;
-    if (!values.add(row)) return false;
-    if (origins != nullptr) batch->first_origin = origins->given_out(of, row);
-    last_key = row.key;
-    return ++batch->count < rows_max && values.size() < kFetchBytesMax;
-  };
+  FetchedBatch rows(*table, origins_of(*table), &buffers_, batch);
   const bool is_reversed = range != nullptr && range->reverse != 0;
-  batch->has_ended = tables_.scan(keys.low, keys.high, is_reversed, std::cref(take)) ? 1 : 0;
-  values.flush();
-  give_values(&buffers_, batch);
-  if (batch->count == 0) return values.unreadable().is_ok() ? no_row() : values.unreadable();
-  buffers_.key.clear();
-  RCS_TRY(append_row_key(*table, last_key, &buffers_.key));
-  batch->last_key = packed_of(buffers_.key);
-  return Status::ok();
+  const bool has_ended = tables_.scan(keys.low, keys.high, is_reversed,
+                                      [&rows](const store::Row& row) { return rows.take(row); });
+  return rows.finish(has_ended, rows.last_key());
 }
 
 }  // namespace raftcs::tables

@@ -4,6 +4,7 @@
 // over fields by name. New fields go to the end and raise kCount only together with the
 // protocol version (docs/extend/protocol.md, versions): a receiver refuses what lacks fields.
 // Those that a receiver may skip are behind them, in walk_more(): all kMore are there or none.
+// The same holds for the kLast fields of walk_last(), which follow those.
 #pragma once
 
 #include "wire/client_messages.hpp"
@@ -108,13 +109,21 @@ struct Fields<Query> {
   static constexpr uint32_t kMore = 3;
   template <class M>
   static bool has_more(const M& m) {
-    return m.has_bounds() || !m.cluster.is_zero();
+    return m.has_bounds() || !m.cluster.is_zero() || has_last(m);
   }
   template <class Io, class M>
   static void walk_more(Io& io, M& m) {
     io.u64("max_age_ms", m.max_age_ms);
     io.id_or_zero("min_index", m.min_index);
     io.uuid_or_nil("cluster", m.cluster);
+  }
+  static constexpr uint32_t kLast = 3;
+  static bool has_last(const Query& m) { return m.watch != WatchStep(); }
+  template <class Io, class M>
+  static void walk_last(Io& io, M& m) {
+    io.u64("watch", m.watch.id);
+    io.u64("digest", m.watch.digest);
+    io.u64("wait_ms", m.watch.wait_ms);
   }
 };
 

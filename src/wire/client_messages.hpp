@@ -140,6 +140,15 @@ struct Request {
   Bytes payload;
   bool operator==(const Request&) const = default;
 };
+// The member answers when the result has another digest, or else after `wait_ms` without a result.
+struct WatchStep {
+  uint64_t id = 0;  // a later step with this id on the same connection replaces this one
+  uint64_t digest = 0;
+  uint64_t wait_ms = 0;
+  bool operator==(const WatchStep&) const = default;
+};
+constexpr uint64_t kNoWatchResult = 1;  // no result has this digest, or 0
+constexpr uint64_t kWatchWaitMaxMs = 5'000;
 struct Query {
   Channel channel = 0;  // 0: outside a session
   uint64_t correlation = 0;
@@ -151,6 +160,7 @@ struct Query {
   uint64_t max_age_ms = 0;
   Index min_index = {};
   Uuid cluster = {};  // of min_index; zero: it is not said
+  WatchStep watch = {};  // without an id, it is an ordinary query
   bool has_bounds() const { return max_age_ms != 0 || min_index; }
   bool operator==(const Query&) const = default;
 };
@@ -241,6 +251,7 @@ struct QueryResponse {
   Index index;  // served after applying up to here
   LeaderHint leader;           // with NOT_LEADER
   uint64_t retry_after_ms = 0; // with BUSY, NO_LEADER
+  uint64_t digest = 0;         // of a watched result or failure
   bool operator==(const QueryResponse&) const = default;
 };
 // In retry_after_ms of a RequestError: this request is refused however often it comes.

@@ -52,9 +52,14 @@ struct FrameBuilder::Impl {
     FieldWriter writer(buffer_);
     if constexpr (requires { Fields<M>::kMore; }) {
       const bool has_more = Fields<M>::has_more(message);
-      writer.begin(Fields<M>::kCount + (has_more ? Fields<M>::kMore : 0));
+      uint32_t count = Fields<M>::kCount + (has_more ? Fields<M>::kMore : 0);
+      if constexpr (requires { Fields<M>::kLast; })
+        if (Fields<M>::has_last(message)) count += Fields<M>::kLast;
+      writer.begin(count);
       Fields<M>::walk(writer, message);
       if (has_more) Fields<M>::walk_more(writer, message);
+      if constexpr (requires { Fields<M>::kLast; })
+        if (Fields<M>::has_last(message)) Fields<M>::walk_last(writer, message);
     } else {
       writer.begin(Fields<M>::kCount);
       Fields<M>::walk(writer, message);

@@ -58,6 +58,11 @@ void read_items(MsgpackIn& in, const Limits& limits, std::vector<Variant>* out) 
         Fields<M>::walk_more(reader, message);
         known += Fields<M>::kMore;
       }
+    if constexpr (requires { Fields<M>::kLast; })
+      if (fields >= Fields<M>::kCount + Fields<M>::kMore + Fields<M>::kLast) {
+        Fields<M>::walk_last(reader, message);
+        known += Fields<M>::kLast;
+      }
     reader.end(Fields<M>::kName, fields, known);
   }
 }

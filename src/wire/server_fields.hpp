@@ -136,6 +136,12 @@ struct Fields<QueryResponse> {
     io.leader("leader", m.leader);
     io.u64("retry_after_ms", m.retry_after_ms);
   }
+  static constexpr uint32_t kMore = 1;
+  static bool has_more(const QueryResponse& m) { return m.digest != 0; }
+  template <class Io, class M>
+  static void walk_more(Io& io, M& m) {
+    io.u64("digest", m.digest);
+  }
 };
 
 template <>

@@ -61,6 +61,9 @@ struct Bounds {
   // Tables. Start hooks may exceed the quota by a sixteenth, or by this much.
   uint64_t quota_headroom_bytes_min = 1 << 20;
   uint64_t pending_hooks_max = 200'000;  // that may wait or fail beyond that headroom
+  uint64_t index_step_rows = 2'000;      // that one step of a build visits
+  size_t watchers_max = 100'000;         // of one service on this member
+  uint64_t watch_bytes_max = 256 << 20;  // of their calls, results and ranges
 
   // The backlog that may build up while the apply thread is stalled or halted. The limit is higher
   // if the snapshot interval is longer.

@@ -76,6 +76,7 @@ struct QueryItem {
   uint64_t status_token = 0;  // not 0: no client has sent it (services/status_queries.hpp)
   ServiceNum budget{};        // whose admission budget pays for it; 0: the shared one
   Bytes user{};               // for whom the client vouches; empty: the caller
+  wire::WatchStep watch{};
 };
 struct ApplyEntries {
   std::vector<raft::Entry> entries;

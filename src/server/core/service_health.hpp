@@ -35,6 +35,7 @@ enum class FaultCode : uint8_t {
   import_unfinished,
   timers_paused,
   timers_late,
+  index_failed,     // the active code declares it
   code_superseded,  // this member lacks the active code, and has older code
   code_inactive,    // it lacks the active code, and has code that may become active
 };
@@ -46,7 +47,7 @@ constexpr const char* kFaultCodeNames[] = {
     "deployment_refused", "timer_failing",    "deployment_held",
     "deployment_pending", "duplicate_plugin", "code_not_kept",
     "import_unfinished",  "timers_paused",    "timers_late",
-    "code_superseded",    "code_inactive"};
+    "index_failed",       "code_superseded",  "code_inactive"};
 
 inline const char* text_of(ReplicaPhase phase) {
   return kReplicaPhaseNames[static_cast<size_t>(phase)];

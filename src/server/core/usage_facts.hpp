@@ -50,6 +50,18 @@ struct TableFacts {
   uint64_t rows = 0, bytes = 0;
 };
 
+struct IndexFacts {
+  std::string name;
+  const char* state = "";
+  const char* declared_by = "";
+  uint64_t rows_done = 0, rows = 0;
+};
+
+struct WatchFacts {
+  uint64_t watchers = 0, calls = 0, ranges = 0, bytes = 0;
+  uint64_t runs = 0, widened_runs = 0;
+};
+
 struct QuotaFacts {  // of all tables together
   uint64_t used_bytes = 0;
   std::optional<uint64_t> quota_bytes{};      // nullopt: there is none

@@ -28,6 +28,8 @@ struct ServiceFacts {
   ServiceNum num{};
   std::vector<MethodFacts> methods{};
   std::vector<TableFacts> tables{};
+  std::vector<IndexFacts> indexes{};
+  std::optional<WatchFacts> watches{};  // of a table service
 };
 
 nlohmann::json service_json(const ServiceFacts& service);

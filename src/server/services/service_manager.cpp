@@ -150,6 +150,8 @@ std::vector<ServiceFacts> ServiceManager::facts(Mono now) const {
       one.memory_bytes = tables->applied()->resident_bytes();
       one.code = tables->code_facts();
       one.timers = tables->timer_facts();
+      one.indexes = tables->index_facts();
+      one.watches = tables->watch_facts();
       if (!tables->has_code())
         one.phase = tables->is_loading() ? ReplicaPhase::restoring : ReplicaPhase::halted;
       if (const ServiceFault* fault = node_.fault_or_warning(info.num)) one.fault = *fault;
@@ -180,6 +182,16 @@ nlohmann::json service_json(const ServiceFacts& service) {
     one["timers"] = {{"count", service.timers->count},
                      {"lateness_ms", service.timers->lateness_ms},
                      {"paused", service.timers->are_paused}};
+  for (const IndexFacts& index : service.indexes)
+    one["indexes"].push_back({{"name", index.name},
+                              {"state", index.state},
+                              {"declared_by", index.declared_by},
+                              {"rows_done", index.rows_done},
+                              {"rows", index.rows}});
+  if (service.watches)
+    one["watches"] = {{"watchers", service.watches->watchers},
+                      {"calls", service.watches->calls},
+                      {"runs", service.watches->runs}};
   if (service.fault)
     one["fault"] = {{"code", text_of(service.fault->code)},
                     {"entry", service.fault->entry.value},

@@ -75,6 +75,8 @@ bool has_other_warning(std::string_view failure) {
 CallEnding ending_of(const rsm::Reply& reply) {
   if (reply.kind == rsm::ReplyKind::applied || reply.kind == rsm::ReplyKind::duplicate)
     return CallEnding::replied(false, reply.app_code);
+  if (reply.kind == rsm::ReplyKind::failed && reply.app_code == rsm::kFailedAsDuplicate)
+    return {.outcome = CallOutcome::refused, .has_run = true};
   return {.has_run = reply.kind == rsm::ReplyKind::failed,
           .has_other_warning = has_other_warning(reply.data.view())};
 }
@@ -237,6 +239,7 @@ void Requests::query(Connection& c, const wire::Query& m, const Bytes& user, Mon
   item.payload = m.payload;
   item.user = user;
   item.min_index = m.min_index;
+  item.watch = m.watch;
   if (auto it = c.channels.find(m.channel); it != c.channels.end()) item.session = it->second->num;
   if (!m.cluster.is_zero() && m.cluster != node_.identity.cluster)
     return refuse(item, RAFTCS_ERR_WRONG_CLUSTER, 0,
@@ -494,7 +497,8 @@ void Requests::answer_replies(std::vector<rsm::Reply>& replies) {
         error.text = "the service is halted or stalled: the command is not applied";
         break;
       case rsm::ReplyKind::failed:
-        error.status = RAFTCS_ERR_PLUGIN_FAILED;
+        error.status = r.app_code == rsm::kFailedAsDuplicate ? RAFTCS_ERR_ALREADY_EXISTS
+                                                             : RAFTCS_ERR_PLUGIN_FAILED;
         error.retry_after_ms = wire::kNeverAgain;
         error.text = r.data.str();
         break;

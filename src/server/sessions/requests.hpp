@@ -49,6 +49,10 @@ class Requests {
   std::optional<bool> is_subscription(Connection& c, Session& s, const wire::Request& m);
   void answer_replies(std::vector<rsm::Reply>& replies);
   void answer_queries(std::vector<QueryDone>& queries);
+  // A watch releases its share of the admission budget at once, and may be refused later.
+  void settle(const QueryItem& item);
+  void refuse(const QueryItem& item, raftcs_status_t status, uint64_t retry_after_ms = 0,
+              const std::string& text = {});
 
   // The log declares a decoupled service stalled when a command has waited too long. But the
   // service may only be slow, or replaying its backlog after a restart. So clients are told that
@@ -101,9 +105,6 @@ class Requests {
   std::string too_large(size_t bytes) const;
   std::string no_service(const std::string& name) const;
   raftcs_status_t redirect_status() const;
-  void settle(const QueryItem& item);
-  void refuse(const QueryItem& item, raftcs_status_t status, uint64_t retry_after_ms = 0,
-              const std::string& text = {});
   // Rejects a query that was already admitted, and releases its share of the admission budget.
   void refuse_accepted(const QueryItem& item, raftcs_status_t status, const std::string& text = {});
   bool sees_index(const QueryItem& item, Index committed);

@@ -40,8 +40,12 @@ bool MemberCode::follow_tables() {
   const store::Tree tree = applied_->tree();
   const std::string_view schema = tree.get(store::kSchemaKey).value_or("");
   const std::string_view record = tree.get(tables::kDeploymentKey).value_or("");
-  if (schema == schema_ && record == record_bytes_ && !is_level_outdated()) return false;
+  const std::string_view indexes = tables::IndexCatalog::bytes_in(*applied_);
+  if (schema == schema_ && record == record_bytes_ && indexes == indexes_.stored_bytes() &&
+      !is_level_outdated())
+    return false;
   schema_ = schema;
+  indexes_ = tables::IndexCatalog(indexes);
   record_bytes_ = record;
   record_ = tables::decode_record(record);
   level_ = node_.cluster_level;
@@ -91,11 +95,25 @@ bool MemberCode::may_watch_backup() const {
   return copy_.request.code == nullptr || copy_.request.code == file_.code;
 }
 
+std::string MemberCode::index_refusal(const tables::Code& code) const {
+  if (code.digest != indexes_.pending_digest()) return {};
+  return indexes_.refusal_of(tables::bound_to(applied_->tree(), code), code.digest);
+}
+
+// No vote delays the file of an unprotected service, so each member waits by itself.
+bool MemberCode::waits_for_indexes(const tables::Code& code) const {
+  return is_recorded() && !is_enforced() && running_ != nullptr &&
+         !running_->definition.has_old_library && !code.definition.indexes.empty() &&
+         indexes_.delays(tables::bound_to(applied_->tree(), code));
+}
+
 MemberCode::Judgement MemberCode::judge(const tables::Code& code) const {
   const store::Tree tree = applied_->tree();
   if (const Status fit = tables::deployment_writes(tree, code.definition, limits_, level_).status();
       !fit.is_ok())
     return {Verdict::refused, code.label + " does not fit the stored schema: " + fit.text()};
+  if (const std::string refusal = index_refusal(code); !refusal.empty())
+    return {Verdict::refused, code.label + ": " + refusal};
   if (!record_.may_hold || record_.protection != tables::Protection::enforced ||
       !node_.options.holds_deployments || code.is_embedded || code.digest == record_.active ||
       code.digest == record_.accepted)
@@ -122,6 +140,8 @@ void MemberCode::choose(const Code& kept) {
     const bool is_better = !chosen || (is_enforced() && is_active(code) && !is_active(chosen));
     if (is_better && is_usable(code)) chosen = code;
   }
+  if (chosen && chosen != running_ && waits_for_indexes(*chosen) && is_usable(running_))
+    chosen = running_;
   ask_for_copy(chosen);
   if ((copy_.is_loading() && running_ == nullptr) || may_watch_backup()) chosen = nullptr;
   running_ = std::move(chosen);
@@ -190,6 +210,11 @@ std::string MemberCode::held_text(const std::string& name) const {
          ". To deploy it all the same, run: " + accept_command(name, report_.digest);
 }
 
+std::string MemberCode::remedy(const std::string& name) const {
+  if (file_.code == nullptr || index_refusal(*file_.code).empty()) return ". Deploy corrected code";
+  return ". Repair that, and then run: raftcs deployment retry " + name;
+}
+
 ServiceFault MemberCode::why_no_commands(const std::string& name) const {
   const std::string on_node = " on node " + to_string(node_.identity.node);
   const std::string active = "the active code [" + tables::short_digest(record_.active) + "]";
@@ -205,7 +230,7 @@ ServiceFault MemberCode::why_no_commands(const std::string& name) const {
     std::string text = "has no code that it can run" + on_node + ": " + report_.reason;
     if (!copy_.failure.is_ok() && copy_.failure.code() != RAFTCS_ERR_NOT_FOUND)
       text += "; " + copy_.failure.text();
-    return code_fault(FaultCode::plugin_unavailable, text + ". Deploy corrected code");
+    return code_fault(FaultCode::plugin_unavailable, text + remedy(name));
   }
   const bool is_old = tables::is_superseded(applied_->tree(), report_.digest);
   std::string text = (running_ ? "runs no commands" : "runs no commands or queries") + on_node +
@@ -225,9 +250,13 @@ std::optional<ServiceFault> MemberCode::warning(const std::string& name) const {
   if (!report_.reason.empty() && file_.code && judge(*file_.code).verdict == Verdict::held)
     return code_fault(FaultCode::deployment_held, keeps + held_text(name));
   if (!report_.reason.empty())
-    return code_fault(
-        FaultCode::deployment_refused,
-        keeps + "the new code was refused: " + report_.reason + ". Deploy corrected code");
+    return code_fault(FaultCode::deployment_refused,
+                      keeps + "the new code was refused: " + report_.reason + remedy(name));
+  if (const auto* failed =
+          indexes_.find(tables::StoredIndex::Owner::active, tables::StoredIndex::State::failed))
+    return code_fault(FaultCode::index_failed,
+                      "fails the calls that need an index, because " + failed->failure_text() +
+                          ". Repair that, and then run: raftcs deployment retry " + name);
   if (!rivals_.empty())
     return code_fault(FaultCode::duplicate_plugin,
                       "is offered by both " + file_name_ + " and " + rivals_.front() +

@@ -13,6 +13,7 @@
 
 #include "server/core/node_state.hpp"
 #include "tables/deployment_plan.hpp"
+#include "tables/index_catalog.hpp"
 
 namespace raftcs::server {
 
@@ -24,7 +25,8 @@ class MemberCode {
   MemberCode(NodeState& node, ServiceNum service, const tables::Pinned& applied,
              const tables::Limits& limits);
 
-  bool follow_tables();  // returns whether the schema, the record or the feature level has changed
+  // Returns whether the schema, the indexes, the record or the feature level have changed.
+  bool follow_tables();
   void take(CodeEvent&& event);
   void retry_copy();  // requires: its time has come
   Mono retry_at() const { return copy_.retry_at; }
@@ -34,6 +36,7 @@ class MemberCode {
   const tables::Code* usable_file() const;
   const tables::DeploymentRecord& record() const { return record_; }
   const tables::CodeReport& report() const { return report_; }
+  const tables::IndexCatalog& indexes() const { return indexes_; }
   tables::FileState state() const;
   const std::string& file_name() const { return file_name_; }
   bool is_level_outdated() const { return level_ != node_.cluster_level; }
@@ -70,6 +73,9 @@ class MemberCode {
   bool may_watch_backup() const;
   bool is_active(const Code& code) const { return code && code->digest == record_.active; }
   Judgement judge(const tables::Code& code) const;
+  std::string index_refusal(const tables::Code& code) const;
+  bool waits_for_indexes(const tables::Code& code) const;
+  std::string remedy(const std::string& name) const;
   void choose(const Code& kept = nullptr);
   void ask_for_copy(const Code& chosen);
   void copy_done(CodeKept&& done);
@@ -84,6 +90,7 @@ class MemberCode {
   std::string schema_, record_bytes_;  // as in `applied_`
   uint32_t level_ = 0;
   tables::DeploymentRecord record_;
+  tables::IndexCatalog indexes_;
 
   FileStage stage_ = FileStage::first_load;
   CodeLoaded file_;

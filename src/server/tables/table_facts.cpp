@@ -1,5 +1,6 @@
-// table_facts.cpp: monitoring data about the timers and all stored tables of a service.
+// table_facts.cpp: monitoring data about the timers, watches, indexes and tables of a service.
 #include "server/tables/table_service.hpp"
+#include "tables/index_build.hpp"
 #include "tables/stored_schema.hpp"
 #include "tables/timers.hpp"
 
@@ -11,6 +12,29 @@ TimerFacts TableService::timer_facts() const {
           .lateness_ms = is_importing() ? 0 : tables::timer_lateness_ms(tree, clocks()),
           .are_paused = are_timers_paused_,
           .refusals = refused_tasks_};
+}
+
+WatchFacts TableService::watch_facts() const {
+  const tables::LiveQueries::Counts counts = queries_.watches().counts();
+  return {.watchers = counts.waiters,
+          .calls = counts.calls,
+          .ranges = counts.ranges,
+          .bytes = counts.bytes,
+          .runs = counts.runs,
+          .widened_runs = counts.widened_runs};
+}
+
+std::vector<IndexFacts> TableService::index_facts() const {
+  std::vector<IndexFacts> all;
+  for (const tables::StoredIndex& index : member_code_.indexes().all()) {
+    const tables::BuildProgress progress = tables::build_progress_of(tables_->tree(), index);
+    all.push_back({.name = index.name,
+                   .state = text_of(index.state),
+                   .declared_by = text_of(index.owner),
+                   .rows_done = progress.rows_done,
+                   .rows = progress.rows});
+  }
+  return all;
 }
 
 std::vector<TableFacts> TableService::table_facts() const {
@@ -27,6 +51,8 @@ std::vector<TableFacts> TableService::table_facts() const {
     else
       all.push_back({table.name, store::number_in(count.value_or("")), bytes});
   }
+  if (const uint64_t bytes = tables_->space_bytes(store::Space::index_entries))
+    all.push_back({"(indexes)", 0, bytes});
   if (dropped_bytes != 0) all.push_back({"(dropped)", 0, dropped_bytes});
   return all;
 }

@@ -9,6 +9,17 @@
 #include "rsm/hash.hpp"
 
 namespace raftcs::server {
+namespace {
+
+// The scheduler's ids from here on are those of watched calls.
+constexpr tables::QueryId kFirstWatchedId = uint64_t{1} << 63;
+
+tables::FlowId query_flow_of(uint64_t client, const Bytes& payload) {
+  const std::string_view method = method_of(payload.view());
+  return rsm::hash64(client, method.data(), method.size());
+}
+
+}  // namespace
 
 TableQueries::TableQueries(NodeState& node, Clients& clients, Sessions& sessions,
                            ServiceNum service, const tables::Limits& limits)
@@ -17,7 +28,8 @@ TableQueries::TableQueries(NodeState& node, Clients& clients, Sessions& sessions
       sessions_(sessions),
       service_(service),
       scheduler_(limits, node.options.query_workers_max,
-                 [this](tables::QueryId id) { return has_caller(id); }) {}
+                 [this](tables::QueryId id) { return has_caller(id); }),
+      watches_(node, clients, sessions, service) {}
 
 // Each method of a client is a flow, so that a gateway's quick queries pass its slow ones.
 void TableQueries::add(QueryItem&& item, const store::SessionAliases& aliases) {
@@ -28,17 +40,20 @@ void TableQueries::add(QueryItem&& item, const store::SessionAliases& aliases) {
       return refuse({last_id_}, allowed);
     }
   }
-  Bytes caller = connection ? Bytes::copy(node_.access.name_of(connection->key)) : Bytes();
-  const std::string_view method = method_of(item.payload.view());
-  const tables::FlowId flow =
-      rsm::hash64(rsm::mix(item.session.value, item.conn),
-                  reinterpret_cast<const uint8_t*>(method.data()), method.size());
-  scheduler_.add(++last_id_, flow, aliases.in_service(item.session), std::move(caller),
-                 item.payload, item.user);
+  tables::Call call{
+      .session = aliases.in_service(item.session),
+      .caller = connection ? Bytes::copy(node_.access.name_of(connection->key)) : Bytes(),
+      .payload = item.payload,
+      .user = item.user,
+      .is_watched = item.watch.id != 0};
+  if (call.is_watched) return watches_.add(std::move(item), std::move(call));
+  scheduler_.add(++last_id_, query_flow_of(rsm::mix(item.session.value, item.conn), item.payload),
+                 std::move(call));
   items_.emplace(last_id_, std::move(item));
 }
 
 bool TableQueries::has_caller(tables::QueryId id) const {
+  if (id >= kFirstWatchedId) return true;
   const QueryItem& item = items_.at(id);
   return clients_.find(item.conn) != nullptr &&
          (!item.session || sessions_.table.find(item.session) != nullptr);
@@ -56,12 +71,20 @@ std::vector<std::string> TableQueries::ran(TablesRan&& done) {
   std::vector<QueryDone> answers;
   for (auto& [id, result, applied] :
        scheduler_.job_done(done.worker, std::move(done.result), node_.now)) {
+    if (result.is_logged()) failures.push_back(result.log_text());
+    if (id >= kFirstWatchedId) {
+      if (!has_started && !node_.leads()) watches_.refuse_all({RAFTCS_ERR_NOT_LEADER, {}});
+      watches_.live().ran(id - kFirstWatchedId, std::move(result), applied);
+      continue;
+    }
     QueryDone& answer = answers.emplace_back();
     answer.item = take(id);
     answer.item.elsewhere = !has_started && !node_.leads();  // a method fails on the leader too
     answer.applied = applied;
-    if (result.is_logged()) failures.push_back(result.log_text());
-    if (result.has_failed) {
+    if (result.awaits_index) {  // the client sends it again
+      answer.item.elsewhere = !node_.leads();
+      answer.result.status = {RAFTCS_ERR_BUSY, result.reply.str()};
+    } else if (result.has_failed) {
       answer.result.status = {RAFTCS_ERR_PLUGIN_FAILED, result.reply.str()};
     } else {
       answer.result.app_code = result.app_code;
@@ -79,6 +102,10 @@ void TableQueries::probed(const WorkerProbed& done) {
 // A query's time is that of the state that it reads (query_clock.hpp).
 void TableQueries::step(const std::shared_ptr<tables::Code>& code, const tables::Pinned& applied,
                         int64_t clock_offset_ms) {
+  // All watchers of a method are one flow, so that they cannot crowd out other queries.
+  if (!watches_.is_idle())
+    for (const auto& [id, call] : watches_.step())
+      scheduler_.add(kFirstWatchedId + id, query_flow_of(0, call.payload), call);
   const LogTime time = RCS_MUTANT("T6") ? node_.raft.cluster_time(node_.now) : node_.applied_time;
   tables::QueryScheduler::Effects effects =
       scheduler_.step({.now = node_.now,
@@ -95,9 +122,18 @@ void TableQueries::step(const std::shared_ptr<tables::Code>& code, const tables:
     refuse(effects.dropped, {RAFTCS_ERR_BUSY, "the query's session ended while it was waiting"});
 }
 
-void TableQueries::refuse_waiting(const Status& why) { refuse(scheduler_.take_waiting(), why); }
+void TableQueries::refuse_waiting(const Status& why) {
+  watches_.refuse_all(node_.leads() ? why : Status(RAFTCS_ERR_NOT_LEADER, {}));
+  std::vector<tables::QueryId> ids = scheduler_.take_waiting();
+  std::erase_if(ids, [this](tables::QueryId id) {
+    if (id >= kFirstWatchedId) watches_.live().did_not_run(id - kFirstWatchedId);
+    return id >= kFirstWatchedId;
+  });
+  refuse(ids, why);
+}
 
 void TableQueries::close(const Status& why) {
+  watches_.refuse_all(why);
   std::vector<tables::QueryId> ids;
   ids.reserve(items_.size());
   for (const auto& [id, item] : items_) ids.push_back(id);

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "server/sessions/sessions.hpp"
+#include "server/tables/table_watches.hpp"
 #include "store/imported.hpp"
 #include "tables/query_scheduler.hpp"
 
@@ -30,8 +31,12 @@ class TableQueries {
   void refuse_waiting(const Status& why);
   void close(const Status& why);  // also refuses the running queries; no event may follow
 
-  bool empty() const { return items_.empty(); }
-  Mono next() const { return scheduler_.next(); }
+  TableWatches& watches() { return watches_; }
+  const TableWatches& watches() const { return watches_; }
+  bool empty() const { return items_.empty() && watches_.is_idle(); }
+  Mono next() const {
+    return watches_.is_idle() ? scheduler_.next() : std::min(scheduler_.next(), watches_.next());
+  }
   const std::string& start_failure() const { return scheduler_.start_failure(); }
 
  private:
@@ -44,6 +49,7 @@ class TableQueries {
   Sessions& sessions_;
   const ServiceNum service_;
   tables::QueryScheduler scheduler_;
+  TableWatches watches_;
   std::unordered_map<tables::QueryId, QueryItem> items_;
   tables::QueryId last_id_ = 0;
 };

@@ -18,7 +18,8 @@ constexpr int64_t kLateTimerMs = 5000;
 
 // One frame must hold a full append, followed by an entry with a full batch and a transaction.
 tables::Limits table_limits(const Options& o) {
-  tables::Limits limits{.pending_hooks = o.bounds.pending_hooks_max};
+  tables::Limits limits{.pending_hooks = o.bounds.pending_hooks_max,
+                        .step_rows = o.bounds.index_step_rows};
   const uint64_t taken = o.append_bytes_max + o.batch_bytes_max + (1 << 20);
   if (o.frame_bytes_max > taken)
     limits.transaction_bytes = std::min(limits.transaction_bytes, o.frame_bytes_max - taken);
@@ -87,6 +88,7 @@ void TableService::set_tables(tables::Pinned applied) {
     return;
   schema_ = tree.get(store::kSchemaKey).value_or("");
   if (has_changed) deployment_bytes_ = tables::deployment_bytes(tree);
+  if (has_changed) outdate_watches();
   task_failure_ = std::move(failure);
   code_changed();
 }
@@ -104,7 +106,9 @@ void TableService::code_changed() {
   };
   without_code_since_ =
       since(!report.can_run_commands && !member_code_.is_loading(), without_code_since_);
-  const bool is_outvoted = member_code_.usable_file() != nullptr && report.digest != report.running;
+  const bool is_outvoted = member_code_.usable_file() != nullptr &&
+                           report.digest != report.running &&
+                           member_code_.indexes().next_to_build() == nullptr;
   pending_since_ =
       since(is_outvoted || (member_code_.is_loading() && member_code_.record().number != 0),
             pending_since_);
@@ -113,7 +117,10 @@ void TableService::code_changed() {
     code_ = member_code_.running();
     start_failure_.clear();
     failures_ = {};
+    outdate_watches();
   }
+  is_superseded_ = code_ != nullptr && !report.can_run_commands &&
+                   tables::is_superseded(tables_->tree(), code_->digest);
   publish_health();
 }
 
@@ -350,7 +357,23 @@ Mono TableService::next() const {
 
 // --- queries ------------------------------------------------------------------------------------
 
+// Otherwise its watchers would keep an old result without knowing.
+void TableService::refuse_watches_if_cut_off() {
+  const bool is_in_touch =
+      node_.serving() ? node_.standstill().is_ok() : sessions_.requests.may_answer_here();
+  if (!is_in_touch || (is_superseded_ && !node_.leads()))
+    queries_.watches().refuse_all({RAFTCS_ERR_NOT_LEADER, {}});
+  else if (is_superseded_)
+    queries_.watches().refuse_all(refusal_without_code());
+}
+
+Status TableService::refusal_without_code() const {
+  return {node_.now >= fails_calls_at() ? RAFTCS_ERR_PLUGIN_FAILED : RAFTCS_ERR_BUSY,
+          why_no_code()};
+}
+
 void TableService::step_queries() {
+  if (!queries_.watches().is_idle()) refuse_watches_if_cut_off();
   // An entry that failed half-way leaves no new pin, so `tables_` may lack applied entries.
   if (node_.has(Trouble::halted))
     queries_.refuse_waiting({RAFTCS_ERR_BUSY, node_.why(Trouble::halted).text()});
@@ -358,8 +381,7 @@ void TableService::step_queries() {
     queries_.refuse_waiting({RAFTCS_ERR_PLUGIN_FAILED, std::string(tables::kImportingText)});
   queries_.step(code_, tables_, clock_offset_ms());
   if (code_ != nullptr || is_loading() || queries_.empty()) return;
-  const bool is_final = node_.now >= fails_calls_at();
-  queries_.refuse_waiting({is_final ? RAFTCS_ERR_PLUGIN_FAILED : RAFTCS_ERR_BUSY, why_no_code()});
+  queries_.refuse_waiting(refusal_without_code());
 }
 
 }  // namespace raftcs::server

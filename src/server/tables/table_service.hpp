@@ -28,6 +28,7 @@ class TableService final : private tables::SessionView {
   void code_event(CodeEvent&& event);
   void ran(TablesRan&& done);
   TableQueries& queries() { return queries_; }
+  void outdate_watches() { queries_.watches().live().outdate_all(); }
 
   void begin_leading(tables::QuotaLedger& ledger);
   void stop_leading();
@@ -47,6 +48,8 @@ class TableService final : private tables::SessionView {
   const MemberCode& member_code() const { return member_code_; }
   CodeFacts code_facts() const;
   TimerFacts timer_facts() const;  // table_facts.cpp
+  WatchFacts watch_facts() const;
+  std::vector<IndexFacts> index_facts() const;
   std::string name() const;
   const std::string& type() const { return type_; }
   tables::Clocks clocks() const;  // as its methods see them
@@ -70,6 +73,8 @@ class TableService final : private tables::SessionView {
   void log_deployment();
   std::optional<ServiceFault> find_fault() const;
   std::string why_no_code() const;
+  Status refusal_without_code() const;
+  void refuse_watches_if_cut_off();
   Mono fails_calls_at() const;
   Mono critical_at() const;
   Mono pending_warning_at() const;
@@ -95,6 +100,7 @@ class TableService final : private tables::SessionView {
   MemberCode member_code_;
   Deployer deployer_;
   std::shared_ptr<tables::Code> code_;  // the running code, as last logged
+  bool is_superseded_ = false;          // that code
   std::string start_failure_;           // as published in health
   uint64_t logged_deployment_ = 0;
   // Since when this member cannot run commands, and since when it loads or awaits a majority.

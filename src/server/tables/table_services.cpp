@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.hpp"
+#include "base/mutant.hpp"
 
 namespace raftcs::server {
 
@@ -107,6 +108,7 @@ void TableServices::applied(ApplyDone& done) {
       if (is_leading_) service.begin_leading(ledger_);
     }
   }
+  wake_watchers(done);
   for (const LookedUp& each : done.looked_up)
     if (const auto at = services_.find(each.service); at != services_.end())
       at->second.looked_up(each);
@@ -133,6 +135,15 @@ void TableServices::applied(ApplyDone& done) {
     for (const tables::Request& request : unanswered) sessions_.proposals.add(request.command);
     for (const tables::Request& request : unanswered) answered(request);
   }
+}
+
+void TableServices::wake_watchers(ApplyDone& done) {
+  if (done.restored && !RCS_MUTANT("T25"))
+    for (auto& [num, service] : services_) service.outdate_watches();
+  for (auto& [num, keys] : done.output.written_keys)
+    if (const auto at = services_.find(num);
+        at != services_.end() && !at->second.queries().watches().is_idle())
+      at->second.queries().watches().live().wrote(std::move(keys));
 }
 
 void TableServices::done(TableDone&& done) {
@@ -293,7 +304,8 @@ void TableServices::step_clock(bool has_follower_reads) {
   if (services_.empty() && !clock_.holds_round()) return;
   const std::vector<QueryItem>& reads = sessions_.requests.next_reads();
   const auto is_method = [this](const QueryItem& item) {
-    return services_.contains(item.service) && !tables::is_tool_call(item.payload.view());
+    return services_.contains(item.service) && item.watch.id == 0 &&
+           !tables::is_tool_call(item.payload.view());
   };
   clock_.step(has_follower_reads || sessions_.requests.has_next_ticket() ||
               std::any_of(reads.begin(), reads.end(), is_method));

@@ -57,6 +57,7 @@ class TableServices {
   void session_ended(SessionNum session);
   void answered(const tables::Request& request);
   std::vector<std::string> deployed_digests(const std::string& type) const;
+  void wake_watchers(ApplyDone& done);
   void ask(QueryItem&& item);
 
   NodeState& node_;

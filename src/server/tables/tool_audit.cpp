@@ -23,6 +23,11 @@ const char* describe_tool_command(std::string_view call, nlohmann::json* args) {
       (*args)["field"] = tables::In(field).text();
     return in->read_bool("") ? nullptr : "table_drop";
   }
+  if (verb == "drop_index") {
+    (*args)["index"] = in.text();
+    return in->read_bool("") ? nullptr : "index_drop";
+  }
+  if (verb == "retry_indexes") return "deployment_retry";
   if (verb == "cancel_timer") {
     (*args)["timer"] = in.text();
     return "timer_cancel";

@@ -16,7 +16,7 @@ struct UnusedCode : Code {
 class QuerySchedulerTest : public testing::Test {
  protected:
   void add(QueryId id, FlowId flow, const std::string& payload) {
-    scheduler_.add(id, flow, SessionNum(id), {}, Bytes::copy(payload));
+    scheduler_.add(id, flow, {.session = SessionNum(id), .payload = Bytes::copy(payload)});
   }
 
   void run_ms(int ms) {

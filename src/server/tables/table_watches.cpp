@@ -1,0 +1,120 @@
+// table_watches.cpp: see table_watches.hpp.
+#include "server/tables/table_watches.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace raftcs::server {
+namespace {
+
+// One result can go to every watcher, and each gets a copy.
+constexpr uint64_t kWatchBytesPerStep = 1 << 20, kWatchAnswerHeadBytes = 512;
+
+}  // namespace
+
+TableWatches::TableWatches(NodeState& node, Clients& clients, Sessions& sessions,
+                           ServiceNum service)
+    : node_(node),
+      clients_(clients),
+      requests_(sessions.requests),
+      service_(service),
+      live_(node.options.bounds.watch_bytes_max) {}
+
+tables::LiveQueries& TableWatches::live() {
+  live_.set_position(node_.applied, node_.now);
+  return live_;
+}
+
+// A request without an index is linearizable, so it must not get the result of an earlier run.
+void TableWatches::add(QueryItem&& item, tables::Call call) {
+  requests_.settle(item);
+  if (const auto before = by_watch_.find({item.conn, item.watch.id}); before != by_watch_.end())
+    take(before->second);
+  if (waiting_.size() >= node_.options.bounds.watchers_max) return refuse_for_lack_of_room(item);
+  const auto wait_ms = static_cast<DurationNs>(std::min(item.watch.wait_ms, wire::kWatchWaitMaxMs));
+  live().add(++last_waiter_, {.call = std::move(call),
+                              .digest = item.watch.digest,
+                              .min_index = item.min_index ? item.min_index : node_.applied,
+                              .until = node_.now + wait_ms * kNsPerMs});
+  item.payload = {};
+  by_watch_[{item.conn, item.watch.id}] = last_waiter_;
+  waiting_.emplace(last_waiter_, std::move(item));
+}
+
+std::optional<QueryItem> TableWatches::take(WaiterId id) {
+  auto taken = waiting_.extract(id);
+  if (!taken) return std::nullopt;
+  live().remove(id);
+  by_watch_.erase({taken.mapped().conn, taken.mapped().watch.id});
+  if (waiting_.empty()) {
+    unsent_.clear();
+    live_.take_answers();
+  }
+  return std::move(taken.mapped());
+}
+
+std::vector<tables::LiveQueries::Run> TableWatches::step() {
+  std::vector<tables::LiveQueries::Run> runs = live().step();
+  for (tables::LiveQueries::Answer& answer : live_.take_answers())
+    unsent_.push_back(std::move(answer));
+  if (unsent_.empty()) return runs;
+  const auto service = std::ranges::find_if(
+      node_.services, [this](const auto& each) { return each.second.num == service_; });
+  const std::string name = service == node_.services.end() ? "" : service->first;
+  for (uint64_t bytes = 0; !unsent_.empty() && bytes < kWatchBytesPerStep;) {
+    const tables::LiveQueries::Answer answer = std::move(unsent_.front());
+    unsent_.pop_front();
+    bytes += kWatchAnswerHeadBytes + answer.result.reply.size();
+    send(answer, name);
+  }
+  return runs;
+}
+
+// The key may have lost its role while the request was waiting.
+Status TableWatches::check_permission(const Connection& connection, const QueryItem& item,
+                                      const std::string& service) {
+  RCS_TRY(node_.access.to_use(connection.key, config::Role::read, service));
+  return item.user.empty() ? node_.access.to_omit_user(connection.key)
+                           : node_.access.to_vouch(connection.key);
+}
+
+void TableWatches::send(const tables::LiveQueries::Answer& answer, const std::string& service) {
+  const std::optional<QueryItem> item = take(answer.waiter);
+  if (!item) return;
+  Connection* connection = clients_.find(item->conn);
+  if (connection == nullptr) return;
+  if (const Status allowed = check_permission(*connection, *item, service); !allowed.is_ok())
+    return requests_.refuse(*item, allowed.code(), 0, allowed.text());
+  if (answer.digest == 0) return refuse_for_lack_of_room(*item);
+  wire::QueryResponse response;
+  response.channel = item->channel;
+  response.correlation = item->correlation;
+  response.status = answer.result.has_failed ? RAFTCS_ERR_PLUGIN_FAILED : RAFTCS_OK;
+  response.app_code = answer.result.app_code;
+  response.result = answer.result.reply;
+  response.index = answer.index;
+  response.digest = answer.digest;
+  if (response.result.size() > node_.wire_limits.payload_bytes_max) {
+    const Status too_large = clients_.too_large("the result", response.result.size());
+    response.status = too_large.code();
+    response.result = Bytes::copy(too_large.text());
+  }
+  clients_.send(*connection, response);
+}
+
+void TableWatches::refuse_for_lack_of_room(const QueryItem& item) {
+  const Bounds& bounds = node_.options.bounds;
+  requests_.refuse(
+      item, RAFTCS_ERR_RESOURCE_LIMIT, 0,
+      "this member has reached its limit for the service: " + std::to_string(bounds.watchers_max) +
+          " watchers, or " + std::to_string(bounds.watch_bytes_max >> 20) +
+          " MiB for their calls. Close some watches, or spread them over the members");
+}
+
+void TableWatches::refuse_all(const Status& why) {
+  while (!waiting_.empty())
+    if (const std::optional<QueryItem> item = take(waiting_.begin()->first))
+      requests_.refuse(*item, why.code(), 0, why.text());
+}
+
+}  // namespace raftcs::server

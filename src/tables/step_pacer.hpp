@@ -1,0 +1,33 @@
+// step_pacer.hpp: shares an evaluator's time between calls and the steps of builds and sweeps.
+//
+// No call runs from the start of a step until it is applied. So while calls arrive, a step is
+// followed by a pause of twice that time.
+#pragma once
+
+#include <algorithm>
+
+#include "base/time.hpp"
+
+namespace raftcs::tables {
+
+class StepPacer {
+ public:
+  void calls_ran(Mono now) { busy_until_ = now + kPauseMaxNs; }
+  void step_proposed(Mono now) { proposed_at_ = now; }
+  // Returns whether a step has ended. Waiting calls must then start before the next one.
+  bool drained(Mono now) {
+    if (proposed_at_ == Mono::never()) return false;
+    pause_until_ = now + std::clamp(2 * (now - proposed_at_), kNsPerMs, kPauseMaxNs);
+    proposed_at_ = Mono::never();
+    return true;
+  }
+  Mono next_step_at() const { return std::min(pause_until_, busy_until_); }
+
+ private:
+  static constexpr DurationNs kPauseMaxNs = kNsPerSecond;
+
+  Mono proposed_at_ = Mono::never();
+  Mono pause_until_, busy_until_;
+};
+
+}  // namespace raftcs::tables

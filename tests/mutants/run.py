@@ -49,6 +49,7 @@ def unit(pattern):
 
 def replay(seed, **fields):
     """One fixed run of the simulator, as a direct test."""
+    fields = {'indexes': 0, 'imports': 0, **fields}
     sets = ''.join(f' --set {name}={value}' for name, value in fields.items())
     return ('raftcs-sim', f'--seed {seed}{sets}')
 

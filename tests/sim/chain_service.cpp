@@ -5,6 +5,7 @@
 #include <stdexcept>
 
 #include "raftcs_method.h"
+#include "sim/chain_jobs.hpp"
 #include "tables/runtime.hpp"
 #include "tables/tool_calls.hpp"
 #include "wire/named_call.hpp"
@@ -18,7 +19,6 @@ using tables::Out;
 
 constexpr std::string_view kMark = "run#";
 constexpr size_t kMarkDigits = 8;
-constexpr uint32_t kLastTable = 0, kSlotsTable = 1;
 constexpr DurationNs kQuickCallNs = 100'000;
 constexpr uint32_t ChainCall::*kCallNumbers[] = {
     &ChainCall::cost_ms, &ChainCall::reply_bytes,    &ChainCall::row_bytes,    &ChainCall::pushes,
@@ -59,6 +59,7 @@ class ChainMethod {
       call_.cost_ms = world_.hook_cost_ms;
     draw_faults();
     uses_handles() ? read_handles() : read_rows();
+    if (world_.works_on_jobs) work_on_jobs(txn_, world_, run_.kind == ChainRun::Kind::command);
     if (run_.kind != ChainRun::Kind::query) {
       write_rows();
       set_timers();
@@ -205,19 +206,41 @@ constexpr raftcs_table_method_t kChainMethods[] = {
     {"query peek(call: list[int], padding: bytes) -> bytes", &run_method<ChainRun::Kind::query>},
     {"timer", &run_method<ChainRun::Kind::timer>},
     {nullptr, nullptr}};
-constexpr const char* kFirstTables[] = {"last: int -> {mark: bytes}", "slots: int -> {mark: bytes}",
-                                        nullptr};
-constexpr const char* kLaterTables[] = {"last: int -> {mark: bytes}",
-                                        "slots: int -> {mark: bytes, extra: int = 7}", nullptr};
+
+// Workers share it, because they can outlive their code.
+struct ChainDeclarations {
+  ChainDeclarations(ChainWorld& world, ChainVersion its_version)
+      : version(its_version),
+        tables{"last: int -> {mark: bytes}", version.has_extra_field
+                                                 ? "slots: int -> {mark: bytes, extra: int = 7}"
+                                                 : "slots: int -> {mark: bytes}"},
+        methods(kChainMethods + (version.has_hooks ? 0 : kHookMethods), std::end(kChainMethods)) {
+    if (world.has_jobs) {
+      declare_jobs(version.indexes, &tables);
+      methods.insert(methods.begin(), {"query view(what: int) -> list[int]", &run_view});
+    }
+    tables.push_back(nullptr);
+    service.struct_size = sizeof service;
+    service.tables = tables.data();
+    service.methods = methods.data();
+    service.context = &world;
+  }
+
+  ChainVersion version;
+  std::vector<const char*> tables;
+  std::vector<raftcs_table_method_t> methods;
+  raftcs_table_service_t service{};
+};
 
 class ChainWorker final : public tables::Worker {
  public:
-  ChainWorker(ChainWorld& world, const raftcs_table_service_t& service)
-      : world_(world), service_(service), runtime_("sim.chain", service_) {}
+  ChainWorker(ChainWorld& world, std::shared_ptr<const ChainDeclarations> code)
+      : world_(world), code_(std::move(code)), runtime_("sim.chain", code_->service) {}
 
   BatchResult run(const tables::Batch& batch, const tables::Pinned& applied) override {
     std::vector<DurationNs>& ends_ns = world_.call_ends_ns;
-    world_.has_extra_field = service_.tables == kLaterTables;
+    world_.has_extra_field = code_->version.has_extra_field;
+    world_.indexes = code_->version.indexes;
     size_t counted = world_.runs.size();
     const ChainRun* lost = nullptr;
     // Duplicates and calls that have already failed reach no method.
@@ -245,18 +268,15 @@ class ChainWorker final : public tables::Worker {
 
  private:
   ChainWorld& world_;
-  const raftcs_table_service_t service_;
+  const std::shared_ptr<const ChainDeclarations> code_;
   tables::Runtime runtime_;
 };
 
 class ChainCode final : public tables::Code {
  public:
-  ChainCode(ChainWorld& world, ChainVersion version) : world_(world) {
-    service_.struct_size = sizeof service_;
-    service_.tables = version.has_extra_field ? kLaterTables : kFirstTables;
-    service_.methods = kChainMethods + (version.has_hooks ? 0 : kHookMethods);
-    service_.context = &world;
-    std::string text = tables::definition_text(service_);
+  ChainCode(ChainWorld& world, ChainVersion version)
+      : world_(world), code_(std::make_shared<ChainDeclarations>(world, version)) {
+    std::string text = tables::definition_text(code_->service);
     if (version.purge == Purge::first) text += "command purge(dry_run: bool, force: bool)\n";
     if (version.purge == Purge::reordered) text += "command purge(force: bool, dry_run: bool)\n";
     definition = tables::parse_definition(text).value();
@@ -266,12 +286,12 @@ class ChainCode final : public tables::Code {
   Result<std::unique_ptr<tables::Worker>> start_worker() override {
     if (world_.random.chance(world_.start_failure_chance))
       return Status(RAFTCS_ERR_PLUGIN_LOAD, "the simulated worker did not start");
-    return std::unique_ptr<tables::Worker>(std::make_unique<ChainWorker>(world_, service_));
+    return std::unique_ptr<tables::Worker>(std::make_unique<ChainWorker>(world_, code_));
   }
 
  private:
   ChainWorld& world_;
-  raftcs_table_service_t service_{};
+  const std::shared_ptr<const ChainDeclarations> code_;
 };
 
 }  // namespace
@@ -298,6 +318,19 @@ Bytes encode_call(const LedgerOp& op, bool is_query, const ChainCall& call) {
 Bytes encode_drop() {
   std::string payload(tables::kToolMark);
   Out(&payload).array(4).text("drop").text("slots").text("extra").boolean(false);
+  return Bytes::adopt(std::move(payload));
+}
+
+Bytes encode_index_command(Prng& random) {
+  std::string payload(tables::kToolMark);
+  if (random.chance(0.5))
+    Out(&payload).array(1).text("retry_indexes");
+  else
+    Out(&payload)
+        .array(3)
+        .text("drop_index")
+        .text(random.chance(0.5) ? "by_due" : "by_tag")
+        .boolean(false);
   return Bytes::adopt(std::move(payload));
 }
 

@@ -19,6 +19,7 @@
 namespace raftcs::sim {
 
 constexpr DurationNs kChainDeadlineNs = 2 * kNsPerSecond;
+constexpr uint32_t kLastTable = 0, kSlotsTable = 1;
 
 enum class Ending : uint8_t { returns, refuses, throws, crashes, hangs };
 
@@ -36,6 +37,7 @@ struct ChainCall {
 };
 Bytes encode_call(const LedgerOp& op, bool is_query, const ChainCall& call);
 Bytes encode_drop();  // of the extra field
+Bytes encode_index_command(Prng& random);
 constexpr std::string_view kExtraValue =
     "\xce"
     "EXTR";  // an integer that is easy to find in a row
@@ -70,6 +72,10 @@ struct ChainRun {
   uint32_t quota_bytes = 0;  // 0: none was in force
 };
 
+struct ChainIndexes {  // see chain_jobs.hpp
+  bool by_due = false, by_tag = false, by_rank = false;
+};
+
 // What all workers of a simulated cluster share.
 struct ChainWorld {
   ChainRun* marked_in(std::string_view bytes);  // null: they have no mark
@@ -80,6 +86,8 @@ struct ChainWorld {
   bool writes_extra_field = false;  // if the code has it
   uint32_t hook_cost_ms = 0;
   bool has_extra_field = false;  // the code of the running batch
+  ChainIndexes indexes{};        // of that code
+  bool has_jobs = false, works_on_jobs = false, has_misread_index = false;
   std::deque<ChainRun> runs{};
   std::vector<DurationNs> call_ends_ns{};  // of the latest batch, from its start
 };
@@ -89,6 +97,7 @@ struct ChainVersion {
   bool has_hooks = false;
   bool has_extra_field = false;
   Purge purge = Purge::absent;
+  ChainIndexes indexes{};
 };
 // Its workers run a batch at once, and leave the virtual time that it took in `world`.
 std::shared_ptr<tables::Code> make_chain_code(ChainWorld& world, ChainVersion version);

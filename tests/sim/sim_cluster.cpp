@@ -52,6 +52,7 @@ void Cluster::make_nodes() {
       n->options.bounds.quota_headroom_bytes_min = 0;
       n->options.bounds.pending_hooks_max = 1 + p_.seed % 2;
     }
+    n->options.bounds.index_step_rows = 1 + p_.seed % 3;
     if (p_.snapshot_log_bytes > 0) n->options.snapshot_log_bytes = p_.snapshot_log_bytes;
     n->options.auto_services = true;
     n->options.lane_bounds.result_bytes = p_.result_bytes;
@@ -270,6 +271,7 @@ Report Cluster::run() {
   if (p_.hostile) make_hostile();
   if (p_.client_islands) schedule_islands();
   if (p_.replicas) begin_replicas();
+  if (p_.tables > 0 && p_.indexes) tables_.watches().step();
   schedule_faults();
   heal_at_ = now_ + p_.fault_phase_ns;
   bool done = false;
@@ -292,6 +294,7 @@ Report Cluster::run() {
     done = false;
   }
   if (report_.ok && !done) fail("the simulation ran dry");
+  tables_.end_workload();
   if (report_.ok && p_.seed % 4 == 1 && plugin_ == nullptr && !p_.replicas) stay_calm();
   if (report_.ok && p_.pressure != 0 && !all_is_lost_) apply_pressure();
   finish();

@@ -135,6 +135,7 @@ struct Profile {
   bool code_changes = false;
   bool field_drops = false;
   bool imports = false;
+  bool indexes = false;  // and watches
   bool tiny_limits = false;  // of the reply cache, idempotency keys and pushes
   uint32_t pressure = 0;     // a Pressure
   uint32_t quota_bytes = 0;  // of all tables, a multiple of 512; 0: none

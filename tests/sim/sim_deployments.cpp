@@ -72,7 +72,8 @@ void SimTables::roll_out(SimNode& n) {
     wanted_ = releases_.size();
     releases_.push_back({.has_hooks = cluster_.p_.hooks && random.chance(0.85),
                          .has_extra_field = random.chance(0.5),
-                         .purge = random.chance(0.2) ? Purge::reordered : Purge::first});
+                         .purge = random.chance(0.2) ? Purge::reordered : Purge::first,
+                         .indexes = draw_indexes()});
   } else if (random.chance(0.4)) {
     wanted_ = random.between(0, releases_.size() - 1);
   }
@@ -91,8 +92,10 @@ void SimTables::roll_out(SimNode& n) {
 void SimTables::deploy_everywhere() {
   if (!cluster_.p_.code_changes || cluster_.p_.tables == 0) return;
   wanted_ = releases_.size();
-  releases_.push_back(
-      {.has_hooks = cluster_.p_.hooks, .has_extra_field = !cluster_.p_.field_drops});
+  const bool has_indexes = world_.has_jobs && cluster_.p_.quota_bytes == 0;  // that cannot fail
+  releases_.push_back({.has_hooks = cluster_.p_.hooks,
+                       .has_extra_field = !cluster_.p_.field_drops,
+                       .indexes = {.by_due = has_indexes, .by_rank = has_indexes}});
   for (const auto& n : cluster_.nodes_) install(*n, wanted_);
 }
 

@@ -121,6 +121,7 @@ constexpr Field kFields[] = {
     {"code_changes", &Profile::code_changes},
     {"field_drops", &Profile::field_drops},
     {"imports", &Profile::imports},
+    {"indexes", &Profile::indexes},
     {"tiny_limits", &Profile::tiny_limits},
     {"pressure", &Profile::pressure},
     {"quota_bytes", &Profile::quota_bytes},
@@ -360,7 +361,9 @@ void draw_tables(Profile* p) {
   p->tiny_limits = r.chance(0.25) || pressure >= Pressure::replies;
   if (r.chance(0.2)) p->quota_bytes = static_cast<uint32_t>(512 * r.between(3, 8));
   p->field_drops = p->code_changes && r.chance(0.5);
-  p->imports = p->tables > 1 && pressure == Pressure::none && r.chance(0.5);
+  p->imports = p->tables > 1 && r.chance(0.3);
+  if (p->imports) p->pressure = 0;  // its scripts need both services open
+  p->indexes = r.chance(p->code_changes ? 0.8 : 0.4);
 }
 
 // Few faults of other kinds, so that services get enough work for checkpoints and merges.

@@ -41,6 +41,7 @@ void SimTables::run_batch(SimNode& n, ServiceNum service, const server::RunTable
     oracle_.translate_imported(&world_.runs[i]);
     check_run(n, world_.runs[i]);
   }
+  check_index_use(n, service, ran);
   worker.has_failed_start = ran.result.loss == tables::BatchResult::Loss::no_start;
   if (worker.has_failed_start) cluster_.hit("a table worker did not start");
   if (run.job.worker > tables::kFirstQueryWorker) cluster_.hit("a further query worker ran");

@@ -23,13 +23,22 @@ SimTables::SimTables(Cluster& cluster)
           world_, cluster.model_, [this](const std::string& why) { cluster_.fail(why); },
           [this](const std::string& event) { cluster_.hit(event.c_str()); }) {
   world_.writes_extra_field = cluster.p_.field_drops;
+  world_.has_jobs = world_.works_on_jobs = cluster.p_.indexes;
   cluster.model_.set_observer(&oracle_);
   releases_.push_back({.has_hooks = cluster.p_.hooks,
                        .has_extra_field = !cluster.p_.code_changes || cluster.p_.field_drops,
-                       .purge = Purge::first});
+                       .purge = Purge::first,
+                       .indexes = draw_indexes()});
   if (cluster.p_.code_changes && world_.random.chance(0.5))
     packaging_ = static_cast<Packaging>(world_.random.between(1, 3));
   oracle_.set_holds(packaging_ == Packaging::one_file);
+}
+
+ChainIndexes SimTables::draw_indexes() {
+  if (!world_.has_jobs) return {};
+  Prng& random = world_.random;
+  return {
+      .by_due = random.chance(0.5), .by_tag = random.chance(0.5), .by_rank = random.chance(0.3)};
 }
 
 // --- clients ------------------------------------------------------------------------------------
@@ -61,6 +70,8 @@ void SimTables::redirect(OpRecord* r) {
   prepare(r, chain_name(number), call);
   if (cluster_.p_.field_drops && !r->is_query && world_.random.chance(0.1))
     r->payload = encode_drop();
+  if (world_.has_jobs && !r->is_query && world_.random.chance(0.05))
+    r->payload = encode_index_command(world_.random);
   if (cluster_.p_.imports && number == 1 && !r->is_query) operate_second_service(r);
   if (tables::is_tool_call(r->payload.view())) oracle_.sent_tool_call(r->payload);
 }
@@ -100,6 +111,7 @@ void SimTables::replied(const OpRecord& r, const client::Event& e) {
     cluster_.hit("a table command exceeded the quota");
   if (e.text.ends_with(tables::kTooManyHooksText))
     cluster_.hit("a table service refused a new session");
+  if (e.status == RAFTCS_ERR_ALREADY_EXISTS) cluster_.hit("a unique index refused a command");
   if (e.status == RAFTCS_ERR_MISUSE) cluster_.fail("a table command was taken for misuse");
   if (e.status != RAFTCS_OK || tables::is_tool_call(r.payload.view())) return;
   if (run == nullptr || run->ending != (e.app_code == 0 ? Ending::returns : Ending::refuses))
@@ -131,15 +143,27 @@ bool SimTables::check_push(const Bytes& payload) {
 
 // --- workers ------------------------------------------------------------------------------------
 
-// T9
+// T9. A watch outlives its session.
 void SimTables::check_batch(const SimNode& n, ServiceNum service, const tables::Batch& batch) {
   for (const tables::Call& call : batch.calls) {
     const bool runs =
         call.kind == tables::Call::Kind::command || call.kind == tables::Call::Kind::query;
     const std::optional<Index> ended =
         cluster_.model_.ended_at(cluster_.model_.session_seen_as(service, call.session));
-    if (runs && call.failure.empty() && ended && *ended <= n.told_applied)
+    if (runs && !call.is_watched && call.failure.empty() && ended && *ended <= n.told_applied)
       cluster_.fail("node " + to_string(n.id) + " starts a call of a session that has ended");
+  }
+}
+
+void SimTables::check_index_use(const SimNode& n, ServiceNum service,
+                                const server::TablesRan& ran) {
+  if (world_.has_misread_index)
+    cluster_.fail("a method found other rows in an index than in its table");  // T20
+  for (const tables::CallResult& result : ran.result.results) {
+    if (result.awaits_index) cluster_.hit("a call waited for an index");
+    if (ran.worker == tables::kCommandWorker && result.has_failed &&
+        result.reply.view().find("index 'by_") != std::string_view::npos)
+      oracle_.failed_at_index(service, n.node->raft().term());
   }
 }
 
@@ -197,7 +221,12 @@ std::string SimTables::unfinished() {
         if (number <= tables::kFirstQueryWorker && worker.has_failed_start)
           return " node " + to_string(id) + " has not started its table worker again;";
   }
-  return undeployed();
+  return undeployed() + watches_.unfinished();
+}
+
+void SimTables::end_workload() {
+  watches_.stop();
+  world_.works_on_jobs = false;
 }
 
 void SimTables::check_end() {

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "sim/sim_node.hpp"
+#include "sim/sim_watches.hpp"
 #include "sim/table_oracle.hpp"
 
 namespace raftcs::sim {
@@ -29,6 +30,7 @@ class SimTables {
   void change_code(SimNode& n);
   void heal();
   std::string unfinished();  // empty: all tasks have run, and all workers have started
+  void end_workload();       // the phases that follow expect no watches or duplicates
   void check_end();
 
   // Workers (sim_table_workers.cpp).
@@ -36,6 +38,7 @@ class SimTables {
   void process_ended(const SimNode& n) { hosts_.erase(n.id); }
 
   ChainWorld& world() { return world_; }
+  SimWatches& watches() { return watches_; }
 
  private:
   struct Worker {
@@ -71,17 +74,20 @@ class SimTables {
   std::string undeployed();
   void load_code(SimNode& n, ServiceNum service);
 
+  ChainIndexes draw_indexes();
   ChainCall draw_call();
   void operate_second_service(OpRecord* r);
   void run_batch(SimNode& n, ServiceNum service, const server::RunTables& run);
   void probe_worker(SimNode& n, ServiceNum service, tables::WorkerId id);
   void report_at(Mono when, SimNode& n, const server::TableDone& done);
   void check_batch(const SimNode& n, ServiceNum service, const tables::Batch& batch);
+  void check_index_use(const SimNode& n, ServiceNum service, const server::TablesRan& ran);
   void check_run(const SimNode& n, const ChainRun& run);
 
   Cluster& cluster_;
   ChainWorld world_;
   TableOracle oracle_;
+  SimWatches watches_{cluster_, oracle_, world_.random};
   std::map<NodeId, Host> hosts_;
   std::map<NodeId, Machine> machines_;
   Packaging packaging_ = Packaging::one_file;

@@ -150,6 +150,7 @@ class Cluster {
 
  protected:
   friend class SimTables;
+  friend class SimWatches;
   friend class TablePressure;
 
   struct Item {

@@ -38,9 +38,13 @@ std::optional<LedgerOp> TableOracle::applied(const rsm::Transaction& op, Term te
   const uint64_t bytes_before = data_bytes();
   note_writes(service, op);
   check_deployment(service, op);
+  if (world_.has_jobs)
+    if (const std::string fault = service.indexes.applied(op, model_.applied(), hit_);
+        !fault.empty())
+      fail_(fault);
   if (op.reply.view().ends_with(tables::kOverQuotaReason) ||
       op.writes.view().find(tables::kOverQuotaReason) != std::string_view::npos)
-    ++tallies_[{op.service, term}].over_quota;
+    ++tallies_[{op.service, term}].unmarked;
   const bool has_failed = op.result == rsm::Transaction::Result::failed;
   if ((has_failed || op.app_code != 0) && (!op.writes.empty() || !op.pushes.empty()))
     fail_("a failed or refused table command has effects");  // T2
@@ -138,7 +142,9 @@ void TableOracle::check_deployment(Service& service, const rsm::Transaction& op)
 bool TableOracle::check_drop(Service& service, const rsm::Transaction& op) {
   bool is_sweep = false;
   store::for_each_write(op.writes, [&](std::string_view key, auto) {
-    is_sweep = is_sweep || key.starts_with(store::key_in(store::Space::meta, "sweep"));
+    const std::string sweeps = store::key_in(store::Space::meta, "sweep");
+    is_sweep =
+        is_sweep || (key.starts_with(sweeps) && key.size() == sweeps.size() + store::kSpaceBytes);
     return true;
   });
   store::for_each_write(op.writes, [&](std::string_view key, std::optional<std::string_view> row) {
@@ -171,7 +177,7 @@ void TableOracle::check_import(Service& service, const rsm::Transaction& op) {
     if (key.starts_with(timers) && is_tool_command(op) &&
         service.deadlines_ms.erase(std::string(key.substr(timers.size()))) > 0)
       hit_("an operator cancelled a timer");
-    if (row && key == store::kImportStateKey) service.import = import_state_in(*row);
+    if (key == store::kImportStateKey) service.import = import_state_in(row.value_or(""));
     for (uint64_t session = 1; session <= kExportedSessions; ++session) {
       const tables::Task hook{.kind = store::TaskKind::session_end, .session = session};
       if (key != store::hook_key(0, session, hook.kind) &&
@@ -261,6 +267,7 @@ std::string TableOracle::pending_task() {
     if (!service.deadlines_ms.empty() && !service.are_timers_paused)
       return "timer " + service.deadlines_ms.begin()->first;
     if (!service.with_dropped.empty()) return "a sweep";
+    if (!service.indexes.is_settled()) return "the build or the sweep of an index";
     if (!service.has_hooks) continue;
     for (const rsm::SessionInfo& session : model_.live_sessions())
       if (!service.start_tried.contains(session.num)) return "a start hook";
@@ -285,7 +292,7 @@ void TableOracle::check_reruns() {
     }
   }
   for (const auto& [leadership, tally] : tallies_) {
-    if (tally.discarded > tally.useful + kRerunsPerSetback * tally.setbacks + tally.over_quota)
+    if (tally.discarded > tally.useful + kRerunsPerSetback * tally.setbacks + tally.unmarked)
       fail_(std::to_string(tally.discarded) + " runs were discarded for " +
             std::to_string(tally.useful) + " useful ones and " + std::to_string(tally.setbacks) +
             " rejections or lost workers");

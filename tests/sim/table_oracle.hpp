@@ -1,6 +1,6 @@
 // table_oracle.hpp: checks the committed transactions of table services against the recorded runs.
 //
-// The codes T1 to T19 are those of docs/internals/invariants.md.
+// The codes T1 to T25 are those of docs/internals/invariants.md.
 #pragma once
 
 #include <functional>
@@ -9,6 +9,7 @@
 #include <string>
 
 #include "sim/chain_service.hpp"
+#include "sim/index_oracle.hpp"
 #include "sim/session_model.hpp"
 #include "store/imported.hpp"
 #include "tables/deployment_record.hpp"
@@ -29,6 +30,8 @@ class TableOracle final : public TransactionObserver {
   ChainState state_at(ServiceNum service, Index index);
   std::string pending_task();  // empty: all timers and hooks have run
   void check_reruns();
+  void failed_at_index(ServiceNum service, Term term) { ++tallies_[{service, term}].unmarked; }
+  const IndexOracle& indexes_of(ServiceNum service) { return services_[service].indexes; }
 
   // Gives a new run the cluster's session number and time, which all other checks use.
   void translate_imported(ChainRun* run);
@@ -48,6 +51,7 @@ class TableOracle final : public TransactionObserver {
     int64_t now_ms = 0;
     std::map<std::string, int64_t> deadlines_ms;  // by timer
     std::map<std::string, uint64_t> row_bytes;    // of the declared tables, by key
+    IndexOracle indexes;
     tables::DeploymentRecord record;
     std::set<std::string> superseded;
     std::set<std::string> with_extra, with_dropped;  // the rows that have a value of such a field
@@ -58,7 +62,7 @@ class TableOracle final : public TransactionObserver {
   };
   struct Tally {  // of runs, and of the rejections and lost workers that excuse reruns
     uint64_t useful = 0, discarded = 0, undecided = 0, setbacks = 0;
-    uint64_t over_quota = 0;  // these count as discarded, because their failures have no mark
+    uint64_t unmarked = 0;  // failures at the quota or an index name no run, so they seem discarded
   };
   using Leadership = std::pair<ServiceNum, Term>;
 

@@ -79,6 +79,8 @@ void TableService::set_tables(tables::Pinned applied) {
   const store::Tree tree = tables_->tree();
   has_timers_ = tables::next_deadline_ms(tree, RAFTCS_TIMER_AFTER).has_value();
   std::string failure = tables::first_failure(tree);
+  const bool has_other_indexes =
+      tables::IndexCatalog::bytes_in(*tables_) != member_code_.indexes().stored_bytes();
   const bool has_changed = member_code_.follow_tables();
   const bool was_importing = is_importing();
   import_ = store::ImportState::of(tree);
@@ -86,9 +88,9 @@ void TableService::set_tables(tables::Pinned applied) {
   if (!has_changed && failure == task_failure_ && was_importing == is_importing() &&
       were_paused == are_timers_paused_)
     return;
-  schema_ = tree.get(store::kSchemaKey).value_or("");
+  const std::string_view schema = tree.get(store::kSchemaKey).value_or("");
+  if (std::exchange(schema_, schema) != schema || has_other_indexes) outdate_watches();
   if (has_changed) deployment_bytes_ = tables::deployment_bytes(tree);
-  if (has_changed) outdate_watches();
   task_failure_ = std::move(failure);
   code_changed();
 }

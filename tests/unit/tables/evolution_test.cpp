@@ -77,7 +77,7 @@ TEST(Evolution, ARowWithAnUnknownEnumValueIsNamedOrSkipped) {
   for (const auto& [key, row] : {std::pair("[a,1]", "2"), {"[b,1]", "1"}, {"[c,2]", "1"}})
     ASSERT_EQ(rig.failure_of_put(key, row), "");
   const auto fetched = [&rig](uint32_t flags) {
-    raftcs_row_batch_t batch{sizeof batch, flags, 9, 0, {}, {}, 0, 0};
+    raftcs_row_batch_t batch{sizeof batch, flags, 9, 0, {}, {}, 0, 0, 0};
     const CallResult result =
         rig.call([&](raftcs_txn_t* txn) { txn->fetch(txn, 0, nullptr, nullptr, 0, &batch); });
     return result.has_failed ? result.reply.str() : std::to_string(batch.count);

@@ -38,7 +38,7 @@ TEST(Pickle, FetchGivesABatchOrOneRow) {
   const auto fetch = [&rig](uint32_t flags, char key) {
     std::string seen = "none";
     const CallResult result = rig.call([&](raftcs_txn_t* txn) {
-      raftcs_row_batch_t batch{sizeof batch, flags, 10, 0, {}, {}, 0, 0};
+      raftcs_row_batch_t batch{sizeof batch, flags, 10, 0, {}, {}, 0, 0, 0};
       if (txn->fetch(txn, 0, nullptr, &key, 1, &batch) == RAFTCS_OK)
         seen.assign(static_cast<const char*>(batch.values.data), batch.values.len);
     });

@@ -24,7 +24,7 @@ std::vector<std::string> scan(raftcs_txn_t* txn, const raftcs_range_t& range) {
 std::vector<std::string> fetch(raftcs_txn_t* txn, const raftcs_range_t& range, uint32_t rows_max) {
   std::vector<std::string> keys;
   raftcs_row_batch_t batch{
-      sizeof batch, RAFTCS_FETCH_KEYS | RAFTCS_FETCH_ROWS, rows_max, 0, {}, {}, 0, 0};
+      sizeof batch, RAFTCS_FETCH_KEYS | RAFTCS_FETCH_ROWS, rows_max, 0, {}, {}, 0, 0, 0};
   while (batch.has_ended == 0 &&
          txn->fetch(txn, 0, &range, batch.last_key.data, batch.last_key.len, &batch) == RAFTCS_OK) {
     In in({static_cast<const char*>(batch.values.data), batch.values.len});

@@ -71,13 +71,14 @@ RAFTCS_API raftcs_call_t* raftcs_call_prepare_in_harness(struct raftcs_harness* 
 /* Returns the arguments, as a record with the declared names. The handle is the same each time, and
  * lives as long as the call. Arguments keep their values from one invocation to the next, and one
  * that is not set gets its default. Start a list or map with raftcs_set_empty. Strings, scans and
- * copies from it are valid until the call is next invoked, submitted or reset. */
+ * copies from it are valid until the call is next invoked, submitted, watched or reset. */
 RAFTCS_API raftcs_value_t* raftcs_call_arguments(raftcs_call_t* call);
 
-/* Discards the arguments, the result, and their errors. Handles of their parts expire. */
+/* Discards the arguments, the result and their errors, and ends the watch. Handles of their parts
+ * expire. */
 RAFTCS_API void raftcs_call_reset(raftcs_call_t* call);
 
-/* Frees the call and all its values. An operation that it has submitted continues. */
+/* Frees the call and all its values, and ends its watch. A submitted call continues. */
 RAFTCS_API void raftcs_call_destroy(raftcs_call_t* call);
 
 /* ---- invoking -------------------------------------------------------------------------------- */
@@ -89,6 +90,7 @@ RAFTCS_API void raftcs_call_destroy(raftcs_call_t* call);
  *
  * APPLY_REJECTED    the method refused the call: see raftcs_call_app_code and raftcs_call_text.
  * PLUGIN_FAILED     the method failed. The text has the reason.
+ * ALREADY_EXISTS    the command is not applied, because of a duplicate in a unique index.
  * INVALID_ARGUMENT  an argument or an option is wrong. Nothing was sent.
  * NOT_FOUND         an argument without a default is not set, or the service is gone.
  * MALFORMED         the method ran, but its result was not of the declared type.
@@ -116,9 +118,48 @@ RAFTCS_API raftcs_status_t raftcs_call_submit(raftcs_call_t* call, uint64_t tag,
  * INVALID_ARGUMENT: the event does not end an operation that this call has submitted. */
 RAFTCS_API raftcs_status_t raftcs_call_complete(raftcs_call_t* call, const raftcs_event_t* event);
 
+/* ---- live queries -------------------------------------------------------------------------------
+ * A watch gives the current result of a query of a table service, and then each different one
+ * (docs/extend/live-queries.md):
+ *
+ *   raftcs_call_watch(call, NULL);
+ *   while (raftcs_call_next(call, -1) == RAFTCS_OK) show(raftcs_call_result(call)); */
+
+/* Starts a watch with a copy of the present arguments, and ends the call's previous watch. It sends
+ * nothing yet. `options` may be NULL. Its consistency is that of the first result, and its timeout
+ * is how long the cluster may fail to answer before a step reports UNREACHABLE.
+ *
+ * INVALID_ARGUMENT: the method is a command. Wrong arguments and options fail as in
+ * raftcs_call_invoke. Each step then returns the same error. */
+RAFTCS_API raftcs_status_t raftcs_call_watch(raftcs_call_t* call,
+                                             const raftcs_call_options_t* options);
+
+/* [waits] Takes a step: waits for the next result of the watch. `timeout_ms` is -1 for no limit,
+ * and otherwise must allow for a round trip. Returns what raftcs_call_invoke would, or:
+ *
+ * TIMED_OUT    there was no different result in that time. A harness does not wait.
+ * UNREACHABLE  the watcher is cut off from the cluster, so its last result may be out of date.
+ * CANCELLED    the watch has ended, or raftcs_client_cancel has ended this step.
+ * CLOSED       the client is closed.
+ * BAD_STATE    no watch was started, or a submitted step is in flight.
+ *
+ * An error does not end the watch, and loses no result: take another step. */
+RAFTCS_API raftcs_status_t raftcs_call_next(raftcs_call_t* call, int64_t timeout_ms);
+
+/* As raftcs_call_next, without waiting, for a client with a queue. If it returns OK, exactly one
+ * QUERY_REPLY event with `tag` follows. Pass that to raftcs_call_complete, read the result, and
+ * then submit the next step. `out_op_id` may be NULL. */
+RAFTCS_API raftcs_status_t raftcs_call_submit_next(raftcs_call_t* call, uint64_t tag,
+                                                   int64_t timeout_ms, uint64_t* out_op_id);
+
+/* Ends the watch, if there is one, and keeps the result. Any thread may call this until the call is
+ * destroyed, also while another one waits in raftcs_call_next. */
+RAFTCS_API void raftcs_call_unwatch(raftcs_call_t* call);
+
 /* ---- results ------------------------------------------------------------------------------------
- * These describe the latest invocation, submission or completion. The next one replaces them all,
- * with the text and the handles and strings of the result, whose memory is then reused. */
+ * These describe the latest invocation, submission, completion or step of a watch. The next one
+ * replaces them all, with the text and the handles and strings of the result, whose memory is then
+ * reused. */
 
 /* Returns the result, which is read-only. The handle is the same each time, and lives as long as
  * the call. If the call has failed, reading it gives 0 or "", and the call keeps its error. */

@@ -44,6 +44,10 @@ RAFTCS_API raftcs_value_t* raftcs_result(raftcs_txn_t* txn);
  * INVALID_ARGUMENT: the service declares no such table. */
 RAFTCS_API raftcs_value_t* raftcs_table(raftcs_txn_t* txn, const char* name);
 
+/* As raftcs_table, for an index: see "indexes" in raftcs_value.h. It also uses the index's table.
+ * Tables and indexes share one namespace. */
+RAFTCS_API raftcs_value_t* raftcs_index(raftcs_txn_t* txn, const char* name);
+
 /* Refuses the call: its effects are discarded, and the caller gets `code`, from 1 to 999999, and
  * `text`. Return its status from the method. An earlier error takes precedence. */
 RAFTCS_API raftcs_status_t raftcs_refuse(raftcs_txn_t* txn, int32_t code, const char* text);
@@ -111,6 +115,9 @@ RAFTCS_INLINE raftcs_value_t* raftcs_result(raftcs_txn_t* txn) {
   RAFTCS_RETURN_PART(RAFTCS_PART_RESULT, NULL);
 }
 RAFTCS_INLINE raftcs_value_t* raftcs_table(raftcs_txn_t* txn, const char* name) {
+  RAFTCS_RETURN_PART(RAFTCS_PART_TABLE, name);
+}
+RAFTCS_INLINE raftcs_value_t* raftcs_index(raftcs_txn_t* txn, const char* name) {
   RAFTCS_RETURN_PART(RAFTCS_PART_TABLE, name);
 }
 RAFTCS_INLINE raftcs_value_t* raftcs_message(raftcs_txn_t* txn, const char* declaration) {
@@ -256,6 +263,15 @@ RAFTCS_INLINE raftcs_value_t* raftcs_scan_range(raftcs_value_t* value, raftcs_va
 }
 RAFTCS_INLINE int32_t raftcs_next(raftcs_value_t* value) {
   return RAFTCS_IS_HANDLE(value) ? RAFTCS_FUNCTIONS_OF(value)->next(value) : 0;
+}
+RAFTCS_INLINE raftcs_value_t* raftcs_at_bool(raftcs_value_t* value, int32_t flag) {
+  return RAFTCS_IS_HANDLE(value) ? RAFTCS_FUNCTIONS_OF(value)->at_bool(value, flag) : NULL;
+}
+RAFTCS_INLINE raftcs_value_t* raftcs_at_nil(raftcs_value_t* value) {
+  return RAFTCS_IS_HANDLE(value) ? RAFTCS_FUNCTIONS_OF(value)->at_nil(value) : NULL;
+}
+RAFTCS_INLINE raftcs_value_t* raftcs_find(raftcs_value_t* value) {
+  return RAFTCS_IS_HANDLE(value) ? RAFTCS_FUNCTIONS_OF(value)->find(value) : NULL;
 }
 
 #undef RAFTCS_IS_HANDLE

@@ -165,7 +165,8 @@ RAFTCS_API raftcs_value_t* raftcs_at_uint(raftcs_value_t* value, uint64_t key);
 RAFTCS_API raftcs_value_t* raftcs_at_str(raftcs_value_t* value, const char* key);
 /* As raftcs_at_int, for a key that is `bytes` or a `str`. */
 RAFTCS_API raftcs_value_t* raftcs_at_bytes(raftcs_value_t* value, const void* key, size_t key_len);
-/* As raftcs_at_int, with the contents of a handle as the key. A tuple gives all its elements. */
+/* As raftcs_at_int, with the contents of a handle as the key. A tuple gives all its elements. For
+ * an index, it may be nil. */
 RAFTCS_API raftcs_value_t* raftcs_at_value(raftcs_value_t* value, raftcs_value_t* key);
 /* Adds an item at the end of a list, or to a set, and returns it for you to set. When a set is next
  * read, the item becomes read-only, or its handle expires if the set has that value already. */
@@ -197,11 +198,31 @@ RAFTCS_API void raftcs_release(raftcs_value_t* value);
 RAFTCS_API raftcs_value_t* raftcs_scan(raftcs_value_t* value);
 /* As raftcs_scan, with raftcs_scan_flags. For a table, `start` is the lowest key, inclusive, and
  * `stop` the highest, exclusive, in both directions. Each is NULL, or a row or partial key of that
- * table; such a row need not exist. For a list or map they must be NULL. */
+ * table; such a row need not exist. For an index they are NULL or selections of that index, and for
+ * a list or map NULL. */
 RAFTCS_API raftcs_value_t* raftcs_scan_range(raftcs_value_t* value, raftcs_value_t* start,
                                              raftcs_value_t* stop, uint32_t flags);
 /* Takes a step. Returns 1 if the scan has a current item, and 0 at its end or after an error. */
 RAFTCS_API int32_t raftcs_next(raftcs_value_t* value);
+
+/* ---- indexes ------------------------------------------------------------------------------------
+ * raftcs_at_str and its siblings give an index one field at a time, or one element of a tuple. The
+ * key of a row may follow the last field. Each returns a *selection*: the rows with these values.
+ * Scan, count or release it as a partial key:
+ *
+ *     raftcs_value_t* job = raftcs_scan(raftcs_at_str(raftcs_index(txn, "by_state"), "ready"));
+ *
+ * The rows and their keys are those of the table, and so are the rules for a scan. It gives no row
+ * twice. A new row must have all its fields before an index of its table is read. */
+
+/* As raftcs_at_int, for a `bool`: false for 0, and true for any other number. */
+RAFTCS_API raftcs_value_t* raftcs_at_bool(raftcs_value_t* value, int32_t flag);
+/* Selects the rows in which the next field of the index, which is optional, is absent. */
+RAFTCS_API raftcs_value_t* raftcs_at_nil(raftcs_value_t* value);
+/* Returns the row that a selection with all fields of a unique index has now, as if you had looked
+ * up its key in the table. If there is none, or a field is nil, raftcs_exists returns 0 for the
+ * handle, and it cannot be set. INVALID_ARGUMENT: `value` is not such a selection. */
+RAFTCS_API raftcs_value_t* raftcs_find(raftcs_value_t* value);
 
 #ifdef __cplusplus
 }

@@ -49,6 +49,9 @@ typedef struct raftcs_value_functions {
   int32_t (*next)(raftcs_value_t*);
   /* Fails the method that is running on this thread, if there is one. */
   void (*report_null_handle)(void);
+  raftcs_value_t* (*at_bool)(raftcs_value_t*, int32_t);
+  raftcs_value_t* (*at_nil)(raftcs_value_t*);
+  raftcs_value_t* (*find)(raftcs_value_t*);
 } raftcs_value_functions_t;
 
 /* A handle is the address of this struct, which has the alignment RAFTCS_VALUE_GENERATIONS, plus a

@@ -58,7 +58,8 @@ struct raftcs_call : raftcs::capi::Handle<0x6c6c616370736372> {  // "rcspcall"
   values::Value* arguments = argument_pool.unusable();
   values::Value* result = result_pool.unusable();
   raftcs::capi::SubmittedOps submitted;
-  raftcs::capi::Reply reply;  // without its status and data, which the result has
+  std::optional<raftcs::Status> watch_start;  // of the latest raftcs_call_watch
+  raftcs::capi::Reply reply;                  // without its status and data, which the result has
 };
 
 namespace raftcs::capi {
@@ -224,6 +225,46 @@ raftcs_status_t send_call(raftcs_call_t* call, const raftcs_call_options_t* opti
   });
 }
 
+// `post` gives the number of its operation. There is a reply only if it fails.
+template <class Post>
+std::optional<Reply> submit_operation(raftcs_call* call, uint64_t* out_op_id, const Post& post) {
+  uint64_t op_id = 0;
+  call->submitted.reserve();
+  if (const Status posted = post(&op_id); !posted.is_ok()) return Reply::not_sent(posted);
+  call->submitted.add(op_id);
+  if (out_op_id != nullptr) *out_op_id = op_id;
+  return std::nullopt;
+}
+
+std::optional<Reply> start_watch(raftcs_call* call, const Request& request) {
+  if (!request.is_query)
+    return Reply::not_sent(
+        {RAFTCS_ERR_INVALID_ARGUMENT,
+         "'" + call->signature.method.name + "' is a command; only a query can be watched"});
+  const Status started = call->target->watch(request);
+  return started.is_ok() ? std::nullopt : std::optional(Reply::not_sent(started));
+}
+
+Status check_watch_step(const raftcs_call& call, int64_t timeout_ms) {
+  if (!call.watch_start)
+    return {RAFTCS_ERR_BAD_STATE, "the call has no watch; start one with raftcs_call_watch"};
+  if (timeout_ms == 0 || timeout_ms < -1)
+    return {RAFTCS_ERR_INVALID_ARGUMENT,
+            "the timeout of a step must allow for a round trip, or be -1 for no limit"};
+  return *call.watch_start;
+}
+
+template <class Step>
+raftcs_status_t step_watch(raftcs_call_t* call, int64_t timeout_ms, const Step& step) noexcept {
+  return with_new_result(call, [&] {
+    clear_root(call->result);
+    const Status ready = check_watch_step(*call, timeout_ms);
+    const std::optional<Reply> reply = ready.is_ok() ? step() : Reply::not_sent(ready);
+    call->reply.outcome = RAFTCS_OUTCOME_NONE;
+    if (reply) take_reply(call, *reply);
+  });
+}
+
 }  // namespace
 
 Reply Reply::not_sent(Status why) {
@@ -261,6 +302,7 @@ void raftcs_call_destroy(raftcs_call_t* call) {
 }
 
 void raftcs_call_reset(raftcs_call_t* call) {
+  raftcs_call_unwatch(call);
   raftcs::capi::with_new_result(call, [&] {
     call->reply = {};
     raftcs::capi::clear_root(call->result);
@@ -277,15 +319,10 @@ raftcs_status_t raftcs_call_invoke(raftcs_call_t* call, const raftcs_call_option
 
 raftcs_status_t raftcs_call_submit(raftcs_call_t* call, uint64_t tag,
                                    const raftcs_call_options_t* options, uint64_t* out_op_id) {
-  using raftcs::capi::Reply;
   return raftcs::capi::send_call(call, options, [&](const raftcs::capi::Request& request) {
-    uint64_t op_id = 0;
-    call->submitted.reserve();
-    const raftcs::Status posted = call->target->submit(request, tag, &op_id);
-    if (!posted.is_ok()) return std::optional(Reply::not_sent(posted));
-    call->submitted.add(op_id);
-    if (out_op_id != nullptr) *out_op_id = op_id;
-    return std::optional<Reply>();
+    return raftcs::capi::submit_operation(call, out_op_id, [&](uint64_t* op_id) {
+      return call->target->submit(request, tag, op_id);
+    });
   });
 }
 
@@ -303,6 +340,34 @@ raftcs_status_t raftcs_call_complete(raftcs_call_t* call, const raftcs_event_t* 
         {RAFTCS_ERR_INVALID_ARGUMENT,
          "the event is not a reply to this call of '" + call->signature.method.name + "'"});
   });
+}
+
+raftcs_status_t raftcs_call_watch(raftcs_call_t* call, const raftcs_call_options_t* options) {
+  raftcs_call_unwatch(call);
+  const raftcs_status_t code =
+      raftcs::capi::send_call(call, options, [&](const raftcs::capi::Request& request) {
+        return raftcs::capi::start_watch(call, request);
+      });
+  if (raftcs::capi::is_handle(call))
+    raftcs::capi::guard_void([&] { call->watch_start = call->status(); });
+  return code;
+}
+
+raftcs_status_t raftcs_call_next(raftcs_call_t* call, int64_t timeout_ms) {
+  return raftcs::capi::step_watch(call, timeout_ms, [&] { return call->target->next(timeout_ms); });
+}
+
+raftcs_status_t raftcs_call_submit_next(raftcs_call_t* call, uint64_t tag, int64_t timeout_ms,
+                                        uint64_t* out_op_id) {
+  return raftcs::capi::step_watch(call, timeout_ms, [&] {
+    return raftcs::capi::submit_operation(call, out_op_id, [&](uint64_t* op_id) {
+      return call->target->submit_next(tag, timeout_ms, op_id);
+    });
+  });
+}
+
+void raftcs_call_unwatch(raftcs_call_t* call) {
+  if (raftcs::capi::is_handle(call) && call->target != nullptr) call->target->unwatch();
 }
 
 raftcs_value_t* raftcs_call_arguments(raftcs_call_t* call) {

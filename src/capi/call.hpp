@@ -30,11 +30,21 @@ struct Reply {
   Bytes data{};
 };
 
+inline Status watch_has_ended() {
+  return {RAFTCS_ERR_CANCELLED, "the watch has ended; start another with raftcs_call_watch"};
+}
+
 class CallTarget {
  public:
   virtual ~CallTarget() = default;
   virtual Reply invoke(const Request& request) = 0;
   virtual Status submit(const Request& request, uint64_t tag, uint64_t* out_op_id) = 0;
+
+  // A target has at most one watch. Its steps return CANCELLED once it has ended.
+  virtual Status watch(const Request& request) = 0;
+  virtual Reply next(int64_t timeout_ms) = 0;
+  virtual Status submit_next(uint64_t tag, int64_t timeout_ms, uint64_t* out_op_id) = 0;
+  virtual void unwatch() = 0;  // from any thread
 };
 
 // `service` is for messages, and may be null. Returns null only if memory has run out.

@@ -1,9 +1,12 @@
 // call_client.cpp: the functions of raftcs_call.h that work on a client.
+#include <atomic>
+
 #include "capi/call.hpp"
 #include "capi/client_core.hpp"
 #include "capi/config.hpp"
 #include "capi/error.hpp"
 #include "capi/guard.hpp"
+#include "raftcs_watch.h"
 
 namespace raftcs::capi {
 namespace {
@@ -30,6 +33,13 @@ Status refusal_of(raftcs_status_t code, const Request& request) {
   }
 }
 
+Status refusal_of_step(raftcs_status_t code) {
+  if (code == RAFTCS_ERR_CANCELLED) return watch_has_ended();
+  if (code == RAFTCS_ERR_BAD_STATE)
+    return {code, "the watch has a step in flight; wait for its event"};
+  return refusal_of(code, {});
+}
+
 raftcs_status_t options_of(const Request& request, raftcs_call_options_t* out) {
   const raftcs_status_t code = read_struct(request.options, kCallOptionsFirst, out);
   out->struct_size = sizeof *out;
@@ -43,6 +53,7 @@ class ClientTarget final : public CallTarget {
     client_.runtime = client.runtime;
     client_.core = client.core;
   }
+  ~ClientTarget() override { unwatch(); }
 
   Reply invoke(const Request& request) override {
     const auto wait = request.is_query ? raftcs_client_query_wait : raftcs_client_submit_wait;
@@ -53,8 +64,6 @@ class ClientTarget final : public CallTarget {
       code = wait(&client_, service_.c_str(), request.payload.data(), request.payload.size(),
                   &options, &event);
     if (code != RAFTCS_OK) return Reply::not_sent(refusal_of(code, request));
-    const std::unique_ptr<raftcs_event_t, void (*)(raftcs_event_t*)> owned(event,
-                                                                           raftcs_event_destroy);
     return take(event);
   }
 
@@ -67,9 +76,38 @@ class ClientTarget final : public CallTarget {
                       request);
   }
 
+  Status watch(const Request& request) override {
+    raftcs_call_options_t options;
+    if (const raftcs_status_t bad = options_of(request, &options)) return refusal_of(bad, request);
+    uint64_t number = 0;
+    const raftcs_status_t code =
+        raftcs_client_watch(&client_, service_.c_str(), request.payload.data(),
+                            request.payload.size(), &options, &number);
+    watch_ = number;
+    return refusal_of(code, request);
+  }
+
+  Reply next(int64_t timeout_ms) override {
+    raftcs_event_t* event = nullptr;
+    const raftcs_status_t code =
+        raftcs_client_watch_next_wait(&client_, watch_, timeout_ms, &event);
+    return code == RAFTCS_OK ? take(event) : Reply::not_sent(refusal_of_step(code));
+  }
+
+  Status submit_next(uint64_t tag, int64_t timeout_ms, uint64_t* out_op_id) override {
+    if (!client_.core->has_queue()) return refusal_of(RAFTCS_ERR_BAD_STATE, {});
+    return refusal_of_step(raftcs_client_watch_next(&client_, watch_, tag, timeout_ms, out_op_id));
+  }
+
+  void unwatch() override {
+    if (const uint64_t number = watch_.exchange(0)) raftcs_client_unwatch(&client_, number);
+  }
+
  private:
   // It moves the text, because running out of memory here would lose the outcome.
   static Reply take(raftcs_event_t* event) {
+    const std::unique_ptr<raftcs_event_t, void (*)(raftcs_event_t*)> owned(event,
+                                                                           raftcs_event_destroy);
     std::string text = std::move(event->text);
     event->text.clear();
     Reply reply = Reply::from_event(*event);
@@ -79,6 +117,7 @@ class ClientTarget final : public CallTarget {
 
   raftcs_client client_;  // a share of its own, because the caller's handle may be destroyed first
   const std::string service_;
+  std::atomic<uint64_t> watch_{0};  // no watch has the number 0
 };
 
 raftcs_status_t open_session(const raftcs_config& config, raftcs_client_t* client,

@@ -56,34 +56,67 @@ raftcs::Status deploy_type(raftcs::tables::Harness& service, const raftcs_sm_typ
 
 class HarnessTarget final : public raftcs::capi::CallTarget {
  public:
+  using Reply = raftcs::capi::Reply;
+  using Request = raftcs::capi::Request;
+
   explicit HarnessTarget(const raftcs_harness& harness) : harness_(harness.self) {}
 
-  raftcs::capi::Reply invoke(const raftcs::capi::Request& request) override {
-    using raftcs::capi::Reply;
+  Reply invoke(const Request& request) override {
+    if (const raftcs::Status valid = check_options(request); !valid.is_ok())
+      return Reply::not_sent(valid);
+    return run(raftcs_harness_call, request.is_query ? 1u : 0u, request.payload);
+  }
+
+  raftcs::Status submit(const Request&, uint64_t, uint64_t*) override {
+    return {RAFTCS_ERR_UNSUPPORTED, "a harness has no events; use raftcs_call_invoke"};
+  }
+
+  raftcs::Status watch(const Request& request) override {
+    RCS_TRY(check_options(request));
+    watched_ = request.payload;
+    watch_state_ = 0;
+    is_watching_ = true;
+    return raftcs::Status::ok();
+  }
+
+  Reply next(int64_t) override {
+    if (!is_watching_) return Reply::not_sent(raftcs::capi::watch_has_ended());
+    return run(raftcs_harness_watch_next, &watch_state_, watched_);
+  }
+
+  raftcs::Status submit_next(uint64_t, int64_t, uint64_t*) override {
+    return {RAFTCS_ERR_UNSUPPORTED, "a harness has no events; use raftcs_call_next"};
+  }
+
+  void unwatch() override { is_watching_ = false; }
+
+ private:
+  static raftcs::Status check_options(const Request& request) {
+    if (request.options == nullptr || request.options->name == nullptr) return raftcs::Status::ok();
+    return {RAFTCS_ERR_UNSUPPORTED, "a harness has no idempotency keys; test them with a cluster"};
+  }
+
+  // The two functions that run a method differ only in their second parameter.
+  template <class Function, class Second>
+  Reply run(Function function, Second second, std::string_view payload) {
     const std::shared_ptr<raftcs_harness*> harness = harness_.lock();
     if (!harness) return Reply::not_sent({RAFTCS_ERR_CLOSED, "the harness is closed"});
-    if (request.options != nullptr && request.options->name != nullptr)
-      return Reply::not_sent(
-          {RAFTCS_ERR_UNSUPPORTED, "a harness has no idempotency keys; test them with a cluster"});
     Reply reply{.outcome = RAFTCS_OUTCOME_APPLIED};
     const void* data = nullptr;
     size_t len = 0;
     raftcs_error_t* error = nullptr;
-    const raftcs_status_t code =
-        raftcs_harness_call(*harness, request.is_query ? 1 : 0, request.payload.data(),
-                            request.payload.size(), &reply.app_code, &data, &len, &error);
+    const raftcs_status_t code = function(*harness, second, payload.data(), payload.size(),
+                                          &reply.app_code, &data, &len, &error);
     const std::unique_ptr<raftcs_error> owned(error);
     if (code != RAFTCS_OK) return Reply::not_sent({code, owned ? owned->status.text() : ""});
     reply.data = (*harness)->lent;
     return reply;
   }
 
-  raftcs::Status submit(const raftcs::capi::Request&, uint64_t, uint64_t*) override {
-    return {RAFTCS_ERR_UNSUPPORTED, "a harness has no events; use raftcs_call_invoke"};
-  }
-
- private:
   const std::weak_ptr<raftcs_harness*> harness_;
+  std::string watched_;
+  uint64_t watch_state_ = 0;
+  std::atomic<bool> is_watching_{false};
 };
 
 }  // namespace

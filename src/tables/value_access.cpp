@@ -168,9 +168,12 @@ Result<Value*> resolve(Value* handle) {
 Result<Value*> open(Value* handle, const char* name) {
   RCS_ASSIGN(value, resolve(handle));
   if (value->type == nullptr)
-    return {RAFTCS_ERR_INVALID_ARGUMENT,
-            label_of(*value) +
-                " is not a row; give the whole key with raftcs_at_str or the like, or scan it"};
+    return {
+        RAFTCS_ERR_INVALID_ARGUMENT,
+        label_of(*value) +
+            (value->root->is_index()
+                 ? " is not a row; scan it, or use raftcs_find if the index is unique"
+                 : " is not a row; give the whole key with raftcs_at_str or the like, or scan it")};
   if (value->root) RCS_TRY(value->root->load());
   if (name == nullptr) return value;
   for (std::string_view rest = name;;) {
@@ -201,6 +204,8 @@ bool is_kind_for(Type::Kind given, const Type& type) {
 
 const char* name_of(Type::Kind kind) {
   switch (kind) {
+    case Type::Kind::nil:
+      return "nil";
     case Type::Kind::boolean:
       return "a bool";
     case Type::Kind::integer:
@@ -327,6 +332,7 @@ Result<Value*> key_of(Value* handle) {
             label_of(*value) + " has no key: it is not a row or a map entry"};
   const Type* type =
       value->root ? value->root->key_type() : &without_optional(*value->parent->type).parts[0];
+  if (type == nullptr) return absence_of(*value);  // an index has not found the row
   value->key_value = value->pool->make(type, value);
   value->key_value->is_key = true;
   RCS_TRY(replace(value->key_value, value->key));

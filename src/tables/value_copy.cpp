@@ -121,7 +121,9 @@ Status convert(Value* to, const Type& from_type, std::string_view packed, Gaps g
   return Status::ok();
 }
 
-Result<Scalar> scalar_from(Value* value) {
+Result<Scalar> scalar_from(Value* value, NilKeys nils) {
+  if (nils == NilKeys::allowed && holds(*value) == Holds::nil)
+    return Scalar{.packed = std::string(kNil)};
   const Type& type = without_optional(*value->type);
   if (has_fields(type) || has_items(type))
     return wrong_kind(label_of(*value), *value->type, "a key");
@@ -158,12 +160,13 @@ Result<Value*> copy_of(Value* from) {
   return copy;
 }
 
-Result<std::vector<Scalar>> key_from(Value* from) {
-  const bool is_tuple = without_optional(*from->type).kind == Type::Kind::tuple;
+Result<std::vector<Scalar>> key_from(Value* from, NilKeys nils) {
+  const bool is_tuple = without_optional(*from->type).kind == Type::Kind::tuple &&
+                        (nils == NilKeys::refused || holds(*from) != Holds::nil);
   if (is_tuple) RCS_TRY(split(from));
   std::vector<Scalar> key;
   for (size_t i = 0; i < (is_tuple ? from->children.size() : 1); ++i) {
-    RCS_ASSIGN(scalar, scalar_from(is_tuple ? from->children[i] : from));
+    RCS_ASSIGN(scalar, scalar_from(is_tuple ? from->children[i] : from, nils));
     key.push_back(std::move(scalar));
   }
   return key;

@@ -7,10 +7,12 @@
 
 namespace raftcs::tables::values {
 
+enum class NilKeys : uint8_t { refused, allowed };
+
 // All of these take nodes that open() has returned.
 Status assign(Value* to, Value* from);
 Result<Value*> copy_of(Value* from);
 // One scalar, or the elements of a tuple.
-Result<std::vector<Scalar>> key_from(Value* from);
+Result<std::vector<Scalar>> key_from(Value* from, NilKeys nils);
 
 }  // namespace raftcs::tables::values

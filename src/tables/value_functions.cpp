@@ -179,6 +179,7 @@ Scalar make_scalar(Kind kind, const Write& write) {
   return scalar;
 }
 
+Result<Scalar> scalar_of() { return Scalar{.packed = std::string(kNil)}; }
 Result<Scalar> scalar_of(int64_t number) {
   return make_scalar(Kind::integer, [&](Out& out) { out.integer(number); });
 }
@@ -264,8 +265,20 @@ raftcs_value_t* at_scalar(raftcs_value_t* handle, Parts... parts) noexcept {
 raftcs_value_t* at_value(raftcs_value_t* handle, raftcs_value_t* key) noexcept {
   return run_for_handle(handle, [&](Value* value) -> Result<Value*> {
     RCS_ASSIGN(source, open_other(key));
-    RCS_ASSIGN(elements, key_from(source));
+    const bool is_index = value->root && value->root->is_index();
+    RCS_ASSIGN(elements, key_from(source, is_index ? NilKeys::allowed : NilKeys::refused));
     return at(value, elements);
+  });
+}
+
+raftcs_value_t* at_bool(raftcs_value_t* handle, int32_t flag) noexcept {
+  return at_scalar(handle, flag != 0);
+}
+
+raftcs_value_t* find_row(raftcs_value_t* handle) noexcept {
+  return run_for_handle(handle, [](Value* in) -> Result<Value*> {
+    RCS_ASSIGN(value, resolve(in));
+    return root_of(value)->root->find();
   });
 }
 
@@ -369,6 +382,9 @@ const raftcs_value_functions_t kValueFunctions = {
     .scan_range = scan_range,
     .next = next_item,
     .report_null_handle = report_null_handle,
+    .at_bool = at_bool,
+    .at_nil = at_scalar<>,
+    .find = find_row,
 };
 
 }  // namespace raftcs::tables::values

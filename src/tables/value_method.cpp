@@ -29,7 +29,7 @@ Value* MethodValues::handle(int32_t part, const char* name) {
 Result<Value*> MethodValues::find(int32_t part, const char* name) {
   if (part == RAFTCS_PART_ARGUMENTS) return arguments();
   if (part == RAFTCS_PART_RESULT) return result();
-  if (part == RAFTCS_PART_TABLE) return table(name != nullptr ? name : "");
+  if (part == RAFTCS_PART_TABLE) return table_or_index(name != nullptr ? name : "");
   if (part == RAFTCS_PART_MESSAGE) return message(name != nullptr ? name : "");
   return {RAFTCS_ERR_UNSUPPORTED, "it asks for a handle that this release does not have"};
 }
@@ -49,16 +49,29 @@ Result<Value*> MethodValues::result() {
   return result_;
 }
 
-Result<Value*> MethodValues::table(const char* name) {
+TableValues& MethodValues::table_at(uint32_t number) {
   const bool is_query = method_.kind == Method::Kind::query;
+  return tables_.try_emplace(number, pool_, txn_, definition_.tables[number], number, is_query)
+      .first->second;
+}
+
+Result<Value*> MethodValues::table_or_index(const char* name) {
   const std::vector<Table>& all = definition_.tables;
-  for (uint32_t i = 0; i < all.size(); ++i)
-    if (all[i].name == name)
-      return tables_.try_emplace(i, pool_, txn_, all[i], i, is_query).first->second.handle();
+  uint32_t number = 0;
+  for (; number < all.size(); ++number)
+    if (all[number].name == name) return table_at(number).handle();
+  for (const TableIndex& index : definition_.indexes) {
+    if (index.name == name)
+      return indexes_.try_emplace(number, pool_, table_at(index.table), index, number)
+          .first->second.handle();
+    ++number;
+  }
   std::string names;
   for (const Table& each : all) names += (names.empty() ? "" : ", ") + each.name;
-  return {RAFTCS_ERR_INVALID_ARGUMENT, "there is no table '" + std::string(name) +
-                                           "'; the service has " + (all.empty() ? "none" : names)};
+  for (const TableIndex& each : definition_.indexes) names += ", " + each.name;
+  const std::string kind = definition_.indexes.empty() ? "table" : "table or index";
+  return {RAFTCS_ERR_INVALID_ARGUMENT, "there is no " + kind + " '" + name + "'; the service has " +
+                                           (all.empty() ? "none" : names)};
 }
 
 // A message counts as a copy, so that raftcs_release frees it.

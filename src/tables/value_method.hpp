@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "tables/value_index.hpp"
 #include "tables/value_table.hpp"
 
 namespace raftcs::tables::values {
@@ -36,7 +37,8 @@ class MethodValues {
   Result<Value*> find(int32_t part, const char* name);
   Result<Value*> arguments();
   Result<Value*> result();
-  Result<Value*> table(const char* name);
+  TableValues& table_at(uint32_t number);
+  Result<Value*> table_or_index(const char* name);
   Result<Value*> message(const char* declaration);
   Status encode_push(raftcs_value_t* message, std::string* packed);
   Status store(bool has_replied);
@@ -51,6 +53,7 @@ class MethodValues {
   Value* arguments_ = nullptr;
   Value* result_ = nullptr;
   std::map<uint32_t, TableValues> tables_;
+  std::map<uint32_t, IndexValues> indexes_;
 };
 
 }  // namespace raftcs::tables::values

@@ -35,7 +35,7 @@ void clear_text(std::string* text) {
 
 // --- roots --------------------------------------------------------------------------------------
 
-Status Root::begin_write() {
+Status Root::begin_write(const Field*) {
   if (access_ == Access::writable) return Status::ok();
   return {RAFTCS_ERR_BAD_STATE, label() + " is read-only; change a raftcs_copy of it"};
 }
@@ -56,6 +56,11 @@ Result<uint64_t> Root::count() {
 Result<Value*> Root::scan(const ScanRequest&) {
   return {RAFTCS_ERR_INVALID_ARGUMENT,
           label() + " is not a row of a table, so it cannot be the prefix of a scan"};
+}
+
+Result<Value*> Root::find() {
+  return {RAFTCS_ERR_INVALID_ARGUMENT,
+          "raftcs_find needs a selection of a unique index, not " + label()};
 }
 
 Value* root_of(Value* value) {

@@ -58,7 +58,8 @@ class Root {
 
   virtual std::string label() const { return name_; }
   virtual Status load() { return Status::ok(); }
-  virtual Status begin_write();
+  // `field` is that of the root's record in which the change is. Null: it may be anywhere.
+  virtual Status begin_write(const Field* field);
   bool is_read_only() const { return access_ == Access::read_only; }
   virtual Status release() { return Status::ok(); }
 
@@ -67,6 +68,8 @@ class Root {
   virtual Result<Value*> at(std::span<const Scalar> key);
   virtual Result<uint64_t> count();
   virtual Result<Value*> scan(const ScanRequest& request);
+  virtual bool is_index() const { return false; }  // or a selection of one
+  virtual Result<Value*> find();
 
   // The stored row whose undeclared fields belong to the value (raftcs_row_t); 0 if there is none.
   virtual Result<uint64_t> origin() { return origin_; }
@@ -114,7 +117,7 @@ struct alignas(RAFTCS_VALUE_GENERATIONS) Value : raftcs_value_head_t {
 
   Pool* pool = nullptr;
   Value* parent = nullptr;
-  const Type* type = nullptr;    // null for a table, a partial key and a scan
+  const Type* type = nullptr;    // null for a table, an index, a part of those, and a scan
   const Field* field = nullptr;  // if the parent is a record
   uint64_t serial = 0;           // unique, and rising along the items or entries of the parent
   uint64_t content_serial = 0;   // changes when the items of a list or map are replaced

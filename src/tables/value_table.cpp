@@ -105,9 +105,12 @@ class TableValues::Row final : public Node {
     return code == RAFTCS_ERR_NOT_FOUND ? Status::ok() : status_from_txn(code);
   }
 
-  Status begin_write() override {
+  Status begin_write(const Field* field) override {
     RCS_TRY(check_writable());
     if (stored == Stored::absent && !is_changed) owner.new_rows_.emplace(stored_key, this);
+    if (owner.indexed_slots_ && (field == nullptr || value->presence != Value::Presence::set ||
+                                 owner.indexed_slots_->contains(field->slot)))
+      owner.moved_rows_.try_emplace(stored_key, this);
     is_changed = true;
     return Status::ok();
   }
@@ -118,6 +121,7 @@ class TableValues::Row final : public Node {
         owner.txn_.erase(&owner.txn_, owner.index_, value->key.data(), value->key.size());
     if (code != RAFTCS_OK && code != RAFTCS_ERR_NOT_FOUND) return status_from_txn(code);
     const bool was_new = owner.new_rows_.erase(stored_key) != 0;
+    owner.moved_rows_.erase(stored_key);
     ++owner.writes_;
     stored = Stored::absent;
     is_changed = false;
@@ -149,22 +153,17 @@ class TableValues::Row final : public Node {
 
 // --- scans --------------------------------------------------------------------------------------
 
+raftcs_range_t ScanBounds::range() const {
+  return {.struct_size = sizeof(raftcs_range_t),
+          .reverse = is_reversed ? 1u : 0u,
+          .start = optional_part(start),
+          .stop = optional_part(stop),
+          .prefix = optional_part(prefix)};
+}
+
 class TableValues::RowCursor final : public Cursor {
  public:
-  struct Bounds {
-    std::string prefix, start, stop;  // each may be empty
-    bool is_reversed = false;
-
-    raftcs_range_t range() const {
-      return {.struct_size = sizeof(raftcs_range_t),
-              .reverse = is_reversed ? 1u : 0u,
-              .start = optional_part(start),
-              .stop = optional_part(stop),
-              .prefix = optional_part(prefix)};
-    }
-  };
-
-  RowCursor(TableValues& owner, Value* handle, Bounds bounds, StringLifetime strings)
+  RowCursor(TableValues& owner, Value* handle, ScanBounds bounds, StringLifetime strings)
       : owner_(owner), handle_(handle), bounds_(std::move(bounds)), strings_(strings) {}
 
   std::string label() const override { return "the scan of table '" + owner_.table_.name + "'"; }
@@ -174,6 +173,7 @@ class TableValues::RowCursor final : public Cursor {
     if (stage_ == Stage::ended) return false;
     if (row_ != nullptr) RCS_TRY(owner_.let_go(std::exchange(row_, nullptr)));
     if (!owner_.new_rows_.empty()) RCS_TRY(owner_.store_new_rows());
+    if (bounds_.source != owner_.index_) RCS_TRY(owner_.store_moved_rows());
     if (writes_seen_ != owner_.writes_) discard_batch();
     if (rest_.empty() && stage_ == Stage::fetching) RCS_TRY(fetch());
     if (rest_.empty()) {
@@ -221,12 +221,14 @@ class TableValues::RowCursor final : public Cursor {
     batch.struct_size = sizeof batch;
     batch.flags = RAFTCS_FETCH_KEYS | RAFTCS_FETCH_ROWS;
     batch.rows_max = std::exchange(rows_max_, std::min(2 * rows_max_, kBatchRowsMax));
+    batch.scan = index_scan_;
     const raftcs_status_t code =
-        owner_.txn_.fetch(&owner_.txn_, owner_.index_, &range, after.data, after.len, &batch);
+        owner_.txn_.fetch(&owner_.txn_, bounds_.source, &range, after.data, after.len, &batch);
     if (code != RAFTCS_OK)
       return code == RAFTCS_ERR_NOT_FOUND ? Status::ok() : status_from_txn(code);
     batch_ = view_of(batch.values);
     rest_ = batch_;
+    index_scan_ = batch.scan;
     next_origin_ = batch.first_origin;
     if (batch.has_ended != 0) stage_ = Stage::last_batch;
     return Status::ok();
@@ -234,7 +236,7 @@ class TableValues::RowCursor final : public Cursor {
 
   TableValues& owner_;
   Value* const handle_;
-  const Bounds bounds_;
+  const ScanBounds bounds_;
   const StringLifetime strings_;
   Stage stage_ = Stage::fetching;
   Row* row_ = nullptr;
@@ -242,6 +244,7 @@ class TableValues::RowCursor final : public Cursor {
   std::string batch_;
   std::string_view rest_;  // of `batch_`
   uint64_t next_origin_ = 0;
+  uint64_t index_scan_ = 0;
   uint64_t writes_seen_ = 0;
   uint32_t rows_max_ = kFirstBatchRows;
 };
@@ -263,14 +266,17 @@ Result<Value*> TableValues::start_scan(const Value& prefix, const ScanRequest& r
             "RAFTCS_SCAN_PREFIX needs a row whose key is a str or bytes, not " + label_of(prefix)};
   RCS_ASSIGN(start, bound_of(request.start));
   RCS_ASSIGN(stop, bound_of(request.stop));
+  return make_scan({.source = index_,
+                    .prefix = prefix.key,
+                    .start = std::move(start),
+                    .stop = std::move(stop),
+                    .is_reversed = request.is_reversed},
+                   request.strings);
+}
+
+Value* TableValues::make_scan(ScanBounds bounds, StringLifetime strings) {
   Value* handle = pool_.make(nullptr, nullptr);
-  handle->cursor =
-      std::make_unique<RowCursor>(*this, handle,
-                                  RowCursor::Bounds{.prefix = prefix.key,
-                                                    .start = std::move(start),
-                                                    .stop = std::move(stop),
-                                                    .is_reversed = request.is_reversed},
-                                  request.strings);
+  handle->cursor = std::make_unique<RowCursor>(*this, handle, std::move(bounds), strings);
   return handle;
 }
 
@@ -284,7 +290,13 @@ Result<uint64_t> TableValues::count_under(const Value& prefix) {
   for (auto row = new_rows_.lower_bound(stored_prefix);
        row != new_rows_.end() && row->first.starts_with(stored_prefix); ++row)
     ++count;
-  const RowCursor::Bounds bounds{.prefix = prefix.key, .start = {}, .stop = {}};
+  RCS_ASSIGN(stored, count_stored({.source = index_, .prefix = prefix.key}));
+  return count + stored;
+}
+
+Result<uint64_t> TableValues::count_stored(const ScanBounds& bounds) {
+  if (bounds.source != index_) RCS_TRY(store_moved_rows());
+  uint64_t count = 0;
   const raftcs_range_t range = bounds.range();
   raftcs_row_batch_t batch{};
   batch.struct_size = sizeof batch;
@@ -292,7 +304,8 @@ Result<uint64_t> TableValues::count_under(const Value& prefix) {
   batch.rows_max = kBatchRowsMax;
   for (std::string last_key; batch.has_ended == 0; last_key = view_of(batch.last_key)) {
     const raftcs_packed_t after = optional_part(last_key);
-    const raftcs_status_t code = txn_.fetch(&txn_, index_, &range, after.data, after.len, &batch);
+    const raftcs_status_t code =
+        txn_.fetch(&txn_, bounds.source, &range, after.data, after.len, &batch);
     if (code == RAFTCS_ERR_NOT_FOUND) break;
     RCS_TRY(status_from_txn(code));
     count += batch.count;
@@ -382,6 +395,7 @@ Status TableValues::store(Row* row) {
   RCS_TRY(status_from_txn(txn_.put_row(&txn_, index_, key.data(), key.size(), packed.data(),
                                        packed.size(), row->origin_to_store())));
   new_rows_.erase(row->stored_key);
+  if (!moved_rows_.empty()) moved_rows_.erase(row->stored_key);
   row->stored = Row::Stored::present;
   row->is_changed = false;
   ++writes_;
@@ -399,6 +413,40 @@ Status TableValues::store_changes() {
   for (const auto& [key, row] : rows_)
     if (row->is_changed) RCS_TRY(store(row));
   return Status::ok();
+}
+
+// --- rows through indexes -----------------------------------------------------------------------
+
+void TableValues::open_index(const TableIndex& index) {
+  if (!indexed_slots_) indexed_slots_.emplace();
+  for (const IndexColumn& column : index.layout.columns)
+    if (!column.steps.empty()) indexed_slots_->insert(column.steps.front().slot);
+  for (const auto& [key, row] : rows_)
+    if (row->is_changed) moved_rows_.try_emplace(key, row);
+}
+
+Status TableValues::store_moved_rows() {
+  while (!moved_rows_.empty())
+    if (const Status stored = store(moved_rows_.begin()->second); !stored.is_ok())
+      return stored.with_context("a row must be complete before an index of its table is read");
+  return Status::ok();
+}
+
+// It fetches only the key, because the call may hold the row already.
+Result<Value*> TableValues::find_unique(uint32_t index, std::string_view fields) {
+  RCS_TRY(store_moved_rows());
+  raftcs_row_batch_t batch{};
+  batch.struct_size = sizeof batch;
+  batch.flags = RAFTCS_FETCH_ONE | RAFTCS_FETCH_KEYS;
+  batch.rows_max = 1;
+  const raftcs_status_t code =
+      txn_.fetch(&txn_, index, nullptr, fields.data(), fields.size(), &batch);
+  if (code == RAFTCS_ERR_NOT_FOUND) return static_cast<Value*>(nullptr);
+  RCS_TRY(status_from_txn(code));
+  RCS_ASSIGN(stored_key, encode_key(table_, view_of(batch.values), KeyUse::whole));
+  Row* row = use_row(view_of(batch.values), std::move(stored_key));
+  ++row->lookups;
+  return row->value;
 }
 
 }  // namespace raftcs::tables::values

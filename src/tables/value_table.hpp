@@ -6,15 +6,28 @@
 //  - In a command, a key has at most one row handle, which lookups and scans share.
 //  - A changed row is stored when its last user lets go of it, or when the method returns. A new
 //    row is also stored before a scan takes a step, and an erased one is deleted at once.
+//  - Before an index is read, the rows whose place in it may have changed are stored, and no
+//  others.
 #pragma once
 
 #include <map>
+#include <optional>
+#include <set>
 #include <string>
 
 #include "tables/definition.hpp"
 #include "tables/value_pool.hpp"
 
 namespace raftcs::tables::values {
+
+// The rows that a scan reads.
+struct ScanBounds {
+  uint32_t source = 0;                    // the number of the table, or of one of its indexes
+  std::string prefix{}, start{}, stop{};  // each may be empty
+  bool is_reversed = false;
+
+  raftcs_range_t range() const;
+};
 
 class TableValues {
  public:
@@ -23,6 +36,13 @@ class TableValues {
 
   Value* handle() const { return handle_; }
   Status store_changes();
+
+  // For value_index.hpp, which calls open_index() before it reads an index.
+  const Table& table() const { return table_; }
+  void open_index(const TableIndex& index);
+  Value* make_scan(ScanBounds bounds, StringLifetime strings);
+  Result<uint64_t> count_stored(const ScanBounds& bounds);
+  Result<Value*> find_unique(uint32_t index, std::string_view fields);  // null if there is no row
 
  private:
   class Node;
@@ -37,6 +57,7 @@ class TableValues {
   Status let_go(Row* row);
   Status store(Row* row);
   Status store_new_rows();
+  Status store_moved_rows();
   Result<Value*> start_scan(const Value& prefix, const ScanRequest& request);
   Result<uint64_t> count_under(const Value& prefix);
   Result<std::string> bound_of(const Value* handle) const;
@@ -51,6 +72,10 @@ class TableValues {
   std::map<std::string_view, Row*> new_rows_;      // those that the table does not have yet
   std::map<std::string_view, Range*> ranges_;      // the table itself, and its partial keys
   uint64_t writes_ = 0;                            // each one outdates the batches of scans
+  // Once an index is open: the slots of the row's fields that the open indexes use.
+  std::optional<std::set<uint64_t>> indexed_slots_;
+  std::map<std::string_view, Row*>
+      moved_rows_;  // their entries in those indexes may be out of date
 };
 
 }  // namespace raftcs::tables::values

@@ -188,6 +188,9 @@ Type record_of(std::vector<Field> fields) {
 // --- messages -----------------------------------------------------------------------------------
 
 std::string literal_of(std::string_view packed) {
+  if (packed == kNil) return "nil";
+  if (packed == "\xc2") return "false";
+  if (packed == "\xc3") return "true";
   In in(packed);
   if (in.next_is_array()) {
     std::string elements;
@@ -352,7 +355,10 @@ Status begin_write(Value* value) {
 }
 
 Status begin_erase(Value* value) {
-  RCS_TRY(root_of(value)->root->begin_write());
+  const Field* outermost = nullptr;
+  const Value* top = value;
+  for (; top->parent != nullptr; top = top->parent) outermost = top->field;
+  RCS_TRY(top->root->begin_write(outermost));
   for (Value* each = value; each->parent != nullptr; each = each->parent)
     set_presence(each->parent, Presence::set);
   return Status::ok();

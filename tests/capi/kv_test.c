@@ -2,6 +2,7 @@
 #include "own_server.h"
 #include "raftcs_kv.h"
 #include "raftcs_kv_recipes.h"
+#include "raftcs_watch.h"
 
 static void same(raftcs_bytes_t bytes, const char* text) {
   assert_int_equal(bytes.len, strlen(text));
@@ -361,6 +362,20 @@ static void recipes_check_their_arguments(void** state) {
   raftcs_kv_recipe_destroy(NULL);
 }
 
+static void only_table_services_have_live_queries(void** state) {
+  static const unsigned char get[] = {0x92, 0xa3, 'g', 'e', 't', 0xa1, 'a'};
+  raftcs_client_t* client = connected(NULL, NULL);
+  raftcs_event_t* event = NULL;
+  uint64_t watch = 0;
+  (void)state;
+  OK(raftcs_client_watch(client, "kv", get, sizeof get, NULL, &watch));
+  assert_int_equal(raftcs_client_watch_next(client, watch, 1, -1, NULL), RAFTCS_ERR_BAD_STATE);
+  OK(raftcs_client_watch_next_wait(client, watch, -1, &event));
+  assert_int_equal(raftcs_event_status(event), RAFTCS_ERR_UNSUPPORTED);
+  raftcs_event_destroy(event);
+  raftcs_client_destroy(client);
+}
+
 int main(void) {
   const struct CMUnitTest tests[] = {
       cmocka_unit_test(keys),
@@ -370,6 +385,7 @@ int main(void) {
       cmocka_unit_test(a_watcher_resumes_in_another_client),
       cmocka_unit_test(a_lock_waits_for_its_holder),
       cmocka_unit_test(recipes_check_their_arguments),
+      cmocka_unit_test(only_table_services_have_live_queries),
   };
   return cmocka_run_group_tests(tests, start, stop);
 }

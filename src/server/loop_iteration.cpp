@@ -35,7 +35,7 @@ NodeEffects Node::Impl::take_effects(Mono now) {
     services_.table_services.step_commands();
     services_.deployments.answer_accepted();
     // A follower's request does not name the service.
-    services_.table_services.step_clock(read_indexes_.want_round() && !read_indexes_.may_wait());
+    services_.table_services.step_clock(read_indexes_.wants_time());
     sessions_.propose(now);
     begin_read_round(now);
     run_raft(now);

@@ -31,6 +31,7 @@ void ReadIndexes::take(const wire::PeerEnvelope& e, const wire::PeerRead& read) 
   if (RCS_MUTANT("RD-06")) return send(e.from, {true, read.number, node_.raft.commit_index()});
   if (!node_.leads()) return;
   may_wait_ = read.may_wait && (may_wait_ || asked_.empty());
+  wants_time_ = wants_time() || !(read.may_wait || read.is_for_watches);
   asked_[e.from] = read.number;
   if (!read.may_wait) node_.raft.hurry(e.from);
 }
@@ -61,7 +62,7 @@ void ReadIndexes::turn(Mono now) {
   if (leader_ == Leader::unknown) probe_leader_support(now);
   if (leader_ != Leader::answers) return questions.ask_again_at(Mono::never());
   if (const auto number = questions.ask(now, requests_.freshness.clock(now)))
-    send(node_.view.leader, {false, *number, {}});
+    send(node_.view.leader, {false, *number, {}, false, questions.asks_only_for_watches()});
 }
 
 // Requests a read index periodically, so that a query with `max_age` needs no request of its own

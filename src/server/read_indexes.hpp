@@ -26,6 +26,7 @@ class ReadIndexes {
   // As the leader: the requests of followers wait for a read round, like its own queries.
   bool want_round() const { return !asked_.empty(); }
   bool may_wait() const { return may_wait_; }  // all requests can wait for the next heartbeat
+  bool wants_time() const { return want_round() && wants_time_; }  // see tables/query_clock.hpp
   void round_begins(uint64_t token);
   void round_ready(uint64_t token, Index index);
   void round_failed(uint64_t token) { waiting_.erase(token); }
@@ -47,7 +48,7 @@ class ReadIndexes {
   Mono ask_leader_at_ = Mono::never();  // when to ask a silent leader again
   Mono refresh_at_;
   Questions asked_;  // for the next round
-  bool may_wait_ = true;
+  bool may_wait_ = true, wants_time_ = false;
   std::map<uint64_t, Questions> waiting_;  // by token
 };
 

@@ -16,11 +16,13 @@ Bytes encode_peer_read(const PeerEnvelope& envelope, const PeerRead& read) {
   buffer.start(kReadFrameBytes, 0);
   Packer out(buffer);
   const EnvelopeAt at = pack_envelope(out, buffer, kPeerReadsType, envelope);
-  out.pack_array(kReadFields + (read.may_wait ? 1 : 0));
+  const uint32_t flags = read.is_for_watches ? 2 : read.may_wait ? 1 : 0;
+  out.pack_array(kReadFields + flags);
   read.answers ? out.pack_true() : out.pack_false();
   out.pack_uint64(read.number);
   out.pack_uint64(read.index.value);
-  if (read.may_wait) out.pack_true();
+  if (flags > 0) read.may_wait ? out.pack_true() : out.pack_false();
+  if (read.is_for_watches) out.pack_true();
   fill_crc(buffer, at);
   return buffer.take(0);
 }
@@ -39,7 +41,8 @@ bool decode_peer_read(const Bytes& frame, const Limits& limits, PeerEnvelope* en
   r.number = in.read_uint("number", UINT64_MAX);
   r.index = Index(in.read_uint("index", UINT64_MAX));
   if (fields > kReadFields) r.may_wait = in.read_bool("may_wait");
-  for (uint32_t i = kReadFields + 1; i < fields && !in.failed(); ++i) in.skip("read");
+  if (fields > kReadFields + 1) r.is_for_watches = in.read_bool("is_for_watches");
+  for (uint32_t i = kReadFields + 2; i < fields && !in.failed(); ++i) in.skip("read");
   if (!end_peer_frame(in, frame, begun))
     return refuse(DecodeError::Kind::malformed, begun.head, in.error_text(), error);
   *envelope = begun.envelope;

@@ -25,6 +25,17 @@ bool abandons_hook(const rsm::Transaction& op) {
   return found;
 }
 
+// Beyond the quota, a task that has failed is scheduled again without the reason.
+bool omits_reason(const rsm::Transaction& op) {
+  std::set<std::string_view> scheduled, without_reason;
+  store::for_each_write(op.writes, [&](std::string_view key, std::optional<std::string_view> row) {
+    if (key.starts_with(store::key_in(row ? store::Space::tasks : store::Space::failures)))
+      (row ? scheduled : without_reason).insert(key.substr(store::kSpaceBytes));
+    return true;
+  });
+  return !op.command.session && !scheduled.empty() && scheduled == without_reason;
+}
+
 store::ImportState import_state_in(std::string_view row) {
   ByteReader in(Bytes::copy(row));
   return {static_cast<store::ImportStage>(in.u8()), in.u64(), in.u64(),
@@ -42,7 +53,7 @@ std::optional<LedgerOp> TableOracle::applied(const rsm::Transaction& op, Term te
     if (const std::string fault = service.indexes.applied(op, model_.applied(), hit_);
         !fault.empty())
       fail_(fault);
-  if (op.reply.view().ends_with(tables::kOverQuotaReason) ||
+  if (op.reply.view().ends_with(tables::kOverQuotaReason) || omits_reason(op) ||
       op.writes.view().find(tables::kOverQuotaReason) != std::string_view::npos)
     ++tallies_[{op.service, term}].unmarked;
   const bool has_failed = op.result == rsm::Transaction::Result::failed;

@@ -19,6 +19,11 @@ std::optional<uint64_t> ReadRequests::ask(Mono now, Mono clock) {
   return count_;
 }
 
+bool ReadRequests::asks_only_for_watches() const {
+  return std::all_of(asking_.begin(), asking_.end(),
+                     [](const WaitingRead& read) { return read.item.watch.id != 0; });
+}
+
 uint64_t ReadRequests::ask_anyway(Mono clock) {
   if (sent_.size() >= kUnansweredMax) sent_.pop_front();
   sent_.push_back({++count_, clock});

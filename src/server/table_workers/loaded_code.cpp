@@ -15,6 +15,7 @@
 #include "server/table_workers/sibling_files.hpp"
 #include "sys/memory_file.hpp"
 #include "tables/caller_code.hpp"
+#include "tables/index_fields.hpp"
 #include "tables/review.hpp"
 #include "tables/serve.hpp"
 
@@ -26,6 +27,7 @@ std::string table_types(const tables::Definition& definition) {
   std::string text;
   for (const tables::Table& table : definition.tables)
     text += table.name + tables::text_of(table.key) + tables::text_of(table.row);
+  for (const tables::TableIndex& index : definition.indexes) text += tables::text_of(index);
   return text;
 }
 

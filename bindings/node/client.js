@@ -5,7 +5,8 @@
 //
 // Invariants:
 // 1 This file never resends a command; only the library knows the session.
-// 2 A call that the library refuses with BUSY was not accepted, and waits until another ends.
+// 2 A call that the library refuses with BUSY was not accepted, and waits until another ends. The
+//   steps of watches do not count, because they may never end.
 // 3 State of a single caller, such as a lock, has a companion client with its own session, which
 //   closes with this client at the latest.
 // 4 A push is acknowledged when the application reads it, so unread pushes do not pile up. Push ids
@@ -84,6 +85,13 @@ function check(status) {
   return status;
 }
 
+/** Checks what a blocking call of the addon has returned. */
+function blockingReply(reply) {
+  if (Buffer.isBuffer(check(reply))) return { appCode: 0, data: reply };
+  if (reply.status !== OK) throw new RaftcsError(reply.status, reply.text, reply.outcome, reply);
+  return reply;
+}
+
 class Client {
   #handle;
   #settings;
@@ -96,6 +104,7 @@ class Client {
   #trouble = ''; // why there is no session yet
   #session = 0; // the number of lost sessions
   #pending = new Map(); // tag -> call
+  #watchSteps = 0; // how many of the pending calls wait for a live query
   #batch = { count: 0, given: 0 }; // events taken, and how many were delivered
   #waiting = []; // calls for which there is no room yet
   #requests = []; // not read yet: requests, and the errors of lost sessions
@@ -180,7 +189,7 @@ class Client {
 
   /** The methods of a typed service, from its class or, given its name, from its description. */
   service(target, options) {
-    return proxyOf(this, target, options);
+    return proxyOf(this, (...call) => this.#watch(...call), target, options);
   }
 
   /** The queries of a class, which block this thread. On an embedded node they also run on it. */
@@ -191,13 +200,24 @@ class Client {
     }
     const timeoutMs = milliseconds(timeout);
     const limits = bounds(maxAge, minIndex);
-    return syncProxyOf(Class, service, (run, codeId, name, payload, declaration) => {
-      const reply = check(native.tables.queryWait(this.#handle, run, codeId, name, payload,
-        timeoutMs, Number(stale), limits.maxAge, limits.minIndex, declaration));
-      if (Buffer.isBuffer(reply)) return { appCode: 0, data: reply };
-      if (reply.status !== OK) throw new RaftcsError(reply.status, reply.text, reply.outcome, reply);
-      return reply;
-    });
+    const send = (run, codeId, name, payload, declaration, needsIndex) =>
+      blockingReply(native.tables.queryWait(this.#handle, run, codeId, name, payload, timeoutMs,
+        Number(stale), limits.maxAge, limits.minIndex, declaration, Number(needsIndex)));
+    return syncProxyOf(Class, service, send, (name, payload, declaration) =>
+      this.#watch(name, payload, { timeout, stale, maxAge, minIndex, declaration }));
+  }
+
+  /** Opens a watch of the library. Its steps give replies. */
+  #watch(service, payload, { timeout, stale = false, maxAge = 0, minIndex = 0, declaration }) {
+    const limits = bounds(maxAge, minIndex);
+    const watch = check(native.tables.watch(this.#handle, service, payload, milliseconds(timeout),
+      Number(stale), limits.maxAge, limits.minIndex, declaration));
+    return {
+      next: (step) => this.#answer(1, service, payload, step, watch),
+      wait: (step) =>
+        blockingReply(native.tables.watchWait(this.#handle, watch, milliseconds(step.timeout))),
+      close: () => native.tables.unwatch(this.#handle, watch),
+    };
   }
 
   async #call(isQuery, service, payload, options) {
@@ -209,11 +229,12 @@ class Client {
   }
 
   #answer(isQuery, service, payload,
-    { timeout, stale = false, maxAge = 0, minIndex = 0, signal, name, same, declaration } = {}) {
+    { timeout, stale = false, maxAge = 0, minIndex = 0, signal, name, same, declaration } = {},
+    watch = 0) {
     return new Promise((resolve, reject) => {
       const call = { isQuery, service, payload, timeout: milliseconds(timeout),
         stale: Number(stale), ...bounds(maxAge, minIndex), name, same, signal, resolve, reject,
-        declaration, id: 0, forget: undefined };
+        declaration, watch, id: 0, forget: undefined };
       if (typeof payload === 'string') call.payload = Buffer.from(payload);
       if (typeof same === 'string') call.same = Buffer.from(same);
       if (signal) {
@@ -227,11 +248,12 @@ class Client {
   /** Returns false if too many calls are in flight. */
   #begin(call) {
     const tag = ++this.#lastTag;
-    const id = native.start(this.#handle, call.isQuery, call.service, tag, call.payload,
-      call.timeout, call.stale, call.name, call.same, call.maxAge, call.minIndex,
-      call.declaration);
-    if (id === BUSY && this.#pending.size > 0) return false;
+    const id = call.watch ? native.tables.watchNext(this.#handle, call.watch, tag, call.timeout)
+      : native.start(this.#handle, call.isQuery, call.service, tag, call.payload, call.timeout,
+        call.stale, call.name, call.same, call.maxAge, call.minIndex, call.declaration);
+    if (id === BUSY && this.#pending.size > this.#watchSteps) return false;
     if (id > 0) {
+      if (call.watch) this.#watchSteps++;
       call.id = id;
       this.#pending.set(tag, call);
     } else {
@@ -318,6 +340,7 @@ class Client {
     const call = this.#pending.get(row[at + 5]);
     if (call === undefined) return;
     this.#pending.delete(row[at + 5]);
+    if (call.watch) this.#watchSteps--;
     if (row[at + 1] !== OK) {
       this.#settle(call, this.#errorOf(batch, at, middle, end, call.signal));
       return;

@@ -1,6 +1,7 @@
 // Types of the package raftcs.
 
-import { Method, MethodNames, SyncQueries, TableCall, TableServiceClass, Value } from './tables';
+import { IndexedCalls, IndexedResult, Method, MethodNames, QueryWatch, SyncQueries, TableCall,
+  TableServiceClass, Value, Watches } from './tables';
 
 export * from './tables';
 
@@ -531,6 +532,17 @@ export type ServiceProxy<S> = {
       : never;
 };
 
+/** A ServiceProxy with `withIndex` and, for the queries of a table service, `watch`. */
+export type ServiceClient<S> = ServiceProxy<S> & IndexedCalls<ServiceProxy<S>> & Watches<S>;
+export type SyncServiceClient<S> = SyncQueries<S> & IndexedCalls<SyncQueries<S>> & Watches<S, true>;
+
+/** A method of a service that describes itself. */
+export interface DescribedMethod {
+  (...args: unknown[]): Promise<unknown>;
+  withIndex(...args: unknown[]): Promise<IndexedResult<unknown>>;
+  watch(...args: unknown[]): QueryWatch<unknown>;
+}
+
 export interface ServiceOptions extends CommandOptions, QueryOptions {
   /** The default is the last part of the type id. */
   service?: string;
@@ -539,12 +551,11 @@ export interface ServiceOptions extends CommandOptions, QueryOptions {
 export interface Client {
   /** The methods of a typed service, from its class or from its own description. */
   service<S, C = unknown>(type: ServiceClass<S> & C & Checked<C>, options?: ServiceOptions):
-    ServiceProxy<S>;
-  service(name: string, options?: ServiceOptions):
-    Record<string, (...args: unknown[]) => Promise<unknown>>;
+    ServiceClient<S>;
+  service(name: string, options?: ServiceOptions): Record<string, DescribedMethod>;
   /** The queries of a class, which block this thread. On an embedded node they also run on it. */
   serviceSync<S>(type: TableServiceClass<S>, options?: Omit<QueryOptions, 'signal'> &
-    Pick<ServiceOptions, 'service'>): SyncQueries<S>;
+    Pick<ServiceOptions, 'service'>): SyncServiceClient<S>;
 }
 
 /** Thrown by a method to refuse a call, and to its caller. Only tables are rolled back. */

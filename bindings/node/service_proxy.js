@@ -1,13 +1,16 @@
 // service_proxy.js: calls the methods of a typed service, whatever language it is written in.
 'use strict';
 
-const { badResult } = require('./errors.js');
+const { RaftcsError, badResult } = require('./errors.js');
 const { Refused, convert, convertArguments, untyped } = require('./service_types.js');
 const { Pairs, STATE_DEPTH_MAX, encode, entriesOf, isPlainObject, parse } = require('./msgpack.js');
+const { QueryWatch, SyncQueryWatch } = require('./query_watch.js');
 const { Runner, serviceOf } = require('./table_service.js');
 const { read, within, write } = require('./table_values.js');
 
 const MARKER = encode('raftcs.methods/1');
+const DESCRIBE = encode(['$methods']);
+const CANCELLED = -204;
 const NO_CODE = -1; // the code id of a deterministic service, which never runs on the caller's thread
 const UNMATCHED = [Refused.NO_SUCH_METHOD, Refused.WRONG_ARGUMENTS]; // no method has run
 
@@ -49,8 +52,7 @@ function argumentsWithDefaults(method, given) {
   return Array.from(values);
 }
 
-async function fetchMethods(client, service, options) {
-  const { appCode, data } = await client.query(service, encode(['$methods']), options);
+function describedMethods(service, { appCode, data }) {
   if (appCode !== 0 || data.indexOf(MARKER) !== 1) {
     throw new TypeError(`service '${service}' is not a typed service: use submit() or query()`);
   }
@@ -58,6 +60,10 @@ async function fetchMethods(client, service, options) {
   return new Map(methods.map((method) => [method.name, { ...method,
     arguments: method.arguments.map((each) => ({ ...each, type: each.format ?? each.type })),
     result: method.result_format ?? method.result }]));
+}
+
+async function fetchMethods(client, service, options) {
+  return describedMethods(service, await client.query(service, DESCRIBE, options));
 }
 
 /** A table service applies defaults, so a call stays the same when an argument is added. */
@@ -115,6 +121,13 @@ function encodeCall(method, args, hasClass) {
   }
 }
 
+function encodeWatch(method, args, hasClass) {
+  if (method?.kind === 'command') {
+    throw new TypeError(`${method.name} is a command, and only a query can be watched`);
+  }
+  return encodeCall(method, args, hasClass);
+}
+
 function decodeReply(method, { appCode, data }, readOptions) {
   const isCommand = method.kind === 'command';
   if (appCode === Refused.BAD_RESULT) throw badResult(isCommand, { appCode });
@@ -126,8 +139,57 @@ function decodeReply(method, { appCode, data }, readOptions) {
   }
 }
 
+const withIndex = (method, reply, readOptions) =>
+  ({ result: decodeReply(method, reply, readOptions), index: reply.index });
+
+/**
+ * The source of a watch by name. It gets the description through a watch too, which works without a
+ * session and paces errors. `open(payload, options)` opens a watch of the library.
+ */
+function describedSource(open, service, name, args) {
+  let descriptions, replies; // watches of the library
+  let method;
+  let reply; // kept if a step times out or is cancelled while it fetches a newer description
+  let isClosed = false;
+
+  async function describe(step) {
+    if (isClosed) throw new RaftcsError(CANCELLED);
+    descriptions ??= open(DESCRIBE, reply && { minIndex: reply.index });
+    method = describedMethods(service, await descriptions.next(step)).get(name) ?? method;
+    if (isClosed) throw new RaftcsError(CANCELLED);
+    // If the call does not fit, the next step waits for another description.
+    replies ??= open(encodeWatch(method, args, false));
+    descriptions.close();
+    descriptions = undefined;
+  }
+
+  async function next({ timeout, signal }) {
+    const deadline = performance.now() + Number(timeout);
+    const rest = () => ({ timeout: Math.max(deadline - performance.now(), 1), signal });
+    if (!replies) await describe(rest());
+    const current = reply ?? await replies.next(rest());
+    try {
+      return withIndex(method, current, { keepsUnknown: true, isExact: true });
+    } catch (error) {
+      if (current.appCode !== 0) throw error;
+      reply = current;
+      await describe(rest());
+      reply = undefined;
+      return withIndex(method, current, { keepsUnknown: true });
+    }
+  }
+
+  function close() {
+    isClosed = true;
+    descriptions?.close();
+    replies?.close();
+  }
+
+  return { next, close };
+}
+
 /** `target` is a service class, or the name of a service, which then describes itself. */
-function proxyOf(client, target, options = {}) {
+function proxyOf(client, openWatch, target, options = {}) {
   const hasClass = typeof target !== 'string';
   const known = hasClass ? serviceOf(target) : { service: target, methods: new Map() };
   const { service = known.service, name: key, same, ...queryOptions } = options;
@@ -150,7 +212,7 @@ function proxyOf(client, target, options = {}) {
     if (!declaredOptions.has(method)) declaredOptions.set(method, { ...common, declaration });
     return declaredOptions.get(method);
   };
-  const call = async (name, ...args) => {
+  const call = async (decode, name, ...args) => {
     let payload;
     try {
       if (!fetching) payload = encodeCall(methods.get(name), args, hasClass);
@@ -163,38 +225,62 @@ function proxyOf(client, target, options = {}) {
     const reply = await (method.kind === 'command'
       ? client.submit(service, payload, optionsOf(method, commandOptions))
       : client.query(service, payload, optionsOf(method, queryOptions)));
-    if (hasClass) return decodeReply(method, reply);
+    if (hasClass) return decode(method, reply);
     try {
-      return decodeReply(method, reply, { keepsUnknown: true, isExact: method.applies_defaults });
+      return decode(method, reply, { keepsUnknown: true, isExact: method.applies_defaults });
     } catch (error) {
       if (reply.appCode !== 0 && !UNMATCHED.includes(reply.appCode)) throw error;
       await refresh().catch(() => { throw error; }); // only that error has the call's outcome
-      return decodeReply(methods.get(name) ?? method, reply, { keepsUnknown: true });
+      return decode(methods.get(name) ?? method, reply, { keepsUnknown: true });
     }
   };
+  const open = (payload, others) => openWatch(service, payload, { ...queryOptions, ...others });
+  const sourceOf = (name, args) => {
+    if (!hasClass) return describedSource(open, service, name, args);
+    const method = methods.get(name);
+    const replies = open(encodeWatch(method, args, true), { declaration: method.declaration });
+    return { next: async (step) => withIndex(method, await replies.next(step)),
+      close: replies.close };
+  };
+  const functionOf = (name) => {
+    const made = (...args) => call(decodeReply, name, ...args);
+    made.withIndex = (...args) => call(withIndex, name, ...args);
+    made.watch = (...args) => new QueryWatch(sourceOf(name, args), options.signal);
+    return made;
+  };
   const isMethod = (name) => typeof name === 'string' && name !== 'then' && name !== 'toJSON';
-  return new Proxy({}, { get: (_, name) => (isMethod(name) ? call.bind(null, name) : undefined) });
+  return new Proxy({}, { get: (_, name) => (isMethod(name) ? functionOf(name) : undefined) });
 }
 
 /**
  * The queries of a class as synchronous functions. `send(run, codeId, service, payload,
- * declaration)` returns the reply. If the node in this process has the same class, the library
- * calls `run` meanwhile.
+ * declaration, needsIndex)` returns the reply. If the node in this process has the same class, the
+ * library calls `run` meanwhile.
  */
-function syncProxyOf(Class, name, send) {
+function syncProxyOf(Class, name, send, openWatch) {
   if (typeof Class !== 'function') {
     throw new TypeError('serviceSync() takes a class, not a name, a module or an instance');
   }
   const definition = serviceOf(Class);
   const { service, methods, codeId = NO_CODE } = definition;
   const run = codeId === NO_CODE ? undefined : callerRunOf(definition);
-  return Object.fromEntries([...methods].map(([key, method]) => [key, (...args) => {
+  const ask = (method, args, needsIndex) => {
     if (method.kind !== 'query') {
-      throw new TypeError(`${key} is a command: call it through service(), and await it`);
+      throw new TypeError(`${method.name} is a command: call it through service(), and await it`);
     }
     const payload = encodeCall(method, args, true);
-    return decodeReply(method, send(run, codeId, name ?? service, payload, method.declaration));
-  }]));
+    return send(run, codeId, name ?? service, payload, method.declaration, needsIndex);
+  };
+  return Object.fromEntries([...methods].map(([key, method]) => {
+    const made = (...args) => decodeReply(method, ask(method, args, false));
+    made.withIndex = (...args) => withIndex(method, ask(method, args, true));
+    made.watch = (...args) => {
+      const { wait, close } =
+        openWatch(name ?? service, encodeWatch(method, args, true), method.declaration);
+      return new SyncQueryWatch({ next: (step) => withIndex(method, wait(step)), close });
+    };
+    return [key, made];
+  }));
 }
 
 function callerRunOf(definition) {
@@ -210,4 +296,4 @@ function readPush(request) {
   return untyped(parse(request.data, STATE_DEPTH_MAX));
 }
 
-module.exports = { decodeReply, encodeCall, proxyOf, readPush, syncProxyOf };
+module.exports = { decodeReply, encodeCall, encodeWatch, proxyOf, readPush, syncProxyOf };

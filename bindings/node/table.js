@@ -5,10 +5,11 @@ const { inspect, types } = require('node:util');
 const { txn } = require('./library.js');
 const { convert, sessionOf } = require('./service_types.js');
 const { encode } = require('./msgpack.js');
-const { FETCH, Rows } = require('./table_rows.js');
+const { FETCH, Rows, note } = require('./table_rows.js');
 const { describe, within, write, writeUntyped } = require('./table_values.js');
 
 const TIMER = { AFTER: 0, AT: 1 };
+const IDENTITY = Symbol('identity');
 const DEADLINE_MAX_MS = 9e12;
 const OUTSIDE_CALL = 'tables, their iterators and the context work only during their call, and ' +
   'not in a constructor, a callback or after an await';
@@ -23,6 +24,8 @@ class Call {
   #read; // a Set of the records that wasRead() has taken from `decoded`
   #computed = []; // the computed defaults that were added to the method's objects
   decoded = []; // records that a command has read; an array is cheaper to fill than a Set
+  heldFields; // absent until a command reads an index
+  hasSeenCaller = false; // whether a query has used its session, caller or user
 
   /** `layouts` has an entry for each Table of the service. `body` is the method's function. */
   constructor(layouts, isQuery, body) {
@@ -76,6 +79,7 @@ class Call {
       reply(result);
     } finally {
       running = outer;
+      this.heldFields?.close(note);
       // An object may be a template, which needs a new value in the next call.
       for (const [record, name] of this.#computed) Reflect.deleteProperty(record, name);
     }
@@ -167,9 +171,38 @@ const timerName = (name) => within("a timer's name", () => Buffer.from(convert('
 class TableContext {
   #call;
 
-  constructor(call, index, session, nowMs, caller, user) {
+  // They become own properties, so that { ...ctx } copies them.
+  static #accessors = ['session', 'caller', 'user'].map((name) => [name, {
+    enumerable: true,
+    configurable: true,
+    get() {
+      return this[IDENTITY]()[name];
+    },
+    set(value) {
+      Object.defineProperty(this, name,
+        { value, writable: true, enumerable: true, configurable: true });
+    },
+  }]);
+
+  /** With `isObserved`, the call records any use of the session, the caller or the user. */
+  constructor(call, isObserved, index, session, nowMs, caller, user) {
     this.#call = call;
-    Object.assign(this, { index, session, nowMs, caller, user });
+    if (!isObserved) {
+      Object.assign(this, { index, session, nowMs, caller, user });
+      return;
+    }
+    Object.assign(this, { index, nowMs });
+    const identify = () => {
+      call.hasSeenCaller = true;
+      return { session, caller, user };
+    };
+    // Unlike a private field, this also works through a Proxy or Object.create(ctx).
+    Object.defineProperty(this, IDENTITY, { value: identify });
+    for (const [name, each] of TableContext.#accessors) Object.defineProperty(this, name, each);
+  }
+
+  [inspect.custom]() {
+    return { ...this };
   }
 
   #setTimer(name, clock, ms) {
@@ -201,4 +234,4 @@ class TableContext {
   }
 }
 
-module.exports = { Call, TableContext, table, tableTypes };
+module.exports = { Call, TableContext, rowsOf, table, tableTypes };

@@ -379,22 +379,44 @@ static napi_value pool_close(napi_env env, napi_value* in) {
   return NULL;
 }
 
+// From timeoutMs, stale, maxAgeMs, minIndex and declaration.
+static raftcs_call_options_t query_options_of(napi_env env, napi_value* in) {
+  return (raftcs_call_options_t){
+      .struct_size = sizeof(raftcs_call_options_t),
+      .timeout_ms = (int64_t)double_of(env, in[0]),
+      .consistency = uint_of(env, in[1]) != 0 ? RAFTCS_STALE : RAFTCS_LINEARIZABLE,
+      .max_age_ms = (int64_t)double_of(env, in[2]),
+      .min_index = (uint64_t)double_of(env, in[3]),
+      .declaration = declaration_of(env, in[4]),
+  };
+}
+
+// Destroys the event. Returns {status, outcome, appCode, retryAfterMs, index, data, text}, or only
+// the data of a reply without a code, unless the caller needs its index.
+static napi_value take_reply(napi_env env, raftcs_event_t* event, bool needs_index) {
+  raftcs_event_info_t reply = {.struct_size = sizeof reply};
+  api.raftcs_event_info(event, &reply);
+  const field_t fields[] = {{"status", reply.status},
+                            {"outcome", reply.outcome},
+                            {"appCode", reply.app_code},
+                            {"retryAfterMs", reply.retry_after_ms},
+                            {"index", (double)reply.index}};
+  napi_value made = reply.status == RAFTCS_OK && reply.app_code == 0 && !needs_index
+                        ? buffer(env, (raftcs_packed_t){reply.data, reply.data_len})
+                        : message_of(env, fields, sizeof fields / sizeof fields[0], reply.data,
+                                     reply.data_len, reply.text);
+  api.raftcs_event_destroy_batch(&event, 1);
+  return made;
+}
+
 // queryWait(client, run, codeId, service, payload, timeoutMs, stale, maxAgeMs, minIndex,
-// declaration): the reply's data if it has no code, and otherwise {status, outcome, appCode,
-// retryAfterMs, data, text}. A query that is not accepted gives a status.
+// declaration, needsIndex): as take_reply(). A query that is not accepted gives a status.
 static napi_value query_wait(napi_env env, napi_value* in) {
   const client_t* self = external_of(env, in[0]);
   char service[kServiceBytes];
   if (!service_name_of(env, in[3], service)) return number(env, RAFTCS_ERR_INVALID_ARGUMENT);
   const raftcs_packed_t payload = packed_of(env, in[4]);
-  const raftcs_call_options_t options = {
-      .struct_size = sizeof options,
-      .timeout_ms = (int64_t)double_of(env, in[5]),
-      .consistency = uint_of(env, in[6]) != 0 ? RAFTCS_STALE : RAFTCS_LINEARIZABLE,
-      .max_age_ms = (int64_t)double_of(env, in[7]),
-      .min_index = (uint64_t)double_of(env, in[8]),
-      .declaration = declaration_of(env, in[9]),
-  };
+  const raftcs_call_options_t options = query_options_of(env, &in[5]);
   const struct thread_state outer = here;
   here = (struct thread_state){.env = env, .run = in[1], .code_id = double_of(env, in[2])};
   raftcs_event_t* event = NULL;
@@ -402,18 +424,7 @@ static napi_value query_wait(napi_env env, napi_value* in) {
                                                               payload.len, &options, &event);
   here = outer;
   if (status != RAFTCS_OK) return number(env, status);
-  raftcs_event_info_t reply = {.struct_size = sizeof reply};
-  api.raftcs_event_info(event, &reply);
-  const field_t fields[] = {{"status", reply.status},
-                            {"outcome", reply.outcome},
-                            {"appCode", reply.app_code},
-                            {"retryAfterMs", reply.retry_after_ms}};
-  napi_value made = reply.status == RAFTCS_OK && reply.app_code == 0
-                        ? buffer(env, (raftcs_packed_t){reply.data, reply.data_len})
-                        : message_of(env, fields, sizeof fields / sizeof fields[0], reply.data,
-                                     reply.data_len, reply.text);
-  api.raftcs_event_destroy_batch(&event, 1);
-  return made;
+  return take_reply(env, event, uint_of(env, in[10]) != 0);
 }
 
 // ---- the transaction of the method that runs on this thread
@@ -469,14 +480,17 @@ static napi_value txn_count(napi_env env, napi_value* in) {
   return if_ok(env, status, natural(env, count));
 }
 
-// fetch(table, flags, rowsMax, start, stop, prefix, reverse, after):
-// {count, firstOrigin, hasEnded, values, lastKey}. Only a batch without keys has `lastKey`.
+// fetch(table, flags, rowsMax, start, stop, prefix, reverse, after, scan):
+// {count, firstOrigin, hasEnded, values, lastKey, scan}. Only a batch without keys has `lastKey`,
+// and only that of an index has `scan`.
 static napi_value txn_fetch(napi_env env, napi_value* in) {
   const raftcs_range_t range = {sizeof range, uint_of(env, in[6]), packed_of(env, in[3]),
                                 packed_of(env, in[4]), packed_of(env, in[5])};
   const raftcs_packed_t after = packed_of(env, in[7]);
-  raftcs_row_batch_t batch = {
-      .struct_size = sizeof batch, .flags = uint_of(env, in[1]), .rows_max = uint_of(env, in[2])};
+  raftcs_row_batch_t batch = {.struct_size = sizeof batch,
+                              .flags = uint_of(env, in[1]),
+                              .rows_max = uint_of(env, in[2]),
+                              .scan = (uint64_t)double_of(env, in[8])};
   const raftcs_status_t status =
       here.txn->fetch(here.txn, uint_of(env, in[0]), &range, after.data, after.len, &batch);
   if (status != RAFTCS_OK) return if_ok(env, status, NULL);
@@ -487,6 +501,7 @@ static napi_value txn_fetch(napi_env env, napi_value* in) {
   napi_set_named_property(env, made, "values", buffer(env, batch.values));
   if ((batch.flags & RAFTCS_FETCH_KEYS) == 0)
     napi_set_named_property(env, made, "lastKey", buffer(env, batch.last_key));
+  if (batch.scan != 0) napi_set_named_property(env, made, "scan", natural(env, batch.scan));
   return made;
 }
 
@@ -532,9 +547,16 @@ static napi_value txn_note(napi_env env, napi_value* in) {
   return number(env, here.txn->note(here.txn, lines.data, lines.len));
 }
 
+static napi_value txn_ignore_caller(napi_env env, napi_value* in) {
+  (void)env, (void)in;
+  if (RAFTCS_TXN_HAS_ROWS(here.txn)) here.txn->ignores_caller = 1;
+  return NULL;
+}
+
 // ---- exports
 
 #include "harness_calls.h"
+#include "watch_calls.h"
 
 static server_call_t table_call_table[] = {
     {"serve", tables_serve},
@@ -554,15 +576,30 @@ static server_call_t table_call_table[] = {
     {"nextPush", harness_next_push},
     {"nextMessage", harness_next_message},
     {"closeHarness", harness_close},
+    {"harnessWatchNext", harness_watch_next},
+    {"watch", watch_create},
+    {"watchNext", watch_next},
+    {"watchWait", watch_wait},
+    {"unwatch", watch_close},
     {NULL, NULL},
 };
 
 static server_call_t txn_call_table[] = {
-    {"get", txn_get},       {"put", txn_put},     {"erase", txn_erase},
-    {"count", txn_count},   {"fetch", txn_fetch}, {"setTimer", txn_set_timer},
-    {"push", txn_push},     {"reply", txn_reply}, {"cancelTimer", txn_cancel_timer},
-    {"refuse", txn_refuse}, {"fail", txn_fail},   {"has", txn_has},
-    {"note", txn_note},     {NULL, NULL},
+    {"get", txn_get},
+    {"put", txn_put},
+    {"erase", txn_erase},
+    {"count", txn_count},
+    {"fetch", txn_fetch},
+    {"setTimer", txn_set_timer},
+    {"push", txn_push},
+    {"reply", txn_reply},
+    {"cancelTimer", txn_cancel_timer},
+    {"refuse", txn_refuse},
+    {"fail", txn_fail},
+    {"has", txn_has},
+    {"note", txn_note},
+    {"ignoreCaller", txn_ignore_caller},
+    {NULL, NULL},
 };
 
 static bool has_tables;
@@ -573,6 +610,7 @@ static void load_tables(void* library) {
   TABLE_FUNCTIONS(X)
 #undef X
   has_tables = has_all;
+  load_watches(library);
   *(void**)&table_api.raftcs_harness_next_message = dlsym(library, "raftcs_harness_next_message");
   *(void**)&table_api.raftcs_harness_use_user = dlsym(library, "raftcs_harness_use_user");
 }

@@ -3,7 +3,8 @@
 
 const { tables: native } = require('./library.js');
 const { RaftcsError } = require('./errors.js');
-const { decodeReply, encodeCall, readPush } = require('./service_proxy.js');
+const { SyncQueryWatch } = require('./query_watch.js');
+const { decodeReply, encodeCall, encodeWatch, readPush } = require('./service_proxy.js');
 const { sessionOf } = require('./service_types.js');
 const { Runner, serviceOf } = require('./table_service.js');
 
@@ -45,6 +46,19 @@ class Harness {
     return details.join('\n');
   }
 
+  #functionOf(method) {
+    const call = (...args) => decodeReply(method,
+      this.#use(native.call, Number(method.kind === 'query'), encodeCall(method, args, true)));
+    call.watch = (...args) => {
+      const payload = encodeWatch(method, args, true);
+      const state = new BigUint64Array(1);
+      const next = () =>
+        ({ result: decodeReply(method, this.#use(native.harnessWatchNext, state, payload)) });
+      return new SyncQueryWatch({ next, close() {} });
+    };
+    return call;
+  }
+
   /** Replaces the code, and keeps the tables and timers. */
   deploy(Class) {
     const definition = serviceOf(Class);
@@ -54,9 +68,8 @@ class Harness {
     const runner = new Runner(definition);
     this.#use(native.deploy, definition.declarations);
     this.#runner = runner;
-    this.service = Object.fromEntries([...definition.methods].map(([name, method]) => [name,
-      (...args) => decodeReply(method, this.#use(native.call, Number(method.kind === 'query'),
-        encodeCall(method, args, true)))]));
+    this.service = Object.fromEntries(
+      [...definition.methods].map(([name, method]) => [name, this.#functionOf(method)]));
     return this;
   }
 

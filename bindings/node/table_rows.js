@@ -3,11 +3,12 @@
 
 const { txn } = require('./library.js');
 const { Reader, STATE_DEPTH_MAX, encode, parse } = require('./msgpack.js');
+const { ChangedRows, HeldFields } = require('./table_changes.js');
 const { Codec } = require('./table_codec.js');
 const { SharedDefaults, checkReplacement } = require('./table_doubts.js');
 const { spell, within, write } = require('./table_values.js');
 
-const FETCH = { KEYS: 1, ROWS: 2, BOTH: 3 };
+const FETCH = { KEYS: 1, ROWS: 2, BOTH: 3, ONE: 8 };
 const ORIGIN_UNKNOWN = 0; // any object that was not read may be a copy, as from { ...row }
 const BATCH_GROWTH = 4;
 const BATCH_ROWS_MAX = 1024;
@@ -18,6 +19,7 @@ const note = (text) => txn.note(Buffer.from(text));
 /** What all calls share about a table. */
 function layoutOf(name, number, { key, row }) {
   return { name, number,
+    indexes: new Map(), // Index -> IndexLayout
     key: new Codec(key, `a key of table '${name}'`),
     row: new Codec(row, `a row of table '${name}'`, { isRow: true }),
     // The library encodes some values, such as JSON numerals, differently.
@@ -29,6 +31,7 @@ function layoutOf(name, number, { key, row }) {
 class Rows {
   #call;
   #tracked = new Map(); // by key: { key, row, stored, isConstant } of rows that may change in place
+  #changes = null; // a ChangedRows, once a command has read an index of this table
   #sharedDefaults = null;
   #writes = 0; // a change outdates the batches of scans
 
@@ -93,17 +96,38 @@ class Rows {
     this.#call.fillIn(encoding.defaults);
   }
 
-  #storeIfChanged({ key, row, stored }) {
+  #storeIfChanged(entry) {
+    const { key, row, stored } = entry;
     const encoding = this.layout.row.encode(row);
     const bytes = encoding.take();
     if (bytes.equals(stored)) return;
     if (this.layout.hasOtherForms &&
         bytes.equals(this.layout.row.encode(this.#decode(stored)).take())) return;
     this.#put(key, row, encoding, ORIGIN_UNKNOWN); // it continues the row that it replaces
+    entry.stored = bytes;
   }
 
   writeBack() {
     for (const entry of this.#tracked.values()) this.#storeIfChanged(entry);
+  }
+
+  /** Changes to other fields can wait, because an index yields the objects that are held. */
+  #writeBackIndexed() {
+    if (this.#call.isQuery) return;
+    this.#call.heldFields ??= new HeldFields();
+    this.#changes ??= new ChangedRows(this.#call.heldFields, this.layout, this.#tracked.values());
+    this.#changes.writeBack((entry) => this.#storeIfChanged(entry));
+  }
+
+  #hold(id, entry) {
+    this.#changes?.delete(this.#tracked.get(id));
+    this.#changes?.add(entry);
+    this.#tracked.set(id, entry);
+  }
+
+  #release(id) {
+    this.#changes?.delete(this.#tracked.get(id));
+    this.#tracked.delete(id);
   }
 
   /** Within a command, a row is the same object each time. */
@@ -112,12 +136,13 @@ class Rows {
     if (known?.isConstant) {
       // A frozen constant is read as a copy that can change. Its parts may have changed already.
       this.#storeIfChanged(known);
-      this.#tracked.delete(id);
+      this.#release(id);
       return this.#find(key);
     }
     const row = known ? known.row : this.layout.row.decode(parsed, this.#call.decoded);
     if (!isObject(row)) return row;
-    if (!known) this.#tracked.set(id, { key, row, stored, isConstant: false });
+    if (known) this.#changes?.use(known);
+    else this.#hold(id, { key, row, stored, isConstant: false });
     if (origin !== ORIGIN_UNKNOWN) this.#call.setOrigin(row, origin);
     return row;
   }
@@ -147,7 +172,7 @@ class Rows {
     const encoding = this.layout.row.encode(row);
     this.#put(key, row, encoding, this.#call.originOf(row) ?? ORIGIN_UNKNOWN);
     if (isObject(row)) {
-      this.#tracked.set(this.#identify(key),
+      this.#hold(this.#identify(key),
         { key, row, stored: encoding.take(), isConstant: Object.isFrozen(row) });
     } else {
       this.#forget(key);
@@ -155,7 +180,7 @@ class Rows {
   }
 
   #forget(key) {
-    if (this.#tracked.size > 0) this.#tracked.delete(this.#identify(key));
+    if (this.#tracked.size > 0) this.#release(this.#identify(key));
   }
 
   delete(given) {
@@ -165,26 +190,42 @@ class Rows {
     return txn.erase(this.layout.number, key) !== undefined;
   }
 
-  /** An iterator of keys, rows or pairs of both, as `parts` says. */
-  scan(parts, range = {}) {
+  /** The key and the row that have this value in a unique index. */
+  lookUp(index, value) {
+    const fields = index.encode(value);
+    this.#writeBackIndexed();
+    const batch = txn.fetch(index.number, FETCH.ONE | FETCH.BOTH, 1, null, null, null, 0, fields);
+    if (!batch?.count) return undefined;
+    const reader = new Reader(batch.values, true);
+    const key = this.layout.key.decode(reader.value());
+    return [key, this.#rowOfBatch(batch, 0, reader, batch.values.subarray(0, reader.at))];
+  }
+
+  /** An iterator of keys, rows or pairs of both, as `parts` says, optionally through an index. */
+  scan(parts, range = {}, index = undefined) {
     const { start, stop, prefix, reverse = false, ...unknown } = range;
     if (!isObject(range) || range instanceof Date || Object.keys(unknown).length > 0) {
       throw new TypeError('a scan takes { start, stop, prefix, reverse }');
     }
-    const bounds = [start, stop, prefix].map((bound) => this.#encodeBound(bound));
-    return this.#steps(parts, [...bounds, reverse ? 1 : 0]);
+    const bounds = index ? index.encodeBounds(start, stop, prefix)
+      : [start, stop, prefix].map((bound) => this.#encodeBound(bound));
+    return this.#steps(parts, [...bounds, reverse ? 1 : 0], index);
   }
 
-  * #steps(parts, range) {
+  * #steps(parts, range, index) {
     const { isQuery } = this.#call.checkRunning();
     const flags = isQuery ? parts : parts | FETCH.KEYS;
+    const { number } = index ?? this.layout;
     let after;
+    let scan;
+    if (index) this.#writeBackIndexed();
     for (let rowsMax = 1; ;) {
-      const batch = txn.fetch(this.layout.number, flags, rowsMax, ...range, after);
+      const batch = txn.fetch(number, flags, rowsMax, ...range, after, scan);
       if (!batch) return;
       const reader = new Reader(batch.values, true);
       const writes = this.#writes;
       after = batch.lastKey;
+      scan = batch.scan;
       for (let i = 0; i < batch.count && writes === this.#writes; i++) {
         const keyAt = reader.at;
         const key = flags & FETCH.KEYS ? reader.value() : undefined;
@@ -196,6 +237,7 @@ class Rows {
           yield parts === FETCH.ROWS ? row : [this.layout.key.decode(key), row];
         }
         this.#call.checkRunning();
+        if (index) this.#writeBackIndexed();
       }
       if (writes !== this.#writes) rowsMax = 1;
       else if (batch.hasEnded) return;

@@ -13,6 +13,7 @@ const { Codec } = require('./table_codec.js');
 const { runToCompletion } = require('./table_deferred.js');
 const { StateWatch, defaultWarnings, privateStateWarnings, variableWarnings } =
   require('./table_doubts.js');
+const { addIndexLayouts, declareIndexes, indexesOf } = require('./table_index.js');
 const { layoutOf, note } = require('./table_rows.js');
 const { describe, describeFields, read, spell, spellDoc, spellFields, within } =
   require('./table_values.js');
@@ -99,7 +100,8 @@ function tableDefinitionOf(Class, instance) {
     each.declaration =
       Buffer.from(`${each.keyword} ${each.name}(${sent}) -> ${spell(each.result)}\0`);
   }
-  const declarations = [id, timeoutMs, String(doc), tablesOf(instance).map(declareTable),
+  const declarations = [id, timeoutMs, String(doc),
+    [...tablesOf(instance).map(declareTable), ...declareIndexes(instance)],
     [...methodTexts, ...hooksOf(instance).map((name) => HOOKS[name])]];
   const codeId = codeIdOf(Class, declarations);
   return { methods: new Map(methods.map((method) => [method.name, method])), codeId,
@@ -147,6 +149,17 @@ function checkSynchronous(result) {
   return result;
 }
 
+/**
+ * False only for an arrow function that never names its first parameter. Most queries are such, and
+ * they are spared the cost of observing their context.
+ */
+function mayUseContext(method) {
+  const source = Function.prototype.toString.call(declared.get(method)?.body ?? method);
+  const [, name] = /^\(([\w$]*)[,)]/.exec(source) ?? [];
+  if (name === undefined || /\beval\b|\\u/.test(source)) return true;
+  return source.match(/[\w$]+/g)?.filter((word) => word === name).length > 1;
+}
+
 /** One instance of a table service. */
 class Runner {
   #instance;
@@ -159,20 +172,22 @@ class Runner {
     this.#instance = lock(new Class());
     this.#layouts = new Map(tablesOf(this.#instance)
       .map(([name, table], number) => [table, layoutOf(name, number, tableTypes.get(table))]));
-    this.#tableNames = tablesOf(this.#instance).map(([name]) => name);
+    addIndexLayouts(this.#instance, this.#layouts, tablesOf(this.#instance).length);
+    this.#tableNames =
+      [...tablesOf(this.#instance), ...indexesOf(this.#instance)].map(([name]) => name);
     this.#methods = [...methods.values()]
-      .map((method) => ({ ...method, codec: new Codec(method.result, 'its result') }))
+      .map((method) => ({ ...method, codec: new Codec(method.result, 'its result'),
+        isObserved: method.kind === 'query' && mayUseContext(this.#instance[method.name]) }))
       .concat(hooksOf(this.#instance).map((name) => ({ name, body: this.#instance[name] })));
-    this.#state =
-      new StateWatch(Object.entries(this.#instance).filter(([, x]) => !tableTypes.has(x)));
+    this.#state = new StateWatch(
+      Object.entries(this.#instance).filter(([name]) => !this.#tableNames.includes(name)));
   }
 
-  #invoke({ name, kind, arguments: members, codec, body }, raw, circumstances) {
+  #invoke(call, { name, arguments: members, codec, isObserved }, raw, circumstances) {
     const values = parse(raw, STATE_DEPTH_MAX);
     const args = members ? [Object.fromEntries(members.map((member, i) =>
       [member.name, read(member.type, values[i], { computes: true })]))] : values;
-    const call = new Call(this.#layouts, kind === 'query', body);
-    const ctx = new TableContext(call, ...circumstances);
+    const ctx = new TableContext(call, isObserved, ...circumstances);
     const method = () => checkSynchronous(this.#instance[name](ctx, ...args));
     const whole = () => runToCompletion(method, this.#tableNames, note);
     call.run(call.isQuery ? method : whole, (result) => {
@@ -183,8 +198,10 @@ class Runner {
 
   /** Takes the arguments of run_here() in table_calls.h. Returns what the method threw. */
   run(number, raw, ...circumstances) {
+    const method = this.#methods[number];
+    const call = new Call(this.#layouts, method.kind === 'query', method.body);
     try {
-      this.#invoke(this.#methods[number], raw, circumstances);
+      this.#invoke(call, method, raw, circumstances);
       return undefined;
     } catch (error) {
       if (error instanceof Refused) {
@@ -195,6 +212,8 @@ class Runner {
         note(inspect(error, { depth: CAUSES_MAX }));
       }
       return error;
+    } finally {
+      if (call.isQuery && !call.hasSeenCaller) txn.ignoreCaller();
     }
   }
 }

@@ -137,6 +137,65 @@ export function table<K extends KeyType, R extends Type>(key: K, row: R, options
   skipUnreadable?: boolean;
 }): Table<K, R>;
 
+type Bare<T> = T extends Field<infer U> ? Bare<U>
+  : T extends readonly ['optional', infer U] ? U : T;
+type Absent<T> = T extends readonly ['optional', unknown] | Field<readonly ['optional', unknown]>
+  ? null : never;
+
+/** The declarations in a record or a tuple, by name or position. */
+type Parts<T> = Bare<T> extends readonly ['tuple', ...infer U] ? Omit<U, keyof unknown[]>
+  : Bare<T> extends string | readonly unknown[] ? {} : Bare<T>;
+type Paths<T> = string extends keyof Parts<T> ? string : {
+  [N in keyof Parts<T> & string]: (Bare<Parts<T>[N]> extends KeyType | 'bool' ? N : never) |
+    `${N}.${Paths<Parts<T>[N]>}`;
+}[keyof Parts<T> & string];
+type Roots<K, R> = Parts<R> & { $key: K; $row: R };
+type InputAt<T, P> = Absent<T> | (P extends `${infer N}.${infer Rest}`
+  ? InputAt<Parts<T>[N & keyof Parts<T>], Rest>
+  : Bound<Bare<Parts<T>[P & keyof Parts<T>]>> | Absent<Parts<T>[P & keyof Parts<T>]>);
+type IndexValues<K, R, F> = F extends readonly unknown[]
+  ? { -readonly [I in keyof F]: InputAt<Roots<K, R>, F[I]> | Absent<R> } : IndexValues<K, R, [F]>;
+type Leading<V> = V extends [...infer Rest, unknown] ? Readonly<V> | Leading<Rest> : never;
+
+/** A field that an index can have, such as "due", "address.city" or "$key.1". */
+export type IndexField<K, R> = Paths<Roots<K, R>>;
+
+/** The first field, or an array of the leading fields. A row's key may follow all fields. */
+export type IndexBound<K, V> = V extends unknown[]
+  ? Exclude<V[0], readonly unknown[]> | Leading<[...V, Bound<K>]> : never;
+
+export interface IndexRange<K, V> {
+  /** The lowest value, inclusive. */
+  start?: IndexBound<K, V>;
+  /** The highest value, exclusive. */
+  stop?: IndexBound<K, V>;
+  /** Selects the rows with equal fields. `null` is an absent field; `undefined` is no prefix. */
+  prefix?: IndexBound<K, V>;
+  /** From the highest value down. `start` is still the lower bound. */
+  reverse?: boolean;
+}
+
+/** The keys and rows of a table, ordered by fields whose values are the tuple V. */
+export interface Index<K, R, V> extends Iterable<[Value<K>, Value<R>]> {
+  keys(range?: IndexRange<K, V>): IterableIterator<Value<K>>;
+  values(range?: IndexRange<K, V>): IterableIterator<Value<R>>;
+  entries(range?: IndexRange<K, V>): IterableIterator<[Value<K>, Value<R>]>;
+}
+
+export interface UniqueIndex<K, R, V> extends Index<K, R, V> {
+  /** Takes the only field, or an array of all fields. */
+  get(value: Readonly<V> | (V extends [infer Only] ? Exclude<Only, readonly unknown[]> : never)):
+    [key: Value<K>, row: Value<R>] | undefined;
+}
+
+type OneOrMore<T> = T | readonly [T, ...T[]];
+
+/** Declares an index, as a public field of a service after its table. */
+export function index<K, R, F extends OneOrMore<IndexField<K, R> & string>>(table: Table<K, R>,
+  fields: F, options: { unique: true }): UniqueIndex<K, R, IndexValues<K, R, F>>;
+export function index<K, R, F extends OneOrMore<IndexField<K, R> & string>>(table: Table<K, R>,
+  fields: F, options?: { unique?: boolean }): Index<K, R, IndexValues<K, R, F>>;
+
 export interface QueryContext {
   /** The name of the caller's key; empty without keys, and in a timer. */
   readonly caller: string;
@@ -186,6 +245,47 @@ export type SyncQueries<S> = {
     S[K] extends Method<infer A, infer R> ? TableCall<A, Value<R>> : never;
 };
 
+export interface IndexedResult<T> {
+  result: T;
+  /** The log index of the call. Pass it as `minIndex` to read this state or a later one. */
+  index: number;
+}
+
+/** The current result of a query, and then each different one. It can continue after an error. */
+export interface QueryWatch<T> {
+  /** The log index of the last result. */
+  readonly index: number;
+  /** Rejects with TIMED_OUT or CANCELLED if an option ends the wait. No result is lost then. */
+  next(options?: { timeout?: number; signal?: AbortSignal }): Promise<IteratorResult<T, undefined>>;
+  /** Ends the iteration, also while it waits. So does a `break`. */
+  close(): void;
+  return(): Promise<IteratorResult<T, undefined>>;
+  [Symbol.asyncIterator](): this;
+}
+
+/** A watch that blocks its thread. In a harness, it throws TIMED_OUT instead of waiting. */
+export interface SyncQueryWatch<T> {
+  /** The log index of the last result; 0 in a harness. */
+  readonly index: number;
+  next(options?: { timeout?: number }): IteratorResult<T, undefined>;
+  close(): void;
+  return(): IteratorResult<T, undefined>;
+  [Symbol.iterator](): this;
+}
+
+/** Adds `watch` to each query of a table service. */
+export type Watches<S, IsSync = false> = {
+  [K in keyof SyncQueries<S>]: S[K & keyof S] extends Method<infer A, infer R>
+    ? { watch: TableCall<A, IsSync extends true ? SyncQueryWatch<Value<R>> : QueryWatch<Value<R>>> }
+    : never;
+};
+
+/** Adds `withIndex` to each function of a proxy. */
+export type IndexedCalls<P> = {
+  [K in keyof P]: P[K] extends (...args: infer A) => infer R ? { withIndex(...args: A):
+    [R] extends [Promise<infer T>] ? Promise<IndexedResult<T>> : IndexedResult<R> } : never;
+};
+
 export interface TableServiceClass<S> {
   new (): S;
   service: { id: string; timeoutMs?: number; doc?: string };
@@ -197,7 +297,7 @@ export class Harness<S> {
   /** The commands and queries. They return their results at once. */
   readonly service: {
     [K in MethodNames<S>]: S[K] extends Method<infer A, infer R> ? TableCall<A, Value<R>> : never;
-  };
+  } & Watches<S, true>;
   /** Replaces the code, and keeps the tables and timers. Returns this harness. */
   deploy<Next>(type: TableServiceClass<Next>): Harness<Next>;
   /** Sets the session and the caller of the calls that follow. At first they are 1 and "". */

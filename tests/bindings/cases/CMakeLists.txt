@@ -72,6 +72,7 @@ if(RAFTCS_NODE AND NOT node_lacks)
       ${PROJECT_SOURCE_DIR}/include/raftcs_sql.h ${bindings}/node/server_calls.h
       ${PROJECT_SOURCE_DIR}/include/raftcs_kv_recipes.h ${bindings}/node/recipe_calls.h
       ${PROJECT_SOURCE_DIR}/include/raftcs_tables.h ${PROJECT_SOURCE_DIR}/include/raftcs_harness.h
+      ${PROJECT_SOURCE_DIR}/include/raftcs_watch.h ${bindings}/node/watch_calls.h
       ${bindings}/node/table_calls.h ${bindings}/node/harness_calls.h ${bindings}/node/sql_calls.h)
   add_custom_target(bindings_node_cases ALL DEPENDS ${addon})
   rcs_cases(node ${RAFTCS_NODE} ${CMAKE_CURRENT_SOURCE_DIR}/runner.js)

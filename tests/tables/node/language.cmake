@@ -6,19 +6,27 @@ set(node_here ${CMAKE_CURRENT_LIST_DIR})
 foreach(version 1 2)
   rcs_tables_program(node_bank_${version}
     "env BANK_VERSION=${version} '${RAFTCS_NODE}' '${node_here}/bank.js'")
+  rcs_tables_program(node_jobs_${version}
+    "env JOBS_VERSION=${version} '${RAFTCS_NODE}' '${node_here}/jobs.js'")
 endforeach()
+rcs_tables_program(node_jobs_client "'${RAFTCS_NODE}' '${node_here}/jobs_client.js'")
 rcs_tables_program(node_values "'${RAFTCS_NODE}' '${node_here}/values.js'")
 rcs_tables_test(bank node)
+rcs_tables_test(jobs node)
 rcs_tables_test(values node)
 rcs_tables_test(subscriptions node)
 add_test(NAME tables_harness_node COMMAND ${RAFTCS_NODE} ${node_here}/harness.test.js)
 add_test(NAME tables_contract_node COMMAND ${RAFTCS_NODE} ${node_here}/contract.test.js)
 add_test(NAME tables_embedded_node COMMAND ${RAFTCS_NODE} ${node_here}/embedded.test.js)
+add_test(NAME tables_indexes_node COMMAND ${RAFTCS_NODE} ${node_here}/indexes.test.js)
+add_test(NAME tables_watches_node COMMAND ${RAFTCS_NODE} --expose-gc ${node_here}/watches.test.js)
 add_test(NAME tables_plugins_node COMMAND Python3::Interpreter ${node_here}/test_plugins.py)
-set(node_tests tables_harness_node tables_contract_node tables_embedded_node tables_plugins_node)
+set(node_tests tables_harness_node tables_contract_node tables_embedded_node tables_plugins_node
+  tables_indexes_node tables_watches_node)
 set_tests_properties(${node_tests} PROPERTIES TIMEOUT 300 LABELS process ENVIRONMENT
   "RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR};RAFTCS_LIBRARY=$<TARGET_FILE:raftcs>;PYTHONDONTWRITEBYTECODE=1")
-list(APPEND node_tests tables_bank_node tables_values_node tables_subscriptions_node)
+list(APPEND node_tests tables_bank_node tables_jobs_node tables_values_node
+  tables_subscriptions_node)
 
 find_program(RAFTCS_TSC tsc)
 find_program(RAFTCS_NPM npm)

@@ -1,6 +1,6 @@
 // types.ts: what `tsc --strict` infers, and what it rejects. This file is not run.
-import { Client, Context, Harness, Json, Methods, TableContext, Value, command, field, query, serve,
-  table } from '../../../bindings/node';
+import { Client, Context, Harness, IndexedResult, Json, Methods, ServiceProxy, SyncQueries,
+  TableContext, Value, command, field, index, query, serve, table } from '../../../bindings/node';
 
 type Same<A, B> =
   (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? true : false;
@@ -86,6 +86,51 @@ reader.reset();
 // @ts-expect-error: nothing could abort it
 client.serviceSync(Bank, { signal: new AbortController().signal });
 is<string | null>()(new Harness(Bank).service.open({ name: 'ann', cents: 1 }).note);
+
+async function watches() {
+  for await (const total of bank.total.watch()) is<number>()(total);
+  for (const total of reader.total.watch()) is<number>()(total);
+  is<number | undefined>()(new Harness(Bank).service.total.watch().next().value);
+  is<unknown>()((await client.service('bank').total.watch().next({ timeout: 1 })).value);
+  const totals: AsyncIterable<number> = bank.total.watch();
+  // @ts-expect-error: a command cannot be watched
+  bank.reset.watch();
+  is<IndexedResult<Account>>()(await bank.open.withIndex({ name: 'ann' }));
+  is<IndexedResult<number>>()(reader.total.withIndex());
+  is<IndexedResult<number>>()(await client.service(Seats).hold.withIndex('A1'));
+  // Test doubles of release 0.5 are plain functions.
+  const proxies: Pick<ServiceProxy<Bank>, 'total'>[] = [bank, { total: async () => 1 }];
+  const readers: SyncQueries<Bank>[] = [reader, { total: () => 1 }];
+}
+
+class Indexed {
+  accounts = table('str', Account);
+  visits = table(['tuple', 'str', 'timestamp'],
+    { home: ['optional', { city: 'str' }], pair: ['tuple', 'int', 'str'], share: 'float' });
+  byOwner = index(this.accounts, 'owner', { unique: true });
+  byState = index(this.accounts, ['state', 'note']);
+  byCity = index(this.visits, ['home.city', '$key.1', 'pair'], { unique: true });
+  // @ts-expect-error: no such field
+  byTown = index(this.visits, 'home.town');
+  // @ts-expect-error: a float has no order
+  byShare = index(this.visits, ['share']);
+
+  read() {
+    is<Account | undefined>()(this.byOwner.get('ann')?.[1]);
+    is<string[]>()([...this.byState.keys({ prefix: 'open', start: ['open', null, 'ann'] })]);
+    this.byCity.get(['Oslo', new Date(), [1, 'a']]);
+    this.byCity.values({ prefix: null });
+    index(table('int', 'str'), '$row').keys({ prefix: 'a' });
+    // @ts-expect-error: it is not unique
+    this.byState.get(['open', null]);
+    // @ts-expect-error: not a value of the enumeration
+    this.byState.keys({ prefix: 'lost' });
+    // @ts-expect-error: the field is not optional
+    this.byOwner.keys({ prefix: null });
+    // @ts-expect-error: fields are missing
+    this.byCity.get('Oslo');
+  }
+}
 
 // A deterministic service as in release 0.4, and with checked declarations.
 class Seats {

@@ -45,12 +45,42 @@ struct HeldRow : Source {
       return {};
     }
   }
+  void set_stored(std::string_view bytes) {
+    assign(stored, bytes);
+    is_stored_new = true;
+  }
 
   std::string stored;            // its encoding when it was last read or written
   bool is_pending = false;       // [] has made it, and the library does not have it yet
   bool has_placeholder = false;  // the library has only its initial value, for a scan
+  bool is_stored_new = false;    // the table's RowObserver has not read `stored` yet
+  uint32_t observed_as = 0;      // its number there, from 1
   HeldRow* older = nullptr;
   HeldRow* next_pending = nullptr;
+};
+
+// Follows the tracked rows of a table with indexes. It is virtual so that only its users compile
+// it.
+class RowObserver {
+ public:
+  // The method gets a reference to the row, or is about to replace its value.
+  virtual void used(HeldRow& row) = 0;
+  virtual void untracked(HeldRow& row) = 0;
+
+ protected:
+  ~RowObserver() = default;
+};
+
+// What a scan needs of an index.
+class RawIndex {
+ public:
+  // Writes the changed rows back. `is_boundary`: a scan starts or ends.
+  virtual void prepare_read(bool is_boundary) = 0;
+
+  uint32_t number = 0;
+
+ protected:
+  ~RawIndex() = default;
 };
 
 // A possible mistake of the method, which only the end of the call can confirm.
@@ -274,6 +304,16 @@ class RawTable {
     throw std::out_of_range(joined({"table '", name_, "' has no such key"}));
   }
 
+  // Returns the table's observer, which is the first one that was offered.
+  RowObserver& observe(RowObserver& offered) {
+    if (observer_ == nullptr) observer_ = &offered;
+    return *observer_;
+  }
+  HeldRow& use(HeldRow& row) {
+    if (observer_ != nullptr) observer_->used(row);
+    return row;
+  }
+
   [[gnu::noinline]] Found find(std::string_view key) {
     if (HeldRow* const row = tracked(key))
       return {.tracked = row, .row = {.value = {}, .origin = row->origin}};
@@ -292,12 +332,12 @@ class RawTable {
   // Returns the tracked row of the key, if any, to which the caller must assign the object.
   [[gnu::noinline]] HeldRow* put(std::string_view key, std::string_view row, const void* object) {
     HeldRow* const held = tracked(key);
-    if (held != nullptr) prepare_write(*held);
+    if (held != nullptr) prepare_write(use(*held));
     if (call_->watch != nullptr) call_->watch->output(this, key, row, object, {});
     const uint64_t origin = follow(key, row, object);
     write(key, row, origin);
     if (held == nullptr) return nullptr;
-    assign(held->stored, row);
+    held->set_stored(row);
     call_->set_origin(*held, origin);
     return held;
   }
@@ -320,7 +360,7 @@ class RawTable {
     put(to, bytes, row.object);
     erase(row.key);
     hold(row, to, bytes, row.origin);
-    tracked_[row.key] = &row;
+    tracked_[row.key] = &use(row);
     return replaced;
   }
 
@@ -342,7 +382,7 @@ class RawTable {
                                bool is_verbatim) {
     const std::string_view bytes = is_verbatim ? view_of(found.row.value) : row.encode(call_->rows);
     hold(row, key, bytes, found.row.origin);
-    tracked_[row.key] = &row;
+    tracked_[row.key] = &use(row);
     if (found.exists()) return;
     // Writing it later saves a write, and lets the library recognize a row that has moved here.
     row.is_pending = true;
@@ -354,7 +394,7 @@ class RawTable {
   // A row that this command has inserted gets an origin only when it is read back.
   void ensure_origin(HeldRow& row) {
     if (prepare_write(row)) {
-      assign(row.stored, row.encode(call_->rows));
+      row.set_stored(row.encode(call_->rows));
       write(row.key, row.stored);
     }
     if (row.origin == 0) call_->set_origin(row, read(row.key).origin);
@@ -372,17 +412,18 @@ class RawTable {
     snapshots_[row.key] = &row;
   }
 
+  // Returns the row's encoding.
+  std::string_view write_if_changed(HeldRow& row) {
+    const std::string_view now = row.encode(call_->rows);
+    if (!prepare_write(row) && now == row.stored) return now;
+    if (call_->watch != nullptr) call_->watch->output(this, row.key, now, nullptr, row.stored);
+    if (row.origin != 0) moves_.written(row.key, now, row.origin);
+    write(row.key, now);
+    return now;
+  }
   [[gnu::noinline]] void write_back() {
-    for (const auto* entry = tracked_.first(); entry != nullptr; entry = entry->following()) {
-      HeldRow* const row = entry->value;
-      if (row == nullptr) continue;
-      const std::string_view key = entry->key;
-      const std::string_view now = row->encode(call_->rows);
-      if (!prepare_write(*row) && now == row->stored) continue;
-      if (call_->watch != nullptr) call_->watch->output(this, key, now, nullptr, row->stored);
-      if (row->origin != 0) moves_.written(key, now, row->origin);
-      write(key, now);
-    }
+    for (const auto* entry = tracked_.first(); entry != nullptr; entry = entry->following())
+      if (entry->value != nullptr) write_if_changed(*entry->value);
     if (moves_.empty() || !moves_.has_doubtful_move()) return;
     call_->note(
         joined({"it seems to swap or move rows of table '", name_,
@@ -406,7 +447,9 @@ class RawTable {
   // Returns the row that was tracked, if any.
   HeldRow* untrack(std::string_view key) {
     HeldRow** const row = tracked_.find(key);
-    return row == nullptr ? nullptr : std::exchange(*row, nullptr);
+    if (row == nullptr || *row == nullptr) return nullptr;
+    if (observer_ != nullptr) observer_->untracked(**row);
+    return std::exchange(*row, nullptr);
   }
   std::string_view bytes_of(const Found& found) const {
     return found.tracked != nullptr ? found.tracked->encode(call_->rows) : view_of(found.row.value);
@@ -415,7 +458,7 @@ class RawTable {
                               uint64_t origin) {
     row.table = this;
     assign(row.key, key);
-    assign(row.stored, bytes);
+    row.set_stored(bytes);
     call_->set_origin(row, origin);
   }
   raftcs_row_t read(std::string_view key) {
@@ -463,7 +506,7 @@ class RawTable {
   }
   [[gnu::cold]] void update_if_valid(HeldRow& row) {
     if (const std::string_view now = row.encode_if_valid(call_->rows); !now.empty())
-      assign(row.stored, now);
+      row.set_stored(now);
   }
   // Returns whether the library lacks the row, which the caller must then write.
   bool prepare_write(HeldRow& row) {
@@ -495,6 +538,7 @@ class RawTable {
   HeldRow *first_pending_ = nullptr, *last_pending_ = nullptr;
   size_t pending_count_ = 0;
   RowMoves moves_;
+  RowObserver* observer_ = nullptr;
 };
 
 // The encoded bounds of a scan, which are empty if they are absent.
@@ -505,7 +549,9 @@ struct ScanRange {
     if (!other.start.empty()) append(start, other.start);
     if (!other.stop.empty()) append(stop, other.stop);
     if (!other.prefix.empty()) append(prefix, other.prefix);
+    index = other.index;
     is_reversed = other.is_reversed;
+    is_lookup = other.is_lookup;
   }
   ScanRange(ScanRange&&) = default;
   ScanRange& operator=(const ScanRange&) = default;
@@ -513,8 +559,10 @@ struct ScanRange {
   [[gnu::noinline]] ~ScanRange() = default;
 
   RawTable* table;
+  RawIndex* index = nullptr;  // null: in the order of the keys
   std::string start, stop, prefix;
   bool is_reversed = false;
+  bool is_lookup = false;  // `prefix` is a value of a unique index
 };
 
 // A position in a scan, with a copy of the rows that follow.
@@ -524,10 +572,7 @@ class Cursor {
   [[gnu::noinline]] explicit Cursor(const ScanRange& range) : range_(range) {}
 
   // The next key, followed by its row. Null at the end.
-  const char* peek() {
-    const bool has_row = next_ != batch_.size() && version_ == range_.table->version_;
-    return has_row || fetch() ? batch_.data() + next_ : nullptr;
-  }
+  const char* peek() { return range_.index == nullptr ? peek_stored() : peek_indexed(); }
   // Passes that row, which the caller has read into `object`. Returns the tracked row of its key.
   const HeldRow* advance(const char* key_end, const char* row_end, const void* object) {
     key_begin_ = next_;
@@ -553,6 +598,17 @@ class Cursor {
   }
   std::string_view key() const { return {batch_.data() + key_begin_, key_end_ - key_begin_}; }
 
+  const char* peek_stored() {
+    const bool has_row = next_ != batch_.size() && version_ == range_.table->version_;
+    return has_row || fetch() ? batch_.data() + next_ : nullptr;
+  }
+  [[gnu::noinline]] const char* peek_indexed() {
+    range_.index->prepare_read(rows_max_ == 0);
+    const char* const next = peek_stored();
+    // This shows that the scan has missed no change, so the method may then change any row.
+    if (next == nullptr && key_end_ != 0) range_.index->prepare_read(true);
+    return next;
+  }
   [[gnu::cold]] void lend(const void* object) {
     range_.table->moves_.read(key(), {batch_.data() + key_end_, next_ - key_end_}, next_origin_);
     range_.table->lend(loan_, key(), object, next_origin_++);
@@ -576,15 +632,19 @@ class Cursor {
     batch.struct_size = sizeof batch;
     batch.flags = RAFTCS_FETCH_KEYS | RAFTCS_FETCH_ROWS;
     batch.rows_max = rows_max_;
-    const raftcs_packed_t after = packed_or_absent(key());
+    batch.scan = scan_;
+    if (range_.is_lookup) batch.flags |= RAFTCS_FETCH_ONE;
+    const raftcs_packed_t after = packed_or_absent(range_.is_lookup ? range_.prefix : key());
+    const uint32_t number = range_.index != nullptr ? range_.index->number : table.number_;
     raftcs_txn_t* const txn = table.txn();
-    if (!check_txn(txn->fetch(txn, table.number_, &range, after.data, after.len, &batch)))
-      return false;
+    if (!check_txn(txn->fetch(txn, number, &range, after.data, after.len, &batch))) return false;
     // The last key stays in front, in case reading the next row throws.
-    std::memmove(batch_.data(), batch_.data() + key_begin_, after.len);
-    append(batch_.erase(after.len), view_of(batch.values));
+    const size_t key_bytes = key().size();
+    std::memmove(batch_.data(), batch_.data() + key_begin_, key_bytes);
+    append(batch_.erase(key_bytes), view_of(batch.values));
     key_begin_ = 0;
-    next_ = key_end_ = after.len;
+    next_ = key_end_ = key_bytes;
+    scan_ = batch.scan;
     next_origin_ = batch.first_origin;
     has_ended_ = batch.has_ended != 0;
     version_ = table.version_;
@@ -595,6 +655,7 @@ class Cursor {
   std::string batch_;
   size_t key_begin_ = 0, key_end_ = 0, next_ = 0;  // in the batch: the last key, and the next one
   uint64_t next_origin_ = 0;
+  uint64_t scan_ = 0;     // the library's number for the scan of an index
   uint64_t version_ = 0;  // of the table when the batch was fetched
   uint32_t rows_max_ = 0;
   bool has_ended_ = false;

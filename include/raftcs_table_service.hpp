@@ -24,8 +24,9 @@
 #include "raftcs_service_classes.hpp"
 #include "raftcs_table_copy.hpp"
 #include "raftcs_table_declarations.hpp"
+#include "raftcs_table_index.hpp"
 
-// Lists the tables of a service. Their names are stored.
+// Lists the tables and indexes of a service. Their names are stored.
 #define RAFTCS_TABLES(...)                                                        \
   static constexpr std::string_view raftcs_table_names() { return #__VA_ARGS__; } \
   auto raftcs_tables() { return std::tie(__VA_ARGS__); }
@@ -202,6 +203,8 @@ class Table {
  private:
   template <class>
   friend class TableService;
+  template <class, class>
+  friend class detail::typed::IndexAccess;
   using Found = detail::typed::RawTable::Found;
   using Held = detail::typed::Held<Row>;
 
@@ -225,7 +228,7 @@ class Table {
   [[gnu::noinline]] Held& track(const Key& key, bool inserts) {
     const std::string_view raw = raw_key(key);
     const Found found = raw_.find(raw);
-    if (found.tracked != nullptr) return *static_cast<Held*>(found.tracked);
+    if (found.tracked != nullptr) return static_cast<Held&>(raw_.use(*found.tracked));
     if (!found.exists() && !inserts) raw_.throw_missing();
     Held& held = make_held();
     const bool is_verbatim = found.exists() && detail::typed::read_row(found, held.row);
@@ -292,6 +295,7 @@ class Table<Key, Row>::Scan {
 
    private:
     friend Scan;
+    friend detail::typed::IndexAccess<Key, Row>;
     explicit Iterator(const Range& range) : cursor_(range) { ++*this; }
 
     detail::typed::Cursor cursor_;
@@ -352,21 +356,32 @@ class __attribute__((visibility("hidden"))) TableService {
  private:
   static constexpr size_t kTableCount =
       std::tuple_size_v<decltype(std::declval<T&>().raftcs_tables())>;
+  static constexpr bool kHasIndexes =
+      detail::typed::kListsIndex<decltype(std::declval<T&>().raftcs_tables())>;
   static constexpr size_t kMethodCount = std::tuple_size_v<decltype(T::kMethods)>;
   static constexpr size_t kHookCount = 3;
 
   // Calls visit(name, table) in declared order.
   template <class Visit>
   static void for_each_table(T& service, const Visit& visit) {
-    visit_tables(service, visit, std::make_index_sequence<kTableCount>());
+    visit_members<false>(service, visit, std::make_index_sequence<kTableCount>());
   }
-  template <class Visit, size_t... kAt>
-  static void visit_tables(T& service, [[maybe_unused]] const Visit& visit,
-                           std::index_sequence<kAt...>) {
+  template <class Visit>
+  static void for_each_index(T& service, const Visit& visit) {
+    visit_members<true>(service, visit, std::make_index_sequence<kTableCount>());
+  }
+  template <bool kIndexes, class Visit, class Member>
+  static void visit_member(const Visit& visit, [[maybe_unused]] std::string_view name,
+                           Member& member) {
+    if constexpr (detail::typed::IndexMember<Member> == kIndexes) visit(name, member);
+  }
+  template <bool kIndexes, class Visit, size_t... kAt>
+  static void visit_members(T& service, [[maybe_unused]] const Visit& visit,
+                            std::index_sequence<kAt...>) {
     [[maybe_unused]] constexpr auto kNames =
         detail::typed::split_names<kTableCount>(T::raftcs_table_names());
     [[maybe_unused]] const auto tables = service.raftcs_tables();
-    (visit(kNames[kAt], std::get<kAt>(tables)), ...);
+    (visit_member<kIndexes>(visit, kNames[kAt], std::get<kAt>(tables)), ...);
   }
 
   using Declarer = detail::typed::Declarer;
@@ -415,6 +430,15 @@ class __attribute__((visibility("hidden"))) TableService {
                              "");
   }
 
+  // The library refuses the index of an unlisted table, and its message quotes this name.
+  static std::string_view name_of_table(T& service, const void* wanted) {
+    std::string_view found = "missing_from_RAFTCS_TABLES";
+    for_each_table(service, [&](std::string_view name, auto& table) {
+      if (&table == wanted) found = name;
+    });
+    return found;
+  }
+
   struct Declarations {
     // Both lists end with a null entry.
     const char* tables[kTableCount + 1]{};
@@ -431,6 +455,10 @@ class __attribute__((visibility("hidden"))) TableService {
         known_bytes += sizeof table;
       });
       declarer.add_table_options<T>(tables);
+      for_each_index(sample, [&](std::string_view name, auto& index) {
+        *next_table++ = index.declare(name, name_of_table(sample, &index.table_in(sample)));
+        known_bytes += sizeof index;
+      });
       if (sizeof(T) > known_bytes && !std::is_empty_v<T> &&
           !detail::typed::AllowsUnstoredMembers<T>)
         declarer.warn("the class of the service",
@@ -465,25 +493,47 @@ class __attribute__((visibility("hidden"))) TableService {
       uint32_t number = 0;
       for_each_table(
           service, [&](std::string_view name, auto& table) { table.attach(call, number++, name); });
+      for_each_index(service, [&](std::string_view, auto& index) {
+        index.access_.attach(index.table_in(service), number++);
+      });
     }
     [[gnu::noinline]] ~Instance() = default;
+    void check_index_reads() {
+      for_each_index(service, [](std::string_view, auto& index) { index.access_.check_reads(); });
+    }
     [[gnu::noinline]] void write_back() {
+      check_index_reads();
       for_each_table(service, [](std::string_view, auto& table) { table.raw_.write_back(); });
     }
   };
 
   template <auto kFunction, class... Values>
-  static decltype(auto) call_method(T& service, [[maybe_unused]] Context& context,
-                                    Values&... values) {
-    if constexpr (requires { (service.*kFunction)(context, static_cast<Values&&>(values)...); })
+  static decltype(auto) call_method(T& service, Context& context, Values&... values) {
+    if constexpr (requires { (service.*kFunction)(context, static_cast<Values&&>(values)...); }) {
       return (service.*kFunction)(context, static_cast<Values&&>(values)...);
-    else
+    } else {
+      // Reading Context::session leaves no trace, so only a method without a Context qualifies.
+      context.txn_->ignores_caller = 1;
       return (service.*kFunction)(static_cast<Values&&>(values)...);
+    }
   }
 
   template <auto kFunction, class Result, class... Slots>
   static void invoke(detail::typed::TableCall& call) {
     Instance instance(call);
+    if constexpr (kHasIndexes) {
+      try {
+        invoke_on<kFunction, Result, Slots...>(instance, call);
+      } catch (const Refused&) {  // A refusal must not rest on an outdated index either.
+        instance.check_index_reads();
+        throw;
+      }
+    } else {
+      invoke_on<kFunction, Result, Slots...>(instance, call);
+    }
+  }
+  template <auto kFunction, class Result, class... Slots>
+  [[gnu::always_inline]] static void invoke_on(Instance& instance, detail::typed::TableCall& call) {
     Context context(call.txn);
     struct Arguments : Slots... {};
     [[maybe_unused]] Arguments all;

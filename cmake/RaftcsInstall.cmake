@@ -13,7 +13,8 @@ install(DIRECTORY include/ DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT dev
   FILES_MATCHING PATTERN "*.h" PATTERN "*.hpp")
 install(FILES bindings/cpp/raftcs.hpp bindings/cpp/raftcs_kv.hpp bindings/cpp/raftcs_msgpack.hpp
   bindings/cpp/raftcs_queue.hpp bindings/cpp/raftcs_proxy.hpp bindings/cpp/raftcs_test_cluster.hpp
-  bindings/cpp/raftcs_harness.hpp
+  bindings/cpp/raftcs_harness.hpp bindings/cpp/raftcs_live_query.hpp
+  bindings/cpp/raftcs_typed_reply.hpp
   DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT development)
 # The Go module, for a `replace` directive. raftcs.pc names the directory as `godir`.
 install(DIRECTORY bindings/go DESTINATION share/raftcs COMPONENT development

@@ -48,18 +48,19 @@ class Harness {
 
   template <auto kFunction, class... Values>
   typename detail::typed::ShapeOf<kFunction>::Result call(Values&&... arguments) {
-    const std::string payload =
-        detail::typed::encode_call<T, kFunction>(std::forward<Values>(arguments)...);
-    int32_t code = 0;
-    const void* data = nullptr;
-    size_t size = 0;
-    raftcs_error_t* error = nullptr;
-    const raftcs_status_t status =
-        raftcs_harness_call(handle_.get(), detail::typed::ShapeOf<kFunction>::kIsQuery,
-                            payload.data(), payload.size(), &code, &data, &size, &error);
-    const std::string reply(detail::typed::view_of({data, size}));  // Taking a message frees it.
-    finish(status, error);
-    return detail::typed::decode_reply<kFunction>(code, reply);
+    return invoke<kFunction>(
+        raftcs_harness_call, detail::typed::ShapeOf<kFunction>::kIsQuery,
+        detail::typed::encode_call<T, kFunction>(std::forward<Values>(arguments)...));
+  }
+
+  // A live query, which continues through deployments.
+  template <auto kFunction>
+  class Watch;
+  template <auto kFunction, class... Values>
+  [[nodiscard]] Watch<kFunction> watch(Values&&... arguments) {
+    static_assert(detail::typed::ShapeOf<kFunction>::kIsQuery,
+                  "a command cannot be watched; watch a query");
+    return {*this, detail::typed::encode_call<T, kFunction>(std::forward<Values>(arguments)...)};
   }
 
   // Replaces the code, and keeps the tables and timers. Both harnesses then call the new code. If
@@ -94,13 +95,25 @@ class Harness {
   }
 
   // Takes the warnings and the details of failures that this harness has printed.
-  std::vector<std::string> take_messages() { return std::exchange(messages_, {}); }
+  std::vector<std::string> take_messages() { return std::exchange(*messages_, {}); }
 
  private:
   template <class>
   friend class Harness;
   explicit Harness(std::shared_ptr<raftcs_harness_t> shared) : handle_(std::move(shared)) {}
 
+  template <auto kFunction, class Function, class Mode>
+  auto invoke(Function* function, Mode mode, const std::string& payload) {
+    int32_t code = 0;
+    const void* data = nullptr;
+    size_t size = 0;
+    raftcs_error_t* error = nullptr;
+    const raftcs_status_t status =
+        function(handle_.get(), mode, payload.data(), payload.size(), &code, &data, &size, &error);
+    const std::string reply(detail::typed::view_of({data, size}));  // Taking a message frees it.
+    finish(status, error);
+    return detail::typed::decode_reply<kFunction>(code, reply);
+  }
   template <class Function, class... Arguments>
   void run(Function* function, Arguments... arguments) {
     raftcs_error_t* error = nullptr;
@@ -119,11 +132,34 @@ class Harness {
     size_t size = 0;
     while (raftcs_harness_next_message(handle_.get(), &is_failure, &text, &size) == RAFTCS_OK)
       std::fprintf(stderr, "raftcs: %s: %s\n", is_failure != 0 ? "failure" : "warning",
-                   messages_.emplace_back(text, size).c_str());
+                   messages_->emplace_back(text, size).c_str());
   }
 
   std::shared_ptr<raftcs_harness_t> handle_;
-  std::vector<std::string> messages_;
+  // Its watches add theirs.
+  std::shared_ptr<std::vector<std::string>> messages_ =
+      std::make_shared<std::vector<std::string>>();
+};
+
+template <class T>
+template <auto kFunction>
+class Harness<T>::Watch {
+ public:
+  // As LiveQuery::next, but it throws RAFTCS_ERR_TIMED_OUT at once if nothing has changed.
+  typename detail::typed::ShapeOf<kFunction>::Result next() {
+    return harness_.template invoke<kFunction>(raftcs_harness_watch_next, &state_, payload_);
+  }
+
+ private:
+  friend Harness;
+  Watch(const Harness& of, std::string payload)
+      : harness_(of.handle_), payload_(std::move(payload)) {
+    harness_.messages_ = of.messages_;
+  }
+
+  Harness harness_;
+  std::string payload_;
+  uint64_t state_ = 0;
 };
 
 }  // namespace raftcs

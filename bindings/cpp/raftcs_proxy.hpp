@@ -22,7 +22,9 @@
 #include <utility>
 
 #include "raftcs.hpp"
+#include "raftcs_live_query.hpp"
 #include "raftcs_service.hpp"
+#include "raftcs_typed_reply.hpp"
 
 namespace raftcs {
 namespace detail::typed {
@@ -103,9 +105,6 @@ void put_argument(Encoder<Use::call>& out, Value&& value) {
     out.put(std::get<0>(std::tuple<Declared>{std::forward<Value>(value)}));
 }
 
-// Enough for most calls, and small enough for the allocator's per-thread cache.
-inline constexpr size_t kSmallCallBytes = 512;
-
 template <class T, auto kFunction, class... Values>
 std::string encode_call(Values&&... arguments) {
   using Declared = typename ShapeOf<kFunction>::Arguments;
@@ -121,33 +120,6 @@ std::string encode_call(Values&&... arguments) {
   return std::move(out.bytes);
 }
 
-template <class Result>
-Result decode_result(bool is_query, int32_t app_code, std::string_view reply) {
-  const auto bad_result = [is_query] {
-    return Error(RAFTCS_ERR_MALFORMED,
-                 std::string(is_query ? "the query ran" : "the command was applied") +
-                     ", but its result is too large or not of the declared type",
-                 is_query ? Outcome::kNone : Outcome::kApplied);
-  };
-  if (app_code == Refused::kBadResult) throw bad_result();
-  if (app_code != 0) throw Refused(app_code, std::string(reply));
-  if constexpr (!std::is_void_v<Result>) {
-    msgpack::zone zone(reply.size() < kSmallCallBytes ? kSmallCallBytes : MSGPACK_ZONE_CHUNK_SIZE);
-    const auto value = parse(reply, zone);
-    Result result{};
-    Decoder<Use::call> decoder;
-    decoder.skips_unknown_fields = true;  // the service may be newer than this client
-    if (!value || !decoder.get(*value, result)) throw bad_result();
-    return result;
-  }
-}
-
-template <auto kFunction>
-typename ShapeOf<kFunction>::Result decode_reply(int32_t app_code, std::string_view reply) {
-  using Called = ShapeOf<kFunction>;
-  return decode_result<typename Called::Result>(Called::kIsQuery, app_code, reply);
-}
-
 template <class... Values>
 std::optional<std::tuple<Values...>> push_values(std::string_view data, std::string_view name) {
   msgpack::zone zone;
@@ -160,29 +132,6 @@ std::optional<std::tuple<Values...>> push_values(std::string_view data, std::str
 }
 
 }  // namespace detail::typed
-
-// How a call ended, for the callback of Proxy::start. It may be moved to another thread.
-template <class Result>
-class TypedReply {
- public:
-  // False if the service refused the call, or if the call failed.
-  bool ok() const noexcept { return event_.ok() && event_.app_code() == 0; }
-  // Decodes the result, or throws what Proxy::call would throw.
-  Result get() const {
-    event_.check();
-    return detail::typed::decode_result<Result>(is_query_, event_.app_code(), event_.data());
-  }
-  // Has the status, the outcome, the code of a refusal and the log index.
-  const Event& event() const noexcept { return event_; }
-
- private:
-  template <class>
-  friend class Proxy;
-  TypedReply(Event ended, bool is_query) : event_(std::move(ended)), is_query_(is_query) {}
-
-  Event event_;
-  bool is_query_;
-};
 
 // Calls throw Refused for a refusal of the service, and Error as the client does. If a method ran
 // but has no valid result, the Error has RAFTCS_ERR_MALFORMED and, for a command, kApplied.
@@ -207,12 +156,29 @@ class Proxy {
 
   template <auto kFunction, class... Values>
   typename Shape<kFunction>::Result call(Values&&... arguments) const {
+    return call_reply<kFunction>(std::forward<Values>(arguments)...).get();
+  }
+  // As call(), with the log index. The reply's get() throws a refusal or a failure.
+  template <auto kFunction, class... Values>
+  [[nodiscard]] TypedReply<typename Shape<kFunction>::Result> call_reply(
+      Values&&... arguments) const {
     const std::string payload =
         detail::typed::encode_call<T, kFunction>(std::forward<Values>(arguments)...);
     const auto wait =
         Shape<kFunction>::kIsQuery ? raftcs_client_query_wait : raftcs_client_submit_wait;
-    return decode<kFunction>(
-        client_->ended(wait, service_, payload, options_, declaration<kFunction>()));
+    return {client_->ended(wait, service_, payload, options_, declaration<kFunction>()),
+            Shape<kFunction>::kIsQuery};
+  }
+
+  // Watches a query of a table service. The proxy's timeout is how long the cluster may fail to
+  // answer before the watch reports RAFTCS_ERR_UNREACHABLE.
+  template <auto kFunction, class... Values>
+  [[nodiscard]] LiveQuery<typename Shape<kFunction>::Result> watch(Values&&... arguments) const {
+    static_assert(Shape<kFunction>::kIsQuery, "a command cannot be watched; watch a query");
+    raftcs_call_options_t raw = Client::raw_options(options_);
+    raw.declaration = declaration<kFunction>();
+    return {*client_, service_,
+            detail::typed::encode_call<T, kFunction>(std::forward<Values>(arguments)...), raw};
   }
 
   // Sends the call, and returns a future of its result. Another thread must run the pump.

@@ -3,6 +3,7 @@
 #include <cstdio>
 #include <raftcs_harness.hpp>
 
+#include "cpp/indexes.hpp"
 #include "row_copies.hpp"
 #include "row_idioms.hpp"
 #include "row_programs.hpp"
@@ -195,6 +196,7 @@ int main(int argc, char** argv) {
     warns_of_doubtful_declarations();
     fails_under_an_old_library();
     encodes_every_width();
+    index_tests::run_all();
     for (uint32_t seed = 1; seed <= 10; ++seed) behaves_like_a_map(seed);
   }
   return failures == 0 ? 0 : 1;

@@ -1,4 +1,4 @@
-// proxy_test.cpp: the three forms of a Proxy's calls, on an embedded node.
+// proxy_test.cpp: the forms of a Proxy's calls and watches, on an embedded node.
 #include <unistd.h>
 
 #include <filesystem>
@@ -10,7 +10,7 @@
 namespace {
 
 using raftcs::Method, raftcs::TypedReply;
-using row_tests::failures, row_tests::thrown;
+using row_tests::failures, row_tests::status_of, row_tests::thrown;
 
 constexpr raftcs::Milliseconds kPatience{60'000};
 
@@ -157,6 +157,61 @@ void fields_are_matched_by_name(Node& node) {
   CHECK(swapped.x == 1 && swapped.y == 2);
 }
 
+void a_watch_continues_after_errors(Node& node) {
+  auto total = node.tally.watch<&Tally::get>("w");
+  CHECK(status_of([&] { total.next(); }) == RAFTCS_ERR_PLUGIN_FAILED);
+  const auto added = node.tally.call_reply<&Tally::add>("w", 1);
+  const TypedReply<int64_t> first = total.next_reply();
+  CHECK(first.get() == 1 && added.index() > 0 && first.index() >= added.index());
+  CHECK(status_of([&] { total.next(raftcs::Milliseconds{20}); }) == RAFTCS_ERR_TIMED_OUT);
+  CHECK(status_of([&] { total.next(raftcs::Milliseconds{0}); }) == RAFTCS_ERR_INVALID_ARGUMENT);
+  raftcs_status_t ended = RAFTCS_OK;
+  const uint64_t step = total.start([&](auto reply) { ended = reply.event().status(); });
+  CHECK(status_of([&] { total.next(); }) == RAFTCS_ERR_BAD_STATE);
+  node.client.cancel(step);
+  node.pump_until([&] { return ended != RAFTCS_OK; });
+  node.tally.call<&Tally::add>("w", 1);
+  CHECK(ended == RAFTCS_ERR_CANCELLED && total.next() == 2);
+}
+
+void another_thread_ends_a_loop_over_a_watch(Node& node) {
+  auto totals = node.tally.with({.min_index = node.tally.call_reply<&Tally::add>("x", 1).index()})
+                    .watch<&Tally::get>("x");
+  std::thread closer;
+  for (const int64_t total : totals) {
+    if (total < 3)
+      node.tally.call<&Tally::add>("x", 1);
+    else
+      closer = std::thread([&] { totals.close(); });
+  }
+  closer.join();
+  CHECK(status_of([&] { totals.next(); }) == RAFTCS_ERR_CANCELLED);
+}
+
+void a_subscriber_may_throw_and_destroy_its_watch(Node& node) {
+  std::optional totals = node.tally.watch<&Tally::get>("y");
+  const auto token = std::make_shared<int>();
+  totals->subscribe(
+      [&, token](auto reply) {
+        if (reply.get() == 1) totals.reset();
+      },
+      [](auto) { CHECK(false); });
+  const auto pump = [&] { node.pump_until([&] { return token.use_count() == 1; }); };
+  CHECK(status_of(pump) == RAFTCS_ERR_PLUGIN_FAILED);
+  node.tally.call<&Tally::add>("y", 1);
+  pump();
+  CHECK(!totals);
+}
+
+void a_subscriber_learns_that_its_client_has_closed(Node& node) {
+  raftcs::Client client = node.server.client();
+  auto points = raftcs::Proxy<Tally>(client).watch<&Tally::echo>(Point{});
+  raftcs_status_t ended = RAFTCS_OK;
+  points.subscribe([&](auto) { client.close(); }, [&](auto error) { ended = error.status(); });
+  node.pump_until([&] { return ended != RAFTCS_OK; });
+  CHECK(ended == RAFTCS_ERR_CLOSED);
+}
+
 void invalid_utf8_is_found_at_any_position() {
   for (size_t at = 0; at < 20; ++at) {
     CHECK(!raftcs::detail::typed::is_utf8(std::string(20, 'a').replace(at, 1, "\xff")));
@@ -187,6 +242,10 @@ int main() {
     futures_become_ready(node);
     an_export_names_a_command_until_its_result_is_taken(node);
     fields_are_matched_by_name(node);
+    a_watch_continues_after_errors(node);
+    another_thread_ends_a_loop_over_a_watch(node);
+    a_subscriber_may_throw_and_destroy_its_watch(node);
+    a_subscriber_learns_that_its_client_has_closed(node);
     invalid_utf8_is_found_at_any_position();
     a_call_that_is_not_accepted_throws(node);
   }

@@ -25,6 +25,12 @@ std::optional<Exception> thrown(const Body& body) {
   return std::nullopt;
 }
 
+template <class Body>
+raftcs_status_t status_of(const Body& body) {
+  const auto error = thrown<raftcs::Error>(body);
+  return error ? error->status() : raftcs_status_t{RAFTCS_OK};
+}
+
 inline bool mentions(const std::vector<std::string>& messages, std::string_view words) {
   for (const std::string& message : messages)
     if (message.find(words) != std::string::npos) return true;

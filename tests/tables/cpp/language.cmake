@@ -1,0 +1,12 @@
+# The shared test of indexes and live queries in C++. indexes.hpp is a part of tables_harness.
+foreach(version 1 2)
+  raftcs_add_plugin(cpp_jobs_${version} cpp/jobs.cpp)
+  target_compile_definitions(cpp_jobs_${version} PRIVATE JOBS_VERSION=${version})
+  rcs_compile_quickly(cpp_jobs_${version})
+endforeach()
+add_executable(cpp_jobs_client cpp/jobs_client.cpp)
+target_compile_definitions(cpp_jobs_client PRIVATE JOBS_VERSION=2)
+target_link_libraries(cpp_jobs_client PRIVATE raftcs Threads::Threads)
+rcs_compile_quickly(cpp_jobs_client)
+rcs_tables_test(jobs cpp)
+set_property(TEST tables_jobs_cpp APPEND PROPERTY LABELS full)

@@ -5,6 +5,7 @@
 #   scripts/bench.sh sql DIR [--rounds N] [--seconds S]     SQL, beside PostgreSQL and dqlite
 #   scripts/bench.sh tables DIR [--rounds N] [--seconds S] [--rows N]    table services, beside kv
 #   scripts/bench.sh transactions DIR [ROUNDS]    table services, beside stored procedures
+#   scripts/bench.sh indexes DIR [--only MEASURE...]    indexes and live queries; see its --help
 #   scripts/bench.sh scan                         a scan in Python, beside sqlite3
 #   scripts/bench.sh embedded DIR [--rounds N] [--syncs]    beside Raft libraries; see its --help
 #
@@ -15,6 +16,7 @@ cd "$(dirname "$0")/.."
 
 scripts/deps.sh run
 program=bench.py
+targets=(raftcs-bench sql bench_tables)
 packages=(python3-matplotlib etcd-server etcd-client golang-go golang-etcd-server-dev
           zookeeper libzookeeper-java libzookeeper-st-dev default-jre-headless)
 if [ "${1-}" = sql ]; then
@@ -30,6 +32,11 @@ elif [ "${1-}" = transactions ]; then
   shift
   program=transactions
   packages=(libpq-dev postgresql tarantool python3 iproute2 strace)
+elif [ "${1-}" = indexes ]; then
+  shift
+  program=indexes/run.py
+  targets=(bench_indexes)
+  packages=(python3)  # etcd.sh installs etcd, which only one measure needs
 elif [ "${1-}" = scan ]; then
   shift
   program=table_scan.py
@@ -50,7 +57,7 @@ if [ $program = embedded ]; then
   exec tests/bench/embedded/embedded.sh "$@"
 fi
 cmake --preset release -DRAFTCS_UNITY=ON -DRAFTCS_TESTS=ON >/dev/null
-cmake --build --preset release --target raftcs raftcs-server raftcs-plugin-host raftcs-bench kv sql \
-  raftcs-cli bench_tables
+cmake --build --preset release --target raftcs raftcs-server raftcs-plugin-host kv raftcs-cli \
+  "${targets[@]}"
 [ $program != transactions ] || exec tests/bench/transactions/transactions.sh "$@"
 exec /usr/bin/python3 "tests/bench/$program" "$@"

@@ -14,6 +14,7 @@
 #   get:C[:W[:TARGET]]  linearizable reads;  sget:...  serializable reads
 #   putprocs:P[:W]      P client processes with one connection and W outstanding puts each
 #   connect             new client + dial + one read, sequentially
+#   watch               from sending a put to its watcher, on a second connection
 #   failover[:C[:T]]    C clients (64) with per-attempt timeout T (1s) and all
 #                       endpoints; kill -9 of the leader; fresh cluster each
 #   standard            a list of these
@@ -24,7 +25,7 @@ n=3 work=$PWD/etcd-work reps=3 secs=8
 while getopts n:d:r:s: o; do case $o in
   n) n=$OPTARG;; d) work=$OPTARG;; r) reps=$OPTARG;; s) secs=$OPTARG;; *) exit 2;; esac; done
 shift $((OPTIND - 1))
-[ $# -gt 0 ] || { sed -n 2,20p "$0"; exit 2; }
+[ $# -gt 0 ] || { sed -n 2,21p "$0"; exit 2; }
 mkdir -p "$work"; work=$(cd "$work" && pwd)
 base=${PORT:-23790}
 label=${LABEL:-etcd}
@@ -82,7 +83,7 @@ one() {
     putprocs)  # the long warm-up lets all processes start before any of them counts
       (for _ in $(seq "$c"); do load -workload put -conns 1 -win "${o:-1}" -warm 5 -secs "$secs" & done; wait) |
         awk -v label="$label" -v processes="$c" -f "$here/total.awk";;
-    connect) load -workload connect -secs "$secs";;
+    connect|watch) load -workload "$w" -secs "$secs";;
     failover) start; sleep 2; load -workload failover -conns "${c:-64}" -attempt "${o:-1s}" -secs 16; stop; fresh=1;;
     *) echo "unknown workload $1" >&2; exit 2;;
   esac

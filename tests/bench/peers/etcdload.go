@@ -2,7 +2,7 @@
 // golang-etcd-server-dev in GOPATH mode; see etcd.sh.
 //
 // Each of -conns connections has -win goroutines with one request outstanding
-// each. Workloads: put, get (linearizable), sget (serializable), failover.
+// each. Workloads: put, get (linearizable), sget (serializable), failover, watch.
 // One summary line per run is printed on standard output.
 package main
 
@@ -29,7 +29,7 @@ import (
 var (
 	endpoints = flag.String("endpoints", "127.0.0.1:2379", "comma separated client endpoints")
 	pidsFlag  = flag.String("pids", "", "server pids, same order as endpoints (for CPU, RSS and failover)")
-	workload  = flag.String("workload", "put", "put|get|sget|failover|connect")
+	workload  = flag.String("workload", "put", "put|get|sget|failover|connect|watch")
 	conns     = flag.Int("conns", 1, "client connections")
 	win       = flag.Int("win", 1, "outstanding requests per connection")
 	secs      = flag.Float64("secs", 8, "measured seconds")
@@ -91,6 +91,36 @@ func pct(v []int64, p float64) float64 {
 	return float64(v[int(p*float64(len(v)-1)+0.5)]) / 1e3
 }
 
+// watchDelays returns the sorted times from sending a put until its watcher has
+// the value. One put is in flight, and the watcher has its own connection.
+func watchDelays(ctx context.Context, endpoint string) []int64 {
+	writer, watcher := dial([]string{endpoint}), dial([]string{endpoint})
+	events := watcher.Watch(ctx, key(0), clientv3.WithCreatedNotify())
+	<-events
+	arrivals := make(chan time.Time, 1)
+	go func() {
+		for response := range events {
+			for range response.Events {
+				arrivals <- time.Now()
+			}
+		}
+		die("the watch has ended")
+	}()
+	value := strings.Repeat("v", *valSize)
+	var delays []int64
+	for start := time.Now(); time.Since(start).Seconds() < *warm+*secs; {
+		sent := time.Now()
+		if _, err := writer.Put(ctx, key(0), value); err != nil {
+			die("put: %v", err)
+		}
+		if arrival := <-arrivals; arrival.Sub(start).Seconds() >= *warm {
+			delays = append(delays, int64(arrival.Sub(sent)))
+		}
+	}
+	sort.Slice(delays, func(i, j int) bool { return delays[i] < delays[j] })
+	return delays
+}
+
 func main() {
 	flag.Parse()
 	go func() { // nothing here may outlive its bounds
@@ -130,6 +160,12 @@ func main() {
 	}()
 	if leader < 0 {
 		die("no leader")
+	}
+
+	if *workload == "watch" {
+		delays := watchDelays(ctx, eps[leader])
+		fmt.Printf("%s nodes=%d workload=watch p50us=%.0f p99us=%.0f\n", *label, len(eps), pct(delays, .5), pct(delays, .99))
+		return
 	}
 
 	if *workload == "connect" {

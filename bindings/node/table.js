@@ -5,7 +5,7 @@ const { inspect, types } = require('node:util');
 const { txn } = require('./library.js');
 const { convert, sessionOf } = require('./service_types.js');
 const { encode } = require('./msgpack.js');
-const { FETCH, Rows, note } = require('./table_rows.js');
+const { FETCH, Rows } = require('./table_rows.js');
 const { describe, within, write, writeUntyped } = require('./table_values.js');
 
 const TIMER = { AFTER: 0, AT: 1 };
@@ -79,7 +79,7 @@ class Call {
       reply(result);
     } finally {
       running = outer;
-      this.heldFields?.close(note);
+      this.heldFields?.close((reason) => txn.fail(Buffer.from(reason)));
       // An object may be a template, which needs a new value in the next call.
       for (const [record, name] of this.#computed) Reflect.deleteProperty(record, name);
     }

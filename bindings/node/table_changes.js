@@ -3,8 +3,8 @@
 // Comparing all fields at each read would be quadratic. So only those that were used last are
 // compared, and the others are parked: they become accessors until they are used again. A Proxy
 // could not replace an object that the method has passed to set(), and would break
-// structuredClone(). A change that bypasses an accessor, such as `delete`, is found later and gets
-// a warning.
+// structuredClone(). A change that bypasses an accessor, such as `delete`, is found later, and
+// fails the command.
 'use strict';
 
 const { types } = require('node:util');
@@ -132,12 +132,12 @@ class HeldFields {
   }
 
   /** Removes the accessors, because an object may outlive the call. */
-  close(warn) {
+  close(fail) {
     for (const fields of this.#byName.values()) {
       for (const field of fields.values()) if (field.parkedAt > 0) this.#check(field);
     }
     for (const place of this.#missed) {
-      warn(`${place} has changed without an assignment, so this command may have read an index ` +
+      fail(`${place} has changed without an assignment, so this command may have read an index ` +
         'with its old value. Assign the new value or null, or call set() after the change');
     }
   }

@@ -22,7 +22,8 @@ constexpr DurationNs kAvoidedNs = 60 * kNsPerSecond;  // in case the overdue que
 bool Queries::goes_without_session(const Session& s, const PendingCall& c) {
   // A watch waits for a session that may return, because its method may depend on it.
   if (c.watch)
-    return s.phase == Phase::lost || (s.searching() && s.search.trouble() == RAFTCS_ERR_RESOURCE_LIMIT);
+    return s.phase == Phase::lost ||
+           (s.searching() && s.search.trouble() == RAFTCS_ERR_RESOURCE_LIMIT);
   return s.searching() &&
          (c.query.needs_no_leader() || s.search.trouble() == RAFTCS_ERR_RESOURCE_LIMIT);
 }
@@ -259,7 +260,8 @@ bool Queries::continues_watch(Session& s, uint32_t slot, wire::QueryResponse& m,
   if (m.digest == 0 && m.status == RAFTCS_OK) {  // it was answered as an ordinary query
     m.status = RAFTCS_ERR_UNSUPPORTED;
     m.app_code = 0;
-    m.result = Bytes::copy("only the queries of a table service can be watched, on servers after release 0.5");
+    m.result = Bytes::copy(
+        "only the queries of a table service can be watched, on servers after release 0.5");
   }
   if (m.digest == 0) c.watch->refused(now);
   return false;

@@ -112,7 +112,7 @@ test('any kind of object can be a row', () => {
   });
 });
 
-test('a deleted field is seen, or gets a warning', () => {
+test('a deleted field is seen, or fails the command', () => {
   const run = using('int', { x: ['optional', 'int'] }, 'x');
   const absent = (t, by) => [...by.keys({ prefix: null })];
   run((t) => range(MANY).forEach((x) => t.set(x, { x })));
@@ -124,9 +124,9 @@ test('a deleted field is seen, or gets a warning', () => {
   });
   assert.equal(Object.getOwnPropertyDescriptor(kept, 'x').value, 0);
   assert.deepEqual(warnings, []);
-  run((t, by) => delete [...by.values()][1].x);
-  assert.match(warnings.pop(), /table 't': x has changed without an assignment/);
-  assert.deepEqual(run(absent), [0, 1]);
+  assert.throws(() => run((t, by) => delete [...by.values()][1].x),
+    /table 't': x has changed without an assignment/);
+  assert.deepEqual(run(absent), [1]);
 });
 
 test('a random program agrees with a Map', () => {

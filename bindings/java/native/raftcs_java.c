@@ -123,6 +123,7 @@ static int put_bytes(JNIEnv* env, jobjectArray out, jsize at, const void* data, 
 
 static void load_recipes(void* library);
 static void load_server(void* library);
+static void load_watches(void* library);
 
 // Returns the library's version, or -1 with the reason in `why` if it cannot be loaded.
 NATIVE(jlong, load, jbyteArray path, jobjectArray why) {
@@ -139,6 +140,7 @@ NATIVE(jlong, load, jbyteArray path, jobjectArray why) {
 #undef X
   if (reason == NULL) load_recipes(library);
   if (reason == NULL) load_server(library);
+  if (reason == NULL) load_watches(library);
   if (reason == NULL) return api.raftcs_version();
   put_bytes(env, why, 0, reason, strlen(reason));
   if (library != NULL) dlclose(library);
@@ -539,3 +541,4 @@ NATIVE(void, sqlFollowLost, jlong follower) {
 #include "recipe_calls.h"
 #include "server_calls.h"
 #include "table_calls.h"
+#include "watch_calls.h"

@@ -62,9 +62,9 @@ static raftcs_status_t run_method(raftcs_txn_t* txn) {
     jbyteArray arguments =
         user ? bytes_from(env, txn->argument_array.data, txn->argument_array.len) : NULL;
     if (arguments != NULL) {
-      (*env)->CallVoidMethod(env, slot->runner, slot->run, NUMBER(txn), (jint)txn->method,
-                             (jlong)txn->index, (jlong)txn->session, (jlong)txn->now_ms, caller,
-                             user, arguments);
+      txn->ignores_caller = (*env)->CallBooleanMethod(
+          env, slot->runner, slot->run, NUMBER(txn), (jint)txn->method, (jlong)txn->index,
+          (jlong)txn->session, (jlong)txn->now_ms, caller, user, arguments);
     }
     (*env)->PopLocalFrame(env, NULL);
   }
@@ -79,8 +79,8 @@ static const char* next_text(const char** texts) {
   return text;
 }
 
-// `texts` are the id, the doc, the warnings, the tables and the methods, each ending with a NUL.
-// Returns a raftcs_sm_type_t, or 0 if no slot is free.
+// `texts` are the id, the doc, the warnings, the tables with their indexes, and the methods, each
+// ending with a NUL. Returns a raftcs_sm_type_t, or 0 if no slot is free.
 SERVER(jlong, offer, jobject runner, jbyteArray texts, jint table_count, jint method_count,
        jint timeout_ms) {
   if (server_api.next_message == NULL) {
@@ -92,7 +92,7 @@ SERVER(jlong, offer, jobject runner, jbyteArray texts, jint table_count, jint me
   if (n == kSlots) return 0;
   slot_t* slot = &slots[n];
   slot->run =
-      (*env)->GetMethodID(env, (*env)->GetObjectClass(env, runner), "run", "(JIJJJ[B[B[B)V");
+      (*env)->GetMethodID(env, (*env)->GetObjectClass(env, runner), "run", "(JIJJJ[B[B[B)Z");
   if (slot->run == NULL) return 0;
   const jsize length = (*env)->GetArrayLength(env, texts);
   const size_t tables_size = ((size_t)table_count + 1) * sizeof(char*);
@@ -204,20 +204,25 @@ TXN(count, jint table, jlongArray out) {
   return status;
 }
 
-// `out` gets the values, and `numbers` their count, the first origin and whether the range ended.
+// `out` gets the values, and `numbers` their count, the first origin, whether the range ended and
+// the number of an index's scan. With `is_lookup`, `after` is a value of a unique index.
 TXN(fetch, jint table, jbyteArray start, jbyteArray stop, jbyteArray prefix, jboolean reverse,
-    jbyteArray after, jboolean has_rows, jint rows_max, jobjectArray out, jlongArray numbers) {
+    jbyteArray after, jlong scan, jboolean is_lookup, jboolean has_rows, jint rows_max,
+    jobjectArray out, jlongArray numbers) {
   const bytes_t in[] = {open_bytes(env, start), open_bytes(env, stop), open_bytes(env, prefix),
                         open_bytes(env, after)};
   const raftcs_range_t range = {sizeof range, reverse, packed_of(&in[0]), packed_of(&in[1]),
                                 packed_of(&in[2])};
   raftcs_row_batch_t batch = {.struct_size = sizeof batch,
                               .flags = RAFTCS_FETCH_KEYS | (has_rows ? RAFTCS_FETCH_ROWS : 0),
-                              .rows_max = (uint32_t)rows_max};
+                              .rows_max = (uint32_t)rows_max,
+                              .scan = (uint64_t)scan};
+  if (is_lookup) batch.flags |= RAFTCS_FETCH_ONE;
   const jint status = CALL(fetch, table, &range, in[3].data, (size_t)in[3].length, &batch);
   if (status == RAFTCS_OK && put_bytes(env, out, 0, batch.values.data, batch.values.len)) {
-    const jlong found[] = {batch.count, (jlong)batch.first_origin, (jlong)batch.has_ended};
-    (*env)->SetLongArrayRegion(env, numbers, 0, 3, found);
+    const jlong found[] = {batch.count, (jlong)batch.first_origin, (jlong)batch.has_ended,
+                           (jlong)batch.scan};
+    (*env)->SetLongArrayRegion(env, numbers, 0, 4, found);
   }
   for (int i = 0; i < 4; ++i) close_bytes(env, &in[i]);
   return status;

@@ -9,6 +9,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Flow;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
+import org.raftcs.internal.LiveQuery;
 import org.raftcs.internal.Native;
 
 /**
@@ -69,6 +70,34 @@ public final class Client implements AutoCloseable {
             long reconnects,
             long sessionTimeoutMs,
             long sessionsLost) {}
+
+    /**
+     * A live query: its current result, and then each different one. A slow reader skips to the
+     * newest. An error does not end it, so ask for the next result. Only one wait may be pending.
+     *
+     * <p>A loop over it ends when the watch or its client is closed. It throws other errors, and a
+     * {@code CancellationException} at an interrupt; another loop then continues.
+     */
+    public interface Watch<T> extends Iterable<T>, AutoCloseable {
+        /** Waits for the next result. It throws what a call of the query throws. */
+        T next() throws InterruptedException;
+
+        /** Fails with {@link Status#TIMED_OUT} after a time, which must allow for a round trip. */
+        T next(Duration timeout) throws InterruptedException;
+
+        /** As {@link #next()}. Cancelling this future, or its orTimeout(), loses no result. */
+        CompletableFuture<T> nextAsync();
+
+        /** As {@link #next(Duration)}. */
+        CompletableFuture<T> nextAsync(Duration timeout);
+
+        /**
+         * Makes a pending wait and all later ones fail with {@link Status#CANCELLED}. Any thread
+         * may call it. The garbage collector closes an unreachable watch without a pending wait.
+         */
+        @Override
+        void close();
+    }
 
     /**
      * Starts to connect.
@@ -159,6 +188,20 @@ public final class Client implements AutoCloseable {
             throw answer.exception();
         }
         return new Reply(answer.data(), answer.appCode(), answer.index());
+    }
+
+    /**
+     * Watches an encoded query of a table service; {@code Services.watch} takes a typed one.
+     *
+     * @param with the consistency of the first result. Its timeout is how long the cluster may fail
+     *     to answer before the watch reports {@link Status#UNREACHABLE}
+     * @param read converts each reply, which may be a refusal
+     */
+    public <T> Watch<T> watch(
+            String service, byte[] query, CallOptions with, Function<Reply, T> read) {
+        Objects.requireNonNull(query, "the query is null");
+        Objects.requireNonNull(read, "the function is null");
+        return new LiveQuery<>(new WatchSteps(this, Native.text(service), query, with), read);
     }
 
     /**

@@ -7,6 +7,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.ReadWriteLock;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
@@ -21,6 +22,7 @@ import org.raftcs.internal.Native;
 final class Link {
     private final ClientOptions options;
     private final Gate gate;
+    private final Semaphore watchPermits;
     private final Inbox inbox = new Inbox();
     private final CompletableFuture<Void> closed = new CompletableFuture<>();
     private final Set<Runnable> lookouts = ConcurrentHashMap.newKeySet();
@@ -50,6 +52,8 @@ final class Link {
             throw RaftcsException.of(Status.of(status), Outcome.NOT_APPLIED, sentence);
         }
         gate = new Gate(made[1]);
+        // A watch may wait for ever, so one slot stays free for the calls that the gate queues.
+        watchPermits = new Semaphore((int) Math.min(Math.max(1, made[1] - 1), Integer.MAX_VALUE));
         timeoutMs = made[2];
         life.writeLock().lock();
         handle = made[0];
@@ -129,6 +133,11 @@ final class Link {
         } else if (!hasRoom && !mayWait) {
             call.refuse(Status.BUSY);
         }
+    }
+
+    /** Each waiting live query holds one permit. */
+    Semaphore watchPermits() {
+        return watchPermits;
     }
 
     /** Starts a queued operation after another has ended. */

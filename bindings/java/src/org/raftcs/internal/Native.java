@@ -84,6 +84,20 @@ public final class Native {
             long[] rows,
             byte[][] bytes);
 
+    public static native long watch(
+            long client,
+            byte[] service,
+            byte[] payload,
+            long timeoutMs,
+            boolean isStale,
+            long maxAgeMs,
+            long minIndex,
+            byte[] declaration);
+
+    public static native long watchNext(long client, long watch, long tag, long timeoutMs);
+
+    public static native int unwatch(long client, long watch);
+
     public static native long admin(
             long client, byte[] endpoint, long tag, byte[] verb, byte[] arguments, long timeoutMs);
 

@@ -5,12 +5,15 @@ import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Function;
 import java.util.function.LongConsumer;
+import org.raftcs.Client;
 import org.raftcs.Outcome;
 import org.raftcs.RaftcsException;
 import org.raftcs.Reply;
 import org.raftcs.Request;
 import org.raftcs.Status;
+import org.raftcs.internal.LiveQuery;
 import org.raftcs.internal.Native;
 
 /**
@@ -32,6 +35,7 @@ public final class Harness implements AutoCloseable {
     }
 
     private final Set<String> warnings = new LinkedHashSet<>();
+    private final HarnessWatches watches = new HarnessWatches(this);
     private long handle;
     private long code;
 
@@ -70,6 +74,15 @@ public final class Harness implements AutoCloseable {
         takeMessages(null);
     }
 
+    /** A call that fails may have committed a hook or earlier timers. */
+    private void change(LongConsumer call) {
+        try {
+            withHandle(call);
+        } finally {
+            watches.wake();
+        }
+    }
+
     private void takeMessages(RaftcsException failure) {
         boolean[] isFailure = new boolean[1];
         for (byte[] data; (data = ServerNative.nextMessage(handle, isFailure)) != null; ) {
@@ -92,19 +105,42 @@ public final class Harness implements AutoCloseable {
 
     /** Replaces the code and keeps the tables and timers, or throws VERSION_MISMATCH. */
     public void deploy(ServiceType type) {
-        withHandle(harness -> install(type));
+        change(harness -> install(type));
     }
 
-    /** A client of the service, as from {@link Services#proxy}. */
+    /**
+     * A client of the service, as from {@link Services#proxy}. Without a new result, its watches
+     * fail at once with TIMED_OUT; only {@code nextAsync()} waits for a change.
+     */
     public <T> T proxy(Class<T> api) {
-        return Services.proxy(api, declaration -> this::send);
+        return ServiceProxy.create(api, declaration -> new Calls());
     }
 
-    private Reply send(boolean isCommand, byte[] payload) {
-        long[] appCode = new long[1];
-        byte[][] data = new byte[1][];
-        withHandle(h -> data[0] = ServerNative.call(h, !isCommand, payload, appCode));
-        return new Reply(data[0], (int) appCode[0], 0);
+    private final class Calls implements Endpoint {
+        @Override
+        public Reply send(boolean isCommand, byte[] payload, long minIndex) {
+            long[] appCode = new long[1];
+            byte[][] data = new byte[1][];
+            LongConsumer call = h -> data[0] = ServerNative.call(h, !isCommand, payload, appCode);
+            if (isCommand) {
+                change(call);
+            } else {
+                withHandle(call);
+            }
+            return new Reply(data[0], (int) appCode[0], 0);
+        }
+
+        @Override
+        public <R> Client.Watch<R> watch(byte[] payload, long minIndex, Function<Reply, R> read) {
+            long[] stateAndCode = new long[2];
+            return new LiveQuery<>(watches.stepsOf(() -> nextResult(payload, stateAndCode)), read);
+        }
+
+        private Reply nextResult(byte[] payload, long[] stateAndCode) {
+            byte[][] data = new byte[1][];
+            withHandle(h -> data[0] = ServerNative.watchNext(h, payload, stateAndCode));
+            return new Reply(data[0], (int) stateAndCode[1], 0);
+        }
     }
 
     /** Sets the session and the caller of later calls. A session starts at its first command. */
@@ -119,7 +155,7 @@ public final class Harness implements AutoCloseable {
 
     /** Runs {@link TableService#onSessionEnd} for a session that has started. */
     public void endSession(long session) {
-        withHandle(harness -> ServerNative.endSession(harness, session));
+        change(harness -> ServerNative.endSession(harness, session));
     }
 
     /**
@@ -127,7 +163,7 @@ public final class Harness implements AutoCloseable {
      * fails, the clock stays at that time.
      */
     public void advance(Duration span) {
-        withHandle(harness -> ServerNative.advance(harness, TableContext.roundUpToMs(span)));
+        change(harness -> ServerNative.advance(harness, TableContext.roundUpToMs(span)));
     }
 
     /** Takes the committed pushes, oldest first. */
@@ -145,7 +181,12 @@ public final class Harness implements AutoCloseable {
 
     /** Frees the tables. Calling it twice is harmless. */
     @Override
-    public synchronized void close() {
+    public void close() {
+        free();
+        watches.wake();
+    }
+
+    private synchronized void free() {
         if (handle != 0) {
             ServerNative.closeHarness(handle);
             ServerNative.release(code);

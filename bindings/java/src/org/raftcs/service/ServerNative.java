@@ -13,7 +13,7 @@ import org.raftcs.RaftcsException;
 import org.raftcs.Status;
 import org.raftcs.internal.Native;
 
-/** The calls of server_calls.h and table_calls.h. The caller keeps each handle alive. */
+/** The calls of server_calls.h, table_calls.h and watch_calls.h. The caller keeps handles alive. */
 final class ServerNative {
     static {
         Native.text(""); // loads the libraries
@@ -124,7 +124,8 @@ final class ServerNative {
 
     static native int fetch(
             long txn, int table, byte[] start, byte[] stop, byte[] prefix, boolean reverse,
-            byte[] after, boolean hasRows, int rowsMax, byte[][] out, long[] numbers);
+            byte[] after, long scan, boolean isLookup, boolean hasRows, int rowsMax, byte[][] out,
+            long[] numbers);
 
     static native int setTimer(long txn, byte[] name, boolean isTimeOfDay, long ms);
 
@@ -153,6 +154,8 @@ final class ServerNative {
     static native void advance(long harness, long ms);
 
     static native byte[] call(long harness, boolean isQuery, byte[] payload, long[] out);
+
+    static native byte[] watchNext(long harness, byte[] payload, long[] numbers);
 
     static native byte[] nextMessage(long harness, boolean[] out);
 

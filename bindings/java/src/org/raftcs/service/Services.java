@@ -1,31 +1,33 @@
 package org.raftcs.service;
 
-import java.lang.reflect.InvocationHandler;
-import java.lang.reflect.Method;
-import java.lang.reflect.Proxy;
-import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Collections;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.BiFunction;
-import java.util.function.Function;
+import java.util.concurrent.atomic.LongAccumulator;
 import org.raftcs.CallOptions;
 import org.raftcs.Client;
-import org.raftcs.Outcome;
-import org.raftcs.RaftcsException;
-import org.raftcs.Reply;
 import org.raftcs.Request;
-import org.raftcs.Status;
 import org.raftcs.internal.Native;
 import org.raftcs.internal.Packer.Pairs;
 
 /** Calls typed services, and runs them as a plugin. */
 public final class Services {
+    /** A function that calls a service through its argument. */
+    @FunctionalInterface
+    public interface Invocation<T, R> {
+        R call(T service) throws Exception;
+    }
+
+    /** An {@link Invocation} without a result. */
+    @FunctionalInterface
+    public interface VoidInvocation<T> {
+        void call(T service) throws Exception;
+    }
+
+    /** The result of a call and its log index, which is 0 in a {@link Harness}. */
+    public record LoggedResult<R>(R value, long index) {}
+
     private Services() {}
 
     /** Runs this program as a plugin, which the script NAME.run starts with its arguments. */
@@ -53,89 +55,51 @@ public final class Services {
 
     /** The same for any service, with options such as an idempotency key or stale reads. */
     public static <T> T proxy(Client client, Class<T> api, String service, CallOptions options) {
-        return proxy(
+        return ServiceProxy.create(
                 api,
                 declaration -> {
                     // Only records and defaults can be adapted to the deployed code.
                     boolean adapts = declaration.contains("{") || declaration.contains("=");
                     CallOptions with = adapts ? options.withDeclaration(declaration) : options;
-                    return (isCommand, payload) ->
-                            isCommand
-                                    ? client.submit(service, payload, with).join()
-                                    : client.queryAndWait(service, payload, with);
+                    return new Endpoint.OfClient(client, service, with);
                 });
     }
 
-    /** {@code senderFor} takes the declaration of a method, which may be empty. */
-    static <T> T proxy(
-            Class<T> api, Function<String, BiFunction<Boolean, byte[], Reply>> senderFor) {
-        Map<String, Operation> operations = Operation.withDefaultsOf(api);
-        BiFunction<Boolean, byte[], Reply> send = senderFor.apply("");
-        Map<Operation, BiFunction<Boolean, byte[], Reply>> senders = new HashMap<>();
-        operations.values().forEach(each -> senders.put(each, senderFor.apply(each.declaration)));
-        Set<String> offered = ConcurrentHashMap.newKeySet();
-        Object identity = new Object();
-        InvocationHandler handler =
-                (proxy, method, given) -> {
-                    Object[] values = given == null ? new Object[0] : given;
-                    if (method.getDeclaringClass() == Object.class) { // only equals has an argument
-                        return values.length == 1 ? proxy == values[0] : method.invoke(identity);
-                    }
-                    Operation operation = operations.get(method.getName());
-                    if (method.isDefault() && !isOffered(method, operation, offered, send)) {
-                        if (Operation.isAnnotated(method) && !method.isBridge()) {
-                            Warnings.logOnce(Warnings.runsInClient(method)
-                                    + ", because the service does not offer it. Make it abstract");
-                        }
-                        return InvocationHandler.invokeDefault(proxy, method, values);
-                    }
-                    byte[] call = operation.encodeCall(values);
-                    Reply reply = senders.get(operation).apply(operation.isCommand, call);
-                    return resultOf(operation, reply);
-                };
-        Class<?>[] interfaces = {api};
-        return api.cast(Proxy.newProxyInstance(api.getClassLoader(), interfaces, handler));
-    }
-
     /**
-     * A StateMachine and a service of release 0.5 lack default methods. This reads the description,
-     * because a trial call would use up the caller's idempotency key.
+     * Watches a query of a table service, with the options of the proxy:
+     *
+     * <pre>{@code Services.watch(jobs, j -> j.nextUp(10))}</pre>
+     *
+     * <p>The function must call one query of its argument, and should have no side effects. It runs
+     * now up to that call, which fixes the query's arguments, and again for each result.
      */
-    private static boolean isOffered(
-            Method method, Operation operation, Set<String> offered,
-            BiFunction<Boolean, byte[], Reply> send) {
-        if (operation == null || !operation.method.equals(method)) {
-            return false;
-        } else if (!offered.contains(method.getName())) {
-            Reply reply = send.apply(false, Wire.encode(List.of("$methods")));
-            List<?> parts = Wire.as(List.class, Wire.parse(reply.data(), Wire.STATE_DEPTH_MAX));
-            for (Object each : Wire.as(List.class, Decoder.byName(parts.get(1)).get("methods"))) {
-                offered.add(Wire.text(Decoder.byName(each).get("name")));
-            }
-        }
-        return offered.contains(method.getName());
+    public static <T, R> Client.Watch<R> watch(T proxy, Invocation<T, R> query) {
+        return ServiceProxy.of(proxy).watch(query);
     }
 
-    private static Object resultOf(Operation operation, Reply reply) {
-        if (reply.appCode() == Refused.BAD_RESULT) {
-            throw badResult(operation);
-        } else if (reply.appCode() != 0) {
-            throw new Refused(reply.appCode(), new String(reply.data(), StandardCharsets.UTF_8));
-        }
-        try {
-            Object parsed = Wire.parse(reply.data(), Wire.STATE_DEPTH_MAX);
-            return Decoder.TYPED.value(operation.result, parsed);
-        } catch (IllegalArgumentException | Refused error) {
-            throw badResult(operation);
-        }
+    /** Runs the function once, and adds the highest log index of its calls to its result. */
+    public static <T, R> LoggedResult<R> withLogIndex(T proxy, Invocation<T, R> calls) {
+        LongAccumulator index = new LongAccumulator(Math::max, -1);
+        T reporting = ServiceProxy.of(proxy).reportingLogIndexes(index::accumulate);
+        R value = ServiceProxy.run(calls, reporting);
+        Wire.require(index.get() >= 0, "there is no log index, because the function has run without"
+                + " a reply through its argument. Call the argument, as in j -> j.remove(1)");
+        return new LoggedResult<>(value, index.get());
     }
 
-    private static RaftcsException badResult(Operation operation) {
-        return RaftcsException.of(
-                Status.MALFORMED,
-                operation.isCommand ? Outcome.APPLIED : Outcome.NONE,
-                (operation.isCommand ? "the command was applied" : "the query ran")
-                        + ", but its result is too large or not of the declared type");
+    /** As {@link #withLogIndex}, for a method without a result. */
+    public static <T> long logIndexOf(T proxy, VoidInvocation<T> calls) {
+        Invocation<T, Void> function = service -> {
+            calls.call(service);
+            return null;
+        };
+        return withLogIndex(proxy, function).index();
+    }
+
+    /** A copy of a proxy whose queries and watches use {@link CallOptions#withMinIndex}. */
+    public static <T> T withMinIndex(T proxy, long index) {
+        Wire.require(index >= 0, "a minimum index must not be negative");
+        return ServiceProxy.of(proxy).withMinIndex(index);
     }
 
     /** The values of a push as the fields of a record, or empty if it has another name. */

@@ -6,6 +6,7 @@ import java.util.AbstractMap;
 import java.util.AbstractSet;
 import java.util.Arrays;
 import java.util.Collection;
+import java.util.HashSet;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
@@ -27,6 +28,25 @@ import org.raftcs.internal.Unpacker;
  * inside a row changes the table, as with any map. The table may change during an iteration.
  */
 public final class Table<K, V> extends AbstractMap<K, V> {
+    /**
+     * Finds the rows of a table by their fields. The field's name is that of the index:
+     *
+     * <pre>{@code final Table.Index<Long, Job> byState = jobs.index("state", "due");}</pre>
+     */
+    public interface Index<K, V> {
+        /**
+         * The table's keys and rows in the order of the index. A bound has values for the leading
+         * fields, with {@code Optional.empty()} for an absent one. A key may follow all fields.
+         */
+        Table<K, V>.Range scan();
+    }
+
+    /** An index in which a duplicate fails the command with the status ALREADY_EXISTS. */
+    public interface UniqueIndex<K, V> extends Index<K, V> {
+        /** The key and the row that have these values for all fields, or null. */
+        Map.Entry<K, V> get(Object... values);
+    }
+
     /** What the field declares. */
     record Layout(int number, String name, Shape key, Shape row, boolean isMutable,
             boolean skipsUnreadable) {}
@@ -46,6 +66,7 @@ public final class Table<K, V> extends AbstractMap<K, V> {
     private static final int BATCH_ROWS_MAX = 1024;
 
     private final Decoder decoder = Decoder.forRows(this::warn);
+    private final Set<List<Shape.Member>> arrayPaths = new HashSet<>(); // to each indexed byte[]
     private TableService owner;
     private Layout layout;
     private long writes; // a cursor discards its batch when this changes
@@ -57,6 +78,46 @@ public final class Table<K, V> extends AbstractMap<K, V> {
         Wire.require(owner == null, "each instance needs a new Table for '" + declared.name + "'");
         owner = service;
         layout = declared;
+    }
+
+    /** Declares an index on fields such as "due", "address.city" or "$key.1". */
+    public Index<K, V> index(String... fields) {
+        return new TableIndex<>(this, false, fields);
+    }
+
+    /** As {@link #index}. No two rows may have the same values, unless one value is absent. */
+    public UniqueIndex<K, V> uniqueIndex(String... fields) {
+        return new TableIndex<>(this, true, fields);
+    }
+
+    boolean belongsTo(TableService service) {
+        return owner == service;
+    }
+
+    String name() {
+        return layout.name;
+    }
+
+    void addIndexedField(String field) {
+        arrayPaths.addAll(IndexedArrays.pathsOf(layout.row, field));
+    }
+
+    private boolean tracksArrays(TableContext call) {
+        return !arrayPaths.isEmpty() && call.rows != null;
+    }
+
+    private IndexedArrays arraysIn(TableContext call) {
+        return call.arraysOf(this, () -> new IndexedArrays(layout.name, arrayPaths));
+    }
+
+    /** Other changes in place can wait, because they move no row in an index. */
+    @SuppressWarnings("unchecked")
+    private void writeBackIndexedArrays(TableContext call) {
+        if (tracksArrays(call)) {
+            for (byte[] key : arraysIn(call).changedKeys()) {
+                store(call, key, (V) call.rows.get(idOf(key)).row, TableContext.ORIGIN_UNKNOWN);
+            }
+        }
     }
 
     private TableContext context() {
@@ -110,6 +171,9 @@ public final class Table<K, V> extends AbstractMap<K, V> {
         if (isTracked && known == null) {
             call.rows.put(idOf(key), new Tracked<>(this, key, row, encodeRow(row)));
         }
+        if (tracksArrays(call)) {
+            arraysIn(call).hold(key, row);
+        }
         call.setOrigin(row, origin);
         return row;
     }
@@ -127,8 +191,16 @@ public final class Table<K, V> extends AbstractMap<K, V> {
 
     private void store(byte[] key, V row) {
         TableContext call = context();
+        store(call, key, row, call.originOf(row));
+    }
+
+    private void store(TableContext call, byte[] key, V row, long origin) {
         byte[] encoded = encodeRow(row);
-        write(key, row, encoded, call.originOf(row));
+        write(key, row, encoded, origin);
+        if (tracksArrays(call)) {
+            arraysIn(call).forget(key);
+            arraysIn(call).hold(key, row);
+        }
         if (layout.isMutable) {
             call.rows.put(idOf(key), new Tracked<>(this, key, row, encoded));
         }
@@ -139,6 +211,9 @@ public final class Table<K, V> extends AbstractMap<K, V> {
         writes++;
         boolean existed = call.isOk(ServerNative.erase(call.txn(), layout.number, key));
         call.rows.remove(idOf(key));
+        if (tracksArrays(call)) {
+            arraysIn(call).forget(key);
+        }
         return existed;
     }
 
@@ -299,42 +374,57 @@ public final class Table<K, V> extends AbstractMap<K, V> {
 
     /** All rows in key order. The methods of the result narrow it. */
     public Range scan() {
-        context();
-        return new Range(null, null, null, false);
+        return scanBy(null);
     }
 
-    /** A lazy scan. A bound is a key, or the leading elements of a tuple key. */
+    Range scanBy(TableIndex<K, V> index) {
+        context();
+        return new Range(index, null, null, null, false);
+    }
+
+    Map.Entry<K, V> findBy(TableIndex<K, V> index, byte[] value) {
+        return new Cursor<>(scanBy(index), true, row -> row).lookUp(value);
+    }
+
+    /** A lazy scan. A bound is a key, or the leading elements of a tuple key or of an index. */
     public final class Range implements Iterable<Map.Entry<K, V>> {
+        private final TableIndex<K, V> index; // null: in key order
         private final byte[] start;
         private final byte[] stop;
         private final byte[] prefix;
         private final boolean isReversed;
 
-        private Range(byte[] start, byte[] stop, byte[] prefix, boolean isReversed) {
+        private Range(TableIndex<K, V> index, byte[] start, byte[] stop, byte[] prefix,
+                boolean isReversed) {
+            this.index = index;
             this.start = start;
             this.stop = stop;
             this.prefix = prefix;
             this.isReversed = isReversed;
         }
 
+        private byte[] encode(Object[] bound) {
+            return index == null ? encodeKey(bound) : index.encode(bound);
+        }
+
         /** The lowest key, inclusive. */
         public Range from(Object... bound) {
-            return new Range(encodeKey(bound), stop, prefix, isReversed);
+            return new Range(index, encode(bound), stop, prefix, isReversed);
         }
 
         /** The highest key, exclusive. */
         public Range until(Object... bound) {
-            return new Range(start, encodeKey(bound), prefix, isReversed);
+            return new Range(index, start, encode(bound), prefix, isReversed);
         }
 
-        /** The beginning of a string key, or whole leading elements of a tuple key. */
+        /** The beginning of a string key, or whole leading elements of a tuple key or an index. */
         public Range prefix(Object... bound) {
-            return new Range(start, stop, encodeKey(bound), isReversed);
+            return new Range(index, start, stop, encode(bound), isReversed);
         }
 
         /** In the opposite order. {@link #from} is still the lower bound. */
         public Range reversed() {
-            return new Range(start, stop, prefix, !isReversed);
+            return new Range(index, start, stop, prefix, !isReversed);
         }
 
         /** A sequential stream; use {@code limit} to read a page. */
@@ -360,6 +450,7 @@ public final class Table<K, V> extends AbstractMap<K, V> {
         private Unpacker unread;
         private long unreadCount;
         private long nextOrigin;
+        private long indexScan; // the library's number for it
         private boolean isLastBatch;
         private byte[] lastKey;
         private byte[] takenKey;
@@ -377,29 +468,40 @@ public final class Table<K, V> extends AbstractMap<K, V> {
             long txn = call.txn();
             if (promised != null) {
                 return true;
-            } else if (writesSeen != writes) {
+            } else if (range.index != null) {
+                writeBackIndexedArrays(call);
+            }
+            if (writesSeen != writes) {
                 writesSeen = writes;
                 rowsMax = 1;
-                fetch(txn, lastKey);
+                fetch(txn, lastKey, false);
             } else if (unreadCount == 0 && !isLastBatch) {
                 rowsMax = Math.min(rowsMax * BATCH_GROWTH, BATCH_ROWS_MAX);
-                fetch(txn, lastKey);
+                fetch(txn, lastKey, false);
             }
             promised = unreadCount > 0 ? decodeNext() : null;
             return promised != null;
         }
 
-        private void fetch(long txn, byte[] after) {
+        Row lookUp(byte[] value) {
+            writeBackIndexedArrays(call);
+            fetch(call.txn(), value, true);
+            return unreadCount > 0 ? decodeNext() : null;
+        }
+
+        private void fetch(long txn, byte[] after, boolean isLookup) {
+            int source = range.index == null ? layout.number : range.index.number();
             byte[][] found = {new byte[0]};
-            long[] numbers = new long[3];
+            long[] numbers = {0, 0, 0, indexScan};
             int status =
                     ServerNative.fetch(
-                            txn, layout.number, range.start, range.stop, range.prefix,
-                            range.isReversed, after, hasRows, rowsMax, found, numbers);
+                            txn, source, range.start, range.stop, range.prefix, range.isReversed,
+                            after, indexScan, isLookup, hasRows, rowsMax, found, numbers);
             batch = found[0];
             unread = new Unpacker(batch);
             unreadCount = numbers[0];
             nextOrigin = numbers[1];
+            indexScan = numbers[3];
             isLastBatch = !call.isOk(status) || numbers[2] != 0;
         }
 
@@ -418,11 +520,23 @@ public final class Table<K, V> extends AbstractMap<K, V> {
         }
 
         /** The next hasNext() discards the batch that this fetches. */
-        private void warnIfOutdated() {
+        private boolean isStillNext() {
             byte[] before = Arrays.copyOfRange(batch, promisedOffset, unread.position());
             rowsMax = 1;
-            fetch(call.txn(), takenKey);
-            if (!Arrays.equals(before, batch)) {
+            fetch(call.txn(), takenKey, false);
+            return Arrays.equals(before, batch);
+        }
+
+        /** The scan of an index cannot look ahead without losing its position. */
+        private boolean isRowUnchanged() {
+            byte[][] now = new byte[1][];
+            call.isOk(ServerNative.get(call.txn(), layout.number, lastKey, now, new long[1]));
+            int rowOffset = promisedOffset + lastKey.length;
+            return Arrays.equals(Arrays.copyOfRange(batch, rowOffset, unread.position()), now[0]);
+        }
+
+        private void warnIfOutdated() {
+            if (range.index == null ? !isStillNext() : !isRowUnchanged()) {
                 warn("next() returns the row that hasNext() found, although a write has since"
                         + " changed what comes next. Call next() before you write");
             }

@@ -9,6 +9,7 @@ import java.util.IdentityHashMap;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.StringJoiner;
+import java.util.function.Supplier;
 import org.raftcs.Status;
 
 /** One call of a table service's method or hook. It is valid until the method returns. */
@@ -30,8 +31,10 @@ public final class TableContext {
     private final String caller;
     private final String user;
     private Map<Object, Long> origins; // null unless the code lacks fields of a row that it read
+    private Map<Table<?, ?>, IndexedArrays> arrays; // null unless an index covers a byte[]
     private volatile Thread thread = Thread.currentThread(); // null after the call
     private volatile boolean isMisused;
+    private volatile boolean hasSeenCaller;
 
     TableContext(
             long txn,
@@ -113,8 +116,28 @@ public final class TableContext {
         if (isMisused) {
             throw new IllegalStateException(MISUSE);
         } else if (rows != null) {
+            checkArrays();
             rows.values().forEach(Table.Tracked::writeBack);
         }
+    }
+
+    IndexedArrays arraysOf(Table<?, ?> table, Supplier<IndexedArrays> create) {
+        if (arrays == null) {
+            arrays = new IdentityHashMap<>();
+        }
+        return arrays.computeIfAbsent(table, absent -> create.get());
+    }
+
+    /** Throws if a read of an index may have been wrong. */
+    void checkArrays() {
+        if (arrays != null) {
+            arrays.values().forEach(IndexedArrays::check);
+        }
+    }
+
+    /** Whether the method has asked for its session, caller or user. */
+    boolean hasSeenCaller() {
+        return hasSeenCaller;
     }
 
     void end() {
@@ -139,6 +162,7 @@ public final class TableContext {
 
     /** The session of the caller, or the one that starts or ends; 0 in a timer. */
     public long session() {
+        hasSeenCaller = true;
         return session;
     }
 
@@ -149,11 +173,13 @@ public final class TableContext {
 
     /** The name of the caller's key; empty without keys and in a timer. */
     public String caller() {
+        hasSeenCaller = true;
         return caller;
     }
 
     /** The user for whom a gateway vouches; otherwise the caller. */
     public String user() {
+        hasSeenCaller = true;
         return user;
     }
 

@@ -32,6 +32,8 @@ final class TableType {
     private final int timeoutMs;
     private final List<String> texts = new ArrayList<>(); // as ServerNative.offer takes them
     private final Map<Field, Table.Layout> tables = new LinkedHashMap<>();
+    private final List<Field> indexes = new ArrayList<>();
+    private final List<String> indexDeclarations;
     private final List<Entry> entries = new ArrayList<>();
     private final Queue<TableService> idle = new ConcurrentLinkedQueue<>();
     private long sharedHandle;
@@ -56,6 +58,8 @@ final class TableType {
                 Warnings.checkField(field, first, warnings::add);
             }
         }
+        indexDeclarations = bind(first);
+        texts.addAll(indexDeclarations);
         tables.values().forEach(table -> Warnings.checkKey(table, warnings::add));
         Warnings.checkMethods(api, implementation, operations, warnings::add);
         for (Operation operation : operations) {
@@ -75,7 +79,7 @@ final class TableType {
             table.row().records().forEach(checks::checkStoredRecord);
         }
         texts.add(warningsAt, String.join("\n", warnings.stream().distinct().toList()));
-        idle.add(bound(first));
+        idle.add(first);
     }
 
     private boolean isOverridden(Method hook) {
@@ -88,6 +92,9 @@ final class TableType {
                 Modifier.isFinal(field.getModifiers()) || field.isSynthetic(),
                 "the field '" + name + "' must be final: a table service keeps its state in its"
                         + " tables. Anything else would be lost at a deployment or failover");
+        if (Table.Index.class.isAssignableFrom(field.getType())) {
+            indexes.add(field);
+        }
         if (field.getType() != Table.class) {
             return;
         }
@@ -117,19 +124,32 @@ final class TableType {
     }
 
     private TableService bound(TableService service) {
+        Wire.require(
+                bind(service).equals(indexDeclarations),
+                "two instances of the service declare different indexes. Use constant field names");
+        return service;
+    }
+
+    /** Returns the declarations of the indexes, which only an instance knows. */
+    private List<String> bind(TableService service) {
         for (Field field : tables.keySet()) {
             Object table = new Shape.Member(field.getName(), null, field).get(service);
             Wire.require(table != null, "the table '" + field.getName() + "' is null");
             ((Table<?, ?>) table).bind(service, tables.get(field));
         }
-        return service;
+        List<String> declarations = new ArrayList<>();
+        for (int i = 0; i < indexes.size(); i++) {
+            declarations.add(TableIndex.bind(service, indexes.get(i), tables.size() + i));
+        }
+        return declarations;
     }
 
     /** A new raftcs_sm_type_t, which {@link ServerNative#release} frees. */
     long offer() {
         Wire.require(texts.stream().noneMatch(t -> t.contains("\0")), "a @Doc contains a NUL");
         byte[] joined = Wire.utf8(String.join("\0", texts) + "\0");
-        long handle = ServerNative.offer(this, joined, tables.size(), entries.size(), timeoutMs);
+        int tableCount = tables.size() + indexes.size();
+        long handle = ServerNative.offer(this, joined, tableCount, entries.size(), timeoutMs);
         if (handle == 0) {
             throw new IllegalStateException(
                     "a process can use 256 table services at a time: close each Harness, and give"
@@ -146,8 +166,8 @@ final class TableType {
         return sharedHandle;
     }
 
-    /** Called from C. */
-    private void run(
+    /** Called from C. Returns whether the watchers of this call can share its result. */
+    private boolean run(
             long txn,
             int method,
             long index,
@@ -176,6 +196,7 @@ final class TableType {
                 idle.add(service);
             }
         }
+        return entry.isQuery && !context.hasSeenCaller();
     }
 
     private static void invoke(Entry entry, TableService service, List<?> given)
@@ -199,6 +220,12 @@ final class TableType {
     private static void report(TableContext context, Throwable error) {
         long txn = context.txn();
         if (error instanceof Refused refused) {
+            try {
+                context.checkArrays(); // a wrong read may have caused the refusal
+            } catch (IllegalStateException missed) {
+                report(context, missed);
+                return;
+            }
             byte[] text = refused.getMessage().getBytes(StandardCharsets.UTF_8);
             ServerNative.refuse(txn, refused.code(), text);
             return;

@@ -140,7 +140,8 @@ final class EmbeddedTest {
                 ServiceType.of(NegativeSessionTest.Pusher.class, NegativeSessionTest.State::new);
         ServiceType late = ServiceType.ofTables(Late.class, Code::new);
         ServiceType local = ServiceType.ofTables(Local.class, Reader::new);
-        try (var cluster = new TestCluster(1, keys, late, other, local)) {
+        try (var cluster = new TestCluster(1, keys, late, other, local, WatchCases.TYPE)) {
+            WatchCases.testInNode(cluster.node(0));
             queryOnCallers(cluster.node(0).client());
             run(cluster.node(0), folder, ownKey);
         } finally {

@@ -321,6 +321,8 @@ final class HarnessTest {
         test("deployment", HarnessTest::deployment);
         test("the client passes value types", HarnessTest::clientValues);
         test("wrong declarations are explained", HarnessTest::declarations);
+        IndexCases.testAll();
+        WatchCases.testInHarness();
         Tests.end();
     }
 }

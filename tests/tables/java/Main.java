@@ -14,6 +14,8 @@ final class Main {
                 switch (all[0]) {
                     case "bank_1" -> ServiceType.ofTables(Bank.First.class, Bank.FirstCode::new);
                     case "bank_2" -> ServiceType.ofTables(Bank.Second.class, Bank.SecondCode::new);
+                    case "jobs_1" -> ServiceType.ofTables(Jobs.First.class, Jobs.FirstCode::new);
+                    case "jobs_2" -> ServiceType.ofTables(Jobs.Second.class, Jobs.SecondCode::new);
                     default -> ServiceType.ofTables(Values.class, Values.Code::new);
                 };
         String[] arguments = Arrays.copyOfRange(all, 1, all.length);

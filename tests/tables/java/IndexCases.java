@@ -1,0 +1,151 @@
+// IndexCases.java: the tests of indexes that HarnessTest runs.
+import java.math.BigDecimal;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.*;
+import org.raftcs.Outcome;
+import org.raftcs.RaftcsException;
+import org.raftcs.Status;
+import org.raftcs.service.*;
+
+final class IndexCases {
+    private static final int MANY = 20_000;
+
+    enum State { READY, DONE }
+
+    record Key(String shop, int number) {}
+
+    record Seal(int kind, byte[] hash) implements Tuple {}
+
+    record Parcel(String city, @Renamed("stamp") Seal seal) {}
+
+    record Order(State state, Instant at, Duration span, UUID id, BigDecimal price,
+            Optional<Parcel> parcel) {}
+
+    static final class Orders extends Rig.Code {
+        final Table<Key, Order> orders = new Table<>();
+        final Table.UniqueIndex<Key, Order> byAll =
+                orders.uniqueIndex("state", "at", "span", "id", "price");
+        final Table.Index<Key, Order> byCity = orders.index("parcel.city");
+        final Table.UniqueIndex<Key, Order> bySeal = orders.uniqueIndex("parcel.stamp");
+        final Table.Index<Key, Order> byNumber = orders.index("number", "$key");
+    }
+
+    static final class Hashes extends Rig.Code {
+        final Table<Integer, byte[]> rows = new Table<>();
+        final Table.UniqueIndex<Integer, byte[]> byHash = rows.uniqueIndex("$row");
+    }
+
+    private IndexCases() {}
+
+    private static Key key(int number) { return new Key("shop", number); }
+
+    private static byte[] hash(int number) { return ByteBuffer.allocate(4).putInt(number).array(); }
+
+    private static Order order(int n, String city) {
+        return new Order(State.READY, Instant.EPOCH, Duration.ofDays(n), new UUID(0, n),
+                new BigDecimal("10.50"),
+                Optional.ofNullable(city).map(name -> new Parcel(name, new Seal(1, hash(n)))));
+    }
+
+    private static Rig<Orders> orders() throws Exception {
+        return new Rig<>(Orders::new).run(c -> c.orders.putAll(Map.of(
+                key(1), order(1, "Rome"), key(2), order(2, null), key(3), order(3, "Rome"))));
+    }
+
+    private static void yields(Table<Key, Order>.Range range, Integer... numbers) {
+        Tests.equal(List.of(numbers), Jobs.keys(range).stream().map(Key::number).toList());
+    }
+
+    private static void values() throws Exception {
+        orders().run(c -> {
+            var found = c.byAll.get(State.READY, Instant.EPOCH, Duration.ofDays(2), new UUID(0, 2),
+                    new BigDecimal("10.500"));
+            Tests.equal(Map.entry(key(2), order(2, null)), found);
+            yields(c.byCity.scan(), 2, 1, 3);
+            yields(c.byCity.scan().prefix(Optional.empty()), 2);
+            yields(c.byCity.scan().prefix(Optional.of("Rome")).reversed(), 3, 1);
+            yields(c.byCity.scan().prefix("Ro"));
+            yields(c.byCity.scan().from("Rome", key(2)), 3);
+            yields(c.byNumber.scan().prefix(3, key(3)), 3);
+            Tests.equal(null, c.bySeal.get(Optional.empty()));
+            c.orders.get(key(1)).parcel.get().seal.hash[3] = 9;
+            Tests.equal(key(1), c.bySeal.get(new Seal(1, hash(9))).getKey());
+            c.orders.get(key(1)).parcel.get().seal.hash[3] = 1;
+        }).run(c -> yields(c.bySeal.scan().prefix(new Seal(1, hash(1))), 1));
+    }
+
+    private static void iterators() throws Exception {
+        orders().run(c -> {
+            var entries = c.byNumber.scan().iterator();
+            entries.next();
+            entries.hasNext();
+            entries.remove();
+            Tests.equal(key(2), entries.next().getKey());
+            yields(c.byCity.scan(), 2, 3);
+        }).warns("Call next() before you write", c -> {
+            var entries = c.byNumber.scan().iterator();
+            entries.hasNext();
+            c.orders.delete(key(2));
+            Tests.equal(key(2), entries.next().getKey());
+            Tests.equal(key(3), entries.next().getKey());
+            Tests.equal(false, entries.hasNext());
+            c.orders.set(key(4), order(4, null));
+            Tests.equal(key(4), entries.next().getKey());
+        });
+    }
+
+    private static void mistakes() throws Exception {
+        Rig<Orders> rig = orders()
+                .fails("must have the fields", c -> c.byAll.get(State.READY))
+                .fails("must have the fields", c -> yields(c.byCity.scan().prefix(5)))
+                .fails("Optional.empty()", c -> c.bySeal.get((Object[]) null))
+                .fails("not declared", c -> yields(c.orders.index("at").scan()))
+                .fails("each name as an argument", c -> c.orders.index("at, id"));
+        RaftcsException duplicate = Tests.fails(
+                RaftcsException.class, () -> rig.run(c -> c.orders.set(key(4), order(2, null))));
+        Tests.equal(Status.ALREADY_EXISTS, duplicate.status());
+        Tests.equal(Outcome.NOT_APPLIED, duplicate.outcome());
+        class Foreign extends Rig.Code {
+            final Table.Index<Key, Order> byAt = new Table<Key, Order>().index("at");
+        }
+        class Misspelled extends Rig.Code {
+            final Table<Key, Order> orders = new Table<>();
+            final Table.Index<Key, Order> byAt = orders.index("when");
+        }
+        Tests.fails(IllegalArgumentException.class, () -> new Rig<>(Foreign::new));
+        var why = Tests.fails(RaftcsException.class, () -> new Rig<>(Misspelled::new)).sentence();
+        Tests.isTrue(why.contains("no field 'when'"), why);
+    }
+
+    private static byte[] firstOfAll(Hashes code) {
+        return code.byHash.scan().stream().toList().get(0).getValue();
+    }
+
+    private static void manyRows() throws Exception {
+        new Rig<>(Hashes::new).run(c -> {
+            for (int i = 0; i < MANY; i++) {
+                c.rows.set(i, hash(i));
+            }
+        }).run(c -> c.byHash.scan().forEach(entry -> entry.getValue()[0]++)).run(c -> {
+            for (int i = 0; i < MANY; i++) {
+                c.byHash.get(hash(1 << 24 | i)).getValue()[0]--;
+            }
+            c.rows.get(0)[0] = 5;
+            Tests.equal(0, c.byHash.get(hash(5 << 24)).getKey());
+        }).fails("with a new array", c -> firstOfAll(c)[0]++).fails("with a new array", c -> {
+            firstOfAll(c)[0]++;
+            c.rows.delete(c.byHash.get(hash(1)).getKey());
+            throw new Refused(1, "this rests on a wrong read");
+        });
+    }
+
+    static void testAll() {
+        Tests.test("an index takes values of its fields' types", IndexCases::values);
+        Tests.test("an index's iterator allows writes", IndexCases::iterators);
+        Tests.test("mistakes with indexes are explained", IndexCases::mistakes);
+        Tests.test("many indexed arrays change in place", IndexCases::manyRows);
+        Tests.test("random programs with indexes", IndexPrograms::testAll);
+    }
+}

@@ -16,9 +16,12 @@ from . import _ffi, errors
 from ._base import ClientInfo
 from ._events import Event, Reply, ServerRequest, StateEvent
 from ._harness import Harness, Push
+from ._index import Index as Index
 from ._library import api as _api
 from ._library import c_text as _c_text
 from ._library import text as _text
+from ._live_query import AsyncWatch as AsyncWatch
+from ._live_query import Watch as Watch
 from ._table import Table
 from ._table_records import renamed
 from ._table_values import Float32, Format
@@ -42,6 +45,7 @@ CONNECTING_NEW = _ffi.CLIENT_CONNECTING_NEW
 CONNECTING_EXISTING = _ffi.CLIENT_CONNECTING_EXISTING
 CONNECTED = _ffi.CLIENT_CONNECTED
 
+# Without Index and the watches: `import *` would replace such names in existing programs.
 __all__ = [
     "APPLIED", "AsyncClient", "CONNECTED", "CONNECTING_EXISTING", "CONNECTING_NEW", "Client",
     "ClientInfo", "Config", "DISCONNECTED", "Event", "NOT_APPLIED", "OUTCOME_NONE",

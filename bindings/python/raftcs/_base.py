@@ -17,8 +17,8 @@ import time
 import weakref
 from ctypes import (byref, c_char_p, c_size_t, c_uint64, c_void_p, cast, create_string_buffer,
                     sizeof)
-from typing import (Any, Callable, Dict, Mapping, NamedTuple, NoReturn, Optional, Sequence, Tuple,
-                    Union)
+from typing import (Any, Callable, Dict, Mapping, NamedTuple, NoReturn, Optional, Sequence, Set,
+                    Tuple, Union)
 
 from . import _ffi, errors
 from ._declared import Declared
@@ -182,6 +182,7 @@ class BaseClient:
     """A session with a cluster, without a way to wait."""
 
     _lost: Optional[errors.RaftcsError] = None  # as events told it, until a new session is begun
+    _pending: Dict[int, Any]
     _sessions_lost = 0
     _trouble = ""  # why there is no session yet
     _searching_since = math.inf
@@ -202,6 +203,7 @@ class BaseClient:
         self._finalizer = weakref.finalize(self, self._life.abandon)
         self._finalizer.atexit = False
         self._tags = itertools.count(1)
+        self._waiting_watches: Set[int] = set()  # their tags
         self._open(session, open)
 
     def _open(self, session: Optional[bytes], open: bool) -> None:
@@ -240,6 +242,10 @@ class BaseClient:
     def _refused(self, pending: Dict[int, Any], tag: int, status: int) -> NoReturn:
         pending.pop(tag, None)
         raise errors.make(status, outcome=_ffi.OUTCOME_NOT_APPLIED)
+
+    def _expects_room(self) -> bool:
+        """Whether a pending operation is sure to end. A watch may wait for ever."""
+        return len(self._pending) > len(self._waiting_watches)
 
     def _cancel(self, op_id: int) -> None:
         if self._life.handle:

@@ -154,7 +154,12 @@ class Queue:
         for handle in self._events[self._done:count]:
             event = copy_event(word(handle), self._info)
             self._done += 1
-            handler(event)
+            try:
+                handler(event)
+            except KeyboardInterrupt:
+                if event.kind == _ffi.EVENT_QUERY_REPLY:  # a watch needs it, and twice is harmless
+                    self._done -= 1
+                raise
         self._count.value = 0
         self._done = 0
         if count:

@@ -29,6 +29,7 @@ _PROTOTYPES = {
     "use_user": CFUNCTYPE(c_int32, c_void_p, c_char_p, c_void_p),
     "end_session": CFUNCTYPE(c_int32, c_void_p, c_uint64, c_void_p),
     "call": CFUNCTYPE(c_int32, c_void_p, c_uint32, c_char_p, c_size_t, *[c_void_p] * 4),
+    "watch_next": CFUNCTYPE(c_int32, c_void_p, c_void_p, c_char_p, c_size_t, *[c_void_p] * 4),
     "advance": CFUNCTYPE(c_int32, c_void_p, c_int64, c_void_p),
     "next_push": CFUNCTYPE(c_int32, *[c_void_p] * 4),
     "next_message": CFUNCTYPE(c_int32, *[c_void_p] * 4),
@@ -63,6 +64,24 @@ class Push(NamedTuple):
     session: int
     name: str
     values: List[Any]
+
+
+class _HarnessSource:
+    """A WatchSource that never waits, because nothing could change meanwhile."""
+
+    def __init__(self, harness: Harness, call: bytes) -> None:
+        self._harness, self._call, self._state = harness, call, c_uint64()
+        self._reply: Optional[Reply] = None
+
+    def peek(self, _end: float) -> Reply:
+        if self._reply is None:
+            self._reply = self._harness._call(byref(self._state), self._call, "watch_next")
+        return self._reply
+
+    def consume(self) -> None:
+        self._reply = None
+
+    close = consume
 
 
 class Harness(BlockingServices):
@@ -122,13 +141,16 @@ class Harness(BlockingServices):
         """As Client.submit, without options. There is one service, so its name is ignored."""
         return self._call(False, call)
 
-    def query(self, _service: Optional[str], call: bytes, /) -> Reply:
-        """As Client.query, without options."""
+    def query(self, _service: Optional[str], call: bytes, /, *, min_index: int = 0) -> Reply:
+        """As Client.query, without its other options. There is no log, so every index is 0."""
         return self._call(True, call)
 
     def close(self) -> None:
         """Frees the tables now, and not when the harness is garbage collected."""
         self._finalizer()
+
+    def _open_watch_source(self, _service: str, call: bytes, _options: Any) -> _HarnessSource:
+        return _HarnessSource(self, call)
 
     def _open_handle(self) -> c_void_p:
         if not self._finalizer.alive:
@@ -139,11 +161,11 @@ class Harness(BlockingServices):
         error = c_void_p()
         try:
             raise_error(_function(name)(self._open_handle(), *arguments, byref(error)), error)
-        except errors.PluginFailed as failure:
+        except (errors.PluginFailed, errors.AlreadyExists) as failure:
             raise_escaped()
             failure.outcome = _ffi.OUTCOME_NOT_APPLIED  # as a node reports it
             raise failure from self._show_messages()
-        if name != "call":  # which must copy its reply first
+        if name not in ("call", "watch_next"):  # which must copy their reply first
             self._show_messages()
 
     def _show_messages(self) -> Optional[MethodTraceback]:
@@ -158,9 +180,10 @@ class Harness(BlockingServices):
                 warnings.warn(text, RuntimeWarning)
         return MethodTraceback("\n".join(failures)) if failures else None
 
-    def _call(self, is_query: bool, call: bytes) -> Reply:
+    def _call(self, mode: Any, call: bytes, function: str = "call") -> Reply:
+        """`mode` is whether the call is a query, or the state of a watch."""
         code, data, size = c_int32(), c_void_p(), c_size_t()
-        self._run("call", is_query, call, len(call), byref(code), byref(data), byref(size))
+        self._run(function, mode, call, len(call), byref(code), byref(data), byref(size))
         reply = Reply(string_at(data, size.value), code.value, 0, 0)
         self._show_messages()
         return reply

@@ -21,10 +21,13 @@ from ._table_ffi import (FETCH_KEYS, FETCH_ONE, FETCH_PICKLE, FETCH_ROWS, ORIGIN
 from ._table_values import Role, table_key, table_value
 from ._typed_values import checked_name, parse
 
+if typing.TYPE_CHECKING:
+    from ._held_rows import HeldRows
+
 K = TypeVar("K")
 V = TypeVar("V")
 _BATCH_ROWS_MAX = 128  # larger batches would start the garbage collector
-_values_and_origin = struct.Struct("16xPN16xQ").unpack_from  # of a RowBatch
+values_and_origin = struct.Struct("16xPN16xQ").unpack_from  # of a RowBatch
 _WORDS = tuple(map(word, range(1024)))  # indexing is much cheaper than a call
 
 
@@ -53,6 +56,8 @@ class Call:
         self.origins: Dict[int, Tuple[Any, int]] = {}  # by id(), which holding the row keeps unique
         # A batch is valid as long as its table has the same object here. A write removes that.
         self.versions: Dict[int, object] = {}
+        self.held: Tuple[HeldRows, ...] = ()  # of the tables that have one
+        self.saw_caller = False  # or its session or user
         # 0 between calls. Any other thread could outlive the call, and write into the next.
         self.thread = 0
         self.row = RowBatch(sizeof(RowBatch), FETCH_ONE | FETCH_ROWS | FETCH_PICKLE, 1)
@@ -73,6 +78,9 @@ class Call:
         return self.address
 
     def write_back(self) -> None:
+        if self.held:
+            for rows in self.held:
+                rows.check_inactive()
         for (_, key), (table, row, snapshot, stored) in list((self.tracked or {}).items()):
             if not table._is_tracked:
                 table._check_copied(row, snapshot)
@@ -86,6 +94,9 @@ class Call:
                 table._put(key, encoded, ORIGIN_UNKNOWN)  # it continues the row at its key
 
     def end(self) -> None:
+        if self.held and self.tracked is not None:
+            for rows in self.held:
+                rows.end()
         self.thread, self.tracked = 0, None
         if self.derived or self.origins or self.versions:
             self.derived.clear()
@@ -133,6 +144,7 @@ class Table(MutableMapping[K, V]):
         self._is_flat = is_simple(self._row) and all(
             part.text in ("bool", "int", "float", "str") for part in self._row.parts)
         self._name, self._number, self._call = "", 0, Call()
+        self._held: Optional[HeldRows] = None  # if an indexed field can change in place
 
     def _bound(self, name: str, number: int, call: Call) -> Table[K, V]:
         table: Table[K, V] = object.__new__(type(self))
@@ -212,8 +224,12 @@ class Table(MutableMapping[K, V]):
             row = self._load_row(values)
         elif (place := (self._number, key)) in call.tracked:
             row = call.tracked[place][1]
+            if self._held is not None:
+                self._held.read_again(key, row)
         else:
             row = self._load_row(values)
+            if self._held is not None:
+                row = self._held.loaded(key, row)
             call.tracked[place] = (self, row, self._snapshot(row, call.derived), None)
         if origin and row is not None:
             call.origins.setdefault(id(row), (row, origin))
@@ -230,7 +246,7 @@ class Table(MutableMapping[K, V]):
         if status := call.functions.fetch(txn, self._number, None, raw, key_size, call.row_pointer):
             check(status)
             raise KeyError(key)
-        start, size, origin = _values_and_origin(call.row)
+        start, size, origin = values_and_origin(call.row)
         row: V = self._read(raw, loads(MEMORY[start:start + size])[0], origin)
         return row
 
@@ -255,6 +271,8 @@ class Table(MutableMapping[K, V]):
         if self._is_tracked:
             snapshot = self._snapshot(row, call.derived) if self._is_flat else None
             call.tracked[self._number, raw] = (self, row, snapshot, encoded)
+            if self._held is not None:
+                self._held.stored(raw, row)
         elif type(row) is list or type(row) is bytearray:  # read back as a tuple or bytes
             call.tracked[self._number, raw] = (self, row, row[:], encoded)
         elif call.tracked:
@@ -266,14 +284,17 @@ class Table(MutableMapping[K, V]):
             raise KeyError(key)
         self._call.versions.pop(self._number, None)
         (self._call.tracked or {}).pop((self._number, raw), None)
+        if self._held is not None:
+            self._held.deleted(raw)
 
     def __len__(self) -> int:
         txn, count = self._call.txn(), c_uint64()
         check(self._call.functions.count(txn, self._number, count))
         return count.value
 
-    def _walk(self, wanted: Range, with_rows: bool) -> Iterator[Tuple[K, Any]]:
-        """Builds a row only when the method reaches it, so that no other can fail the call."""
+    def _walk(self, wanted: Range, with_rows: bool, index: int = 0) -> Iterator[Tuple[K, Any]]:
+        """Builds a row only when the method reaches it, so that no other can fail the call.
+        `index` is the number of the index to scan, which is never 0."""
         call, number, versions = self._call, self._number, self._call.versions
         load_key, load_row, is_basic = self._load_key, self._load_row, self._key.is_basic
         wanted.struct_size = sizeof(wanted)
@@ -281,10 +302,10 @@ class Table(MutableMapping[K, V]):
         after = b""
         while True:
             txn = call.txn()
-            if not check(call.functions.fetch(txn, number, byref(wanted), after or None,
+            if not check(call.functions.fetch(txn, index or number, byref(wanted), after or None,
                                               word(len(after)), byref(batch))):
                 return
-            start, size, origin = _values_and_origin(batch)
+            start, size, origin = values_and_origin(batch)
             values = iter(loads(MEMORY[start:start + size]))
             version = versions.setdefault(number, object())
             is_watched = origin or (self._is_tracked and call.tracked is not None)

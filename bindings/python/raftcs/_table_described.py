@@ -11,6 +11,13 @@ from typing import Any, Callable, Optional, Sequence
 from ._table_formats import FORMATS, choice_of
 from ._table_records import is_pydantic, record_of
 from ._table_values import ConvertedTwice, Role, table_value, unmerged
+from .msgpack import pack
+
+DESCRIBE = pack(["$methods"])
+
+
+class UndescribedField(Exception):
+    """A result is from other code than the description, so the type of a field is unknown."""
 
 
 def _fields(value: Any, computed: Sequence[str] = ()) -> Any:

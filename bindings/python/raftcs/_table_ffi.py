@@ -17,7 +17,7 @@ class RowBatch(Structure):
     _fields_ = [("struct_size", c_uint32), ("flags", c_uint32), ("rows_max", c_uint32),
                 ("count", c_uint32), ("values", c_void_p), ("values_len", c_size_t),
                 ("last_key", c_void_p), ("last_key_len", c_size_t),
-                ("first_origin", c_uint64), ("has_ended", c_uint64)]
+                ("first_origin", c_uint64), ("has_ended", c_uint64), ("scan", c_uint64)]
 
 
 class Range(Structure):
@@ -54,6 +54,7 @@ class Txn(Structure):
         ("fetch", _DIRECT),
         ("note", PYFUNCTYPE(c_int32, c_void_p, c_char_p, c_size_t)),
         ("value", c_void_p), ("push_value", c_void_p), ("user", c_char_p),
+        ("ignores_caller", c_uint64),
     ]
 
 

@@ -14,6 +14,7 @@ from typing import Any, Callable, Dict, List, Sequence, Tuple, Union
 from . import _ffi, _table_ffi, errors
 from ._callback import Callback, is_interrupt
 from ._direct import MEMORY, word
+from ._held_rows import HeldRows
 from ._library import api
 from ._table import Call, CallFailed, check
 from ._table_codec import value_encoder_of
@@ -46,18 +47,30 @@ def _timer_name(name: Any) -> bytes:
 
 
 class TableContext(Context):
-    __slots__ = ("_call", "_caller", "_user")
+    __slots__ = ("_call", "_caller", "_session", "_user")
 
     def __init__(self, call: Call, txn: Txn) -> None:
         self._call, self._caller, self._user, self.version = call, txn.caller, txn.user, 1
-        self.index, self.session, self.now_ms = txn.index, txn.session, txn.now_ms
+        self.index, self._session, self.now_ms = txn.index, txn.session, txn.now_ms
+
+    @property
+    def session(self) -> int:
+        self._call.saw_caller = True
+        session: int = self._session
+        return session
+
+    @session.setter
+    def session(self, session: int) -> None:
+        self._session = session
 
     @property
     def caller(self) -> str:
+        self._call.saw_caller = True
         return str(self._caller.decode(errors="replace"))
 
     @property
     def user(self) -> str:
+        self._call.saw_caller = True
         return str(self._user.decode(errors="replace"))
 
     def _set_timer(self, name: str, clock: int, ms: float) -> None:
@@ -155,6 +168,8 @@ class TableType:
         run = _table_ffi.Run(Callback(self._run))
         methods = [TableMethod(each.encode(), run) for each in declarations]
         tables = [table._declaration(name).encode() for name, table in definition.tables.items()]
+        tables += [index._declaration(name, definition.table_of(name)).encode()
+                   for name, index in definition.indexes.items()]
         self._service = TableService(
             sizeof(TableService), definition.timeout_ms, (c_char_p * (len(tables) + 1))(*tables),
             (TableMethod * (len(methods) + 1))(*methods), None,
@@ -175,10 +190,24 @@ class TableType:
         instance, call = cls.__new__(cls), Call(cls)
         for number, (name, table) in enumerate(self._definition.tables.items()):
             setattr(instance, name, table._bound(name, number, call))
+        self._bind_indexes(instance, call)
         instance.__init__()
         instance.__class__ = type(cls.__name__, (cls,), {
             "__slots__": (), "__setattr__": _refuse_assignment, "__delattr__": _refuse_assignment})
         return instance, call
+
+    def _bind_indexes(self, instance: Any, call: Call) -> None:
+        definition = self._definition
+        paths: Dict[str, List[Tuple[int, ...]]] = {name: [] for name in definition.tables}
+        for number, (name, index) in enumerate(definition.indexes.items(), len(definition.tables)):
+            owner = definition.table_of(name)
+            setattr(instance, name, index._bound(name, number, getattr(instance, owner)))
+            paths[owner] += [each.row_path for each in index._fields if each.row_path is not None]
+        for name in filter(paths.get, paths):
+            table = getattr(instance, name)
+            if table._is_tracked:
+                table._held = HeldRows(table, paths[name])
+                call.held += (table._held,)
 
     def _run(self, address: int) -> int:
         txn, pointer = _txn_at(address)
@@ -188,9 +217,11 @@ class TableType:
             except IndexError:
                 instance, call = self._new_instance()
             try:
-                call.address = pointer
+                call.address, call.saw_caller = pointer, False
                 self._invoke(instance, call, txn)
             finally:
+                if call.tracked is None and not call.saw_caller:  # a query, however it has ended
+                    txn.ignores_caller = 1
                 call.end()
                 self._idle.append((instance, call))
         except Refused as refusal:

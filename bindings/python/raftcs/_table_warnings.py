@@ -11,6 +11,7 @@ import types
 from collections import abc
 from typing import Any, Dict, Iterator, Tuple
 
+from ._index import Index
 from ._table import Table
 from ._table_changes import CONTAINERS
 from ._table_records import is_pydantic
@@ -100,7 +101,7 @@ def _changed_outside(function: Any, cls: type) -> Iterator[str]:
                 if not (rest or _is_state(value)) or value is None:
                     continue  # an attribute of the instance, which cannot be assigned
             is_assigned = value is None or is_a(value, numbers.Number, str, bytes, tuple)
-            if not is_a(value, Table, logging.Logger, threading.local) and (
+            if not is_a(value, Table, Index, logging.Logger, threading.local) and (
                     rest or is_assigned or isinstance(node, ast.Attribute) or _is_state(value)):
                 yield name
 

@@ -11,20 +11,16 @@ from typing import (Any, Callable, Dict, Mapping, Optional, Sequence, Tuple, Typ
 from . import _ffi, errors
 from ._declared import Declared
 from ._events import Reply
-from ._table_described import field_check_of, read_described, write_described
+from ._live_query import READ_OPTIONS, AsyncWatch, Watch
+from ._table_described import (DESCRIBE, UndescribedField, field_check_of, read_described,
+                               write_described)
 from ._typed_codec import decoder_of, encoder_of
 from ._typed_definition import METHODS_MARKER, Method, Refused, definition_of
 from ._typed_values import ValueType, pairs, parse, plain
 from .msgpack import pack, unpack
 
 Service = TypeVar("Service")
-DESCRIBE = pack(["$methods"])
-READ_OPTIONS = ("timeout", "stale", "max_age", "min_index")
 UNMATCHED = (Refused.NO_SUCH_METHOD, Refused.WRONG_ARGUMENTS)  # no method has run
-
-
-class _UndescribedField(Exception):
-    """A result is from other code than the description, so the type of a field is unknown."""
 
 
 @dataclasses.dataclass
@@ -155,7 +151,7 @@ def _described(method: Dict[str, Any], checks_fields: bool = True) -> Stub:
     def decode(raw: bytes) -> Any:
         value = unpack(raw)
         if knows_fields and not knows_fields(value):
-            raise _UndescribedField
+            raise UndescribedField
         return read_described(result, value) if "result_format" in method else value
 
     result = method.get("result_format", method.get("result", "nil"))
@@ -251,11 +247,31 @@ class RemoteMethod:
         if target.is_async:
             return self._call_async(values, named)
         if not target.is_declared:
-            return self._call_by_name(values, named)
+            return self._call_by_name(values, named)[0]
         stub = target.stubs[self._name]
         send = target.client.query if stub.is_query else target.client.submit
         options = self._options_for(stub, values, named) if stub.with_defaults else self._options
         return stub.result(send(target.name, stub.encode(values, named), **options))
+
+    def with_index(self, /, *values: Any, **named: Any) -> Any:
+        """Calls it, and returns the result and its log index, for options(min_index=...)."""
+        target = self._target
+        if target.is_async:
+            return self._call_async(values, named, with_index=True)
+        if not target.is_declared:
+            return self._call_by_name(values, named)
+        stub = target.stubs[self._name]
+        send = target.client.query if stub.is_query else target.client.submit
+        reply = send(target.name, stub.encode(values, named),
+                     **self._options_for(stub, values, named))
+        return stub.result(reply), reply.index
+
+    def watch(self, /, *values: Any, **named: Any) -> Any:
+        """A raftcs.Watch of this query, or on an AsyncClient a raftcs.AsyncWatch."""
+        target, stub = self._target, self._target.stubs.get(self._name)
+        options = self._options_for(stub, values, named) if stub else self._options
+        kind = AsyncWatch if target.is_async else Watch
+        return kind(target, self._name, values, named, options)
 
     def _options_for(self, stub: Stub, values: Sequence[Any],
                      named: Mapping[str, Any]) -> Mapping[str, Any]:
@@ -267,7 +283,7 @@ class RemoteMethod:
                 passed = position
         return {**self._options, **_adapting_options(self._target.client.__class__, method, passed)}
 
-    def _call_by_name(self, values: Sequence[Any], named: Mapping[str, Any]) -> Any:
+    def _call_by_name(self, values: Sequence[Any], named: Mapping[str, Any]) -> Tuple[Any, int]:
         target = self._target
         known = target.known_call(self._name, values, named)
         stub, payload = known or self._encode(self._describe(), values, named)
@@ -279,14 +295,15 @@ class RemoteMethod:
             if may_repeat and (newer.is_query, again) != (stub.is_query, payload):
                 return self._call_by_name(values, named)
         try:
-            return stub.result(reply)
-        except _UndescribedField:
+            return stub.result(reply), reply.index
+        except UndescribedField:
             try:
-                return target.reread(self._describe(), self._name, reply)
+                return target.reread(self._describe(), self._name, reply), reply.index
             except errors.RaftcsError as error:  # its outcome is not that of the call
                 raise stub.bad_result(reply) from error
 
-    async def _call_async(self, values: Sequence[Any], named: Mapping[str, Any]) -> Any:
+    async def _call_async(self, values: Sequence[Any], named: Mapping[str, Any],
+                          with_index: bool = False) -> Any:
         target = self._target
         stub, payload = (target.known_call(self._name, values, named)
                          or self._encode(await self._describe(), values, named))
@@ -296,12 +313,13 @@ class RemoteMethod:
         if reply.app_code in UNMATCHED and not target.is_declared:
             target.learn(await self._describe(), self._name)
         try:
-            return stub.result(reply)
-        except _UndescribedField:
+            result = stub.result(reply)
+        except UndescribedField:
             try:
-                return target.reread(await self._describe(), self._name, reply)
+                result = target.reread(await self._describe(), self._name, reply)
             except errors.RaftcsError as error:
                 raise stub.bad_result(reply) from error
+        return (result, reply.index) if with_index else result
 
     def _encode(self, description: Reply, values: Sequence[Any],
                 named: Mapping[str, Any]) -> Tuple[Stub, bytes]:

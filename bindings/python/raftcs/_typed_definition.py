@@ -7,6 +7,7 @@ from collections import deque
 from typing import TYPE_CHECKING, Any, Callable, Dict, Mapping, NamedTuple, TypeVar, Union
 
 from . import errors
+from ._index import Index
 from ._table import Table
 from ._table_records import MISSING
 from ._table_values import Role, TableValue, declare_doc, declare_field, table_value
@@ -118,6 +119,14 @@ class Definition(NamedTuple):
     methods: Dict[bytes, Method]  # sorted
     tables: Dict[str, Table[Any, Any]]  # empty for a deterministic service
     timeout_ms: int
+    indexes: Dict[str, Index[Any, Any]]
+
+    def table_of(self, index: str) -> str:
+        for name, table in self.tables.items():
+            if table is self.indexes[index]._table:
+                return name
+        raise TypeError(f"{self.cls.__name__}.{index} is an index of a table that this class does "
+                        "not have. Declare the index again after its table")
 
     def describe(self, version: int) -> Any:
         methods = [each.description for each in self.methods.values() if each.since <= version]
@@ -176,6 +185,8 @@ def _check_kind(definition: Definition) -> None:
         if re.match(r"(raftcs\.)?(_table\.)?Table\b", str(annotation)) and not hasattr(cls, name):
             raise TypeError(f"{cls.__name__}.{name} is only annotated; declare a table as "
                             f"{name} = raftcs.Table(KEY, ROW)")
+    for name in definition.indexes:
+        definition.table_of(name)
     if not definition.tables:
         if definition.timeout_ms or any(each.is_query and each.has_context for each in methods):
             raise TypeError(f"{cls.__name__} declares no raftcs.Table, so it can have neither "
@@ -222,10 +233,11 @@ def service(type_id: str, *, version: int = 1, snapshot_version: int = 1,
         if hasattr(cls, "write_snapshot") != hasattr(cls, "read_snapshot"):
             raise TypeError(f"{cls.__name__} needs both write_snapshot and read_snapshot, or none")
         tables = dict(inspect.getmembers(cls, lambda member: isinstance(member, Table)))
+        indexes = dict(inspect.getmembers(cls, lambda member: isinstance(member, Index)))
         methods = _methods_of(cls, bool(tables))
         highest = max([version, *(each.since for each in methods.values())])
         definition = Definition(cls, type_id, highest, snapshot_version, compare, early_replies,
-                                methods, tables, timeout_ms)
+                                methods, tables, timeout_ms, indexes)
         _check_kind(definition)
         setattr(cls, "__raftcs_service__", definition)
         return cls

@@ -31,6 +31,7 @@ from ._declared import Declared
 from ._events import BATCH, Event, Queue, Reply, ServerRequest, StateEvent
 from ._library import api
 from ._typed_client import AsyncServices
+from ._watch_source import AsyncSource
 
 
 TOGETHER_FROM = 64  # operations under way
@@ -206,6 +207,10 @@ class AsyncClient(BaseClient, AsyncServices):
             if one.kept:
                 self._queue.give(one.kept, len(one.future.result().data))
 
+    def _open_watch_source(self, service: str, call: bytes,
+                           options: _ffi.CallOptions) -> AsyncSource:
+        return AsyncSource(self, service, call, options)
+
     def _send_held(self) -> None:
         held, self._held = self._held, []
         for one in held:
@@ -244,7 +249,7 @@ class AsyncClient(BaseClient, AsyncServices):
                 try:
                     future = begin()
                 except errors.RaftcsError as error:
-                    if error.status != _ffi.ERR_BUSY or not self._pending:
+                    if error.status != _ffi.ERR_BUSY or not self._expects_room():
                         raise
                 else:
                     break

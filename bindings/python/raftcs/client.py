@@ -25,6 +25,7 @@ from ._events import (Event, Mailbox, Reply, ServerRequest, StateEvent, copy_eve
                       slice_ms)
 from ._library import api
 from ._typed_client import BlockingServices
+from ._watch_source import BlockingSource
 
 STATES_KEPT = 256
 _ON_CALLER = [on_caller(call_options(None, stale)) for stale in (False, True)]
@@ -191,6 +192,10 @@ class Client(BaseClient, BlockingServices):
             self._pending, pending, verb, arguments, endpoint, timeout))
         return document_of(pending.wait())
 
+    def _open_watch_source(self, service: str, call: bytes,
+                           options: _ffi.CallOptions) -> BlockingSource:
+        return BlockingSource(self, service, call, options)
+
     def _when_room(self, timeout: Optional[float], begin: Callable[[], Found]) -> Found:
         """An operation counts until its event is taken, which only those who wait do."""
         end = deadline(timeout)
@@ -202,7 +207,7 @@ class Client(BaseClient, BlockingServices):
                 left = end - time.monotonic()
                 if error.status != _ffi.ERR_BUSY or left <= 0 or self._mail.is_below():
                     raise
-                if not self._waits_for_room or not self._pending:  # if none, nothing is to end
+                if not self._waits_for_room or not self._expects_room():
                     raise
             self._mail.wait(lambda: self._ended != ended, None if left == math.inf else left)
 
@@ -285,9 +290,10 @@ class Client(BaseClient, BlockingServices):
         self._life.see(event)
         if event.kind in OPERATION_KINDS:
             self._ended += 1
-            pending = self._pending.pop(event.tag, None)
+            pending = self._pending.get(event.tag)
             if pending is not None:
                 pending.keep(event)
+                self._pending.pop(event.tag, None)  # last, because of Ctrl-C: see Queue.hand_on
         elif event.kind == _ffi.EVENT_SERVER_REQUEST:
             self._requests.append((self._sessions_lost, ServerRequest(event.op_id, event.data)))
         elif event.kind in STATE_KINDS:

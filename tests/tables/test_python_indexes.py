@@ -1,0 +1,229 @@
+"""raftcs.Index: its values, and rows that a command changes in place."""
+import copy
+import enum
+import random
+import unittest
+from dataclasses import dataclass
+from datetime import datetime, timezone
+from decimal import Decimal
+from typing import NamedTuple, Optional, TypedDict
+from unittest import mock
+from uuid import UUID
+
+from python_rig import Rig, RowTest, raftcs
+
+from raftcs import _held_rows
+
+
+@dataclass
+class Flat:
+    due: int
+    other: int = 0
+
+
+@dataclass(slots=True)
+class Slotted:
+    due: int
+    other: int = 0
+
+
+class Mapped(TypedDict):
+    due: int
+    other: int
+
+
+@dataclass
+class Nested:
+    inner: Optional[Flat]
+
+
+@dataclass
+class NestedDict:
+    inner: Mapped
+
+
+@dataclass
+class Checked(Flat):
+    def __post_init__(self):
+        assert self.due >= 0
+
+
+def make(cls, due):
+    inner = {Nested: Flat, NestedDict: Mapped}.get(cls)
+    return cls(make(inner, due)) if inner else cls(due=due, other=0)
+
+
+def part_of(row):
+    return getattr(row, 'inner', row)
+
+
+def due_of(row):
+    return part['due'] if isinstance(part := part_of(row), dict) else part.due
+
+
+def assign(row, value, name='due'):
+    if isinstance(part := part_of(row), dict):
+        part[name] = value
+    else:
+        setattr(part, name, value)
+
+
+def indexed(row, *fields, key=int, unique=False):
+    table = raftcs.Table(key, row)
+    return Rig(row, key, t=table, i=raftcs.Index(table, *fields, unique=unique))
+
+
+def by_due(cls, count, unique=False):
+    rig = indexed(cls, 'inner.due' if cls in (Nested, NestedDict) else 'due', unique=unique)
+    return rig.fill(*(make(cls, due) for due in range(count)))
+
+
+def keys(rig, *bounds, **options):
+    return rig.look(lambda it: [key for key, _ in it.i.scan(*bounds, **options)])
+
+
+SHAPES = (Flat, Slotted, Mapped, Nested, NestedDict, Checked)
+
+
+class Values(RowTest):
+    def test_each_type(self):
+        State = enum.Enum('State', 'A B')
+        times = [datetime(year, 1, 1, tzinfo=timezone.utc) for year in (1960, 2030)]
+        for kind, low, high in [(State, *State), (datetime, *times), (bool, False, True),
+                                (UUID, UUID(int=1), UUID(int=2)), (bytes, b'', b'\0'),
+                                (Decimal, Decimal('9.50'), Decimal('10')), (str, 'ann', 'anna'),
+                                (tuple[str, State], ('a', State.B), ('b', State.A))]:
+            @dataclass
+            class Row:
+                value: Optional[kind] = raftcs.renamed('former')
+
+            for name in ('value', 'former'):
+                with self.subTest(kind=kind, name=name):
+                    rig = indexed(Row, name, unique=True).fill(*map(Row, (high, None, low, None)))
+                    self.assertEqual(keys(rig), [1, 3, 2, 0])
+                    self.assertEqual([keys(rig, prefix=each) for each in (None, low, (high,))],
+                                     [[1, 3], [2], [0]])
+                    self.assertEqual(keys(rig, (None, 2), high, reverse=True), [2, 3])
+                    self.assertEqual(rig.look(lambda it: [it.i.get(low), it.i.get(None)]),
+                                     [(2, Row(low)), None])
+
+    def test_fields_of_the_key_and_whole_rows(self):
+        class Key(NamedTuple):
+            name: str
+            price: Decimal
+
+        first, second = Key('b', Decimal(1)), Key('a', Decimal(2))
+        for name in ('price', '$key.1'):
+            rig = indexed(str, '$row', name, key=Key)
+            rig.run(lambda it: it.t.update({first: 'x', second: 'x'}))
+            self.assertEqual(keys(rig, prefix='x'), [first, second])
+            self.assertEqual(keys(rig, ('x', Decimal('2.0'), second)), [second])
+
+    def test_mistakes(self):
+        self.assertRaisesRegex(TypeError, 'one or more fields', indexed, Flat)
+        self.assertRaisesRegex(TypeError, "'due.x'", indexed, Flat, 'due.x')
+        self.assertRaisesRegex(raftcs.RaftcsError, 'float', indexed, float, '$row')
+        with self.assertRaisesRegex(TypeError, 'Rows.i .* does not have'):
+            Rig(Flat, i=raftcs.Index(raftcs.Table(int, Flat), 'due'))
+        with self.fails('not unique'):
+            by_due(Flat, 1).do('self.i.get(0)')
+        for call in ('get("0")', 'get(())', 'get((0, 0))', 'scan(prefix=None)', 'scan((0, 0, 0))'):
+            with self.fails(r"index 'i' must have the fields \(due: int\)"):
+                by_due(Flat, 1, unique=True).do('self.i.' + call)
+
+    def test_a_duplicate_is_not_applied(self):
+        rig = by_due(Flat, 2, unique=True)
+        with self.assertRaisesRegex(raftcs.errors.AlreadyExists, "'i'") as caught:
+            rig.do('t[0].due = 1')
+        self.assertEqual(caught.exception.outcome, raftcs.NOT_APPLIED)
+        rig.do('t[0].due = 1; list(self.i.scan()); t[1].due = 0')
+        self.assertEqual(keys(rig), [1, 0])
+
+
+class Changes(RowTest):
+    def random_command(self, it, cls, model, choose):
+        held = []  # each with its counterpart in the model
+
+        def hold(key):
+            pair = it.t[key], model[key]
+            held.append(pair if choose(2) else tuple(map(part_of, pair)))
+
+        for _ in range(300):
+            action, key, due = choose(10), choose(30), choose(20)
+            pair = held[choose(len(held))] if held else ()
+            if action == 0 or key not in model:
+                it.t[key], model[key] = make(cls, due), make(cls, due)
+            elif action == 1:
+                del it.t[key], model[key]
+            elif action == 2 and pair and isinstance(pair[1], type(model[key])):
+                it.t[key], model[key] = pair
+            elif action == 3:
+                hold(key)
+            elif action == 4 and pair and hasattr(model[key], 'inner'):
+                it.t[key].inner, model[key].inner = map(part_of, pair)
+            elif action < 8:
+                for row in (it.t[key], model[key]) if action == 5 else pair:
+                    assign(row, due, 'due' if key % 4 else 'other')
+            else:
+                self.assertEqual(list(it.i.scan(prefix=due)), [
+                    (each, model[each]) for each in sorted(model) if due_of(model[each]) == due])
+
+    def test_random_programs(self):
+        for cls in SHAPES:
+            rig, model = by_due(cls, 0), {}
+            for seed in range(8):
+                with mock.patch.object(_held_rows, 'COMPARISONS_MAX', seed % 2 * 10**9):
+                    choose = random.Random(seed).randrange
+                    rig.run(lambda it: self.random_command(it, cls, model, choose))
+                self.assertEqual(rig.rows(), model, (cls, seed))
+                model = {key: copy.deepcopy(row) for key, row in model.items()}
+
+    def test_a_running_scan_sees_changes(self):
+        def command(it):
+            last, seen = it.t[9], []
+            for key, row in it.i.scan(0, 100):
+                self.assertIs(row, it.t[key])
+                seen.append(key)
+                if key == 3:
+                    last.due, it.t[5].due, row.due = 4, 100, 50
+            return seen
+
+        self.assertEqual(by_due(Flat, 10).run(command), [0, 1, 2, 3, 4, 9, 6, 7, 8])
+
+    def test_changes_inside_a_field(self):
+        @dataclass
+        class Row:
+            data: bytearray
+            pair: tuple[int, int]
+
+        indexed(Row, 'data', 'pair', unique=True).fill(Row(bytearray(b'a'), (1, 2))).do(
+            'data = t[0].data; t[0].pair = pair = [3, 4]\n'
+            'for n in range(50): assert self.i.get((b"a", (3, 4)))\n'
+            'data += b"b"; assert self.i.get((b"ab", (3, 4)))\n'
+            'pair[0] = 5; assert self.i.get((b"ab", (5, 4)))')
+
+    def test_loops_are_linear(self):
+        count = 500
+        self.enterContext(mock.patch.object(_held_rows, 'COMPARISONS_MAX', 0))
+        for cls in SHAPES:
+            rig = by_due(cls, count, unique=True)
+            for loop in ('for k, row in self.i.scan(): assign(row, k + n)',
+                         'for k in range(n): assign(self.i.get(k + n)[1], k)',
+                         'for k, row in list(self.i.scan()): assign(row, k + n); '
+                         'assert self.i.get(k + n)[1] is row',
+                         'for k in range(n): t[k] = make(cls, k); assert self.i.get(k)'):
+                with self.subTest(cls=cls, loop=loop):
+                    rig.do(loop + '\nassert t._held._comparisons < 50 * n',
+                           n=count, cls=cls, make=make, assign=assign)
+            self.assertNotIn('__setattr__', vars(cls))
+
+    def test_a_change_without_an_assignment(self):
+        rig = by_due(Flat, 500, unique=True)
+        rig.do('for k, row in self.i.scan(): vars(row).update(due=~k); assert self.i.get(~k)')
+        with self.warns('without an assignment'):
+            rig.do('rows = dict(self.i.scan()); vars(rows[400]).update(due=7); self.i.get(7)')
+        self.assertEqual(keys(rig, prefix=7), [400])
+
+
+if __name__ == '__main__':
+    unittest.main()

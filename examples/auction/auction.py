@@ -68,25 +68,13 @@ class Ending(NamedTuple):
     lot: UUID
 
 
-class Watcher(NamedTuple):
-    lot: UUID
-    session: int
-
-
-class Watched(NamedTuple):
-    session: int
-    lot: UUID
-
-
 @raftcs.service("org.example.auction")
 class Auction:
     """An auction house. A user is the name of a key, or of a token of the HTTP gateway."""
 
     lots = raftcs.Table(UUID, Lot)
     bids = raftcs.Table(BidKey, Bid)
-    open_by_end = raftcs.Table(Ending, bool)  # an index of the open lots
-    watchers = raftcs.Table(Watcher, bool)
-    watched = raftcs.Table(Watched, bool)  # an index of the watchers, by session
+    by_end = raftcs.Index(lots, "state", "ends")
 
     @raftcs.command
     def offer(self, ctx: raftcs.Context, title: str, ends: datetime,
@@ -94,7 +82,6 @@ class Auction:
         """Opens a lot. At its end it is sold if the best bid has reached the reserve price."""
         lot = uuid4()
         self.lots[lot] = Lot(title, ends, user_of(ctx), reserve=reserve)
-        self.open_by_end[Ending(ends, lot)] = True
         ctx.at(ends, str(lot))
         return lot
 
@@ -109,7 +96,6 @@ class Auction:
             raise raftcs.Refused(Refusal.TOO_LOW, f"bid more than {to_beat}")
         row.best = Bid(ctx.user, amount, datetime.now(timezone.utc))
         self.bids[BidKey(lot, amount)] = row.best
-        self._notify(ctx, lot, "bid", ctx.user, amount)
 
     @raftcs.command
     def withdraw(self, ctx: raftcs.Context, lot: UUID) -> None:
@@ -121,25 +107,19 @@ class Auction:
             if row.best:
                 raise raftcs.Refused(Refusal.HAS_BIDS, "the lot has bids; ask a moderator")
         ctx.cancel(str(lot))
-        self._close(ctx, lot, State.WITHDRAWN)
-
-    @raftcs.command
-    def watch(self, ctx: raftcs.Context, lot: UUID) -> None:
-        """Sends this session the pushes bid(lot, bidder, amount) and closed(lot, state)."""
-        self._open_lot(lot)
-        self.watchers[Watcher(lot, ctx.session)] = self.watched[Watched(ctx.session, lot)] = True
+        row.state = State.WITHDRAWN
 
     @raftcs.query
     def show(self, lot: UUID) -> Listing:
-        """One lot, open or closed."""
-        row = self._lot(lot)
-        return Listing(lot, row.title, row.ends, row.state, row.best)
+        """One lot, open or closed. Watch this to follow its best bid."""
+        return listing_of(lot, self._lot(lot))
 
     @raftcs.query
     def ending_soon(self, after: Ending | None = None, limit: int = 20) -> list[Listing]:
         """The open lots by their end. For the next page, pass the end and id of the last one."""
-        keys = (key for key, _ in self.open_by_end.scan(after) if key != after)
-        return [self.show(key.lot) for key in islice(keys, max(0, min(limit, PAGE_MAX)))]
+        rows = self.by_end.scan((State.OPEN, *after) if after else None, prefix=State.OPEN)
+        listings = (listing_of(lot, row) for lot, row in rows if (row.ends, lot) != after)
+        return list(islice(listings, max(0, min(limit, PAGE_MAX))))
 
     @raftcs.query
     def history(self, ctx: raftcs.Context, lot: UUID) -> list[Bid]:
@@ -151,11 +131,7 @@ class Auction:
     def on_timer(self, ctx: raftcs.Context, name: str) -> None:
         row = self.lots[UUID(name)]
         is_sold = row.best is not None and row.best.amount >= row.reserve
-        self._close(ctx, UUID(name), State.SOLD if is_sold else State.UNSOLD)
-
-    def on_session_end(self, ctx: raftcs.Context) -> None:
-        for key, _ in self.watched.scan(prefix=ctx.session):
-            self._unwatch(key.lot, key.session)
+        row.state = State.SOLD if is_sold else State.UNSOLD
 
     def _lot(self, lot: UUID) -> Lot:
         if lot not in self.lots:
@@ -171,20 +147,9 @@ class Auction:
             raise raftcs.Refused(Refusal.CLOSED, "the lot has ended")
         return row
 
-    def _close(self, ctx: raftcs.Context, lot: UUID, state: State) -> None:
-        self.lots[lot].state = state
-        del self.open_by_end[Ending(self.lots[lot].ends, lot)]
-        self._notify(ctx, lot, "closed", state)
-        for key, _ in self.watchers.scan(prefix=lot):
-            self._unwatch(lot, key.session)
 
-    def _notify(self, ctx: raftcs.Context, lot: UUID, name: str, *values: object) -> None:
-        """A session that has stopped reading its pushes misses this one, and delays no bid."""
-        for key, _ in self.watchers.scan(prefix=lot):
-            ctx.push(key.session, name, lot, *values)
-
-    def _unwatch(self, lot: UUID, session: int) -> None:
-        del self.watchers[Watcher(lot, session)], self.watched[Watched(session, lot)]
+def listing_of(lot: UUID, row: Lot) -> Listing:
+    return Listing(lot, row.title, row.ends, row.state, row.best)
 
 
 def user_of(ctx: raftcs.Context) -> str:

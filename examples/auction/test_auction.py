@@ -27,16 +27,14 @@ class FirstLot:
 
 @raftcs.service("org.example.auction")
 class FirstRelease:
-    """The part of the first release that writes lots: no reserve price, and `owner`."""
+    """The part of the first release that writes lots: no index, no reserve price, and `owner`."""
 
     lots = raftcs.Table(UUID, FirstLot)
-    open_by_end = raftcs.Table(Ending, bool)
 
     @raftcs.command
     def offer(self, ctx: raftcs.Context, title: str, ends: datetime) -> UUID:
         lot = uuid4()
         self.lots[lot] = FirstLot(title, ends, ctx.user)
-        self.open_by_end[Ending(ends, lot)] = True
         ctx.at(ends, str(lot))
         return lot
 
@@ -95,16 +93,21 @@ class AuctionTest(unittest.TestCase):
         self.assertEqual([ann.show(each).state for each in (middle, late)],
                          [State.UNSOLD, State.WITHDRAWN])
 
-    def test_watchers_get_pushes_until_their_session_ends(self) -> None:
+    def test_watchers_see_bids_and_the_end(self) -> None:
         lot = self.user("ann").offer("lamp", self.now + HOUR)
-        self.user("ann").watch(lot)
-        self.user("cy").watch(lot)
+        shown, listed = self.user("cy").show.watch(lot), self.user("cy").ending_soon.watch()
+        self.assertEqual(next(listed), [next(shown)])
+        self.assertRaises(raftcs.errors.TimedOut, shown.next)  # nothing has changed
         self.user("bob").bid(lot, Decimal("5.00"))
-        self.assertEqual(self.harness.pushes(), [
-            (SESSIONS[each], "bid", [str(lot), "bob", "5.00"]) for each in ("ann", "cy")])
-        self.harness.end_session(SESSIONS["cy"])
+        best = next(shown).best
+        self.assertEqual(best and best.bidder, "bob")
         self.advance(hours=1)
-        self.assertEqual(self.harness.pushes(), [(SESSIONS["ann"], "closed", [str(lot), "sold"])])
+        self.assertEqual((next(shown).state, next(listed)), (State.SOLD, []))
+
+    def test_a_page_can_end_among_equal_times(self) -> None:
+        ann, ends = self.user("ann"), self.now + HOUR
+        first, *rest = sorted(ann.offer("lamp", ends) for _ in range(3))
+        self.assertEqual([each.id for each in ann.ending_soon(Ending(ends, first))], rest)
 
     def test_authorization(self) -> None:
         lot = self.user("ann").offer("lamp", self.now + HOUR)
@@ -151,6 +154,7 @@ class AuctionTest(unittest.TestCase):
 
         self.harness.deploy(FirstRelease)
         first.retitle(new, "blue vase")  # keeps the reserve price, which this code does not know
+        late = first.offer("rug", self.now + 2 * HOUR)  # nor does it know the index
 
         self.harness.deploy(Auction)
         bob = self.user("bob")
@@ -159,3 +163,4 @@ class AuctionTest(unittest.TestCase):
         self.advance(hours=1)
         self.assertEqual([(each.title, each.state) for each in map(bob.show, (old, new))],
                          [("lamp", State.SOLD), ("blue vase", State.UNSOLD)])
+        self.assertEqual(bob.ending_soon(), [bob.show(late)])

@@ -59,6 +59,14 @@ def blocking(client: raftcs.Client, lot: UUID) -> str:
     client.service(Seats).owner(1)  # wrong
     client.service(Bank).transfer("ann", "bob", "5")  # wrong
     Auction.lots["lot"]  # wrong
+    _, index = auction.bid.with_index(lot, Decimal(1))
+    for listing in auction.show.options(min_index=index).watch(lot):
+        listing.reserve  # wrong
+    titles: raftcs.Watch[str] = auction.show.watch(lot)  # wrong
+    auction.show.watch("lot")  # wrong
+    auction.bid.watch(lot, Decimal(1))  # wrong
+    auction.show.with_index(lot)[0].reserve  # wrong
+    next(Auction.by_end.scan())[1].owner  # wrong
     return auction.show(lot).title
 
 
@@ -67,6 +75,10 @@ async def awaited(client: raftcs.AsyncClient, lot: UUID) -> str:
     await auction.bid.options(timeout=1)(lot, Decimal(1))
     await auction.bid(lot, "1")  # wrong
     auction.bid(lot, Decimal(1))  # wrong
+    (await auction.show.with_index(lot))[1].bit_length()
+    async for listing in auction.show.options(stale=True).watch(lot):
+        listing.reserve  # wrong
+    list(auction.show.watch(lot))  # wrong
     return (await auction.show(lot)).title
 '''
 

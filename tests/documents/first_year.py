@@ -54,6 +54,22 @@ class Tutorial(Steps):
     def transfer(self, cents):
         return self.shell(f'raftcs invoke bank transfer ann bob {cents} 2>&1 || true')
 
+    def add_an_index(self):
+        head, method, rest = Path(self.folder, 'bank.py').read_text().partition('\n    @raftcs.')
+        self.write('bank.py', head + self.block('Add an index', 'python') + method + rest)
+        self.shell(self.block('Add an index'))
+        support.wait_until(lambda: '-8750' in self.shell('raftcs invoke bank overdrawn || true'),
+                           'the index')
+
+    def watch_a_query(self):
+        watcher = self.enterContext(subprocess.Popen(
+            [sys.executable, '-c', self.block('Watch a query', 'python')], text=True,
+            env=self.variables, stdout=subprocess.PIPE))
+        self.addCleanup(watcher.kill)
+        self.assertEqual(watcher.stdout.readline(), "{'ann': -8750}\n")
+        self.shell(self.block('Watch a query'))
+        self.assertEqual(watcher.stdout.readline(), '{}\n')
+
     def test_first_year(self):
         self.write('bank.py', self.block('Write the service', 'python'))
         self.write('test_bank.py', self.block('Test it', 'python'))
@@ -74,17 +90,20 @@ class Tutorial(Steps):
         support.wait_until(lambda: 'no funds' not in self.transfer(9000), 'the overdraft')
         self.assertEqual(self.shell('raftcs invoke bank balance ann'), '-8750\n')
 
+        self.add_an_index()
+        self.watch_a_query()
+
         with self.subTest('inspect'):
             tables, scan, get, _ = map(self.shell, self.block('Inspect the data').splitlines())
             self.assertRegex(tables, r'(?s)accounts.*history')
-            bob = {'owner': 'Bob', 'cents': 9250, 'overdraft': 10000}
+            bob = {'owner': 'Bob', 'cents': 250, 'overdraft': 10000}
             rows = [list(map(json.loads, line.split('\t'))) for line in scan.splitlines()]
             self.assertEqual(rows,
-                             [['ann', {**bob, 'owner': 'Ann', 'cents': -8750}], ['bob', bob]])
+                             [['ann', {**bob, 'owner': 'Ann'}], ['bob', bob]])
             self.assertEqual(json.loads(get), bob)
             self.assertIn('-9000', Path(self.folder, 'history.jsonl').read_text())
 
-        self.assertIn('9250', self.shell(self.block('Back it up')).splitlines())
+        self.assertIn('250', self.shell(self.block('Back it up')).splitlines())
 
 
 class Harness(Steps):
@@ -103,7 +122,7 @@ class Auction(Steps):
         """tests/tables/test_python_mypy.py runs its type check."""
         page = 'examples/auction/README.md'
         shutil.copytree(Path(ROOT, page).parent, self.folder, dirs_exist_ok=True)
-        self.assertIn('Ran 7 tests', self.shell(blocks(page, 'Test it', 'sh')[0].splitlines()[0]))
+        self.assertIn('Ran 8 tests', self.shell(blocks(page, 'Test it', 'sh')[0].splitlines()[0]))
         self.assertRegex(self.shell(blocks(page, 'Run it', 'sh')[0]),
                          r'"bidder": ?"bob",\s*"amount": ?"12.50"')
 

@@ -16,7 +16,7 @@ def blocks(page: str, language: str) -> list[str]:
 
 
 NEW, _, DEV, INVOKE, *_ = blocks('table-services', 'sh')  # tests/documents/first_year.py runs all
-BANK_PY, _, _, EMBEDDED_PY = blocks('table-services', 'python')
+BANK_PY, *_, EMBEDDED_PY = blocks('table-services', 'python')
 BANK_HPP, BANK_CPP, EMBEDDED_CPP = blocks('table-services', 'cpp')
 SEATS_DEV, = blocks('deterministic-services', 'sh')
 SEATS_PY, SEATS_CLIENT_PY = blocks('deterministic-services', 'python')

@@ -63,7 +63,7 @@ struct HeldRow : Source {
 // it.
 class RowObserver {
  public:
-  // The method gets a reference to the row, or is about to replace its value.
+  // The method reads the row, or is about to replace its value.
   virtual void used(HeldRow& row) = 0;
   virtual void untracked(HeldRow& row) = 0;
 
@@ -316,7 +316,7 @@ class RawTable {
 
   [[gnu::noinline]] Found find(std::string_view key) {
     if (HeldRow* const row = tracked(key))
-      return {.tracked = row, .row = {.value = {}, .origin = row->origin}};
+      return {.tracked = &use(*row), .row = {.value = {}, .origin = row->origin}};
     return {.row = read(key)};
   }
   bool contains(std::string_view key) const {
@@ -579,7 +579,8 @@ class Cursor {
     key_end_ = static_cast<size_t>(key_end - batch_.data());
     next_ = static_cast<size_t>(row_end - batch_.data());
     if (next_origin_ != 0) lend(object);
-    return range_.table->tracked(key());
+    HeldRow* const held = range_.table->tracked(key());
+    return held != nullptr ? &range_.table->use(*held) : nullptr;
   }
   // Copies the key and the row that were read last.
   template <class Item>

@@ -228,7 +228,7 @@ class Table {
   [[gnu::noinline]] Held& track(const Key& key, bool inserts) {
     const std::string_view raw = raw_key(key);
     const Found found = raw_.find(raw);
-    if (found.tracked != nullptr) return static_cast<Held&>(raw_.use(*found.tracked));
+    if (found.tracked != nullptr) return *static_cast<Held*>(found.tracked);
     if (!found.exists() && !inserts) raw_.throw_missing();
     Held& held = make_held();
     const bool is_verbatim = found.exists() && detail::typed::read_row(found, held.row);

@@ -220,9 +220,9 @@ class Changes(RowTest):
     def test_a_change_without_an_assignment(self):
         rig = by_due(Flat, 500, unique=True)
         rig.do('for k, row in self.i.scan(): vars(row).update(due=~k); assert self.i.get(~k)')
-        with self.warns('without an assignment'):
+        with self.assertRaisesRegex(raftcs.errors.PluginFailed, 'without an assignment'):
             rig.do('rows = dict(self.i.scan()); vars(rows[400]).update(due=7); self.i.get(7)')
-        self.assertEqual(keys(rig, prefix=7), [400])
+        self.assertEqual(keys(rig, prefix=7), [])
 
 
 if __name__ == '__main__':

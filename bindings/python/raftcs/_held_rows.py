@@ -6,14 +6,16 @@ and it stops being active when a change cannot go unnoticed:
  2 The method holds many rows, and a write barrier reports the next assignment to this one."""
 from __future__ import annotations
 
+import contextlib
 from collections import Counter
+from ctypes import POINTER, cast
 from operator import is_
 from sys import getrefcount
 from typing import Any, Dict, Iterator, List, Sequence, Tuple, TypeVar
 
 from ._indexed_parts import IndexedParts
 from ._table import Table
-from ._table_ffi import ORIGIN_UNKNOWN
+from ._table_ffi import ORIGIN_UNKNOWN, Txn
 from ._write_barrier import WriteBarrier
 
 T = TypeVar("T")
@@ -126,20 +128,23 @@ class HeldRows:
                 return True
         return False
 
-    def check_inactive(self) -> None:
-        """Warns if a change has bypassed the barrier. It is stored all the same."""
+    def _check_inactive(self) -> None:
+        """Fails the call if a change has bypassed the barrier."""
         self._activate_written()
         for key in self._stored.keys() - self._active.keys():
             self._check_unchanged(key, self._tracked(key)[1])
 
     def _check_unchanged(self, key: bytes, row: Any) -> None:
         if self._leaves_of(row) != self._stored[key]:
-            self._table._warn(
-                "an indexed field was changed without an assignment, such as through __dict__, so "
-                "an index read in this command may have missed that. Assign the field, or store "
-                "the row after the change")
+            text = (f"an indexed field of table '{self._table._name}' was changed without an "
+                    "assignment, such as through __dict__, so a read of an index may have missed "
+                    "that. Assign the field, or store the row after the change").encode()
+            txn = self._call.txn()
+            cast(txn, POINTER(Txn)).contents.fail(txn, text, len(text))
 
     def end(self) -> None:
+        with contextlib.suppress(AttributeError):  # such a row cannot be stored either
+            self._check_inactive()  # also for a refusal, which may rest on a wrong read
         self._stored, self._active, self._in_snapshot = {}, {}, {}
         self._comparisons = self._next_sweep = 0
         self._barrier.remove()

@@ -78,9 +78,6 @@ class Call:
         return self.address
 
     def write_back(self) -> None:
-        if self.held:
-            for rows in self.held:
-                rows.check_inactive()
         for (_, key), (table, row, snapshot, stored) in list((self.tracked or {}).items()):
             if not table._is_tracked:
                 table._check_copied(row, snapshot)

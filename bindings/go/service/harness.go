@@ -15,10 +15,18 @@ static int next_message(raftcs_harness_t *harness, uint32_t *is_failure, const c
 	return next != NULL && next(harness, is_failure, text, len) == RAFTCS_OK;
 }
 
-// Release 0.5 lacks this function too.
+// Release 0.5 lacks these functions too.
 static raftcs_status_t use_user(raftcs_harness_t *harness, const char *user, raftcs_error_t **error) {
 	__typeof__(raftcs_harness_use_user) *use = dlsym(RTLD_DEFAULT, "raftcs_harness_use_user");
 	return use != NULL ? use(harness, user, error) : RAFTCS_ERR_UNSUPPORTED;
+}
+
+static raftcs_status_t watch_next(raftcs_harness_t *harness, uint64_t *state, _GoString_ call,
+                                  int32_t *code, const void **reply, size_t *len,
+                                  raftcs_error_t **error) {
+	__typeof__(raftcs_harness_watch_next) *next = dlsym(RTLD_DEFAULT, "raftcs_harness_watch_next");
+	if (next == NULL) return RAFTCS_ERR_UNSUPPORTED;
+	return next(harness, state, _GoStringPtr(call), _GoStringLen(call), code, reply, len, error);
 }
 */
 import "C"
@@ -90,7 +98,8 @@ func (h *Harness) call(run func(failure **C.raftcs_error_t) C.raftcs_status_t) e
 	}
 	err := check(run)
 	h.logMessages()
-	if failed, ok := err.(*raftcs.Error); ok && failed.Status == raftcs.PluginFailed {
+	if failed, ok := err.(*raftcs.Error); ok &&
+		(failed.Status == raftcs.PluginFailed || failed.Status == raftcs.AlreadyExists) {
 		failed.Outcome = raftcs.NotApplied
 	}
 	return err
@@ -111,20 +120,44 @@ func (h *Harness) logMessages() {
 
 // Run is Call for a Harness. If the method fails, the error has the status PluginFailed.
 func (m Method[A, R]) Run(h *Harness, args A) (R, error) {
-	return m.call(args, func(payload []byte) (raftcs.Reply, error) {
-		return h.send(m.declared.Kind == "query", payload)
+	var reply raftcs.Reply
+	payload, err := m.encode(args)
+	if err == nil {
+		reply, err = h.send(m.declared.Kind == "query", payload)
+	}
+	return decodeReply[R](m.declared, reply, err)
+}
+
+type lentReply struct {
+	code C.int32_t
+	data unsafe.Pointer
+	size C.size_t
+}
+
+// ask copies the reply before the harness's messages are read, which invalidates it.
+func (h *Harness) ask(run func(*lentReply, **C.raftcs_error_t) C.raftcs_status_t) (
+	reply raftcs.Reply, err error) {
+	err = h.call(func(failure **C.raftcs_error_t) C.raftcs_status_t {
+		var lent lentReply
+		status := run(&lent, failure)
+		reply = raftcs.Reply{Data: C.GoBytes(lent.data, C.int(lent.size)), AppCode: int(lent.code)}
+		return status
 	})
+	return reply, err
 }
 
 func (h *Harness) send(isQuery bool, payload []byte) (raftcs.Reply, error) {
-	var code C.int32_t
-	var data unsafe.Pointer
-	var size C.size_t
-	err := h.call(func(failure **C.raftcs_error_t) C.raftcs_status_t {
+	return h.ask(func(out *lentReply, failure **C.raftcs_error_t) C.raftcs_status_t {
 		return C.raftcs_harness_call(h.handle, flag(isQuery), unsafe.Pointer(&payload[0]),
-			C.size_t(len(payload)), &code, &data, &size, failure)
+			C.size_t(len(payload)), &out.code, &out.data, &out.size, failure)
 	})
-	return raftcs.Reply{Data: C.GoBytes(data, C.int(size)), AppCode: int(code)}, err
+}
+
+func (h *Harness) watchNext(state *uint64, payload []byte) (raftcs.Reply, error) {
+	return h.ask(func(out *lentReply, failure **C.raftcs_error_t) C.raftcs_status_t {
+		return C.watch_next(h.handle, (*C.uint64_t)(state), view(payload), &out.code, &out.data,
+			&out.size, failure)
+	})
 }
 
 // UseSession sets the session, a number above 0, and the caller of the calls that follow. A

@@ -29,9 +29,16 @@ type Rows[K, V any] struct {
 	Key K
 	Row *V // as from Get
 
-	table      *Table[K, V]
+	table   *Table[K, V]
+	indexed *indexScan // nil for the scan of a table
+	cursor
+}
+
+// cursor is a place in a range, with the rows that are prefetched from there.
+type cursor struct {
 	tx         *Tx
-	bounds     [3][]byte
+	table      int
+	bounds     [3][]byte // the start, the stop and the prefix
 	reverse    bool
 	after      []byte
 	batch      rowBatch
@@ -40,9 +47,9 @@ type Rows[K, V any] struct {
 }
 
 type rowBatch struct {
-	values           msgpack.Reader // keys and rows in turn
-	hasUnknownFields bool
-	isLast           bool
+	values      msgpack.Reader // keys and rows in turn
+	firstOrigin uint64
+	isLast      bool
 }
 
 // Scan starts before the first row of the range:
@@ -50,7 +57,8 @@ type rowBatch struct {
 //	for rows := accounts.Scan(tx, service.Range{}); rows.Next(); { total += rows.Row.Cents }
 func (t *Table[K, V]) Scan(tx *Tx, keys Range) *Rows[K, V] {
 	t.checkOwner(tx)
-	rows := &Rows[K, V]{table: t, tx: tx, reverse: keys.Reverse, batchRows: batchRowsFirst}
+	rows := &Rows[K, V]{table: t,
+		cursor: cursor{tx: tx, table: t.number, reverse: keys.Reverse, batchRows: batchRowsFirst}}
 	for i, bound := range []any{keys.Start, keys.Stop, keys.Prefix} {
 		if bound != nil {
 			encoded, err := values.EncodeKey(bound)
@@ -64,22 +72,34 @@ func (t *Table[K, V]) Scan(tx *Tx, keys Range) *Rows[K, V] {
 // Next sets Key and Row, and returns false after the last row.
 func (r *Rows[K, V]) Next() bool {
 	r.tx.check()
-	if count := r.tx.writeCounts[r.table.number]; count != r.writeCount {
-		r.batch, r.batchRows, r.writeCount = rowBatch{}, 1, count
+	if r.indexed != nil {
+		return r.nextIndexed()
+	}
+	if rowsMax := r.rowsToFetch(); rowsMax > 0 {
+		r.batch = r.tx.fetch(&r.cursor, rowsMax)
 	}
 	in := &r.batch.values
-	if len(in.Rest()) == 0 && !r.batch.isLast {
-		r.batch = r.tx.fetch(r.table.number, r.bounds, r.reverse, r.after, r.batchRows)
-		if r.batchRows < batchRowsMax {
-			r.batchRows *= 2
-		}
-	}
 	if len(in.Rest()) == 0 {
 		return false
 	}
 	r.after = readValue(in, r.table.keys, reflect.ValueOf(&r.Key).Elem())
-	r.Row = r.table.read(r.tx, r.after, in, r.batch.hasUnknownFields)
+	r.Row = r.table.read(r.tx, r.after, in, r.batch.firstOrigin != originUnknown, nil)
 	return true
+}
+
+// rowsToFetch returns the size of the next batch, or 0 while the current one serves.
+func (c *cursor) rowsToFetch() int {
+	if count := c.tx.writeCounts[c.table]; count != c.writeCount {
+		c.batch, c.batchRows, c.writeCount = rowBatch{}, 1, count
+	}
+	if len(c.batch.values.Rest()) > 0 || c.batch.isLast {
+		return 0
+	}
+	rows := c.batchRows
+	if rows < batchRowsMax {
+		c.batchRows *= 2
+	}
+	return rows
 }
 
 // readValue returns the bytes that it has decoded.

@@ -14,6 +14,7 @@ import (
 	"io"
 	"reflect"
 	"strings"
+	"time"
 
 	"raftcs"
 	"raftcs/internal/declared"
@@ -101,6 +102,8 @@ type Method[A, R any] struct {
 	service  string
 	key      string
 	isStale  bool
+
+	unreachableAfter time.Duration
 }
 
 // Command adds a method that may change the state. It panics if A or R is not supported. A program
@@ -197,34 +200,49 @@ func (m Method[A, R]) Stale() Method[A, R] {
 // If the method ran but has no valid result, the *raftcs.Error has the status Malformed and, for a
 // command, the outcome Applied.
 func (m Method[A, R]) Call(ctx context.Context, client *raftcs.Client, args A) (R, error) {
-	if table := m.declared.table; table != nil && table.forClient != "" {
-		ctx = declared.With(ctx, &table.forClient)
-	}
-	return m.call(args, func(payload []byte) (raftcs.Reply, error) {
-		switch {
-		case m.declared.Kind == "command":
-			return client.SubmitNamed(ctx, m.key, m.service, payload)
-		case m.isStale:
-			return client.QueryStale(ctx, m.service, payload)
-		}
-		return client.Query(ctx, m.service, payload)
-	})
+	result, _, err := m.CallWithIndex(ctx, client, args)
+	return result, err
 }
 
-func (m Method[A, R]) call(args A, send func([]byte) (raftcs.Reply, error)) (R, error) {
-	var result R
-	payload, err := values.EncodeArguments(m.declared.Name, reflect.ValueOf(args),
-		m.declared.table != nil)
-	if err != nil {
-		return result, err
+// CallWithIndex is Call, and also returns the log index of the result or refusal. A query or watch
+// that has it as the MinIndex of its raftcs.Bounds sees at least that state.
+func (m Method[A, R]) CallWithIndex(ctx context.Context, client *raftcs.Client,
+	args A) (R, uint64, error) {
+	ctx = m.declared.declareIn(ctx)
+	var reply raftcs.Reply
+	payload, err := m.encode(args)
+	switch {
+	case err != nil:
+	case m.declared.Kind == "command":
+		reply, err = client.SubmitNamed(ctx, m.key, m.service, payload)
+	case m.isStale:
+		reply, err = client.QueryStale(ctx, m.service, payload)
+	default:
+		reply, err = client.Query(ctx, m.service, payload)
 	}
-	reply, err := send(payload)
+	result, err := decodeReply[R](m.declared, reply, err)
+	return result, reply.Index, err
+}
+
+func (m *method) declareIn(ctx context.Context) context.Context {
+	if m.table == nil || m.table.forClient == "" {
+		return ctx
+	}
+	return declared.With(ctx, &m.table.forClient)
+}
+
+func (m Method[A, R]) encode(args A) ([]byte, error) {
+	return values.EncodeArguments(m.declared.Name, reflect.ValueOf(args), m.declared.table != nil)
+}
+
+func decodeReply[R any](m *method, reply raftcs.Reply, err error) (R, error) {
+	var result R
 	if err == nil && reply.AppCode == BadResult {
-		err = m.declared.badResult(BadResult, "")
+		err = m.badResult(BadResult, "")
 	} else if err == nil && reply.AppCode != 0 {
 		err = Refuse(reply.AppCode, string(reply.Data))
 	}
-	if err != nil || m.declared.Result == "nil" {
+	if err != nil || m.Result == "nil" {
 		return result, err
 	}
 	parsed, err := values.Parse(reply.Data, values.StateDepthMax)
@@ -232,7 +250,7 @@ func (m Method[A, R]) call(args A, send func([]byte) (raftcs.Reply, error)) (R, 
 		err = values.DecodeTyped(parsed, reflect.ValueOf(&result).Elem())
 	}
 	if err != nil {
-		err = m.declared.badResult(0, ": "+err.Error())
+		err = m.badResult(0, ": "+err.Error())
 	}
 	return result, err
 }

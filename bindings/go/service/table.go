@@ -62,7 +62,7 @@ func (t *Table[K, V]) Get(tx *Tx, key K) *V {
 		return nil
 	}
 	in := msgpack.NewReader(stored)
-	return t.read(tx, t.canonical(tx, raw), &in, origin != originUnknown)
+	return t.read(tx, t.canonical(tx, raw), &in, origin != originUnknown, nil)
 }
 
 // Has reports whether there is such a row, without reading it.
@@ -107,8 +107,10 @@ func (t *Table[K, V]) Len(tx *Tx) int {
 	return tx.count(t.number)
 }
 
-// read returns the same pointer for a row throughout a command.
-func (t *Table[K, V]) read(tx *Tx, key []byte, in *msgpack.Reader, hasUnknownFields bool) *V {
+// read returns the same pointer for a row throughout a command. `by` is nil unless a scan of an
+// index yields the row.
+func (t *Table[K, V]) read(tx *Tx, key []byte, in *msgpack.Reader, hasUnknownFields bool,
+	by *indexScan) *V {
 	if tx.rows == nil {
 		row := new(V)
 		readValue(in, t.rows, reflect.ValueOf(row).Elem())
@@ -130,6 +132,7 @@ func (t *Table[K, V]) read(tx *Tx, key []byte, in *msgpack.Reader, hasUnknownFie
 	}
 	kept.unusedReads, kept.hasUnknownFields = kept.unusedReads+1, hasUnknownFields
 	tx.hasUnknownFields = tx.hasUnknownFields || hasUnknownFields
+	tx.useIndexed(kept, by)
 	return kept.value.Addr().Interface().(*V)
 }
 
@@ -144,16 +147,20 @@ func (t *untypedTable) lift(tx *Tx, key []byte) movingRow {
 	if stored == nil {
 		tx.abort(fmt.Errorf("table '%s' has no such row to move: check with Has first", t.name))
 	}
-	return movingRow{stored, origin, tx.rows[t.identify(tx, key)]}
+	tracked := tx.rows[t.identify(tx, key)]
+	tx.verifyIndexed(tracked)
+	return movingRow{stored, origin, tracked}
 }
 
 func (t *untypedTable) place(tx *Tx, key []byte, row movingRow) {
 	tx.put(t.number, key, row.stored, row.origin)
 	id := t.identify(tx, key)
+	tx.verifyIndexed(tx.rows[id])
 	delete(tx.rows, id)
 	if row.tracked != nil {
 		row.tracked.rowID = id
 		tx.rows[id] = row.tracked
+		tx.movedIndexed(row.tracked)
 	}
 }
 

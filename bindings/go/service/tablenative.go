@@ -86,11 +86,19 @@ static found_t txn_first_key(raftcs_txn_t *t, uint32_t table, _GoString_ start) 
 	return found;
 }
 static found_t txn_fetch(raftcs_txn_t *t, uint32_t table, _GoString_ start, _GoString_ stop,
-                         _GoString_ prefix, uint32_t reverse, _GoString_ after, uint32_t rows_max) {
+                         _GoString_ prefix, uint32_t reverse, _GoString_ after, uint32_t rows_max,
+                         uint64_t scan) {
 	const raftcs_range_t range = {
 		sizeof range, reverse, {OPTIONAL(start)}, {OPTIONAL(stop)}, {OPTIONAL(prefix)}};
 	found_t found = {.batch = {sizeof found.batch, RAFTCS_FETCH_KEYS | RAFTCS_FETCH_ROWS, rows_max}};
+	found.batch.scan = scan;
 	found.status = t->fetch(t, table, &range, OPTIONAL(after), &found.batch);
+	return found;
+}
+static found_t txn_fetch_unique(raftcs_txn_t *t, uint32_t index, _GoString_ value) {
+	found_t found = {
+		.batch = {sizeof found.batch, RAFTCS_FETCH_ONE | RAFTCS_FETCH_KEYS | RAFTCS_FETCH_ROWS, 1}};
+	found.status = t->fetch(t, index, NULL, BYTES(value), &found.batch);
 	return found;
 }
 static raftcs_status_t txn_put(raftcs_txn_t *t, uint32_t table, _GoString_ key, _GoString_ row,
@@ -161,9 +169,12 @@ func newOffer(s *TableService) (*offer, error) {
 				"close each Harness, and give all nodes the same *TableService")
 		}
 	}
-	tables := allocate[*C.char](o, len(s.tables)+1)
+	tables := allocate[*C.char](o, len(s.tables)+len(s.indexes)+1)
 	for i, each := range s.tables {
 		tables[i] = o.text(each.declaration)
+	}
+	for _, each := range s.indexes {
+		tables[each.number()] = o.text(each.declaration)
 	}
 	methods := allocate[C.raftcs_table_method_t](o, len(o.methods)+1)
 	for i, each := range o.methods {
@@ -267,6 +278,8 @@ func beginTx(address unsafe.Pointer) (tx *Tx, method *tableMethod, arguments []b
 		Caller: C.GoString(txn.caller), User: C.GoString(txn.user), service: offered.service, txn: txn}
 	if method = offered.methods[txn.method]; !method.isQuery {
 		tx.beginCommand()
+	} else if method.ignoresCaller {
+		tx.Session, tx.Caller, tx.User, txn.ignores_caller = 0, "", "", 1
 	}
 	return tx, method, bytesOf(txn.argument_array)
 }
@@ -361,23 +374,45 @@ func (tx *Tx) firstKey(table int, start []byte) []byte {
 	}).data
 }
 
-// fetch takes the start, the stop and the prefix as bounds.
-func (tx *Tx) fetch(table int, bounds [3][]byte, reverse bool, after []byte, rowsMax int) rowBatch {
+func fetchKey(bounds [3][]byte, reverse bool, after []byte) string {
 	key := strconv.AppendBool(make([]byte, 0, 64), reverse)
 	for _, part := range [][]byte{bounds[0], bounds[1], bounds[2], after} {
 		key = msgpack.AppendShortestText(key, view(part))
 	}
-	got := tx.perform(request{opFetch, table, view(key)}, nil, func() response {
-		found := C.txn_fetch(tx.txn, C.uint32_t(table), view(bounds[0]), view(bounds[1]),
-			view(bounds[2]), flag(reverse), view(after), C.uint32_t(rowsMax))
-		if !isOK(found.status) {
-			return response{isTrue: true}
-		}
-		return response{data: bytesOf(found.batch.values), number: uint64(found.batch.first_origin),
-			isTrue: found.batch.has_ended != 0}
+	return view(key)
+}
+
+func (tx *Tx) fetch(c *cursor, rowsMax int) rowBatch {
+	asked := request{opFetch, c.table, fetchKey(c.bounds, c.reverse, c.after)}
+	return batchOf(tx.perform(asked, nil, func() response {
+		return tx.fetchRange(c.table, c, rowsMax, new(uint64))
+	}))
+}
+
+// fetchRange reads a table or an index. Its caller records the step.
+func (tx *Tx) fetchRange(source int, c *cursor, rowsMax int, scan *uint64) response {
+	found := C.txn_fetch(tx.txn, C.uint32_t(source), view(c.bounds[0]), view(c.bounds[1]),
+		view(c.bounds[2]), flag(c.reverse), view(c.after), C.uint32_t(rowsMax), C.uint64_t(*scan))
+	*scan = uint64(found.batch.scan)
+	return fetched(found)
+}
+
+func (tx *Tx) fetchUnique(index int, value []byte) response {
+	return tx.perform(request{opGet, index, view(value)}, nil, func() response {
+		return fetched(C.txn_fetch_unique(tx.txn, C.uint32_t(index), view(value)))
 	})
-	return rowBatch{values: msgpack.NewReader(got.data),
-		hasUnknownFields: got.number != originUnknown, isLast: got.isTrue}
+}
+
+func fetched(found C.found_t) response {
+	if !isOK(found.status) {
+		return response{isTrue: true}
+	}
+	return response{data: bytesOf(found.batch.values), number: uint64(found.batch.first_origin),
+		isTrue: found.batch.has_ended != 0}
+}
+
+func batchOf(got response) rowBatch {
+	return rowBatch{values: msgpack.NewReader(got.data), firstOrigin: got.number, isLast: got.isTrue}
 }
 
 // abort leaves the method. The call cannot commit, even if the method recovers from the panic.

@@ -38,6 +38,7 @@ type TableService struct {
 	OnSessionEnd   func(tx *Tx) error
 
 	tables   []*untypedTable
+	indexes  []*untypedIndex
 	methods  []*tableMethod
 	warnings string       // one on each line
 	offered  *offer       // for nodes; guarded by offersMutex
@@ -48,6 +49,7 @@ type tableMethod struct {
 	declaration, doc string
 	forClient        string // the declaration and a NUL, if it has records or defaults to adapt
 	isQuery          bool
+	ignoresCaller    bool
 	result           *values.Codec
 	// run returns an invalid value if the method has no result.
 	run func(tx *Tx, arguments []any) (reflect.Value, error)
@@ -158,6 +160,7 @@ func raftcsGoRunMethod(txn unsafe.Pointer) {
 
 func (tx *Tx) run(method *tableMethod, arguments []byte) error {
 	result, err := method.run(tx, parse(arguments).([]any))
+	tx.verifyAllIndexed() // a refusal can rest on a wrong answer too
 	if err != nil {
 		var refused *Refused
 		if errors.As(err, &refused) {

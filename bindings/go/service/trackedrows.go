@@ -56,6 +56,7 @@ type commandRows struct {
 	held             []*trackedRow              // in the order of reading
 	byContent        map[rowContent]*trackedRow // the first indexedCount of held
 	indexedCount     int
+	indexed          []*indexedRows
 	former           []formerRow
 	puts             []putRow
 	steps            []step      // nil if there can be no rerun
@@ -91,8 +92,10 @@ func (r *trackedRow) writeBack(tx *Tx) {
 	original, err := r.decode(r.stored) // the library writes some values in another form
 	must(err)
 	if !bytes.Equal(encoded, r.table.encodeRow(tx, original)) {
+		tx.verifyIndexed(r)
 		tx.put(r.table.number, []byte(r.key), encoded, originUnknown)
 		r.stored = encoded
+		tx.storedIndexed(r)
 	}
 }
 
@@ -116,6 +119,7 @@ func (tx *Tx) store(t *untypedTable, key []byte, value reflect.Value) {
 		tx.steps[position].value = view(put.encoded)
 	}
 	row := tx.rows[put.rowID]
+	tx.verifyIndexed(row)
 	switch {
 	case row == nil:
 		row = &trackedRow{rowID: put.rowID, value: value}
@@ -140,6 +144,8 @@ func (tx *Tx) store(t *untypedTable, key []byte, value reflect.Value) {
 	row.value.Set(value)
 	row.stored = put.encoded
 	tx.rows[put.rowID], tx.puts = row, append(tx.puts, put)
+	tx.storedIndexed(row)
+	tx.useIndexed(row, nil)
 }
 
 // keepsOldRow reports whether the new row is a copy of another one that the method holds.
@@ -181,7 +187,9 @@ func (tx *Tx) settleSwaps() {
 }
 
 func (tx *Tx) trackDelete(id rowID) {
-	if old := tx.rows[id]; old != nil && old.hasUnknownFields {
+	old := tx.rows[id]
+	tx.verifyIndexed(old)
+	if old != nil && old.hasUnknownFields {
 		tx.former = append(tx.former, formerRow{trackedRow: old, encoded: clone(old.peek(tx))})
 	}
 	delete(tx.rows, id)

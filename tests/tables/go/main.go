@@ -75,7 +75,12 @@ func main() {
 		runShelfClients(os.Args[1])
 		return
 	}
+	if os.Getenv("SERVICE") == "jobs_client" {
+		runJobsClient(os.Args[1])
+		return
+	}
 	chosen := map[string]*service.TableService{
+		"jobs_1": firstJobs().TableService, "jobs_2": secondJobs().TableService,
 		"bank_1": firstBank(), "bank_2": secondBank(), "values": values}[os.Getenv("SERVICE")]
 	if !strings.Contains(os.Args[1], "=") {
 		log.Fatal(service.Serve(chosen))

@@ -93,9 +93,7 @@ func (open declarer) fields(t reflect.Type, isRecord bool) string {
 			defer nameField(field, t)
 			text := open.declare(formatOf(field.Type), field.Type)
 			if isRecord {
-				names := append([]string{field.Name},
-					strings.Fields(strings.ReplaceAll(field.Tag.Get("was"), ",", " "))...)
-				text = strings.Join(names, " was ") + ": " + text + declareDefault(field) +
+				text = strings.Join(field.names(), " was ") + ": " + text + declareDefault(field) +
 					Doc(field.Tag.Get("doc"))
 			} else {
 				// The names let the library refuse a changed order.
@@ -105,6 +103,11 @@ func (open declarer) fields(t reflect.Type, isRecord bool) string {
 		}()
 	}
 	return strings.Join(parts, ", ")
+}
+
+// names returns the field's name, and then its former names.
+func (f Field) names() []string {
+	return strings.Fields(f.Name + " " + strings.ReplaceAll(f.Tag.Get("was"), ",", " "))
 }
 
 func declareDefault(field Field) string {

@@ -26,22 +26,34 @@ impl<T> Call<T> {
     pub fn wait(self) -> Result<T> {
         block_on(self)
     }
-}
 
-impl<T> Future for Call<T> {
-    type Output = Result<T>;
+    /// Also returns the log index of the result, for
+    /// [`with_min_index`](crate::Client::with_min_index).
+    pub fn with_index(self) -> CallWithIndex<T> {
+        CallWithIndex(self)
+    }
 
-    fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Result<T>> {
+    fn poll_with_index(&self, context: &mut Context<'_>) -> Poll<Result<(T, u64)>> {
         let mut state = self.slot.state();
         match state.result.take() {
             Some((result, _event)) => {
-                Poll::Ready(result.and_then(self.read).map_err(|error| error.of_since(self.since)))
+                let index = result.as_ref().map_or(0, |reply| reply.index);
+                let read = result.and_then(self.read).map(|value| (value, index));
+                Poll::Ready(read.map_err(|error| error.of_since(self.since)))
             }
             None => {
                 state.waker = Some(context.waker().clone());
                 Poll::Pending
             }
         }
+    }
+}
+
+impl<T> Future for Call<T> {
+    type Output = Result<T>;
+
+    fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Result<T>> {
+        self.poll_with_index(context).map_ok(|(value, _)| value)
     }
 }
 
@@ -52,6 +64,25 @@ impl<T> Drop for Call<T> {
         if state.op_id != 0 {
             unsafe { sys::raftcs_client_cancel(self.shared.client, state.op_id) };
         }
+    }
+}
+
+/// A [`Call`] that gives its result and its log index.
+#[must_use = "a call that is dropped is cancelled"]
+pub struct CallWithIndex<T>(Call<T>);
+
+impl<T> CallWithIndex<T> {
+    /// Blocks this thread until the end.
+    pub fn wait(self) -> Result<(T, u64)> {
+        block_on(self)
+    }
+}
+
+impl<T> Future for CallWithIndex<T> {
+    type Output = Result<(T, u64)>;
+
+    fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
+        self.0.poll_with_index(context)
     }
 }
 

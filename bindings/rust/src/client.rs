@@ -271,14 +271,29 @@ impl Client {
         declaration: Option<&'static std::ffi::CStr>,
     ) -> Call<T> {
         let shared = self.shared();
-        let call = Call { shared: shared.clone(), slot: Arc::default(), read, since: 1 };
-        let name = self.name.as_deref().filter(|_| !is_query).map(c_text).transpose();
-        let (service, name) = match c_text(service).and_then(|service| Ok((service, name?))) {
-            Ok(texts) => texts,
+        let operation = match self.operation(is_query, service, declaration) {
+            Ok(operation) => operation,
             Err(error) => return self.failed_call(error, read),
         };
-        let operation = Operation {
-            slot: call.slot.clone(),
+        let call = Call { shared: shared.clone(), slot: operation.slot.clone(), read, since: 1 };
+        if is_query && self.is_blocking {
+            shared.query_here(operation, payload);
+        } else {
+            shared.start(operation, payload);
+        }
+        call
+    }
+
+    pub(crate) fn operation(
+        &self,
+        is_query: bool,
+        service: &str,
+        declaration: Option<&'static std::ffi::CStr>,
+    ) -> Result<Operation> {
+        let service = c_text(service)?;
+        let name = self.name.as_deref().filter(|_| !is_query).map(c_text).transpose()?;
+        Ok(Operation {
+            slot: Arc::default(),
             is_query,
             service,
             name,
@@ -288,13 +303,7 @@ impl Client {
             max_age_ms: if is_query { self.max_age_ms } else { 0 },
             min_index: if is_query { self.min_index } else { 0 },
             declaration,
-        };
-        if is_query && self.is_blocking {
-            shared.query_here(operation, payload);
-        } else {
-            shared.start(operation, payload);
-        }
-        call
+        })
     }
 
     pub(crate) fn failed_call<T>(&self, error: Error, read: fn(Reply) -> Result<T>) -> Call<T> {

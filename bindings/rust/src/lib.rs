@@ -13,11 +13,13 @@
 mod call;
 mod client;
 mod error;
+pub mod index;
 mod kv;
 pub mod kv_code;
 #[allow(dead_code)]
 #[rustfmt::skip]
 mod kv_commands;
+pub mod live;
 mod locks;
 mod msgpack;
 mod queue;
@@ -34,7 +36,7 @@ mod sys;
 pub mod tables;
 mod watcher;
 
-pub use call::{block_on, Call};
+pub use call::{block_on, Call, CallWithIndex};
 pub use client::{Client, Options};
 pub use error::{status, Error, Outcome, Result};
 pub use kv::{Change, Comparison, Entry, Holder, Kv, Write};

@@ -33,7 +33,7 @@ pub(crate) struct Operation {
 }
 
 impl Operation {
-    fn options(&self) -> sys::CallOptions {
+    pub fn options(&self) -> sys::CallOptions {
         sys::CallOptions {
             struct_size: std::mem::size_of::<sys::CallOptions>() as u32,
             flags: 0,

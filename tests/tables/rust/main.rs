@@ -4,12 +4,15 @@ mod bank;
 mod checks;
 mod embedded;
 mod idioms;
+mod indexes;
+mod jobs;
 mod manual;
 mod model;
 mod runner;
 mod scripted;
 mod values;
 mod versions;
+mod watches;
 
 use raftcs::service::{serve, Servable, ServerOptions, ServiceType};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -47,11 +50,23 @@ fn main() -> raftcs::Result<()> {
     match std::env::var("PROGRAM").unwrap_or_default().as_str() {
         "bank_1" => run::<bank::first::Bank>(),
         "bank_2" => run::<bank::second::Bank>(),
+        "jobs_1" => run::<jobs::FirstJobs>(),
+        "jobs_2" => run::<jobs::Jobs>(),
+        "jobs_client" => jobs::run_client(),
         "values" => run::<values::Values>(),
         "versions" => versions::run(),
         "unordered" => run::<checks::Unordered>(),
         _ => runner::run(
-            &[checks::TESTS, idioms::TESTS, model::TESTS, manual::TESTS, embedded::TESTS].concat(),
+            &[
+                checks::TESTS,
+                idioms::TESTS,
+                model::TESTS,
+                manual::TESTS,
+                indexes::TESTS,
+                watches::TESTS,
+                embedded::TESTS,
+            ]
+            .concat(),
         ),
     }
 }

@@ -76,6 +76,14 @@ macro_rules! methods {
     (@members $($name:ident: $type:ty),*) => {
         vec![$(($crate::methods!(@name $name), <$type as $crate::service::Data>::kind())),*]
     };
+    (@watchable $client:ident) => {
+        impl<AnyEndpoint: Clone> $crate::live::Watchable for $client<AnyEndpoint> {
+            type Watches = $client<$crate::live::Watching<AnyEndpoint>>;
+            fn watch(&self) -> Self::Watches {
+                $client($crate::live::Watching(self.0.clone()), self.1.clone())
+            }
+        }
+    };
     (@run subscription $($rest:ident)*) => { $crate::methods!(@run command $($rest)*) };
     (@run command $name:ident $state:ident $context:ident $($argument:ident)*) => {
         Self::$name($state, $context, $($argument),*)
@@ -125,7 +133,9 @@ macro_rules! methods {
         $($argument:ident: $type:ty),* $(,)?) -> $result:ty;)*) => {
         /// Calls a typed service, with the options of the `Client` that it was made from.
         #[derive(Clone)]
-        $vis struct $client($crate::Client, String);
+        $vis struct $client<AnyEndpoint = $crate::Client>(AnyEndpoint, String);
+
+        $crate::methods!(@watchable $client);
 
         #[allow(dead_code)]
         impl $client {
@@ -133,9 +143,17 @@ macro_rules! methods {
             pub fn on(client: &$crate::Client, service: &str) -> Self {
                 Self(client.clone(), service.to_owned())
             }
-            $(pub fn $name(&self, $($argument: $type),*) -> $crate::Call<$result> {
+        }
+
+        #[allow(dead_code)]
+        impl<AnyEndpoint> $client<AnyEndpoint> {
+            $(pub fn $name(&self, $($argument: $type),*)
+                -> <AnyEndpoint as $crate::tables::Endpoint<$result>>::Output
+            where
+                AnyEndpoint: $crate::tables::Endpoint<$result>,
+            {
                 let name = $crate::methods!(@name $name);
-                $crate::service::call(&self.0, &self.1, stringify!($kind), name, &[$(&$argument),*])
+                self.0.call(&self.1, stringify!($kind), name, &[$(&$argument),*])
             })*
         }
     };

@@ -78,14 +78,18 @@ pub(crate) fn call_declared<R: Data>(
 ) -> Call<R> {
     let is_query = kind == "query";
     let read = if is_query { read_reply::<R, true> } else { read_reply::<R, false> };
-    let out = match encode_call(name, arguments) {
-        Ok(out) => out,
-        Err(error) => return client.failed_call(error, read),
-    };
+    match encode_for_client(name, arguments) {
+        Ok(call) => client.start_declared(is_query, service, &call, read, declaration),
+        Err(error) => client.failed_call(error, read),
+    }
+}
+
+pub(crate) fn encode_for_client(name: &str, arguments: &[&dyn Data]) -> crate::Result<Vec<u8>> {
+    let out = encode_call(name, arguments)?;
     if let Some(warning) = &out.table.warning {
         warn_once(name, warning);
     }
-    client.start_declared(is_query, service, &out.bytes, read, declaration)
+    Ok(out.bytes)
 }
 
 pub(crate) fn read_reply<R: Data, const IS_QUERY: bool>(reply: Reply) -> crate::Result<R> {

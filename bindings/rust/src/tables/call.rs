@@ -40,6 +40,8 @@ pub(super) struct TableState {
     pub writes: Cell<u64>,
     /// The key of the table's `RowMut`, while there is one.
     pub borrowed_key: RefCell<Option<Vec<u8>>>,
+    /// That `RowMut` may differ from the stored row.
+    pub has_unstored_change: Cell<bool>,
 }
 
 impl Transaction {
@@ -157,6 +159,11 @@ pub fn argument<T: Data>(name: &str, value: Option<&Value>, default: Expression<
             Err(format!("the argument '{name}' is no valid {}{why}", type_name::<T>()).into())
         }
     }
+}
+
+/// For a query that does not get the context.
+pub fn ignore_caller(context: &Context) {
+    unsafe { (*context.transaction.raw()).ignores_caller = 1 };
 }
 
 pub fn result(value: &dyn Data) -> Writer {

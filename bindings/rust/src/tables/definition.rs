@@ -30,6 +30,7 @@ pub trait TableService: Declared + 'static {
 pub trait Declared: Sized {
     fn doc() -> String;
     fn tables() -> Vec<TableType>;
+    fn index_declarations() -> Vec<String>;
     fn methods() -> Vec<Method<Self>>;
     /// Each call gets a new value.
     fn bind(transaction: &Transaction, types: &'static [TableType]) -> Self;
@@ -115,7 +116,9 @@ fn new_offer<S: TableService>() -> Offer {
     warnings.extend(findings::take().warnings);
     let declarations = methods.iter().map(|(text, _)| leak(text)).chain([null()]);
     let entries = declarations.map(|declaration| sys::TableMethod { declaration, run: run::<S> });
-    let tables: Vec<_> = types.iter().map(|it| leak(&it.declaration)).chain([null()]).collect();
+    let indexes = S::index_declarations().into_iter().map(|text| leak(&text));
+    let tables: Vec<_> =
+        types.iter().map(|it| leak(&it.declaration)).chain(indexes).chain([null()]).collect();
     let service = sys::TableService {
         struct_size: size_of::<sys::TableService>() as u32,
         timeout_ms: S::TIMEOUT_MS,

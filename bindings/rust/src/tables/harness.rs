@@ -45,6 +45,37 @@ impl Harness {
         result
     }
 
+    pub(crate) fn encode(&self, name: &str, arguments: &[&dyn Data]) -> Result<Vec<u8>> {
+        let out = service::encode_call(name, arguments)?;
+        if let Some(warning) = out.table.warning {
+            self.print(format!("warning: in a call of '{name}', {warning}"));
+        }
+        Ok(out.bytes)
+    }
+
+    pub(crate) fn watch_next(&self, state: &mut u64, query: &[u8]) -> Result<Reply> {
+        self.ask::<*mut u64>(sys::raftcs_harness_watch_next, state, query)
+    }
+
+    fn ask<T>(&self, function: sys::HarnessCall<T>, how: T, call: &[u8]) -> Result<Reply> {
+        let (mut app_code, mut data, mut size) = (0, null(), 0);
+        let called = explain(|failure| unsafe {
+            function(
+                self.0 .0,
+                how,
+                call.as_ptr(),
+                call.len(),
+                &mut app_code,
+                &mut data,
+                &mut size,
+                failure,
+            )
+        });
+        let reply = called.map(|()| unsafe { copy(data, size) }); // a message invalidates it
+        self.print_messages();
+        Ok(Reply { data: reply?, app_code, index: 0 })
+    }
+
     fn print_messages(&self) {
         let (mut is_failure, mut data, mut size) = (0, null(), 0);
         let next = sys::raftcs_harness_next_message;
@@ -149,27 +180,8 @@ impl<R: Data> Endpoint<R> for Harness {
     type Output = Result<R>;
 
     fn call(&self, _: &str, kind: &str, name: &str, arguments: &[&dyn Data]) -> Result<R> {
-        let out = service::encode_call(name, arguments)?;
-        if let Some(warning) = out.table.warning {
-            self.print(format!("warning: in a call of '{name}', {warning}"));
-        }
-        let (call, is_query) = (out.bytes, kind == "query");
-        let (mut app_code, mut data, mut size) = (0, null(), 0);
-        let called = explain(|failure| unsafe {
-            sys::raftcs_harness_call(
-                self.0 .0,
-                is_query.into(),
-                call.as_ptr(),
-                call.len(),
-                &mut app_code,
-                &mut data,
-                &mut size,
-                failure,
-            )
-        });
-        let reply = called.map(|()| unsafe { copy(data, size) }); // a message invalidates it
-        self.print_messages();
+        let (call, is_query) = (self.encode(name, arguments)?, kind == "query");
         let read = if is_query { read_reply::<R, true> } else { read_reply::<R, false> };
-        read(Reply { data: reply?, app_code, index: 0 })
+        read(self.ask(sys::raftcs_harness_call, is_query.into(), &call)?)
     }
 }

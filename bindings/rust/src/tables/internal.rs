@@ -1,9 +1,10 @@
 //! What the macros expand to.
 
-pub use super::call::{argument, result, Transaction};
+pub use super::call::{argument, ignore_caller, result, Transaction};
 pub use super::client_method::ClientMethod;
 pub use super::declare::*;
 pub use super::definition::{service_type, Declared, Method};
+pub use super::index::AnyIndex;
 pub use super::probe::{HasEquality, HasKeyOrder, HasPrinter, LacksTrait, Probe};
 pub use super::table::{AnyTable, TableType};
 #[cfg(feature = "serde")]

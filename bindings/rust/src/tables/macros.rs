@@ -171,15 +171,37 @@ macro_rules! serde_data {
 ///
 /// `orders was sales: Table<u64, Order> [skip_unreadable]` declares a former name of a table, and
 /// lets its scans pass over rows that hold an enum value which this code lacks.
+///
+/// Indexes follow their table, and become fields of the struct:
+///
+/// ```text
+/// jobs: Table<u64, Job> { by_name: UniqueIndex("name"), by_state: Index("state", "due") }
+/// ```
+///
+/// The function of a `shared_query` takes no `Context`, so watchers of an equal call share one run.
 #[macro_export]
 macro_rules! table_service {
-    (@borrow command $value:ident) => { $value };
-    (@borrow subscription $value:ident) => { $value };
-    (@borrow query $value:ident) => { &*$value };
+    (@kind shared_query) => { "query" };
+    (@kind $kind:ident) => { stringify!($kind) };
+    (@run subscription $($rest:tt)*) => { $crate::table_service!(@run command $($rest)*) };
+    (@run command $function:expr, $service:ident, $context:ident $(, $argument:expr)*) => {
+        $function($service, $context $(, $argument)*)
+    };
+    (@run query $function:expr, $service:ident, $context:ident $(, $argument:expr)*) => {
+        $function(&*$service, &*$context $(, $argument)*)
+    };
+    (@run shared_query $function:expr, $service:ident, $context:ident $(, $argument:expr)*) => {{
+        $crate::tables::internal::ignore_caller($context);
+        $function(&*$service $(, $argument)*)
+    }};
     (
         $(#[$($attribute:tt)*])* $vis:vis struct $service:ident {
             $($(#[$table_meta:meta])* $table_vis:vis $table:ident $(was $former:ident)*:
-                $table_type:ty $([$option:ident])?),+ $(,)?
+                $table_type:ty $([$option:ident])? $({$(
+                    $(#[$index_meta:meta])* $index_vis:vis $index:ident:
+                        $index_kind:ident($($field:literal),+ $(,)?)
+                ),+ $(,)?})?
+            ),+ $(,)?
         }
         $client_vis:vis client $client:ident;
         $($(#[doc = $doc:expr])* $kind:ident $name:ident($(
@@ -187,7 +209,13 @@ macro_rules! table_service {
         ),* $(,)?) -> $result:ty;)*
     ) => {
         $(#[$($attribute)*])*
-        $vis struct $service { $($(#[$table_meta])* $table_vis $table: $table_type),+ }
+        $vis struct $service {$(
+            $(#[$table_meta])* $table_vis $table: $table_type,
+            $($(
+                #[allow(dead_code)] // it may be only a constraint
+                $(#[$index_meta])* $index_vis $index: $crate::index::$index_kind<$table_type>,
+            )+)?
+        )+}
 
         impl $crate::service::Servable for $service {
             fn service_type() -> $crate::service::ServiceType {
@@ -206,13 +234,30 @@ macro_rules! table_service {
                     &[$($crate::methods!(@name $former)),*], &[$(stringify!($option))?]
                 )),+]
             }
+            fn index_declarations() -> Vec<String> {
+                vec![$($($(
+                    <$crate::index::$index_kind<$table_type>
+                        as $crate::tables::internal::AnyIndex<$table_type>>::declare(
+                        $crate::methods!(@name $index),
+                        $crate::methods!(@name $table),
+                        &[$($field),+],
+                    ),
+                )+)?)+]
+            }
             fn bind(
                 transaction: &$crate::tables::internal::Transaction,
                 types: &'static [$crate::tables::internal::TableType],
             ) -> Self {
-                let mut count = 0;
-                $service {$($table: $crate::tables::internal::AnyTable::bind(
-                    transaction, types, { count += 1; count - 1 })),+}
+                let (mut count, mut _sources) = (0, types.len() as u32);
+                $service {$(
+                    $table: $crate::tables::internal::AnyTable::bind(
+                        transaction, types, { count += 1; count - 1 }),
+                    $($($index: $crate::tables::internal::AnyIndex::<$table_type>::bind(
+                        $crate::tables::internal::AnyTable::bind(transaction, types, count - 1),
+                        $crate::methods!(@name $index),
+                        { _sources += 1; _sources - 1 },
+                    ),)+)?
+                )+}
             }
             fn check_tables(&self) -> $crate::tables::Answer {
                 $($crate::tables::internal::AnyTable::check_end(
@@ -222,7 +267,7 @@ macro_rules! table_service {
             fn methods() -> Vec<$crate::tables::internal::Method<Self>> {
                 vec![$((
                     $crate::tables::internal::method::<$result>(
-                        stringify!($kind),
+                        $crate::table_service!(@kind $kind),
                         $crate::methods!(@name $name),
                         &[$($crate::tables::internal::parameter::<$type>(
                             $crate::methods!(@name $name),
@@ -234,14 +279,13 @@ macro_rules! table_service {
                     ),
                     |service, context, given| {
                         let mut _given = given.iter();
-                        let answer: ::std::result::Result<$result, _> = $service::$name(
-                            $crate::table_service!(@borrow $kind service),
-                            $crate::table_service!(@borrow $kind context),
-                            $($crate::tables::internal::argument::<$type>(
+                        let answer: ::std::result::Result<$result, _> = $crate::table_service!(
+                            @run $kind $service::$name, service, context
+                            $(, $crate::tables::internal::argument::<$type>(
                                 $crate::methods!(@name $argument),
                                 _given.next(),
                                 $crate::data!(@default $($default)?),
-                            )?),*
+                            )?)*
                         );
                         Ok($crate::tables::internal::result(&answer?))
                     },
@@ -252,6 +296,8 @@ macro_rules! table_service {
         /// Calls the service through a `Client`, with that client's options, or in a `Harness`.
         #[derive(Clone)]
         $client_vis struct $client<AnyEndpoint = $crate::Client>(AnyEndpoint, String);
+
+        $crate::methods!(@watchable $client);
 
         #[allow(dead_code)]
         impl<AnyEndpoint: Clone> $client<AnyEndpoint> {
@@ -270,10 +316,11 @@ macro_rules! table_service {
             where
                 AnyEndpoint: $crate::tables::Endpoint<$result>,
             {
+                const RAFTCS_KIND: &str = $crate::table_service!(@kind $kind);
                 static RAFTCS_METHOD: $crate::tables::internal::ClientMethod =
-                    $crate::tables::internal::ClientMethod::new(stringify!($kind), || {
+                    $crate::tables::internal::ClientMethod::new(RAFTCS_KIND, || {
                         $crate::tables::internal::method::<$result>(
-                            stringify!($kind),
+                            RAFTCS_KIND,
                             $crate::methods!(@name $name),
                             &[$($crate::tables::internal::parameter::<$type>(
                                 $crate::methods!(@name $name),

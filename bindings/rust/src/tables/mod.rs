@@ -13,6 +13,7 @@ mod definition;
 mod findings;
 mod formats;
 mod harness;
+pub(crate) mod index;
 #[doc(hidden)]
 pub mod internal;
 mod macros;

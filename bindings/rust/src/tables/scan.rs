@@ -2,10 +2,11 @@
 
 use super::defaults::parsed;
 use super::row::Row;
-use super::sys::{Packed, Range, RowBatch, FETCH_KEYS_AND_ROWS, ORIGIN_UNKNOWN};
+use super::sys::{Packed, Range, RowBatch, FETCH_KEYS_AND_ROWS, FETCH_ONE, ORIGIN_UNKNOWN};
 use super::table::{Bound, Table};
 use crate::msgpack::Reader;
 use crate::service::Data;
+use std::cell::Cell;
 use std::cmp::Ordering;
 use std::mem::size_of;
 
@@ -14,13 +15,19 @@ const BATCH_ROWS_MAX: u32 = 1024;
 
 /// The keys and rows of a table, in key order.
 pub struct Scan<K, V> {
-    table: Table<K, V>,
-    start: Option<Vec<u8>>,
-    stop: Option<Vec<u8>>,
-    prefix: Option<Vec<u8>>,
+    pub(super) table: Table<K, V>,
+    pub(super) start: Option<Vec<u8>>,
+    pub(super) stop: Option<Vec<u8>>,
+    pub(super) prefix: Option<Vec<u8>>,
     /// The key that was returned last.
-    last: Option<Vec<u8>>,
-    is_reversed: bool,
+    pub(super) last: Option<Vec<u8>>,
+    pub(super) is_reversed: bool,
+    /// The number of the table, or of one of its indexes.
+    pub(super) source: u32,
+    /// `last` is a value of a unique index, and there is only one step.
+    pub(super) is_lookup: bool,
+    /// The library's number for the scan of an index.
+    number: Cell<u64>,
     batch: Option<Batch>,
 }
 
@@ -45,6 +52,9 @@ impl<K: Data, V: Data> Table<K, V> {
             prefix: None,
             last: None,
             is_reversed: false,
+            source: self.number,
+            is_lookup: false,
+            number: Cell::new(0),
             batch: None,
         }
     }
@@ -84,23 +94,25 @@ impl<K: Data, V: Data> Scan<K, V> {
         };
         let mut rows = RowBatch {
             struct_size: size_of::<RowBatch>() as u32,
-            flags: FETCH_KEYS_AND_ROWS,
+            flags: FETCH_KEYS_AND_ROWS | if self.is_lookup { FETCH_ONE } else { 0 },
             rows_max,
             count: 0,
             values: Packed::NONE,
             last_key: Packed::NONE,
             first_origin: ORIGIN_UNKNOWN,
             has_ended: 0,
+            scan: self.number.get(),
         };
         let (table, last) = (&self.table, Packed::of(&self.last));
         let is_found = table.transaction.ask(|txn| unsafe {
-            ((*txn).fetch)(txn, table.number, &range, last.data, last.len, &mut rows)
+            ((*txn).fetch)(txn, self.source, &range, last.data, last.len, &mut rows)
         });
+        self.number.set(rows.scan);
         if !is_found {
             return None;
         }
         let values = unsafe { rows.values.bytes() }.to_vec();
-        if rows.count > 1 {
+        if rows.count > 1 && self.source == table.number {
             let last_key = unsafe { rows.last_key.bytes() }.to_vec();
             self.check_order(&values, &last_key);
         }
@@ -152,7 +164,7 @@ impl<K: Data, V: Data> Iterator for Scan<K, V> {
         if batch.next_origin != ORIGIN_UNKNOWN {
             batch.next_origin += 1;
         }
-        if *state.borrowed_key.borrow() == self.last {
+        if *state.borrowed_key.borrow() == self.last && self.source == table.number {
             table.transaction.note(&format!(
                 "a scan of table '{}' reads a row without the changes of its RowMut. Drop the \
                  RowMut before the scan continues",

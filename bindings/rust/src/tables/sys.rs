@@ -8,6 +8,7 @@ pub const TIMER_AFTER: i32 = 0;
 pub const TIMER_AT: i32 = 1;
 pub const ORIGIN_UNKNOWN: u64 = 0;
 pub const FETCH_KEYS_AND_ROWS: u32 = 3;
+pub const FETCH_ONE: u32 = 8;
 
 #[repr(C)]
 #[derive(Clone, Copy)]
@@ -54,6 +55,7 @@ pub struct RowBatch {
     pub last_key: Packed,
     pub first_origin: u64,
     pub has_ended: u64,
+    pub scan: u64,
 }
 
 type Buffer = *const u8;
@@ -92,6 +94,7 @@ pub struct Txn {
     pub value: *const c_void,
     pub push_value: *const c_void,
     pub user: *const c_char,
+    pub ignores_caller: u64,
 }
 
 #[repr(C)]
@@ -126,6 +129,18 @@ pub struct SmType {
 
 type Handle = *mut c_void;
 
+/// `raftcs_harness_call` or `raftcs_harness_watch_next`.
+pub type HarnessCall<T> = unsafe extern "C" fn(
+    Handle,
+    T,
+    Buffer,
+    usize,
+    *mut i32,
+    *mut *const c_void,
+    *mut usize,
+    *mut Handle,
+) -> i32;
+
 extern "C" {
     pub fn raftcs_harness_open(_: *const c_void, _: *mut Handle, _: *mut Handle) -> i32;
     pub fn raftcs_harness_close(_: Handle);
@@ -136,6 +151,16 @@ extern "C" {
     pub fn raftcs_harness_call(
         _: Handle,
         is_query: u32,
+        call: Buffer,
+        call_len: usize,
+        out_app_code: *mut i32,
+        out_reply: *mut *const c_void,
+        out_reply_len: *mut usize,
+        _: *mut Handle,
+    ) -> i32;
+    pub fn raftcs_harness_watch_next(
+        _: Handle,
+        state: *mut u64,
         call: Buffer,
         call_len: usize,
         out_app_code: *mut i32,

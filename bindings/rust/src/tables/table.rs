@@ -255,6 +255,7 @@ impl<K: Data, V: Data> Table<K, V> {
         let before = (self.declared.is_opaque && !is_changed).then(|| encoded(&*row));
         let leaked = self.state().borrowed_key.replace(Some(key));
         assert!(leaked.is_none(), "a RowMut of table '{}' was leaked", self.declared.name);
+        self.state().has_unstored_change.set(is_changed || before.is_some());
         RowMut { table: self, row, is_changed, before, caller: Location::caller() }
     }
 
@@ -390,6 +391,7 @@ impl<K: Data, V: Data> Deref for RowMut<'_, K, V> {
 impl<K: Data, V: Data> DerefMut for RowMut<'_, K, V> {
     fn deref_mut(&mut self) -> &mut V {
         self.is_changed = true;
+        self.table.state().has_unstored_change.set(true);
         Row::value_mut(&mut self.row)
     }
 }
@@ -397,6 +399,7 @@ impl<K: Data, V: Data> DerefMut for RowMut<'_, K, V> {
 impl<K: Data, V: Data> Drop for RowMut<'_, K, V> {
     fn drop(&mut self) {
         let key = self.table.state().borrowed_key.take().unwrap_or_default();
+        self.table.state().has_unstored_change.set(false);
         let differs = |before: &Vec<u8>| *before != encoded(&*self.row);
         let is_changed = self.is_changed || self.before.as_ref().map_or(false, differs);
         if is_changed && self.table.write(&key, &self.row, self.caller) != OK {

@@ -67,12 +67,9 @@ if(RAFTCS_NODE)
 endif()
 if(RAFTCS_NODE AND NOT node_lacks)
   set(addon ${bindings}/node/build/raftcs.node)
+  file(GLOB addon_headers CONFIGURE_DEPENDS ${bindings}/node/*.h ${PROJECT_SOURCE_DIR}/include/*.h)
   add_custom_command(OUTPUT ${addon} VERBATIM COMMAND ${RAFTCS_NODE} ${bindings}/node/build.js
-    DEPENDS ${bindings}/node/addon.c ${bindings}/node/build.js ${PROJECT_SOURCE_DIR}/include/raftcs.h
-      ${PROJECT_SOURCE_DIR}/include/raftcs_sql.h ${bindings}/node/server_calls.h
-      ${PROJECT_SOURCE_DIR}/include/raftcs_kv_recipes.h ${bindings}/node/recipe_calls.h
-      ${PROJECT_SOURCE_DIR}/include/raftcs_tables.h ${PROJECT_SOURCE_DIR}/include/raftcs_harness.h
-      ${bindings}/node/table_calls.h ${bindings}/node/harness_calls.h ${bindings}/node/sql_calls.h)
+    DEPENDS ${bindings}/node/addon.c ${bindings}/node/build.js ${addon_headers})
   add_custom_target(bindings_node_cases ALL DEPENDS ${addon})
   rcs_cases(node ${RAFTCS_NODE} ${CMAKE_CURRENT_SOURCE_DIR}/runner.js)
   rcs_language_test(node ${CMAKE_CURRENT_SOURCE_DIR}/../node ${RAFTCS_NODE} --test)

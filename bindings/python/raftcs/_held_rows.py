@@ -8,14 +8,13 @@ from __future__ import annotations
 
 import contextlib
 from collections import Counter
-from ctypes import POINTER, cast
 from operator import is_
 from sys import getrefcount
 from typing import Any, Dict, Iterator, List, Sequence, Tuple, TypeVar
 
 from ._indexed_parts import IndexedParts
 from ._table import Table
-from ._table_ffi import ORIGIN_UNKNOWN, Txn
+from ._table_ffi import ORIGIN_UNKNOWN
 from ._write_barrier import WriteBarrier
 
 T = TypeVar("T")
@@ -139,8 +138,7 @@ class HeldRows:
             text = (f"an indexed field of table '{self._table._name}' was changed without an "
                     "assignment, such as through __dict__, so a read of an index may have missed "
                     "that. Assign the field, or store the row after the change").encode()
-            txn = self._call.txn()
-            cast(txn, POINTER(Txn)).contents.fail(txn, text, len(text))
+            self._call.functions.fail(self._call.txn(), text, len(text))
 
     def end(self) -> None:
         with contextlib.suppress(AttributeError):  # such a row cannot be stored either

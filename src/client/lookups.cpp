@@ -279,6 +279,11 @@ Queries::SessionNews Queries::on_response(Link& link, wire::QueryResponse& m, Mo
   if (!here && !(late && m.status == RAFTCS_OK)) return {};
   Session& s = *sessions_[c.session - 1];
   if (here && !c.query.is_outside) s.queries.answered_at = now;
+  if (c.watch && m.status == RAFTCS_ERR_BUSY && m.digest != 0) {  // its method has yet to run
+    c.watch->raise_min_index(m.index);
+    ask_again(s, slot);
+    return {};
+  }
   switch (m.status) {
     case RAFTCS_ERR_NOT_LEADER:
       // So it serves nobody here.

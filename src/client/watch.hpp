@@ -7,6 +7,8 @@
 // Threads: the engine's. At most one query at a time uses a watch.
 #pragma once
 
+#include <algorithm>
+
 #include "base/time.hpp"
 #include "wire/client_messages.hpp"
 
@@ -23,6 +25,7 @@ class Watch {
   Mono begin(Mono deadline, Mono now);
   Mono confirmed(Mono now);
   bool has_result(const wire::QueryResponse& response) const { return response.digest == digest_; }
+  void raise_min_index(Index index) { index_ = std::max(index_, index); }
   void delivered(const wire::QueryResponse& response);
   void refused(Mono now);     // by a member, without running the method
   bool is_cut_off(Mono now);  // when the query has ended without an answer

@@ -374,7 +374,9 @@ void Evaluator::start_background_step(const Conditions& conditions) {
   CallResult step = index_build_step(tree, limits_);
   if (step.writes.empty() || !quota_.admits(step))
     step = {.writes = needs_sweep_ ? sweep_step(tree, limits_) : fail_build_at_quota(tree)};
-  pacer_.step_proposed(conditions.now);
+  const StoredIndex* building = indexes_.next_to_build();
+  const bool is_urgent = building != nullptr && build_progress_of(tree, *building).is_behind;
+  pacer_.step_proposed(conditions.now, is_urgent);
   propose({.flow = kNodeFlow}, std::move(step));
   phase_ = Phase::draining;
 }

@@ -4,17 +4,38 @@
 #include <algorithm>
 
 #include "tables/index_writer.hpp"
+#include "tables/keys.hpp"
 
 namespace raftcs::tables {
 namespace {
 
 // A step is made in the event loop, so it must take no longer than a batch of commands.
 constexpr uint64_t kBuildBytesMax = 256 << 10;
-// The progress of a build is the number of rows that it has visited, and then the next key.
-constexpr size_t kBuiltRowsBytes = 8;
+constexpr uint64_t kRowBytesPerBuildByte = 8;  // most of a large row is only skipped
+
+struct BuildPosition {
+  uint64_t visited_rows = 0, rows_at_start = 0;
+  std::string key{};  // the rows below it remain
+
+  static BuildPosition of(const Overlay& rows, const StoredIndex& index) {
+    if (const Overlay::Value stored = rows.get(index.progress_key()))
+      return {.visited_rows = store::number_in(stored->substr(0, 8)),
+              .rows_at_start = store::number_in(stored->substr(8, 8)),
+              .key = std::string(stored->substr(16))};
+    return {.rows_at_start = count_rows(rows, index.layout.table),
+            .key = after_prefix(store::key_in(index.layout.table))};
+  }
+  std::string encode() const {
+    std::string bytes;
+    store::append_number(&bytes, visited_rows);
+    store::append_number(&bytes, rows_at_start);
+    return bytes + key;
+  }
+};
 
 }  // namespace
 
+// It goes from the highest key down, so that it does not chase the rows that commands append.
 CallResult index_build_step(const store::Tree& applied, const Limits& limits) {
   Overlay rows;
   rows.rebase(applied, 0);
@@ -23,28 +44,26 @@ CallResult index_build_step(const store::Tree& applied, const Limits& limits) {
   const StoredIndex* index = writer.catalog().next_to_build();
   if (index == nullptr) return {};
   const std::string space = store::key_in(index->layout.table);
-  const std::string_view before = applied.get(index->progress_key()).value_or("");
+  BuildPosition position = BuildPosition::of(rows, *index);
   const uint64_t bytes_max = std::min(kBuildBytesMax, limits.transaction_bytes / 2);
   uint64_t visited = 0, read_bytes = 0;
-  std::string progress;
-  const auto visit = [&](const store::Row& row) {
+  bool has_more = false;
+  applied.for_each_before(std::string(position.key), [&](const store::Row& row) {
     if (!row.key.starts_with(space)) return false;
-    if (visited < limits.step_rows && read_bytes + rows.written_bytes() <= bytes_max) {
-      writer.add_existing(*index, row, &rows);
-      read_bytes += row.value.size();
-      ++visited;
-      return true;
-    }
-    store::append_number(&progress, store::number_in(before.substr(0, kBuiltRowsBytes)) + visited);
-    progress += row.key;
-    return false;
-  };
-  applied.for_each_from(before.empty() ? std::string_view(space) : before.substr(kBuiltRowsBytes),
-                        visit);
+    has_more = visited >= limits.step_rows || read_bytes + rows.written_bytes() > bytes_max;
+    if (has_more) return false;
+    writer.add_existing(*index, row, &rows);
+    read_bytes += row.value.size() / kRowBytesPerBuildByte;
+    ++visited;
+    position.key = row.key;
+    return true;
+  });
+  position.visited_rows += visited;
   const uint64_t growth_bytes = rows.growth_bytes();
-  rows.set(index->progress_key(), progress.empty() ? std::nullopt : Overlay::Value(progress));
+  const std::string progress = position.encode();
+  rows.set(index->progress_key(), has_more ? Overlay::Value(progress) : std::nullopt);
   const bool has_failed = !writer.finish(&rows).value().empty();
-  if (progress.empty() && !has_failed) {
+  if (!has_more && !has_failed) {
     IndexCatalog finished = writer.catalog();
     finished.set_ready(index->prefix);
     finished.write_to(&rows);
@@ -57,19 +76,18 @@ CallResult index_build_step(const store::Tree& applied, const Limits& limits) {
 Bytes fail_build_at_quota(const store::Tree& applied) {
   IndexCatalog catalog = IndexCatalog::of(applied);
   if (const StoredIndex* index = catalog.next_to_build())
-    catalog.fail(std::string(index->prefix),
-                 "the memory quota of the tables has no room for it; see 'raftcs table quota'");
+    catalog.fail(std::string(index->prefix), kIndexOverQuotaText);
   return catalog.writes();
 }
 
 BuildProgress build_progress_of(const store::Tree& tree, const StoredIndex& index) {
   Overlay rows;
   rows.rebase(tree, 0);
-  const uint64_t all = count_rows(rows, index.layout.table);
-  const uint64_t visited =
-      store::number_in(tree.get(index.progress_key()).value_or("").substr(0, kBuiltRowsBytes));
-  return {.rows_done = index.state == StoredIndex::State::ready ? all : std::min(all, visited),
-          .rows = all};
+  const BuildPosition position = BuildPosition::of(rows, index);
+  const uint64_t all = std::max(position.rows_at_start, position.visited_rows);
+  return {.rows_done = index.state == StoredIndex::State::ready ? all : position.visited_rows,
+          .rows = all,
+          .is_behind = position.visited_rows > 2 * position.rows_at_start};
 }
 
 }  // namespace raftcs::tables

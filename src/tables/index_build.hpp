@@ -16,6 +16,7 @@ Bytes fail_build_at_quota(const store::Tree& applied);
 
 struct BuildProgress {
   uint64_t rows_done = 0, rows = 0;
+  bool is_behind = false;  // commands add rows ahead of it about as fast as it advances
 };
 BuildProgress build_progress_of(const store::Tree& tree, const StoredIndex& index);
 

@@ -1,47 +1,61 @@
 // index_scan.hpp: the position of one scan of an index, between its batches.
 //
 // A write can move a row from the part that a scan has passed to the part ahead. A loop that
-// postpones each job would then never end, so such rows are skipped.
+// postpones each job would then never end, so a command's scan skips the rows that it has given.
 #pragma once
 
-#include <set>
+#include <algorithm>
 #include <string>
+#include <unordered_set>
 #include <vector>
 
 #include "tables/row_access.hpp"
 
 namespace raftcs::tables {
 
+// Keys of rows have no space here.
 class IndexScan {
  public:
-  using Entries = std::vector<IndexWriter::Entry>;
-
-  // `removed` is IndexWriter::removed_entries(), here and below.
-  IndexScan(uint32_t index, KeyRange range, bool is_reversed, const Entries& removed)
-      : index_(index),
-        range_(std::move(range)),
-        is_reversed_(is_reversed),
-        removals_seen_(removed.size()) {}
+  IndexScan(uint32_t index, KeyRange range, bool is_reversed)
+      : index_(index), rest_(std::move(range)), is_reversed_(is_reversed) {}
 
   uint32_t index() const { return index_; }
   bool is_reversed() const { return is_reversed_; }
-
-  // Keys of rows have no space. False: the last batch had no such row, and did not begin after it.
-  bool continue_after(std::string_view row_key, const Entries& removed);
-  KeyRange rest() const;
-  bool has_passed(std::string_view row_key) const { return moved_rows_.contains(row_key); }
+  const KeyRange& rest() const { return rest_; }
+  bool has_given(std::string_view row_key) const {
+    return !given_.empty() && given_.contains(std::string(row_key));
+  }
   void add_to_batch(const store::Row& entry) {
-    batch_.push_back({std::string(entry.key), std::string(entry.value)});
+    batch_.push_back({std::string(entry.key), std::string(row_key_in(entry))});
+  }
+
+  // False: the last batch had no such row, and did not begin after it.
+  bool continue_after(std::string_view row_key, bool can_rows_move) {
+    const auto last = std::ranges::find(batch_, row_key, &Fetched::row_key);
+    if (last != batch_.end()) {
+      last_row_key_ = row_key;
+      if (is_reversed_)
+        rest_.high = last->entry;
+      else
+        rest_.low = last->entry + '\0';
+      for (auto used = batch_.begin(); can_rows_move && used <= last; ++used)
+        given_.insert(std::move(used->row_key));
+    }
+    batch_.clear();
+    return row_key == last_row_key_;
   }
 
  private:
+  struct Fetched {
+    std::string entry, row_key;
+  };
+
   uint32_t index_;
-  KeyRange range_;
+  KeyRange rest_;
   bool is_reversed_;
-  size_t removals_seen_;
-  IndexWriter::Entry position_{};  // the last entry that was used
-  Entries batch_;                  // those that were fetched after it
-  std::set<std::string, std::less<>> moved_rows_;
+  std::string last_row_key_;
+  std::vector<Fetched> batch_;  // after that row
+  std::unordered_set<std::string> given_;
 };
 
 }  // namespace raftcs::tables

@@ -13,6 +13,9 @@ namespace raftcs::tables {
 namespace {
 
 constexpr size_t kNamedKeyBytesMax = 300;
+constexpr uint64_t kEntryChangeHeadBytes = 16;  // at most, besides the two keys
+constexpr const char* kCommandTooLargeText =
+    "with its entries, a command exceeds the size of a transaction";
 
 std::string field_list_of(const StoredIndex& index) {
   std::string text;
@@ -44,20 +47,19 @@ Status check_index_ready(const StoredIndex* stored, const std::string& name) {
 }
 
 void IndexWriter::load(const Overlay& rows) {
+  recent_values_.forget_applied(rows);
   const std::string_view bytes = rows.get(kIndexCatalogKey).value_or("");
   if (bytes != catalog_.stored_bytes()) catalog_ = IndexCatalog(bytes);
 }
 
 // The previous transaction may have written the catalog, and may have been rolled back.
-void IndexWriter::begin(const Overlay& rows) {
+void IndexWriter::begin(const Overlay& rows, uint64_t room_bytes) {
   if (!failures_.empty()) load(rows);
   failures_.clear();
   unique_values_.clear();
-  removed_.reset();
-}
-
-const std::vector<IndexWriter::Entry>& IndexWriter::removed_entries() {
-  return removed_ ? *removed_ : removed_.emplace();
+  deferred_.clear();
+  deferred_bytes_ = 0;
+  room_bytes_ = room_bytes;
 }
 
 bool IndexWriter::is_enforced(const StoredIndex& index) const {
@@ -86,17 +88,17 @@ void IndexWriter::add_existing(const StoredIndex& index, const store::Row& row, 
 
 Status IndexWriter::change(const StoredIndex& index, std::string_view stored_key,
                            Overlay::Value before, Overlay::Value after, Overlay* rows) {
-  old_entry_ = new_entry_ = index.prefix;
-  if (before) index.layout.append_columns({stored_key, *before}, &old_entry_);
-  const bool has_value = after && index.layout.append_columns({stored_key, *after}, &new_entry_);
-  if (old_entry_ == new_entry_) return Status::ok();
+  change_.removed = change_.added = index.prefix;
+  if (before) index.layout.append_columns({stored_key, *before}, &change_.removed);
+  const bool has_value = after && index.layout.append_columns({stored_key, *after}, &change_.added);
+  if (change_.removed == change_.added) return Status::ok();
   const bool must_be_unique = has_value && index.layout.is_unique;
   if (must_be_unique && writer_ == Writer::method && is_enforced(index))
     RCS_TRY(check_index_ready(&index, index.name));
   if (has_failed(index)) return Status::ok();
 
   const std::string_view key = stored_key.substr(store::kSpaceBytes);
-  const size_t columns_end = new_entry_.size();
+  const size_t columns_end = change_.added.size();
   if (const size_t bytes = columns_end - index.prefix.size() + key.size();
       after && bytes > kIndexEntryBytesMax) {
     if (is_enforced(index))
@@ -107,19 +109,58 @@ Status IndexWriter::change(const StoredIndex& index, std::string_view stored_key
     failures_.push_back({&index, too_large(what + " have", bytes, kIndexEntryBytesMax).text()});
     return Status::ok();
   }
-  // A ready index is known to have exactly the entries of the rows, which saves the searches.
-  const bool is_ready = index.state == StoredIndex::State::ready;
-  const std::string value = index_entry_value(stored_key);
-  if (before) {
-    old_entry_ += key;
-    if (is_ready || rows->get(old_entry_)) rows->replace(old_entry_, value, std::nullopt);
-    if (removed_) removed_->push_back({old_entry_, value});
-  }
-  if (!after) return Status::ok();
-  new_entry_ += key;
-  if (is_ready || !rows->get(new_entry_)) rows->replace(new_entry_, std::nullopt, value);
-  if (must_be_unique) unique_values_.push_back({&index, new_entry_, columns_end});
+  change_.index = &index;
+  before ? change_.removed.append(key) : change_.removed.erase();
+  after ? change_.added.append(key) : change_.added.erase();
+  change_.value = index_entry_value(stored_key);
+  change_.unique_bytes = must_be_unique ? columns_end : 0;
+  if (writer_ == Writer::method && !is_enforced(index))
+    defer(change_);
+  else
+    write(change_, rows);
   return Status::ok();
+}
+
+// A ready index is known to have exactly the entries of the rows, which saves the searches.
+void IndexWriter::write(const EntryChange& change, Overlay* rows) {
+  const bool is_ready = change.index->state == StoredIndex::State::ready;
+  if (!change.removed.empty() && (is_ready || rows->get(change.removed)))
+    rows->replace(change.removed, change.value, std::nullopt);
+  if (!change.added.empty() && (writer_ != Writer::build || !rows->get(change.added)))
+    rows->replace(change.added, std::nullopt, change.value);
+  if (change.unique_bytes == 0) return;
+  unique_values_.push_back({change.index, change.added, change.unique_bytes});
+  recent_values_.add(std::string_view(change.added).substr(0, change.unique_bytes), *rows);
+}
+
+void IndexWriter::defer(const EntryChange& change) {
+  deferred_bytes_ += kEntryChangeHeadBytes + change.removed.size() + change.added.size();
+  if (deferred_bytes_ > Limits().transaction_bytes)
+    failures_.push_back({change.index, kCommandTooLargeText});
+  else
+    deferred_.push_back(change);
+}
+
+void IndexWriter::write_deferred(Overlay* rows, uint64_t written_bytes_max) {
+  uint64_t added_bytes = rows->growth_bytes(), removed_bytes = 0;
+  for (const EntryChange& change : deferred_) {
+    const uint64_t other_bytes = store::kRowOverheadBytes + change.value.size();
+    if (!change.added.empty()) added_bytes += other_bytes + change.added.size();
+    // An index that is being built may lack the entry.
+    if (!change.removed.empty() && change.index->state == StoredIndex::State::ready)
+      removed_bytes += other_bytes + change.removed.size();
+  }
+  const char* why_not = nullptr;
+  if (added_bytes - std::min(added_bytes, removed_bytes) > room_bytes_)
+    why_not = kIndexOverQuotaText;
+  if (rows->written_bytes() + deferred_bytes_ > written_bytes_max) why_not = kCommandTooLargeText;
+  for (const EntryChange& change : deferred_) {
+    if (has_failed(*change.index)) continue;
+    if (why_not == nullptr)
+      write(change, rows);
+    else
+      failures_.push_back({change.index, why_not});
+  }
 }
 
 Status IndexWriter::check_unique(const UniqueValue& added, const Overlay& rows) {
@@ -127,6 +168,8 @@ Status IndexWriter::check_unique(const UniqueValue& added, const Overlay& rows) 
   if (has_failed(index) || (RCS_MUTANT("T21") && writer_ != Writer::build && !is_enforced(index)))
     return Status::ok();
   const std::string_view columns = std::string_view(added.entry).substr(0, added.columns_end);
+  if (recent_values_.was_added_once(columns) && !rows.has_applied_key_with(columns))
+    return Status::ok();
   std::string_view keys[2];
   size_t count = 0;
   rows.scan(columns, after_prefix(std::string(columns)), false, [&](const store::Row& entry) {
@@ -148,7 +191,8 @@ Status IndexWriter::check_unique(const UniqueValue& added, const Overlay& rows) 
   return {RAFTCS_ERR_ALREADY_EXISTS, "duplicate in unique index '" + index.name + "': " + reason};
 }
 
-Result<std::string> IndexWriter::finish(Overlay* rows) {
+Result<std::string> IndexWriter::finish(Overlay* rows, uint64_t written_bytes_max) {
+  if (!deferred_.empty()) write_deferred(rows, written_bytes_max);
   for (const UniqueValue& added : unique_values_) RCS_TRY(check_unique(added, *rows));
   std::string note;
   if (failures_.empty()) return note;

@@ -1,13 +1,16 @@
 // index_writer.hpp: keeps the stored indexes equal to their tables, for one transaction at a time.
 #pragma once
 
-#include <optional>
 #include <string>
 #include <vector>
 
 #include "tables/index_catalog.hpp"
+#include "tables/recent_values.hpp"
 
 namespace raftcs::tables {
+
+constexpr const char* kIndexOverQuotaText =
+    "the memory quota of the tables has no room for it; see 'raftcs table quota'";
 
 class IndexWriter {
  public:
@@ -16,29 +19,28 @@ class IndexWriter {
     import,  // it may repair the rows that keep an index from being ready
     build    // a row that does not fit makes any index fail
   };
-  struct Entry {
-    std::string key, value;
-  };
 
   explicit IndexWriter(Writer writer = Writer::method) : writer_(writer) {}
 
   void load(const Overlay& rows);
   const IndexCatalog& catalog() const { return catalog_; }
 
-  void begin(const Overlay& rows);
+  void begin(const Overlay& rows, uint64_t room_bytes);  // in the quota
   // Call it before the row is written. BUSY: the write must wait for a build.
   Status update(std::string_view stored_key, Overlay::Value before, Overlay::Value after,
                 Overlay* rows);
   void add_existing(const StoredIndex& index, const store::Row& row, Overlay* rows);
   // Checks uniqueness only now, so that a command can swap two values. ALREADY_EXISTS: the
   // transaction must be discarded. Otherwise the result names the indexes that have failed.
-  Result<std::string> finish(Overlay* rows);
+  Result<std::string> finish(Overlay* rows, uint64_t written_bytes_max = UINT64_MAX);
   const std::string& duplicate_row() const { return duplicate_row_; }  // after ALREADY_EXISTS
 
-  // The entries that the transaction has removed since this was first called.
-  const std::vector<Entry>& removed_entries();
-
  private:
+  struct EntryChange {
+    const StoredIndex* index = nullptr;
+    std::string removed{}, added{}, value{};  // either entry may be empty
+    size_t unique_bytes = 0;                  // of `added`, which no other entry may begin with
+  };
   struct UniqueValue {
     const StoredIndex* index;
     std::string entry;
@@ -53,14 +55,22 @@ class IndexWriter {
   bool has_failed(const StoredIndex& index) const;
   Status change(const StoredIndex& index, std::string_view stored_key, Overlay::Value before,
                 Overlay::Value after, Overlay* rows);
+  void write(const EntryChange& change, Overlay* rows);
+  void defer(const EntryChange& change);
+  void write_deferred(Overlay* rows, uint64_t written_bytes_max);
   Status check_unique(const UniqueValue& added, const Overlay& rows);
 
   const Writer writer_;
   IndexCatalog catalog_;
-  std::string old_entry_, new_entry_, duplicate_row_;
+  RecentValues recent_values_;
+  EntryChange change_;  // only a buffer
+  std::string duplicate_row_;
+  uint64_t room_bytes_ = 0;
   std::vector<UniqueValue> unique_values_;
   std::vector<Failure> failures_;
-  std::optional<std::vector<Entry>> removed_;
+  // An index that the code does not declare must not take a command over its limits.
+  std::vector<EntryChange> deferred_;
+  uint64_t deferred_bytes_ = 0;
 };
 
 // Why a method cannot use the index, which may be null. BUSY: it may be ready later.

@@ -14,6 +14,10 @@ constexpr size_t kWatchRunsPerStep = 1024;  // a deployment outdates all calls a
 constexpr uint64_t kWrittenKeyBytesMax = 8 << 20;
 // A waiter that is answered soon comes back, and should find its call.
 constexpr DurationNs kUnusedCallKeptNs = 3 * kNsPerSecond;
+// A client does not say that it has closed a watch. So one that waits for a run must ask again.
+constexpr DurationNs kUndecidedWaitNs = 2 * kNsPerSecond;
+// A first result is no older than this, because it may depend on the time.
+constexpr DurationNs kFirstResultAgeMaxNs = kNsPerSecond;
 constexpr uint64_t kWatchedCallBytes = 800, kWatchedRangeBytes = 160;  // besides their strings
 
 constexpr char kSharedCall = 's', kOwnCall = 'o';
@@ -51,7 +55,7 @@ LiveQueries::Counts LiveQueries::counts() const {
 Mono LiveQueries::next() const {
   if (!queued_.empty() || !answers_.empty()) return now_;
   if (calls_.empty()) return Mono::never();
-  return confirmed_.empty() ? sweep_at_ : std::min(sweep_at_, confirmed_.begin()->first);
+  return by_due_time_.empty() ? sweep_at_ : std::min(sweep_at_, by_due_time_.begin()->first);
 }
 
 void LiveQueries::set_position(Index applied, Mono now) {
@@ -68,7 +72,13 @@ LiveQueries::WatchedCall* LiveQueries::find(const std::string& key) {
 
 void LiveQueries::add(WaiterId id, Waiter waiter) {
   waiters_.emplace(id, Waiting{.waiter = std::move(waiter)});
+  set_due_time(id, now_ + kUndecidedWaitNs);
   join(id);
+}
+
+void LiveQueries::set_due_time(WaiterId id, Mono at) {
+  by_due_time_.erase({std::exchange(waiters_.at(id).due_at, at), id});
+  by_due_time_.emplace(at, id);
 }
 
 void LiveQueries::join(WaiterId id) {
@@ -82,7 +92,8 @@ void LiveQueries::join(WaiterId id) {
       key = std::move(shared_key);
   }
   if (!by_key_.contains(key)) {
-    if (bytes_ + bytes_of_watched(key) > bytes_max_) return answer({.waiter = id});
+    if (bytes_ + bytes_of_watched(key) > bytes_max_)
+      return answer({.kind = Answer::Kind::no_room, .waiter = id});
     bytes_ += bytes_of_watched(key);
     // The payload may be part of a much larger frame.
     WatchedCall made{.key = key, .ran_as = {.payload = Bytes::copy(asked.payload.view())}};
@@ -93,7 +104,9 @@ void LiveQueries::join(WaiterId id) {
   WatchedCall& call = calls_.at(waiting.call);
   asked.payload = call.ran_as.payload;
   call.waiters.insert(id);
-  if (call.state == State::current && (call.has_reply || call.digest == waiting.waiter.digest))
+  const uint64_t known = waiting.waiter.digest;
+  const bool is_recent = known != 0 || now_ - call.ran_at <= kFirstResultAgeMaxNs;
+  if (call.state == State::current && is_recent && (call.has_reply || call.digest == known))
     offer(id, call.result, call.digest, applied_);
   else if (call.state == State::current || call.state == State::outdated)
     outdate(waiting.call);
@@ -102,7 +115,7 @@ void LiveQueries::join(WaiterId id) {
 void LiveQueries::remove(WaiterId id) {
   const auto removed = waiters_.extract(id);
   if (!removed) return;
-  confirmed_.erase({removed.mapped().waiter.until, id});
+  by_due_time_.erase({removed.mapped().due_at, id});
   if (const auto call = calls_.find(removed.mapped().call); call != calls_.end()) {
     call->second.waiters.erase(id);
     call->second.used_at = now_;
@@ -112,10 +125,12 @@ void LiveQueries::remove(WaiterId id) {
 void LiveQueries::offer(WaiterId id, const CallResult& result, uint64_t digest, Index index) {
   const Waiter& waiter = waiters_.at(id).waiter;
   if (index < waiter.min_index) return;
-  if (digest == waiter.digest || result.awaits_index)
-    confirmed_.emplace(waiter.until, id);
-  else
+  if (result.awaits_index ? waiter.digest == 0 : digest == waiter.digest) {
+    waiters_.at(id).is_confirmed = true;
+    set_due_time(id, waiter.until);
+  } else if (!result.awaits_index) {
     answer({.waiter = id, .digest = digest, .result = result, .index = index});
+  }
 }
 
 void LiveQueries::answer(Answer made) {
@@ -171,9 +186,12 @@ bool LiveQueries::has_changed_since(Index read_at, const ReadSet& reads) const {
 // --- runs ---------------------------------------------------------------------------------------
 
 std::vector<LiveQueries::Run> LiveQueries::step() {
-  while (!confirmed_.empty() && confirmed_.begin()->first <= now_) {
-    const WaiterId id = confirmed_.begin()->second;
-    answer({.waiter = id, .digest = waiters_.at(id).waiter.digest, .index = applied_});
+  while (!by_due_time_.empty() && by_due_time_.begin()->first <= now_) {
+    const WaiterId id = by_due_time_.begin()->second;
+    const Waiting& waiting = waiters_.at(id);
+    answer({.kind = waiting.is_confirmed ? Answer::Kind::unchanged : Answer::Kind::undecided,
+            .waiter = id,
+            .index = waiting.waiter.min_index});
   }
   if (now_ >= sweep_at_) sweep();
   std::vector<Run> runs;
@@ -182,7 +200,10 @@ std::vector<LiveQueries::Run> LiveQueries::step() {
     RCS_CHECK(call.state == State::queued);
     call.state = call.waiters.empty() ? State::outdated : State::running;
     if (call.waiters.empty()) continue;
-    call.ran_as = waiters_.at(*call.waiters.begin()).waiter.call;
+    // If it loses its worker only for one caller, the run of another must show that.
+    const uint64_t turn = call.result.has_failed ? rsm::mix(runs_, 1) % call.waiters.size() : 0;
+    call.ran_as =
+        waiters_.at(*std::next(call.waiters.begin(), static_cast<ptrdiff_t>(turn))).waiter.call;
     runs.push_back({.id = queued_.front(), .call = call.ran_as});
   }
   running_ += runs.size();
@@ -215,11 +236,16 @@ void LiveQueries::did_not_run(CallId id) {
   outdate(id);
 }
 
+// Each loss is expensive. So a shared call stays shared, and is not retried at every write.
+void LiveQueries::lost_worker(CallId id, CallResult failure) {
+  failure.depends_on_caller = calls_.at(id).key.front() == kOwnCall;
+  failure.reads = ReadSet().encode();
+  ran(id, std::move(failure), applied_);
+}
+
 void LiveQueries::ran(CallId id, CallResult result, Index read_at) {
   WatchedCall& call = calls_.at(id);
-  // A call that has lost its worker is retried after a while, and not at every write.
-  const bool is_lost = result.has_failed && result.reads.empty();
-  ReadSet reads = is_lost ? ReadSet() : ReadSet::decode(std::exchange(result.reads, {}));
+  ReadSet reads = ReadSet::decode(std::exchange(result.reads, {}));
   const bool is_current = !has_changed_since(read_at, reads);
   ++runs_;
   end_run(call);
@@ -242,7 +268,8 @@ void LiveQueries::keep(CallId id, CallResult result, ReadSet reads) {
   WatchedCall& call = calls_.at(id);
   const uint64_t range_bytes = reads.key_bytes() + kWatchedRangeBytes * reads.ranges().size();
   if (bytes_ + range_bytes > bytes_max_) {
-    while (!call.waiters.empty()) answer({.waiter = *call.waiters.begin()});
+    while (!call.waiters.empty())
+      answer({.kind = Answer::Kind::no_room, .waiter = *call.waiters.begin()});
     return outdate(id);
   }
   call.has_reply = bytes_ + range_bytes + result.reply.size() <= bytes_max_ / 2;
@@ -251,6 +278,7 @@ void LiveQueries::keep(CallId id, CallResult result, ReadSet reads) {
   bytes_ += call.result_bytes;
   if (reads.is_widened()) ++widened_runs_;
   call.state = State::current;
+  call.ran_at = now_;
   call.result = std::move(result);
   call.reads = std::move(reads);
   for (const ReadSet::Range& range : call.reads.ranges()) ranges_.insert(range.low, range.high, id);

@@ -32,13 +32,20 @@ class LiveQueries {
 
   struct Waiter {
     Call call{};
-    uint64_t digest = 0;  // of the result that it has
+    uint64_t digest = 0;  // of the result that it has; 0: none
     Index min_index{};    // at most the applied index
     Mono until{};         // then it learns that its result is unchanged
   };
   struct Answer {
+    enum class Kind : uint8_t {
+      result,
+      unchanged,
+      undecided,  // its call has yet to run. `index` is the waiter's minimum
+      no_room
+    };
+    Kind kind = Kind::result;
     WaiterId waiter = 0;
-    uint64_t digest = 0;  // if that is the waiter's own, there is no result; 0: there is no room
+    uint64_t digest = 0;
     CallResult result{};
     Index index{};
   };
@@ -63,6 +70,8 @@ class LiveQueries {
   void wrote(std::string keys);
   void outdate_all();  // the code has changed, or the tables in a way that no writes describe
   void ran(CallId id, CallResult result, Index read_at);
+  void lost_worker(CallId id, CallResult failure);
+  bool has_waiters(CallId id) const { return !calls_.at(id).waiters.empty(); }
   void did_not_run(CallId id);
   std::vector<Run> step();
   std::vector<Answer> take_answers() { return std::exchange(answers_, {}); }
@@ -81,7 +90,7 @@ class LiveQueries {
     // Of a call without a caller in its key: new waiters go to calls that have theirs.
     bool is_split = false;
     std::set<WaiterId> waiters{};
-    Mono used_at{};
+    Mono used_at{}, ran_at{};
     Call ran_as{};
     // Only while it is current. The reply is missing if there was no room for it.
     CallResult result{};
@@ -93,6 +102,8 @@ class LiveQueries {
   struct Waiting {
     Waiter waiter;
     CallId call = 0;
+    Mono due_at{};
+    bool is_confirmed = false;  // a run has found its result unchanged
   };
   struct Written {
     Index applied;
@@ -102,6 +113,7 @@ class LiveQueries {
   WatchedCall* find(const std::string& key);
   void join(WaiterId id);
   void offer(WaiterId id, const CallResult& result, uint64_t digest, Index index);
+  void set_due_time(WaiterId id, Mono at);
   void answer(Answer made);
   void outdate(CallId id);
   void end_run(const WatchedCall& call);
@@ -123,7 +135,7 @@ class LiveQueries {
   Mono sweep_at_;
 
   std::unordered_map<WaiterId, Waiting> waiters_;
-  std::set<std::pair<Mono, WaiterId>> confirmed_;  // a run has found their results unchanged
+  std::set<std::pair<Mono, WaiterId>> by_due_time_;
   std::vector<Answer> answers_;
 
   std::deque<Written> written_;  // while calls run

@@ -58,6 +58,11 @@ Overlay::Value Overlay::value_at(Changes::Position position) const {
   return change.is_deletion ? std::nullopt : Value(change.value);
 }
 
+bool Overlay::has_applied_key_with(std::string_view prefix) const {
+  const std::optional<store::Row> row = applied_->first_from(prefix);
+  return row && row->key.starts_with(prefix);
+}
+
 Bytes Overlay::take_reads() {
   std::optional<ReadSet> reads = std::exchange(reads_, std::nullopt);
   return reads ? reads->encode() : Bytes();

@@ -22,6 +22,8 @@ class Overlay {
   // `applied` has all transactions up to `head`. It must stay pinned until the next call.
   void rebase(const store::Tree& applied, uint64_t head);
   void clear() { changes_.clear(); }
+  const Changes& changes() const { return changes_; }
+  bool has_applied_key_with(std::string_view prefix) const;
   void record_reads() { reads_.emplace(); }
   Bytes take_reads();  // ends the recording
 

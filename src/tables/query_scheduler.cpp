@@ -51,8 +51,10 @@ std::vector<QueryScheduler::Answer> QueryScheduler::job_done(WorkerId worker, Ba
   const size_t culprit = done.culprit.value_or(first);
   std::vector<Answer> answers;
   const auto answer = [&](CallResult&& result) {
-    answers.push_back(
-        {.id = items[answers.size()].id, .result = std::move(result), .applied = ran.applied});
+    answers.push_back({.id = items[answers.size()].id,
+                       .result = std::move(result),
+                       .applied = ran.applied,
+                       .has_lost_worker = done.loss != BatchResult::Loss::none});
   };
   if (done.loss == BatchResult::Loss::none) {
     answers.reserve(items.size());

@@ -25,6 +25,7 @@ class QueryScheduler {
     QueryId id = 0;
     CallResult result{};
     Index applied{};  // of the tables that it has read
+    bool has_lost_worker = false;
   };
   struct Conditions {
     Mono now;

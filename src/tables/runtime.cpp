@@ -181,6 +181,7 @@ CallResult Runtime::invoke(const Batch& batch, const Method& method, uint64_t nu
   txn.argument_count = arguments_.size();
   txn.arguments = arguments_.data();
   txn.argument_array = {argument_array_.data(), argument_array_.size()};
+  buffers_.writer.indexes.begin(tables_, allowance_.room_bytes);
   CallResult result = Transaction(definition_, method, batch, tables_, buffers_, deadline_)
                           .run(txn, service_.methods[txn.method].run);
   // Start hooks have some room beyond the quota, so the evaluator decides on them.

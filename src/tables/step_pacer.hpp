@@ -1,7 +1,7 @@
 // step_pacer.hpp: shares an evaluator's time between calls and the steps of builds and sweeps.
 //
 // No call runs from the start of a step until it is applied. So while calls arrive, a step is
-// followed by a pause of twice that time.
+// followed by a pause of three times that length.
 #pragma once
 
 #include <algorithm>
@@ -13,11 +13,14 @@ namespace raftcs::tables {
 class StepPacer {
  public:
   void calls_ran(Mono now) { busy_until_ = now + kPauseMaxNs; }
-  void step_proposed(Mono now) { proposed_at_ = now; }
+  void step_proposed(Mono now, bool is_urgent) {
+    proposed_at_ = now;
+    pause_factor_ = is_urgent ? 0 : kPauseFactor;
+  }
   // Returns whether a step has ended. Waiting calls must then start before the next one.
   bool drained(Mono now) {
     if (proposed_at_ == Mono::never()) return false;
-    pause_until_ = now + std::clamp(2 * (now - proposed_at_), kNsPerMs, kPauseMaxNs);
+    pause_until_ = now + std::clamp(pause_factor_ * (now - proposed_at_), kNsPerMs, kPauseMaxNs);
     proposed_at_ = Mono::never();
     return true;
   }
@@ -25,7 +28,9 @@ class StepPacer {
 
  private:
   static constexpr DurationNs kPauseMaxNs = kNsPerSecond;
+  static constexpr int64_t kPauseFactor = 3;
 
+  int64_t pause_factor_ = kPauseFactor;
   Mono proposed_at_ = Mono::never();
   Mono pause_until_, busy_until_;
 };

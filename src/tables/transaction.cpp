@@ -92,7 +92,6 @@ CallResult Transaction::run(raftcs_txn_t txn, raftcs_status_t (*function)(raftcs
   txn.note = &forward<&Transaction::note>;
   txn.value = &value;
   txn.push_value = &push_value;
-  buffers_.writer.indexes.begin(tables_);
   CallResult result = call(&txn, function);
   result.awaits_index = awaits_index_;
   result.depends_on_caller = txn.ignores_caller == 0;
@@ -136,7 +135,8 @@ CallResult Transaction::call(raftcs_txn_t* txn, raftcs_status_t (*function)(raft
 Status Transaction::finish_writes() {
   if (origins_ != nullptr) RCS_TRY(complete_moves());
   if (buffers_.writer.indexes.catalog().all().empty()) return Status::ok();
-  RCS_ASSIGN(discarded, buffers_.writer.indexes.finish(&tables_));
+  const uint64_t written_bytes_max = batch_.limits.transaction_bytes - push_bytes_ - reply_.size();
+  RCS_ASSIGN(discarded, buffers_.writer.indexes.finish(&tables_, written_bytes_max));
   add_note(discarded);
   return Status::ok();
 }

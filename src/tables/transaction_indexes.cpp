@@ -26,12 +26,11 @@ Status Transaction::fetch_indexed(uint32_t number, const raftcs_range_t* range,
     return {RAFTCS_ERR_INVALID_ARGUMENT, "set struct_size in the range and the batch of an index"};
   const TableIndex& index = *index_at(number);
   RCS_ASSIGN(table, table_at(index.table));
-  IndexWriter& indexes = buffers_.writer.indexes;
-  const StoredIndex* stored = indexes.catalog().find(index);
+  const StoredIndex* stored = buffers_.writer.indexes.catalog().find(index);
   RCS_TRY(note_index_wait(check_index_ready(stored, index.name)));
   if ((batch->flags & RAFTCS_FETCH_ONE) != 0) {
     RCS_ASSIGN(entries, unique_range_of(*table, index, stored->prefix, after.value_or("")));
-    IndexScan lookup(number, std::move(entries), false, {});
+    IndexScan lookup(number, std::move(entries), false);
     return fill_batch(*table, &lookup, batch);
   }
   if (!after) {
@@ -39,7 +38,7 @@ Status Transaction::fetch_indexed(uint32_t number, const raftcs_range_t* range,
     RCS_ASSIGN(entries, index_range_of(*table, index, stored->prefix, wanted));
     if (entries.has_swapped_bounds && wanted.reverse != 0)
       warn_of_swapped_bounds("index '" + index.name + "'");
-    scans_.emplace_back(number, std::move(entries), wanted.reverse != 0, indexes.removed_entries());
+    scans_.emplace_back(number, std::move(entries), wanted.reverse != 0);
     batch->scan = scans_.size();
     return fill_batch(*table, &scans_.back(), batch);
   }
@@ -47,7 +46,7 @@ Status Transaction::fetch_indexed(uint32_t number, const raftcs_range_t* range,
   IndexScan* scan = batch->scan - 1 < scans_.size() ? &scans_[batch->scan - 1] : nullptr;
   if (scan == nullptr || scan->index() != number ||
       !scan->continue_after(std::string_view(last).substr(store::kSpaceBytes),
-                            indexes.removed_entries()))
+                            method_.kind != Method::Kind::query))
     return {RAFTCS_ERR_INVALID_ARGUMENT,
             "continue a scan of an index with its number, after a key of its last batch"};
   return fill_batch(*table, scan, batch);
@@ -59,7 +58,7 @@ Status Transaction::fill_batch(const Table& table, IndexScan* scan, raftcs_row_b
   std::string_view last_key;
   bool is_corrupt = false;
   const auto take = [&](const store::Row& entry) {
-    if (scan->has_passed(row_key_in(entry))) return true;
+    if (scan->has_given(row_key_in(entry))) return true;
     key = store::key_in(table.space, row_key_in(entry));
     const Overlay::Value row = tables_.get(key);
     is_corrupt = !row;

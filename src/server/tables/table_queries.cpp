@@ -53,7 +53,7 @@ void TableQueries::add(QueryItem&& item, const store::SessionAliases& aliases) {
 }
 
 bool TableQueries::has_caller(tables::QueryId id) const {
-  if (id >= kFirstWatchedId) return true;
+  if (id >= kFirstWatchedId) return watches_.has_waiters(id - kFirstWatchedId);
   const QueryItem& item = items_.at(id);
   return clients_.find(item.conn) != nullptr &&
          (!item.session || sessions_.table.find(item.session) != nullptr);
@@ -69,12 +69,15 @@ std::vector<std::string> TableQueries::ran(TablesRan&& done) {
   const bool has_started = done.result.loss != tables::BatchResult::Loss::no_start;
   std::vector<std::string> failures;
   std::vector<QueryDone> answers;
-  for (auto& [id, result, applied] :
+  for (auto& [id, result, applied, has_lost_worker] :
        scheduler_.job_done(done.worker, std::move(done.result), node_.now)) {
     if (result.is_logged()) failures.push_back(result.log_text());
     if (id >= kFirstWatchedId) {
       if (!has_started && !node_.leads()) watches_.refuse_all({RAFTCS_ERR_NOT_LEADER, {}});
-      watches_.live().ran(id - kFirstWatchedId, std::move(result), applied);
+      if (has_lost_worker)
+        watches_.live().lost_worker(id - kFirstWatchedId, std::move(result));
+      else
+        watches_.live().ran(id - kFirstWatchedId, std::move(result), applied);
       continue;
     }
     QueryDone& answer = answers.emplace_back();
@@ -102,10 +105,9 @@ void TableQueries::probed(const WorkerProbed& done) {
 // A query's time is that of the state that it reads (query_clock.hpp).
 void TableQueries::step(const std::shared_ptr<tables::Code>& code, const tables::Pinned& applied,
                         int64_t clock_offset_ms) {
-  // All watchers of a method are one flow, so that they cannot crowd out other queries.
   if (!watches_.is_idle())
     for (const auto& [id, call] : watches_.step())
-      scheduler_.add(kFirstWatchedId + id, query_flow_of(0, call.payload), call);
+      scheduler_.add(kFirstWatchedId + id, query_flow_of(call.session.value, call.payload), call);
   const LogTime time = RCS_MUTANT("T6") ? node_.raft.cluster_time(node_.now) : node_.applied_time;
   tables::QueryScheduler::Effects effects =
       scheduler_.step({.now = node_.now,
@@ -124,12 +126,7 @@ void TableQueries::step(const std::shared_ptr<tables::Code>& code, const tables:
 
 void TableQueries::refuse_waiting(const Status& why) {
   watches_.refuse_all(node_.leads() ? why : Status(RAFTCS_ERR_NOT_LEADER, {}));
-  std::vector<tables::QueryId> ids = scheduler_.take_waiting();
-  std::erase_if(ids, [this](tables::QueryId id) {
-    if (id >= kFirstWatchedId) watches_.live().did_not_run(id - kFirstWatchedId);
-    return id >= kFirstWatchedId;
-  });
-  refuse(ids, why);
+  refuse(scheduler_.take_waiting(), why);
 }
 
 void TableQueries::close(const Status& why) {
@@ -144,6 +141,10 @@ void TableQueries::close(const Status& why) {
 void TableQueries::refuse(const std::vector<tables::QueryId>& ids, const Status& why) {
   std::vector<QueryDone> answers;
   for (const tables::QueryId id : ids) {
+    if (id >= kFirstWatchedId) {
+      watches_.live().did_not_run(id - kFirstWatchedId);
+      continue;
+    }
     QueryDone& answer = answers.emplace_back();
     answer.item = take(id);
     answer.item.elsewhere = !node_.leads() && node_.view.leader;

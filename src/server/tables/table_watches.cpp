@@ -25,17 +25,21 @@ tables::LiveQueries& TableWatches::live() {
   return live_;
 }
 
-// A request without an index is linearizable, so it must not get the result of an earlier run.
+// A request without an index is linearizable, so it must not get the result of an earlier run. If
+// it only repeats a request that has timed out, that run may be the one which it is waiting for.
 void TableWatches::add(QueryItem&& item, tables::Call call) {
   requests_.settle(item);
   if (const auto before = by_watch_.find({item.conn, item.watch.id}); before != by_watch_.end())
-    take(before->second);
+    if (const auto replaced = take(before->second); replaced && !item.min_index)
+      item.min_index = replaced->min_index;
+  if (!item.min_index) item.min_index = node_.applied;
   if (waiting_.size() >= node_.options.bounds.watchers_max) return refuse_for_lack_of_room(item);
   const auto wait_ms = static_cast<DurationNs>(std::min(item.watch.wait_ms, wire::kWatchWaitMaxMs));
-  live().add(++last_waiter_, {.call = std::move(call),
-                              .digest = item.watch.digest,
-                              .min_index = item.min_index ? item.min_index : node_.applied,
-                              .until = node_.now + wait_ms * kNsPerMs});
+  live().add(++last_waiter_,
+             {.call = std::move(call),
+              .digest = item.watch.digest == wire::kNoWatchResult ? 0 : item.watch.digest,
+              .min_index = item.min_index,
+              .until = node_.now + wait_ms * kNsPerMs});
   item.payload = {};
   by_watch_[{item.conn, item.watch.id}] = last_waiter_;
   waiting_.emplace(last_waiter_, std::move(item));
@@ -85,7 +89,8 @@ void TableWatches::send(const tables::LiveQueries::Answer& answer, const std::st
   if (connection == nullptr) return;
   if (const Status allowed = check_permission(*connection, *item, service); !allowed.is_ok())
     return requests_.refuse(*item, allowed.code(), 0, allowed.text());
-  if (answer.digest == 0) return refuse_for_lack_of_room(*item);
+  using Kind = tables::LiveQueries::Answer::Kind;
+  if (answer.kind == Kind::no_room) return refuse_for_lack_of_room(*item);
   wire::QueryResponse response;
   response.channel = item->channel;
   response.correlation = item->correlation;
@@ -93,7 +98,8 @@ void TableWatches::send(const tables::LiveQueries::Answer& answer, const std::st
   response.app_code = answer.result.app_code;
   response.result = answer.result.reply;
   response.index = answer.index;
-  response.digest = answer.digest;
+  response.digest = answer.kind == Kind::result ? answer.digest : item->watch.digest;
+  if (answer.kind == Kind::undecided) response.status = RAFTCS_ERR_BUSY;
   if (response.result.size() > node_.wire_limits.payload_bytes_max) {
     const Status too_large = clients_.too_large("the result", response.result.size());
     response.status = too_large.code();

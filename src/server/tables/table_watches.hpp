@@ -25,6 +25,7 @@ class TableWatches {
   void refuse_all(const Status& why);
 
   bool is_idle() const { return waiting_.empty() && live_.empty(); }
+  bool has_waiters(tables::LiveQueries::CallId call) const { return live_.has_waiters(call); }
   Mono next() const { return unsent_.empty() ? live_.next() : node_.now; }
   tables::LiveQueries::Counts counts() const { return live_.counts(); }
 

@@ -169,9 +169,47 @@ TEST_F(Indexes, AWriteBehindTheBuildFindsItsDuplicate) {
   add("2", "[b,0]");
   propose_code(kPeople, kByName);
   build_one_row();
-  add("0", "[a,0]");
+  add("3", "[b,0]");
   build();
-  EXPECT_EQ(catalog().all().at(0).failure, "the rows 0 and 1 of table 'people' have the same name");
+  EXPECT_EQ(catalog().all().at(0).failure, "the rows 2 and 3 of table 'people' have the same name");
+}
+
+TEST_F(Indexes, ABuildDoesNotChaseAppendedRows) {
+  activate({kPeople});
+  for (const char* key : {"1", "2"}) add(key, "[nil,0]");
+  activate({kPeople, kByAge});
+  for (const char* key : {"3", "4"}) {
+    build_one_row();
+    add(key, "[nil,0]");
+  }
+  EXPECT_EQ(keys(), V("[1,2,3,4]"));
+}
+
+TEST_F(Indexes, AScanYieldsARowThatWasBehindItForAMoment) {
+  activate({kPeople, kByAge});
+  build();
+  for (const char* key : {"1", "2"}) add(key, "[nil,5]");
+  std::string seen;
+  call([&](raftcs_txn_t* txn) {
+    scan(txn, {}, [&](const std::string& key) {
+      seen += key;
+      for (const char* row : {"[nil,0]", "[nil,5]"}) put(txn, V("2"), V(row));
+    });
+  });
+  EXPECT_EQ(seen, "\1\2");
+}
+
+TEST_F(Indexes, AnUndeclaredIndexGivesWayToACommand) {
+  for (uint64_t* limit : {&limits.transaction_bytes, &allowance.room_bytes}) {
+    activate({kPeople, kByName});
+    build();
+    activate({kPeople});
+    const uint64_t usual = std::exchange(*limit, 1000);
+    const char name = limit == &allowance.room_bytes ? 'a' : 'b';
+    add(std::to_string(name), "[" + std::string(600, name) + ",0]");
+    EXPECT_TRUE(catalog().all().empty());
+    *limit = usual;
+  }
 }
 
 TEST_F(Indexes, APendingFieldLeavesNoTrace) {

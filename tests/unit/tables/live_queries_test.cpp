@@ -11,7 +11,7 @@ class Watched : public testing::Test {
  protected:
   void watch(uint64_t id, std::string_view known = {}, std::string_view payload = "call") {
     live_.add(id, {.call = {.session = SessionNum(id), .payload = Bytes::copy(payload)},
-                   .digest = digest_of({.reply = Bytes::copy(known)}),
+                   .digest = known.empty() ? 0 : digest_of({.reply = Bytes::copy(known)}),
                    .min_index = applied_,
                    .until = now_ + 5 * kNsPerSecond});
   }
@@ -41,7 +41,9 @@ class Watched : public testing::Test {
   std::string answers() {
     std::string text;
     for (const LiveQueries::Answer& each : live_.take_answers())
-      text += std::to_string(each.waiter) + (each.digest == 0 ? "!" : each.result.reply.str());
+      text += std::to_string(each.waiter) +
+              std::array{"", "", "?", "!"}.at(static_cast<size_t>(each.kind)) +
+              each.result.reply.str();
     return text;
   }
 
@@ -98,17 +100,37 @@ TEST_F(Watched, AResultThatDependsOnItsCallerIsNotShared) {
   EXPECT_EQ(answers(), "1122");
 }
 
-TEST_F(Watched, AFailureIsRetriedWithoutAWrite) {
+TEST_F(Watched, ALostWorkerFailsAllWatchersAndIsRetriedLater) {
   watch(1);
-  while (run_all(failed_call("lost")) > 0) continue;
-  live_.add(2, {.call = {.session = SessionNum(1), .payload = Bytes::copy("call")},
-                .digest = live_.take_answers().at(0).digest,
+  watch(2);
+  live_.lost_worker(live_.step().at(0).id, failed_call("lost"));
+  EXPECT_EQ(answers(), "1lost2lost");
+  live_.add(3, {.call = {.payload = Bytes::copy("call")},
+                .digest = digest_of(failed_call("lost")),
                 .until = Mono::never()});
   write("b");
   EXPECT_EQ(run_all({}), 0U);
   pass(3);
   run_all(result_of("x"));
-  EXPECT_EQ(answers(), "2x");
+  EXPECT_EQ(answers(), "3x");
+}
+
+TEST_F(Watched, AWaiterForASlowRunMustAskAgain) {
+  watch(1);
+  const LiveQueries::CallId run = live_.step().at(0).id;
+  pass(2);
+  run_all({});
+  EXPECT_EQ(answers(), "1?");
+  EXPECT_FALSE(live_.has_waiters(run));
+}
+
+TEST_F(Watched, AFirstResultIsRecent) {
+  watch(1, "x");
+  run_all(result_of("x"));
+  pass(2);
+  watch(2);
+  run_all(result_of("y"));
+  EXPECT_EQ(answers(), "1y2y");
 }
 
 TEST_F(Watched, MemoryIsBounded) {

@@ -91,6 +91,18 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Timers of service {{ $labels.service }} are overdue.
+      - alert: RaftcsIndexFailed
+        expr: max by (job, service, index) (raftcs_service_index_state{state="failed"}) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: Index {{ $labels.index }} of service {{ $labels.service }} cannot be built.
+      - alert: RaftcsWatchesNearLimit
+        expr: raftcs_service_watchers > 90000 or raftcs_service_watch_bytes > 0.9 * 256 * 1024 * 1024
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: Live queries of service {{ $labels.service }} are near a limit.
       - alert: RaftcsMemoryLow
         expr: raftcs_trouble{kind="low_memory"} == 1
         for: 1m

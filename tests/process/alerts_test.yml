@@ -3,6 +3,28 @@ rule_files:
   - alerts.yml
 evaluation_interval: 15s
 tests:
+  - name: a failed index and many watchers; a build raises nothing
+    interval: 1m
+    input_series:
+      - series: 'raftcs_service_index_state{job="raftcs", service="s", index="i", state="building"}'
+        values: '1x5 0x5'
+      - series: 'raftcs_service_index_state{job="raftcs", service="s", index="i", state="failed"}'
+        values: '0x5 1x5'
+      - series: 'raftcs_service_watchers{job="raftcs", service="s"}'
+        values: '50000x5 95000x5'
+    alert_rule_test:
+      - {eval_time: 5m, alertname: RaftcsIndexFailed}
+      - {eval_time: 5m, alertname: RaftcsWatchesNearLimit}
+      - eval_time: 10m
+        alertname: RaftcsIndexFailed
+        exp_alerts:
+          - exp_labels: {severity: warning, job: raftcs, service: s, index: i}
+            exp_annotations: {summary: Index i of service s cannot be built.}
+      - eval_time: 10m
+        alertname: RaftcsWatchesNearLimit
+        exp_alerts:
+          - exp_labels: {severity: warning, job: raftcs, service: s}
+            exp_annotations: {summary: Live queries of service s are near a limit.}
   - name: late timers; a member that only lags raises nothing
     interval: 1m
     input_series:

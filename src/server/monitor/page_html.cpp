@@ -50,6 +50,12 @@ polyline { fill: none; stroke-width: 1.6; vector-effect: non-scaling-stroke; }
 <section class="wide"><h2>Tables</h2>
 <table><thead><tr><th>Service<th>Table<th>Rows<th>Size</thead>
 <tbody id="tables"></tbody></table></section>
+<section class="wide"><h2>Indexes</h2>
+<table><thead><tr><th>Service<th>Index<th>Declared by<th>State</thead>
+<tbody id="indexes"></tbody></table></section>
+<section class="wide"><h2>Live queries on this node</h2>
+<table><thead><tr><th>Service<th>Watchers<th>Distinct calls<th>Runs</thead>
+<tbody id="watches"></tbody></table></section>
 <h2>The last five minutes</h2>
 <div class="plots" id="plots"></div>
 <h2>This node</h2>
@@ -94,9 +100,17 @@ const causes = { call_failed: 'a call failed', process_crashed: 'its process kee
   deployment_refused: 'its new code was refused', timer_failing: 'a timer or hook keeps failing',
   deployment_held: 'its new code is held', deployment_pending: 'its new code lacks a majority',
   timers_paused: 'its timers are paused', timers_late: 'its timers are late',
-  import_unfinished: 'its import is not complete',
+  import_unfinished: 'its import is not complete', index_failed: 'an index cannot be built',
   duplicate_plugin: 'two files offer it', code_not_kept: 'its code cannot be copied to the disk',
   code_superseded: 'its code is superseded', code_inactive: 'its code is not the active one' };
+const failedIndex = v => (v.indexes || [])
+  .find(i => i.state === 'failed' && i.declared_by === 'pending');
+const cause = v => (causes[v.fault.code] || v.fault.code.replaceAll('_', ' '))
+  + (v.fault.code === 'deployment_refused' && failedIndex(v)
+    ? `, because index '${failedIndex(v).name}' cannot be built` : '');
+const indexState = i => i.state === 'building'
+  ? node('td', `building: ${whole(i.rows_done)} of ${whole(i.rows)} rows`, 'warning')
+  : node('td', i.state, i.state === 'ready' ? 'good' : 'bad');
 const apart = ms => `${Math.round(Math.abs(ms) / 1000)} s ${ms > 0 ? 'ahead' : 'behind'}`;
 const kinds = ['good', 'warning', 'bad'];
 
@@ -142,7 +156,7 @@ function headlines(s) {
   for (const v of s.services.filter(each => each.fault))
     lines.push(node('p', `Service '${v.name}' `
       + (v.phase === 'halted' ? 'has halted' : 'is unhealthy')
-      + ` on this node: ${causes[v.fault.code] || v.fault.code.replaceAll('_', ' ')}.`
+      + ` on this node: ${cause(v)}.`
       + " Run 'raftcs explain' for details.", serviceKind(v)));
   if (s.health && !lines.length) lines.push(node('p', s.health, kinds[s.health_level]));
   for (const m of s.members.filter(each => each.silent_ms))
@@ -169,6 +183,10 @@ function showServices(services) {
     duration(m.p99_ms)])));
   section('tables', services.flatMap(v => v.tables.map(t =>
     [v.name, t.name, whole(t.rows), bytes(t.bytes)])));
+  section('indexes', services.flatMap(v => (v.indexes || []).map(i =>
+    [v.name, i.name, `${i.declared_by} code`, indexState(i)])));
+  section('watches', services.filter(v => v.watches?.runs).map(v =>
+    [v.name, whole(v.watches.watchers), whole(v.watches.calls), whole(v.watches.runs)]));
 }
 
 function show(s) {

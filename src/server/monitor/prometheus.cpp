@@ -153,6 +153,54 @@ void write_services(Writer& w, const Facts& f, const Surroundings& around) {
   if (f.memory) w.sample("", f.memory->used_bytes);
 }
 
+void write_index_metrics(Writer& w, const Facts& f) {
+  // A pending index may have the name of the active one that it is to replace.
+  const auto each_index = [&](const auto& write) {
+    for (const ServiceFacts& s : f.services)
+      for (const IndexFacts& index : s.indexes)
+        write(index, label("service", s.name) + "," + label("index", index.name) + "," +
+                         label("declared_by", index.declared_by));
+  };
+  w.family("raftcs_service_index_state", "gauge",
+           "1 for the state of each index of a table service, and otherwise 0: building, ready or "
+           "failed. The label declared_by is active, pending or former code.");
+  each_index([&](const IndexFacts& index, const std::string& labels) {
+    for (const std::string state : {"building", "ready", "failed"})
+      w.sample(labels + "," + label("state", state), uint64_t{state == index.state});
+  });
+  w.family("raftcs_service_index_rows", "gauge", "Rows in the table of each index.");
+  each_index([&](const IndexFacts& index, const auto& labels) { w.sample(labels, index.rows); });
+  w.family("raftcs_service_index_built_rows", "gauge",
+           "Rows that the build of each index has visited; all rows once the index is ready.");
+  each_index(
+      [&](const IndexFacts& index, const auto& labels) { w.sample(labels, index.rows_done); });
+}
+
+void write_watch_metrics(Writer& w, const Facts& f) {
+  const auto each_service = [&](uint64_t WatchFacts::*value) {
+    for (const ServiceFacts& s : f.services)
+      if (s.watches) w.sample(label("service", s.name), *s.watches.*value);
+  };
+  w.family("raftcs_service_watchers", "gauge",
+           "Live queries of a table service that wait for a result on this member.");
+  each_service(&WatchFacts::watchers);
+  w.family("raftcs_service_watch_calls", "gauge",
+           "Distinct calls that are watched on this member. Watchers of one call share its runs.");
+  each_service(&WatchFacts::calls);
+  w.family("raftcs_service_watch_ranges", "gauge",
+           "Keys and ranges that the watched calls on this member have read.");
+  each_service(&WatchFacts::ranges);
+  w.family("raftcs_service_watch_bytes", "gauge",
+           "Memory of the watched calls on this member, with their ranges and cached results.");
+  each_service(&WatchFacts::bytes);
+  w.family("raftcs_service_watch_runs_total", "counter", "Runs of watched calls on this member.");
+  each_service(&WatchFacts::runs);
+  w.family("raftcs_service_watch_widened_runs_total", "counter",
+           "Runs of watched calls that read too many keys and ranges to record each, so that "
+           "unrelated writes cause further runs.");
+  each_service(&WatchFacts::widened_runs);
+}
+
 void write_state(Writer& w, const Facts& f, const Surroundings& around) {
   w.family("raftcs_build_info", "gauge", "Always 1; the labels identify the build.");
   w.sample(label("version", f.version) + "," + label("commit", f.version_commit), 1);
@@ -374,6 +422,8 @@ std::string prometheus_text(const Facts& facts, const Surroundings& around) {
   Writer w;
   write_state(w, facts, around);
   write_services(w, facts, around);
+  write_index_metrics(w, facts);
+  write_watch_metrics(w, facts);
   write_members(w, facts);
   write_log(w, facts, around);
   write_files(w, facts);

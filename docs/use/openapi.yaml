@@ -296,9 +296,34 @@ paths:
     parameters:
       - $ref: '#/components/parameters/name'
       - {name: method, in: path, required: true, schema: {type: string}}
+    get:
+      operationId: watchQuery
+      summary: Watches a query of a table service.
+      parameters:
+        - {name: watch, in: query, required: true, schema: {type: integer, enum: [1]}}
+        - name: args
+          in: query
+          description: The arguments in JSON, as in the body of POST.
+          schema: {type: string}
+        - $ref: '#/components/parameters/maxAge'
+        - $ref: '#/components/parameters/minIndex'
+      responses:
+        '200':
+          description: >-
+            Server-sent events. `result` has the response of POST, now and whenever it changes, and
+            its log index as the id. `problem` has a problem document.
+          content:
+            text/event-stream:
+              schema: {type: string}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '503': {$ref: '#/components/responses/NotApplied'}
     post:
       operationId: invokeMethod
       summary: Calls a command or a query of a typed service.
+      description: A duplicate in a unique index gives 409, with the outcome `not_applied`.
       parameters:
         - $ref: '#/components/parameters/idempotencyKey'
         - $ref: '#/components/parameters/maxAge'
@@ -314,6 +339,10 @@ paths:
       responses:
         '200':
           description: The method's result.
+          headers:
+            Raftcs-Index:
+              description: The call's log index, for `min_index`.
+              schema: {type: integer, format: int64}
           content:
             application/json:
               schema:

@@ -85,6 +85,13 @@ class Users(unittest.TestCase):
         self.assertEqual(post(gateway, 'ann', '/v1/kv/visits/incr').status, 200)
         support.wait_until(lambda: gateway.ask('GET', '/health').status == 200, 'health')
 
+    def test_a_live_query_has_its_user(self) -> None:
+        gateway = self.start('reader', '--vouch')
+        for user in 'ann', 'bob':
+            events = self.enterContext(gateway.stream('/v1/services/names/read?watch=1',
+                                                      Authorization=f'Bearer {token_of(user)}'))
+            self.assertEqual(events.next()[1], {'result': ['viewer', user]})
+
     def test_a_subscription_has_its_user(self) -> None:
         gateway = self.start('reader', '--vouch')
         self.assertEqual(invoke(gateway, 'ann', 'watch'), ['viewer', 'ann'])

@@ -447,6 +447,25 @@ std::string encode_call(const ServiceMethod& method, const Json& arguments) {
   return out;
 }
 
+std::string encode_named_call(const ServiceMethod& method, const Json& arguments) {
+  constexpr std::string_view kNamesMark = "\xd7\001argnames";
+  const std::string by_position = encode_call(method, arguments);
+  const std::vector<size_t> sent = fields_to_send(method.arguments, arguments, false);
+  std::string replaced_head, out;
+  append_count(replaced_head, false, 1 + sent.size());
+  append_scalar(replaced_head, method.name);
+  append_count(out, false, 3 + sent.size());
+  append_scalar(out, method.name);
+  append_count(out.append(kNamesMark), false, sent.size());
+  // A value without a name only fills a gap, and the service applies its own default.
+  for (const size_t i : sent) {
+    const ValueType& argument = method.arguments[i];
+    const bool is_gap = argument.may_be_left_out && !is_given(method.arguments, i, arguments);
+    is_gap ? put_nil(out) : append_scalar(out, argument.name);
+  }
+  return out.append(by_position, replaced_head.size());
+}
+
 Json arguments_of_words(const ServiceMethod& method, const std::vector<std::string>& words) {
   Json arguments = words;
   for (size_t i = 0; i < std::min(words.size(), method.arguments.size()); ++i) {

@@ -76,6 +76,9 @@ class WrongArguments : public std::runtime_error {
 // `arguments` is an array, or an object by name, as read_json returns them. Omitted arguments and
 // fields get their defaults. Throws WrongArguments, which has the signature.
 std::string encode_call(const ServiceMethod& method, const nlohmann::ordered_json& arguments);
+// The same with the names of the arguments, so that the call keeps its meaning after a deployment.
+// Only table services after release 0.5 take it.
+std::string encode_named_call(const ServiceMethod& method, const nlohmann::ordered_json& arguments);
 // For the command line: a word is a string where the method takes one, and JSON elsewhere.
 nlohmann::ordered_json arguments_of_words(const ServiceMethod& method,
                                           const std::vector<std::string>& words);

@@ -25,7 +25,8 @@ Reply reply_of(const raftcs::Event& event) {
           .app_code = event.app_code(),
           .retry_after_ms = info.retry_after_ms,
           .data = event.data(),
-          .text = event.text()};
+          .text = event.text(),
+          .index = event.index()};
 }
 
 Repetition repetition_of(const Message& message, const std::string& command_name) {

@@ -13,12 +13,14 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "raftcs-gateway/command_window.hpp"
 #include "raftcs-gateway/kv_requests.hpp"
 #include "raftcs-gateway/outcome.hpp"
+#include "raftcs-gateway/watch_client.hpp"
 #include "raftcs.hpp"
 
 namespace gateway {
@@ -41,6 +43,11 @@ class Cluster {
   // for other services would wait behind them.
   void isolate(const std::string& service);
 
+  // Opens its session at the first use. Throws raftcs::Error.
+  WatchClient& watch_client() {
+    return watch_client_ ? *watch_client_ : watch_client_.emplace(io_, config_);
+  }
+
   // Whether every client of the pool has a session with a leader.
   bool is_connected() const;
 
@@ -48,6 +55,7 @@ class Cluster {
   void close() {
     clients_.clear();
     queues_.clear();
+    watch_client_.reset();
   }
 
   raftcs::Pump& pump() { return pump_; }
@@ -81,6 +89,7 @@ class Cluster {
   raftcs::Pump pump_;
   std::vector<raftcs::Client> clients_;
   std::map<std::string, ServiceQueue> queues_;
+  std::optional<WatchClient> watch_client_;
   size_t next_client_ = 0;
   boost::asio::posix::stream_descriptor events_;
 };

@@ -1,6 +1,8 @@
 // connection.cpp: see connection.hpp.
 #include "raftcs-gateway/connection.hpp"
 
+#include <netinet/tcp.h>
+
 #include <algorithm>
 #include <array>
 #include <boost/asio/write.hpp>
@@ -129,6 +131,12 @@ Head head_of(const Fields& fields) {
   return head;
 }
 
+// The kernel would otherwise queue megabytes of old results for a slow reader.
+void limit_unsent_bytes(Socket& socket) {
+  const int bytes = 4 << 10;
+  (void)setsockopt(socket.native_handle(), IPPROTO_TCP, TCP_NOTSENT_LOWAT, &bytes, sizeof bytes);
+}
+
 Answer answer_to(const Error& error) {
   if (error == http::error::body_limit) return problem(413, "A body has at most 9 MiB.");
   if (error == http::error::header_limit || error == http::error::buffer_overflow)
@@ -202,7 +210,7 @@ class Connection : public ConnectionLimiter::Member,
     auto received = around_.gateway.receive(head_of(parser_->get()));
     if (auto* refusal = std::get_if<Answer>(&received)) return refuse(std::move(*refusal));
     request_ = std::get<Accepted>(std::move(received));
-    if (request_.route.action == Action::watch) return subscribe();
+    if (request_.route.is_stream()) return subscribe();
     if (parser_->is_done()) return run();
     give_time(kTransferTime);
     if (parser_->get().version() >= 11 &&
@@ -241,8 +249,9 @@ class Connection : public ConnectionLimiter::Member,
   void subscribe() {
     auto made = around_.gateway.watch(request_);
     if (auto* refusal = std::get_if<Answer>(&made)) return refuse(std::move(*refusal));
+    if (request_.route.action == Action::live_query) limit_unsent_bytes(socket_of(*stream_));
     std::make_shared<EventConnection<Stream>>(
-        std::move(stream_), std::get<std::shared_ptr<Subscription>>(std::move(made)), around_.crowd)
+        std::move(stream_), std::get<std::shared_ptr<EventSource>>(std::move(made)), around_.crowd)
         ->begin();
   }
 

@@ -13,7 +13,7 @@
 #include <utility>
 
 #include "raftcs-gateway/connection_limiter.hpp"
-#include "raftcs-gateway/subscription.hpp"
+#include "raftcs-gateway/event_source.hpp"
 #include "raftcs-gateway/transport.hpp"
 
 namespace gateway {
@@ -22,7 +22,7 @@ template <class Stream>
 class EventConnection : public ConnectionLimiter::Member,
                         public std::enable_shared_from_this<EventConnection<Stream>> {
  public:
-  EventConnection(std::unique_ptr<Stream> stream, std::shared_ptr<Subscription> subscription,
+  EventConnection(std::unique_ptr<Stream> stream, std::shared_ptr<EventSource> subscription,
                   ConnectionLimiter& crowd)
       : stream_(std::move(stream)),
         subscription_(std::move(subscription)),
@@ -111,7 +111,7 @@ class EventConnection : public ConnectionLimiter::Member,
   }
 
   const std::unique_ptr<Stream> stream_;
-  const std::shared_ptr<Subscription> subscription_;
+  const std::shared_ptr<EventSource> subscription_;
   ConnectionLimiter& crowd_;
   boost::asio::steady_timer tick_;
   std::string text_;

@@ -8,6 +8,7 @@
 #include "raftcs-gateway/idempotency.hpp"
 #include "raftcs-gateway/json_values.hpp"
 #include "raftcs-gateway/kv_commands.hpp"
+#include "raftcs-gateway/live_query.hpp"
 #include "raftcs-gateway/method_call.hpp"
 #include "raftcs-gateway/origin.hpp"
 #include "raftcs-gateway/sql_exchange.hpp"
@@ -18,6 +19,7 @@ namespace gateway {
 namespace {
 
 constexpr size_t kSubscriptionsMax = 2'000;
+constexpr size_t kLiveQueriesMax = 2'000;  // two watches each, far below a client's limit
 
 // Passes on the reply of a service whose format the gateway does not know.
 Answer service_answer(const Reply& reply, Repetition repetition, bool as_json) {
@@ -149,6 +151,7 @@ std::variant<Accepted, Answer> Gateway::receive(const Head& head) const {
   if (auto decided = check_conditions(head, route)) return std::move(*decided);
   request.conditions = head.conditions;
   request.last_event_id = head.last_event_id;
+  if (route.action == Action::live_query) request.authorization = head.authorization;
   request.as_json = head.wants_json();
   return request;
 }
@@ -253,8 +256,30 @@ void Gateway::run_sql(const Accepted& request, std::string_view body, Done done)
   std::make_shared<SqlRun>(cluster_, request, std::move(done))->begin(body);
 }
 
-std::variant<std::shared_ptr<Subscription>, Answer> Gateway::watch(const Accepted& request) {
+void Gateway::set_tokens(Tokens tokens) {
+  tokens_ = std::move(tokens);
+  for (LiveQuery* query : *live_queries_) query->check_token(tokens_);
+}
+
+std::variant<std::shared_ptr<EventSource>, Answer> Gateway::watch_query(const Accepted& request) {
+  if (live_queries_->size() >= kLiveQueriesMax)
+    return problem(503, "The limit of 2,000 live queries is reached. Retry later.", "not_applied");
+  const auto forget = [all = live_queries_](LiveQuery* query) {
+    all->erase(query);
+    delete query;
+  };
+  try {
+    const std::shared_ptr<LiveQuery> made(new LiveQuery(cluster_, request), forget);
+    live_queries_->insert(made.get());
+    return made;
+  } catch (const raftcs::Error& error) {
+    return failure({.status = error.status(), .text = error.text()}, Repetition::harmless);
+  }
+}
+
+std::variant<std::shared_ptr<EventSource>, Answer> Gateway::watch(const Accepted& request) {
   const Route& route = request.route;
+  if (route.action == Action::live_query) return watch_query(request);
   std::optional<ChangeStream::Place> from;
   if (route.from) from = ChangeStream::Place{*route.from, 0};
   if (!request.last_event_id.empty()) {

@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -29,7 +30,10 @@ struct Accepted {
   Conditions conditions{};
   std::string last_event_id{};
   bool as_json = false;
+  std::string authorization{};  // of a live query, whose token is checked again
 };
+
+class LiveQuery;
 
 class Gateway {
  public:
@@ -42,18 +46,19 @@ class Gateway {
         names_(std::move(names)),
         vouches_(vouches) {}
 
-  void set_tokens(Tokens tokens) { tokens_ = std::move(tokens); }
+  void set_tokens(Tokens tokens);  // ends the live queries that they no longer allow
 
   // Accepts or rejects a request by its head, before the body is read.
   std::variant<Accepted, Answer> receive(const Head& head) const;
   // Runs any request except a watch. `done` may be called before this returns.
   void run(const Accepted& request, std::string_view body, Done done);
   // Returns the subscription, or an error response.
-  std::variant<std::shared_ptr<Subscription>, Answer> watch(const Accepted& request);
+  std::variant<std::shared_ptr<EventSource>, Answer> watch(const Accepted& request);
   // The response if the token lacks the role.
   static std::optional<Answer> refuse(const Grant* grant, Role role, const std::string& service);
 
  private:
+  std::variant<std::shared_ptr<EventSource>, Answer> watch_query(const Accepted& request);
   void run_kv(const Accepted& request, std::string_view body, Done done);
   void run_service(const Accepted& request, std::string_view body, Done done);
   void run_sql(const Accepted& request, std::string_view body, Done done);
@@ -63,6 +68,7 @@ class Gateway {
   const std::vector<std::string> names_;
   const bool vouches_;
   std::shared_ptr<size_t> subscriptions_ = std::make_shared<size_t>(0);
+  std::shared_ptr<std::set<LiveQuery*>> live_queries_ = std::make_shared<std::set<LiveQuery*>>();
 };
 
 }  // namespace gateway

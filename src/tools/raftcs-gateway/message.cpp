@@ -88,6 +88,7 @@ std::string head_text(const Answer& answer, bool keeps) {
   add_field(text, "Date", http_date());
   add_field(text, "Cache-Control", "no-store");
   if (answer.version) add_field(text, "ETag", '"' + std::to_string(*answer.version) + '"');
+  if (answer.log_index != 0) add_field(text, "Raftcs-Index", std::to_string(answer.log_index));
   if (answer.retry_after_s > 0)
     add_field(text, "Retry-After", std::to_string(answer.retry_after_s));
   if (!answer.allow.empty()) add_field(text, "Allow", answer.allow);

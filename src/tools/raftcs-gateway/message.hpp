@@ -44,6 +44,7 @@ struct Answer {
   std::optional<uint64_t> version{};  // a key's version, sent as its ETag
   int retry_after_s = 0;              // 0 omits the Retry-After header
   std::string_view allow{};           // with 405; static
+  uint64_t log_index = 0;             // 0 omits the Raftcs-Index header
 };
 
 // The current time for the Date header; valid until the next call.

@@ -18,10 +18,7 @@ namespace gateway {
 namespace {
 
 Answer method_answer(const Reply& reply, const tools::ValueType& type, Repetition repetition) {
-  if (reply.app_code == tools::kBadResult) return bad_result(repetition);
-  if (reply.app_code == tools::kNoSuchMethod) return refusal(404, reply.data, reply.app_code);
-  if (reply.app_code == tools::kWrongArguments) return refusal(400, reply.data, reply.app_code);
-  if (reply.app_code != 0) return refusal(409, reply.data, reply.app_code);
+  if (reply.app_code != 0) return method_refusal(reply, repetition);
   auto result = tools::json_of_msgpack(reply.data, tools::BytesAs::object);
   if (!result) return problem(500, "The method ran, but its result is not MessagePack.", "done");
   std::string body = "{\"result\":";
@@ -83,9 +80,7 @@ class MethodCall : public std::enable_shared_from_this<MethodCall> {
     const Route& route = request_.route;
     method_ = description_->find(route.key);
     if (method_ == nullptr)
-      return refuse_mismatch(404,
-                             "No such method. GET /v1/services/" + route.service + " lists them.",
-                             tools::kNoSuchMethod);
+      return refuse_mismatch(404, no_such_method_text(route.service), tools::kNoSuchMethod);
     const Role role = method_->is_query ? Role::read : Role::write;
     if (auto refused = Gateway::refuse(request_.grant.get(), role, route.service))
       return done_(std::move(*refused));
@@ -108,7 +103,11 @@ class MethodCall : public std::enable_shared_from_this<MethodCall> {
   }
 
   void on_result(const Reply& reply) {
-    if (reply.status == RAFTCS_OK) return done_(method_answer(reply, method_->result, repetition_));
+    if (reply.status == RAFTCS_OK) {
+      Answer answer = method_answer(reply, method_->result, repetition_);
+      answer.log_index = reply.index;
+      return done_(std::move(answer));
+    }
     // The log reports the failure of a table service's method only if the key is unused.
     const bool has_method_failed = is_table_service() && reply.status == RAFTCS_ERR_PLUGIN_FAILED &&
                                    reply.outcome == raftcs::Outcome::kNotApplied;
@@ -152,6 +151,17 @@ class MethodCall : public std::enable_shared_from_this<MethodCall> {
 };
 
 }  // namespace
+
+Answer method_refusal(const Reply& reply, Repetition repetition) {
+  if (reply.app_code == tools::kBadResult) return bad_result(repetition);
+  if (reply.app_code == tools::kNoSuchMethod) return refusal(404, reply.data, reply.app_code);
+  if (reply.app_code == tools::kWrongArguments) return refusal(400, reply.data, reply.app_code);
+  return refusal(409, reply.data, reply.app_code);
+}
+
+std::string no_such_method_text(const std::string& service) {
+  return "No such method. GET /v1/services/" + service + " lists them.";
+}
 
 void run_method_call(Cluster& cluster, const Accepted& request, std::string_view body,
                      Gateway::Done done) {

@@ -11,4 +11,8 @@ namespace gateway {
 void run_method_call(Cluster& cluster, const Accepted& request, std::string_view body,
                      Gateway::Done done);
 
+// Requires: the reply has an app code.
+Answer method_refusal(const Reply& reply, Repetition repetition);
+std::string no_such_method_text(const std::string& service);
+
 }  // namespace gateway

@@ -1,6 +1,7 @@
 // openapi.cpp: see openapi.hpp.
 #include "raftcs-gateway/openapi.hpp"
 
+#include <algorithm>
 #include <cctype>
 #include <utility>
 #include <vector>
@@ -22,10 +23,14 @@ constexpr const char* kCommonParts = R"({
     "idempotencyKey": {"name": "Idempotency-Key", "in": "header",
       "description": "Requests with the same key take effect once, and get the same response.",
       "schema": {"type": "string", "minLength": 1, "maxLength": 1024}},
+    "watch": {"name": "watch", "in": "query", "required": true,
+      "schema": {"type": "integer", "enum": [1]}},
     "maxAge": {"name": "max_age_ms", "in": "query", "description": "Maximum staleness.",
       "schema": {"type": "integer", "format": "int64", "minimum": 1}},
     "minIndex": {"name": "min_index", "in": "query", "description": "Minimum log index to read.",
       "schema": {"type": "integer", "format": "int64", "minimum": 0}}},
+  "headers": {"logIndex": {"description": "The call's log index, for min_index.",
+    "schema": {"type": "integer", "format": "int64"}}},
   "schemas": {"Problem": {"type": "object", "required": ["status", "detail", "outcome"],
     "properties": {"status": {"type": "integer"}, "detail": {"type": "string"},
       "outcome": {"type": "string", "enum": ["done", "refused", "not_applied", "unknown"]},
@@ -33,7 +38,7 @@ constexpr const char* kCommonParts = R"({
 
 constexpr std::pair<const char*, const char*> kProblemResponses[] = {
     {"400", "The arguments are wrong."},
-    {"409", "The method refused; see `code`."},
+    {"409", "The method refused; see `code`. Without a code: a duplicate in a unique index."},
     {"500", "The method failed. With the outcome `done` it was applied, so do not repeat it."},
     {"503", "The request was not applied. Retry after the time in Retry-After."},
     {"504", "The request may have been applied. Retry with the same Idempotency-Key."},
@@ -219,12 +224,42 @@ Json operation_of(const tools::ServiceMethod& method, Json* named_schemas) {
                       .name = pascal_case(method.name) + "Result"});
   Json& responses = operation["responses"];
   responses["200"]["description"] = "The method's result.";
+  responses["200"]["headers"]["Raftcs-Index"] = component("headers/logIndex");
   responses["200"]["content"] = content_of("application/json", std::move(result));
   for (const auto& [status, meaning] : kProblemResponses) {
     responses[status]["description"] = meaning;
     responses[status]["content"] =
         content_of("application/problem+json", component("schemas/Problem"));
   }
+  return operation;
+}
+
+// `call` is the operation that runs the query once.
+Json watch_operation_of(const tools::ServiceMethod& method, const Json& call,
+                        const tools::ServiceDescription& description) {
+  // Generators ignore case and punctuation when they name their functions.
+  std::string id = method.name + "_watch";
+  const auto clashes = [&id](const tools::ServiceMethod& other) {
+    return pascal_case(other.name) == pascal_case(id);
+  };
+  while (std::ranges::any_of(description.methods, clashes)) id += "_stream";
+  Json operation;
+  operation["operationId"] = id;
+  operation["summary"] = "watch " + method.name;
+  operation["parameters"] = call.at("parameters");
+  operation["parameters"].push_back(component("parameters/watch"));
+  if (call.contains("requestBody")) {
+    Json arguments = call.at("requestBody");
+    arguments["name"] = "args";
+    arguments["in"] = "query";
+    operation["parameters"].push_back(std::move(arguments));
+  }
+  Json& responses = operation["responses"];
+  responses["200"]["description"] =
+      "Server-sent events. `result` has the response of POST, now and whenever it changes. "
+      "`problem` has a Problem.";
+  responses["200"]["content"] = content_of("text/event-stream", typed("string"));
+  responses["default"] = call.at("responses").at("default");
   return operation;
 }
 
@@ -252,9 +287,14 @@ Json openapi_of(const std::string& service, const tools::ServiceDescription& des
   document["security"] = Json::parse(R"([{}, {"token": []}])");
   Json components = Json::parse(kCommonParts);
   document["paths"] = Json::object();
-  for (const tools::ServiceMethod& method : description.methods)
-    document["paths"]["/v1/services" + path_segment(service) + path_segment(method.name)]["post"] =
-        operation_of(method, &components["schemas"]);
+  for (const tools::ServiceMethod& method : description.methods) {
+    Json& path =
+        document["paths"]["/v1/services" + path_segment(service) + path_segment(method.name)];
+    const Json call = operation_of(method, &components["schemas"]);
+    path["post"] = call;
+    if (method.is_query && method.applies_defaults)  // only a table service applies them
+      path["get"] = watch_operation_of(method, call, description);
+  }
   document["components"] = std::move(components);
   return document;
 }

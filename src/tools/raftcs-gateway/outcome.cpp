@@ -110,6 +110,8 @@ Answer failure(const Reply& reply, Repetition repetition) {
   const std::string sentence = sentence_of(reply);
   if (repetition != Repetition::harmless && reply.outcome == raftcs::Outcome::kUnknown)
     return problem(504, sentence + "." + advice_of(repetition), "unknown");
+  // The log reports a duplicate in a unique index only if the idempotency key is unused.
+  if (reply.status == RAFTCS_ERR_ALREADY_EXISTS) return problem(409, sentence, "not_applied");
   const bool is_late = reply.status == RAFTCS_ERR_TIMED_OUT || reply.status == RAFTCS_ERR_CLOSED ||
                        reply.status == RAFTCS_ERR_CANCELLED || has_lost_session(reply.status);
   if (repetition == Repetition::named && may_hide_earlier_attempt(reply.status))

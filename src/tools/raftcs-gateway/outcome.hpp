@@ -25,6 +25,7 @@ struct Reply {
   int64_t retry_after_ms = 0;
   std::string_view data{};
   std::string_view text{};  // set if the status is not OK
+  uint64_t index = 0;       // in the log
 
   bool done() const { return status == RAFTCS_OK && app_code == 0; }
 };

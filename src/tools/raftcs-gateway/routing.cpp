@@ -63,7 +63,8 @@ bool is_service(std::string_view name) {
 // False: there is no such parameter here, or not with this value.
 bool take_parameter(Route& route, std::string_view name, const std::string& value) {
   const bool is_list = route.action == Action::list, is_watch = route.action == Action::watch;
-  const bool is_query = route.action == Action::query || route.action == Action::invoke;
+  const bool is_live = route.action == Action::live_query;
+  const bool is_query = route.action == Action::query || route.action == Action::invoke || is_live;
   const bool reads = route.action == Action::get || is_list || is_query;
   if (name == "max_age_ms" && reads) {
     return read_number(value, route.bounds.max_age_ms) && route.bounds.max_age_ms > 0;
@@ -73,7 +74,9 @@ bool take_parameter(Route& route, std::string_view name, const std::string& valu
     route.service = value;
     return is_service(value);
   } else if (name == "watch" && (value == "1" || value == "0")) {
-    return is_watch || value == "0";
+    return route.is_stream() || value == "0";
+  } else if (name == "args" && is_live) {
+    route.arguments = value;
   } else if (name == "from" && is_watch) {
     return read_number(value, route.from.emplace()) && *route.from <= INT64_MAX;
   } else if (name == "limit" && is_list) {
@@ -156,7 +159,9 @@ std::variant<Route, Answer> typed_route(Method method, std::string_view path,
   const size_t slash = path.find('/');
   const bool has_name = slash != std::string_view::npos;
   const bool describes = !has_name || path.substr(slash) == "/openapi.json";
-  if (describes ? method != Method::get && method != Method::head : method != Method::post)
+  const bool is_live = !describes && method == Method::get && asks_to_watch(query);
+  if (describes ? method != Method::get && method != Method::head
+                : method != Method::post && !is_live)
     return wrong_method(describes ? "GET, HEAD" : "POST");
   auto service = decode(path.substr(0, slash));
   auto name = decode(describes ? "" : path.substr(slash + 1));
@@ -165,6 +170,7 @@ std::variant<Route, Answer> typed_route(Method method, std::string_view path,
   if (describes && !query.empty()) return problem(400, "This path takes no parameters.");
   Route route;
   route.action = !describes ? Action::invoke : has_name ? Action::openapi : Action::methods;
+  if (is_live) route.action = Action::live_query;
   route.service = std::move(*service);
   route.key = std::move(*name);
   if (auto refused = take_parameters(route, query)) return std::move(*refused);

@@ -6,6 +6,7 @@
 //   /v1/sql/SERVICE           POST
 //   /v1/call/SERVICE          POST: a command;  /v1/query/SERVICE: what only reads
 //   /v1/services/SERVICE      GET: its methods;  /v1/services/SERVICE/METHOD: POST
+//   /v1/services/SERVICE/QUERY?watch=1  GET
 //   /v1/services/SERVICE/openapi.json   GET
 //   /openapi.yaml             GET
 //   /health                   GET
@@ -34,6 +35,7 @@ enum class Action : uint8_t {
   methods,
   openapi,
   invoke,
+  live_query,
   description,
   health,
 };
@@ -47,10 +49,12 @@ struct Route {
   int64_t limit = 0;             // list; 0: as many as one answer has
   std::string after;             // list: the last key of the answer before
   std::optional<uint64_t> from;  // watch: the version
-  ReadBounds bounds;             // get, list, query, invoke
+  ReadBounds bounds;             // get, list, query, invoke, live_query
+  std::string arguments = "{}";  // live_query: JSON
 
   // May it change anything? SQL is known only when its text is, and a method by its description.
   bool writes() const;
+  bool is_stream() const { return action == Action::watch || action == Action::live_query; }
 };
 
 // Returns an error response if no route matches.

@@ -14,26 +14,21 @@
 
 #include "raftcs-gateway/change_stream.hpp"
 #include "raftcs-gateway/cluster.hpp"
+#include "raftcs-gateway/event_source.hpp"
 
 namespace gateway {
 
-class Subscription : public std::enable_shared_from_this<Subscription> {
+class Subscription final : public EventSource, public std::enable_shared_from_this<Subscription> {
  public:
   Subscription(Cluster& cluster, std::string service, ChangeStream stream)
       : cluster_(cluster), service_(std::move(service)), stream_(std::move(stream)) {}
-  Subscription(const Subscription&) = delete;
-  Subscription& operator=(const Subscription&) = delete;
-  ~Subscription() { end_session(); }
+  ~Subscription() override { end_session(); }
 
-  // `wake` is called when there is something to take, or a refusal.
-  void begin(std::function<void()> wake);
-  void end();
-
-  // Removes and returns the buffered events.
-  std::string take();
-  // Whether the stream of events has started. Until then the request may still be refused.
-  bool has_begun() const { return has_begun_; }
-  const std::optional<Answer>& refusal() const { return refusal_; }
+  void begin(std::function<void()> wake) override;
+  void end() override;
+  std::string take() override;
+  bool has_begun() const override { return has_begun_; }
+  const std::optional<Answer>& refusal() const override { return refusal_; }
 
  private:
   struct Session;

@@ -14,11 +14,15 @@ SAMPLE = ('{"when":"2026-01-31T08:30:00.250000000Z","day":"2024-02-29","span":-1
 
 
 def shop(*defines: str) -> bytes:
+    return compiled('tools_service.c', *defines)
+
+
+def compiled(source: str, *defines: str) -> bytes:
     with tempfile.TemporaryDirectory() as folder:
         plugin = Path(folder, 'shop.so')
         subprocess.run([os.environ.get('CC', 'cc'), '-shared', '-fPIC', f'-I{ROOT}/include',
                         *(f'-D{each}' for each in defines), '-o', plugin,
-                        HERE / 'tools_service.c'], check=True)
+                        HERE / source], check=True)
         return plugin.read_bytes()
 
 

@@ -44,7 +44,8 @@ class Workbench {
   struct Reply {
     bool has_failed = false;
     int32_t code = 0;
-    std::string data{};  // or why it failed
+    std::string data{};         // or why it failed
+    bool is_duplicate = false;  // in a unique index
   };
 
   explicit Workbench(const raftcs_sm_type_t* type) {
@@ -65,7 +66,8 @@ class Workbench {
     raftcs_error_t* error = nullptr;
     const auto status = raftcs_harness_call(harness_, is_query ? 1 : 0, payload.data(),
                                             payload.size(), &reply.code, &data, &size, &error);
-    if (status != RAFTCS_OK) return {true, 0, tools::take_error(error, status)};
+    if (status != RAFTCS_OK)
+      return {true, 0, tools::take_error(error, status), status == RAFTCS_ERR_ALREADY_EXISTS};
     if (size != 0) reply.data.assign(static_cast<const char*>(data), size);
     return reply;
   }
@@ -218,7 +220,10 @@ class StateSearch {
 
   void observe(const Step& step, const Workbench::Reply& reply, Leaves* seen) {
     Tally& tally = tallies_[step.name];
-    if (reply.has_failed) {
+    if (reply.is_duplicate) {  // Generated arguments often repeat, which is no fault of the code.
+      ++tally.refused;
+      (*seen)["its outcome"] = "a duplicate";
+    } else if (reply.has_failed) {
       ++tally.failed;
       tally.reason = reply.data;
       (*seen)["its outcome"] = "a failure";

@@ -22,6 +22,7 @@ struct Context {
   std::string endpoints;  // -e, else RAFTCS_ENDPOINTS
   std::string output = "table";
   int64_t timeout_ms = 10'000;
+  bool has_timeout = false;  // the user gave --timeout
   std::function<int()> action;
 
   // What is left of the timeout, for commands that ask several servers one after another. It runs

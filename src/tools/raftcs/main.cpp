@@ -134,6 +134,7 @@ int parse_and_run(int argc, char** argv) {
   }
   if (context.output == "csv" && !app.got_subcommand("sql"))
     throw tools::Failure(tools::kUsage, "-o csv is for raftcs sql alone");
+  context.has_timeout = app.count("--timeout") != 0;
   tools::use_keys(key, server_keys, stage);
   tools::use_reads(reads);
   if (version) {

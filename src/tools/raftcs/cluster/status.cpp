@@ -19,6 +19,7 @@
 #include "raftcs/cluster/health_check.hpp"
 #include "raftcs/context.hpp"
 #include "raftcs/process/interrupt.hpp"
+#include "raftcs/table/index_builds.hpp"
 
 namespace tools {
 
@@ -138,6 +139,19 @@ void print_unused_plugins(const std::vector<Node>& nodes) {
   }
 }
 
+// Builds are replicated, so the member that has applied the most knows best.
+void print_index_builds(const std::vector<Node>& nodes) {
+  const auto newest = std::ranges::max_element(nodes, {}, [](const Node& node) {
+    const bool has_data = node.reachable && !field_or(node.status, "witness", false);
+    return has_data ? field_or(node.status, "applied", uint64_t{0}) : 0;
+  });
+  if (newest == nodes.end() || !newest->reachable) return;
+  std::string text;
+  for (const Json& service : newest->status.value("services", Json::array()))
+    text += describe_index_builds(field(service, "name"), indexes_in(service), "raftcs: ");
+  std::fputs(text.c_str(), stderr);
+}
+
 void print_as_json(const std::vector<Node>& nodes, const Json& write_locks) {
   Json document = Json::object();
   for (const Node& node : nodes) {
@@ -181,6 +195,7 @@ int run_status(const Context& context, bool wait_converged) {
     print_table(nodes);
     for (const Json& lock : write_locks) print_write_lock(lock);
     print_unused_plugins(nodes);
+    print_index_builds(nodes);
     if (is_relayed(nodes))
       std::fprintf(stderr, "raftcs: commands go to the leader through another member\n");
     for (const Node& node : nodes)

@@ -10,6 +10,7 @@
 #include <filesystem>
 #include <fstream>
 #include <list>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -21,6 +22,7 @@
 #include "raftcs/context.hpp"
 #include "raftcs/develop/plugin_watch.hpp"
 #include "raftcs/process/interrupt.hpp"
+#include "raftcs/table/index_builds.hpp"
 
 namespace tools {
 
@@ -140,6 +142,7 @@ class DevCluster {
     for (int polls = 0; !interrupted(); usleep(kPollUs), polls = (polls + 1) % kPollsPerLook) {
       if (!is_any(DevProcess::State::ready) && !interrupted()) return true;
       if (polls == 0) follow_plugins();
+      if (polls == 0 && !table_plugins_.empty()) report_builds();
     }
     return false;
   }
@@ -188,6 +191,20 @@ class DevCluster {
       start_nodes();
       if (wait_until_ready()) std::fputs("the nodes have restarted\n", stderr);
       return;
+    }
+  }
+
+  void report_builds() {
+    try {
+      if (!status_session_)
+        status_session_.emplace(parse_endpoints(summary_["endpoints"].get<std::string>()), 300);
+      const Json status = parse_reply(status_session_->admin({}, "status"), "status");
+      for (const Json& service : status.value("services", Json::array())) {
+        const std::string name = service.value("name", "");
+        builds_.try_emplace(name, name).first->second.update(indexes_in(service));
+      }
+    } catch (const Failure&) {
+      status_session_.reset();  // The nodes are busy or restarting.
     }
   }
 
@@ -282,6 +299,8 @@ class DevCluster {
   std::set<std::string> table_plugins_;
   int looks_left_ = kServiceLooks;
   std::list<DevProcess> processes_;
+  std::optional<Session> status_session_;
+  std::map<std::string, BuildReporter> builds_;
 };
 
 void print_dev_summary(const Json& summary, bool keeps_data) {

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <string_view>
 
+#include "raftcs/table/index_builds.hpp"
+
 namespace tools {
 
 namespace {
@@ -77,6 +79,12 @@ constexpr Silence kSilences[] = {
     {"another protocol", "ss -ltnp", false},
 };
 
+bool is_caused_by_index(const NodeAnswer& node, const NodeFault& fault) {
+  if (fault.code != "deployment_refused" && fault.code != "plugin_unavailable")
+    return fault.code == "index_failed";
+  return find_index(indexes_of_service(node.status, fault.service), "pending", "failed") != nullptr;
+}
+
 std::string bare(const std::string& endpoint) {
   return endpoint.starts_with("tcp://") ? endpoint.substr(6) : endpoint;
 }
@@ -92,7 +100,9 @@ std::vector<NodeFault> faults_of(const NodeAnswer& node) {
                           .level = field_or(each, "level", 1),
                           .text = field_or<std::string>(each, "text", ""),
                           .code = field_or<std::string>(each, "code", ""),
-                          .is_out_of_memory = field_or(each, "out_of_memory", false)});
+                          .is_out_of_memory = field_or(each, "out_of_memory", false),
+                          .service = field_or<std::string>(each, "service", "")});
+    for (NodeFault& fault : troubles) fault.is_of_index = is_caused_by_index(node, fault);
     std::reverse(troubles.begin(), troubles.end());
     std::stable_sort(troubles.begin(), troubles.end(),
                      [](const auto& a, const auto& b) { return a.level > b.level; });
@@ -129,6 +139,9 @@ void suggest_for(Explanation& explanation, const NodeFault& trouble, const Clust
   if (trouble.code == "stalled") return;
   if (trouble.is_out_of_memory)
     return suggest(explanation, kAddMemory, "member " + std::to_string(member));
+  if (trouble.is_of_index)
+    return suggest(explanation, command_at(view, "deployment retry " + trouble.service +
+                                                     "  # after the repair"));
   if (trouble.kind == "standing" && view.leader == nullptr) return;  // a replacement needs a leader
   for (const Remedy& remedy : kRemedies) {
     if (remedy.kind != (trouble.code.empty() ? trouble.kind : trouble.code)) continue;

@@ -15,6 +15,8 @@ struct NodeFault {
   std::string text;
   std::string code{};  // identifies a service's fault; older servers leave it empty
   bool is_out_of_memory = false;
+  std::string service{};  // that has the fault, if any
+  bool is_of_index = false;
 };
 // Returns the node's faults, most severe first.
 std::vector<NodeFault> faults_of(const NodeAnswer& node);

@@ -1,4 +1,4 @@
-// deployment.cpp: `raftcs deployment list`, `wait` and `accept`.
+// deployment.cpp: `raftcs deployment list`, `wait`, `accept` and `retry`.
 #include <array>
 #include <chrono>
 #include <cstdio>
@@ -10,6 +10,8 @@
 
 #include "common/payload.hpp"
 #include "raftcs/context.hpp"
+#include "raftcs/table/index_builds.hpp"
+#include "raftcs/table/table_client.hpp"
 #include "raftcs_harness.h"
 
 namespace tools {
@@ -17,6 +19,7 @@ namespace {
 
 constexpr size_t kShownDigestDigits = 12;
 constexpr int64_t kDeploymentPollMs = 100;
+constexpr int64_t kStaleReportMs = 3'000;  // a follower reports its code every second
 
 struct DeploymentArguments {
   std::string service, file, build_id, digest;
@@ -99,6 +102,7 @@ class DeploymentClient {
     Json all = ask("deployments");
     // After a change or an election, the reports take a moment.
     for (int i = 0; i < 10 && has_unknown(all) && pause(); ++i) all = ask("deployments");
+    all["indexes"] = indexes_of_service(ask("status"), service_);
     if (context_.json()) {
       print_json(all);
       return kDone;
@@ -115,26 +119,27 @@ class DeploymentClient {
                       {"code", member.at("code")}});
       if (!member.value("reason", "").empty()) reasons += describe_member_code(member) + "\n";
     }
-    write_out(text + "\n" + table_of(rows, {}) + reasons + describe_protection(all));
+    write_out(text + "\n" + table_of(rows, {}) + reasons +
+              describe_index_builds(service_, all.at("indexes")) + describe_protection(all));
     return kDone;
   }
 
   int wait(const std::string& digest) {
     while (true) {
-      const Json all = ask("deployments");
+      const Json all = ask("deployments"), status = ask("status");
+      const Json indexes = follow_builds(status);
+      check_members(all, digest, status);
       std::string missing;
-      for (const Json& member : all.at("members")) {
-        const bool has_file = member.at("digest") == digest;
-        if (has_file && member.at("state") == "held")
-          throw Failure(kFailed, describe_member_code(member) +
-                                     ". To deploy it all the same, run: raftcs deployment accept " +
-                                     service_ + " " + shown_digest(digest));
-        if (has_file && member.at("state") == "refused")
-          throw Failure(kFailed, describe_member_code(member));
-        if (!has_file || member.at("state") != "active")
+      for (const Json& member : all.at("members"))
+        if (member.at("digest") != digest || member.at("state") != "active")
           missing += "; " + describe_member_code(member);
-      }
-      if (missing.empty() && all.at("active") == digest) return print_active(all, After::kAsking);
+      // Code without a predecessor is active before its indexes are ready.
+      const bool is_active = all.at("active") == digest;
+      if (is_active && find_index(indexes, "active", "failed") != nullptr)
+        throw Failure(kFailed, shown_digest(digest) + " is active, but an index has failed");
+      const Json* building = find_index(indexes, is_active ? "active" : "pending", "building");
+      if (building != nullptr) missing += "; " + describe_index_state(service_, *building);
+      if (missing.empty() && is_active) return print_active(all, After::kAsking);
       if (!pause())
         throw Failure(kFailed,
                       shown_digest(digest) + " does not run on every member yet" + missing);
@@ -143,16 +148,56 @@ class DeploymentClient {
 
   int accept(const std::string& prefix) {
     const Json digest = ask("deployment_accept", prefix).at("digest");
+    bool is_building = false;
     do {
       const Json all = ask("deployments");
       if (all.at("active") == digest) return print_active(all, After::kDoing);
+      const Json status = ask("status");
+      const Json indexes = follow_builds(status);
+      if (find_index(indexes, "pending", "failed") != nullptr) check_refusals(all, digest, status);
+      is_building = find_index(indexes, "pending", "building") != nullptr;
     } while (pause());
+    if (is_building)
+      throw Failure(kUnknown, shown_digest(digest) +
+                                  " is accepted, and becomes active once its indexes are built");
     throw Failure(kUnknown, shown_digest(digest) +
                                 " is accepted, and becomes active once a member that has it leads. "
                                 "Deploy it on the leader");
   }
 
  private:
+  // Returns the indexes. A build can take far longer than the default timeout.
+  Json follow_builds(const Json& status) {
+    Json indexes = indexes_of_service(status, service_);
+    if (builds_.update(indexes) && !context_.has_timeout) context_.restart_timeout();
+    return indexes;
+  }
+
+  void check_members(const Json& all, const std::string& digest, const Json& status) {
+    for (const Json& member : all.at("members"))
+      if (member.at("digest") == digest && member.at("state") == "held")
+        throw Failure(kFailed, describe_member_code(member) +
+                                   ". To deploy it all the same, run: raftcs deployment accept " +
+                                   service_ + " " + shown_digest(digest));
+    check_refusals(all, digest, status);
+  }
+
+  // Only the leader's own report is current. That of a follower may be from before a retry.
+  void check_refusals(const Json& all, const Json& digest, const Json& status) {
+    const Json* refuser = nullptr;
+    bool is_certain = false;
+    for (const Json& member : all.at("members")) {
+      if (member.at("digest") != digest || member.at("state") != "refused") continue;
+      const bool is_leader = member.at("id") == status.value("leader", Json());
+      if (refuser == nullptr || is_leader) refuser = &member;
+      is_certain = is_certain || is_leader;
+    }
+    if (refuser == nullptr) return refused_since_ms_.reset();
+    if (!refused_since_ms_) refused_since_ms_ = mono_ms();
+    if (is_certain || mono_ms() - *refused_since_ms_ >= kStaleReportMs)
+      throw Failure(kFailed, describe_member_code(*refuser));
+  }
+
   static bool has_unknown(const Json& all) {
     for (const Json& member : all.at("members"))
       if (member.at("state") == "unknown") return true;
@@ -165,9 +210,10 @@ class DeploymentClient {
     return true;
   }
 
-  // Both verbs can be repeated, and a deployment may move the leadership.
+  // All these verbs can be repeated, and a deployment may move the leadership.
   Json ask(const std::string& verb, const std::string& digest = {}) {
-    Json args{{"name", service_}};
+    Json args = Json::object();
+    if (verb != "status") args["name"] = service_;
     if (!digest.empty()) args["digest"] = digest;
     const std::string text = args.dump(-1, ' ', false, Json::error_handler_t::replace);
     while (true) {
@@ -191,7 +237,23 @@ class DeploymentClient {
   const Context& context_;
   const std::string service_;
   Session session_;
+  BuildReporter builds_{service_};
+  std::optional<int64_t> refused_since_ms_;
 };
+
+int retry_indexes(const Context& context, const std::string& service) {
+  TableClient client(context, service);
+  const Json indexes = indexes_in(client.list().document);
+  const Json count = indexes.empty() ? Json(0) : client.command("retry_indexes", {});
+  if (context.json())
+    print_json({{"retried", count}}, After::kDoing);
+  else if (count == 0)
+    std::fputs("no index has failed, so there is nothing to retry\n", stderr);
+  else
+    std::fprintf(stderr, "the build starts again; see: raftcs deployment list %s\n",
+                 service.c_str());
+  return kDone;
+}
 
 }  // namespace
 
@@ -214,6 +276,9 @@ void add_deployment_commands(CLI::App& app, Context& context) {
       });
   wait->add_option("FILE", given->file, "a local copy of the deployed file");
   wait->add_option("--build-id", given->build_id, "instead of FILE: the id of embedded code");
+  wait->footer("Without --timeout, it also waits as long as an index build makes progress.");
+  add("retry", "build the failed indexes again, after their rows have been repaired",
+      [&context, given] { return retry_indexes(context, given->service); });
   add("accept", "activate code that is held or lacks its majority",
       [&context, given] { return DeploymentClient(context, given->service).accept(given->digest); })
       ->add_option("DIGEST", given->digest, "at least its first 8 digits")

@@ -15,6 +15,7 @@
 #include "common/text.hpp"
 #include "common/value_input.hpp"
 #include "raftcs/context.hpp"
+#include "raftcs/service/invoke_watch.hpp"
 
 namespace tools {
 
@@ -25,6 +26,7 @@ struct Invocation {
   std::vector<std::string> words;
   std::optional<std::string> json;
   Freshness fresh;
+  bool is_watch = false;
 };
 
 ServiceDescription fetch_description(Session& session, const std::string& service,
@@ -111,7 +113,7 @@ std::string payload_of(const Invocation& call, const ServiceMethod& method) {
     ValueInput input;
     if (!call.json) warn_of_json_words(method, arguments, input);
     input.convert_fields(method.arguments, arguments, "");
-    std::string payload = encode_call(method, arguments);
+    std::string payload = (call.is_watch ? encode_named_call : encode_call)(method, arguments);
     for (const std::string& warning : input.warnings())
       std::fprintf(stderr, "raftcs: warning: %s\n", warning.c_str());
     return payload;
@@ -166,7 +168,25 @@ int print_method_reply(const Context& context, const ServiceMethod& method,
                                "the name when you retry");
 }
 
+Failure no_such_method(const Invocation& call) {
+  return {kUsage, "service " + call.service + " has no method " + call.method +
+                      ". Run 'raftcs service describe " + call.service + "'"};
+}
+
+int watch_method(const Context& context, const Invocation& call) {
+  const auto encode = [&call](const ServiceMethod* method) {
+    if (method == nullptr) throw no_such_method(call);
+    if (!method->is_query)
+      throw Failure(kUsage, method->name + " is a command; --watch is for queries");
+    return payload_of(call, *method);
+  };
+  return watch_query(
+      context,
+      {.service = call.service, .method = call.method, .fresh = call.fresh, .encode = encode});
+}
+
 int invoke_method(const Context& context, const Invocation& call) {
+  if (call.is_watch) return watch_method(context, call);
   Session session(context.endpoint_list(), context.timeout_ms);
   std::optional<ServiceDescription> description;
   const ServiceMethod* method = nullptr;
@@ -174,9 +194,7 @@ int invoke_method(const Context& context, const Invocation& call) {
   try {
     description = fetch_description(session, call.service, call.fresh, !call.name.empty());
     method = description->find(call.method);
-    if (method == nullptr)
-      throw Failure(kUsage, "service " + call.service + " has no method " + call.method +
-                                ". Run 'raftcs service describe " + call.service + "'");
+    if (method == nullptr) throw no_such_method(call);
     payload = payload_of(call, *method);
   } catch (const Failure& failure) {
     if (call.name.empty() || (method != nullptr && method->is_query)) throw;
@@ -209,6 +227,8 @@ void add_invoke_command(CLI::App& app, Context& context) {
       command->add_option("ARGUMENTS", call->words, "strings as they are, other types as JSON");
   command->add_option("--json", call->json, "all arguments as one JSON object or array")
       ->excludes(words);
+  command->add_flag("--watch", call->is_watch,
+                    "print a query's result, and then each different one, until interrupted");
   add_freshness(command, &call->fresh);
   add_name(command, &call->name);
   command->callback([&context, call, words] {

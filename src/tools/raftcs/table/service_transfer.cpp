@@ -12,6 +12,7 @@
 #include "common/payload.hpp"
 #include "raftcs/process/interrupt.hpp"
 #include "raftcs/table/export_file.hpp"
+#include "raftcs/table/index_builds.hpp"
 #include "raftcs/table/service_file.hpp"
 #include "raftcs/table/table_client.hpp"
 
@@ -141,7 +142,7 @@ class ServiceImport {
     try {
       if (given_.pauses_timers && !was_complete) client_.command("pause_timers", {});
       load(state.at("bytes").get<uint64_t>());
-      await_hooks();
+      await_opening();
     } catch (const Failure& failure) {
       throw Failure(failure.exit_code(),
                     std::string(failure.what()) +
@@ -217,11 +218,18 @@ class ServiceImport {
     }
   }
 
-  void await_hooks() {
-    for (const int64_t since_ms = mono_ms();;) {
+  // The service opens once its indexes are built and its session hooks have run.
+  void await_opening() {
+    BuildReporter builds(given_.service);
+    for (int64_t since_ms = mono_ms();;) {
       const Json state = client_.query("import_state", {});
+      const Json indexes = indexes_in(client_.list().document);
+      if (builds.update(indexes)) since_ms = mono_ms();
       if (state.at("stage") == "done") return;
       if (pause(since_ms)) continue;
+      if (const Json* index = find_index(indexes, "active", "building"))
+        throw Failure(kUnknown, "all rows are stored, but a build has stalled: " +
+                                    describe_index_state(given_.service, *index));
       const std::string failure = escape_controls(state.value("failure", ""));
       throw Failure(kUnknown,
                     "all rows are stored, but the service takes calls only once its code has ended "

@@ -4,9 +4,11 @@
 #include <utility>
 
 #include "common/json_input.hpp"
+#include "common/packing.hpp"
 #include "common/payload.hpp"
 #include "common/value_input.hpp"
 #include "raftcs/process/interrupt.hpp"
+#include "raftcs/table/index_builds.hpp"
 #include "raftcs/table/table_client.hpp"
 #include "raftcs/table/table_drop.hpp"
 #include "raftcs/table/table_quota.hpp"
@@ -20,7 +22,7 @@ struct TableLookup {
   std::string service, table, key;
   std::optional<std::string> prefix, from, until;
   uint64_t limit = UINT64_MAX;
-  bool is_reverse = false;
+  bool is_reverse = false, is_index = false;
 };
 
 // A word is JSON, as `scan` prints it. A string needs no quotes. A tuple that is only a bound may
@@ -44,6 +46,66 @@ std::string packed_key(ValueType type, const std::string& word, bool is_bound) {
   }
 }
 
+std::string packed_index_values(const std::vector<ValueType>& types, Json values) {
+  if (values.size() > types.size())
+    throw WrongArguments("there are more values than the index's fields and the row's key");
+  std::string packed;
+  append_count(packed, false, values.size());
+  for (size_t i = 0; i < values.size(); ++i) {
+    Json& value = values[i];
+    ValueType type = value.is_null() ? types[i] : without_optional(types[i]);
+    if (i + 1 == values.size() && value.is_array() && value.size() < type.parts.size())
+      type.parts.resize(value.size());
+    const std::string name = "value " + std::to_string(i + 1);
+    ValueInput().convert(type, value, name);
+    packed += encode_value(type, value, name);
+  }
+  return packed;
+}
+
+// A word is a value of the first field, or an array of leading fields and the row's key.
+std::string packed_index_value(const Json& index, const StoredTable& table,
+                               const std::string& word) {
+  std::vector<ValueType> types;
+  for (const Json& type : index.at("types")) types.push_back(parse_stored_type(type));
+  types.push_back(table.key);
+  if (word.starts_with('[')) {
+    try {
+      return packed_index_values(types, read_json(word));
+    } catch (const BadJson& bad) {
+      throw Failure(kUsage, "the value " + word + " " + bad.what());
+    } catch (const WrongArguments& wrong) {
+      throw Failure(kUsage, wrong.what());
+    }
+  }
+  if (word == "null" && types[0].kind == ValueType::Kind::optional)
+    return msgpack_of_json(Json::array({nullptr}));
+  return packed_key(without_optional(types[0]), word, true);
+}
+
+// The types are left out, because they are in an internal form.
+Json indexes_of_table(const Json& indexes, const std::string& table) {
+  Json found = Json::array();
+  for (Json index : indexes) {
+    index.erase("types");
+    if (index.at("table") == table) found.push_back(std::move(index));
+  }
+  return found;
+}
+
+void print_indexes(const std::string& service, const Json& indexes) {
+  Json rows = Json::array();
+  for (const Json& index : indexes)
+    rows.push_back({{"index", index.at("name")},
+                    {"table", index.at("table")},
+                    {"fields", join(index.at("fields").get<std::vector<std::string>>(), ", ")},
+                    {"unique", index.at("unique")},
+                    {"state", index.at("state")},
+                    {"code", index.at("declared_by")}});
+  if (!rows.empty()) write_out("\n" + table_of(rows, {}));
+  std::fputs(describe_index_builds(service, indexes, "raftcs: ").c_str(), stderr);
+}
+
 int list_tables(const Context& context, const TableLookup& lookup) {
   const TableListing listing = TableClient(context, lookup.service).list();
   Json all = Json::array();
@@ -52,7 +114,16 @@ int list_tables(const Context& context, const TableLookup& lookup) {
                    {"rows", table.rows},
                    {"key", table.key.text},
                    {"row", text_with_defaults(table.row)}});
-  context.json() ? print_json(all) : write_out(table_of(all, {"table", "rows", "key", "row"}));
+  const Json indexes = indexes_in(listing.document);
+  if (context.json()) {
+    for (Json& table : all)
+      if (Json own = indexes_of_table(indexes, table.value("table", "")); !own.empty())
+        table["indexes"] = std::move(own);
+    print_json(all);
+  } else {
+    write_out(table_of(all, {"table", "rows", "key", "row"}));
+    print_indexes(lookup.service, indexes);
+  }
   if (listing.document.value("sweeping", false))
     std::fputs("raftcs: the memory of dropped data is still being freed\n", stderr);
   return kDone;
@@ -68,15 +139,28 @@ int get_table_row(const Context& context, const TableLookup& lookup) {
   return kDone;
 }
 
+TableRange scan_range(const TableLookup& lookup, const StoredTable& table, const Json* index) {
+  const auto packed = [&](const std::string& word) {
+    return index != nullptr ? packed_index_value(*index, table, word)
+                            : packed_key(table.key, word, true);
+  };
+  TableRange range{.is_reverse = lookup.is_reverse, .index = index != nullptr ? lookup.table : ""};
+  if (lookup.prefix) range.prefix = packed(*lookup.prefix);
+  if (lookup.from) range.start = packed(*lookup.from);
+  if (lookup.until) range.stop = packed(*lookup.until);
+  return range;
+}
+
 void print_scan(const Context& context, const TableLookup& lookup, TableClient& client,
                 uint64_t holder) {
   const TableListing state = client.list(holder);
-  const StoredTable& table = state.at(lookup.table);
-  TableRange range;
-  if (lookup.prefix) range.prefix = packed_key(table.key, *lookup.prefix, true);
-  if (lookup.from) range.start = packed_key(table.key, *lookup.from, true);
-  if (lookup.until) range.stop = packed_key(table.key, *lookup.until, true);
-  range.is_reverse = lookup.is_reverse;
+  const Json* index = state.index_meant_by(lookup.table, lookup.is_index);
+  if (index != nullptr && index->at("state") != "ready")
+    throw Failure(kFailed, describe_index_state(lookup.service, *index));
+  if (index != nullptr && index->at("types").empty())
+    throw Failure(kFailed, "index " + lookup.table + " can be scanned once its code is active");
+  const StoredTable& table = state.at(index != nullptr ? index->value("table", "") : lookup.table);
+  const TableRange range = scan_range(lookup, table, index);
   uint64_t count = 0;
   for (std::optional<std::string> after = ""; after && count < lookup.limit;) {
     TablePage page = client.read(holder, state, table, range, *after, lookup.limit - count);
@@ -177,13 +261,17 @@ void add_table_commands(CLI::App& app, Context& context) {
       *app.add_subcommand("table", "read, export, import and drop the tables of a table service");
   table.require_subcommand(1);
   const auto lookup = std::make_shared<TableLookup>();
-  add_lookup(table, context, "list", "list the tables with their sizes and types", lookup,
+  add_lookup(table, context, "list", "list the tables with their sizes, types and indexes", lookup,
              list_tables);
   add_lookup(table, context, "get", "print one row as JSON", lookup, get_table_row)
       ->add_option("KEY", lookup->key, "the key as JSON; a string needs no quotes")
       ->required();
   CLI::App* scan =
       add_lookup(table, context, "scan", "print keys and rows in key order", lookup, scan_table);
+  scan->footer(
+      "TABLE may be an index. A KEY is then a value of its first field, or an array of\n"
+      "values of its leading fields, and --prefix selects equal ones.");
+  scan->add_flag("--index", lookup->is_index, "scan the index, if a table has the same name");
   scan->add_option("--prefix", lookup->prefix,
                    "the start of a string, or first elements of a tuple")
       ->type_name("KEY");

@@ -53,8 +53,26 @@ const StoredTable& TableListing::at(const std::string& name) const {
     if (table.name == name || std::ranges::count(table.former_names, name) != 0) return table;
     names.push_back(table.name);
   }
+  if (const Json* found = index(name))
+    throw Failure(kUsage, "'" + name + "' is an index of table " + found->value("table", "") +
+                              ". Name the table, or use 'raftcs table scan' with --prefix");
   throw Failure(kUsage, "there is no table '" + name + "'; the service has " +
                             (names.empty() ? "none until its code has run" : join(names, ", ")));
+}
+
+const Json* TableListing::index(const std::string& name) const {
+  if (!document.contains("indexes")) return nullptr;
+  for (const Json& each : document.at("indexes"))
+    if (each.at("name") == name) return &each;
+  return nullptr;
+}
+
+const Json* TableListing::index_meant_by(const std::string& name, bool wants_index) const {
+  if (!wants_index && std::ranges::count(tables, name, &StoredTable::name) != 0) return nullptr;
+  const Json* found = index(name);
+  if (found == nullptr && wants_index)
+    throw Failure(kUsage, "there is no index '" + name + "'; see 'raftcs table list'");
+  return found;
 }
 
 // A pinned state is on one member, so all reads go to the leader.
@@ -99,10 +117,12 @@ TablePage TableClient::read(uint64_t holder, const TableListing& state, const St
   if (interrupted()) throw Failure(kFailed, "interrupted");
   std::string last;
   put_blob(last, after);
+  const bool is_index = !range.index.empty();
   const Json reply =
-      query("read", {packed_number(holder), msgpack_of_json(state.document.at("state")),
-                     packed_text(table.name), range.prefix, range.start, range.stop,
-                     msgpack_of_json(range.is_reverse), last, packed_number(limit)});
+      query(is_index ? "read_index" : "read",
+            {packed_number(holder), msgpack_of_json(state.document.at("state")),
+             packed_text(is_index ? range.index : table.name), range.prefix, range.start,
+             range.stop, msgpack_of_json(range.is_reverse), last, packed_number(limit)});
   TablePage page;
   for (const Json& each : reply.at(0))
     page.rows.emplace_back(escape_controls(json_text(table.key, each.at(0))),

@@ -34,6 +34,9 @@ struct StoredTable {
 struct TableListing {
   explicit TableListing(Json reply);
   const StoredTable& at(const std::string& name) const;  // throws Failure
+  const Json* index(const std::string& name) const;      // null if there is none
+  // A former table may have the name of an index. The table is meant unless `wants_index` is set.
+  const Json* index_meant_by(const std::string& name, bool wants_index) const;
 
   Json document;
   std::vector<StoredTable> tables;
@@ -42,6 +45,7 @@ struct TableListing {
 struct TableRange {
   std::string prefix = "\xc0", start = "\xc0", stop = "\xc0";  // MessagePack; nil: none
   bool is_reverse = false;
+  std::string index{};  // whose values the bounds are; empty: they are keys
 };
 
 struct TablePage {

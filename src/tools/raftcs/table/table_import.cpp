@@ -18,6 +18,10 @@ namespace tools {
 
 namespace {
 
+struct ImportDuplicate : Failure {
+  explicit ImportDuplicate(const std::string& why) : Failure(kUsage, why) {}
+};
+
 // Gives the rows from the position up to `end` to `send`, in batches. It returns false if it has
 // moved the position itself.
 void send_row_batches(ImportRows& rows, size_t end, const char* label,
@@ -34,6 +38,8 @@ void send_row_batches(ImportRows& rows, size_t end, const char* label,
     try {
       if (send(batch + items)) rows.advance(count);
     } catch (const TableRefusal& refusal) {
+      if (refusal.status == RAFTCS_ERR_ALREADY_EXISTS)
+        throw ImportDuplicate(rows.place(refusal.number) + ": " + refusal.what());
       if (refusal.status != RAFTCS_ERR_TOO_LARGE || count == 1)
         throw Failure(kUsage, rows.place(refusal.number) + ": " + refusal.what());
       count_max = count / 2;
@@ -135,6 +141,12 @@ ImportCounts store_rows(TableClient& client, ImportRows& rows, const TableTransf
     send_row_batches(rows, rows.size(), "importing", send);
   } catch (const ImportConflict&) {
     throw;
+  } catch (const ImportDuplicate& duplicate) {
+    throw Failure(kFailed, std::string(duplicate.what()) + ". The " +
+                               std::to_string(rows.position()) + " rows before " + rows.place(0) +
+                               " are imported. Correct the file, which then starts a new import; "
+                               "or change the stored row, and repeat the command" +
+                               (transfer.restart ? " without --restart" : "") + " to resume");
   } catch (const ImportFileChanged& changed) {
     throw Failure(kFailed, std::string(changed.what()) + ". Its first " +
                                std::to_string(rows.position()) +

@@ -25,9 +25,9 @@ class Dashboards(unittest.TestCase):
     def setUp(self):
         cluster = support.Cluster(
             1, settings=['server.http_listen=127.0.0.1:' + str(support.free_ports(1)[0])])
-        subprocess.run(['cc', '-shared', '-fPIC', '-I', os.path.join(ROOT, 'include'), '-o',
-                        os.path.join(cluster.plugins, 'tally.so'),  # a table service
-                        os.path.join(ROOT, 'tests/tables/tally.c')], check=True)
+        subprocess.run(['cc', '-shared', '-fPIC', '-I', os.path.join(ROOT, 'include'), '-DINDEXED',
+                        '-o', os.path.join(cluster.plugins, 'people.so'),  # a table service
+                        os.path.join(ROOT, 'tests/tables/tools/people.c')], check=True)
         self.cluster = self.enterContext(cluster)
         http = next(a for a in self.cluster.servers[1].arguments if 'http_listen' in a)
         port = support.free_ports(1)[0]

@@ -15,8 +15,8 @@ GATEWAY = os.path.join(support.BUILD, 'bin', 'raftcs-gateway')
 class Gateway:
     """A context manager; `port` is where it listens."""
 
-    def __init__(self, endpoints, *arguments):
-        self.command = [*support.WITH_US, GATEWAY, '-e', endpoints, '--listen', '127.0.0.1:0',
+    def __init__(self, endpoints, *arguments, port=0):
+        self.command = [*support.WITH_US, GATEWAY, '-e', endpoints, '--listen', f'127.0.0.1:{port}',
                         *(str(each) for each in arguments)]
 
     def __enter__(self):

@@ -93,6 +93,7 @@ class Mypy(unittest.TestCase):
                         for each in ('bindings/python', 'examples/auction', 'examples/seats'))
         report = subprocess.run(
             ['mypy', '--strict', '--cache-dir=/dev/null', 'client.py',
+             ROOT / 'examples/auction/web.py',
              ROOT / 'examples/auction/test_auction.py'], cwd=folder, text=True, check=False,
             env={**os.environ, 'MYPYPATH': path}, stdout=subprocess.PIPE).stdout
         self.assertEqual(set(re.findall(r'^(\S+): error', report, re.M)),

@@ -54,7 +54,7 @@ struct HeldRow : Source {
   bool is_pending = false;       // [] has made it, and the library does not have it yet
   bool has_placeholder = false;  // the library has only its initial value, for a scan
   bool is_stored_new = false;    // the table's RowObserver has not read `stored` yet
-  uint32_t observed_as = 0;      // its number there, from 1
+  uint32_t observed_at = 0;      // its position there
   HeldRow* older = nullptr;
   HeldRow* next_pending = nullptr;
 };
@@ -63,8 +63,7 @@ struct HeldRow : Source {
 // it.
 class RowObserver {
  public:
-  // The method reads the row, or is about to replace its value.
-  virtual void used(HeldRow& row) = 0;
+  virtual void tracked(HeldRow& row) = 0;
   virtual void untracked(HeldRow& row) = 0;
 
  protected:
@@ -74,8 +73,9 @@ class RowObserver {
 // What a scan needs of an index.
 class RawIndex {
  public:
-  // Writes the changed rows back. `is_boundary`: a scan starts or ends.
-  virtual void prepare_read(bool is_boundary) = 0;
+  // Writes the changed rows back. A scan that continues gives its number, and its last row if that
+  // is tracked.
+  virtual void prepare_read(uint64_t scan, HeldRow* yielded) = 0;
 
   uint32_t number = 0;
 
@@ -309,14 +309,10 @@ class RawTable {
     if (observer_ == nullptr) observer_ = &offered;
     return *observer_;
   }
-  HeldRow& use(HeldRow& row) {
-    if (observer_ != nullptr) observer_->used(row);
-    return row;
-  }
 
   [[gnu::noinline]] Found find(std::string_view key) {
     if (HeldRow* const row = tracked(key))
-      return {.tracked = &use(*row), .row = {.value = {}, .origin = row->origin}};
+      return {.tracked = row, .row = {.value = {}, .origin = row->origin}};
     return {.row = read(key)};
   }
   bool contains(std::string_view key) const {
@@ -332,7 +328,7 @@ class RawTable {
   // Returns the tracked row of the key, if any, to which the caller must assign the object.
   [[gnu::noinline]] HeldRow* put(std::string_view key, std::string_view row, const void* object) {
     HeldRow* const held = tracked(key);
-    if (held != nullptr) prepare_write(use(*held));
+    if (held != nullptr) prepare_write(*held);
     if (call_->watch != nullptr) call_->watch->output(this, key, row, object, {});
     const uint64_t origin = follow(key, row, object);
     write(key, row, origin);
@@ -360,7 +356,7 @@ class RawTable {
     put(to, bytes, row.object);
     erase(row.key);
     hold(row, to, bytes, row.origin);
-    tracked_[row.key] = &use(row);
+    add_tracked(row);
     return replaced;
   }
 
@@ -382,7 +378,7 @@ class RawTable {
                                bool is_verbatim) {
     const std::string_view bytes = is_verbatim ? view_of(found.row.value) : row.encode(call_->rows);
     hold(row, key, bytes, found.row.origin);
-    tracked_[row.key] = &use(row);
+    add_tracked(row);
     if (found.exists()) return;
     // Writing it later saves a write, and lets the library recognize a row that has moved here.
     row.is_pending = true;
@@ -443,6 +439,10 @@ class RawTable {
   HeldRow* tracked(std::string_view key) const {
     HeldRow* const* const row = tracked_.find(key);
     return row == nullptr ? nullptr : *row;
+  }
+  void add_tracked(HeldRow& row) {
+    tracked_[row.key] = &row;
+    if (observer_ != nullptr) observer_->tracked(row);
   }
   // Returns the row that was tracked, if any.
   HeldRow* untrack(std::string_view key) {
@@ -579,8 +579,7 @@ class Cursor {
     key_end_ = static_cast<size_t>(key_end - batch_.data());
     next_ = static_cast<size_t>(row_end - batch_.data());
     if (next_origin_ != 0) lend(object);
-    HeldRow* const held = range_.table->tracked(key());
-    return held != nullptr ? &range_.table->use(*held) : nullptr;
+    return range_.table->tracked(key());
   }
   // Copies the key and the row that were read last.
   template <class Item>
@@ -604,11 +603,8 @@ class Cursor {
     return has_row || fetch() ? batch_.data() + next_ : nullptr;
   }
   [[gnu::noinline]] const char* peek_indexed() {
-    range_.index->prepare_read(rows_max_ == 0);
-    const char* const next = peek_stored();
-    // This shows that the scan has missed no change, so the method may then change any row.
-    if (next == nullptr && key_end_ != 0) range_.index->prepare_read(true);
-    return next;
+    range_.index->prepare_read(scan_, scan_ != 0 ? range_.table->tracked(key()) : nullptr);
+    return peek_stored();
   }
   [[gnu::cold]] void lend(const void* object) {
     range_.table->moves_.read(key(), {batch_.data() + key_end_, next_ - key_end_}, next_origin_);

@@ -46,12 +46,8 @@ class IndexAccess final : public RawIndex {
   }
   static Iterator begin(const ScanRange& range) { return Iterator(range); }
 
-  void prepare_read(bool is_boundary) override {
-    if (!std::exchange(is_read_, true)) rows_->add_index(differs_);
-    rows_->prepare_read(is_boundary);
-  }
-  void check_reads() {
-    if (is_read_) rows_->check_reads();
+  void prepare_read(uint64_t scan, HeldRow* yielded) override {
+    rows_->prepare_read(differs_, scan, yielded);
   }
 
  private:
@@ -59,7 +55,6 @@ class IndexAccess final : public RawIndex {
   RawTable* table_ = nullptr;
   IndexedRows<Row> own_rows_;
   IndexedRows<Row>* rows_ = nullptr;  // those of the table's first index
-  bool is_read_ = false;
 };
 
 // The result of a lookup, which reads like a constant std::optional<std::pair<Key, Row>>. As in a

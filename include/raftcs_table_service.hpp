@@ -498,11 +498,7 @@ class __attribute__((visibility("hidden"))) TableService {
       });
     }
     [[gnu::noinline]] ~Instance() = default;
-    void check_index_reads() {
-      for_each_index(service, [](std::string_view, auto& index) { index.access_.check_reads(); });
-    }
     [[gnu::noinline]] void write_back() {
-      check_index_reads();
       for_each_table(service, [](std::string_view, auto& table) { table.raw_.write_back(); });
     }
   };
@@ -521,19 +517,6 @@ class __attribute__((visibility("hidden"))) TableService {
   template <auto kFunction, class Result, class... Slots>
   static void invoke(detail::typed::TableCall& call) {
     Instance instance(call);
-    if constexpr (kHasIndexes) {
-      try {
-        invoke_on<kFunction, Result, Slots...>(instance, call);
-      } catch (const Refused&) {  // A refusal must not rest on an outdated index either.
-        instance.check_index_reads();
-        throw;
-      }
-    } else {
-      invoke_on<kFunction, Result, Slots...>(instance, call);
-    }
-  }
-  template <auto kFunction, class Result, class... Slots>
-  [[gnu::always_inline]] static void invoke_on(Instance& instance, detail::typed::TableCall& call) {
     Context context(call.txn);
     struct Arguments : Slots... {};
     [[maybe_unused]] Arguments all;

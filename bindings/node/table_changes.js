@@ -4,10 +4,11 @@
 // compared, and the others are parked: they become accessors until they are used again. A Proxy
 // could not replace an object that the method has passed to set(), and would break
 // structuredClone(). A change that bypasses an accessor, such as `delete`, is found later, and
-// fails the command.
+// fails the command. Nothing can observe a Buffer, so it is never parked.
 'use strict';
 
 const { types } = require('node:util');
+const { DateBarrier } = require('./date_barrier.js');
 
 const RECENT_FIELDS_MAX = 128;
 
@@ -53,19 +54,17 @@ class HeldField {
     return true;
   }
 
-  /** Makes the next use call `wake`. Returns false if the object does not allow that. */
-  park(wake) {
-    const [holder, name, isMutable] = [this.#holder, this.name, this.#content !== undefined];
+  /** Makes the next change call `wake`. Returns false if the object does not allow that. */
+  park(wake, dates) {
+    const [holder, name] = [this.#holder, this.name];
     if (this.#isInMap || types.isProxy(holder)) return false;
+    if (this.#content !== undefined && !dates.observe(this.value, wake)) return false;
     const plain = Object.getOwnPropertyDescriptor(holder, name);
     if (!plain) return !(name in holder) && !Object.isExtensible(holder);
     if (plain.writable === false) return true;
     if (!plain.writable || !plain.configurable) return false;
     let isRestored = false; // it stays false if the method seals or freezes the object
-    function get() {
-      if (isMutable) wake();
-      return plain.value;
-    }
+    const get = () => plain.value;
     function set(value) {
       wake();
       if (isRestored) Reflect.set(holder, name, value, this);
@@ -74,16 +73,19 @@ class HeldField {
     }
     Object.defineProperty(holder, name, { get, set });
     this.#restore = () => {
-      isRestored = Object.getOwnPropertyDescriptor(holder, name)?.get === get &&
-        Reflect.defineProperty(holder, name, plain);
+      const isIntact = Object.getOwnPropertyDescriptor(holder, name)?.get === get;
+      isRestored = isIntact && Reflect.defineProperty(holder, name, plain);
+      return isIntact;
     };
     return true;
   }
 
+  /** Returns false if the method has removed the accessor. */
   unpark() {
+    const isIntact = this.#restore?.() ?? true;
     this.parkedAt = 0;
-    this.#restore?.();
     this.#restore = undefined;
+    return isIntact;
   }
 }
 
@@ -92,6 +94,7 @@ class HeldFields {
   #byName = new Map(); // then by object
   #recent = new Set(); // the least recently used one first
   #unparkable = new Set();
+  #dates = new DateBarrier();
   #reads = 0;
   #missed = new Set(); // the places of changes that a read may not have seen
 
@@ -104,8 +107,8 @@ class HeldFields {
 
   #check(field) {
     const wasSkipped = field.parkedAt > 0 && field.parkedAt < this.#reads;
-    field.unpark();
-    if (!field.compare() || !wasSkipped) return;
+    const isIntact = field.unpark();
+    if ((!field.compare() && isIntact) || !wasSkipped) return;
     field.rows.forEach((table) => this.#missed.add(`${table.place}: ${field.name}`));
   }
 
@@ -126,13 +129,15 @@ class HeldFields {
       if (this.#recent.size <= RECENT_FIELDS_MAX) break;
       this.#recent.delete(field);
       if (field.rows.size === 0) continue;
-      if (field.park(() => field.parkedAt > 0 && this.use(field))) field.parkedAt = this.#reads;
+      const wake = () => field.parkedAt > 0 && this.use(field);
+      if (field.park(wake, this.#dates)) field.parkedAt = this.#reads;
       else this.#unparkable.add(field);
     }
   }
 
   /** Removes the accessors, because an object may outlive the call. */
   close(fail) {
+    this.#dates.remove();
     for (const fields of this.#byName.values()) {
       for (const field of fields.values()) if (field.parkedAt > 0) this.#check(field);
     }

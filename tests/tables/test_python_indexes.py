@@ -221,8 +221,21 @@ class Changes(RowTest):
         rig = by_due(Flat, 500, unique=True)
         rig.do('for k, row in self.i.scan(): vars(row).update(due=~k); assert self.i.get(~k)')
         with self.assertRaisesRegex(raftcs.errors.PluginFailed, 'without an assignment'):
-            rig.do('rows = dict(self.i.scan()); vars(rows[400]).update(due=7); self.i.get(7)')
+            rig.do('rows = dict(self.i.scan()); dict.update(vars(rows[400]), due=7); self.i.get(7)')
         self.assertEqual(keys(rig, prefix=7), [])
+
+    def test_a_brief_change_without_an_assignment(self):
+        for cls, first, change in [(Flat, '', 'vars(rows[9]).update(due=due)'),
+                                   (Flat, 'fields = vars(t[9])', 'fields["due"] = due'),
+                                   (Flat, '', 'object.__setattr__(rows[9], "due", due)'),
+                                   (Slotted, '', 'object.__setattr__(rows[9], "due", due)')]:
+            before = dict(vars(cls))
+            for hold in 'rows = dict(self.i.scan())', *['len(list(self.i.scan()))'] * bool(first):
+                with self.subTest(change=change, hold=hold):
+                    by_due(cls, 500, unique=True).do(
+                        f'{first}\n{hold}\nfor due in range(99): self.i.get(-1)\n'
+                        f'for due in -1, 9: {change}; assert self.i.get(due)')
+            self.assertEqual(dict(vars(cls)), before)
 
 
 if __name__ == '__main__':

@@ -1,50 +1,36 @@
 // indexedrows.go: stores the changes made through row pointers before a command reads an index.
 //
-// Go cannot observe a write through a pointer, so a read compares the index's fields in the rows
-// that the command holds. That is quadratic, so it has a budget. Beyond it, a read compares only
-// the rows that are likely to have changed, and the call fails if it may have missed a change.
+// Go cannot observe a write through a pointer, so each read compares the index's fields in the rows
+// that the command holds. Skipping one could give a wrong answer that nothing detects later,
+// because the method may undo its change. A scan can skip the rows that it has yielded, since it
+// yields none twice.
 
 package service
 
 import (
 	"bytes"
 	"fmt"
+
+	"raftcs/internal/values"
 )
 
-const (
-	comparisonsAtFirst = 500_000 // suffices for 1,000 lookups of different rows
-	comparisonsPerUse  = 8       // added whenever the command gets or puts a row
-	likelyRows         = 8       // of each kind in compareLikely
-)
+const slowComparisons = 10_000_000
 
 // indexedRow is a row as one index has it.
 type indexedRow struct {
 	*trackedRow
-	position  int        // in indexedRows.all
-	fields    []byte     // what the library has
-	checkedAt int        // so many reads of the index have missed no change of the row
-	yieldedBy *indexScan // a scan yields no row twice, so a change no longer matters to it
+	fields []byte       // what the library has; nil if that is unknown
+	image  values.Image // of the fields, when they were last equal to that
 }
 
 // indexedRows exists from a command's first read of an index.
 type indexedRows struct {
 	index       *untypedIndex
-	all         []*indexedRow
-	byRow       map[*trackedRow]*indexedRow
-	uses        []*indexedRow // in the order in which the command has got or put them
-	usesRead    int           // the length of uses at the last read
-	lastChanged int           // a position in all
-	reads       int
-	budget      int
-	buffer      []byte
-	streak      streak
-}
-
-// streak is the latest lookup, or the latest consecutive steps of one scan.
-type streak struct {
+	all         []indexedRow
+	positions   map[*trackedRow]int
 	scan        *indexScan
-	reads, uses int // before it
-	yieldedFrom int // the scan has yielded the rest of indexedRows.all
+	yielded     int // that scan has yielded so many of the first rows
+	comparisons int
 }
 
 // beforeIndexRead takes nil as the scan of a lookup.
@@ -53,21 +39,23 @@ func (tx *Tx) beforeIndexRead(index *untypedIndex, scan *indexScan) {
 		return
 	}
 	x := tx.indexedRowsOf(index)
-	candidates, firstUse := x.all, x.streak.uses
-	var continued *indexScan
-	if scan != nil && scan == x.streak.scan {
-		candidates, firstUse, continued = x.all[:x.streak.yieldedFrom], x.usesRead, scan
+	rows := x.all
+	if scan != nil && scan == x.scan {
+		rows = rows[x.yielded:]
 	}
-	if len(candidates) <= x.budget {
-		x.budget -= len(candidates)
-		x.compare(tx, candidates, continued)
-	} else {
-		x.compareLikely(tx, firstUse, continued)
+	for i := range rows {
+		if row := &rows[i]; row.fields == nil || !row.image.IsCurrent() {
+			stored := row.fields
+			if x.record(row); !bytes.Equal(stored, row.fields) && tx.rows[row.rowID] == row.trackedRow {
+				row.writeBack(tx)
+			}
+		}
 	}
-	if continued == nil {
-		x.streak = streak{scan, x.reads, len(x.uses), len(x.all)}
+	if x.comparisons += len(rows); x.comparisons >= slowComparisons {
+		x.comparisons = 0
+		tx.warn(fmt.Sprintf("it is slow, because each read of an index compares the rows of '%s' "+
+			"that it holds. Split the work into commands of about 1,000 rows", index.source.name))
 	}
-	x.reads, x.usesRead = x.reads+1, len(x.uses)
 }
 
 func (tx *Tx) indexedRowsOf(index *untypedIndex) *indexedRows {
@@ -76,149 +64,93 @@ func (tx *Tx) indexedRowsOf(index *untypedIndex) *indexedRows {
 			return x
 		}
 	}
-	x := &indexedRows{index: index, byRow: map[*trackedRow]*indexedRow{}, budget: comparisonsAtFirst}
-	add := func(row *trackedRow) {
-		if row != nil && tx.rows[row.rowID] == row && x.covers(row) && x.byRow[row] == nil {
-			row.writeBack(tx)
-			x.use(row, nil)
-		}
-	}
-	for _, row := range tx.held { // first, because their order predicts the order of changes
-		add(row)
+	x := &indexedRows{index: index, positions: map[*trackedRow]int{}}
+	for _, row := range tx.held { // first, because a map has no fixed order
+		x.add(row)
 	}
 	for _, row := range tx.rows {
-		add(row)
+		x.add(row)
 	}
 	tx.indexed = append(tx.indexed, x)
 	return x
 }
 
-// compareLikely takes the first rows, the latest ones, and those around the last change, which
-// follows a loop over collected pointers.
-func (x *indexedRows) compareLikely(tx *Tx, firstUse int, scan *indexScan) {
-	x.compare(tx, clipped(x.all, x.lastChanged-likelyRows, x.lastChanged+likelyRows), scan)
-	x.compare(tx, clipped(x.all, 0, likelyRows), scan)
-	x.compare(tx, clipped(x.uses, firstUse-likelyRows, len(x.uses)), scan)
-}
-
-func clipped(rows []*indexedRow, from, to int) []*indexedRow {
-	if to < len(rows) {
-		rows = rows[:to]
+// add returns false if the row is known, or if only a call can change its indexed fields.
+func (x *indexedRows) add(row *trackedRow) bool {
+	_, isKnown := x.positions[row]
+	if isKnown || row.table != x.index.source || !row.isHeld && !x.index.mayBeShared {
+		return false
 	}
-	if from > 0 {
-		rows = rows[from:]
+	x.positions[row] = len(x.all)
+	x.all = append(x.all, indexedRow{trackedRow: row})
+	return true
+}
+
+func (x *indexedRows) remove(row *trackedRow) {
+	at, isKnown := x.positions[row]
+	if !isKnown {
+		return
 	}
-	return rows
-}
-
-// compare stores the changed rows. It leaves those that a continued scan has yielded for later.
-func (x *indexedRows) compare(tx *Tx, rows []*indexedRow, scan *indexScan) {
-	for _, row := range rows {
-		if row.checkedAt > x.reads {
-			continue
-		}
-		if (scan == nil || row.yieldedBy != scan || !x.isCertain(row)) && x.hasChanged(tx, row) {
-			row.writeBack(tx)
-			x.lastChanged = row.position
-		}
-		row.checkedAt = x.reads + 1
+	if at < x.yielded {
+		x.yielded--
+		x.move(row, x.yielded)
 	}
+	x.move(row, len(x.all)-1)
+	x.all = x.all[:len(x.all)-1]
+	delete(x.positions, row)
 }
 
-// covers reports whether the method can change the index's fields of a row without a call.
-func (x *indexedRows) covers(row *trackedRow) bool {
-	return row.table == x.index.source && (row.isHeld || x.index.mayBeShared)
+func (x *indexedRows) move(row *trackedRow, to int) {
+	from := x.positions[row]
+	x.all[from], x.all[to] = x.all[to], x.all[from]
+	x.positions[x.all[from].trackedRow], x.positions[row] = from, to
 }
 
-// fieldsOf returns bytes that last until its next call.
-func (x *indexedRows) fieldsOf(row *trackedRow) []byte {
-	x.buffer = x.buffer[:0]
+func (x *indexedRows) record(row *indexedRow) {
+	row.fields, row.image = make([]byte, 0, len(row.fields)), row.image[:0]
 	for _, part := range x.index.parts {
-		x.buffer = part.Append(x.buffer, row.value)
-	}
-	return x.buffer
-}
-
-func (x *indexedRows) hasChanged(tx *Tx, row *indexedRow) bool {
-	return !bytes.Equal(x.fieldsOf(row.trackedRow), row.fields) && tx.rows[row.rowID] == row.trackedRow
-}
-
-// isCertain reports whether all reads so far were right, whenever the row has changed.
-func (x *indexedRows) isCertain(row *indexedRow) bool {
-	return row.checkedAt >= x.reads ||
-		row.yieldedBy != nil && row.yieldedBy == x.streak.scan && row.checkedAt >= x.streak.reads
-}
-
-func (x *indexedRows) verify(tx *Tx, row *indexedRow) {
-	if !x.isCertain(row) && x.hasChanged(tx, row) && tx.rerun == nil {
-		tx.abort(fmt.Errorf("index '%s' may have missed a change through an old pointer, because the "+
-			"command holds too many rows of table '%s' to compare them at each read. Call Get again "+
-			"just before you change a row", x.index.name, row.table.name))
-	}
-	if row.checkedAt < x.reads {
-		row.checkedAt = x.reads
-	}
-}
-
-func (x *indexedRows) use(tracked *trackedRow, by *indexScan) {
-	isYielded := by != nil && by == x.streak.scan
-	row := x.byRow[tracked]
-	if row == nil {
-		row = &indexedRow{trackedRow: tracked, position: len(x.all), checkedAt: x.reads,
-			fields: clone(x.fieldsOf(tracked))}
-		x.all, x.byRow[tracked] = append(x.all, row), row
-		if !isYielded {
-			x.streak.yieldedFrom = len(x.all)
-		}
-	}
-	if isYielded {
-		row.yieldedBy = by
-	}
-	x.uses, x.budget = append(x.uses, row), x.budget+comparisonsPerUse
-}
-
-// verifyIndexed fails the call if a read may have missed a change of the row, which may be nil.
-func (tx *Tx) verifyIndexed(tracked *trackedRow) {
-	for _, x := range tx.indexed {
-		if row := x.byRow[tracked]; row != nil {
-			x.verify(tx, row)
-		}
-	}
-}
-
-func (tx *Tx) verifyAllIndexed() {
-	for _, x := range tx.indexed {
-		for _, row := range x.all {
-			x.verify(tx, row)
-		}
+		row.fields, row.image = part.Append(row.fields, row.value), part.AddTo(row.image, row.value)
 	}
 }
 
 // useIndexed notes that the command has got or put a row.
 func (tx *Tx) useIndexed(row *trackedRow, by *indexScan) {
-	tx.verifyIndexed(row)
 	for _, x := range tx.indexed {
-		if x.covers(row) {
-			x.use(row, by)
+		if x.add(row) {
+			x.record(&x.all[len(x.all)-1])
+		}
+		if by == nil || by.index != x.index {
+			continue
+		}
+		if by != x.scan {
+			x.scan, x.yielded = by, 0
+		}
+		if x.positions[row] >= x.yielded {
+			x.move(row, x.yielded)
+			x.yielded++
 		}
 	}
 }
 
 // storedIndexed notes that the library has the row's current value.
-func (tx *Tx) storedIndexed(tracked *trackedRow) {
+func (tx *Tx) storedIndexed(row *trackedRow) {
 	for _, x := range tx.indexed {
-		if row := x.byRow[tracked]; row != nil {
-			row.fields = append(row.fields[:0], x.fieldsOf(tracked)...)
+		if at, isKnown := x.positions[row]; isKnown {
+			x.record(&x.all[at])
 		}
 	}
 }
 
-// movedIndexed notes that a row has another key, under which a scan can meet it again.
-func (tx *Tx) movedIndexed(tracked *trackedRow) {
+func (tx *Tx) deletedIndexed(row *trackedRow) {
 	for _, x := range tx.indexed {
-		if row := x.byRow[tracked]; row != nil {
-			row.yieldedBy, x.streak.yieldedFrom = nil, len(x.all)
-			x.use(tracked, nil)
-		}
+		x.remove(row)
+	}
+}
+
+// movedIndexed notes that a row has another key, under which a scan can meet it again.
+func (tx *Tx) movedIndexed(row *trackedRow) {
+	for _, x := range tx.indexed {
+		x.remove(row)
+		x.add(row)
 	}
 }

@@ -147,15 +147,12 @@ func (t *untypedTable) lift(tx *Tx, key []byte) movingRow {
 	if stored == nil {
 		tx.abort(fmt.Errorf("table '%s' has no such row to move: check with Has first", t.name))
 	}
-	tracked := tx.rows[t.identify(tx, key)]
-	tx.verifyIndexed(tracked)
-	return movingRow{stored, origin, tracked}
+	return movingRow{stored, origin, tx.rows[t.identify(tx, key)]}
 }
 
 func (t *untypedTable) place(tx *Tx, key []byte, row movingRow) {
 	tx.put(t.number, key, row.stored, row.origin)
 	id := t.identify(tx, key)
-	tx.verifyIndexed(tx.rows[id])
 	delete(tx.rows, id)
 	if row.tracked != nil {
 		row.tracked.rowID = id

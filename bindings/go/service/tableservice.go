@@ -160,7 +160,6 @@ func raftcsGoRunMethod(txn unsafe.Pointer) {
 
 func (tx *Tx) run(method *tableMethod, arguments []byte) error {
 	result, err := method.run(tx, parse(arguments).([]any))
-	tx.verifyAllIndexed() // a refusal can rest on a wrong answer too
 	if err != nil {
 		var refused *Refused
 		if errors.As(err, &refused) {

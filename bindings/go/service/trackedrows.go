@@ -92,7 +92,6 @@ func (r *trackedRow) writeBack(tx *Tx) {
 	original, err := r.decode(r.stored) // the library writes some values in another form
 	must(err)
 	if !bytes.Equal(encoded, r.table.encodeRow(tx, original)) {
-		tx.verifyIndexed(r)
 		tx.put(r.table.number, []byte(r.key), encoded, originUnknown)
 		r.stored = encoded
 		tx.storedIndexed(r)
@@ -119,7 +118,6 @@ func (tx *Tx) store(t *untypedTable, key []byte, value reflect.Value) {
 		tx.steps[position].value = view(put.encoded)
 	}
 	row := tx.rows[put.rowID]
-	tx.verifyIndexed(row)
 	switch {
 	case row == nil:
 		row = &trackedRow{rowID: put.rowID, value: value}
@@ -188,9 +186,11 @@ func (tx *Tx) settleSwaps() {
 
 func (tx *Tx) trackDelete(id rowID) {
 	old := tx.rows[id]
-	tx.verifyIndexed(old)
 	if old != nil && old.hasUnknownFields {
 		tx.former = append(tx.former, formerRow{trackedRow: old, encoded: clone(old.peek(tx))})
+	}
+	if old != nil && old.rowID == id {
+		tx.deletedIndexed(old)
 	}
 	delete(tx.rows, id)
 }

@@ -15,12 +15,11 @@ from typing import Any, Dict, Iterator, List, Sequence, Tuple, TypeVar
 from ._indexed_parts import IndexedParts
 from ._table import Table
 from ._table_ffi import ORIGIN_UNKNOWN
-from ._write_barrier import WriteBarrier
+from ._write_barrier import LISTED_REFERENCES, WriteBarrier
 
 T = TypeVar("T")
-# Comparing also sees writes to __dict__, so the barrier is used only beyond both of these.
+# The barrier changes the user's classes, so it is used only beyond both of these.
 HELD_ROWS_MAX, COMPARISONS_MAX = 8, 10_000
-_LISTED_REFERENCES, = map(getrefcount, [object()])
 
 
 def _references_in(snapshot: List[Any]) -> Dict[int, int]:
@@ -42,7 +41,7 @@ class HeldRows:
         self._stored: Dict[bytes, Sequence[Any]] = {}  # the leaves that the indexes have
         self._active: Dict[bytes, None] = {}  # in a reproducible order
         self._in_snapshot: Dict[bytes, Dict[int, int]] = {}
-        self._barrier = WriteBarrier()
+        self._barrier = WriteBarrier(self._parts.fields())
         self._comparisons = self._next_sweep = 0
 
     def loaded(self, key: bytes, row: Any) -> Any:
@@ -123,9 +122,10 @@ class HeldRows:
         for place, count in zip(map(id, containers), map(getrefcount, containers)):
             # The 1 is the reference from its parent, or for the row from `tracked`.
             known = 1 + (place in call.origins) + (place in call.derived)
-            if count > _LISTED_REFERENCES + known + in_snapshot.get(place, 0):
+            if count > LISTED_REFERENCES + known + in_snapshot.get(place, 0):
                 return True
-        return False
+        return any(count > LISTED_REFERENCES + 1 for count in map(
+            getrefcount, [vars(each) for each in containers if hasattr(each, "__dict__")]))
 
     def _check_inactive(self) -> None:
         """Fails the call if a change has bypassed the barrier."""
@@ -136,8 +136,8 @@ class HeldRows:
     def _check_unchanged(self, key: bytes, row: Any) -> None:
         if self._leaves_of(row) != self._stored[key]:
             text = (f"an indexed field of table '{self._table._name}' was changed without an "
-                    "assignment, such as through __dict__, so a read of an index may have missed "
-                    "that. Assign the field, or store the row after the change").encode()
+                    "assignment, so a read of an index may have missed that. "
+                    "Assign the field, or store the row after the change").encode()
             self._call.functions.fail(self._call.txn(), text, len(text))
 
     def end(self) -> None:

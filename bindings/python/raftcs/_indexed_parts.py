@@ -27,6 +27,12 @@ class IndexedParts:
             part._children or part._kind.text.startswith("bytes") for _, part in self._children)
         self.has_dict: bool = self._is_dict or any(part.has_dict for _, part in self._children)
 
+    def fields(self) -> List[Tuple[type, str]]:
+        """The fields of records on the way to the leaves."""
+        record = self._kind.record
+        own = [(record.cls, name) for name, _ in self._children] if record else []
+        return own + [field for _, part in self._children for field in part.fields()]
+
     def reader(self) -> Callable[[Any], Sequence[Any]]:
         """A function that gives the leaves of a row, which are immutable."""
         def read(row: Any) -> Sequence[Any]:

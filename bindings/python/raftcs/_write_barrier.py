@@ -1,15 +1,20 @@
 """Reports assignments to chosen objects, so that those need not be compared again and again.
 
-The class of such an object has another __setattr__ until the command ends. Giving the object a
-subclass instead would change its type(), and the == of a dataclass."""
+Until the command ends, the class of such an object has another __setattr__, and descriptors that
+see object.__setattr__. The object's __dict__ reports changes too. Giving the object a subclass
+instead would change its type(), and the == of a dataclass."""
 from __future__ import annotations
 
 import threading
-from typing import Any, Dict, List, Sequence, Set, Tuple
+from sys import getrefcount
+from typing import Any, Dict, List, Optional, Sequence, Set, Tuple
 
 _lock = threading.Lock()
 _barriers: Set[WriteBarrier] = set()  # those that observe an object
-_hooked: Dict[type, Tuple[Any, Set[WriteBarrier]]] = {}  # a class's own __setattr__, and the users
+# What the hooks have replaced in each class, and their users.
+_hooked: Dict[type, Tuple[Dict[str, Any], Set[WriteBarrier]]] = {}
+_ABSENT: Any = object()
+LISTED_REFERENCES, = map(getrefcount, [object()])
 
 
 def _report(changed: object) -> None:
@@ -27,13 +32,50 @@ def _reporting(method: Any) -> Any:
 
 
 class ObservedDict(Dict[str, Any]):
-    """A TypedDict with an indexed field, as a command reads it. A plain dict takes no hook."""
+    """A __dict__, or a TypedDict with an indexed field. A plain dict takes no hook."""
 
     __slots__ = ()
 
 
 for _name in "__setitem__ __delitem__ __ior__ clear pop popitem setdefault update".split():
     setattr(ObservedDict, _name, _reporting(getattr(dict, _name)))
+
+
+class _Field:
+    """Stands in front of a slot, or of an entry in __dict__."""
+
+    def __init__(self, cls: type, name: str) -> None:
+        self._name = name
+        self._hidden = next((vars(each)[name] for each in cls.__mro__ if name in vars(each)),
+                            _ABSENT)
+        self._is_slot = hasattr(type(self._hidden), "__set__")
+
+    def __get__(self, row: Any, owner: Optional[type] = None) -> Any:
+        if self._is_slot:
+            return self._hidden.__get__(row, owner)
+        value = self._hidden if row is None else vars(row).get(self._name, self._hidden)
+        if value is _ABSENT:
+            raise AttributeError(self._name)
+        return value
+
+    def __set__(self, row: Any, value: Any) -> None:
+        _report(row)
+        if self._is_slot:
+            self._hidden.__set__(row, value)
+        else:
+            vars(row)[self._name] = value
+
+    def __delete__(self, row: Any) -> None:
+        _report(row)
+        if self._is_slot:
+            self._hidden.__delete__(row)
+        elif vars(row).pop(self._name, _ABSENT) is _ABSENT:
+            raise AttributeError(self._name)
+
+
+def _replace(cls: Any, name: str, hook: Any) -> None:
+    _hooked[cls][0][name] = vars(cls).get(name, _ABSENT)
+    type.__setattr__(cls, name, hook)
 
 
 def _hook(cls: Any) -> None:
@@ -47,22 +89,32 @@ def _hook(cls: Any) -> None:
         else:
             own(self, name, value)
 
-    type.__setattr__(cls, "__setattr__", assign)
-    _hooked[cls] = (own, set())
+    _hooked[cls] = ({}, set())
+    _replace(cls, "__setattr__", assign)
 
 
 def _unhook(cls: Any) -> None:
-    own, _ = _hooked.pop(cls)
-    if own is None:
-        type.__delattr__(cls, "__setattr__")
-    else:
-        type.__setattr__(cls, "__setattr__", own)
+    for name, own in _hooked.pop(cls)[0].items():
+        if own is _ABSENT:
+            type.__delattr__(cls, name)
+        else:
+            type.__setattr__(cls, name, own)
+
+
+def _observe_vars(row: Any) -> bool:
+    """False if the method already has the plain __dict__."""
+    if type(vars(row)) is not ObservedDict:
+        if max(map(getrefcount, [vars(row)])) > LISTED_REFERENCES + 1:
+            return False
+        object.__setattr__(row, "__dict__", ObservedDict(vars(row)))
+    return True
 
 
 class WriteBarrier:
     """Adds the key of a row to `written` at the next assignment to one of its objects."""
 
-    def __init__(self) -> None:
+    def __init__(self, fields: Sequence[Tuple[type, str]]) -> None:
+        self._fields = fields
         self.written: List[bytes] = []
         self.keys: Dict[int, Set[bytes]] = {}  # by id(); a reused one only costs a comparison
         self._classes: Set[type] = set()
@@ -75,13 +127,24 @@ class WriteBarrier:
             if not (cls in self._classes or cls is ObservedDict or isinstance(each, tuple)):
                 if isinstance(each, (dict, list, bytearray)):
                     return False
-                with _lock:
-                    if cls not in _hooked:
-                        _hook(cls)
-                    _hooked[cls][1].add(self)
-                    self._classes.add(cls)
+                self._add_class(cls)
+            if hasattr(each, "__dict__"):
+                if not _observe_vars(each):
+                    return False
+                self.keys.setdefault(id(vars(each)), set()).add(key)
             self.keys.setdefault(id(each), set()).add(key)
         return True
+
+    def _add_class(self, cls: type) -> None:
+        with _lock:
+            if cls not in _hooked:
+                _hook(cls)
+            replaced, users = _hooked[cls]
+            users.add(self)
+            self._classes.add(cls)
+            for owner, name in self._fields:
+                if owner in cls.__mro__ and name not in replaced:
+                    _replace(cls, name, _Field(cls, name))
 
     def remove(self) -> None:
         _barriers.discard(self)

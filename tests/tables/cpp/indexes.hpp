@@ -129,7 +129,7 @@ struct Program {
       held[key]->due = model[key].due = due;
     }
   }
-  // Each step gives the first row that has never been at or before the position of the scan.
+  // Each step gives the first row after the position of the scan that it has not yielded.
   void scan_while_changing() {
     using Place = std::pair<Due, int64_t>;
     std::set<int64_t> passed;
@@ -138,8 +138,7 @@ struct Program {
       std::optional<Place> next;
       for (const auto& [key, task] : model) {
         const Place place{task.due, key};
-        if (place <= position) passed.insert(key);
-        if (!passed.contains(key) && (!next || place < *next)) next = place;
+        if (place > position && !passed.contains(key) && (!next || place < *next)) next = place;
       }
       return next;
     };
@@ -176,29 +175,29 @@ inline void changes_many_rows_at_a_linear_cost() {
     for (const auto& [id, task] : s.by_due.scan())
       all.emplace_back(&s.tasks.at(id))->due = Due{kRows + id};
     CHECK(all.size() == kRows);
-    all[500]->due = Due{-1};  // An old reference is safe after a long scan.
+    all[500]->due = Due{-1};
     CHECK(s.by_due.scan().begin()->first == 500);
-    for (int64_t id = 0; id < kRows; ++id) s.tasks.at(s.by_code.get(id)->first).code = id + kRows;
-    ++all[600]->visits;
-    CHECK(comparisons > kRows && comparisons < 300 * kRows);
+    CHECK(comparisons > 0 && comparisons < 3 * kRows);
   });
+  run(planner, [](Planner& s) {
+    for (int64_t id = 0; id < kRows; ++id) s.tasks.put(s.by_code.get(id)->first, {{}, id + kRows});
+  });
+  CHECK(planner.take_messages().empty());
   CHECK(planner.call<&Planner::find>(kRows + 9) == 9);
 }
 
-inline void fails_if_a_read_may_have_missed_a_change(bool refuses) {
+inline void sees_a_brief_change_among_many_rows() {
   raftcs::Harness<Planner> planner;
-  const auto command = [refuses](Planner& s) {
-    for (int64_t id = 0; id < 2000; ++id) s.tasks[id];
-    Task& old = s.tasks.at(1900);
-    for (const auto& [id, task] : s.by_due.scan()) {
-      ++s.tasks.at(id).visits;
-      if (id == 1500) old.due = Due{-1};
-      if (id == 1600) break;
+  run(planner, [](Planner& s) {
+    std::vector<Task*> all(3200);
+    for (size_t id = 0; id < all.size(); ++id) all[id] = &s.tasks[static_cast<int64_t>(id)];
+    for (size_t id = 0; id < all.size(); ++id) {
+      all[id]->code = 7;
+      CHECK(s.by_code.get(7)->first == static_cast<int64_t>(id));
+      all[id]->code.reset();
     }
-    if (refuses) throw raftcs::Refused(1, "on outdated grounds");
-  };
-  CHECK(status_of([&] { run(planner, command); }) == RAFTCS_ERR_PLUGIN_FAILED);
-  CHECK(row_tests::mentions(planner.take_messages(), "old reference"));
+  });
+  CHECK(row_tests::mentions(planner.take_messages(), "use put()"));
 }
 
 inline void run_all() {
@@ -206,7 +205,7 @@ inline void run_all() {
   reports_duplicates_and_watches();
   for (uint32_t seed = 1; seed <= 10; ++seed) behaves_like_a_sorted_map(seed);
   changes_many_rows_at_a_linear_cost();
-  for (const bool refuses : {false, true}) fails_if_a_read_may_have_missed_a_change(refuses);
+  sees_a_brief_change_among_many_rows();
 }
 
 }  // namespace index_tests

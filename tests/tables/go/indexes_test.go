@@ -109,28 +109,39 @@ func TestLongLoopsOverIndexes(t *testing.T) {
 		equal(t, len(all), count)
 		return all
 	}
+	f := newFixture[int](t)
+	must(0, run(func(tx tx) { collect(tx) }))
+	equal(t, f.log.String(), "")
 	must(0, run(func(tx tx) {
-		for id, row := range collect(tx) {
-			row.Name, row.State = fmt.Sprint("a", id), "done"
-			_, found := s.byName.Get(tx, row.Name)
-			equal(t, found == row, true)
+		all := collect(tx)
+		for id := count - 1; id >= 0; id -= 37 {
+			name := all[id].Name
+			all[id].Name = "briefly"
+			_, found := s.byName.Get(tx, "briefly")
+			equal(t, found == all[id], true)
+			all[id].Name = name
 		}
-		equal(t, len(scannedKeys(s.byState.Scan(tx, service.Range{Prefix: "done"}))), count)
 	}))
-	renameAll := func(tx tx, from, to string) (all []*jobRow) {
-		for id := 0; id < count; id++ {
-			_, row := s.byName.Get(tx, fmt.Sprint(from, id))
-			row.Name, all = fmt.Sprint(to, id), append(all, row)
-		}
-		return all
+	f.logged("warning", "Split the work")
+}
+
+func TestIndexesSeeChangesBehindPointers(t *testing.T) {
+	type row struct {
+		Raw  []byte
+		Name *string
 	}
-	must(0, run(func(tx tx) {
-		renameAll(tx, "a", "b")[count/2].Due++
-		s.jobs.Get(tx, count/2).Name = "again"
-		_, row := s.byName.Get(tx, "again")
-		row.Name = fmt.Sprint("b", count/2)
+	s := &service.TableService{ID: "org.test.pointers"}
+	rows := service.NewTable[int, row](s, "rows")
+	index := service.NewUniqueIndex(rows, "both", "raw", "name")
+	must(0, scriptOf(t, s)(func(tx tx) {
+		raw, name := []byte{1}, "a"
+		rows.Put(tx, 7, row{raw, &name})
+		for _, change := range []func(){func() {}, func() { raw[0]++ }, func() { name = "b" }} {
+			change()
+			key, _ := index.Get(tx, raw, name)
+			equal(t, key, 7)
+		}
 	}))
-	failed(t, run(func(tx tx) { renameAll(tx, "b", "c")[count/2].Name = "late" }), "old pointer")
 }
 
 func TestARerunCanScanAnIndex(t *testing.T) {

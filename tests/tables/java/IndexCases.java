@@ -119,25 +119,18 @@ final class IndexCases {
         Tests.isTrue(why.contains("no field 'when'"), why);
     }
 
-    private static byte[] firstOfAll(Hashes code) {
-        return code.byHash.scan().stream().toList().get(0).getValue();
-    }
-
     private static void manyRows() throws Exception {
         new Rig<>(Hashes::new).run(c -> {
             for (int i = 0; i < MANY; i++) {
                 c.rows.set(i, hash(i));
             }
-        }).run(c -> c.byHash.scan().forEach(entry -> entry.getValue()[0]++)).run(c -> {
-            for (int i = 0; i < MANY; i++) {
-                c.byHash.get(hash(1 << 24 | i)).getValue()[0]--;
+        }).run(c -> c.byHash.scan().forEach(entry -> entry.getValue()[0]++)).warns("Split", c -> {
+            var all = c.byHash.scan().stream().toList();
+            for (int i = 0; i < MANY; i += 37) {
+                all.get(i).getValue()[0]--;
+                Tests.equal(i, c.byHash.get(hash(i)).getKey());
+                all.get(i).getValue()[0]++;
             }
-            c.rows.get(0)[0] = 5;
-            Tests.equal(0, c.byHash.get(hash(5 << 24)).getKey());
-        }).fails("with a new array", c -> firstOfAll(c)[0]++).fails("with a new array", c -> {
-            firstOfAll(c)[0]++;
-            c.rows.delete(c.byHash.get(hash(1)).getKey());
-            throw new Refused(1, "this rests on a wrong read");
         });
     }
 

@@ -63,7 +63,7 @@ final class IndexPrograms {
         while (true) {
             TreeMap<Integer, Integer> order = new TreeMap<>();
             model.forEach((key, row) -> order.put(direction * (row.rank[0] * KEYS + key), key));
-            passed.addAll(order.headMap(position, true).values());
+            order.headMap(position, true).clear();
             order.values().removeAll(passed);
             Tests.equal(!order.isEmpty(), entries.hasNext());
             if (order.isEmpty()) {

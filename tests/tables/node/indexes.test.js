@@ -126,7 +126,28 @@ test('a deleted field is seen, or fails the command', () => {
   assert.deepEqual(warnings, []);
   assert.throws(() => run((t, by) => delete [...by.values()][1].x),
     /table 't': x has changed without an assignment/);
+  assert.throws(() => run((t, by) => {
+    const row = [...by.values()][1];
+    delete row.x;
+    absent(t, by);
+    row.x = 0;
+  }), /without an assignment/);
   assert.deepEqual(run(absent), [1]);
+});
+
+test('a brief change inside a Date or a Buffer is seen', () => {
+  const { setTime } = Date.prototype;
+  using('int', { at: 'timestamp', raw: 'bytes' }, ['at', 'raw'], UNIQUE)((t, by) => {
+    range(MANY).forEach((id) => t.set(id, { at: new Date(id), raw: Buffer.of(0) }));
+    const { at, raw } = t.at(7);
+    for (const change of [(n) => at.setUTCHours(n), (n) => raw.fill(n)]) {
+      assert.equal([...by].length, MANY);
+      change(1);
+      assert.equal(by.get([at, raw])[0], 7);
+      change(0);
+    }
+  });
+  assert.equal(Date.prototype.setTime, setTime);
 });
 
 test('a random program agrees with a Map', () => {

@@ -53,7 +53,9 @@ func FindRowPart(t reflect.Type, name string) *RowPart {
 		t, part.path = field.Type, append(part.path, field.Index[0])
 	}
 	part.codec = NewCodec(t)
-	part.MayBeShared = part.MayBeShared || scalars[t.Kind()] == ""
+	if format := formatOf(t); scalars[t.Kind()] == "" && (format == "" || format == "tuple") {
+		part.MayBeShared = true
+	}
 	return part
 }
 
@@ -81,4 +83,18 @@ func (p *RowPart) Append(out []byte, v reflect.Value) []byte {
 	}
 	out, _ = p.codec.AppendResult(out, v)
 	return out
+}
+
+// AddTo adds the part of an addressable row to an image, with the pointers that lead to it.
+func (p *RowPart) AddTo(image Image, v reflect.Value) Image {
+	for _, index := range p.path {
+		if v.Kind() == reflect.Pointer {
+			if image = image.withShallow(v); v.IsNil() {
+				return image
+			}
+			v = v.Elem()
+		}
+		v = v.Field(index)
+	}
+	return image.with(v)
 }

@@ -4,30 +4,28 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Consumer;
 
 /**
  * Finds the rows of one table whose indexed byte[] a command has changed in place. No other indexed
  * field can change so, because records are immutable.
  *
- * <p>Only a comparison reveals such a change. To keep the cost linear, a command that has used up
- * its budget compares only its recent rows. A change to an older row then fails the call, because a
- * read of an index may have missed it.
+ * <p>Only a comparison reveals such a change, so each read of an index compares them all. A scan
+ * skips the rows that it has yielded, since it yields none twice.
  */
 final class IndexedArrays {
-    private static final int COMPARISONS_MAX = 2_000_000;
-    private static final int RECENT_ROWS = 64;
+    private static final int SLOW_COMPARISONS = 10_000_000;
 
     /** A row's indexed arrays, and their stored contents. */
     private static final class Held {
         final byte[] key;
         final byte[][] arrays;
         final byte[][] stored;
-        long comparedAt; // the value of `reads`
+        int position;
 
         Held(byte[] key, byte[][] arrays) {
             this.key = key;
@@ -36,20 +34,25 @@ final class IndexedArrays {
         }
 
         boolean hasChanged() {
-            return !Arrays.deepEquals(arrays, stored);
+            for (int i = 0; i < arrays.length; i++) {
+                if (!Arrays.equals(arrays[i], stored[i])) {
+                    return true;
+                }
+            }
+            return false;
         }
     }
 
-    private final String table;
+    private final Consumer<String> warn;
     private final Set<List<Shape.Member>> paths;
     private final Map<ByteBuffer, Held> rows = new HashMap<>();
-    private final Set<Held> recent = new LinkedHashSet<>(); // oldest first
-    private long reads;
+    private final List<Held> all = new ArrayList<>();
+    private long lastScan;
+    private int yielded; // that scan has yielded so many of the first rows
     private long comparisons;
-    private boolean hasMissedChange;
 
-    IndexedArrays(String table, Set<List<Shape.Member>> paths) {
-        this.table = table;
+    IndexedArrays(Consumer<String> warn, Set<List<Shape.Member>> paths) {
+        this.warn = warn;
         this.paths = paths;
     }
 
@@ -98,57 +101,59 @@ final class IndexedArrays {
 
     /** The command has read or stored this row. */
     void hold(byte[] key, Object row) {
-        Held held = release(key);
-        if (held == null) {
-            held = new Held(key, paths.stream().map(p -> arrayAt(row, p)).toArray(byte[][]::new));
-        }
-        held.comparedAt = reads;
-        rows.put(ByteBuffer.wrap(key), held);
-        recent.add(held);
+        rows.computeIfAbsent(ByteBuffer.wrap(key), absent -> {
+            var held = new Held(
+                    key, paths.stream().map(path -> arrayAt(row, path)).toArray(byte[][]::new));
+            held.position = all.size();
+            all.add(held);
+            return held;
+        });
     }
 
     /** The command has replaced or deleted this row. */
     void forget(byte[] key) {
-        release(key);
-    }
-
-    private Held release(byte[] key) {
         Held held = rows.remove(ByteBuffer.wrap(key));
         if (held != null) {
-            recent.remove(held);
-            hasMissedChange |= wasMissed(held);
-        }
-        return held;
-    }
-
-    private boolean wasMissed(Held held) {
-        return held.comparedAt != reads && held.hasChanged();
-    }
-
-    /** The keys of the rows to write back before an index is read. */
-    List<byte[]> changedKeys() {
-        reads++;
-        comparisons += recent.size();
-        List<byte[]> changed = new ArrayList<>();
-        for (var each = recent.iterator(); each.hasNext(); ) {
-            Held held = each.next();
-            held.comparedAt = reads;
-            if (held.hasChanged()) {
-                changed.add(held.key);
+            if (held.position < yielded) {
+                move(held, --yielded);
             }
-            if (comparisons > COMPARISONS_MAX && recent.size() > RECENT_ROWS) {
-                each.remove();
+            move(held, all.size() - 1);
+            all.remove(held.position);
+        }
+    }
+
+    private void move(Held held, int to) {
+        Held other = all.set(to, held);
+        all.set(held.position, other);
+        other.position = held.position;
+        held.position = to;
+    }
+
+    /** The keys of the rows to write back before a read. A scan that continues has a last key. */
+    List<byte[]> changedKeys(long scan, byte[] lastKey) {
+        List<byte[]> changed = new ArrayList<>();
+        for (int i = lastKey == null ? 0 : pass(scan, lastKey); i < all.size(); i++) {
+            if (all.get(i).hasChanged()) {
+                changed.add(all.get(i).key);
+            }
+            if (++comparisons == SLOW_COMPARISONS) {
+                warn.accept("its indexed byte[] is compared at each read of an index, which is"
+                        + " slow. Split the work into commands of about 1,000 rows");
             }
         }
         return changed;
     }
 
-    /** Runs after the method, so that the method cannot catch the error. */
-    void check() {
-        if (hasMissedChange || rows.values().stream().anyMatch(this::wasMissed)) {
-            throw new IllegalStateException("an indexed byte[] of table '" + table + "' was changed"
-                    + " in place, and a read of an index may have missed that, because the command"
-                    + " holds too many rows to compare. Store a row with a new array instead");
+    /** Returns how many rows the scan may skip. */
+    private int pass(long scan, byte[] key) {
+        if (scan != lastScan) {
+            lastScan = scan;
+            yielded = 0;
         }
+        Held held = rows.get(ByteBuffer.wrap(key));
+        if (held != null && held.position >= yielded) {
+            move(held, yielded++);
+        }
+        return yielded;
     }
 }

@@ -107,14 +107,14 @@ public final class Table<K, V> extends AbstractMap<K, V> {
     }
 
     private IndexedArrays arraysIn(TableContext call) {
-        return call.arraysOf(this, () -> new IndexedArrays(layout.name, arrayPaths));
+        return call.arraysOf(this, () -> new IndexedArrays(this::warn, arrayPaths));
     }
 
     /** Other changes in place can wait, because they move no row in an index. */
     @SuppressWarnings("unchecked")
-    private void writeBackIndexedArrays(TableContext call) {
+    private void writeBackIndexedArrays(TableContext call, long scan, byte[] lastKey) {
         if (tracksArrays(call)) {
-            for (byte[] key : arraysIn(call).changedKeys()) {
+            for (byte[] key : arraysIn(call).changedKeys(scan, lastKey)) {
                 store(call, key, (V) call.rows.get(idOf(key)).row, TableContext.ORIGIN_UNKNOWN);
             }
         }
@@ -469,7 +469,7 @@ public final class Table<K, V> extends AbstractMap<K, V> {
             if (promised != null) {
                 return true;
             } else if (range.index != null) {
-                writeBackIndexedArrays(call);
+                writeBackIndexedArrays(call, indexScan, lastKey);
             }
             if (writesSeen != writes) {
                 writesSeen = writes;
@@ -484,7 +484,7 @@ public final class Table<K, V> extends AbstractMap<K, V> {
         }
 
         Row lookUp(byte[] value) {
-            writeBackIndexedArrays(call);
+            writeBackIndexedArrays(call, indexScan, lastKey);
             fetch(call.txn(), value, true);
             return unreadCount > 0 ? decodeNext() : null;
         }

@@ -116,7 +116,6 @@ public final class TableContext {
         if (isMisused) {
             throw new IllegalStateException(MISUSE);
         } else if (rows != null) {
-            checkArrays();
             rows.values().forEach(Table.Tracked::writeBack);
         }
     }
@@ -126,13 +125,6 @@ public final class TableContext {
             arrays = new IdentityHashMap<>();
         }
         return arrays.computeIfAbsent(table, absent -> create.get());
-    }
-
-    /** Throws if a read of an index may have been wrong. */
-    void checkArrays() {
-        if (arrays != null) {
-            arrays.values().forEach(IndexedArrays::check);
-        }
     }
 
     /** Whether the method has asked for its session, caller or user. */

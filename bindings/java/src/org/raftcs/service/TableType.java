@@ -220,12 +220,6 @@ final class TableType {
     private static void report(TableContext context, Throwable error) {
         long txn = context.txn();
         if (error instanceof Refused refused) {
-            try {
-                context.checkArrays(); // a wrong read may have caused the refusal
-            } catch (IllegalStateException missed) {
-                report(context, missed);
-                return;
-            }
             byte[] text = refused.getMessage().getBytes(StandardCharsets.UTF_8);
             ServerNative.refuse(txn, refused.code(), text);
             return;

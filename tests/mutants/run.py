@@ -54,6 +54,10 @@ def replay(seed, **fields):
     return ('raftcs-sim', f'--seed {seed}{sets}')
 
 
+def indexed(seed):
+    return replay(seed, tables=1, indexes=1, code_changes=1, nodes=3)
+
+
 def overload(kind):
     """A script of tests/sim/sim_table_pressure.cpp, on one node."""
     return replay(2, nodes=1, clients=1, ops=2, takeovers=0, tables=1, hooks=1, quota_bytes=0,
@@ -69,6 +73,10 @@ WHOLE_DISKS = 'wipes=0 early_wipe=0 bit_rot=0 live_rot=0'
 FOCUS = {
     'CM-07': f'churn=1 spares=3 walls=0 {WHOLE_DISKS}',
     'WT-04': f'nodes=3 witness=1 slow_disks=1 pauses=1 tables=0 churn=0 {WHOLE_DISKS}',
+    **dict.fromkeys(('T20', 'T21', 'T22', 'T23', 'T24'),
+                    'tables=1 indexes=1 code_changes=1 nodes=3 imports=0'),
+    'T25': 'tables=1 indexes=1 code_changes=0 nodes=3 imports=0 nearest_reads=1 partitions=1 '
+           'snapshot_entries=20 trailing_entries=0 field_drops=0',
     'X11-space': 'nodes=1 witness=0 window=8 client_cuts=1 disk_full=1 disk_reserve=65536 '
                  f'takeovers=0 tables=0 {WHOLE_DISKS}',
 }
@@ -212,6 +220,13 @@ MUTANTS = [
            [('unit_tables', 'Quota.*'), replay(1)], ''),
     Mutant('T14', 'a leader runs commands with code that is not active',
            [replay(40, tables=1, code_changes=1, nodes=3)], ''),
+    Mutant('T20', 'code does not maintain an index that it lacks', [indexed(1)], ''),
+    Mutant('T21', 'a write does not look for duplicates in a pending index', [indexed(16)], ''),
+    Mutant('T22', 'a write during the run of a watched query wakes nobody', [indexed(1)], ''),
+    Mutant('T23', 'watchers share a result that depends on the caller', [indexed(1)], ''),
+    Mutant('T24', 'a watch forgets the index of its last result', [indexed(9)], ''),
+    Mutant('T25', 'an installed snapshot wakes no watcher',
+           [replay(61, nodes=3, partitions=1, snapshot_entries=20, tables=1, indexes=1)], ''),
     Mutant('X11-cache', 'a command overtakes one that the reply cache refused',
            [('unit_rsm', 'RefusedRange.*'), overload(7)], ''),
     Mutant('X11-space', 'a command overtakes one that was refused for disk space',

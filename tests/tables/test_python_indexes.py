@@ -131,6 +131,23 @@ class Values(RowTest):
             with self.fails(r"index 'i' must have the fields \(due: int\)"):
                 by_due(Flat, 1, unique=True).do('self.i.' + call)
 
+    def test_a_derived_field(self):
+        @dataclass
+        class User:
+            email: str
+            low: str = ''
+
+            def __post_init__(self):
+                self.low = self.email.lower()
+
+        indexed(User, 'email')
+        with self.warns("assigns User.low .* index 'i'"):
+            rig = indexed(User, 'low').fill(User('Old'))
+        with self.fails("indexed field 'low'"):
+            rig.do('t[0].email = "New"')
+        rig.do('t[0].email, t[0].low = "New", "new"')
+        self.assertEqual(keys(rig, prefix='new'), [0])
+
     def test_a_duplicate_is_not_applied(self):
         rig = by_due(Flat, 2, unique=True)
         with self.assertRaisesRegex(raftcs.errors.AlreadyExists, "'i'") as caught:

@@ -14,6 +14,7 @@ from typing import Any, Dict, Iterator, List, Sequence, Tuple, TypeVar
 
 from ._indexed_parts import IndexedParts
 from ._table import Table
+from ._table_changes import read_back
 from ._table_ffi import ORIGIN_UNKNOWN
 from ._write_barrier import LISTED_REFERENCES, WriteBarrier
 
@@ -41,7 +42,7 @@ class HeldRows:
         self._stored: Dict[bytes, Sequence[Any]] = {}  # the leaves that the indexes have
         self._active: Dict[bytes, None] = {}  # in a reproducible order
         self._in_snapshot: Dict[bytes, Dict[int, int]] = {}
-        self._barrier = WriteBarrier(self._parts.fields())
+        self._barrier = WriteBarrier([(record.cls, name) for record, name in self._parts.fields()])
         self._comparisons = self._next_sweep = 0
 
     def loaded(self, key: bytes, row: Any) -> Any:
@@ -54,6 +55,14 @@ class HeldRows:
     def stored(self, key: bytes, row: Any) -> None:
         self._stored[key] = self._leaves_of(row)
         self._active[key] = None
+
+    def check_storable(self, row: Any) -> None:
+        """Raises ValueError if a later read would disagree with the indexes."""
+        if self._table._row.has_code:
+            later = read_back(self._table._row, row)
+            for name in self._parts.differences(row, later):
+                raise ValueError(f"the constructor would change the indexed field '{name}' when "
+                                 "the row is read. Assign its new value yourself")
 
     def read_again(self, key: bytes, row: Any) -> None:
         self._activate_written()

@@ -5,6 +5,7 @@ from typing import Any, Callable, List, Sequence, Tuple
 
 from ._index_fields import without_optional
 from ._table_codec import generate, listed
+from ._table_records import Record
 from ._table_values import TableValue
 from ._write_barrier import ObservedDict
 
@@ -27,11 +28,20 @@ class IndexedParts:
             part._children or part._kind.text.startswith("bytes") for _, part in self._children)
         self.has_dict: bool = self._is_dict or any(part.has_dict for _, part in self._children)
 
-    def fields(self) -> List[Tuple[type, str]]:
+    def fields(self) -> List[Tuple[Record, str]]:
         """The fields of records on the way to the leaves."""
         record = self._kind.record
-        own = [(record.cls, name) for name, _ in self._children] if record else []
+        own = [(record, name) for name, _ in self._children] if record else []
         return own + [field for _, part in self._children for field in part.fields()]
+
+    def differences(self, a: Any, b: Any, name: Any = "$row") -> List[Any]:
+        """The names of the leaves that two valid values would store differently."""
+        if a is None or b is None:
+            return [] if a is b else [name]
+        if not self._children:
+            return [] if a == b or self._kind.write(a) == self._kind.write(b) else [name]
+        return [found for child, part in self._children
+                for found in part.differences(self._child(a, child), self._child(b, child), child)]
 
     def reader(self) -> Callable[[Any], Sequence[Any]]:
         """A function that gives the leaves of a row, which are immutable."""

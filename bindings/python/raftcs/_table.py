@@ -191,6 +191,8 @@ class Table(MutableMapping[K, V]):
 
     def _check_row(self, row: Any) -> None:
         try:
+            if self._held is not None:
+                self._held.check_storable(row)
             for warning in check_row(self._row, row, self._call.derived, self._call.service):
                 self._warn(warning)
         except (ValueError, TypeError, AssertionError) as error:

@@ -121,7 +121,7 @@ def _is_unchanged(_row: Any, snapshot: List[Any]) -> bool:
     return True
 
 
-def _read_back(kind: TableValue, value: Any) -> Any:
+def read_back(kind: TableValue, value: Any) -> Any:
     return kind.read(parse_trusted(pack_written(kind.write(value))))
 
 
@@ -154,19 +154,19 @@ def stale_fields_in(row_kind: TableValue, row: Any) -> Iterator[str]:
     """Warnings about a row that was read, which older code may have stored."""
     for kind, value, _ in _containers(row_kind, row):
         if kind.record and kind.record.has_code:
-            yield from _stale_fields(kind, kind.record, _read_back(kind, value))
+            yield from _stale_fields(kind, kind.record, read_back(kind, value))
 
 
 def _derived_in(row_kind: TableValue, row: Any) -> Set[Tuple[Record, str]]:
     """The attributes that reading the row creates, also by the constructor of an outer record."""
     return {(kind.record, name)
-            for kind, value, _ in _containers(row_kind, _read_back(row_kind, row)) if kind.record
+            for kind, value, _ in _containers(row_kind, read_back(row_kind, row)) if kind.record
             for name in kind.record.extras(value)}
 
 
 def _is_overwritten(kind: TableValue, record: Record, value: Any, name: str) -> bool:
     """Whether the constructor sets this field without regard to the value that it gets."""
-    values = dict(zip(record.names, record.values(_read_back(kind, value))))
+    values = dict(zip(record.names, record.values(read_back(kind, value))))
     try:
         return _is_equal(getattr(record.build({**values, name: object()}), name), values[name])
     except Exception:  # so it uses the value
@@ -180,7 +180,7 @@ def _check_derived_fields(kind: TableValue, record: Record, value: Any, copy: An
     for name, part in zip(record.names, kind.parts):
         item, place = getattr(value, name), f"{record.cls.__name__}.{name}"
         if (_is_close(stored[name], later[name])
-                or repr(part.write(_read_back(part, item))) == repr(later[name])):
+                or repr(part.write(read_back(part, item))) == repr(later[name])):
             continue
         # In a new record, an assigned field looks the same as an outdated one.
         is_assigned = not _is_equal(item, as_read.get(name, item))
@@ -206,7 +206,7 @@ def check_row(row_kind: TableValue, row: Any, derived: Derived, service: type) -
         if record is None:
             continue
         if isinstance(value, dict):
-            for name in sorted(record.unset(value) and _read_back(kind, value).keys() - value):
+            for name in sorted(record.unset(value) and read_back(kind, value).keys() - value):
                 yield (f"{record.cls.__name__} lacks '{name}', which is read back as None. Store "
                        "None, or declare the key without Optional")
             continue
@@ -215,7 +215,7 @@ def check_row(row_kind: TableValue, row: Any, derived: Derived, service: type) -
             yield f"a {type(value).__name__} is stored as a {owner}, and loses its class"
         if not (record.has_code or extras):
             continue
-        copy = _read_back(kind, value)
+        copy = read_back(kind, value)
         as_read = derived.get(id(value), (None, {}))[1]
         for name, item in extras.items():
             if (name.endswith("_cache") or _is_close(item, getattr(copy, name, MISSING))

@@ -1,4 +1,4 @@
-"""Finds state that a table service may keep outside its tables, when its code is loaded."""
+"""Finds state that a table service may keep outside its tables or indexes, when it is loaded."""
 from __future__ import annotations
 
 import ast
@@ -12,9 +12,10 @@ from collections import abc
 from typing import Any, Dict, Iterator, Tuple
 
 from ._index import Index
+from ._indexed_parts import IndexedParts
 from ._table import Table
 from ._table_changes import CONTAINERS
-from ._table_records import is_pydantic
+from ._table_records import Record, is_generated, is_pydantic
 from ._table_source import (Path, Source, constructors_of, functions_from, is_a, is_own, members_of,
                             methods_of, parameters_of, scope_of, source_of, steps_of)
 from ._table_values import TableValue
@@ -106,6 +107,22 @@ def _changed_outside(function: Any, cls: type) -> Iterator[str]:
                 yield name
 
 
+def _is_derived(record: Record, name: str) -> bool:
+    roots = [each for each in constructors_of(record.cls) if not is_generated(each)]
+    return record.may_derive_fields and any(
+        name in path[1:] or path == parameters_of(function)[:1]
+        for function in functions_from(roots, record.cls) for path in source_of(function).changes())
+
+
+def _derived_in_index(name: str, index: Index[Any, Any]) -> Iterator[str]:
+    paths = [each.row_path for each in index._fields if each.row_path is not None]
+    for record, field in IndexedParts(index._table._row, paths).fields():
+        if _is_derived(record, field):
+            yield (f"the constructor assigns {record.cls.__name__}.{field} in each read, but index "
+                   f"'{name}' has the stored value, which can differ in older and imported rows. "
+                   "Compute the field in your commands, and store those rows again")
+
+
 def warnings_of(definition: Definition, instance: Any) -> str:
     """One on each line."""
     cls: Any = definition.cls
@@ -119,7 +136,10 @@ def warnings_of(definition: Definition, instance: Any) -> str:
     advice = dict.fromkeys(places, "; name a constant in capitals")
     for function in functions:
         advice.update(dict.fromkeys(_changed_outside(function, cls), ""))
-    return "\n".join(
+    warnings = [
         f"'{place}' is not stored, so a change to it is lost at the next deployment or failover. "
         f"Keep it in a table. If it is a cache, put 'cache' in its name{advice[place]}"
-        for place in sorted(advice) if "cache" not in place.rpartition(".")[2].lower())
+        for place in sorted(advice) if "cache" not in place.rpartition(".")[2].lower()]
+    for name, index in definition.indexes.items():
+        warnings += _derived_in_index(name, index)
+    return "\n".join(warnings)

@@ -119,6 +119,22 @@ final class IndexCases {
         Tests.isTrue(why.contains("no field 'when'"), why);
     }
 
+    private static void derivedFields() throws Exception {
+        record Cart(String name, List<String> items, int size) {
+            Cart {
+                name = Objects.requireNonNull(name);
+                size = items.size();
+            }
+        }
+        class Carts extends Rig.Code {
+            final Table<Integer, Cart> carts = new Table<>();
+            final Table.Index<Integer, Cart> bySize = carts.index("size", "name");
+        }
+        new Rig<>(Carts::new).hasWarned("assigns Cart.size")
+                .run(c -> c.carts.set(1, new Cart("a", List.of(), 0)))
+                .fails("indexed field", c -> c.carts.get(1).items.add("tea"));
+    }
+
     private static void manyRows() throws Exception {
         new Rig<>(Hashes::new).run(c -> {
             for (int i = 0; i < MANY; i++) {
@@ -138,6 +154,7 @@ final class IndexCases {
         Tests.test("an index takes values of its fields' types", IndexCases::values);
         Tests.test("an index's iterator allows writes", IndexCases::iterators);
         Tests.test("mistakes with indexes are explained", IndexCases::mistakes);
+        Tests.test("a constructor derives an indexed field", IndexCases::derivedFields);
         Tests.test("many indexed arrays change in place", IndexCases::manyRows);
         Tests.test("random programs with indexes", IndexPrograms::testAll);
     }

@@ -136,8 +136,32 @@ final class CodeChecks {
                         + " ignores the stored field '" + member.name() + "', so a later read may"
                         + " return another value. Compute the value in a factory method");
             }
-            slot += member.shape().raw() == long.class || member.shape().raw() == double.class
-                    ? 2 : 1;
+            slot += slotsOf(member);
+        }
+    }
+
+    private static int slotsOf(Shape.Member member) {
+        return member.shape().raw() == long.class || member.shape().raw() == double.class ? 2 : 1;
+    }
+
+    /** A lookup that misses a row does not read it, so only this check can warn. */
+    void checkIndexedMember(Shape.Member member) {
+        Class<?> type = member.field().getDeclaringClass();
+        int slot = 1 + Shape.membersOf(type).stream()
+                .takeWhile(each -> !each.name().equals(member.name()))
+                .mapToInt(CodeChecks::slotsOf).sum();
+        Step load = new Step(Kind.LOAD, Integer.toString(slot));
+        Step source = load;
+        for (Step step : graph.bodyOf(constructorOf(type))) {
+            boolean assigns = step.equals(new Step(Kind.STORE, load.name()))
+                    || step.kind() == Kind.PUT_FIELD && step.name().equals(member.name());
+            if (assigns && !source.equals(load)) {
+                warn.accept("the constructor assigns " + type.getSimpleName() + "." + member.name()
+                        + " in each read, but an index has the stored value, which can differ in"
+                        + " older and imported rows. Compute the field in a factory method, and"
+                        + " store those rows again");
+            }
+            source = step.name().matches("requireNonNull|clone") ? source : step;
         }
     }
 }

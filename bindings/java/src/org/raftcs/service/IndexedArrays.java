@@ -6,7 +6,7 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
+import java.util.Objects;
 import java.util.Set;
 import java.util.function.Consumer;
 
@@ -44,66 +44,23 @@ final class IndexedArrays {
     }
 
     private final Consumer<String> warn;
-    private final Set<List<Shape.Member>> paths;
+    private final Set<IndexedField> fields;
     private final Map<ByteBuffer, Held> rows = new HashMap<>();
     private final List<Held> all = new ArrayList<>();
     private long lastScan;
     private int yielded; // that scan has yielded so many of the first rows
     private long comparisons;
 
-    IndexedArrays(Consumer<String> warn, Set<List<Shape.Member>> paths) {
+    IndexedArrays(Consumer<String> warn, Set<IndexedField> fields) {
         this.warn = warn;
-        this.paths = paths;
-    }
-
-    /** The paths from a row to the arrays in one field of an index. */
-    static List<List<Shape.Member>> pathsOf(Shape row, String field) {
-        List<String> names = List.of(field.split("\\.", -1));
-        return pathsOf(row, names, names.get(0).equals("$row") ? 1 : 0);
-    }
-
-    private static List<List<Shape.Member>> pathsOf(Shape shape, List<String> names, int depth) {
-        List<List<Shape.Member>> found = new ArrayList<>();
-        if (shape.raw() == Optional.class) {
-            return pathsOf(shape.parts().get(0), names, depth);
-        } else if (shape.raw() == byte[].class && depth >= names.size()) {
-            found.add(new ArrayList<>());
-        } else if (shape.raw().isRecord()) {
-            List<Shape.Member> members = Shape.membersOf(shape.raw());
-            for (int i = 0; i < members.size(); i++) {
-                Shape.Member member = members.get(i);
-                if (depth >= names.size() || isNamed(member, i, names.get(depth))) {
-                    List<List<Shape.Member>> inner = pathsOf(member.shape(), names, depth + 1);
-                    inner.forEach(path -> path.add(0, member));
-                    found.addAll(inner);
-                }
-            }
-        }
-        return found;
-    }
-
-    private static boolean isNamed(Shape.Member member, int position, String name) {
-        Renamed renamed = member.field().getAnnotation(Renamed.class);
-        return name.equals(member.name())
-                || name.equals(Integer.toString(position))
-                || renamed != null && List.of(renamed.value()).contains(name);
-    }
-
-    private static byte[] arrayAt(Object row, List<Shape.Member> path) {
-        Object value = row instanceof Optional<?> optional ? optional.orElse(null) : row;
-        if (value == null) {
-            return new byte[0];
-        }
-        return path.isEmpty()
-                ? (byte[]) value
-                : arrayAt(path.get(0).get(value), path.subList(1, path.size()));
+        this.fields = fields;
     }
 
     /** The command has read or stored this row. */
     void hold(byte[] key, Object row) {
         rows.computeIfAbsent(ByteBuffer.wrap(key), absent -> {
-            var held = new Held(
-                    key, paths.stream().map(path -> arrayAt(row, path)).toArray(byte[][]::new));
+            var arrays = fields.stream().map(field -> field.valueIn(row)).filter(Objects::nonNull);
+            var held = new Held(key, arrays.toArray(byte[][]::new));
             held.position = all.size();
             all.add(held);
             return held;

@@ -40,8 +40,11 @@ final class ReadBack {
         this.warn = warn;
     }
 
-    /** Throws an IllegalArgumentException if data would be lost, and warns if it might be. */
-    static void check(Shape shape, Object given, byte[] byPosition, Consumer<String> warn) {
+    /**
+     * Throws an IllegalArgumentException if data would be lost, and warns if it might be. Returns
+     * what a later call would read.
+     */
+    static Object check(Shape shape, Object given, byte[] byPosition, Consumer<String> warn) {
         Object read = decoded(shape, byPosition);
         ReadBack check = new ReadBack(warn);
         check.compare(shape, given, read);
@@ -54,6 +57,11 @@ final class ReadBack {
             }
             warn.accept(check.derived.getMessage());
         }
+        return read;
+    }
+
+    static boolean isStoredAlike(Object a, Object b) {
+        return a == null || b == null ? a == b : a.equals(b) || encoded(a).equals(encoded(b));
     }
 
     private static Object decoded(Shape shape, byte[] byPosition) {
@@ -110,7 +118,7 @@ final class ReadBack {
             case "list" -> compareLists(shape, (List<?>) given, (List<?>) read);
             case "map" -> compareMaps(shape, (Map<?, ?>) given, (Map<?, ?>) read);
             case "set" -> compareSets(shape, (Set<?>) given, (Set<?>) read);
-            default -> requireKept(given.equals(read) || encoded(given).equals(encoded(read)));
+            default -> requireKept(isStoredAlike(given, read));
         }
     }
 

@@ -6,8 +6,8 @@ import java.util.AbstractMap;
 import java.util.AbstractSet;
 import java.util.Arrays;
 import java.util.Collection;
-import java.util.HashSet;
 import java.util.Iterator;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.NoSuchElementException;
@@ -66,7 +66,8 @@ public final class Table<K, V> extends AbstractMap<K, V> {
     private static final int BATCH_ROWS_MAX = 1024;
 
     private final Decoder decoder = Decoder.forRows(this::warn);
-    private final Set<List<Shape.Member>> arrayPaths = new HashSet<>(); // to each indexed byte[]
+    final Set<IndexedField> indexedFields = new LinkedHashSet<>();
+    private final Set<IndexedField> indexedArrays = new LinkedHashSet<>();
     private TableService owner;
     private Layout layout;
     private long writes; // a cursor discards its batch when this changes
@@ -99,15 +100,16 @@ public final class Table<K, V> extends AbstractMap<K, V> {
     }
 
     void addIndexedField(String field) {
-        arrayPaths.addAll(IndexedArrays.pathsOf(layout.row, field));
+        indexedFields.addAll(IndexedField.find(layout.row, field));
+        indexedFields.stream().filter(f -> f.type() == byte[].class).forEach(indexedArrays::add);
     }
 
     private boolean tracksArrays(TableContext call) {
-        return !arrayPaths.isEmpty() && call.rows != null;
+        return !indexedArrays.isEmpty() && call.rows != null;
     }
 
     private IndexedArrays arraysIn(TableContext call) {
-        return call.arraysOf(this, () -> new IndexedArrays(this::warn, arrayPaths));
+        return call.arraysOf(this, () -> new IndexedArrays(this::warn, indexedArrays));
     }
 
     /** Other changes in place can wait, because they move no row in an index. */
@@ -180,7 +182,12 @@ public final class Table<K, V> extends AbstractMap<K, V> {
 
     private void write(byte[] key, V row, byte[] encoded, long origin) {
         try {
-            ReadBack.check(layout.row, row, encoded, this::warn);
+            Object later = ReadBack.check(layout.row, row, encoded, this::warn);
+            for (IndexedField field : indexedFields) {
+                Wire.require(
+                        ReadBack.isStoredAlike(field.valueIn(row), field.valueIn(later)),
+                        "a constructor would change an indexed field. Store a new record");
+            }
         } catch (IllegalArgumentException wrong) {
             throw invalid("a row", wrong);
         }

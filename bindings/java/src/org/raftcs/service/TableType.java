@@ -78,6 +78,10 @@ final class TableType {
             table.key().records().forEach(checks::checkStoredRecord);
             table.row().records().forEach(checks::checkStoredRecord);
         }
+        for (Field field : tables.keySet()) {
+            var table = (Table<?, ?>) new Shape.Member(field.getName(), null, field).get(first);
+            table.indexedFields.forEach(each -> each.path().forEach(checks::checkIndexedMember));
+        }
         texts.add(warningsAt, String.join("\n", warnings.stream().distinct().toList()));
         idle.add(first);
     }

@@ -84,7 +84,7 @@ if(TARGET rcs_tools_common)
                explain/explanation_leader explain/explanation_member explain/explanation_session
                explain/remedies process/supervised_command sql/csv sql/csv_table
                sql/csv_numbers sql/text_encoding table/csv_values table/json_records
-               sql/sql_output sql/statements)
+               sql/sql_output sql/statements table/index_builds)
     target_sources(unit_tools PRIVATE ${PROJECT_SOURCE_DIR}/src/tools/raftcs/${name}.cpp)
   endforeach()
   if(RAFTCS_SQLITE_STATIC AND RAFTCS_SQLITE_INCLUDE)

@@ -60,6 +60,7 @@ struct PendingCall {
   std::string service;  // or verb
   Bytes payload;
   QueryCall query;
+  Bytes last_refusal;  // why a member has put it off; empty if none has said
   std::shared_ptr<Watch> watch;
   std::unique_ptr<AdminCall> admin;  // null: it is a query
 };

@@ -279,6 +279,8 @@ Queries::SessionNews Queries::on_response(Link& link, wire::QueryResponse& m, Mo
   if (!here && !(late && m.status == RAFTCS_OK)) return {};
   Session& s = *sessions_[c.session - 1];
   if (here && !c.query.is_outside) s.queries.answered_at = now;
+  const bool is_put_off = m.status == RAFTCS_ERR_BUSY || m.status == RAFTCS_ERR_NOT_LEADER;
+  c.last_refusal = is_put_off ? m.result : Bytes();
   if (c.watch && m.status == RAFTCS_ERR_BUSY && m.digest != 0) {  // its method has yet to run
     c.watch->raise_min_index(m.index);
     ask_again(s, slot);

@@ -31,7 +31,9 @@ bool is_of_old_server(const wire::RequestError& m, const Command& c) {
          m.text.find("has this name") != std::string::npos;
 }
 
-std::string cut_off_text(const Session& s) {
+std::string cut_off_text(const Session& s, const PendingCall& c) {
+  if (s.bound() && !c.last_refusal.empty())
+    return "the watch's last result may be out of date: " + c.last_refusal.str();
   std::string text = "the watch is cut off from the cluster, so its last result may be out of date";
   if (s.phase == Phase::idle) return text + ": the client was never opened";
   if (s.phase == Phase::lost && s.lost_status == RAFTCS_ERR_WRONG_CLUSTER)
@@ -253,7 +255,7 @@ void Core::expire_calls(Session& s, Mono now, Mono* earliest) {
     if (c.deadline > now) {
       *earliest = std::min(*earliest, c.deadline);
     } else if (c.watch && c.watch->is_cut_off(now)) {
-      end_call(s, slot, RAFTCS_ERR_UNREACHABLE, cut_off_text(s));
+      end_call(s, slot, RAFTCS_ERR_UNREACHABLE, cut_off_text(s, c));
     } else if (c.watch) {
       end_call(s, slot, RAFTCS_ERR_TIMED_OUT, "the watch has had no new result within the timeout");
     } else {

@@ -82,6 +82,8 @@ std::string Core::late_text(const Session& s) const {
 }
 
 std::string Core::late_text(const Session& s, const PendingCall& c) const {
+  if (!c.last_refusal.empty())
+    return kDeadlineHasPassed + ("the last answer was: " + c.last_refusal.str());
   return c.admin ? kDeadlineHasPassed + Admins::why_no_answer(c) : late_text(s);
 }
 

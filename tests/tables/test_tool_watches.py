@@ -109,6 +109,15 @@ class Watches(unittest.TestCase):
         self.put('b', 'y')
         self.assertEqual(next_result(events), ['yy', '!'])
 
+    def test_a_watch_follows_the_name(self) -> None:
+        watcher = self.invoke('a')
+        self.assertEqual(watcher.stdout.readline(), '"one"\n')
+        self.cluster.must('service', 'rename', 'notes', 'old')
+        for text in 'not under that name', 'two':
+            self.cluster.must('invoke', 'old', 'put', 'a', text)
+        self.cluster.must('service', 'rename', 'old', 'notes')
+        self.assertEqual(watcher.stdout.readline(), '"two"\n')
+
     def test_a_slow_reader_skips_results(self) -> None:
         self.start()
         slow, quick = self.watch(['a', '', 200_000]), self.watch(['a'])

@@ -565,7 +565,7 @@ void Requests::answer_queries(std::vector<QueryDone>& queries) {
     }
     const raftcs_status_t code = q.result.status.code();
     if (q.item.elsewhere && (code == RAFTCS_ERR_PLUGIN_FAILED || code == RAFTCS_ERR_BUSY)) {
-      refuse_accepted(q.item, RAFTCS_ERR_NOT_LEADER);
+      refuse_accepted(q.item, RAFTCS_ERR_NOT_LEADER, q.result.status.text());
       continue;
     }
     settle(q.item);

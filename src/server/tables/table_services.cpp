@@ -140,6 +140,10 @@ void TableServices::applied(ApplyDone& done) {
 void TableServices::wake_watchers(ApplyDone& done) {
   if (done.restored && !RCS_MUTANT("T25"))
     for (auto& [num, service] : services_) service.outdate_watches();
+  // A client repeats its step, and so finds the service that has the name now.
+  for (const rsm::ServiceRenamed& renamed : done.output.services_renamed)
+    if (const auto at = services_.find(renamed.num); at != services_.end())
+      at->second.queries().watches().refuse_all({RAFTCS_ERR_BUSY, "the service was renamed"});
   for (auto& [num, keys] : done.output.written_keys)
     if (const auto at = services_.find(num);
         at != services_.end() && !at->second.queries().watches().is_idle())

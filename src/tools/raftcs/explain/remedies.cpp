@@ -16,7 +16,8 @@ constexpr const char* kStart = "systemctl start raftcs-server";
 constexpr const char* kRestart = "systemctl restart raftcs-server";
 constexpr const char* kReplacePlugin = "mv PLUGIN.so PLUGINS_DIRECTORY/";
 constexpr const char* kDeploy = "install CORRECTED_FILE PLUGINS_DIRECTORY/  # on every member";
-constexpr const char* kInstallActive = "install ACTIVE_FILE PLUGINS_DIRECTORY/";
+constexpr const char* kInstallActive =
+    "install ACTIVE_FILE PLUGINS_DIRECTORY/  # or deploy this code on every member";
 constexpr const char* kAddMemory = "systemctl restart raftcs-server  # with a higher memory limit";
 constexpr std::string_view kOtherDisk = "is known with another disk";
 

@@ -33,7 +33,8 @@ std::string describe_index_state(const std::string& service, const Json& index) 
            (failure.empty() ? "; 'raftcs explain' says why" : ": " + failure) +
            ". Repair that, and then run: raftcs deployment retry " + escape_controls(service);
   }
-  if (index.at("state") != "building") return name + " is " + cell_of(index.at("state"));
+  if (index.at("state") != "building")
+    return name + " is " + escape_controls(index.value("state", ""));
   const auto done = index.at("rows_done").get<uint64_t>(), rows = index.at("rows").get<uint64_t>();
   return name + " is building: " + std::to_string(done) + " of " + std::to_string(rows) +
          " rows (" + std::to_string(100 * done / std::max<uint64_t>(rows, 1)) + " %)";
@@ -65,7 +66,11 @@ bool BuildReporter::update(const Json& indexes) {
     Seen& now = all[key] = {.state = index.value("state", ""),
                             .rows_done = index.at("rows_done").get<uint64_t>(),
                             .printed_ms = before.printed_ms};
-    const bool has_changed = now.state != before.state && !(is_first_ && now.state == "ready");
+    // An earlier failure of pending code may belong to another file.
+    const bool is_old_news =
+        is_first_ &&
+        (now.state == "ready" || (now.state == "failed" && index.at("declared_by") == "pending"));
+    const bool has_changed = now.state != before.state && !is_old_news;
     const bool has_advanced = now.state == "building" && now.rows_done != before.rows_done;
     has_progress = has_progress || has_changed || has_advanced;
     if (!has_changed && (!has_advanced || mono_ms() - now.printed_ms < kLineEveryMs)) continue;

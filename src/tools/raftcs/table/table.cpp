@@ -125,7 +125,8 @@ int list_tables(const Context& context, const TableLookup& lookup) {
     print_indexes(lookup.service, indexes);
   }
   if (listing.document.value("sweeping", false))
-    std::fputs("raftcs: the memory of dropped data is still being freed\n", stderr);
+    std::fputs("raftcs: the memory of dropped data or a discarded index is still being freed\n",
+               stderr);
   return kDone;
 }
 

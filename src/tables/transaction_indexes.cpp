@@ -24,6 +24,8 @@ Status Transaction::fetch_indexed(uint32_t number, const raftcs_range_t* range,
   if (batch->struct_size < sizeof *batch ||
       (range != nullptr && range->struct_size < sizeof *range))
     return {RAFTCS_ERR_INVALID_ARGUMENT, "set struct_size in the range and the batch of an index"};
+  // A failed write may have reached only some of the indexes, and the method may have caught it.
+  if (!failure_.empty()) return {RAFTCS_ERR_BAD_STATE, "the call has failed"};
   const TableIndex& index = *index_at(number);
   RCS_ASSIGN(table, table_at(index.table));
   const StoredIndex* stored = buffers_.writer.indexes.catalog().find(index);

@@ -22,16 +22,17 @@ TEST(Reads, LaterFieldsAreSkipped) {
   buffer.start(256, 0);
   Packer out(buffer);
   const EnvelopeAt at = pack_envelope(out, buffer, kPeerReadsType, some_envelope());
-  out.pack_array(5);
+  out.pack_array(6);
   out.pack_true();
   out.pack_uint64(7);
   out.pack_uint64(8);
   out.pack_false();
+  out.pack_true();
   pack_text(out, "later");
   fill_crc(buffer, at);
   PeerRead read;
   ASSERT_TRUE(read_frame(&decode_peer_read, buffer.take(0), &read));
-  EXPECT_EQ(read, (PeerRead{true, 7, Index(8)}));
+  EXPECT_EQ(read, (PeerRead{true, 7, Index(8), false, true}));
 }
 
 TEST(Reads, EveryDamagedBitAndEveryCutIsRefused) {

@@ -3,8 +3,8 @@
 
 #include <algorithm>
 
+#include "tables/build_position.hpp"
 #include "tables/index_writer.hpp"
-#include "tables/keys.hpp"
 
 namespace raftcs::tables {
 namespace {
@@ -12,26 +12,6 @@ namespace {
 // A step is made in the event loop, so it must take no longer than a batch of commands.
 constexpr uint64_t kBuildBytesMax = 256 << 10;
 constexpr uint64_t kRowBytesPerBuildByte = 8;  // most of a large row is only skipped
-
-struct BuildPosition {
-  uint64_t visited_rows = 0, rows_at_start = 0;
-  std::string key{};  // the rows below it remain
-
-  static BuildPosition of(const Overlay& rows, const StoredIndex& index) {
-    if (const Overlay::Value stored = rows.get(index.progress_key()))
-      return {.visited_rows = store::number_in(stored->substr(0, 8)),
-              .rows_at_start = store::number_in(stored->substr(8, 8)),
-              .key = std::string(stored->substr(16))};
-    return {.rows_at_start = count_rows(rows, index.layout.table),
-            .key = after_prefix(store::key_in(index.layout.table))};
-  }
-  std::string encode() const {
-    std::string bytes;
-    store::append_number(&bytes, visited_rows);
-    store::append_number(&bytes, rows_at_start);
-    return bytes + key;
-  }
-};
 
 }  // namespace
 

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "base/mutant.hpp"
+#include "tables/build_position.hpp"
 #include "tables/keys.hpp"
 #include "tables/row_access.hpp"
 #include "tables/stored_schema.hpp"
@@ -50,6 +51,10 @@ void IndexWriter::load(const Overlay& rows) {
   recent_values_.forget_applied(rows);
   const std::string_view bytes = rows.get(kIndexCatalogKey).value_or("");
   if (bytes != catalog_.stored_bytes()) catalog_ = IndexCatalog(bytes);
+  build_positions_.clear();
+  for (const StoredIndex& index : catalog_.all())
+    if (index.state == StoredIndex::State::building)
+      build_positions_.emplace(&index, BuildPosition::of(rows, index).key);
 }
 
 // The previous transaction may have written the catalog, and may have been rolled back.
@@ -69,6 +74,12 @@ bool IndexWriter::is_enforced(const StoredIndex& index) const {
 bool IndexWriter::has_failed(const StoredIndex& index) const {
   return index.state == StoredIndex::State::failed ||
          std::ranges::count(failures_, &index, &Failure::index) > 0;
+}
+
+// Steps run between two drained states, so no position moves under a worker's overlay.
+bool IndexWriter::is_left_to_build(const StoredIndex& index, std::string_view stored_key) const {
+  return index.state == StoredIndex::State::building && writer_ != Writer::build &&
+         stored_key < build_positions_.at(&index);
 }
 
 Status IndexWriter::update(std::string_view stored_key, Overlay::Value before, Overlay::Value after,
@@ -109,6 +120,7 @@ Status IndexWriter::change(const StoredIndex& index, std::string_view stored_key
     failures_.push_back({&index, too_large(what + " have", bytes, kIndexEntryBytesMax).text()});
     return Status::ok();
   }
+  if (is_left_to_build(index, stored_key)) return Status::ok();
   change_.index = &index;
   before ? change_.removed.append(key) : change_.removed.erase();
   after ? change_.added.append(key) : change_.added.erase();
@@ -121,13 +133,10 @@ Status IndexWriter::change(const StoredIndex& index, std::string_view stored_key
   return Status::ok();
 }
 
-// A ready index is known to have exactly the entries of the rows, which saves the searches.
+// The index is known to have exactly the old entry of this row, which saves the searches.
 void IndexWriter::write(const EntryChange& change, Overlay* rows) {
-  const bool is_ready = change.index->state == StoredIndex::State::ready;
-  if (!change.removed.empty() && (is_ready || rows->get(change.removed)))
-    rows->replace(change.removed, change.value, std::nullopt);
-  if (!change.added.empty() && (writer_ != Writer::build || !rows->get(change.added)))
-    rows->replace(change.added, std::nullopt, change.value);
+  if (!change.removed.empty()) rows->replace(change.removed, change.value, std::nullopt);
+  if (!change.added.empty()) rows->replace(change.added, std::nullopt, change.value);
   if (change.unique_bytes == 0) return;
   unique_values_.push_back({change.index, change.added, change.unique_bytes});
   recent_values_.add(std::string_view(change.added).substr(0, change.unique_bytes), *rows);
@@ -146,9 +155,7 @@ void IndexWriter::write_deferred(Overlay* rows, uint64_t written_bytes_max) {
   for (const EntryChange& change : deferred_) {
     const uint64_t other_bytes = store::kRowOverheadBytes + change.value.size();
     if (!change.added.empty()) added_bytes += other_bytes + change.added.size();
-    // An index that is being built may lack the entry.
-    if (!change.removed.empty() && change.index->state == StoredIndex::State::ready)
-      removed_bytes += other_bytes + change.removed.size();
+    if (!change.removed.empty()) removed_bytes += other_bytes + change.removed.size();
   }
   const char* why_not = nullptr;
   if (added_bytes - std::min(added_bytes, removed_bytes) > room_bytes_)

@@ -1,6 +1,7 @@
 // index_writer.hpp: keeps the stored indexes equal to their tables, for one transaction at a time.
 #pragma once
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -53,6 +54,7 @@ class IndexWriter {
 
   bool is_enforced(const StoredIndex& index) const;
   bool has_failed(const StoredIndex& index) const;
+  bool is_left_to_build(const StoredIndex& index, std::string_view stored_key) const;
   Status change(const StoredIndex& index, std::string_view stored_key, Overlay::Value before,
                 Overlay::Value after, Overlay* rows);
   void write(const EntryChange& change, Overlay* rows);
@@ -62,6 +64,7 @@ class IndexWriter {
 
   const Writer writer_;
   IndexCatalog catalog_;
+  std::map<const StoredIndex*, std::string> build_positions_;
   RecentValues recent_values_;
   EntryChange change_;  // only a buffer
   std::string duplicate_row_;

@@ -70,6 +70,10 @@ class WorkerSlot {
   // `run_batch`, if given, is called in the place of Worker::run().
   BatchResult run(const BatchJob& job,
                   const std::function<BatchResult(Worker&)>& run_batch = nullptr);
+  // The worker that run() would end before this job, or null.
+  std::unique_ptr<Worker> take_outdated(const BatchJob& job) {
+    return job.code != code_ ? std::move(worker_) : nullptr;
+  }
 
  private:
   std::shared_ptr<Code> code_;

@@ -85,10 +85,22 @@ class WorkerDriver::State : public std::enable_shared_from_this<State> {
     return run;
   }
 
+  // A process that has mapped large tables is slow to exit, and calls must not wait for that.
+  void retire(std::unique_ptr<tables::Worker> worker) {
+    if (worker == nullptr || dynamic_cast<EmbeddedWorker*>(worker.get()) != nullptr) return;
+    if (retiring_.joinable()) retiring_.join();
+    try {
+      retiring_ = std::thread([ending = std::move(worker)]() mutable { ending.reset(); });
+    } catch (const std::system_error&) {
+      return;  // The worker has ended on this thread instead.
+    }
+  }
+
   void drive() {
     tables::WorkerSlot slot;
     while (std::optional<RunTables> run = next_job()) {
       callbacks_.before_batch(&run->job.batch);
+      retire(slot.take_outdated(run->job));
       bool is_abandoned = false;
       tables::BatchResult result = slot.run(
           run->job, [&](tables::Worker& worker) { return run_batch(worker, *run, &is_abandoned); });
@@ -97,6 +109,7 @@ class WorkerDriver::State : public std::enable_shared_from_this<State> {
       callbacks_.report({run->epoch, run->job.worker, std::move(result)});
     }
     slot = {};
+    if (retiring_.joinable()) retiring_.join();
     jobs_.clear();  // post() no longer touches them
     const std::lock_guard lock(mutex_);
     phase_ = Phase::closed;
@@ -173,7 +186,8 @@ class WorkerDriver::State : public std::enable_shared_from_this<State> {
   const char* const thread_name_;
   const Callbacks callbacks_;
   sys::Semaphore job_posted_;
-  std::mutex mutex_;  // guards the rest
+  std::thread retiring_;  // only the active thread uses it
+  std::mutex mutex_;      // guards the rest
   std::condition_variable closed_;
   Phase phase_ = Phase::open;
   std::deque<RunTables> jobs_;

@@ -26,29 +26,35 @@ class UnreadBytes {
     std::weak_ptr<Total>& place = totals_[conn];
     std::shared_ptr<Total> total = place.lock();
     if (total == nullptr) place = total = std::make_shared<Total>(0);
-    if (*total >= kUnreadBytesMax) return std::nullopt;
+    if (*total >= (*of_all_ < kScarceBytes ? kUnreadBytesMax : kScarceUnreadBytesMax))
+      return std::nullopt;
     *total += frame.size();
+    *of_all_ += frame.size();
     if (totals_.size() > 2 * tracked_) forget_idle();
-    const auto waits = std::make_shared<const Waiting>(frame, std::move(total));
+    const auto waits = std::make_shared<const Waiting>(frame, std::move(total), of_all_);
     return Bytes(waits, frame.data(), frame.size());
   }
 
  private:
   // More than the largest replies that a client requests at once.
   static constexpr uint64_t kUnreadBytesMax = 256 << 20;
+  // Beyond this much for all connections, only those that keep up get more.
+  static constexpr uint64_t kScarceBytes = 512 << 20, kScarceUnreadBytesMax = 4 << 20;
   static constexpr size_t kTrackedMin = 1000;
 
   using Total = std::atomic<uint64_t>;
   struct Waiting {
-    Waiting(const Bytes& f, std::shared_ptr<Total> t) : frame(f), total(std::move(t)) {}
+    Waiting(const Bytes& f, std::shared_ptr<Total> t, std::shared_ptr<Total> all)
+        : frame(f), total(std::move(t)), of_all(std::move(all)) {}
     ~Waiting() {
+      *of_all -= frame.size();
       const uint64_t before = total->fetch_sub(frame.size());
       RCS_CHECK(before >= frame.size());
     }
     Waiting(const Waiting&) = delete;
     Waiting& operator=(const Waiting&) = delete;
     const Bytes frame;
-    const std::shared_ptr<Total> total;
+    const std::shared_ptr<Total> total, of_all;
   };
   void forget_idle() {
     std::erase_if(totals_, [](const auto& each) { return each.second.expired(); });
@@ -57,6 +63,7 @@ class UnreadBytes {
 
   // Absent or expired: nothing is queued.
   std::unordered_map<uint32_t, std::weak_ptr<Total>> totals_;
+  const std::shared_ptr<Total> of_all_ = std::make_shared<Total>(0);
   size_t tracked_ = kTrackedMin;
 };
 

@@ -241,6 +241,15 @@ class Changes(RowTest):
             rig.do('rows = dict(self.i.scan()); dict.update(vars(rows[400]), due=7); self.i.get(7)')
         self.assertEqual(keys(rig, prefix=7), [])
 
+    def test_an_assignment_does_not_hide_an_earlier_bypass(self):
+        rig = by_due(Flat, 500, unique=True)
+        for later in ('rows[400].due = 400', 'vars(rows[400])["due"] = -2', 't[400] = rows[400]',
+                      'del t[400]'):
+            with (self.subTest(later=later),
+                  self.assertRaisesRegex(raftcs.errors.PluginFailed, 'without an assignment')):
+                rig.do('rows = dict(self.i.scan()); dict.update(vars(rows[400]), due=-1)\n'
+                       f'self.i.get(-1); {later}')
+
     def test_a_brief_change_without_an_assignment(self):
         for cls, first, change in [(Flat, '', 'vars(rows[9]).update(due=due)'),
                                    (Flat, 'fields = vars(t[9])', 'fields["due"] = due'),

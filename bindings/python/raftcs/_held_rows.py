@@ -42,7 +42,8 @@ class HeldRows:
         self._stored: Dict[bytes, Sequence[Any]] = {}  # the leaves that the indexes have
         self._active: Dict[bytes, None] = {}  # in a reproducible order
         self._in_snapshot: Dict[bytes, Dict[int, int]] = {}
-        self._barrier = WriteBarrier([(record.cls, name) for record, name in self._parts.fields()])
+        self._barrier = WriteBarrier([(record.cls, name) for record, name in self._parts.fields()],
+                                     self.check_unchanged)
         self._comparisons = self._next_sweep = 0
 
     def loaded(self, key: bytes, row: Any) -> Any:
@@ -64,10 +65,9 @@ class HeldRows:
                 raise ValueError(f"the constructor would change the indexed field '{name}' when "
                                  "the row is read. Assign its new value yourself")
 
-    def read_again(self, key: bytes, row: Any) -> None:
-        self._activate_written()
+    def read_again(self, key: bytes) -> None:
         if key not in self._active:
-            self._check_unchanged(key, row)
+            self.check_unchanged(key)
             self._active[key] = None
 
     def deleted(self, key: bytes) -> None:
@@ -94,7 +94,7 @@ class HeldRows:
 
     def _activate_written(self) -> None:
         while self._barrier.written:
-            if (key := self._barrier.written.pop()) in self._stored:
+            if (key := self._barrier.written.popitem()[0]) in self._stored:
                 self._active[key] = None
 
     def _store_changed(self) -> None:
@@ -136,22 +136,20 @@ class HeldRows:
         return any(count > LISTED_REFERENCES + 1 for count in map(
             getrefcount, [vars(each) for each in containers if hasattr(each, "__dict__")]))
 
-    def _check_inactive(self) -> None:
-        """Fails the call if a change has bypassed the barrier."""
-        self._activate_written()
-        for key in self._stored.keys() - self._active.keys():
-            self._check_unchanged(key, self._tracked(key)[1])
-
-    def _check_unchanged(self, key: bytes, row: Any) -> None:
-        if self._leaves_of(row) != self._stored[key]:
+    def check_unchanged(self, key: bytes) -> None:
+        """Fails the call if a change has bypassed the barrier. A write would hide that."""
+        if key in self._active or key in self._barrier.written or key not in self._stored:
+            return
+        if self._leaves_of(self._tracked(key)[1]) != self._stored[key]:
             text = (f"an indexed field of table '{self._table._name}' was changed without an "
                     "assignment, so a read of an index may have missed that. "
-                    "Assign the field, or store the row after the change").encode()
+                    "Assign the field instead").encode()
             self._call.functions.fail(self._call.txn(), text, len(text))
 
     def end(self) -> None:
         with contextlib.suppress(AttributeError):  # such a row cannot be stored either
-            self._check_inactive()  # also for a refusal, which may rest on a wrong read
+            for key in self._stored:  # also for a refusal, which may rest on a wrong read
+                self.check_unchanged(key)
         self._stored, self._active, self._in_snapshot = {}, {}, {}
         self._comparisons = self._next_sweep = 0
         self._barrier.remove()

@@ -224,7 +224,7 @@ class Table(MutableMapping[K, V]):
         elif (place := (self._number, key)) in call.tracked:
             row = call.tracked[place][1]
             if self._held is not None:
-                self._held.read_again(key, row)
+                self._held.read_again(key)
         else:
             row = self._load_row(values)
             if self._held is not None:
@@ -269,9 +269,10 @@ class Table(MutableMapping[K, V]):
             return
         if self._is_tracked:
             snapshot = self._snapshot(row, call.derived) if self._is_flat else None
-            call.tracked[self._number, raw] = (self, row, snapshot, encoded)
             if self._held is not None:
+                self._held.check_unchanged(raw)
                 self._held.stored(raw, row)
+            call.tracked[self._number, raw] = (self, row, snapshot, encoded)
         elif type(row) is list or type(row) is bytearray:  # read back as a tuple or bytes
             call.tracked[self._number, raw] = (self, row, row[:], encoded)
         elif call.tracked:
@@ -282,9 +283,10 @@ class Table(MutableMapping[K, V]):
         if not check(self._call.functions.erase(txn, self._number, raw, len(raw))):
             raise KeyError(key)
         self._call.versions.pop(self._number, None)
-        (self._call.tracked or {}).pop((self._number, raw), None)
         if self._held is not None:
+            self._held.check_unchanged(raw)
             self._held.deleted(raw)
+        (self._call.tracked or {}).pop((self._number, raw), None)
 
     def __len__(self) -> int:
         txn, count = self._call.txn(), c_uint64()

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import threading
 from sys import getrefcount
-from typing import Any, Dict, List, Optional, Sequence, Set, Tuple
+from typing import Any, Callable, Dict, Optional, Sequence, Set, Tuple
 
 _lock = threading.Lock()
 _barriers: Set[WriteBarrier] = set()  # those that observe an object
@@ -17,17 +17,21 @@ _ABSENT: Any = object()
 LISTED_REFERENCES, = map(getrefcount, [object()])
 
 
-def _report(changed: object) -> None:
+def _report(changing: object, has_changed: bool = False) -> None:
     for barrier in tuple(_barriers):
-        barrier.written.extend(barrier.keys.pop(id(changed), ()))
+        for key in barrier.keys.pop(id(changing), ()):
+            if not has_changed and key not in barrier.written:
+                barrier.before_write(key)
+            barrier.written[key] = None
 
 
 def _reporting(method: Any) -> Any:
     def change(self: Any, /, *values: Any, **named: Any) -> Any:
+        _report(self)
         try:
             return method(self, *values, **named)
         finally:
-            _report(self)
+            _report(self, has_changed=True)  # an iterator among the values may have read an index
     return change
 
 
@@ -113,9 +117,10 @@ def _observe_vars(row: Any) -> bool:
 class WriteBarrier:
     """Adds the key of a row to `written` at the next assignment to one of its objects."""
 
-    def __init__(self, fields: Sequence[Tuple[type, str]]) -> None:
-        self._fields = fields
-        self.written: List[bytes] = []
+    def __init__(self, fields: Sequence[Tuple[type, str]],
+                 before_write: Callable[[bytes], None]) -> None:
+        self._fields, self.before_write = fields, before_write
+        self.written: Dict[bytes, None] = {}
         self.keys: Dict[int, Set[bytes]] = {}  # by id(); a reused one only costs a comparison
         self._classes: Set[type] = set()
 

@@ -77,8 +77,13 @@ void Cluster::isolate(const std::string& service) {
                        .window = CommandWindow(timeout_ / 10)};
     queue.client.open();
     queues_.emplace(service, std::move(queue));
-  } catch (const raftcs::Error&) {
-    return;  // The shared sessions serve it, and its next command tries again.
+  } catch (const raftcs::Error& error) {
+    // Its next command tries again.
+    if (std::exchange(isolation_failure_, error.what()) != error.what())
+      std::fprintf(stderr,
+                   "raftcs-gateway: cannot open a session for service '%s', so its commands can "
+                   "delay those of other services: %s\n",
+                   service.c_str(), error.what());
   }
 }
 

@@ -89,6 +89,7 @@ class Cluster {
   raftcs::Pump pump_;
   std::vector<raftcs::Client> clients_;
   std::map<std::string, ServiceQueue> queues_;
+  std::string isolation_failure_;  // as last logged
   std::optional<WatchClient> watch_client_;
   size_t next_client_ = 0;
   boost::asio::posix::stream_descriptor events_;

@@ -7,6 +7,7 @@
 #include <unordered_set>
 
 #include "rsm/applier.hpp"
+#include "rsm/moved_keys.hpp"
 
 namespace raftcs::rsm {
 namespace {
@@ -57,7 +58,11 @@ class SessionForecast {
   std::unordered_set<RequestId> admitted_;
 };
 
-bool admits_key(const State& state, std::string key, std::unordered_set<std::string>* admitted) {
+bool admits_key(const State& state, const Command& command,
+                std::unordered_set<std::string>* admitted) {
+  std::string key = Applier::stored_key(command.service, *command.name);
+  const Service* service = state.service(command.service);
+  if (service != nullptr && find_imported_key(*service, key, state.time)) return false;
   const bool is_full = state.names.count() + admitted->size() >= state.limits.names_max ||
                        state.names.bytes() >= state.limits.name_bytes_max;
   return !is_full && state.names.find(key) == 0 && admitted->insert(std::move(key)).second;
@@ -75,8 +80,7 @@ std::vector<bool> forecast_runs(State& state, std::span<const Command> commands)
     bool will_run =
         session != nullptr &&
         sessions.try_emplace(command.session, *session).first->second.admits(state, command);
-    if (will_run && command.name != nullptr)
-      will_run = admits_key(state, Applier::stored_key(command.service, *command.name), &keys);
+    if (will_run && command.name != nullptr) will_run = admits_key(state, command, &keys);
     runs.push_back(will_run);
   }
   return runs;

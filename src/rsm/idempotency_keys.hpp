@@ -44,6 +44,10 @@ struct NamesView {
   uint64_t first = 1, next = 1;
   std::vector<std::shared_ptr<const NamesBlock>> blocks;
   std::map<uint64_t, std::vector<Apart::Command>> others;
+
+  const NamedReply& at(uint64_t num) const {
+    return (*blocks[num / kNamesBlock - first / kNamesBlock])[num % kNamesBlock];
+  }
 };
 
 class Names {

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "rsm/applier.hpp"
+#include "rsm/moved_keys.hpp"
 
 namespace raftcs::rsm {
 namespace {
@@ -36,7 +37,11 @@ Result<bool> Applier::knows(const CommandView& op, Session* session, uint64_t* n
   }
   const uint64_t same =
       op.name->same != 0 ? op.name->same : hash64(0, op.payload.data(), op.payload.size());
-  if (num == 0) {
+  std::optional<NamedReply> imported;
+  if (num == 0) imported = find_imported_key(*s_.service(op.service), key, now_);
+  if (imported) {
+    imported->index = index_;  // the first one is of another log
+  } else if (num == 0) {
     const Apart* apart = s_.service(op.service)->apart.get();
     if (apart != nullptr && apart->stands) return false;  // rejected without using the key
     if (s_.level >= kLevelKeyRetention &&
@@ -49,7 +54,7 @@ Result<bool> Applier::knows(const CommandView& op, Session* session, uint64_t* n
     *name = s_.names.begin(std::move(key), same, later(now_, op.name->keep_ms));
     return false;
   }
-  const NamedReply& known = s_.names.at(num);
+  const NamedReply& known = imported ? *imported : s_.names.at(num);
   if (known.same != same) {
     refuse_for_ever(op, session, ReplyKind::name_misuse);
   } else if (known.state == NamedReply::State::waiting) {

@@ -318,6 +318,8 @@ uint64_t Machine::services_made() const { return impl_->state.services_made; }
 bool Machine::services_changed() const { return impl_->state.service_changes != 0; }
 uint32_t Machine::level() const { return impl_->state.level; }
 const TableQuota& Machine::table_quota() const { return impl_->state.table_quota; }
+NamesView Machine::idempotency_keys() const { return impl_->state.names.view(); }
+
 NamesInfo Machine::names() const {
   const State& s = impl_->state;
   return {s.names.count(), s.names.bytes(),

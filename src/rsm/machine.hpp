@@ -297,6 +297,7 @@ struct SilentSession {
   DurationNs silent_ns = 0;  // cluster time since its last activity in the log
   bool operator==(const SilentSession&) const = default;
 };
+struct NamesView;  // idempotency_keys.hpp
 struct NamesInfo {
   uint64_t count = 0, bytes = 0;  // of commands with a name, and their replies
   uint64_t used_percent = 0;      // of the nearer limit
@@ -453,6 +454,7 @@ class Machine {
   uint64_t services_made() const;  // ever, those that were dropped too
   uint32_t level() const;         // of operations (ops.hpp)
   NamesInfo names() const;
+  NamesView idempotency_keys() const;
   const TableQuota& table_quota() const;
   // For tools that run the services apart themselves, on `work`: each of their commands has a reply
   // `in_doubt` at its place, and their logged replies only free idempotency keys.

@@ -10,6 +10,11 @@ namespace {
 
 constexpr const char* kNameRule = "a service's name is 1 to 128 of A-Z a-z 0-9 . - _";
 
+bool is_being_imported(const Service& service) {
+  return service.has_tables &&
+         store::ImportState::of(store_of(service).tree()).stage != store::ImportStage::done;
+}
+
 }  // namespace
 
 Service* Applier::named(const std::string& name) const {
@@ -172,6 +177,8 @@ Status Applier::on(const RenameService& op, uint64_t* outcome) {
     renamed.refused = "there is a service '" + op.name + "' already";
   else if (!is_service_name(op.name))
     renamed.refused = kNameRule;
+  else if (is_being_imported(*service))
+    renamed.refused = "its import is not complete; repeat 'raftcs service import' first";
   if (renamed.refused.empty() && (service->apart != nullptr || service->has_tables)) {
     if (!service->has_tables) give(*service, RenameService{ServiceNum(1), op.name});
     service->name = renamed.name = op.name;

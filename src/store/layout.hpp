@@ -22,6 +22,7 @@ enum class Space : uint16_t {
   failures = 5,       // a task -> why its last attempt failed
   indexes = 6,        // the catalog, and an index -> the progress of its build
   index_entries = 7,  // tables/index_layout.hpp
+  imported_keys = 8,  // imported_keys.hpp
   first_table = 16
 };
 // A task is a timer or a session hook that waits for another attempt. It begins with its kind.

@@ -11,8 +11,6 @@
 namespace raftcs::tables {
 namespace {
 
-constexpr std::string_view kArgumentOrderPrefix("\0\0deployment.order.", 19);
-
 std::string argument_order_key(std::string_view command) {
   return std::string(kArgumentOrderPrefix).append(command);
 }
@@ -117,6 +115,13 @@ void append_argument_orders(const store::Tree& applied, const Definition& code,
     if (const std::string row = order.encode(); row != stored)
       store::append_write(writes, key, row);
   }
+}
+
+bool is_argument_order(std::string_view row) {
+  const ArgumentOrder order = ArgumentOrder::decode(row);
+  return order.encode() == row && std::ranges::all_of(order.arguments, [&order](const Field& each) {
+           return each.slot < order.arguments.size();
+         });
 }
 
 std::shared_ptr<const rsm::CommandName> key_in_first_order(const store::Tree& applied,

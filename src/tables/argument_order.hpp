@@ -13,9 +13,13 @@
 
 namespace raftcs::tables {
 
+constexpr std::string_view kArgumentOrderPrefix("\0\0deployment.order.", 19);
+
 // For the transaction that activates `code`. A command whose values have never moved gets no row.
 void append_argument_orders(const store::Tree& applied, const Definition& code,
                             const Review& review, ByteWriter* writes);
+
+bool is_argument_order(std::string_view row);
 
 // The command's idempotency key as the log must compare it, or null if that is unchanged.
 // Requires: it has one.

@@ -353,7 +353,7 @@ void Evaluator::reopen(const Conditions& conditions) {
     RCS_CHECK(schema.is_ok());  // the node chooses only code that fits
     if (schema) writes = *schema;
   }
-  if (writes.empty() && needs_upkeep(conditions)) writes = upkeep_writes();
+  if (writes.empty() && needs_upkeep(conditions)) writes = upkeep_writes(conditions.clocks);
   const bool has_stepped = pacer_.drained(conditions.now);
   if (!writes.empty()) {
     propose({.flow = kNodeFlow}, {.writes = std::move(writes)});
@@ -383,7 +383,8 @@ void Evaluator::start_background_step(const Conditions& conditions) {
 
 bool Evaluator::needs_upkeep(const Conditions& conditions) const {
   return conditions.has_disk_space &&
-         (!failed_starts_.empty() || is_hook_search_due() || can_finish_import());
+         (!failed_starts_.empty() || is_hook_search_due() || can_finish_import() ||
+          have_imported_keys_expired(*tables_, conditions.clocks.cluster_ms));
 }
 
 bool Evaluator::can_finish_import() const {
@@ -392,7 +393,7 @@ bool Evaluator::can_finish_import() const {
          have_exported_sessions_ended(tables_->tree(), aliases_);
 }
 
-Bytes Evaluator::upkeep_writes() {
+Bytes Evaluator::upkeep_writes(Clocks now) {
   const store::Tree applied = tables_->tree();
   const uint64_t bytes_max = std::min<uint64_t>(limits_.transaction_bytes / 2, kBatchBytesMax);
   Overlay rows;
@@ -414,6 +415,7 @@ Bytes Evaluator::upkeep_writes() {
   }
   ByteWriter writes;
   rows.commit(&writes);
+  if (have_imported_keys_expired(*tables_, now.cluster_ms)) drop_imported_keys(&writes);
   return writes.take_bytes();
 }
 

@@ -145,7 +145,7 @@ class Evaluator {
   void reopen(const Conditions& conditions);
   bool needs_upkeep(const Conditions& conditions) const;
   bool can_finish_import() const;
-  Bytes upkeep_writes();
+  Bytes upkeep_writes(Clocks now);
   Mono background_step_at(const Conditions& conditions) const;
   void start_background_step(const Conditions& conditions);
   void count_hook_event();

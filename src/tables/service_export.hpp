@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "rsm/idempotency_keys.hpp"
 #include "tables/tool_calls.hpp"
 
 namespace raftcs::tables {
@@ -20,14 +21,21 @@ enum class ExportRecord : uint8_t {  // stored: do not renumber
   row = 4,
   end = 5,
   superseded = 6,
-  methods = 7
+  methods = 7,
+  idempotency_key = 8,
+  argument_order = 9
 };
 constexpr size_t kExportRecordHeadBytes = 4;
 
 using SessionKeys = std::map<SessionNum, std::string>;  // the names of the keys that opened them
 
+struct IdempotencyKeys {
+  ServiceNum service{};
+  const rsm::NamesView* of_cluster = nullptr;
+};
+
 struct ExportPage {
-  std::string bytes{};
+  std::string bytes{};                    // may be empty
   std::optional<std::string> next_key{};  // nothing: the stream has ended
 };
 
@@ -35,14 +43,19 @@ struct ExportPage {
 class ServiceExport {
  public:
   // `open` and `cluster_ms` are the cluster's sessions and time in that state.
-  ServiceExport(const store::Tree& tree, const SessionKeys& open, int64_t cluster_ms);
+  ServiceExport(const store::Tree& tree, const SessionKeys& open, int64_t cluster_ms,
+                IdempotencyKeys keys = {});
 
   // The page after `offset` bytes. `key` comes from the previous page, and is empty at first.
   Result<ExportPage> read(const store::Tree& tree, uint64_t offset, std::string_view key) const;
 
  private:
+  void read_keys(uint64_t first, ExportPage* page) const;
+
   std::string prologue_;
-  int64_t now_ms_;
+  int64_t clock_offset_ms_, now_ms_;
+  ServiceNum service_;
+  rsm::NamesView keys_;  // of all services
 };
 
 }  // namespace raftcs::tables

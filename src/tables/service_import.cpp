@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "store/imported_keys.hpp"
+#include "tables/argument_order.hpp"
 #include "tables/deployment_record.hpp"
 #include "tables/keys.hpp"
 #include "tables/review.hpp"
@@ -10,6 +12,7 @@
 #include "tables/schema.hpp"
 #include "tables/service_export.hpp"
 #include "tables/stored_rows.hpp"
+#include "tables/sweep.hpp"
 #include "tables/timers.hpp"
 
 namespace raftcs::tables {
@@ -104,6 +107,10 @@ class LoadStep {
         return put_code_fact(superseded_key(""), in);
       case ExportRecord::methods:
         return put_code_fact(std::string(kInterfaceKey), in);
+      case ExportRecord::argument_order:
+        return put_argument_order(in);
+      case ExportRecord::idempotency_key:
+        return put_idempotency_key(in);
       case ExportRecord::session:
         return put_session(in);
       case ExportRecord::timer:
@@ -148,6 +155,29 @@ class LoadStep {
     const std::string_view digest = in->text();
     if (digest.size() > kExportedNameBytesMax) return invalid_export();
     rows_.set(prefix.append(digest), in->text());
+    return Status::ok();
+  }
+
+  Status put_argument_order(In* in) {
+    const std::string_view command = in->text(), order = in->text();
+    if (command.size() > kExportedNameBytesMax || !is_argument_order(order))
+      return invalid_export();
+    rows_.set(std::string(kArgumentOrderPrefix).append(command), order);
+    return Status::ok();
+  }
+
+  Status put_idempotency_key(In* in) {
+    const store::ImportedKey key{.name = in->text(),
+                                 .until_ms = (*in)->read_int("", 0, INT64_MAX),
+                                 .fingerprint = (*in)->read_uint("", UINT64_MAX),
+                                 .app_code = static_cast<int32_t>((*in)->read_uint("", INT32_MAX)),
+                                 .reply = in->text()};
+    if (key.name.size() > kExportedNameBytesMax) return invalid_export();
+    rows_.set(key.row_key(), key.row_value());
+    std::string end;
+    store::append_number(&end, static_cast<uint64_t>(key.until_ms));
+    if (rows_.get(store::kImportedKeysEndKey).value_or("") < end)
+      rows_.set(store::kImportedKeysEndKey, end);
     return Status::ok();
   }
 
@@ -220,6 +250,18 @@ CallResult run_load(const store::Tree& applied, std::string_view tool_call,
   Result<Bytes> writes = LoadStep(applied, state, conditions).run(piece);
   if (!writes) return tool_refusal(writes.status());
   return tool_count(offset + piece.size(), std::move(*writes));
+}
+
+bool have_imported_keys_expired(const store::Version& applied, int64_t now_ms) {
+  if (applied.space_bytes(store::Space::imported_keys) == 0) return false;
+  const std::optional<std::string_view> end = applied.tree().get(store::kImportedKeysEndKey);
+  return end && static_cast<int64_t>(store::number_in(*end)) <= now_ms &&
+         store::ImportState::of(applied.tree()).stage == store::ImportStage::done;
+}
+
+void drop_imported_keys(ByteWriter* writes) {
+  store::append_write(writes, store::kImportedKeysEndKey, std::nullopt);
+  start_sweep(store::key_in(store::Space::imported_keys), writes);
 }
 
 bool have_exported_sessions_ended(const store::Tree& applied,

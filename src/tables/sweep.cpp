@@ -53,9 +53,10 @@ std::optional<std::string_view> sweep_rows(const store::Tree& applied, const Tab
   return next;
 }
 
-// The entries of an index go as the rows of a dropped table do.
+// The entries of an index, and expired idempotency keys, go as the rows of a dropped table do.
 std::optional<Table> swept_table(const store::Tree& applied, std::string_view prefix) {
-  if (prefix.starts_with(store::key_in(store::Space::index_entries)))
+  if (prefix.starts_with(store::key_in(store::Space::index_entries)) ||
+      prefix == store::key_in(store::Space::imported_keys))
     return Table{.name = {}, .is_dropped = true};
   auto tables = read_schema(applied.get(store::kSchemaKey).value_or(""));
   const uint64_t place =

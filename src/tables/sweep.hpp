@@ -10,7 +10,7 @@
 
 namespace raftcs::tables {
 
-// `prefix` is the space of a table, or the prefix of an index. A sweep in progress starts again.
+// `prefix` is a space, or the prefix of an index. A sweep in progress starts again.
 void start_sweep(std::string_view prefix, ByteWriter* writes);
 bool needs_sweep(const store::Tree& applied);
 // The writes of the next step. `applied` must include every earlier transaction.

@@ -18,6 +18,9 @@ constexpr std::string_view kToolMark = "\xc1raftcs.tables/1";
 inline bool is_tool_call(std::string_view payload) { return payload.starts_with(kToolMark); }
 std::string_view tool_verb(std::string_view tool_call);
 std::string_view tool_arguments(std::string_view tool_call);  // the values after the verb
+inline bool begins_export(std::string_view payload) {
+  return is_tool_call(payload) && tool_verb(payload) == "export";
+}
 
 // As code would see them that declares every stored field. Nothing that was dropped is in them.
 Result<std::vector<Table>> stored_tables(const store::Tree& tree);

@@ -133,7 +133,7 @@ Status ToolReader::answer_for_holder(std::string_view verb, Pin present,
   if (verb == "list" || verb == "export") {
     if (verb == "export")
       present.whole.emplace(applied_->tree(), cluster.sessions ? cluster.sessions() : SessionKeys(),
-                            cluster.applied_ms);
+                            cluster.applied_ms, cluster.keys);
     if (holder != 0) RCS_TRY(hold(holder, std::move(present)));
     return list(out);
   }

@@ -26,6 +26,7 @@ class ToolReader {
     Clocks clocks;       // the service's present time
     std::function<SessionKeys()> sessions;
     std::string type;  // of the service
+    IdempotencyKeys keys;
   };
 
   void set_tables(Pinned applied) { applied_ = std::move(applied); }

@@ -158,6 +158,18 @@ class OneMember(Case):
                     self.assertRaises(raftcs.errors.Misuse, purge, key, False)
                     self.assertTrue(purge(key, True))
 
+    def test_an_imported_idempotency_key_follows_moved_arguments(self):
+        with AppCluster(1, ['plugins.hold_deployments=false']) as cluster:
+            cluster.begin(app(1))
+            cluster.connect().service('app').purge.options(name='key')(force=True, dry_run=False)
+            cluster.install(1, 'app.run', MOVED)
+            self.assert_runs(cluster, MOVED)
+            cluster.must('service', 'export', 'app', f'{cluster.folder}/export')
+            cluster.must('service', 'import', 'copy', f'{cluster.folder}/export')
+            purge = cluster.connect().service('copy').purge.options(name='key')
+            self.assertRaises(raftcs.errors.Misuse, purge, force=False, dry_run=True)
+            self.assertTrue(purge(force=True, dry_run=False))
+
     def test_an_end_hook_waits_for_the_end_of_a_rollback(self):
         hooked = app(2).replace(b'\nraftcs.serve', b"""
     @raftcs.command

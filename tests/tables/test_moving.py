@@ -52,6 +52,50 @@ class Moving(unittest.TestCase):
         self.assertIn('an earlier run', self.target.must('service', 'import', 'desk', file).stdout)
         self.assertEqual(len(new.sizes()), 22)
 
+    def test_a_retry_with_an_idempotency_key_gets_its_first_reply_after_each_move(self):
+        def write(cluster, service, key, times=1):
+            call = cluster.connect().service(service).write.options(name=key)
+            return call(text='a', times=times)
+
+        self.source.begin(desk())
+        self.source.must('service', 'create', 'other', 'org.test.desk')
+        write(self.source, 'other', 'second')
+        first = write(self.source, 'desk', 'first')
+        self.target.begin(desk()).sizes()
+        self.target.must('service', 'drop', 'desk', '--yes')
+        self.target.must('service', 'import', 'desk', self.source.export())
+        self.assertEqual(write(self.target, 'desk', 'first'), first)
+        self.assertRaises(raftcs.errors.Misuse, write, self.target, 'desk', 'first', 2)
+        second = write(self.target, 'desk', 'second')
+
+        self.source.must('service', 'import', 'back', self.target.export())
+        self.source.must('snapshot')
+        self.source.servers[1].stop()
+        self.source.servers[1].start()
+        self.assertEqual([write(self.source, 'back', key) for key in ('first', 'second')],
+                         [first, second])
+        self.assertEqual(self.source.connect().service('back').sizes(), [1, 1])
+
+    def test_imported_idempotency_keys_expire_and_free_their_memory(self):
+        def size():
+            return next(each['size_bytes'] for each in self.target.status(1)['services']
+                        if each['name'] == 'copy')
+
+        code = desk().replace(b'\nraftcs.serve', b"""
+    @raftcs.command
+    def echo(self, ctx: raftcs.Context, text: str) -> str:
+        return text
+\nraftcs.serve""")
+        self.target.begin(code).sizes()
+        with Desk(['limits.name_keep_ms=3000']) as source:
+            old = source.begin(code)
+            first = old.write.options(name='key')('a')
+            old.echo.options(name='large')('x' * 100_000)
+            self.target.must('service', 'import', 'copy', source.export())
+        self.target.wait('the sweep', lambda: size() < 100_000)
+        self.assertGreater(self.target.connect().service('copy').write.options(name='key')('a'),
+                           first)
+
     def test_an_unfinished_import_takes_no_calls_and_resumes(self):
         old, cluster = self.source.begin(desk(ends=False)), self.source
         old.login('ann')
@@ -104,6 +148,10 @@ class Moving(unittest.TestCase):
         for send, call in ((client.submit, b'\x91\xa5greet'), (client.query, b'\x91\xa5sizes')):
             with self.assertRaisesRegex(raftcs.errors.PluginFailed, 'takes no calls'):
                 send('copy', call)
+        with self.assertRaisesRegex(raftcs.errors.NotFound, 'takes no calls'):
+            client.submit('copy', b'\x91\xa5greet', name='perhaps used')
+        self.assertIn('import is not complete',
+                      cluster.cli('service', 'rename', 'copy', 'early').stderr)
 
     def test_one_service_is_restored_to_a_point_in_time_while_another_continues(self):
         live, scratch = self.source, self.target
@@ -146,6 +194,17 @@ class Moving(unittest.TestCase):
             old, timers = cluster.connect().service(name), cluster.timers(service=name)
             self.assertEqual((old.sizes(), old.history()), ([5], ['ann left']))
             self.assertEqual((timers['count'], timers['paused']), (1, name != 'third'))
+
+    def test_the_first_formats_of_idempotency_keys_are_read(self):
+        cluster = self.target
+        with tarfile.open(ROOT / 'tests/released/tables/imported/keys.tar.xz') as tar:
+            tar.extractall(cluster.folder)
+        cluster.begin(desk())
+        cluster.must('service', 'import', 'third', ROOT / 'tests/released/service-1-keys.export')
+        for name in ('first', 'second', 'third'):
+            old = cluster.connect().service(name)
+            old.write.options(name='order-1')('hello')
+            self.assertEqual(old.sizes(), [5])
 
 
 if __name__ == '__main__':

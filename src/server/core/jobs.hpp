@@ -18,6 +18,7 @@
 #include "net/server_sockets.hpp"
 #include "plugin/library.hpp"
 #include "raft/node.hpp"
+#include "rsm/idempotency_keys.hpp"
 #include "rsm/machine.hpp"
 #include "rsm/ops.hpp"
 #include "storage/backup_format.hpp"
@@ -247,6 +248,7 @@ struct ApplyDone {
   std::vector<QueryItem> table_queries;
   std::vector<LookedUp> looked_up;
   rsm::TableVersions tables;  // at `applied`
+  rsm::NamesView idempotency_keys;  // at `applied`, if one of `table_queries` begins an export
   std::vector<HashFound> hashes;               // none for an index that is too long ago
   std::shared_ptr<rsm::Snapshot> snapshot;     // to be written by the snapshot lane ...
   raft::SnapshotMeta snapshot_meta;            // ... under this description

@@ -5,6 +5,7 @@
 #include <iterator>
 
 #include "server/lanes/session_rows.hpp"
+#include "tables/tool_calls.hpp"
 
 namespace raftcs::server {
 namespace {
@@ -119,6 +120,9 @@ void ApplyLane::run(std::vector<ApplyJob>* jobs, ApplyDone* out) {
   out->pushes_dropped = machine_.pushes_dropped();
   out->names = machine_.names();
   out->tables = machine_.pin_tables();
+  for (const QueryItem& item : out->table_queries)
+    if (tables::begins_export(item.payload.view()))
+      out->idempotency_keys = machine_.idempotency_keys();
 }
 
 Status ApplyLane::run_one(ApplyJob& job, ApplyDone* out) {

@@ -153,6 +153,9 @@ void Requests::command(Connection& c, Session& s, const wire::Request& m,
   if (num && service->second.tables && user.empty() && !tables::is_tool_call(m.payload.view()))
     if (const Status allowed = node_.access.to_omit_user(c.key); !allowed.is_ok())
       return refuse(allowed.code(), 0, allowed.text());
+  // A failure in the log would mean that the key is unused, but the import may yet bring it.
+  if (name != nullptr && is_new && is_importing(num))
+    return refuse(RAFTCS_ERR_NOT_FOUND, 0, std::string(tables::kImportingText));
   if (is_new && node_.backlog_full.contains(num))
     return refuse(RAFTCS_ERR_PLUGIN_FAILED, 0, kBacklogFullText);
   // Final refusals come first, or a pipeline of them would end at one command per retry.

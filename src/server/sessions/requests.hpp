@@ -43,6 +43,7 @@ class Requests {
   void query(Connection& c, const wire::Query& m, const Bytes& user, Mono now);
   // Takes the commands to table services, and those that must wait for such commands.
   std::function<void(Session&, rsm::Command&&, const Bytes& user, bool may_be_known)> to_tables;
+  std::function<bool(ServiceNum)> is_importing;
   // Does the service's code declare the method as a subscription? nullopt: it is still loading.
   std::function<std::optional<bool>(const rsm::ServiceInfo&, std::string_view method)> subscribes;
   // As `subscribes`, for a command. If that is not known yet, tells the client to send it again.

@@ -22,6 +22,10 @@ TableServices::TableServices(NodeState& node, Clients& clients, Sessions& sessio
                                         bool may_be_known) {
     command(session, std::move(call), user, may_be_known);
   };
+  sessions_.requests.is_importing = [this](ServiceNum num) {
+    const TableService* service = find(num);
+    return service != nullptr && service->is_importing();
+  };
 }
 
 const TableService* TableServices::find(ServiceNum service) const {
@@ -114,7 +118,7 @@ void TableServices::applied(ApplyDone& done) {
       at->second.looked_up(each);
   for (QueryItem& item : done.table_queries) {
     if (done.halted.is_ok()) {
-      ask(std::move(item));
+      ask(std::move(item), &done.idempotency_keys);
       continue;
     }
     // The tables may not have been pinned again. The retry is redirected to another member.
@@ -277,7 +281,7 @@ void TableServices::step_commands() {
 
 // --- queries ------------------------------------------------------------------------------------
 
-void TableServices::ask(QueryItem&& item) {
+void TableServices::ask(QueryItem&& item, const rsm::NamesView* idempotency_keys) {
   const auto at = services_.find(item.service);
   if (at == services_.end()) {
     std::vector<QueryDone> refusal{
@@ -291,10 +295,12 @@ void TableServices::ask(QueryItem&& item) {
           [&all](const Session& each) { all.emplace(each.num, each.key_name); });
       return all;
     };
-    const tables::ToolReader::Surroundings cluster{.applied_ms = node_.applied_time.ns / kNsPerMs,
-                                                   .clocks = at->second.clocks(),
-                                                   .sessions = open_sessions,
-                                                   .type = at->second.type()};
+    const tables::ToolReader::Surroundings cluster{
+        .applied_ms = node_.applied_time.ns / kNsPerMs,
+        .clocks = at->second.clocks(),
+        .sessions = open_sessions,
+        .type = at->second.type(),
+        .keys = {.service = item.service, .of_cluster = idempotency_keys}};
     const tables::CallResult result =
         readers_.at(item.service).answer(item.payload.view(), item.session, node_.now, cluster);
     std::vector<QueryDone> answer{
@@ -315,7 +321,8 @@ void TableServices::step_clock(bool has_follower_reads) {
               std::any_of(reads.begin(), reads.end(), is_method));
 }
 
-// Queries pass through the apply thread only while it has entries that they may need to see.
+// Queries pass through the apply thread only while it has entries that they may need to see. An
+// export always does, because only that thread has the idempotency keys.
 void TableServices::step_queries() {
   if (services_.empty()) return;
   if (node_.applied >= node_.raft.commit_index()) {
@@ -323,8 +330,9 @@ void TableServices::step_queries() {
       auto* queries = std::get_if<ApplyQueries>(&job);
       if (queries == nullptr) return false;
       std::erase_if(queries->items, [this](QueryItem& item) {
-        if (!services_.contains(item.service)) return false;
-        ask(std::move(item));
+        if (!services_.contains(item.service) || tables::begins_export(item.payload.view()))
+          return false;
+        ask(std::move(item), nullptr);
         return true;
       });
       return queries->items.empty();

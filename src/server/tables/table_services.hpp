@@ -58,7 +58,7 @@ class TableServices {
   void answered(const tables::Request& request);
   std::vector<std::string> deployed_digests(const std::string& type) const;
   void wake_watchers(ApplyDone& done);
-  void ask(QueryItem&& item);
+  void ask(QueryItem&& item, const rsm::NamesView* idempotency_keys);
 
   NodeState& node_;
   Clients& clients_;

@@ -3,8 +3,10 @@
 
 #include "base/prng.hpp"
 #include "rig.hpp"
+#include "store/imported_keys.hpp"
 #include "tables/deferred_hooks.hpp"
 #include "tables/service_export.hpp"
+#include "tables/sweep.hpp"
 #include "tables/timers.hpp"
 
 namespace raftcs::tables::test {
@@ -47,7 +49,8 @@ class MovedService : public testing::Test {
 
   std::string exported(const SessionKeys& open = {}) const {
     const store::Tree tree = source_.store->tree();
-    const ServiceExport whole(tree, open, 7000);
+    const rsm::NamesView keys = keys_.view();
+    const ServiceExport whole(tree, open, 7000, {.service = ServiceNum(1), .of_cluster = &keys});
     std::string stream;
     for (std::optional<std::string> key = ""; key;) {
       const ExportPage page = whole.read(tree, stream.size(), *key).value();
@@ -76,6 +79,12 @@ class MovedService : public testing::Test {
     return all;
   }
 
+  void add_key(char service, const std::string& name, int64_t until_ms) {
+    const uint64_t num = keys_.begin(service + name, 5, LogTime() + until_ms * kNsPerMs);
+    keys_.answer(num, 3, Index(1), Bytes::copy(name));
+  }
+
+  rsm::Names keys_;
   Rig source_, target_;
 };
 
@@ -98,6 +107,32 @@ TEST_F(MovedService, RowsAndTimersKeepTheirBytesWhereverTheStreamIsCutOrRepeated
     EXPECT_EQ(store::ImportState::of(target_.store->tree()).clock_offset_ms, -2000);
     EXPECT_LT(target_.store->data_bytes(), source_.store->data_bytes() + 200);
   }
+}
+
+TEST_F(MovedService, ItsOwnIdempotencyKeysMoveAndAreSweptWhenTheLastHasExpired) {
+  add_key(1, "expired", 6000);
+  for (int i = 0; i < 60'000; ++i) add_key(i < 45'000 ? 2 : 1, std::to_string(i), 100'000 - i);
+  ASSERT_EQ(load(0, exported()), RAFTCS_OK);
+  int next = 45'000;
+  visit_prefix(target_.store->tree(), store::key_in(store::Space::imported_keys),
+               [&next](const store::Row& row) {
+                 const auto key = store::ImportedKey::of(row);
+                 EXPECT_EQ(key.name, std::to_string(next++));
+                 EXPECT_EQ(std::tuple(key.fingerprint, key.app_code, key.reply),
+                           std::tuple(5u, 3, key.name));
+                 return true;
+               });
+  EXPECT_EQ(next, 60'000);
+
+  EXPECT_FALSE(have_imported_keys_expired(*target_.store->pin(), 55'001));  // still importing
+  ASSERT_TRUE(target_.store->erase(store::kImportStateKey).is_ok());
+  EXPECT_FALSE(have_imported_keys_expired(*target_.store->pin(), 55'000));
+  EXPECT_TRUE(have_imported_keys_expired(*target_.store->pin(), 55'001));
+  ByteWriter writes;
+  drop_imported_keys(&writes);
+  target_.write(writes.take_bytes());
+  while (needs_sweep(target_.store->tree())) target_.write(sweep_step(target_.store->tree(), {}));
+  EXPECT_EQ(target_.store->space_bytes(store::Space::imported_keys), 0u);
 }
 
 TEST_F(MovedService, DroppedDataIsLeftOutBeforeItsSweep) {
@@ -150,6 +185,7 @@ TEST_F(MovedService, CodeThatWouldMisreadTheRowsRefusesTheImport) {
 TEST_F(MovedService, AChangedStreamIsRefusedOrGivesAServiceThatExportsAgain) {
   ASSERT_EQ(source_.failure_of_put("[k,1]", "{a:x}"), "");
   change_source([](Overlay* rows) { schedule(rows, {.name = "n"}, 0, 5); });
+  add_key(1, "key", 8000);
   const std::string stream = exported();
   Prng random(2);
   for (int round = 0; round < 1000; ++round) {

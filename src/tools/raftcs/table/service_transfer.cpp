@@ -76,7 +76,7 @@ Json write_service(const Context& context, const std::string& service, const Exp
           "read_export", {packed_number(holder), packed_number(head.at("head").get<uint64_t>()),
                           packed_number(offset), packed_blob(*key)});
       const std::string block = unpacked_blob(page.at(0));
-      write(block);
+      if (!block.empty()) write(block);  // an empty one ends the file
       offset += block.size();
       key = page.at(1).is_null() ? std::nullopt : std::optional(unpacked_blob(page.at(1)));
     }
@@ -120,7 +120,7 @@ int export_service(const Context& context, const ServiceTransfer& given) {
                               : write_service_file(context, given);
   if (context.json() && !is_stream)
     print_json({{"rows", head.at("rows")}, {"timers", head.at("timers")}});
-  std::fprintf(stderr, "exported %s, without the code and the idempotency keys\n",
+  std::fprintf(stderr, "exported %s, with the idempotency keys and without the code\n",
                describe_contents(head).c_str());
   return kDone;
 }

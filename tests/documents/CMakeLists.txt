@@ -25,6 +25,9 @@ if(TARGET raftcs-server AND TARGET raftcs-cli AND TARGET kv AND NOT RAFTCS_SANIT
   if(TARGET sql)
     list(APPEND pages sql sql_from_python sql_from_c)
   endif()
+  if(TARGET raftcs-gateway)
+    list(APPEND pages http)
+  endif()
   foreach(page ${pages})
     add_test(NAME documents_${page}
       COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/run_examples.py ${page})

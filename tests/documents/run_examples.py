@@ -2,7 +2,7 @@
 """run_examples.py: runs the code blocks of the pages as they stand there.
 
     run_examples.py readme|getting_started|installation|migration|recipes|sql|sql_from_python|
-                    plugin_guide|python_readme|embedding
+                    plugin_guide|python_readme|embedding|http
 
 RAFTCS_BUILD_DIR is the build folder.
 
@@ -11,7 +11,10 @@ belongs to a machine: the ports (a free one for 7001) and the build folder's pla
 """
 import importlib.util
 import os
+import re
 import select
+import shlex
+import shutil
 import signal
 import sqlite3
 import subprocess
@@ -28,16 +31,35 @@ from pages import BUILD, CC, CXX, ROOT, Page, blocks, cluster, run, tool
 WERROR = os.environ.get('RAFTCS_WERROR_FLAG', '-Werror')
 
 
-class Readme(Page):
-    def test_seats(self) -> None:
+class SeatsPage(Page):
+    def run_with_seats(self, commands: str) -> str:
+        """Starts the README's service as the README does, and then runs the commands."""
         self.write('seats.py', blocks('README.md', 'raftcs', 'python')[0])
         free = set(cluster.free_ports(100))
         first = min(port for port in free if free.issuperset(range(port, port + 10)))
-        script = blocks('README.md', 'raftcs', 'sh')[1].replace('7001', str(first))
+        ports = {'7001': first, '7080': first + 9}  # the gateway follows three ports of each node
+        script = re.sub(r'\b(7001|7080)\b', lambda found: str(ports[found[0]]),
+                        blocks('README.md', 'raftcs', 'sh')[1] + commands)
         path = tool('') + os.pathsep + os.environ['PATH']
-        out = run(['bash', '-ec', "trap 'kill $!; wait' EXIT\n" + script], cwd=self.folder,
-                  env={**self.environment(), 'PATH': path, 'PYTHONDONTWRITEBYTECODE': '1'})
+        return run(['bash', '-ec', "trap 'kill $!; wait' EXIT\n" + script], cwd=self.folder,
+                   env={**self.environment(), 'PATH': path, 'PYTHONDONTWRITEBYTECODE': '1'})
+
+
+class Http(SeatsPage):
+    @unittest.skipUnless(shutil.which('curl'), 'needs curl')
+    def test_typed_service(self) -> None:
+        wait = 'until curl -so /dev/null localhost:7080; do kill -0 $!; sleep 0.1; done\n'
+        call = blocks('docs/use/http.md', 'Typed services', 'sh')[0]
+        check = 'raftcs -e 127.0.0.1:7001 invoke seats owner A3\n'
+        self.assertIn('"cy"\n', self.run_with_seats(wait + call + check))
+
+
+class Readme(SeatsPage):
+    def test_seats(self) -> None:
+        client = blocks('README.md', 'From Python', 'python')[0]
+        out = self.run_with_seats(shlex.join([sys.executable, '-c', client]))
         self.assertIn('"ann"\n', out)
+        self.assertIn('\ndee\n', out)
 
     def test_shell(self):
         """A cluster of one, by hand: the daemon and the command line."""
@@ -70,15 +92,6 @@ class Readme(Page):
                          '"bob"\n')
         again = subprocess.run([program], capture_output=True, text=True, timeout=60, check=False)
         self.assertEqual((again.returncode, again.stdout), (1, 'taken\n'))
-
-    def test_python(self):
-        endpoint = self.start()
-        source = blocks('README.md', 'From Python', 'python')[0]
-        self.assertIn('127.0.0.1:7001', source)
-        script = self.write('main.py', source.replace('127.0.0.1:7001', endpoint))
-        first, second = run([sys.executable, '-B', script], env=self.environment()).splitlines()
-        self.assertEqual(first, "b'blue' 1")
-        self.assertRegex(second, r'^0 \d+$')
 
 
 class PythonReadme(Page):
@@ -413,7 +426,7 @@ class Sql(Page):
 
 if __name__ == '__main__':
     cases = {'readme': Readme, 'getting_started': GettingStarted, 'installation': Installation,
-             'migration': Migration, 'recipes': Recipes, 'sql': Sql,
+             'migration': Migration, 'recipes': Recipes, 'sql': Sql, 'http': Http,
              'sql_from_python': SqlFromPython, 'sql_from_c': SqlFromC, 'plugin_guide': PluginGuide,
              'python_readme': PythonReadme, 'embedding': Embedding, 'c_pages': CPages}
     if len(sys.argv) != 2 or sys.argv[1] not in cases:

@@ -17,7 +17,7 @@ raftcs::table_service! {
 }
 
 impl TableService for Seats {
-    const ID: &'static str = "org.example.seats";
+    const ID: &'static str = "org.example.theatre.seats";
     const ON_TIMER: TimerHook<Self> = Some(|seats, ctx, seat| {
         ctx.push(seats.held.at(seat)?.session, "expired", &[&seat.to_owned()]);
         seats.held.remove(seat);

@@ -23,9 +23,8 @@ class Embedding(Page):
         self.write('nodes.c', blocks(*section, 'c')[0])
         self.write('raftcs.pc', 'Name: raftcs\nDescription: built\nVersion: 0\n'
                    f'Libs: -L{BUILD} -lraftcs\nCflags: -I{ROOT}/include -Wall {WERROR}\n')
-        os.symlink(f'{ROOT}/examples', f'{self.folder}/examples')
         done = self.shell(blocks(*section, 'sh')[0])
-        self.assertEqual((done.returncode, done.stdout), (0, 'took 1\ntook 2\nlast 2\n'))
+        self.assertEqual((done.returncode, done.stdout), (0, 'take 1\ntake 2\nlast 2\n'))
 
     def record_a_command_and_break_the_plugin(self) -> None:
         source = Path(ROOT, 'examples/tickets.c').read_text('utf-8')

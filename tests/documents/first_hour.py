@@ -44,21 +44,23 @@ class GettingStarted(Installed):
 
     def test_page(self):
         """Runs the whole page in order."""
+        self.write('pages.py', blocks(self.page, '1 A service on three servers', 'python')[0])
         self.write('visits.py', blocks(self.page, '2 A program', 'python')[0])
         self.write('visits.c', blocks(self.page, '2 A program', 'c')[0])
-        headings = ('1 Three servers on one machine', '2 A program', '3 Kill the leader')
+        headings = ('1 A service on three servers', '2 A program', '3 Kill the leader',
+                    '4 Idempotency keys')
         shell = [text for heading in headings for text in blocks(self.page, heading, 'sh')]
         out = self.script(self.place(''.join(shell)))
-        self.assertIn('blue\n', out)
         out = re.sub('.* Killed .*\n', '', out)  # the shell reports the killed job
         first, second = re.findall(r'^(\d+) visits\n(\d+)$', out, re.M)
         self.assertGreater(int(first[0]), 0)
         self.assertEqual(first[0], first[1])
         self.assertEqual(int(first[0]) + int(second[0]), int(second[1]))
+        self.assertEqual(out.splitlines()[-2:], ['1', '1'])
 
     def test_its_functions_hide_no_program(self):
         """The reader may later run programs of any language in the same shell."""
-        shell = ''.join(blocks(self.page, '1 Three servers on one machine', 'sh'))
+        shell = ''.join(blocks(self.page, '1 A service on three servers', 'sh'))
         for name in re.findall(r'^(\w+)\(\)', shell, re.M):
             self.assertNotIn(name, ('cargo', 'go', 'node', 'npm', 'python'))
             self.assertIsNone(shutil.which(name))

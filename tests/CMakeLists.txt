@@ -121,6 +121,8 @@ rcs_gtest(scenario DIR scenario DEPS raft)
 if(TARGET paper)
   target_sources(paper PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/scenario/cluster.cpp)
 endif()
+find_path(RAFTCS_NODE_TYPES worker_threads.d.ts NO_DEFAULT_PATH PATH_SUFFIXES @types/node
+  PATHS /usr/share/nodejs /usr/lib/node_modules /usr/local/lib/node_modules ENV RAFTCS_TEST_CACHE)
 file(GLOB more CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*/CMakeLists.txt)
 foreach(list ${more})
   get_filename_component(dir ${list} DIRECTORY)

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""run_client_examples.py: runs the code blocks of a binding's README unchanged.
+"""run_client_examples.py: runs the code blocks of a binding's README and table page unchanged.
 
     run_client_examples.py node|go|rust|java     with RAFTCS_BUILD_DIR
 
@@ -7,13 +7,17 @@ A wrapper supplies the code that the page leaves to the reader. The examples loo
 program is stopped once it has printed the expected output.
 """
 import os
+import shlex
+import shutil
 import subprocess
 import sys
 import threading
 import unittest
+from unittest import mock
 
 from pages import BUILD, ROOT, Page, blocks, run, tool
 
+NODE_TYPES = os.environ.get('RAFTCS_NODE_TYPES', '')
 GO = '''package main
 
 import ("context"; "errors"; "fmt"; "log"; "raftcs")
@@ -32,6 +36,32 @@ func run(ctx context.Context) error {
 }
 
 func main() { log.Fatal(run(context.Background())) }
+'''
+GO_CLIENT = '''package main
+
+import ("context"; "fmt"; "log"; "os"; "raftcs"; "raftcs/service")
+
+type Job struct { Name, State string; Due int64 }
+type NextUpArgs struct { Count int }
+
+var Jobs = &service.TableService{ID: "org.example.jobs"}
+var NextUp = service.TableQuery[NextUpArgs, []string](Jobs, "next_up", nil)
+%s
+func follow(ctx context.Context, client *raftcs.Client, show func([]string, error)) error {
+%s
+    return nil
+}
+
+func run(ctx context.Context) error {
+%s
+    return nil
+}
+
+func init() {
+    if os.Args[len(os.Args)-1] == "call" {
+        log.Fatal(run(context.Background()))
+    }
+}
 '''
 GO_SUM = '''
 var sum int
@@ -52,6 +82,20 @@ async fn run() -> raftcs::Result<()> {
 
 fn main() {
     raftcs::block_on(run()).unwrap();
+}
+'''
+RUST_CLIENT = '''
+async fn run() -> raftcs::Result<()> {
+    %s
+    Ok(())
+}
+
+fn main() -> impl std::process::Termination {
+    if std::env::args().any(|argument| argument == "call") {
+        raftcs::block_on(run()).unwrap();
+        std::process::exit(0);
+    }
+    serve(&[ServiceType::of::<Seats>()])
 }
 '''
 RUST_SQL = '''fn run(endpoints: &str) -> raftcs::sql::Result<()> {
@@ -87,12 +131,33 @@ public class Main {
     }
 }
 '''
+JAVA_CLIENT = '''import java.util.List;
+import org.raftcs.*;
+import org.raftcs.service.*;
+
+public class Call {
+    record Job(String name, String state, long due) {}
+    interface Jobs { List<String> nextUp(int count); }
+%s
+    static void show(List<String> names) {}
+
+    static void follow(Client client) {
+%s
+    }
+
+    public static void main(String[] arguments) {
+%s
+    }
+}
+'''
 
 
 class ClientPage(Page):
     def setUp(self):
         super().setUp()
-        self.endpoint = self.start()
+        self.enterContext(mock.patch.dict(os.environ, self.environment()))
+        plugins = shutil.copytree(os.environ['RAFTCS_PLUGINS_DIR'], f'{self.folder}/plugins')
+        self.endpoint = self.start(plugins)
         run([tool('raftcs'), '-e', self.endpoint, 'queue', 'create', 'mail'])
         run([tool('raftcs'), '-e', self.endpoint, 'queue', 'put', 'mail', 'letter'])
         self.write('raftcs.pc', 'Name: raftcs\nDescription: built\nVersion: 0\n'
@@ -118,12 +183,24 @@ class ClientPage(Page):
         timer.cancel()
         self.assertFalse(left, said)
 
-    def programs(self, language, title, fence, frame):
-        """Builds one program from the first block and the errors block, and one from the workers
+    def deploy(self, type_id, *command):
+        """Creates the service of a table page, whose program is the command."""
+        script = f'#!/bin/sh\nexec {shlex.join(command)} "$@"\n'
+        os.chmod(self.write('service.new', script), 0o755)
+        os.rename(f'{self.folder}/service.new', f'{self.folder}/plugins/service.run')
+        name = type_id.split('.')[-1]
+        run([tool('raftcs'), '-e', self.endpoint, 'service', 'create', name, type_id])
+
+    def first_call(self, language, title, fence):
+        source = blocks(f'bindings/{language}/README.md', title, fence)[0]
+        return source.replace('127.0.0.1:7001', self.endpoint)
+
+    def programs(self, language, fence, frame):
+        """Builds one program from the kv block and the errors block, and one from the workers
         block."""
         page = f'bindings/{language}/README.md'
         first, errors, work = (blocks(page, heading, fence)[0]
-                               for heading in (title, 'Errors', 'Workers'))
+                               for heading in ('The key-value store', 'Errors', 'Workers'))
         for source in (self.joined(first, errors), work):
             yield (frame % source).replace('127.0.0.1:7001', self.endpoint)
 
@@ -135,10 +212,31 @@ class ClientPage(Page):
 
 
 class Node(ClientPage):
-    def test_page(self):
+    def setUp(self):
+        super().setUp()
         os.mkdir(os.path.join(self.folder, 'node_modules'))
         os.symlink(ROOT, os.path.join(self.folder, 'node_modules/raftcs'))
-        first, work = self.programs('node', 'raftcs for Node.js', 'js', NODE)
+
+    @unittest.skipUnless(shutil.which('tsc') and os.path.isdir(NODE_TYPES),
+                         'needs node-typescript and @types/node')
+    def test_table_service(self):
+        page = 'docs/extend/tables-typescript.md'
+        os.mkdir(f'{self.folder}/node_modules/@types')
+        os.symlink(NODE_TYPES, f'{self.folder}/node_modules/@types/node')
+        for name, heading in (('bank.ts', 'Write the service'), ('unit.ts', 'Test it'),
+                              ('embed.ts', 'Deploy or embed it')):
+            self.write(name, blocks(page, heading, 'ts')[0])
+        compile_bank = blocks(page, 'Deploy or embed it', 'sh')[0].splitlines()[0]
+        self.build(*compile_bank.removeprefix('npx ').split(), '--skipLibCheck', 'unit.ts',
+                   'embed.ts')
+        self.says(['node', 'unit.js'], '300')
+        self.says(['node', 'embed.js'], "{ owner: 'ann', cents: 300 }")
+        self.deploy('org.example.bank', 'node', f'{self.folder}/bank.js')
+        self.write('call.mjs', self.first_call('node', 'raftcs for Node.js', 'js'))
+        self.says(['node', 'call.mjs'], "{ owner: 'ann', cents: 300 }")
+
+    def test_page(self):
+        first, work = self.programs('node', 'js', NODE)
         self.says(['node', self.write('first.mjs', first)], 'blue 1', 'put blue')
         self.says(['node', self.write('work.mjs', work)], 'sent letter')
 
@@ -150,8 +248,19 @@ class Go(ClientPage):
         self.build('go', 'mod', 'edit', '-require', 'raftcs@v0.4.0',
                    '-replace', f'raftcs={ROOT}/bindings/go')
 
+    def test_table_service(self):
+        """The blocks on indexes and live queries are only compiled."""
+        service, indexes, watch = (blocks('docs/extend/tables-go.md', heading, 'go')[0] for heading
+                                   in ('Table services in Go', 'Indexes', 'Live queries'))
+        call = self.first_call('go', 'raftcs for Go', 'go')
+        self.write('main.go', service)
+        self.write('call.go', GO_CLIENT % (indexes, watch, call))
+        self.build('go', 'build', '-o', 'page', '.')
+        self.deploy('org.example.bank', f'{self.folder}/page')
+        self.says([f'{self.folder}/page', 'call'], '500 <nil>')
+
     def test_page(self):
-        first, work = self.programs('go', 'raftcs for Go', 'go', GO)
+        first, work = self.programs('go', 'go', GO)
         for source, wanted in ((first, ('1 <nil>', 'colour')), (work, ('sent letter',))):
             self.write('main.go', source)
             self.build('go', 'build', '-o', 'page', '.')
@@ -176,17 +285,26 @@ class Go(ClientPage):
 
 
 class Rust(ClientPage):
-    def program_says(self, source, *wanted):
+    def program(self, source):
         self.write('Cargo.toml', '[package]\nname = "page"\nversion = "0.1.0"\nedition = "2021"\n'
                    f'[dependencies]\nraftcs = {{ path = "{ROOT}/bindings/rust" }}\n')
         self.write('src/main.rs', source)
         self.build('cargo', 'build', '--quiet')
-        self.says([os.path.join(self.folder, 'target/debug/page')], *wanted)
+        return os.path.join(self.folder, 'target/debug/page')
+
+    def program_says(self, source, *wanted):
+        self.says([self.program(source)], *wanted)
 
     def test_page(self):
-        first, work = self.programs('rust', 'raftcs for Rust', 'rust', RUST)
+        first, work = self.programs('rust', 'rust', RUST)
         self.program_says(first, '2', 'Put(')
         self.program_says(work, 'sent letter')
+        # A test of its own would compile the binding again.
+        service = blocks('docs/extend/tables-rust.md', 'Table services in Rust', 'rust')[0]
+        call = self.first_call('rust', 'raftcs for Rust', 'rust')
+        program = self.program(service + RUST_CLIENT % call)
+        self.deploy('org.example.theatre.seats', program)
+        self.says([program, 'call'], 'Some("ann")')
 
     @unittest.skipUnless(os.path.exists(os.path.join(os.environ['RAFTCS_PLUGINS_DIR'], 'sql.so')),
                          'needs SQLite')
@@ -210,11 +328,24 @@ class Java(ClientPage):
         page = 'bindings/java/README.md'
         run([tool('raftcs'), '-e', self.endpoint, 'service', 'create', 'shop', 'org.raftcs.sql'])
         first, *others, work = (blocks(page, heading, 'java')[0] for heading in (
-            'raftcs for the JVM', 'Errors', 'Keys', 'Locks', 'SQL',
-            'A session that outlives its process', 'Workers'))
+            'The key-value store', 'Errors', 'Keys', 'SQL', 'Workers'))
         self.program_says(first, 'blue 1', 'PUT Optional[blue]')
         self.program_says(''.join(f'{{\n{each}}}\n' for each in (*others, work)), 'hosts/a',
-                          'true', 'working as number', 'sold', 'sent letter')
+                          'true', 'sold', 'sent letter')
+
+    def test_table_service(self):
+        """The blocks on indexes and live queries are only compiled."""
+        service, indexes, watch = (
+            blocks('docs/extend/tables-java.md', heading, 'java')[0]
+            for heading in ('Table services in Java', 'Indexes', 'Live queries'))
+        call = self.first_call('java', 'raftcs for the JVM', 'java')
+        classes = f'{BUILD}/raftcs.jar:{self.folder}'
+        self.build('javac', '-J-XX:TieredStopAtLevel=1', '-cp', classes,
+                   self.write('Bank.java', service),
+                   self.write('Call.java', JAVA_CLIENT % (indexes, watch, call)))
+        java = ['java', '-XX:TieredStopAtLevel=1', '-cp', classes]
+        self.deploy('org.example.bank', *java, 'Bank')
+        self.says([*java, 'Call'], 'balance 500')
 
 
 if __name__ == '__main__':

@@ -31,8 +31,6 @@ list(APPEND node_tests tables_bank_node tables_jobs_node tables_values_node
 find_program(RAFTCS_TSC tsc)
 find_program(RAFTCS_NPM npm)
 find_program(RAFTCS_ESBUILD esbuild)
-find_path(RAFTCS_NODE_TYPES worker_threads.d.ts NO_DEFAULT_PATH PATH_SUFFIXES @types/node
-  PATHS /usr/share/nodejs /usr/lib/node_modules /usr/local/lib/node_modules ENV RAFTCS_TEST_CACHE)
 if(RAFTCS_TSC AND RAFTCS_NPM AND RAFTCS_ESBUILD AND RAFTCS_NODE_TYPES)
   rcs_tables_test(project typescript)
   set_property(TEST tables_project_typescript APPEND PROPERTY ENVIRONMENT

@@ -13,6 +13,7 @@
 #include <cstring>
 #include <deque>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <stdexcept>
@@ -458,6 +459,80 @@ bool agrees(const Object& stored, const Object& own) {
   });
 }
 
+// The size of a struct that has only the listed fields, packed or with the usual padding.
+template <Record T>
+constexpr size_t listed_size(bool is_padded) {
+  size_t size = 0;
+  const auto add = [&](size_t bytes, size_t alignment) {
+    size = (is_padded ? (size + alignment - 1) / alignment * alignment : size) + bytes;
+  };
+  [&]<class... Fields>(std::tuple<Fields...>*) {
+    (add(sizeof(Fields), alignof(Fields)), ...);
+  }(static_cast<decltype(std::declval<T>().raftcs_fields())*>(nullptr));
+  add(0, alignof(T));
+  return size;
+}
+
+template <class T>
+concept HasRoomForPointer = Record<T> && sizeof(T) >= listed_size<T>(false) + sizeof(void*);
+
+// A comparator with state may be unable to compare a key that a command has removed.
+template <class T>
+concept HasMovableElements =
+    !HasOwnOrder<T> && std::allocator_traits<typename T::allocator_type>::is_always_equal::value;
+
+// A record with members that are not listed may point into its own, new elements.
+template <class T>
+concept CanReuseElements = HasMovableElements<T> || Tuple<T> || kIs<T, std::optional> ||
+    (Record<T> && (!HasRoomForPointer<T> || sizeof(T) == listed_size<T>(true)));
+
+// Moves the content of `restored` into the elements that a constructor has made for `original`,
+// and gives those to `restored`. A member that is not listed may point to them.
+template <class T>
+void reuse_elements([[maybe_unused]] T& restored, [[maybe_unused]] T& original) {
+  [[maybe_unused]] const auto refill = [](auto& element, auto& content) {
+    typed::reuse_elements(content, element);
+    element = std::move(content);
+  };
+  if constexpr (!CanReuseElements<T>) {
+    return;
+  } else if constexpr (Record<T>) {
+    auto fields = restored.raftcs_fields(), original_fields = original.raftcs_fields();
+    typed::reuse_elements(fields, original_fields);
+  } else if constexpr (Tuple<T>) {
+    [&]<size_t... kAt>(std::index_sequence<kAt...>) {
+      (typed::reuse_elements(std::get<kAt>(restored), std::get<kAt>(original)), ...);
+    }
+    (std::make_index_sequence<std::tuple_size_v<T>>());
+  } else if constexpr (kIs<T, std::optional>) {
+    if (restored && original) typed::reuse_elements(*restored, *original);
+  } else if constexpr (kIs<T, std::map>) {
+    while (!original.empty()) {
+      auto node = original.extract(original.begin());
+      if (auto content = restored.extract(node.key())) {
+        refill(node.key(), content.key());
+        refill(node.mapped(), content.mapped());
+        restored.insert(std::move(node));
+      }
+    }
+  } else if constexpr (kIs<T, std::set>) {
+    while (!original.empty()) {
+      auto node = original.extract(original.begin());
+      if (auto content = restored.extract(node.value())) {
+        refill(node.value(), content.value());
+        restored.insert(std::move(node));
+      }
+    }
+  } else {
+    original.resize(restored.size());
+    if constexpr (std::is_scalar_v<typename T::value_type>)
+      std::copy(restored.begin(), restored.end(), original.begin());
+    else
+      for (size_t at = 0; at < restored.size(); ++at) refill(original[at], restored[at]);
+    restored.swap(original);
+  }
+}
+
 // Each get() returns false if the value is not of the type.
 template <Use kUse>
 class Decoder {
@@ -610,7 +685,17 @@ class Decoder {
     });
     return same;
   }
-  template <class T>
+  template <class Owner, class T>
+  bool get_member(const msgpack::object& from, T& member) {
+    if constexpr (kUse == Use::state && HasRoomForPointer<Owner> && CanReuseElements<T>) {
+      T original{};
+      original = std::move(member);
+      return get(from, member) && (typed::reuse_elements(member, original), true);
+    } else {
+      return get(from, member);
+    }
+  }
+  template <class Owner, class T>
   bool get_omitted(T& member) {
     if constexpr (kUse == Use::call) {
       return get(nil_object(), member);
@@ -624,7 +709,7 @@ class Decoder {
         const auto own = parse(bytes, zone, SIZE_MAX);
         stored.is_own = own && agrees(stored.value, *own);
       }
-      return *stored.is_own || get(stored.value, member);
+      return *stored.is_own || get_member<Owner>(stored.value, member);
     }
   }
   template <Record T>
@@ -633,7 +718,8 @@ class Decoder {
     for_each_field(to, [&](std::string_view name, auto& member) {
       const Step<kUse> step(path_, name);
       const auto field = given.extract(name);
-      ok = ok && (field ? this->get(*field.mapped(), member) : this->get_omitted(member));
+      ok = ok && (field ? this->template get_member<T>(*field.mapped(), member)
+                        : this->template get_omitted<T>(member));
     });
     // A later build may have added fields to a stored default.
     if (given.empty() || skips_unknown_fields ||

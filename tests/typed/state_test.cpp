@@ -145,12 +145,62 @@ void a_lone_string_is_parsed_as_msgpack_does() {
   }
 }
 
+struct Shelf {
+  std::vector<int> counts{0, 0};
+  RAFTCS_FIELDS(counts)
+};
+
+struct Till {
+  std::vector<int> coins{0};
+  RAFTCS_FIELDS(coins)
+  int* first = coins.data();
+};
+
+struct Store {
+  std::map<std::string, Shelf> shelves{{"gone", {}}, {"main", {}}};
+  std::optional<std::pair<Shelf, std::deque<Shelf>>> spare{{{}, {Shelf{}}}};
+  std::set<int> sizes{1, 2};
+  std::vector<bool> flags{true};
+  Shelf unchanged;
+  Tree tree;
+  Till till;
+  RAFTCS_FIELDS(shelves, spare, sizes, flags, unchanged, tree, till)
+
+  std::vector<const void*> addresses() const {
+    return {&shelves.at("main"),         &shelves.at("main").counts[1],
+            &spare->first.counts[0],     &spare->second.front(),
+            &spare->second[0].counts[0], &*sizes.find(1),
+            unchanged.counts.data(),     &shelves};
+  }
+  std::vector<const void*> unlisted = addresses();
+};
+
+void unlisted_pointers_into_the_state_stay_valid() {
+  Store written;
+  written.shelves.erase("gone");
+  for (const char* name : {"a", "b", "main"}) written.shelves[name].counts[1] = 7;
+  written.spare->first.counts.pop_back();
+  written.spare->second.emplace_back();
+  written.sizes.insert({3, 4});
+  *written.till.first = 5;
+  written.flags.push_back(false);
+  written.tree.children.emplace_back();
+  const std::string bytes = save(written);
+  msgpack::zone zone;
+  Store restored;
+  expect(Decoder<Use::state>().get_state(parse(bytes, zone).value(), restored), "a restore");
+  expect(save(restored) == bytes, "the same state");
+  expect(restored.addresses() == restored.unlisted, "the elements that the constructor made");
+  expect(restored.till.first == restored.till.coins.data(), "a record's own pointer");
+}
+
 }  // namespace
 
 int main() try {
   a_changed_default_keeps_the_stored_values();
   a_record_gains_and_loses_a_field();
   a_comparator_is_restored_or_refused();
+  unlisted_pointers_into_the_state_stay_valid();
   a_lone_string_is_parsed_as_msgpack_does();
 } catch (const std::exception& failure) {
   std::cerr << failure.what() << "\n";

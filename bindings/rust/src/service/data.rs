@@ -125,8 +125,12 @@ impl Writer {
             self.array(fields.len());
             fields.iter().for_each(|(_, value)| value.write(self));
         } else {
-            self.map(fields.len());
-            fields.iter().for_each(|(name, value)| value.write(self.text(name)));
+            self.map(fields.iter().filter(|(name, _)| self.table.includes(name)).count());
+            for (name, value) in fields {
+                if self.table.includes(name) {
+                    value.write(self.text(name));
+                }
+            }
         }
     }
 

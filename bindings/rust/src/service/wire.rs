@@ -51,6 +51,8 @@ pub(crate) struct TableWriting {
     /// A record may be an array of its fields.
     pub(crate) is_by_position: bool,
     pub(crate) destination: Destination,
+    /// Records omit the fields of other names.
+    pub(crate) only_fields: Option<&'static [String]>,
     /// Why the value could not be read back.
     pub(crate) loss: Option<String>,
     /// How the value is read back differently, which may be intended.
@@ -58,6 +60,12 @@ pub(crate) struct TableWriting {
     /// The fields that `skip_serializing_if` has omitted.
     #[cfg(feature = "serde")]
     pub(crate) skipped: std::collections::BTreeSet<&'static str>,
+}
+
+impl TableWriting {
+    pub(crate) fn includes(&self, field: &str) -> bool {
+        self.only_fields.map_or(true, |names| names.iter().any(|name| name == field))
+    }
 }
 
 /// Parses `[name, value...]`.

@@ -144,6 +144,18 @@ pub(super) fn parse_timestamp(text: &str) -> Option<SystemTime> {
     Some(time + Duration::from_nanos(number(20, 29)? as u64))
 }
 
+/// Reads the forms that the library accepts: any offset, and up to nine decimals.
+pub(super) fn parse_rfc3339(text: &str) -> Option<SystemTime> {
+    let (date, rest) = (text.get(..10)?, text.get(11..)?);
+    let (clock, zone) = rest.split_at(rest.find(['Z', 'z', '+', '-'])?);
+    let (clock, decimals) = clock.split_once('.').unwrap_or((clock, ""));
+    let local = parse_timestamp(&format!("{date}T{clock}.{decimals:0<9}Z"))?;
+    let (hours, minutes) = zone[1..].split_once(':').unwrap_or(("0", "0"));
+    let number = |digits: &str| digits.parse::<u8>().ok().map(u64::from);
+    let offset = Duration::from_secs(number(hours)? * 3600 + number(minutes)? * 60);
+    Some(if zone.starts_with('-') { local + offset } else { local - offset })
+}
+
 /// An exact decimal number of any length, such as `-12.50`. It keeps trailing zeros, and compares
 /// by value. For arithmetic, convert it to and from whole units.
 #[derive(Clone, Debug)]

@@ -232,7 +232,7 @@ macro_rules! table_service {
                     $crate::methods!(@name $table), $crate::data!(@probe $table_type, key_order)
                 ).with_options(
                     &[$($crate::methods!(@name $former)),*], &[$(stringify!($option))?]
-                )),+]
+                )$($(.with_index($crate::methods!(@name $index), &[$($field),+]))+)?),+]
             }
             fn index_declarations() -> Vec<String> {
                 vec![$($($(

@@ -14,6 +14,7 @@ mod findings;
 mod formats;
 mod harness;
 pub(crate) mod index;
+mod index_check;
 #[doc(hidden)]
 pub mod internal;
 mod macros;

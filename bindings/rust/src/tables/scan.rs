@@ -156,7 +156,7 @@ impl<K: Data, V: Data> Iterator for Scan<K, V> {
         let batch = self.batch.as_mut()?;
         let rest = &batch.values[batch.used_bytes..];
         let mut reader = Reader(rest);
-        let key = table.decode(reader.typed_value());
+        let key = table.decode(&table.declared.key, reader.typed_value());
         let last = self.last.get_or_insert_with(Vec::new);
         rest[..rest.len() - reader.0.len()].clone_into(last);
         let row = table.decode_row(&mut reader, batch.next_origin);

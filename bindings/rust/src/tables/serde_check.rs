@@ -206,7 +206,7 @@ fn differs_by_hash_order<T: Serialize + DeserializeOwned>(stored: &Value, writte
 }
 
 /// Fills in omitted fields as the library does, and fails where the library would.
-fn complete<'a>(shape: &'a Shape, value: &mut Value<'a>) -> Result<(), String> {
+pub(super) fn complete<'a>(shape: &'a Shape, value: &mut Value<'a>) -> Result<(), String> {
     match (shape, value) {
         (Shape::List(item), Value::Array(items)) => {
             items.iter_mut().try_for_each(|each| complete(item, each))

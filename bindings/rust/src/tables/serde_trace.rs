@@ -19,7 +19,7 @@ use std::alloc::Layout;
 use std::any::{type_name, TypeId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem::take;
-use std::panic::catch_unwind;
+use std::panic::{catch_unwind, AssertUnwindSafe};
 use std::sync::RwLock;
 use std::time::Duration;
 
@@ -118,7 +118,7 @@ where
             let mut tracer = Tracer::default();
             (cfg!(panic = "unwind") && tracer.declare(printer).is_ok()).then_some(tracer)
         });
-        tracer.ok().flatten().unwrap_or_default().keep::<T>(Destination::Argument, Shape::Scalar)
+        tracer.ok().flatten().unwrap_or_default().keep::<T>(Destination::Argument, Shape::UNKNOWN)
     })
 }
 
@@ -139,6 +139,10 @@ pub fn trace<T: Serialize + DeserializeOwned + 'static>(
         panic!("a table service cannot use {}: {fault}", place_of::<T>(&tracer.path))
     });
     findings::with(|findings| tracer.warn::<T>(findings));
+    // Serialize may panic at a made-up value, which must not keep the service from loading.
+    let encode = AssertUnwindSafe(|| Some(serialized(&tracer.sample::<T>().ok()?).bytes));
+    let sample = cfg!(panic = "unwind").then(|| catch_unwind(encode).ok()?).flatten();
+    findings::with(|findings| findings.serde_samples.push(sample.unwrap_or_default()));
     if !tracer.cells.is_empty() {
         DECLARES_OPAQUE_TYPE.with(|flag| flag.set(true));
     }

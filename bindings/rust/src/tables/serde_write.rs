@@ -223,8 +223,12 @@ impl Items<'_> {
         Ok(())
     }
 
+    fn may_be_time(&self) -> bool {
+        matches!(self.name, "SystemTime" | "Duration")
+    }
+
     fn as_time(&self) -> Option<(&'static str, Duration)> {
-        matches!(self.name, "SystemTime" | "Duration").then(|| ())?;
+        self.may_be_time().then(|| ())?;
         let record = Value::parse(&self.out.bytes[self.start..], 1)?;
         let (names, numbers): (Vec<_>, Vec<_>) =
             record.pairs()?.map(|pair| (pair[0].text().unwrap_or(""), &pair[1])).unzip();
@@ -269,6 +273,9 @@ impl ser::SerializeStruct for Items<'_> {
         name: Name,
         value: &T,
     ) -> Result<(), Fault> {
+        if !self.out.table.includes(name) && !self.may_be_time() {
+            return Ok(());
+        }
         self.out.text(name);
         self.add(value)
     }

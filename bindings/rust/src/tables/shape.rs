@@ -5,7 +5,8 @@ use crate::msgpack::{Reader, Value, NIL};
 
 /// An optional type has the shape of its content.
 pub enum Shape {
-    Scalar,
+    /// Holds its declaration.
+    Scalar(String),
     List(Box<Shape>),
     Map(Box<Shape>),
     Tuple(Vec<Shape>),
@@ -17,20 +18,21 @@ pub struct Field {
     pub names: Vec<String>,
     pub shape: Shape,
     /// What the library stores if a method omits the field.
-    #[cfg_attr(not(feature = "serde"), allow(dead_code))]
     pub default: Option<Vec<u8>>,
 }
 
 impl Shape {
+    pub const UNKNOWN: Shape = Shape::Scalar(String::new());
+
     /// The library reports a malformed declaration before any method runs.
     pub fn of(declaration: &str) -> Shape {
-        Parser(declaration).shape().unwrap_or(Shape::Scalar)
+        Parser(declaration).shape().unwrap_or(Shape::UNKNOWN)
     }
 
     pub(crate) fn read<'a>(&'a self, from: &mut Reader<'a>) -> Option<Value<'a>> {
         let mut items = Vec::new();
         match self {
-            Shape::Scalar => from.typed_value(),
+            Shape::Scalar(_) => from.typed_value(),
             _ if from.0.first() == Some(&NIL) => from.typed_value(),
             Shape::List(item) => {
                 for _ in 0..from.count()? {
@@ -110,13 +112,15 @@ impl<'a> Parser<'a> {
         if self.take("(") {
             return self.list(")", Self::shape).map(Shape::Tuple);
         }
-        let name = self.word();
+        let (start, name) = (self.0, self.word());
         if !self.take("[") {
-            return Some(Shape::Scalar);
+            return Some(Shape::Scalar(name.into()));
         }
         if name == "enum" || name == "bytes" {
             self.skip_to(&[']'])?;
-            return self.take("]").then_some(Shape::Scalar);
+            return self
+                .take("]")
+                .then(|| Shape::Scalar(start[..start.len() - self.0.len()].into()));
         }
         let content = self.list("]", Self::shape)?.pop()?;
         Some(match name {

@@ -2,8 +2,8 @@
 
 use super::call::{Answer, TableState, Transaction};
 use super::defaults::parsed;
+use super::index_check::StoredType;
 use super::row::Row;
-use super::shape::Shape;
 use super::sys::{self, Packed, ORIGIN_UNKNOWN};
 use super::{findings, traceback};
 use crate::msgpack::Reader;
@@ -86,7 +86,8 @@ pub struct TableType {
     pub declaration: String,
     pub(super) name: &'static str,
     pub(super) key_order: KeyOrder,
-    row: Shape,
+    pub(super) key: StoredType,
+    row: StoredType,
     /// Part of the key or the row implements `Data` itself, or has interior mutability.
     is_opaque: bool,
 }
@@ -98,6 +99,27 @@ impl TableType {
         }
         self.declaration.extend(options.iter().flat_map(|option| [" ", option]));
         self
+    }
+
+    /// The library reports a field that does not exist.
+    pub fn with_index(mut self, index: &'static str, fields: &[&'static str]) -> Self {
+        for field in fields {
+            if !self.row.add_indexed(index, field, "$row") {
+                self.key.add_indexed(index, field, "$key");
+            }
+        }
+        self
+    }
+
+    pub(super) fn index_warnings(&self) -> impl Iterator<Item = String> + '_ {
+        self.key.probe().chain(self.row.probe()).map(|field| {
+            format!(
+                "for some values in table '{}', {}, so the index can miss older or imported rows. \
+                 Store those again, and compute the field in the command",
+                self.name,
+                field.mismatch()
+            )
+        })
     }
 }
 
@@ -120,13 +142,17 @@ pub struct Table<K, V> {
 impl<K: Data, V: Data> AnyTable for Table<K, V> {
     fn declare(name: &'static str, key_order: KeyOrder) -> TableType {
         DECLARES_OPAQUE_TYPE.with(|flag| flag.set(false));
-        let (key, row) = (K::declare(0), V::declare(0));
+        let is_opaque = || DECLARES_OPAQUE_TYPE.with(Cell::get);
+        let key = K::declare(0);
+        let key_type = StoredType::of::<K>(&key, is_opaque());
+        let row = V::declare(0);
         TableType {
             declaration: format!("{name}: {key} -> {row}"),
             name,
             key_order,
-            row: Shape::of(&row),
-            is_opaque: DECLARES_OPAQUE_TYPE.with(Cell::get),
+            key: key_type,
+            row: StoredType::of::<V>(&row, is_opaque()),
+            is_opaque: is_opaque(),
         }
     }
 
@@ -280,7 +306,7 @@ impl<K: Data, V: Data> Table<K, V> {
 
     #[track_caller]
     pub(super) fn decode_row(&self, from: &mut Reader, origin: u64) -> Row<V> {
-        let row = self.decode(self.declared.row.read(from));
+        let row = self.decode(&self.declared.row, self.declared.row.shape.read(from));
         if origin == ORIGIN_UNKNOWN {
             return Row::new(row);
         }
@@ -288,29 +314,50 @@ impl<K: Data, V: Data> Table<K, V> {
     }
 
     #[track_caller]
-    pub(super) fn decode<T: Data>(&self, value: Option<Value>) -> T {
-        if let Some(decoded) = value.and_then(|value| T::read(&value, Purpose::Call)) {
+    pub(super) fn decode<T: Data>(&self, stored: &StoredType, value: Option<Value>) -> T {
+        let read = |value| Some((value, T::read(value, Purpose::Call)?));
+        if let Some((value, decoded)) = value.as_ref().and_then(read) {
+            if stored.is_checked() && !self.state().has_stale_row.get() {
+                self.warn_if_stale(stored, value, &decoded);
+            }
             return decoded;
         }
         let (table, name, why) = (self.declared.name, type_name::<T>(), findings::take_rejection());
         self.transaction.fail(format!("table '{table}' has a value that is no valid {name}{why}"))
     }
 
+    /// Does not fail the call, because a repair must read the row.
+    fn warn_if_stale(&self, stored: &StoredType, value: &Value, decoded: &dyn Data) {
+        if let Some(field) = stored.changed_field(value, decoded) {
+            self.state().has_stale_row.set(true);
+            self.transaction.note(&format!(
+                "in a row of table '{}', {}, so the index misses the row. Store the rows again",
+                self.declared.name,
+                field.mismatch()
+            ));
+        }
+    }
+
     #[track_caller]
     fn key_to_store(&self, key: &(impl Key<K> + ?Sized)) -> Vec<u8> {
-        self.encode_checked::<K>(&|out| key.write_key(out), Location::caller())
+        self.encode_checked::<K>(&self.declared.key, &|out| key.write_key(out), Location::caller())
     }
 
     /// Keeps the call from committing a key or row that cannot be read back. Does not unwind.
-    fn encode_checked<T: Data>(&self, write: &dyn Fn(&mut Writer), caller: Caller) -> Vec<u8> {
+    fn encode_checked<T: Data>(
+        &self,
+        stored: &StoredType,
+        write: &dyn Fn(&mut Writer),
+        caller: Caller,
+    ) -> Vec<u8> {
         let TableType { name, is_opaque, .. } = *self.declared;
         let mut out = Writer::new(Purpose::Call);
         out.table.destination = Destination::Table;
-        out.table.is_by_position = !is_opaque;
+        let reads_back = is_opaque || stored.is_checked();
+        out.table.is_by_position = !reads_back;
         write(&mut out);
-        if is_opaque && out.is_valid && T::read(&parsed(&out.bytes), Purpose::Call).is_none() {
-            let why = findings::take_rejection();
-            out.table.loss.get_or_insert(format!("{} rejects it{why}", type_name::<T>()));
+        if reads_back && out.is_valid && out.table.loss.is_none() {
+            out.table.loss = loss_in_reading::<T>(stored, &out.bytes);
         }
         if let Some(loss) = out.table.loss {
             let reason = format!("table '{name}' cannot store a value: {loss}");
@@ -328,7 +375,8 @@ impl<K: Data, V: Data> Table<K, V> {
 
     fn write(&self, key: &[u8], row: &V, caller: Caller) -> i32 {
         let origin = self.transaction.state().origins.borrow().of(row);
-        self.put(key, &self.encode_checked::<V>(&|out| row.write(out), caller), origin)
+        let bytes = self.encode_checked::<V>(&self.declared.row, &|out| row.write(out), caller);
+        self.put(key, &bytes, origin)
     }
 
     fn put(&self, key: &[u8], row: &[u8], origin: u64) -> i32 {
@@ -349,6 +397,24 @@ impl<K: Data, V: Data> Table<K, V> {
     fn count_write(&self) {
         let writes = &self.state().writes;
         writes.set(writes.get() + 1);
+    }
+}
+
+fn loss_in_reading<T: Data>(stored: &StoredType, bytes: &[u8]) -> Option<String> {
+    #[cfg_attr(not(feature = "serde"), allow(unused_mut))]
+    let mut written = parsed(bytes);
+    #[cfg(feature = "serde")]
+    if stored.is_checked() {
+        // Only serde omits fields. The library refuses a value that cannot be completed.
+        super::serde_check::complete(&stored.shape, &mut written).ok()?;
+    }
+    match T::read(&written, Purpose::Call) {
+        None => Some(format!("{} rejects it{}", type_name::<T>(), findings::take_rejection())),
+        Some(_) if !stored.is_checked() => None,
+        Some(copy) => {
+            let mismatch = stored.changed_field(&written, &copy)?.mismatch();
+            Some(format!("{mismatch}. Normalize it before you store it"))
+        }
     }
 }
 

@@ -1,6 +1,7 @@
 //! Rows, keys, arguments and results whose types derive Serialize and Deserialize.
 
 mod attributes;
+mod indexes;
 #[path = "../runner.rs"]
 mod runner;
 #[path = "../scripted.rs"]
@@ -230,5 +231,5 @@ fn unsupported_types_are_refused_at_the_start() -> Result<()> {
 }
 
 fn main() -> Result<()> {
-    runner::run(&[TESTS, attributes::TESTS].concat())
+    runner::run(&[TESTS, attributes::TESTS, indexes::TESTS].concat())
 }

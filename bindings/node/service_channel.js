@@ -91,13 +91,14 @@ function serveChannel(channel, definitions) {
     send(question);
     return receive()[1];
   };
+  const warn = (text) => send(['log', LOG_WARNING, text]);
   for (let replica; ;) {
     const [name, ...fields] = receive();
     try {
-      replica ??= new Replica(definitions.find(({ id }) => id === fields[0]), ask);
+      replica ??= new Replica(definitions.find(({ id }) => id === fields[0]), ask, warn);
       send(replica.handle(name, fields));
     } catch (error) {
-      send(['log', LOG_WARNING, String(error?.stack ?? error)]);
+      warn(String(error?.stack ?? error));
       send(['done', PLUGIN_FAILED, null, null, 0, String(error)]);
     }
   }

@@ -114,14 +114,17 @@ function replyWith(type, result) {
 class Replica {
   #definition;
   #codec; // null if the service writes its own snapshot
+  #warn;
   timers = new Timers();
 
   /** `ask` sends a question to the node and returns the first field of the answer. */
-  constructor(definition, ask) {
+  constructor(definition, ask, warn) {
     this.#definition = definition;
     this.ask = ask;
+    this.#warn = warn;
     const { Class } = definition;
     this.#codec = Class.prototype.writeSnapshot ? null : new StateCodec(Class);
+    for (const warning of this.#codec?.aliasWarnings() ?? []) warn(warning);
     this.state = this.#codec?.create() ?? new Class();
   }
 
@@ -221,6 +224,7 @@ class Replica {
         this.#send('write', data.subarray(at, at + PART_BYTES));
       }
     });
+    for (const warning of this.#codec?.newWarnings() ?? []) this.#warn(warning);
   }
 
   #digest() {

@@ -39,6 +39,13 @@ function privateFieldsOf(object) {
     .filter(({ value }) => value).map(({ name, value }) => [name, fetch(value)]));
 }
 
+/** The objects in an object's private fields and internal slots, such as a closure's scopes. */
+function internalsOf(object) {
+  return inspected(object, ({ privateProperties = [], internalProperties = [] }, fetch) =>
+    [...privateProperties, ...internalProperties].filter(({ value }) => value?.objectId)
+      .map(({ value }) => fetch(value)));
+}
+
 /** The [name, value] of a class, its base classes, and the variables around them. */
 function variablesOf(Class) {
   if (typeof Class !== 'function' || Class === Function.prototype) return [];
@@ -49,4 +56,4 @@ function variablesOf(Class) {
   return [...variables, [Class.name, Class], ...variablesOf(Object.getPrototypeOf(Class))];
 }
 
-module.exports = { privateFieldsOf, variablesOf };
+module.exports = { internalsOf, privateFieldsOf, variablesOf };

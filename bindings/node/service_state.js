@@ -4,6 +4,7 @@
 'use strict';
 
 const { inspect, isDeepStrictEqual, types } = require('node:util');
+const { aliasWarnings } = require('./service_aliases.js');
 const { Constants, childrenOf, dataOf, hasOnlyChildren, isFrozenConstant, isObject, kindOf, lockOf,
   noteFreezing } = require('./service_objects.js');
 const { privateFieldsOf, variablesOf } = require('./service_scope.js');
@@ -213,6 +214,8 @@ class StateCodec {
   #weakCollections;
   #constants;
   #initial; // the bytes of each field, before any command could change a shared default
+  #spare; // an instance that gets no commands
+  #sharedFields = new Set(); // its fields that have changed anyway
   #declared; // the fields that the constructor creates
   #initialHidden = new WeakMap();
   #inheritedCount = Object.keys(Object.prototype).length;
@@ -224,8 +227,32 @@ class StateCodec {
     this.#weakCollections = variables.filter(([, x]) => types.isWeakMap(x) || types.isWeakSet(x));
     this.#constants = new Constants(variables, sample, new Class());
     this.#initial = this.#defaultsOf(sample);
+    this.#spare = sample;
     this.#declared = Object.keys(sample);
     this.#prototype = Object.getPrototypeOf(sample);
+  }
+
+  /** Call it before create(), because a constructor may assign variables of its module. */
+  aliasWarnings() {
+    try {
+      return aliasWarnings(this.#Class,
+        (state) => [...this.#hiddenFields(state), ...variablesOf(this.#Class)]);
+    } catch (error) { // an exotic object must not halt the service
+      return [`cannot check the private fields: ${error}. Make sure that they do not capture an ` +
+        'object in the state'];
+    }
+  }
+
+  /** Reports each field once whose initial value is shared, and has changed. */
+  newWarnings() {
+    const now = this.#defaultsOf(this.#spare);
+    return [...this.#initial].flatMap(([name, bytes]) => {
+      if (this.#sharedFields.has(name) || now.get(name)?.equals(bytes)) return [];
+      this.#sharedFields.add(name);
+      return `the initial value of the field '${name}' is shared, and has changed. A restore ` +
+        'from a snapshot sets only the field, so other references to that value are stale on a ' +
+        'restored replica. Copy the value in the constructor';
+    });
   }
 
   create() {
@@ -247,13 +274,18 @@ class StateCodec {
     }
   }
 
-  /** The [name, printed value] of what a restore loses. Compilers turn #fields into WeakMaps. */
-  #hidden(owner, depth = 2) {
+  /** The [name, value] of what a restore loses. Compilers turn #fields into WeakMaps. */
+  #hiddenFields(owner) {
     const keys = Reflect.ownKeys(owner).filter((key) => typeof key === 'symbol' ||
       !Object.prototype.propertyIsEnumerable.call(owner, key));
-    const fields = [...privateFieldsOf(owner),
+    return [...privateFieldsOf(owner),
       ...keys.map((key) => [String(key), Object.getOwnPropertyDescriptor(owner, key).value]),
       ...this.#weakCollections.map(([name, all]) => [name, all.get?.(owner) ?? all.has(owner)])];
+  }
+
+  /** The hidden fields with printed values. */
+  #hidden(owner, depth = 2) {
+    const fields = this.#hiddenFields(owner);
     const isInstance = (value) => typeof value === 'object' && value !== null && !kindOf(value);
     return fields.map(([name, value]) => [name, inspect(value, WHOLE) +
       (depth > 1 && isInstance(value) ? this.#hidden(value, depth - 1) : '')]);

@@ -133,6 +133,15 @@ class State(unittest.TestCase):
         del limits['b']  # as in a new process
         self.assertEqual(decode(raw, Account=shared)[0].limits, {'a': 1, 'b': 2})
 
+    def test_a_change_of_a_shared_initial_value_is_reported_once(self) -> None:
+        shared: dict[str, int] = {}
+        codec = StateCodec(SimpleNamespace(limits=shared, own=[]), {})
+        self.assertEqual(codec.new_warnings(), [])
+        shared['a'] = 1
+        warning, = codec.new_warnings()
+        self.assertIn("initial value of the attribute 'limits'", warning)
+        self.assertEqual(codec.new_warnings(), [])
+
     def test_slots_are_state(self) -> None:
         class Base:
             __slots__ = ('last',)

@@ -121,6 +121,8 @@ func (c *channel) ask(question ...any) any {
 	return fields[0]
 }
 
+func (c *channel) warn(text string) { must(c.send("log", LogWarning, []byte(text))) }
+
 // statusInWords converts the node's answer to a question, for a message.
 func statusInWords(answer any) any {
 	if code, isStatus := answer.(int64); isStatus {

@@ -27,8 +27,11 @@ const (
 	flagEarlyReplies  = 32
 )
 
-// link sends a question to the node and returns the first field of the answer.
-type link interface{ ask(question ...any) any }
+type link interface {
+	// ask sends a question to the node and returns the first field of the answer.
+	ask(question ...any) any
+	warn(text string)
+}
 
 // handler runs one call and returns its `done`. A panic fails the call.
 type handler func(name string, fields []any) []any
@@ -107,12 +110,18 @@ type instance[S any] struct {
 	timers        *timers
 	node          link
 	initialFields values.Initial
+	spare         reflect.Value   // a state that gets no commands
+	isShared      map[string]bool // the fields of spare that have changed anyway
 }
 
 func (t *Type[S]) instantiate(node link) handler {
 	in := &instance[S]{Type: t, state: t.initial(), timers: newTimers(map[string]int64{}), node: node}
 	if t.WriteSnapshot == nil {
-		in.initialFields = values.InitialOf(reflect.ValueOf(t.initial()).Elem())
+		in.spare, in.isShared = reflect.ValueOf(t.initial()).Elem(), map[string]bool{}
+		in.initialFields = values.InitialOf(in.spare)
+		for _, warning := range values.AliasWarnings(in.spare.Addr(), reflect.ValueOf(in.state)) {
+			node.warn(warning)
+		}
 	}
 	return in.handle
 }

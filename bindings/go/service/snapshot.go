@@ -4,6 +4,7 @@ package service
 
 import (
 	"bufio"
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"hash/fnv"
@@ -39,6 +40,20 @@ func (in *instance[S]) snapshot() {
 	out := bufio.NewWriterSize(&snapshotStream{node: in.node}, partBytes)
 	in.write(out, in.initialFields)
 	must(out.Flush())
+	if in.WriteSnapshot == nil {
+		in.warnOfSharedChanges()
+	}
+}
+
+func (in *instance[S]) warnOfSharedChanges() {
+	for name, now := range values.InitialOf(in.spare) {
+		if !in.isShared[name] && !bytes.Equal(now, in.initialFields[name]) {
+			in.isShared[name] = true
+			in.node.warn("the initial value of the field '" + name + "' is shared, and has changed. " +
+				"A restore from a snapshot sets only the field, so other references to that " +
+				"value are stale on a restored replica. Copy the value in New")
+		}
+	}
 }
 
 func (in *instance[S]) digest() uint64 {

@@ -27,6 +27,7 @@ HOOKS = {"on_session_start": 1, "on_session_end": 2, "on_timer": 8, "on_index_ju
 HAS_DIGEST, BEGIN_HIGHEST, EARLY_REPLIES = 8, 16, 32
 DIGEST_KIND = 2 << 32
 LAYOUT_MASK, LAYOUT_SHIFT = 0x7FFFFF, 40
+LOG_WARNING = 3
 LOG_ERROR = 4
 FOREVER = -1
 _DONE_HEAD = b"\x95\xa4done\x00\xdd"  # ["done", 0, [ and then a count of 32 bits
@@ -167,6 +168,9 @@ class Instance:
 
     def on_snapshot(self, *_: Any) -> None:
         self._write_snapshot(lambda part: _check(self._channel.ask("write", part)))
+        if codec := self._replica.codec:
+            for warning in codec.new_warnings():
+                self._channel.send(pack(["log", LOG_WARNING, warning.encode()]))
 
     def on_digest(self, *_: Any) -> bytes:
         digest = hashlib.sha256()

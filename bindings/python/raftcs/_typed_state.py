@@ -379,6 +379,25 @@ class StateCodec:
         self._module = _Module(classes)
         self._initial = _Encoder(self._module).each_field(_attributes(fresh))
         self._first_name = next(iter(_attributes(fresh)), "")
+        self._spare = dict(_attributes(fresh))  # a command can change only what is shared
+        self._spare_bytes = {name: self._encode_spare(name) for name in self._spare}
+
+    def _encode_spare(self, name: str) -> Optional[bytes]:
+        try:
+            return self._module.content(self._spare[name])
+        except (TypeError, RuntimeError):  # changed to an unsupported value, or by another thread
+            return None
+
+    def new_warnings(self) -> List[str]:
+        """Reports each attribute once whose initial value is shared, and has changed."""
+        changed = [name for name, raw in self._spare_bytes.items()
+                   if self._encode_spare(name) != raw]
+        for name in changed:
+            del self._spare_bytes[name]
+        return [f"the initial value of the attribute '{name}' is shared, and has changed. A "
+                "restore from a snapshot sets only the attribute, so other references to that "
+                "value are stale on a restored replica. Copy the value in __init__"
+                for name in changed]
 
     def layout_hash(self) -> int:
         """Changes with the names of the fields, as the digest of an equal state does."""

@@ -4,6 +4,7 @@
 const assert = require('node:assert/strict');
 const { test } = require('node:test');
 const { helloOf } = require('../../../bindings/node/service_channel.js');
+const { Replica } = require('../../../bindings/node/service_replica.js');
 const { StateCodec } = require('../../../bindings/node/service_state.js');
 const { definitionOf } = require('../../../bindings/node/service_types.js');
 const { encode, parse } = require('../../../bindings/node/msgpack.js');
@@ -38,6 +39,65 @@ test('types and order survive a restore', () => {
   const copy = restored(value);
   assert.deepEqual(copy, value);
   assert.deepEqual([...copy[0].keys(), ...copy[1]], [2, '2', 1, 3, 1]);
+});
+
+/** Starts a replica whose private field has the result of `hide`. */
+function replicaWith(hide) {
+  class Seats {
+    owners = new Map();
+    shelf = { items: [] };
+    bytes = Buffer.from('abc');
+    #hidden = hide(this);
+  }
+  const warnings = [];
+  return [warnings, new Replica({ Class: Seats }, () => 0, (text) => warnings.push(text))];
+}
+
+test('a hidden reference to a replaced object is reported', () => {
+  class View {
+    #of;
+    constructor(of) { this.#of = of; }
+  }
+  for (const [field, hide] of [
+    ['owners', ({ owners }) => owners.keys.bind(owners)],
+    ['owners', ({ owners }) => () => owners.size],
+    ['owners', ({ owners }) => ({ get size() { return owners.size; } })],
+    ['shelf', ({ shelf }) => new View(new Proxy(shelf.items, {}))],
+    ['bytes', ({ bytes }) => bytes.subarray(1)],
+  ]) {
+    assert.match(replicaWith(hide)[0].join(), new RegExp(`^'#hidden' refers .* field '${field}'`));
+  }
+});
+
+test('a variable that the constructor points at the state is reported', () => {
+  let latest;
+  class Seats {
+    owners = latest = new Map();
+  }
+  const warnings = [];
+  const { state } = new Replica({ Class: Seats }, () => 0, (text) => warnings.push(text));
+  assert.equal(state.owners, latest);
+  assert.match(warnings.join(), /^'latest' refers/);
+});
+
+test('other hidden values are not reported', () => {
+  const [warnings, replica] = replicaWith((seats) => [() => seats.owners.size, /a/, new WeakMap(),
+    Promise.resolve(1n), new Map(seats.owners), Buffer.from('abc'), new Intl.Collator(), assert]);
+  replica.state.owners.set('ann', 1);
+  replica.handle('snapshot');
+  assert.deepEqual(warnings, []);
+});
+
+test('a change of a shared initial value is reported once', () => {
+  const shared = new Map();
+  const [warnings, replica] = replicaWith((seats) => { seats.owners = shared; });
+  replica.handle('snapshot');
+  assert.deepEqual(warnings, []);
+  replica.state.owners.set('ann', 1);
+  replica.handle('snapshot');
+  replica.handle('snapshot');
+  assert.equal(warnings.length, 1);
+  assert.match(warnings[0], /initial value of the field 'owners'/);
 });
 
 test('the stored format of dates, prototypes, locks and constants', () => {

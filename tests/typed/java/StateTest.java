@@ -16,6 +16,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.UUID;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Supplier;
 
 /** A snapshot preserves what code can observe, or refuses the state. */
@@ -185,10 +186,50 @@ final class StateTest {
         Wire.require(seen.equals("[[[ann, bob], [b, a], [tea]], 1, [own], []]"), seen);
     }
 
+    private static final class Hiding extends StateMachine {
+        Map<String, Long> owners = new LinkedHashMap<>();
+        final Map<String, List<Long>> queues = new TreeMap<>(Map.of("a", new ArrayList<>()));
+        final transient Object hidden;
+
+        Hiding(Function<Hiding, Object> hide) {
+            hidden = hide.apply(this);
+        }
+    }
+
+    private static void expectFields(List<String> warnings, String... fields) {
+        List<String> named = warnings.stream().map(text -> text.split("'")[1]).toList();
+        Wire.require(named.equals(List.of(fields)), "the warnings are " + warnings);
+    }
+
+    private static void expectStale(Function<Hiding, Object> hide, String... fields) {
+        expectFields(Aliases.warnings(new Hiding(hide), () -> new Hiding(hide)), fields);
+    }
+
+    private static void viewsOfReplacedCollectionsAreReported() {
+        expectStale(state -> state.owners.keySet(), "owners");
+        expectStale(state -> (Supplier<Integer>) state.owners::size, "owners");
+        expectStale(state -> state.queues.get("a"), "queues");
+        expectStale(state -> state.queues.values());
+        expectStale(state -> (Supplier<Integer>) () -> state.owners.size());
+        expectStale(state -> new TreeMap<>(state.owners));
+    }
+
+    private static void aChangedStaticDefaultIsReportedOnce() {
+        Map<String, Long> shared = new LinkedHashMap<>();
+        expectStale(state -> state.owners = shared);
+        StateCodec codec = new StateCodec(new Hiding(state -> state.owners = shared));
+        expectFields(codec.newWarnings());
+        shared.put("ann", 1L);
+        expectFields(codec.newWarnings(), "owners");
+        expectFields(codec.newWarnings());
+    }
+
     public static void main(String[] arguments) throws IllegalAccessException {
         aSharedDefaultKeepsItsChanges();
         accessOrderAndConstantsSurvive();
         viewsFollowTheRestoredState();
+        viewsOfReplacedCollectionsAreReported();
+        aChangedStaticDefaultIsReportedOnce();
         libraryClassesSurvive();
         otherValuesAreRefusedByName();
         State state = new State();

@@ -54,10 +54,14 @@ final class Channel implements Runnable {
             Throwable cause = error instanceof InvocationTargetException ? error.getCause() : error;
             StringWriter trace = new StringWriter();
             cause.printStackTrace(new PrintWriter(trace));
-            send("log", LOG_WARNING, trace.toString().getBytes(StandardCharsets.UTF_8));
+            warn(trace.toString());
             byte[] reason = cause.toString().getBytes(StandardCharsets.UTF_8);
             return new Object[] {"done", Status.PLUGIN_FAILED.code(), null, null, 0, reason};
         }
+    }
+
+    void warn(String text) {
+        send("log", LOG_WARNING, text.getBytes(StandardCharsets.UTF_8));
     }
 
     private void send(Object... message) {

@@ -23,16 +23,16 @@ final class Refill {
 
     /** A second instance reveals the static collections, which a restore must not change. */
     Refill(StateMachine fresh, Supplier<? extends StateMachine> factory) {
-        if (hasTransientField(fresh.getClass())) {
+        if (hasTransientReference(fresh.getClass())) {
             count(fresh);
             count(factory.get());
         }
     }
 
-    private static boolean hasTransientField(Class<?> type) {
+    static boolean hasTransientReference(Class<?> type) {
         for (Class<?> each = type; each != StateMachine.class; each = each.getSuperclass()) {
             for (Field field : each.getDeclaredFields()) {
-                if (Modifier.isTransient(field.getModifiers())) {
+                if (Modifier.isTransient(field.getModifiers()) && !field.getType().isPrimitive()) {
                     return true;
                 }
             }

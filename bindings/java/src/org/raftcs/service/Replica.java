@@ -37,6 +37,7 @@ final class Replica {
         this.channel = channel;
         state = type.factory.get();
         codec = type.hasOwnSnapshot ? null : new StateCodec(type.factory.get());
+        type.stateWarnings.forEach(channel::warn);
     }
 
     /** Returns the call's `done`. An exception fails the call. */
@@ -55,7 +56,7 @@ final class Replica {
             case "session_started" -> enter(fields, fields.get(2), 0L).onSessionStart();
             case "session_ended" -> enter(fields, fields.get(2), 0L).onSessionEnd();
             case "leap" -> state.onIndexJump((Long) fields.get(1));
-            case "snapshot" -> write(channel.snapshotOutput(), false);
+            case "snapshot" -> snapshot();
             case "restore" -> restore(channel.snapshotInput(), ((Long) fields.get(0)).intValue());
             case "digest" -> digest = digest();
             default -> {}
@@ -160,6 +161,13 @@ final class Replica {
         out.write(header);
         state.writeSnapshot(out);
         out.flush();
+    }
+
+    private void snapshot() throws IOException {
+        write(channel.snapshotOutput(), false);
+        if (codec != null) {
+            codec.newWarnings().forEach(channel::warn);
+        }
     }
 
     private long digest() throws IOException, NoSuchAlgorithmException {

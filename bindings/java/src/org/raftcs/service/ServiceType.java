@@ -32,6 +32,7 @@ public final class ServiceType {
     final boolean hasTimers;
     final boolean hasOwnSnapshot;
     final Class<?> implementation;
+    final List<String> stateWarnings;
     private final Set<String> overridden = new HashSet<>(HOOKS.keySet());
 
     private ServiceType(Class<?> api, Map<String, Operation> operations, TableType tables) {
@@ -42,6 +43,7 @@ public final class ServiceType {
         factory = null;
         hasTimers = false;
         hasOwnSnapshot = false;
+        stateWarnings = List.of();
     }
 
     private ServiceType(Class<?> api, Supplier<? extends StateMachine> factory) {
@@ -67,6 +69,7 @@ public final class ServiceType {
             Shape.membersOf(implementation).forEach(m -> m.shape().checkState(new HashSet<>()));
             new StateCodec(initial).encode(initial, false);
         }
+        stateWarnings = hasOwnSnapshot ? List.of() : Aliases.warnings(initial, factory);
     }
 
     /**

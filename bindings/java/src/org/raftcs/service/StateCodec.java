@@ -20,14 +20,40 @@ import org.raftcs.internal.Packer.Pairs;
 final class StateCodec {
     private final Map<String, byte[]> initial = new HashMap<>();
     private final Set<String> inAccessOrder = new HashSet<>();
+    private final StateMachine spare; // gets no commands
+    private final Set<String> shared = new HashSet<>(); // its fields that have changed anyway
 
     /** Runs before any command, because a field may start as a static map that commands change. */
     StateCodec(StateMachine fresh) {
+        spare = fresh;
         for (Shape.Member member : Shape.membersOf(fresh.getClass())) {
             if (Encoder.isInAccessOrder(member.get(fresh))) {
                 inAccessOrder.add(member.name());
             }
             initial.put(member.name(), alone(member, fresh, false));
+        }
+    }
+
+    /** Reports each field once whose initial value is shared, and has changed. */
+    List<String> newWarnings() {
+        List<String> warnings = new ArrayList<>();
+        for (Shape.Member member : Shape.membersOf(spare.getClass())) {
+            if (!shared.contains(member.name()) && hasChangedInSpare(member)) {
+                shared.add(member.name());
+                warnings.add("the initial value of the field '" + member.name() + "' is shared,"
+                        + " and has changed. A restore from a snapshot sets only the field, so"
+                        + " other references to that value are stale on a restored replica. Copy"
+                        + " the value in the constructor");
+            }
+        }
+        return warnings;
+    }
+
+    private boolean hasChangedInSpare(Shape.Member member) {
+        try {
+            return !Arrays.equals(alone(member, spare, false), initial.get(member.name()));
+        } catch (RuntimeException error) {
+            return true; // the value could be encoded at the start
         }
     }
 

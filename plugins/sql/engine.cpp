@@ -5,6 +5,7 @@
 #include <cstdlib>
 #include <vector>
 
+#include "insert_text.hpp"
 #include "portable_math.hpp"
 #include "tuning.hpp"
 
@@ -80,14 +81,23 @@ Engine::Engine(const Host& host, uint32_t apply_version, Recorder* recorder)
           revision_of(apply_version)) {
   db_.ignore_pragmas(
       [this](const char* name, const char* value) { return ignores_pragma(name, value); });
-  db_.watch_rows([this](const char* table, int64_t row, bool) {
+  db_.watch_rows([this](const char* table, int64_t row, bool is_new) {
     try {
       if (SkippedIds* const ids = skipped_ids()) ids->use(table, row);
       if (is_timed()) ids_.note_row(table, row);
+      if (is_new && row == 0) note_row_zero(table);
     } catch (const std::bad_alloc&) {
       StatementMemory::report_shortage();
     }
   });
+}
+
+// last_insert_rowid() starts at 0, so it cannot reveal this row. A trigger's row does not set it.
+void Engine::note_row_zero(const char* table) {
+  if (!counts_.is_wanted || counts_.last_id) return;
+  if (!targets_) targets_ = insert_targets(running_change_);
+  if (!targets_->empty() && sqlite3_stricmp(targets_->front().c_str(), table) == 0)
+    counts_.last_id = 0;
 }
 
 bool Engine::ignores_pragma(const char* name, const char* value) {
@@ -224,12 +234,14 @@ bool Engine::first_step(const Prepared& one, std::string_view text, ChildGuard& 
   const auto next_id = ids_.next();
   const int64_t last_id = sqlite3_last_insert_rowid(db_.c());
   if (!earlier_changes_) earlier_changes_ = sqlite3_changes64(db_.c());
+  const int64_t total = sqlite3_total_changes64(db_.c());
   guard.watch(delete_actions_);
   begin(one);
   const bool has_first_row = step(one);  // it has made all its changes, also with RETURNING
   if (!guard.has_lost_children()) return has_first_row;
   sqlite3_reset(one.made);
   guard.undo();
+  counts_.changes -= sqlite3_total_changes64(db_.c()) - total;
   random_ = random;
   ids_.rewind(next_id);
   sqlite3_set_last_insert_rowid(db_.c(), last_id);
@@ -492,6 +504,11 @@ bool Engine::step(const Prepared& one) {
 void Engine::end(const Prepared& one, int64_t changes_before) {
   const bool has_changed = one.counts && sqlite3_total_changes64(db_.c()) != changes_before;
   changes_ = has_changed ? sqlite3_changes64(db_.c()) : 0;
+  counts_.changes += sqlite3_total_changes64(db_.c()) - changes_before;
+  if (const int64_t id = sqlite3_last_insert_rowid(db_.c()); id != 0 || counts_.last_id)
+    counts_.last_id = id;
+  running_change_ = {};
+  targets_.reset();
   if (one.counts) earlier_changes_.reset();
   if (one.made == nullptr) return;  // blanks, or a comment
   // Otherwise it would count BEGIN and COMMIT, whose steps accumulate since this member started.

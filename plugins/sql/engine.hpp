@@ -8,8 +8,10 @@
 #include <string>
 #include <string_view>
 #include <unordered_map>
+#include <vector>
 
 #include "child_rows.hpp"
+#include "counts.hpp"
 #include "functions.hpp"
 #include "id_allocator.hpp"
 #include "limits.hpp"
@@ -42,6 +44,8 @@ constexpr uint32_t kReservationsFrom = 8;
 constexpr uint32_t kKeepsChildrenFrom = 10;
 // From this one on, the lock and reserved ids end with their session.
 constexpr uint32_t kSessionLocksFrom = 10;
+// From this one on, a client can ask for Counts.
+constexpr uint32_t kCountsFrom = 12;
 
 // The statements would exceed a limit.
 struct TooMuchWork {
@@ -152,6 +156,8 @@ class Engine {
 
   // How many rows the last statement has changed.
   int64_t changes() const { return changes_; }
+  // Of all statements, also refused ones, until the caller resets them.
+  Counts& counts() { return counts_; }
   // After a refusal: SQLite has ended the transaction, or must, as with OR ROLLBACK.
   bool is_over() const;
   // After a refusal: the transaction's only write has kept some rows, as with OR FAIL.
@@ -162,6 +168,7 @@ class Engine {
   // the last statement, whose columns are valid until the next call.
   template <class F>
   const Prepared& run(std::string_view sql, Unpacker* in, F&& each_row) {
+    if (version_ >= kCountsFrom && sql == kAsksForCounts) counts_.is_wanted = true;
     for (;;) {
       changes_ = 0;
       std::string_view rest;
@@ -172,6 +179,7 @@ class Engine {
       if (one.made != nullptr && !one.reads)
         writes_ += is_last ? 1 : 2;  // a script is no single write
       const Use use{this, &one, sqlite3_total_changes64(db_.c())};
+      if (one.counts) running_change_ = sql.substr(0, sql.size() - rest.size());
       if (!is_last && in != nullptr) refuse_parameters();
       if (is_shared_ && !one.is_plain) throw NotPlain();
       if (is_shared_ && (one.may_ask_changes || schema_may_ask_changes_)) db_.zero_old_changes();
@@ -236,6 +244,7 @@ class Engine {
   void start(const raftcs_sm::Command& command);
   void start(const raftcs_sm::Query& query);
   void apply_setting();
+  void note_row_zero(const char* table);
   bool keeps_children() const { return version_ >= kKeepsChildrenFrom && !has_set_keys_; }
   // Runs a statement up to its first row. False: it has none.
   bool first_step(const Prepared& one, std::string_view text, ChildGuard& guard);
@@ -279,7 +288,10 @@ class Engine {
   bool schema_may_ask_changes_ = true;  // in a view, trigger or default; known with the one above
   bool has_others_ = true;              // virtual tables may have statements of their own
   int64_t changes_ = 0;
-  int64_t writes_ = 0;  // statements of this command
+  Counts counts_;
+  std::string_view running_change_;                  // the text of an INSERT, UPDATE or DELETE
+  std::optional<std::vector<std::string>> targets_;  // its insert_targets(), once they are needed
+  int64_t writes_ = 0;                               // statements of this command
   int64_t steps_left_ = 0, last_allowed_row_ = 0;
   struct Counting {  // of the statement that runs
     int64_t steps = 0;

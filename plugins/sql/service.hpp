@@ -24,7 +24,7 @@ class SqlService : public raftcs_sm::FilesMachine {
       .id = "org.raftcs.sql",
       .flags = RAFTCS_SM_ON_DISK | RAFTCS_SM_CONCURRENT_QUERY | RAFTCS_SM_BEGIN_HIGHEST |
                RAFTCS_SM_EARLY_REPLIES | RAFTCS_SM_OWN_SESSIONS | RAFTCS_SM_STATUS_QUERY,
-      .apply_version_max = kKeepsChildrenFrom,
+      .apply_version_max = kCountsFrom,
       .leaps = true,
       .subscriptions = "follow",
       .retry_code = kRefused,
@@ -73,11 +73,13 @@ class SqlService : public raftcs_sm::FilesMachine {
   Refusal outcome_of(F&& f) {
     at_ = 0;
     trial_has_ended_.reset();
+    trial_counts_.reset();
+    engine_->counts() = {};
     Refusal refused;
     try {
       Packer out;
       f(&out);
-      return {kDone, out.take()};
+      return {kDone, take_counts().added_to(out.take())};
     } catch (const Refusal& why) {
       refused = why;
     } catch (const Malformed& why) {
@@ -87,15 +89,23 @@ class SqlService : public raftcs_sm::FilesMachine {
     } catch (const raftcs_sm::Sqlite::Refused& why) {
       Packer reply;
       const bool has_ended = trial_has_ended_.value_or(engine_->db().has_ended());
-      reply.array(has_ended ? 4 : 3);
+      const Counts counts = take_counts();
+      const size_t fields = has_ended ? 4 : 3;
+      reply.array(counts.is_wanted ? 6 : fields);
       reply.integer(at_);
       reply.integer(why.code());
       reply.text(why.what());
-      if (has_ended) reply.boolean(true);
+      if (has_ended || counts.is_wanted) reply.boolean(has_ended);
+      if (counts.is_wanted) {
+        reply.nil();
+        counts.pack(&reply);
+      }
       refused = {kRefused, reply.str()};
     }
     return refused;
   }
+
+  Counts take_counts() { return std::exchange(trial_counts_, {}).value_or(engine_->counts()); }
 
   // sql.cpp
   size_t apply_shared(const raftcs_sm::CommandBatch& batch, size_t from);
@@ -150,6 +160,7 @@ class SqlService : public raftcs_sm::FilesMachine {
   bool is_lock_wanted_ = false;
   std::string writer_;
   std::optional<bool> trial_has_ended_;
+  std::optional<Counts> trial_counts_;  // a copy: the trial may end before the reply is made
   struct Committer {
     uint64_t name;
     uint32_t version;  // of the database before its command

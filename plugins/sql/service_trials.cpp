@@ -120,8 +120,17 @@ void SqlService::try_steps(Engine& engine, const std::vector<Step>& steps, uint3
   while (old > 0 && steps[old - 1].seen.is_new) --old;
   out->array(steps.size() - old + (part && part->step < old ? 1 : 0));
   at_ = before;
+  struct KeepCounts {  // also if a step is refused
+    std::optional<Counts>* copy;
+    const Counts* counts;
+    ~KeepCounts() { *copy = *counts; }
+  } const keep{&trial_counts_, &engine.counts()};
+  engine.counts().changes = 0;
   for (size_t i = 0; i < steps.size(); ++i, ++at_) {
-    if (i < old) repeat(engine, steps[i], at_, &program);
+    if (i < old) {
+      repeat(engine, steps[i], at_, &program);
+      engine.counts().changes = 0;  // the client has counted this step
+    }
     if (part && part->step == i)
       try_part(engine, steps[i], *part, out);
     else if (i >= old)

@@ -128,8 +128,9 @@ size_t SqlService::apply_shared(const raftcs_sm::CommandBatch& batch, size_t fro
     const uint32_t fields = in.next().count;
     in.skip();  // "run"
     Packer out;
+    engine_->counts() = {};
     run(in, fields, nullptr, &out);
-    return out.take();
+    return engine_->counts().added_to(out.take());
   });
   for (size_t i = 0; i < replies.size(); ++i) batch.answer(from + i).reply(kDone, replies[i]);
   return replies.size();
@@ -150,7 +151,8 @@ void SqlService::apply_run(const Command& command, Unpacker in, uint32_t fields,
       if (!is_corrected || !is_constraint || at_ + 1 != in.next().count ||
           !engine_->has_kept_rows())
         throw;
-      partial.array(5);
+      const Counts& counts = engine_->counts();
+      partial.array(counts.is_wanted ? 6 : 5);
       partial.integer(at_);
       partial.integer(why.code());
       partial.text(why.what());
@@ -158,6 +160,7 @@ void SqlService::apply_run(const Command& command, Unpacker in, uint32_t fields,
       partial.array(2);
       partial.integer(engine_->changes());
       partial.integer(sqlite3_last_insert_rowid(engine_->db().c()));
+      if (counts.is_wanted) counts.pack(&partial);
     }
   });
   if (partial.size() > 0) throw Refusal{kRefused, partial.take()};

@@ -43,6 +43,11 @@ LOOK = '92a46c6f636b' + NAME
 CHANGES = '93a76368616e676573c0'
 # Version 8: ["reserve_ids", name, [["tickets", 5, 4, 0]]]
 RESERVE = f'93ab{b"reserve_ids".hex()}{NAME}9194a7{b"tickets".hex()}050400'
+# Version 12 puts COUNTS before the RESULTS of this command.
+COUNTED = (b'\x92\xa3run\x92\x91\xb9/*raftcs_counts*/select 0'
+           b'\x91\xbcupdate items set data = data').hex()
+COUNTS = '949091923bc00000'
+RESULTS = '949192a130c0dd0000000191000000' '9490903b00'
 
 
 def call(endpoint, message, *options):
@@ -91,8 +96,11 @@ class ReleasedSql(unittest.TestCase):
                                  [f'item {n}' for n in range(ROWS) if n != 12])
                 self.assertEqual(ask("select count(*) from words where words match 'item'"),
                                  [str(ROWS)])
+                # In this sample, the lock and the reserved ids have ended with their sessions.
+                is_12 = sample.endswith('version-12.tar.xz')
                 if ask("select 1 from sqlite_schema where name = 'followed'"):  # since version 2
-                    self.assertEqual(call(endpoint, LOOK, '--query')[:2], b'\x92\xc3')
+                    held = b'\xc2' if is_12 else b'\xc3'
+                    self.assertEqual(call(endpoint, LOOK, '--query')[:2], b'\x92' + held)
                     version = int(ask('select version from followed')[0])
                     changes = call(endpoint, f'{CHANGES}cf{version:016x}', '--query')
                     for n in range(ROWS):
@@ -102,10 +110,14 @@ class ReleasedSql(unittest.TestCase):
                         commit_ticket(endpoint, ticket)
                     self.assertEqual(ask('select * from tickets'),
                                      ['1,76B8E0ADA0F13D90', '3,76B8E0ADA0F13D90'])
-                if sample.endswith('version-10.tar.xz'):
+                start = '93' + COUNTS if is_12 else '92'
+                self.assertEqual(call(endpoint, COUNTED).hex(), start + RESULTS)
+                since_10 = ('version-10.tar.xz', 'version-12.tar.xz')
+                if sample.endswith(since_10):
                     self.assertEqual(ask('select * from child'), ['1,7200000000'])
-                if sample.endswith(('version-8.tar.xz', 'version-10.tar.xz')):
-                    self.assertEqual(ask('insert into tickets default values returning id'), ['9'])
+                if sample.endswith(('version-8.tar.xz', *since_10)):
+                    self.assertEqual(ask('insert into tickets default values returning id'),
+                                     ['5' if is_12 else '9'])
                 # Its keys change with version 10.
                 ask("create index doubled on items(django_format_dtdelta('*', id, 2))")
                 for n, name in enumerate(('more', 'later'), 1):

@@ -36,6 +36,7 @@ def main(name):
         reply = test_released_sql.call(cluster.endpoints, test_released_sql.FOLLOW)
         run(cluster, (f'insert into followed values ({reply[1]})',  # below 128, so a byte
                       *test_released_sql.STATEMENTS[4:], *test_released_sql.SINCE_10))
+        test_released_sql.call(cluster.endpoints, test_released_sql.COUNTED)
         test_released_sql.call(cluster.endpoints, test_released_sql.LOCK)
         cluster.servers[1].stop()
         with tarfile.open(name, 'w:xz') as archive:

@@ -195,6 +195,7 @@ Commands drawn(std::mt19937& draw, bool has_rare) {
   for (std::string& one : all) {
     Statements statements(1 + draw() % 3);
     for (std::string& sql : statements) sql = kPlain[draw() % kPlain.size()];
+    if (statements.size() == 2) statements.insert(statements.begin(), "/*raftcs_counts*/select 0");
     one = command("run", statements, draw());
   }
   if (!has_rare) return all;

@@ -240,6 +240,9 @@ typedef struct raftcs_sql_turn {
   const void* same;
   size_t same_len;
   int64_t script_changes; /* rows that a script has changed, if it ran in MODE_PARTIAL */
+  /* Of the connection, as sqlite3_total_changes64 and sqlite3_last_insert_rowid. */
+  int64_t total_changes;
+  int64_t last_id;
 } raftcs_sql_turn_t;
 
 /* What the program has read. In a transaction, only that can cause a conflict. */

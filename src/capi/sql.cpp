@@ -168,10 +168,7 @@ void raftcs_sql::read_commit(sql::Turn& turn) {
     in.read_array("correction");
     in.skip("result");
     if (!in.take_nil()) changes = in.read_int("changes", 0, INT64_MAX);
-    in.skip("last_id");
   }
-  in.skip("changes");
-  if (const int64_t id = in.read_int("last_id", INT64_MIN, INT64_MAX)) last_id = id;
   turn.data = sql::Message().array(4).array(0).array(0).number(0).number(0).take();
 }
 
@@ -289,7 +286,7 @@ int raftcs_sql_changes(raftcs_sql_t* db) {
 int64_t raftcs_sql_last_insert_rowid(raftcs_sql_t* db) {
   if (!capi::is_handle(db)) return 0;
   db->protocol->saw(db->id_by, 0, RAFTCS_SQL_SAW_LAST_ID);
-  return db->last_id;
+  return db->protocol->last_id();
 }
 
 int raftcs_sql_get_autocommit(raftcs_sql_t* db) {

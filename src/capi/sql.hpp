@@ -42,7 +42,6 @@ struct raftcs_sql : raftcs::capi::Handle<0x657361626c7173> {  // "sqlbase"
   uint64_t changed_by = 0;  // the result that `changes` comes from
   int64_t changes = 0;
   uint64_t id_by = 0;
-  int64_t last_id = 0;
 
  private:
   raftcs::sql::Turn talk(raftcs::sql::Turn turn);

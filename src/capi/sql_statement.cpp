@@ -158,10 +158,7 @@ int raftcs_sql_stmt::read(const sql::Turn& turn) {
     db.changes = head.changes;
     db.changed_by = result_;
   }
-  if (head.last_id != 0) {
-    db.last_id = head.last_id;
-    db.id_by = result_;
-  }
+  if (head.last_id != 0) db.id_by = result_;
   in_.emplace(data_);
   in_->read_array("result");
   columns.resize(in_->read_array("columns"));

@@ -2,6 +2,7 @@
 #include "sql/answer.hpp"
 
 #include "raftcs_sql.h"
+#include "sql/steps.hpp"
 #include "wire/msgpack_in.hpp"
 
 namespace raftcs::sql {
@@ -10,7 +11,36 @@ namespace {
 constexpr char kChangedText[] =
     "conflict: another client changed the data that was read. Nothing was applied; run it again";
 
+Counts read_counts(wire::MsgpackIn& in) {
+  Counts counts;
+  in.read_array("counts");
+  counts.changes = in.read_int("changes", 0, INT64_MAX);
+  if (!in.take_nil()) counts.last_id = in.read_int("last_id", INT64_MIN, INT64_MAX);
+  return counts;
+}
+
 }  // namespace
+
+Answer split_counts(Answer answer) {
+  if (answer.status != RAFTCS_OK) return answer;
+  wire::MsgpackIn in(answer.data);
+  const uint32_t fields = in.read_array("reply");
+  const auto rest = [&] { return answer.data.view().substr(in.position()); };
+  if (answer.app_code == kRefused && fields > 5) {
+    for (int i = 0; i < 5; ++i) in.skip("refusal");
+    const Counts counts = read_counts(in);
+    if (!in.failed()) answer.counts = counts;
+  } else if (answer.app_code == kDone && fields > 0 && rest().starts_with("\x94\x90\x91\x92")) {
+    // [[], [counts], 0, 0]: no statement gives values without columns.
+    for (const char* what : {"result", "columns", "rows"}) in.read_array(what);
+    const Counts counts = read_counts(in);
+    for (const char* what : {"changes", "last_id"}) in.skip(what);
+    if (in.failed()) return answer;
+    answer.counts = counts;
+    answer.data = Message().array(fields - 1).packed(rest()).take();
+  }
+  return answer;
+}
 
 Refusal unreadable_answer() {
   return {RAFTCS_ERR_MALFORMED, "cannot decode the reply: is the service of type org.raftcs.sql?",

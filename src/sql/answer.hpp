@@ -10,13 +10,22 @@
 
 namespace raftcs::sql {
 
+// What the statements of a message have done to SQLite's per-connection counters.
+struct Counts {
+  int64_t changes = 0;             // including the rows of triggers and foreign key actions
+  std::optional<int64_t> last_id;  // nullopt: unchanged
+};
+
 struct Answer {
   raftcs_status_t status = RAFTCS_OK;
   int32_t outcome = RAFTCS_OUTCOME_NONE;
   int32_t app_code = 0;
   Bytes data;
   std::string text;
+  std::optional<Counts> counts{};  // from behaviour version 12 on, if the message asked for them
 };
+// Moves the counts, if the reply has any, from `data` to `counts`.
+Answer split_counts(Answer answer);
 
 // app_codes of the service
 enum Reply : int32_t {

@@ -85,9 +85,12 @@ std::optional<Turn> Connection::follow_failure(const Statement& next, bool is_im
   return std::nullopt;
 }
 
-Turn Connection::answer(const Answer& answer, const Moment& now) {
-  // Moved out, so that running out of memory leaves no commit in progress.
+Turn Connection::answer(const Answer& reply, const Moment& now) {
+  // Moved out, so that running out of memory leaves no commit or message in progress.
   auto commit = std::move(commit_);
+  const Protocol::Then then = std::exchange(protocol_.then_, nullptr);
+  const Answer answer = split_counts(reply);
+  protocol_.then_ = then;
   Turn turn = commit ? commit->answer(answer, now) : protocol_.answer(answer, now);
   if (commit && turn.next != RAFTCS_SQL_NEXT_DONE) commit_ = std::move(commit);
   if (running_) return continue_script(std::move(turn), now);
@@ -127,7 +130,7 @@ Statement Connection::control_of(const Bytes& statements) const {
   return statement;
 }
 
-void Connection::RunningScript::add(Turn& turn) {
+void Connection::RunningScript::add(Turn& turn, bool is_id_zero) {
   if (turn.count == 0) return;
   wire::MsgpackIn in(turn.data);
   ResultHead head;
@@ -138,6 +141,7 @@ void Connection::RunningScript::add(Turn& turn) {
     changes += head.changes;
     if (head.last_id != 0) last_id = head.last_id;
   }
+  if (is_id_zero) last_id = 0;
   const Bytes result = turn.data.slice(last, turn.data.size() - last);
   wire::MsgpackIn fields(result);
   fields.read_array("result");
@@ -169,7 +173,7 @@ Turn Connection::continue_script(Turn turn, const Moment& now) {
         continue;
       }
     } else {
-      running.add(turn);
+      running.add(turn, protocol_.last_id() == 0);
       // SQLite ignores this PRAGMA between BEGIN and COMMIT, so it must not outlast the block.
       if (running.script.was_whole_block() && !running.had_set_keys)
         protocol_.settings_.erase("foreign_keys");

@@ -17,19 +17,19 @@ namespace raftcs::sql {
 
 class Connection {
  public:
-  explicit Connection(Protocol& protocol) : protocol_(protocol) {}
+  explicit Connection(Protocol& protocol) : protocol_(protocol) { protocol.wants_counts_ = true; }
 
   // As in Protocol. `statements` may also be a MessagePack string: a script.
   Turn run(const Bytes& statements, const Moment& now,
            raftcs_sql_mode mode = RAFTCS_SQL_MODE_ATOMIC);
-  Turn answer(const Answer& answer, const Moment& now);
+  Turn answer(const Answer& reply, const Moment& now);
   void saw(uint64_t result, uint64_t rows, uint32_t flags);
 
  private:
   struct RunningScript {
     RunningScript(std::string_view text, raftcs_sql_mode how) : script(text), mode(how) {}
     // Adds the results of a batch to the totals, and leaves only the last one in `turn`.
-    void add(Turn& turn);
+    void add(Turn& turn, bool is_id_zero);
 
     Script script;
     raftcs_sql_mode mode;

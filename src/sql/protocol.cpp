@@ -11,6 +11,8 @@ constexpr uint64_t kTextMax = UINT32_MAX;
 // A transaction that has repeated so many statements takes the write lock, which ends the repeats.
 constexpr uint64_t kRepeatedMax = 10'000;
 constexpr char kLastId[] = "last_insert_rowid";
+constexpr char kAsksForCounts[] = "/*raftcs_counts*/select 0";
+constexpr size_t kRunStatementsMax = 65'536;
 constexpr char kMixedText[] =
     "BEGIN, COMMIT, ROLLBACK and savepoints go by themselves, or around all other statements";
 constexpr size_t kOpenMax = 64;  // maximum size of open_
@@ -30,6 +32,8 @@ bool changes_rows(const Statement& statement) {
   const std::string verb = folded(statement.text.substr(0, 4));
   return verb == "inse" || verb == "repl" || verb == "upda" || verb == "dele" || verb == "with";
 }
+
+constexpr auto kWrites = [](const auto& asked) { return asked.statement.kind == Kind::kCommand; };
 
 // The service refuses these too, but reports a mismatch of two equal counts.
 std::optional<std::string> too_many_parameters(const Bytes& packed) {
@@ -192,6 +196,15 @@ std::string Protocol::earlier_counts(const std::vector<Asked>& asked) const {
   return last_id_ != 0 && wants(kLastId) ? kPragma + std::to_string(last_id_) : "";
 }
 
+void Protocol::add_counts(const Answer& answer, int64_t direct_changes) {
+  const Counts counts = answer.counts.value_or(Counts{direct_changes, {}});
+  total_changes_ += counts.changes;
+  last_id_ = counts.last_id.value_or(last_id_);
+  if (!transaction_) return;
+  transaction_->changes += counts.changes;
+  transaction_->has_id = transaction_->has_id || counts.last_id.has_value();
+}
+
 Turn Protocol::answer(const Answer& answer, const Moment& now) {
   if (then_ == nullptr) return refuse(RAFTCS_SQL_MISUSE, "nothing was asked");
   now_ = now;
@@ -222,6 +235,9 @@ Turn Protocol::run_plain(const std::vector<Asked>& asked) {
   };
   for (const auto& [name, sql] : settings_) add_own(sql);
   if (const std::string counts = earlier_counts(asked); !counts.empty()) add_own(counts);
+  if (wants_counts_ && run_.own + asked.size() < kRunStatementsMax &&
+      std::any_of(asked.begin(), asked.end(), kWrites))
+    add_own(kAsksForCounts);
   const size_t own_bytes = out.size();
   bool only_reads = true;
   std::string_view before;  // nil stands for the same text again
@@ -264,13 +280,16 @@ bool Protocol::read_results(const Answer& answer, uint32_t wanted, Turn& turn, B
   if (count < wanted) return false;
   for (uint32_t i = wanted; i < count; ++i) in.skip("result");
   const size_t begin = in.position();
+  int64_t changes = 0;
   for (uint32_t i = 0; i < wanted; ++i) {
     const ResultHead head = read_result(in, answer.data);
+    changes += head.changes;
     if (head.last_id != 0) last_id_ = head.last_id;
     if (is_command_ && run_.ends_with_change) last_changes_ = head.changes;
     more = Bytes::copy(head.more);
   }
   if (!in.at_end()) return false;
+  add_counts(answer, changes);
   turn.data = answer.data.slice(begin, answer.data.size() - begin);
   turn.count = wanted;
   turn.outcome = answer.outcome;
@@ -280,7 +299,9 @@ bool Protocol::read_results(const Answer& answer, uint32_t wanted, Turn& turn, B
 Turn Protocol::ran(const Answer& answer) {
   if (run_.has_change) last_changes_ = 0;
   if (auto refused = refusal(answer, run_.own)) {
-    if (const std::optional<ResultHead> kept = kept_rows(answer)) {
+    const std::optional<ResultHead> kept = kept_rows(answer);
+    add_counts(answer, kept ? kept->changes : 0);
+    if (kept) {
       refused->outcome = answer.outcome;
       last_changes_ = kept->changes;
       if (kept->last_id != 0) last_id_ = kept->last_id;
@@ -320,8 +341,10 @@ Turn Protocol::on_more_reply(const Answer& answer) {
   if (found == open_.end()) return refuse(RAFTCS_SQL_MISUSE, "this result was given up");
   if (auto refused = refusal(answer, found->second.own)) return *refused;
   Turn turn;
+  const int64_t last_id = last_id_;  // the part has the id from when the query first ran
   // The statements before the last one ran again too; skip their results.
   if (!read_results(answer, 1, turn, found->second.from)) return unreadable(answer);
+  last_id_ = last_id;
   turn.result = more_of_;
   if (found->second.from.empty()) open_.erase(found);
   return turn;
@@ -364,6 +387,10 @@ Turn Protocol::try_steps(const std::vector<Asked>& asked) {
   if (const std::string counts = now.has_id && last_changes_ == 0 ? "" : earlier_counts(asked);
       !counts.empty())
     now.steps.add(counts, "\x90", true, 0, step_moment());
+  if (wants_counts_ && !now.has_asked_counts && std::any_of(asked.begin(), asked.end(), kWrites)) {
+    now.steps.add(kAsksForCounts, "\x90", true, 0, {});
+    now.has_asked_counts = true;
+  }
   asked_ = now.steps.size();
   reservation_attempts_ = 0;
   for (const Asked& one : asked) {
@@ -492,6 +519,7 @@ Turn Protocol::take_results(const Answer& answer) {
   if (count != now.steps.size() - now.steps.known())
     in.fail("results", "are not one for each step");
   Message results;
+  int64_t changes = 0;
   Turn turn;
   for (size_t i = now.steps.known(); i < now.steps.size() && !in.failed(); ++i) {
     Step& step = now.steps[i];
@@ -504,6 +532,7 @@ Turn Protocol::take_results(const Answer& answer) {
       step.ids = read_ids(in);
       now.ids_used[step.ids.table] += step.ids.count;
     }
+    changes += step.head.changes;
     if (step.head.last_id != 0) last_id_ = step.head.last_id;
     now.has_id = now.has_id || step.head.last_id != 0;
     now.writes = now.writes || !step.reads;
@@ -516,6 +545,7 @@ Turn Protocol::take_results(const Answer& answer) {
     return unreadable(answer);
   }
   turn.data = results.take();
+  add_counts(answer, changes);
   now.steps.know_all();
   return turn;
 }
@@ -530,8 +560,11 @@ Turn Protocol::refused_in_transaction(Turn turn, const Answer& answer) {
   if (answer.status != RAFTCS_OK || answer.app_code != kRefused)
     return fail_steps(std::move(turn));  // the statement can be retried
   wire::MsgpackIn in(answer.data);
-  const bool is_over = in.read_array("refusal") > 3;
+  const uint32_t fields = in.read_array("refusal");
   const size_t step = in.read_uint("statement", UINT32_MAX);
+  for (const char* what : {"code", "message"}) in.skip(what);
+  const bool is_over = fields > 3 && in.read_bool("ended");
+  if (step >= now.steps.known()) add_counts(answer, 0);
   turn.statement = 0;
   for (size_t i = asked_; i < std::min(step, now.steps.size()); ++i)
     turn.statement += now.steps[i].result != 0 ? 1 : 0;
@@ -599,6 +632,7 @@ Turn Protocol::commit() {
     return unlock(std::move(turn));
   }
   settle_ids(now);
+  tried_changes_ = now.changes;
   if (now.is_large() && has_write_lock()) return commit_large(std::move(now.steps));
   return commit_at_once(now.steps);
 }
@@ -613,10 +647,12 @@ Turn Protocol::committed(const Answer& answer) {
   if (auto refused = refusal(answer, 0)) return *refused;
   wire::MsgpackIn in(answer.data);
   in.read_array("reply");
-  in.skip("changes");
+  const int64_t changes = in.read_int("changes", 0, INT64_MAX);
   const int64_t last_id = in.read_int("last_id", INT64_MIN, INT64_MAX);
   if (in.failed()) return unreadable(answer);
   if (last_id != 0) last_id_ = last_id;
+  total_changes_ -= tried_changes_;
+  add_counts(answer, changes);
   Turn turn = done();
   // A row may have received a different id than in its trial run.
   turn.data = Message().array(4).array(0).array(0).number(0).number(last_id).take();

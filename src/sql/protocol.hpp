@@ -75,6 +75,8 @@ struct Transaction {
   Lock lock = Lock::kNone;
   uint64_t repeated = 0;  // the cost of the steps that have run again
   bool has_reserved = false;
+  bool has_asked_counts = false;
+  int64_t changes = 0;                      // its part of total_changes()
   std::map<std::string, int64_t> ids_used;  // by table
 
   bool needs_unlock() const { return is_locked() || has_reserved; }
@@ -110,6 +112,9 @@ class Protocol {
   // say.
   void saw(uint64_t result, uint64_t rows, uint32_t flags);
   bool in_transaction() const { return transaction_.has_value(); }
+  // As sqlite3_total_changes64() and sqlite3_last_insert_rowid().
+  int64_t total_changes() const { return total_changes_; }
+  int64_t last_id() const { return last_id_; }
 
  private:
   friend class CheckedCommit;
@@ -139,6 +144,7 @@ class Protocol {
     int64_t sent_ms = 0;
     int restarts = 0;
     size_t count = 0;  // of results
+    int64_t changes = 0;
     std::string results;
   };
   struct Asked {
@@ -157,6 +163,8 @@ class Protocol {
   Turn busy_timeout(const Statement& statement);
   // Returns the PRAGMA that restores last_insert_rowid() and changes() if `asked` uses them, or "".
   std::string earlier_counts(const std::vector<Asked>& asked) const;
+  // `direct_changes` is the fallback for a reply without counts.
+  void add_counts(const Answer& answer, int64_t direct_changes);
   Moment step_moment();
   void add_step(const Statement& statement, std::string_view parameters, uint64_t result);
 
@@ -220,7 +228,7 @@ class Protocol {
   Turn try_large();
   Turn renew_and(Next next, Failed failed);
   Turn try_chunk();
-  Turn chunk_tried(const Answer& answer);
+  Turn chunk_tried(const Answer& reply);
   Turn commit_large(Steps steps);
   Turn not_staged(Turn why);
   Turn stage_chunk();
@@ -235,6 +243,9 @@ class Protocol {
   bool is_command_ = false;  // the last message was a command; a query is never applied
   std::map<std::string, std::string> settings_;  // PRAGMA statements by setting name
   std::optional<int32_t> busy_timeout_ms_;
+  bool wants_counts_ = false;  // set by Connection, which splits them from the replies
+  int64_t total_changes_ = 0;
+  int64_t tried_changes_ = 0;  // of the transaction whose COMMIT is in flight
   int64_t last_id_ = 0;
   int64_t last_changes_ = 0;  // of a statement before the open transaction
   std::optional<uint32_t> step_seed_;

@@ -33,9 +33,11 @@ Turn Protocol::tried_with_ids(const Answer& answer) {
   std::map<std::string, StepIds> wanted;
   bool may_read = blind_commits_ < kBlindCommitsMax;
   wire::MsgpackIn in(answer.data);
-  for (uint32_t left = in.read_array("results"); left > 0 && !in.failed(); --left) {
+  const Steps& steps = transaction_->steps;
+  in.read_array("results");
+  for (size_t i = steps.known(); i < steps.size() && !in.failed(); ++i) {
     const bool has_ids = in.read_array("result and digests") > 2;
-    may_read |= read_result(in, answer.data).has_columns;
+    may_read |= read_result(in, answer.data).has_columns && steps[i].result != 0;
     in.skip("digests");
     if (!has_ids) continue;
     const StepIds ids = read_ids(in);

@@ -62,7 +62,9 @@ Turn Protocol::try_chunk() {
   return send(RAFTCS_SQL_NEXT_QUERY, out.take(), &Protocol::chunk_tried);
 }
 
-Turn Protocol::chunk_tried(const Answer& answer) {
+Turn Protocol::chunk_tried(const Answer& reply) {
+  Answer answer = reply;
+  if (answer.counts) answer.counts->changes = chunks_.changes += answer.counts->changes;
   Steps& steps = transaction_->steps;
   if (answer.status == RAFTCS_OK && answer.app_code == kStillRunning) {
     const int64_t sent_ms = chunks_.sent_ms;

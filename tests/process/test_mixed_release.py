@@ -32,6 +32,17 @@ rows = [(db.execute('insert into t(v) values (?)', [n]).lastrowid, n)
 b.commit()
 a.commit()
 assert b.execute('select * from t').fetchall() == sorted(rows), rows
+assert (a.total_changes, b.total_changes) == (2, 1)
+"""
+KEYED_WRITES = """
+import sys, unittest
+from raftcs import sql
+db = sql.connect(sys.argv[1])
+row = int(sys.argv[2])
+cursor = db.execute('insert into t values (?)', [row], name=f'adds-{row}')
+assert (cursor.rowcount, cursor.lastrowid, db.total_changes) == (1, row, 1)
+with unittest.TestCase().assertRaisesRegex(sql.IntegrityError, 'UNIQUE'):
+    db.execute('insert into t values (?)', [row], name=f'fails-{row}')
 """
 TABLE_CALL = """
 import sys, raftcs
@@ -158,6 +169,17 @@ class MixedRelease(unittest.TestCase):
                 subprocess.run(
                     [sys.executable, '-B', '-c', TRANSACTIONS, cluster.endpoints], check=True,
                     timeout=60, env=client_environment(self.builds[client]))
+
+    def test_an_sql_client_reads_the_stored_replies_of_the_other_release(self) -> None:
+        cluster = self.cluster = support.Cluster(1)
+        self.install(1, 'current')
+        with cluster:
+            support.wait_until(lambda: cluster.cli('sql', 'select 1').returncode == 0, 'SQL')
+            cluster.must('sql', 'create table t(id integer primary key)')
+            for client, row in (('current', 1), ('earlier', 1), ('earlier', 2), ('current', 2)):
+                subprocess.run(
+                    [sys.executable, '-B', '-c', KEYED_WRITES, cluster.endpoints, str(row)],
+                    check=True, timeout=60, env=client_environment(self.builds[client]))
 
     def test_a_table_service_needs_its_level_and_serves_earlier_clients(self) -> None:
         cluster = self.cluster = support.Cluster(1)

@@ -484,7 +484,10 @@ class Shell(SqlCommand):
             shell.say('insert into a values (8);', '*> ')
             shell.say('commit;')
             shell.say('insert into b values (last_insert_rowid());')
-        self.assertEqual(self.rows('select parent from b'), [(7,), (8,)])
+            shell.say('begin; insert into a values (0);', '*> ')
+            shell.say('commit;')
+            shell.say('insert into b values (last_insert_rowid());')
+        self.assertEqual(self.rows('select parent from b'), [(7,), (8,), (0,)])
 
     def test_begin_immediate_takes_the_lock(self):
         with Typing(self.cluster, self.service) as waits:

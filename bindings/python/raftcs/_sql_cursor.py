@@ -90,7 +90,7 @@ class BaseConnection:
 
     @property
     def total_changes(self) -> int:
-        """How many rows all statements so far have changed."""
+        """How many rows all statements so far have changed, including triggers and cascades."""
         self._check()
         self._flush()
         return self._session.see_changes()
@@ -171,7 +171,7 @@ class BaseCursor(Generic[Owner]):
         before = session.last_id
         result = yield from session.execute(sql, self._convert(plain, parameters, sql), name)
         self._id_of = result
-        self._last_id = before
+        self._last_id = before if session.last_id else 0
         self._show(result)
         self.description = self._reader.description
         self._register([result])

@@ -110,6 +110,8 @@ class SqlTurn(Structure):
         ("same", c_void_p),
         ("same_len", c_size_t),
         ("script_changes", c_int64),
+        ("total_changes", c_int64),
+        ("last_id", c_int64),
     ]
 
 

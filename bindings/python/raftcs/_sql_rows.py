@@ -40,9 +40,8 @@ class Result:
         self.count = count  # of statements
         self._counts: List[int] = []  # the changes of each
 
-    def correct(self, committed: Mapping[Any, Sequence[Any]]) -> int:
-        """Applies (changes, last_id) by result number; returns by how much `changes` has grown."""
-        before = self.changes
+    def correct(self, committed: Mapping[Any, Sequence[Any]]) -> None:
+        """Applies (changes, last_id) by result number."""
         for i in range(self.count):
             if self.number + i not in committed:
                 continue
@@ -51,7 +50,6 @@ class Result:
             self.lacks_changes |= changes is None
             if not self.lacks_changes:
                 self.changes += changes - self._counts[i]
-        return self.changes - before
 
     def read(self, raw: bytes, at: int) -> int:
         """Reads the results of its statements, and returns where they end."""

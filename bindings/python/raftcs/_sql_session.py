@@ -2,7 +2,7 @@
 executemany, executescript, and the values that cursors show."""
 from __future__ import annotations
 
-from sqlite3 import Error, OperationalError, ProgrammingError
+from sqlite3 import Error, NotSupportedError, OperationalError, ProgrammingError
 from typing import Iterable, List, Optional, Set
 from weakref import WeakKeyDictionary
 
@@ -36,18 +36,22 @@ class Session:
         self.isolation_level = isolation_level
         self.autocommit: int = LEGACY_TRANSACTION_CONTROL  # or True or False
         self.late_errors = late_errors
-        self.changes = 0  # of all statements so far
-        self.last_id = 0
+        self._last_id = 0  # for a library without counters
         self._protocol = Protocol()
         self._turn = self._protocol.turn
         # Of the open transaction:
         self._seen: Set[Result] = set()  # read by the program since the last statement
         self.readable: WeakKeyDictionary[object, List[Result]] = WeakKeyDictionary()  # by cursor
         self._deferred: List[Result] = []
-        self._changes_before = 0
         self._is_early = False  # sqlite3 would not have begun it yet
         timeout_ms = round(min(max(lock_timeout * 1000, 0), 2 ** 31 - 1))
         next(self._control(f"PRAGMA busy_timeout = {timeout_ms}"), None)  # sends nothing
+        self._has_counters = self._turn.struct_size > ffi.SqlTurn.last_id.offset
+
+    @property
+    def last_id(self) -> int:
+        """The connection's last_insert_rowid()."""
+        return int(self._turn.last_id) if self._has_counters else self._last_id
 
     @property
     def in_transaction(self) -> bool:
@@ -100,11 +104,7 @@ class Session:
             if self._is_legacy and self.in_transaction:
                 yield from self.commit()
             self._is_early = False
-            before = self.changes
-            try:
-                yield from self._run(msgpack.pack(script))
-            finally:
-                self.changes = before + self._turn.script_changes
+            yield from self._run(msgpack.pack(script))
             return
         kinds = [kind for kind, _ in statements(script)]
         if kinds and kinds[0] in _BEGINS and kinds[-1] == ffi.SQL_KIND_COMMIT:
@@ -156,8 +156,6 @@ class Session:
         turn = self._turn
         if turn.in_transaction:
             self._report_seen()
-        else:
-            self._changes_before = self.changes
         try:
             data = yield from self._protocol.run(batch, mode, name)
         finally:
@@ -177,8 +175,7 @@ class Session:
         at = 0
         for result in results:
             at = result.read(data, at)
-            self.changes += result.changes
-            self.last_id = result.last_id or self.last_id
+            self._last_id = result.last_id or self._last_id
         return results[-1]
 
     def _control(self, sql: str, mode: int = ffi.SQL_MODE_PARTIAL) -> Talk[Result]:
@@ -213,8 +210,11 @@ class Session:
 
     def see_changes(self) -> int:
         """How many rows all statements have changed. The program knows that from now on."""
+        if not self._has_counters:
+            raise NotSupportedError("total_changes needs a newer libraftcs: install the library of "
+                                    "the same release as this package")
         self._protocol.saw(1, 1 << 63, ffi.SQL_SAW_BATCH | ffi.SQL_SAW_CHANGES)
-        return self.changes
+        return int(self._turn.total_changes)
 
     def flush(self) -> Talk[None]:
         """Gets the results of deferred statements, which travel with any other."""
@@ -300,7 +300,6 @@ class Session:
     def _commit(self, sql: str, mode: int) -> Talk[Result]:
         """Runs COMMIT or RELEASE, and corrects the values that live cursors can still show."""
         readable = {result for results in self.readable.values() for result in results}
-        has_deferred = bool(self._deferred)
         for result in (*readable, *self._deferred[-1:]):
             if result.writes and result.columns and not result.saw & ffi.SQL_SAW_END:
                 result.fetched = len(result.rows)  # unread rows of RETURNING must stay true
@@ -308,11 +307,10 @@ class Session:
             flag = ffi.SQL_SAW_LAST_ID_LATER if result.count == 1 else ffi.SQL_SAW_BATCH
             self._protocol.saw(result.number, result.count if result.count != 1 else 0,
                                flag | ffi.SQL_SAW_CHANGES_LATER)
-        changes = self.changes
         done = yield from self._control(sql, mode)
         if not self.in_transaction:
             self.readable.clear()
             corrected = {row[0]: row[1:] for row in done.rows}
-            changes += sum(result.correct(corrected) for result in readable) if corrected else 0
-            self.changes = self._changes_before + done.changes if has_deferred else changes
+            for result in readable if corrected else ():
+                result.correct(corrected)
         return Result()

@@ -41,6 +41,7 @@ WRITES = (
     "insert into p(n) values ({a}) on conflict(n) do update set t = 'again'",
     "insert into c(p, n) values ({a}, nullif({b}, 3))",
     "insert into c(n) values ({a}), ({b})",
+    "replace into c(id, n) values (0, {a})",
     "insert into c(n) values ({a}) returning id",
     "insert into w values ({a} % 4, {b})",
     "replace into f(docid, t) values ({a} + 1, 'word{b}')",
@@ -254,6 +255,121 @@ class Differential(Programs):
                 self.compare(seed, ours, theirs)
 
 
+class Counters(OneServer, unittest.TestCase):
+    """total_changes and lastrowid."""
+
+    SCHEMA = """
+        pragma foreign_keys = on;
+        create table t(id integer primary key autoincrement, n);
+        create table child(t references t on delete cascade);
+        create table w(k primary key on conflict fail) without rowid;
+        create view v as select n from t;
+        create trigger adds after insert on t begin insert into child values (new.id); end;
+        create trigger passes instead of insert on v begin insert into t(n) values (new.n); end;
+    """
+    CALLS: Tuple[Tuple[Any, ...], ...] = (
+        ("execute", "insert into t(n) values (?)", [1]),
+        ("execute", "insert into w values (0)"),
+        ("execute", "insert into t values (?, ?)", [7, 0]),
+        ("execute", "insert into t values (?, ?)", [0, 0]),
+        ("execute", "select last_insert_rowid(), changes()"),
+        ("execute", "insert into t(n) values (2)"),
+        ("execute", "insert into t values (0, 1) on conflict do update set n = 1"),
+        ("execute", "replace into t values (0, 3)"),
+        ("execute", "insert into v values (4)"),
+        ("executemany", "replace into t values (:id, 1)", [{"id": 20}, {"id": 0}]),
+        ("execute", "delete from t where id < 8"),
+        ("executescript", "insert into t(n) values (5); delete from t; -- all"),
+        ("execute", "with one as (select 1) insert into t(n) select * from one"))
+    MORE_SCHEMA = """
+        create table u(id integer primary key, n unique);
+        create table zero(id integer primary key);
+        create trigger u_adds after insert on u begin insert into child values (null); end;
+        create trigger w_adds after insert on w begin replace into zero values (0); end;
+    """
+    DRAWN = (
+        "begin", "begin immediate", "commit", "rollback", "savepoint s", "rollback to s",
+        "release s", "select last_insert_rowid()", "insert into missing values (1)",
+        "insert into u values ({a}, {b})", "replace into main.U values ({a}, {b})",
+        "insert into u values ({a}, {a}), ({b}, {b})", "insert into u(n) values ({a})",
+        "insert or fail into u values ({a}, {a}), ({b}, {b})",
+        "insert or rollback into u values ({a}, {a}), ({b}, {b})",
+        "insert or ignore into u select {a}, {b}", "update u set n = {a}", "delete from u",
+        "insert into u values ({a}, 9) on conflict do update set n = null",
+        "replace into w values ({a})", "insert into v values ({a})",
+        "replace into t values ({a}, {b}) returning n", "delete from t where n = {a}")
+
+    def observe(self, db: Any, commits: bool, watches: bool) -> List[Any]:
+        seen: List[Any] = []
+        with closing(db):
+            db.executescript(self.SCHEMA)
+            for how, *arguments in self.CALLS:
+                cursor = getattr(db, how)(*arguments)
+                seen.append((cursor.fetchall(), cursor.lastrowid, watches and db.total_changes))
+                del cursor  # the commit must count without a live cursor
+                if commits:
+                    db.commit()
+            db.commit()
+            seen.append(db.total_changes)
+            with self.assertRaises(sqlite3.IntegrityError):
+                db.execute("insert into w values (1), (0)")
+            return [*seen, db.execute("select * from w").fetchall()]
+
+    def test_they_equal_those_of_sqlite3(self) -> None:
+        level: Any
+        for level, commits in ((None, False), ("", False), ("", True)):
+            for watches in (False, True):
+                with self.subTest(level=level, commits=commits, watches=watches):
+                    ours = self.connect(isolation_level=level)
+                    theirs = sqlite3.connect(":memory:", isolation_level=level)
+                    self.assertEqual(self.observe(ours, commits, watches),
+                                     self.observe(theirs, commits, watches))
+
+    def compare(self, calls: List[Tuple[Any, ...]], level: Any) -> None:
+        ours = PythonDriver(self.connect(isolation_level=level))
+        theirs = PythonDriver(sqlite3.connect(":memory:", isolation_level=level))
+        calls = [("executescript", self.SCHEMA + self.MORE_SCHEMA), *calls]
+        with closing(ours), closing(theirs):
+            for i, call in enumerate(calls, 1):
+                found, wanted = ((each.call(*call), each.db.total_changes,
+                                  each.db.execute("select 1").lastrowid) for each in (ours, theirs))
+                self.assertEqual(found, wanted, [each[:2] for each in calls[:i][-8:]])
+
+    def draw(self, seed: int) -> List[Tuple[Any, ...]]:
+        draw = random.Random(seed)
+        return [("execute", text.format(a=draw.randrange(3), b=draw.randrange(3)))
+                for text in draw.choices(self.DRAWN, k=CALLS)]
+
+    def test_failures_and_rollbacks(self) -> None:
+        for seed in range(FIRST_SEED, FIRST_SEED + PROGRAMS):
+            with self.subTest(seed):
+                self.compare(self.draw(seed), (None, "", "IMMEDIATE")[seed % 3])
+
+    def test_batches_and_scripts_that_fail(self) -> None:
+        for level in (None, ""):
+            with self.subTest(level=level):
+                self.compare([
+                    ("executemany", "insert into u values (?, null)", [(5,), (0,), (5,)]),
+                    ("executescript", "begin; insert into v values (1); rollback"),
+                    ("executescript", "insert into u values (7, 7); insert into u values (7, 7)")
+                ], level)
+
+    def test_a_large_transaction(self) -> None:
+        rows = [(i, str(i) * 20_000) for i in range(99, -1, -1)]
+        self.compare([("executemany", "insert into t values (?, ?)", rows),
+                      ("executemany", "insert into u values (? + 1, ?)", rows + rows[:1]),
+                      ("execute", "commit")], "")
+
+    def test_the_last_row_id_of_the_c_library(self) -> None:
+        ours = CDriver(os.environ["RAFTCS_LIBRARY"], "raftcs_sql_", self.cluster.endpoints,
+                       self.create())
+        with closing(ours), closing(plain_sqlite()) as theirs:
+            for call in [("execute", self.SCHEMA + self.MORE_SCHEMA), *self.draw(FIRST_SEED)]:
+                found, wanted = ((each.call(*call), each.function("last_insert_rowid")(each.db))
+                                 for each in (ours, theirs))
+                self.assertEqual(found, wanted, call)
+
+
 class OtherLanguage(Programs):
     def test_runner(self) -> None:
         environment = {**os.environ, "RAFTCS_ENDPOINTS": self.cluster.endpoints,
@@ -269,4 +385,4 @@ if __name__ == "__main__":
     if sys.argv[1:2] == ["--runner"]:
         unittest.main(defaultTest="OtherLanguage", argv=sys.argv[:1])
     else:
-        unittest.main(defaultTest="Differential")
+        unittest.main(defaultTest=["Differential", "Counters"])

@@ -25,11 +25,11 @@ std::string begun(std::string_view body) {
 TEST(SqlRequests, BecomeStatementsWithExactParameterValues) {
   EXPECT_EQ(begun(R"!({"sql":"insert into t values (?,?,?,?,?)",
                        "args":[9007199254740993,-1.5,"ä",{"base64":"/wA="},true]})!"),
-            R"!([["insert into t values (?,?,?,?,?)",)!"
+            R"!([["/*raftcs_counts*/select 0"],["insert into t values (?,?,?,?,?)",)!"
             R"!([9007199254740993,-1.5,"ä",{"base64":"/wA="},1]]])!");
   EXPECT_EQ(begun(R"({"sql":"select :a","args":{"a":null}})"), R"(?[["select :a",{"a":null}]])");
   EXPECT_EQ(begun(R"([{"sql":"delete from t"},{"sql":"select 1"}])"),
-            R"([["delete from t",[]],["select 1",[]]])");
+            R"([["/*raftcs_counts*/select 0"],["delete from t",[]],["select 1",[]]])");
 }
 
 TEST(SqlRequests, EqualRequestsHaveEqualFingerprints) {

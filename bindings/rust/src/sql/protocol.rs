@@ -97,6 +97,11 @@ impl Protocol {
         }
     }
 
+    /// The connection's last row id. None: the library is too old to report it.
+    pub fn last_id(&self) -> Option<i64> {
+        (self.turn.struct_size as usize >= size_of::<sys::SqlTurn>()).then_some(self.turn.last_id)
+    }
+
     pub fn in_transaction(&self) -> bool {
         self.turn.in_transaction != 0
     }

@@ -94,6 +94,8 @@ pub struct SqlTurn {
     pub same: *const c_void,
     pub same_len: usize,
     pub script_changes: i64,
+    pub total_changes: i64,
+    pub last_id: i64,
 }
 
 #[repr(C)]

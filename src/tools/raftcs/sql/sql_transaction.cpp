@@ -95,7 +95,8 @@ SqlResult SqlTransaction::run(const std::string& sql) {
   result_ = turn_.result;
   rows_ = 0;
   if (!was_open && is_open()) begin_with_last_id();
-  if (!is_open() && result.last_id != 0) service_.keep_last_id(result.last_id);
+  const bool has_id = result.last_id != 0 || (was_open && turn_.last_id == 0);
+  if (!is_open() && has_id) service_.keep_last_id(result.last_id);
   return was_open ? seen(std::move(result)) : result;
 }
 

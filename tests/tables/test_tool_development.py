@@ -98,6 +98,11 @@ class Dev(InFolder):
         self.write('plugins/notes.run',
                    program('\n    import helper' + NOTES.replace('RESULT', result)))
 
+    def test_a_source_file_without_a_plugin_is_reported(self):
+        self.write('plugins/notes.py', program(NOTES))
+        self.start('--nodes', '1')
+        self.assertRegex(self.log.read_text(), r'notes\.py is not a plugin.* notes\.run')
+
     def test_reloading_and_keeping(self):
         self.deploy('print("hello from", name) or helper.NUMBER')
         dev = self.start('--nodes', '1')
@@ -111,6 +116,7 @@ class Dev(InFolder):
         for name, exception in (('b', 'ZeroDivisionError'), ('c', 'KeyError')):
             self.add(name)
             self.shows(exception)
+        self.assertNotIn('is not a plugin', self.log.read_text())
         self.assertNotIn('state {', self.log.read_text())
         dev.terminate()
         self.assertEqual(dev.wait(), 0)

@@ -248,7 +248,16 @@ class DevCluster {
     return scheme + "://" + address(listener, node);
   }
 
+  void warn_of_ignored_files() const {
+    for (const std::string& file : watch_.unused_modules())
+      std::fprintf(stderr,
+                   "raftcs: %s is not a plugin, so the nodes ignore it. To run it as a service, "
+                   "install it, or a script that starts it, as the executable file %s.run\n",
+                   file.c_str(), std::filesystem::path(file).stem().c_str());
+  }
+
   void start_nodes() {
+    warn_of_ignored_files();
     std::vector<std::string> members;
     for (size_t i = 0; i < nodes_; ++i)
       members.push_back(std::to_string(i + 1) + "=" + url("tcp", kPeer, i) + "/" +

@@ -31,6 +31,15 @@ PluginWatch::Files PluginWatch::look() const {
   return files;
 }
 
+std::vector<std::string> PluginWatch::unused_modules() const {
+  std::vector<std::string> modules;
+  for (const auto& [name, mark] : reported_) {
+    if (name.ends_with(".run")) return {};
+    if (!name.ends_with(".so") && name.find('/') == std::string::npos) modules.push_back(name);
+  }
+  return modules;
+}
+
 std::vector<std::string> PluginWatch::take_changed() {
   std::vector<std::string> changed;
   const Files before = std::exchange(seen_, look());

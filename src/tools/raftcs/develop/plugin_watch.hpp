@@ -16,6 +16,8 @@ class PluginWatch {
 
   // Relative paths. A change counts once two calls have seen it, so a build can finish first.
   std::vector<std::string> take_changed();
+  // The modules that no node will run, because the directory has no program that could load them.
+  std::vector<std::string> unused_modules() const;
 
  private:
   using Files = std::map<std::string, std::pair<std::filesystem::file_time_type, uintmax_t>>;

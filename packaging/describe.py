@@ -19,6 +19,7 @@ from collections.abc import Callable, Iterator
 ENTRY = re.compile(r'  (\S.*?\(Env:\w+\)|\S.*?)(?: (?<=\) )|  +|$)(.*)')
 LONG = re.compile(r'--[a-z][a-z-]*')
 SHORT = re.compile(r'(?<![\w-])-\w\b')
+GROUP = re.compile(r'\n+Commands to .*:\n')
 CHOICES = re.compile(r'\{(.*)\}')
 
 
@@ -57,7 +58,9 @@ class Command:
 
 
 def in_old_layout(program: str, text: str) -> str:
-    """CLI11 2.5 dropped the label of the usage line, and changed headings and columns."""
+    """Joins the groups of commands. CLI11 2.5 also dropped the label of the usage line, and
+    changed headings and columns."""
+    text = GROUP.sub('\n', GROUP.sub('\n\nSubcommands:\n', text, count=1))
     if '\nOPTIONS:\n' not in text:
         return text
     text = re.sub(rf'\n+(?={re.escape(program)} )', '\nUsage: ', text, count=1)

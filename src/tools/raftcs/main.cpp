@@ -5,11 +5,11 @@
 #include <algorithm>
 #include <csignal>
 #include <cstdio>
-#include <iostream>
 
 #include "common/standard_streams.hpp"
 #include "common/payload.hpp"
 #include "raftcs/context.hpp"
+#include "raftcs/help.hpp"
 
 namespace {
 
@@ -125,12 +125,12 @@ int parse_and_run(int argc, char** argv) {
   tools::add_backup_commands(app, context);
   tools::add_recover_command(app, context);
   tools::add_keygen_command(app, context);
+  tools::add_help(app, context);
   try {
     parse(app, argc, argv);
   } catch (const CLI::ParseError& error) {
     if (error.get_exit_code() == 0) return app.exit(error);
-    std::cerr << "raftcs: " << error.what() << "\nraftcs --help lists the commands.\n";
-    return tools::kUsage;
+    throw tools::Failure(tools::kUsage, tools::usage_error(app, error));
   }
   if (context.output == "csv" && !app.got_subcommand("sql"))
     throw tools::Failure(tools::kUsage, "-o csv is for raftcs sql alone");

@@ -1,7 +1,7 @@
 # Counts a command's instructions, allocations and bytes, so that a regression fails a test.
 # The counts are of x86_64 code.
 if(TARGET kv AND TARGET raftcs-plugin-host AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64" AND NOT RAFTCS_SANITIZE AND NOT RAFTCS_MUTANTS AND CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo")
-  add_executable(costs costs.cpp allocations.cpp)
+  add_executable(costs costs.cpp allocations.cpp table_workers.cpp ../bench/tables.cpp)
   target_include_directories(costs PRIVATE ${PROJECT_SOURCE_DIR})
   target_link_libraries(costs PRIVATE rcs_flags rcs_client rcs_plugin rcs_node_harness)
   target_compile_definitions(costs PRIVATE RAFTCS_BINARY_DIR="${PROJECT_BINARY_DIR}")

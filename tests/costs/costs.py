@@ -20,13 +20,17 @@ MORE = 1.05
 PLAIN = {'GLIBC_TUNABLES': 'glibc.cpu.hwcaps=-AVX2,-AVX_Fast_Unaligned_Load,-AVX512F,-AVX512VL,'
                            '-AVX512BW,-ERMS,-FSRM'}
 # As in costs.cpp.
-COMMANDS = {'one': 1600, 'many': 6400, 'decoupled': 6400, 'kv': 6400, 'isolated': 6400}
+COMMANDS = {'one': 1600, 'many': 6400, 'decoupled': 6400, 'kv': 6400, 'isolated': 6400,
+            'table_one': 200, 'table_many': 6400, 'table_reads': 6400, 'table_idle': 200}
 # The components that are counted for each load, and the prefixes of their function names.
 PARTS = {'client': 'raftcs::client::Engine::', 'core': 'raftcs::server::Node::',
          'apply': 'raftcs::server::ApplyLane::run', 'kv': 'raftcs::rsm::Machine::apply',
-         'executor': 'raftcs::server::ServiceExecutor::run'}
+         'executor': 'raftcs::server::ServiceExecutor::run',
+         'worker': 'raftcs::tables::WorkerSlot::run'}
 LOADS = {'one': ('client', 'core', 'apply'), 'many': ('client', 'core', 'apply'), 'kv': ('kv',),
-         'decoupled': ('core', 'apply', 'executor'), 'isolated': ('kv',)}
+         'decoupled': ('core', 'apply', 'executor'), 'isolated': ('kv',),
+         'table_one': ('core', 'apply', 'worker'), 'table_many': ('core', 'apply', 'worker'),
+         'table_reads': ('client', 'core', 'worker'), 'table_idle': ('core', 'apply')}
 
 
 def entered(lines, prefix):
@@ -59,8 +63,9 @@ def measure(program):
         for load in LOADS:
             out = os.path.join(folder, load)
             running[load] = subprocess.Popen(
-                ['valgrind', '-q', '--tool=callgrind', '--callgrind-out-file=' + out, program,
-                 load], stdout=subprocess.PIPE, text=True, env=os.environ | PLAIN)
+                ['valgrind', '-q', '--tool=callgrind', '--callgrind-out-file=' + out,
+                 '--zero-before=costs_begin', program, load],
+                stdout=subprocess.PIPE, text=True, env=os.environ | PLAIN)
         for load, parts in LOADS.items():
             told, _ = running[load].communicate(timeout=280)
             if running[load].returncode != 0:
@@ -86,10 +91,10 @@ def main():
     if recorded.keys() != found.keys():
         sys.exit(f'costs.py: recorded.txt has other counts: {recorded.keys() ^ found.keys()}')
     worse = [name for name, value in found.items() if value > recorded[name] * MORE]
-    print(f'{"per command":20}{"before":>12}{"now":>12}')
+    print(f'{"per command":24}{"before":>12}{"now":>12}')
     for name, value in sorted(found.items()):
         mark = '  more' if name in worse else ''
-        print(f'{name:20}{recorded[name]:12.2f}{value:12.2f}{mark}')
+        print(f'{name:24}{recorded[name]:12.2f}{value:12.2f}{mark}')
     if worse:
         sys.exit('costs.py: a command costs more. If that is worth it: costs.py PROGRAM --record')
 

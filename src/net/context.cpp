@@ -18,7 +18,6 @@
 #include "net/poller.hpp"
 #include "net/source_port.hpp"
 #include "sys/descriptors.hpp"
-#include "sys/import_table.hpp"
 #include "sys/process_id.hpp"
 #include "sys/signals.hpp"
 
@@ -62,27 +61,6 @@ int uninterrupted(Call call) {
   return result;
 }
 
-// libzmq calls getpid() whenever one of its threads wakes another or checks for a wake-up: fifty
-// times for a durable write. While this object exists, those calls read a cache (decision 0066).
-class CachedPid {
- public:
-  CachedPid() {
-    if (::getpid() != sys::process_id()) return;  // a tool virtualises process ids
-    const char* const text_in_libzmq = zmq_strerror(ETERM);
-    slot_ = sys::ImportSlot::find(text_in_libzmq, "getpid");
-    if (slot_) slot_->set(reinterpret_cast<void*>(&sys::process_id));
-  }
-  // libzmq may outlive a module that contains the static library.
-  ~CachedPid() {
-    if (slot_) slot_->set(reinterpret_cast<void*>(&::getpid));
-  }
-  CachedPid(const CachedPid&) = delete;
-  CachedPid& operator=(const CachedPid&) = delete;
-
- private:
-  std::optional<sys::ImportSlot> slot_;
-};
-
 }  // namespace
 
 std::string zmq_error_text() {
@@ -103,8 +81,6 @@ Result<std::shared_ptr<Context>> Context::get() {
     const std::array<Waker, kDescriptorsForContext> probe;
     for (const Waker& each : probe) RCS_TRY(each.status());
   }
-
-  static const CachedPid cached_pid;
 
   // The I/O thread inherits the signal mask of its creator.
   const sys::BlockedSignals blocked;

@@ -1,4 +1,4 @@
-// libzmq gets the process id without a system call, and the library that does so stays protected.
+// The library leaves libzmq as it is, because the process belongs to its user.
 #include <gtest/gtest.h>
 #include <linux/filter.h>
 #include <linux/seccomp.h>
@@ -9,13 +9,9 @@
 
 #include <cerrno>
 #include <cstddef>
-#include <fstream>
-#include <string>
 #include <thread>
 
 #include "net/context.hpp"
-#include "sys/import_table.hpp"
-#include "sys/process_id.hpp"
 
 namespace raftcs::net::TEST_FILE {
 namespace {
@@ -31,16 +27,8 @@ bool forbid_getpid() {
          ::prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &program) == 0;
 }
 
-std::string mappings_of_libzmq() {
-  std::ifstream maps("/proc/self/maps");
-  std::string found;
-  for (std::string line; std::getline(maps, line);)
-    if (line.find("libzmq") != std::string::npos) found += line + '\n';
-  return found;
-}
-
 // With a wrong process id, libzmq takes itself for a forked child and refuses to look for frames.
-TEST(LibzmqPid, NeedsNoSystemCall) {
+TEST(LibzmqPid, StillComesFromTheCLibrary) {
   const Result<Socket> socket = Socket::open(ZMQ_DEALER);
   ASSERT_TRUE(socket.is_ok());
   std::thread([&] {
@@ -48,23 +36,8 @@ TEST(LibzmqPid, NeedsNoSystemCall) {
     ASSERT_LT(::syscall(SYS_getpid), 0);
     int events = 0;
     size_t size = sizeof events;
-    EXPECT_EQ(zmq_getsockopt(socket->handle(), ZMQ_EVENTS, &events, &size), 0);
+    EXPECT_EQ(zmq_getsockopt(socket->handle(), ZMQ_EVENTS, &events, &size), -1);
   }).join();
-}
-
-TEST(LibzmqPid, OnlyAnImportOfASharedLibraryIsRedirected) {
-  static const char kInProgram[] = "";
-  const char* const in_libzmq = zmq_strerror(ETERM);
-  EXPECT_TRUE(sys::ImportSlot::find(in_libzmq, "__cxa_finalize"));  // its address is taken
-  EXPECT_FALSE(sys::ImportSlot::find(in_libzmq, "getpi"));
-  EXPECT_FALSE(sys::ImportSlot::find(kInProgram, "getpid"));
-  EXPECT_FALSE(sys::ImportSlot::find(&in_libzmq, "getpid"));
-
-  const std::string before = mappings_of_libzmq();
-  ASSERT_NE(before, "");
-  const std::optional<sys::ImportSlot> slot = sys::ImportSlot::find(in_libzmq, "getpid");
-  EXPECT_TRUE(slot && slot->set(reinterpret_cast<void*>(&sys::process_id)));
-  EXPECT_EQ(mappings_of_libzmq(), before);
 }
 
 }  // namespace

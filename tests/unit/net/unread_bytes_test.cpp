@@ -5,7 +5,7 @@
 
 #include <vector>
 
-namespace raftcs::net {
+namespace raftcs::net::TEST_FILE {
 namespace {
 
 TEST(UnreadBytes, StoppedClientsShareABoundThatSparesTheOthers) {
@@ -22,4 +22,4 @@ TEST(UnreadBytes, StoppedClientsShareABoundThatSparesTheOthers) {
 }
 
 }  // namespace
-}  // namespace raftcs::net
+}  // namespace raftcs::net::TEST_FILE

@@ -481,6 +481,16 @@ template <class T>
 concept HasMovableElements =
     !HasOwnOrder<T> && std::allocator_traits<typename T::allocator_type>::is_always_equal::value;
 
+// A restore fills a tuple's containers in place, so their comparators must not be moved away.
+template <class T>
+inline constexpr bool kHoldsComparator = HasOwnOrder<T>;
+template <class... Elements>
+inline constexpr bool kHoldsComparator<std::tuple<Elements...>> = (kHoldsComparator<Elements> ||
+                                                                   ...);
+template <class First, class Second>
+inline constexpr bool kHoldsComparator<std::pair<First, Second>> =
+    kHoldsComparator<std::tuple<First, Second>>;
+
 // A record with members that are not listed may point into its own, new elements.
 template <class T>
 concept CanReuseElements = HasMovableElements<T> || Tuple<T> || kIs<T, std::optional> ||
@@ -687,10 +697,13 @@ class Decoder {
   }
   template <class Owner, class T>
   bool get_member(const msgpack::object& from, T& member) {
-    if constexpr (kUse == Use::state && HasRoomForPointer<Owner> && CanReuseElements<T>) {
+    if constexpr (kUse == Use::state && HasRoomForPointer<Owner> && CanReuseElements<T> &&
+                  !kHoldsComparator<T>) {
       T original{};
       original = std::move(member);
-      return get(from, member) && (typed::reuse_elements(member, original), true);
+      if (!get(from, member)) return false;
+      typed::reuse_elements(member, original);
+      return true;
     } else {
       return get(from, member);
     }

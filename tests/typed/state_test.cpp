@@ -129,6 +129,23 @@ void a_comparator_is_restored_or_refused() {
   expect(is_refused(book, "'bids'"), "a refusal of a replaced comparator");
 }
 
+struct Direction {
+  std::string name = "down";
+  bool operator()(int a, int b) const { return name == "down" ? b < a : a < b; }
+};
+
+struct Ranking {
+  std::pair<std::tuple<std::set<int, Direction>>, int> ranks;
+  RAFTCS_FIELDS(ranks)
+  void* unlisted = nullptr;
+};
+
+void a_comparator_in_a_tuple_is_kept() {
+  Ranking written;
+  std::get<0>(written.ranks.first) = {1, 2, 3};
+  expect(restore<Ranking>(save(written)).value().ranks == written.ranks, "the same order");
+}
+
 void a_lone_string_is_parsed_as_msgpack_does() {
   for (const uint32_t size : {0, 1, 2, 31, 32, 255, 256, 300, 65'535, 65'536}) {
     for (const bool is_bin : {false, true}) {
@@ -200,6 +217,7 @@ int main() try {
   a_changed_default_keeps_the_stored_values();
   a_record_gains_and_loses_a_field();
   a_comparator_is_restored_or_refused();
+  a_comparator_in_a_tuple_is_kept();
   unlisted_pointers_into_the_state_stay_valid();
   a_lone_string_is_parsed_as_msgpack_does();
 } catch (const std::exception& failure) {

@@ -4,8 +4,10 @@ import enum
 import random
 import unittest
 from dataclasses import dataclass
-from datetime import datetime, timezone
+from datetime import datetime, time, timezone
 from decimal import Decimal
+from ipaddress import IPv6Address
+from pathlib import Path
 from typing import NamedTuple, Optional, TypedDict
 from unittest import mock
 from uuid import UUID
@@ -262,6 +264,26 @@ class Changes(RowTest):
                         f'{first}\n{hold}\nfor due in range(99): self.i.get(-1)\n'
                         f'for due in -1, 9: {change}; assert self.i.get(due)')
             self.assertEqual(dict(vars(cls)), before)
+
+
+class StoredAsText(RowTest):
+    SPELLINGS = {Path: 'a/b/', IPv6Address: '2001:DB8::0001', time: '09:30'}
+
+    def test_an_index_is_reported_at_load_time(self):
+        for cls in self.SPELLINGS:
+            with self.subTest(cls), self.warns("index 'i' has the stored text"):
+                indexed(Optional[cls], '$row')
+
+    def test_a_key_in_another_spelling_is_reported_when_it_is_read(self):
+        for cls, text in self.SPELLINGS.items():
+            rig = Rig(int, str)
+            rig.typed.put(text, 1)
+            rig.deploy(int, cls)
+            with self.subTest(cls), self.warns('lookups miss its row'):
+                key, = rig.rows()
+            rig = Rig(int, cls)
+            rig.typed.put(key, 1)
+            self.assertEqual(rig.rows(), {key: 1})
 
 
 if __name__ == '__main__':

@@ -67,6 +67,7 @@ class TableValue(NamedTuple):
     make: Any = None  # the class of a list
     is_basic: bool = False  # a pickled value needs no conversion
     has_code: bool = False  # reading it runs a constructor that may reject or change a value
+    has_spellings: bool = False  # stored as text, of which several forms are read as one value
 
 
 def _literal(text: str) -> str:
@@ -281,6 +282,20 @@ def _write_time(value: Any) -> str:
     return str(value)
 
 
+def _as_text(conversion: Conversion, role: Role) -> TableValue:
+    """The library knows it only as a string, so an import may store it in another spelling."""
+    def read_key(text: str) -> Any:
+        key = conversion.read(text)
+        if str(key) != text:
+            warnings.warn(f"a key of type {conversion.cls.__name__} is stored in another form than "
+                          "str() gives, so lookups miss its row. Export the table, correct its "
+                          "keys, and import it into an empty one", RuntimeWarning)
+        return key
+
+    checked = conversion._replace(read=read_key) if role is Role.KEY else conversion
+    return _converted("str", checked)._replace(has_spellings=True)
+
+
 def _subclass(cls: type, basic: type, role: Role) -> TableValue:
     """Reading calls the constructor, which must accept a stored value as it is."""
     kind = _BASIC[basic]
@@ -313,10 +328,10 @@ def _class(cls: type, role: Role, takes_enum_values: bool) -> Optional[TableValu
         return _converted("bytes", Conversion(cls, bytes, cls, SCALARS[bytes].write))._replace(
             is_mutable=True)
     if cls is datetime.time:
-        return _converted("str", Conversion(cls, str, datetime.time.fromisoformat, _write_time))
+        return _as_text(Conversion(cls, str, datetime.time.fromisoformat, _write_time), role)
     if cls.__module__.split(".")[0] in ("ipaddress", "pathlib") or (
             cls.__module__.startswith("pydantic") and hasattr(cls, "unicode_string")):  # a URL
-        return _converted("str", Conversion(cls, str, cls, lambda value: str(expect(value, cls))))
+        return _as_text(Conversion(cls, str, cls, lambda value: str(expect(value, cls))), role)
     for basic in SCALARS:
         if issubclass(cls, basic):
             return _subclass(cls, basic, role)

@@ -121,6 +121,11 @@ def _derived_in_index(name: str, index: Index[Any, Any]) -> Iterator[str]:
             yield (f"the constructor assigns {record.cls.__name__}.{field} in each read, but index "
                    f"'{name}' has the stored value, which can differ in older and imported rows. "
                    "Compute the field in your commands, and store those rows again")
+    for each in index._fields:
+        if any(kind.has_spellings for kind in (each.kind, *each.kind.parts)):
+            yield (f"index '{name}' has the stored text of '{each.name}', so it misses older and "
+                   "imported rows in which that differs from str() of the value. Declare the field "
+                   "as str, or store those rows again")
 
 
 def warnings_of(definition: Definition, instance: Any) -> str:

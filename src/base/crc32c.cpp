@@ -90,6 +90,7 @@ RCS_CRC_TARGET uint32_t by_instruction(uint32_t crc, const uint8_t* p, size_t n)
     }
     c = over_stripe(over_stripe(c) ^ second) ^ third;
   }
+#pragma GCC unroll 4
   for (; n >= 8; n -= 8, p += 8) c = crc_word(c, word_at(p));
   auto c32 = static_cast<uint32_t>(c);
   for (; n > 0; --n) c32 = crc_byte(c32, *p++);

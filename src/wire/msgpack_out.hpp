@@ -43,7 +43,8 @@ class OutBuffer {
   }
 
  private:
-  void grow(size_t more) {
+  // Not inline, so that write() is, and copies a few bytes without a call.
+  [[gnu::noinline]] void grow(size_t more) {
     size_t capacity = capacity_ < 256 ? 256 : capacity_ * 2;
     while (capacity - size_ < more) capacity *= 2;
     auto block = std::make_shared_for_overwrite<uint8_t[]>(capacity);

@@ -93,6 +93,9 @@ class Evaluator {
 
   Effects step(const Conditions& conditions);
   Mono next() const { return next_; }
+  bool is_idle() const {
+    return phase_ == Phase::open && waiting_.size() == 0 && batch_.empty() && proposed_.empty();
+  }
   int64_t lateness_ms(Clocks now) const { return holds_timers_ ? 0 : tasks_.lateness_ms(now); }
   std::vector<Request> take_unanswered();  // the service was dropped
 

@@ -12,6 +12,10 @@ namespace {
 constexpr size_t kTimersAtOnce = 256, kHooksAtOnce = 4096;
 constexpr size_t kAwaitedAtOnce = 4;  // these still run if their sessions end
 
+bool has_tasks(const store::Version& tables) {
+  return tables.space_bytes(store::Space::hooks) + tables.space_bytes(store::Space::tasks) != 0;
+}
+
 }  // namespace
 
 TaskFeed::TaskFeed(const Pinned& tables)
@@ -20,7 +24,8 @@ TaskFeed::TaskFeed(const Pinned& tables)
 }
 
 void TaskFeed::set_tables(const Pinned& tables) {
-  tables_ = tables;
+  // Most services have no tasks, and this runs for each commit.
+  if (!has_tasks(*std::exchange(tables_, tables)) && !has_tasks(*tables)) return;
   summary_ = TaskSummary(tables_->tree());
   find_starts();
 }

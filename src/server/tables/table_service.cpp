@@ -77,8 +77,10 @@ void TableService::set_tables(tables::Pinned applied) {
   tables_ = std::move(applied);
   if (evaluator_) evaluator_->set_tables(tables_);
   const store::Tree tree = tables_->tree();
-  has_timers_ = tables::next_deadline_ms(tree, RAFTCS_TIMER_AFTER).has_value();
-  std::string failure = tables::first_failure(tree);
+  const auto has_rows = [this](store::Space space) { return tables_->space_bytes(space) != 0; };
+  has_timers_ =
+      has_rows(store::Space::due) && tables::next_deadline_ms(tree, RAFTCS_TIMER_AFTER).has_value();
+  std::string failure = has_rows(store::Space::failures) ? tables::first_failure(tree) : "";
   const bool has_other_indexes =
       tables::IndexCatalog::bytes_in(*tables_) != member_code_.indexes().stored_bytes();
   const bool has_changed = member_code_.follow_tables();
@@ -349,6 +351,11 @@ void TableService::step_commands(std::span<const std::string> deployed_digests) 
             std::to_string(limits_.pending_hooks) +
             " older hooks are waiting or failing. Correct the hooks, or see 'raftcs table quota'");
   watch_lateness(now);
+}
+
+bool TableService::is_idle() const {
+  return queries_.empty() && (!evaluator_ || evaluator_->is_idle()) && !is_importing() &&
+         deployer_.writes().empty() && deployer_.successors().empty();
 }
 
 Mono TableService::next() const {

@@ -40,6 +40,7 @@ class TableService final : private tables::SessionView {
   void step_commands(std::span<const std::string> deployed_digests);  // see LoadConditions
   void step_queries();
   Mono next() const;
+  bool is_idle() const;  // without an event, it needs no step before next()
 
   void log_failure(const std::string& text);
 

@@ -9,6 +9,12 @@
 #include "base/mutant.hpp"
 
 namespace raftcs::server {
+namespace {
+
+// Some conditions change without an event for the service, such as the space on the disks.
+constexpr DurationNs kServiceSleepMaxNs = kNsPerSecond;
+
+}  // namespace
 
 TableServices::TableServices(NodeState& node, Clients& clients, Sessions& sessions)
     : node_(node),
@@ -33,9 +39,26 @@ const TableService* TableServices::find(ServiceNum service) const {
   return found == services_.end() ? nullptr : &found->second;
 }
 
-Deployer* TableServices::deployer(ServiceNum service) {
+TableService* TableServices::wake(ServiceNum service) {
   const auto found = services_.find(service);
-  return found == services_.end() ? nullptr : &found->second.deployer();
+  if (found == services_.end()) return nullptr;
+  schedule_.wake(service);
+  return &found->second;
+}
+
+void TableServices::wake_all() {
+  for (const auto& [num, service] : services_) schedule_.wake(num);
+}
+
+std::optional<Mono> TableServices::idle_until(ServiceNum num) const {
+  const TableService& service = services_.at(num);
+  if (!service.is_idle() || readers_.at(num).next() != Mono::never()) return std::nullopt;
+  return std::min(service.next(), node_.now + kServiceSleepMaxNs);
+}
+
+Deployer* TableServices::deployer(ServiceNum service) {
+  TableService* found = wake(service);
+  return found == nullptr ? nullptr : &found->deployer();
 }
 
 bool TableServices::watches(const std::string& file) const {
@@ -68,14 +91,34 @@ uint64_t TableServices::data_bytes() const {
 }
 
 Mono TableServices::next() const {
-  Mono at = node_.can_take_part() ? clock_.next() : Mono::never();
-  for (const auto& [num, service] : services_) at = std::min(at, service.next());
-  if (node_.can_take_part())
-    for (const auto& [num, reader] : readers_) at = std::min(at, reader.next());
+  if (!node_.can_take_part()) return Mono::never();
+  Mono at = std::min(clock_.next(), schedule_.next_alarm());
+  for (const auto& [num, state] : schedule_.awake())
+    at = std::min({at, services_.at(num).next(), readers_.at(num).next()});
   return at;
 }
 
 // --- events -------------------------------------------------------------------------------------
+
+// The first tables of a service create it.
+void TableServices::set_tables(ServiceNum num, tables::Pinned applied) {
+  auto at = services_.find(num);
+  if (at == services_.end()) {
+    const auto info = std::ranges::find_if(
+        node_.services, [num](const auto& each) { return each.second.num == num; });
+    if (info == node_.services.end()) return;
+    at = services_.try_emplace(num, node_, clients_, sessions_, info->second, applied).first;
+    if (is_leading_) at->second.begin_leading(ledger_);
+  } else if (at->second.applied() == applied) {
+    return;
+  } else {
+    deployment_bytes_ -= at->second.deployment_bytes();
+    at->second.set_tables(applied);
+  }
+  deployment_bytes_ += at->second.deployment_bytes();
+  readers_[num].set_tables(std::move(applied));
+  schedule_.wake(num);
+}
 
 void TableServices::applied(ApplyDone& done) {
   if (services_.empty() && done.tables.empty()) return;
@@ -85,37 +128,25 @@ void TableServices::applied(ApplyDone& done) {
     for (const rsm::Reply& reply : done.output.replies)
       if (reply.cause == rsm::RefusalCause::no_payload) undecided.emplace(reply.session, reply.id);
   for (const rsm::TransactionEnded& ended : done.output.transactions) {
-    const auto at = services_.find(ended.service);
-    if (at == services_.end() || at->second.evaluator() == nullptr) continue;
-    const auto request = at->second.evaluator()->transaction_ended(ended, node_.now);
+    TableService* service = is_leading_ ? wake(ended.service) : nullptr;
+    if (service == nullptr) continue;
+    const auto request = service->evaluator()->transaction_ended(ended, node_.now);
     if (!request) continue;
     // Its id has a cached reply, so the log answers the command without running it.
     const rsm::Command& call = request->command;
     if (undecided.contains({call.session, call.id})) sessions_.proposals.add(call);
     if (tables::is_tool_call(call.payload.view()))
-      audit_.answered(at->second.name(), *request, done.output.replies);
+      audit_.answered(service->name(), *request, done.output.replies);
     answered(*request);
   }
   const auto info_of = [this](ServiceNum num) {
     return std::find_if(node_.services.begin(), node_.services.end(),
                         [num](const auto& each) { return each.second.num == num; });
   };
-  for (auto& [num, applied] : done.tables) {
-    if (services_.contains(num) || info_of(num) != node_.services.end())
-      readers_[num].set_tables(applied);
-    if (const auto at = services_.find(num); at != services_.end()) {
-      at->second.set_tables(std::move(applied));
-    } else if (const auto info = info_of(num); info != node_.services.end()) {
-      TableService& service =
-          services_.try_emplace(num, node_, clients_, sessions_, info->second, applied)
-              .first->second;
-      if (is_leading_) service.begin_leading(ledger_);
-    }
-  }
+  for (auto& [num, applied] : done.tables) set_tables(num, std::move(applied));
   wake_watchers(done);
   for (const LookedUp& each : done.looked_up)
-    if (const auto at = services_.find(each.service); at != services_.end())
-      at->second.looked_up(each);
+    if (TableService* service = wake(each.service)) service->looked_up(each);
   for (QueryItem& item : done.table_queries) {
     if (done.halted.is_ok()) {
       ask(std::move(item), &done.idempotency_keys);
@@ -128,12 +159,14 @@ void TableServices::applied(ApplyDone& done) {
   }
   if (done.restored || !done.output.services_renamed.empty())
     for (auto& [num, service] : services_)
-      if (info_of(num) != node_.services.end()) service.renamed();
+      if (info_of(num) != node_.services.end()) wake(num)->renamed();
   if (!done.restored && done.output.services_dropped.empty()) return;
   for (auto next = services_.begin(); next != services_.end();) {
     if (info_of((next++)->first) != node_.services.end()) continue;
     auto dropped = services_.extract(std::prev(next));
     readers_.erase(dropped.key());
+    schedule_.remove(dropped.key());
+    deployment_bytes_ -= dropped.mapped().deployment_bytes();
     // The log refuses them, or finds that they were applied before.
     const std::vector<tables::Request> unanswered = dropped.mapped().close();
     for (const tables::Request& request : unanswered) sessions_.proposals.add(request.command);
@@ -141,6 +174,7 @@ void TableServices::applied(ApplyDone& done) {
   }
 }
 
+// A service with watchers is never asleep.
 void TableServices::wake_watchers(ApplyDone& done) {
   if (done.restored && !RCS_MUTANT("T25"))
     for (auto& [num, service] : services_) service.outdate_watches();
@@ -155,14 +189,14 @@ void TableServices::wake_watchers(ApplyDone& done) {
 }
 
 void TableServices::done(TableDone&& done) {
-  const auto at = services_.find(done.service);
-  if (at == services_.end()) return;
+  TableService* service = wake(done.service);
+  if (service == nullptr) return;
   if (auto* event = std::get_if<CodeEvent>(&done.what))
-    at->second.code_event(std::move(*event));
+    service->code_event(std::move(*event));
   else if (const auto* probed = std::get_if<WorkerProbed>(&done.what))
-    at->second.queries().probed(*probed);
+    service->queries().probed(*probed);
   else
-    at->second.ran(std::move(std::get<TablesRan>(done.what)));
+    service->ran(std::move(std::get<TablesRan>(done.what)));
 }
 
 void TableServices::code_reported(const wire::PeerEnvelope& from,
@@ -181,6 +215,7 @@ void TableServices::log_failure(ServiceNum service, const std::string& reason) {
 void TableServices::began_serving() {
   is_leading_ = true;
   leadership_.began_serving();
+  wake_all();
   for (auto& [num, service] : services_) service.begin_leading(ledger_);
 }
 
@@ -188,6 +223,7 @@ void TableServices::began_serving() {
 void TableServices::lost_leadership() {
   is_leading_ = false;
   audit_.lost_leadership();
+  wake_all();
   for (auto& [num, service] : services_) service.stop_leading();
   for (const auto& [num, order] : std::exchange(orders_, {}))
     if (Session* session = sessions_.table.find(num)) session->waits_for = {};
@@ -214,8 +250,8 @@ void TableServices::release(Session& session) {
     tables::Request& request = order.held.front();
     const ServiceNum to = request.command.service;
     if (order.evaluating > 0 && to != order.service) return;
-    const auto service = services_.find(to);
-    if (service == services_.end() || service->second.evaluator() == nullptr) {
+    TableService* service = wake(to);
+    if (service == nullptr || service->evaluator() == nullptr) {
       sessions_.proposals.add(request.command);
       settle(order, request);
       continue;
@@ -225,7 +261,7 @@ void TableServices::release(Session& session) {
       order.service = session.waits_for = to;
     }
     ++order.evaluating;
-    service->second.evaluator()->submit(std::move(request));
+    service->evaluator()->submit(std::move(request));
   }
   if (order.evaluating > 0) return;
   orders_.erase(session.num);
@@ -267,11 +303,15 @@ std::vector<std::string> TableServices::deployed_digests(const std::string& type
 }
 
 void TableServices::step_commands() {
-  uint64_t exempt_bytes = 0;
-  for (const auto& [num, service] : services_) exempt_bytes += service.deployment_bytes();
-  ledger_.set_quota(quota_bytes_ + std::min(exempt_bytes, tables::kNoQuota - quota_bytes_));
+  if (services_.empty()) return;
+  const std::pair leader_and_level(node_.view.leader, node_.cluster_level);
+  if (std::exchange(leader_and_level_, leader_and_level) != leader_and_level) wake_all();
+  schedule_.begin_iteration(node_.now, [this](ServiceNum num) { return idle_until(num); });
+  RCS_CHECK(schedule_.size() == services_.size());
+  ledger_.set_quota(quota_bytes_ + std::min(deployment_bytes_, tables::kNoQuota - quota_bytes_));
   std::vector<Successor> successors;
-  for (auto& [num, service] : services_) {
+  for (const auto& [num, state] : schedule_.awake()) {
+    TableService& service = services_.at(num);
     service.step_commands(service.is_importing() ? deployed_digests(service.type())
                                                  : std::vector<std::string>());
     for (const Successor& each : service.deployer().successors()) successors.push_back(each);
@@ -282,8 +322,8 @@ void TableServices::step_commands() {
 // --- queries ------------------------------------------------------------------------------------
 
 void TableServices::ask(QueryItem&& item, const rsm::NamesView* idempotency_keys) {
-  const auto at = services_.find(item.service);
-  if (at == services_.end()) {
+  TableService* service = wake(item.service);
+  if (service == nullptr) {
     std::vector<QueryDone> refusal{
         {std::move(item), {{RAFTCS_ERR_NOT_FOUND, "the service was dropped"}, 0, {}}, {}}};
     return sessions_.requests.answer_queries(refusal);
@@ -297,9 +337,9 @@ void TableServices::ask(QueryItem&& item, const rsm::NamesView* idempotency_keys
     };
     const tables::ToolReader::Surroundings cluster{
         .applied_ms = node_.applied_time.ns / kNsPerMs,
-        .clocks = at->second.clocks(),
+        .clocks = service->clocks(),
         .sessions = open_sessions,
-        .type = at->second.type(),
+        .type = service->type(),
         .keys = {.service = item.service, .of_cluster = idempotency_keys}};
     const tables::CallResult result =
         readers_.at(item.service).answer(item.payload.view(), item.session, node_.now, cluster);
@@ -307,7 +347,7 @@ void TableServices::ask(QueryItem&& item, const rsm::NamesView* idempotency_keys
         {std::move(item), {{}, result.app_code, result.reply}, node_.applied}};
     return sessions_.requests.answer_queries(answer);
   }
-  at->second.queries().add(std::move(item), at->second.aliases());
+  service->queries().add(std::move(item), service->aliases());
 }
 
 void TableServices::step_clock(bool has_follower_reads) {
@@ -338,9 +378,11 @@ void TableServices::step_queries() {
       return queries->items.empty();
     });
   }
-  for (auto& [num, service] : services_) service.step_queries();
-  for (auto& [num, reader] : readers_)
-    reader.expire(node_.now, [this](SessionNum of) { return sessions_.table.find(of) != nullptr; });
+  const auto is_open = [this](SessionNum of) { return sessions_.table.find(of) != nullptr; };
+  for (const auto& [num, state] : schedule_.awake()) {
+    services_.at(num).step_queries();
+    readers_.at(num).expire(node_.now, is_open);
+  }
 }
 
 }  // namespace raftcs::server

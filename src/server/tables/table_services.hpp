@@ -13,6 +13,7 @@
 
 #include "server/tables/code_leadership.hpp"
 #include "server/tables/query_clock.hpp"
+#include "server/tables/step_schedule.hpp"
 #include "server/tables/table_service.hpp"
 #include "server/tables/tool_audit.hpp"
 #include "tables/tool_reader.hpp"
@@ -51,6 +52,11 @@ class TableServices {
     std::deque<tables::Request> held;
   };
 
+  // For an event that may give the service work. Null: there is no such service.
+  TableService* wake(ServiceNum service);
+  void wake_all();
+  std::optional<Mono> idle_until(ServiceNum service) const;
+  void set_tables(ServiceNum service, tables::Pinned applied);
   void command(Session& session, rsm::Command&& command, const Bytes& user, bool may_be_known);
   void release(Session& session);
   void settle(const SessionOrder& order, const tables::Request& request);
@@ -67,6 +73,9 @@ class TableServices {
   tables::QuotaLedger ledger_;  // outlives the evaluators in `services_`
   std::map<ServiceNum, TableService> services_;
   std::map<ServiceNum, tables::ToolReader> readers_;  // of the same services
+  StepSchedule schedule_;                             // of the same services
+  std::pair<NodeId, uint32_t> leader_and_level_;      // when all services were last woken
+  uint64_t deployment_bytes_ = 0;  // of all services, which the quota does not count
   QueryClock clock_;
   CodeLeadership leadership_;
   ToolAudit audit_;

@@ -235,7 +235,9 @@ void Evaluator::propose(Item&& item, CallResult&& result) {
   proposed_bytes_ += item.proposed_bytes;
   quota_.proposed(result);
   if (result.has_failed) item.result = rsm::Transaction::Result::failed;
-  if (result.is_logged()) effects_.log.push_back(result.log_text());
+  const bool is_refused_task = item.is_task() && item.app_code != 0;
+  if (result.is_logged())
+    (is_refused_task ? effects_.refusals : effects_.log).push_back(result.log_text());
   rsm::Transaction& made = effects_.proposals.emplace_back();
   made.service = service_;
   made.number = next_number_++;

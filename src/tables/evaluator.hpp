@@ -70,9 +70,10 @@ class Evaluator {
   struct Effects {
     std::vector<rsm::Transaction> proposals;
     std::optional<BatchJob> batch;
-    std::vector<rsm::Command> lookup;  // for rsm::forecast_runs()
-    std::vector<std::string> log;      // failures and warnings of calls
-    uint64_t skipped_sessions = 0;     // of which no hook or command has run or will
+    std::vector<rsm::Command> lookup;   // for rsm::forecast_runs()
+    std::vector<std::string> log;       // failures and warnings of calls
+    std::vector<std::string> refusals;  // of timers and hooks, for the log too
+    uint64_t skipped_sessions = 0;      // of which no hook or command has run or will
     uint64_t refused_tasks = 0;
   };
 

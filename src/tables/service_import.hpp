@@ -16,7 +16,8 @@ namespace raftcs::tables {
 
 constexpr std::string_view kImportingText =
     "the service takes no calls until its import is complete. If 'raftcs service import' was "
-    "interrupted, repeat it, or drop the service";
+    "interrupted, repeat it, or drop the service. Retry a command with the same idempotency key, "
+    "because an earlier attempt may have taken effect";
 
 struct LoadConditions {
   const Code* code = nullptr;                       // that this member has loaded

@@ -41,6 +41,8 @@ class Help(unittest.TestCase):
                 ('table lst bank', "'lst' is not a command of raftcs table. Did you mean 'list'?"),
                 ('tabel list', "'tabel' is not a command of raftcs. Did you mean 'table'?"),
                 ('deploy', "Did you mean 'deployment'?"),
+                ('version', "Did you mean '--version'?"),
+                ('export', "Did you mean 'service export'?"),
                 ('help timer paws', "'paws' is not a command of raftcs timer."),
                 ('frobnicate', 'of raftcs.\nraftcs --help lists the commands.'),
                 ('table list', 'raftcs table list --help lists the options.')):

@@ -158,7 +158,10 @@ class Disks(unittest.TestCase):
                 shutil.rmtree(cluster.data(node))
                 cluster.servers[node] = cluster.server(node, '--join', cluster.client[3]).start()
                 cluster.must('member', 'add', node, cluster.peer[node], cluster.client[node])
+                cluster.must('member', 'promote', node, '--wait')
+            self.assertIn('member promote', advice)
             await_health(cluster)
+            cluster.servers[3].kill()
             self.assertEqual(cluster.must('kv', 'get', 'a').stdout, 'kept\n')
 
 

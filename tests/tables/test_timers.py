@@ -45,6 +45,13 @@ class Timers(unittest.TestCase):
         self.assertEqual(service.history(), ['b1'])
         cluster.await_fault(None)
 
+    def test_a_failing_timer_does_not_hide_the_refusal_of_another(self):
+        self.cluster.deploy(desk().replace(b'time.sleep(0.1)', b'raise ValueError'))
+        self.service.remind('behind', 0)
+        self.service.remind('refused', 0)
+        self.cluster.await_log("timer 'behind' failed")
+        self.cluster.await_log("timer 'refused' was refused with code 7")
+
     def test_late_timers_are_a_fault_and_a_restore_can_pause_them(self):
         cluster, backup = self.cluster, Path(self.cluster.folder, 'backup')
         self.service.remind('behind', 0)

@@ -148,7 +148,8 @@ void Contacts::refuse_disk(const wire::PeerEnvelope& e, Mono now) {
         RAFTCS_LOG_WARNING,
         "node " + id + " came back with another disk (incarnation " + e.incarnation.hex() +
             "); its messages are refused until it is readmitted (raftcs member replace " + id +
-            " " + id + "), or another member says that it was");
+            " " + id + "), or another member says that it was. Readmitting needs a leader; " +
+            "without one, see 'raftcs explain'");
   seen.incarnation = e.incarnation;
   if (now - seen.told < kRefusalPauseNs) return;
   seen.told = now;

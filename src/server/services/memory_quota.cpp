@@ -223,6 +223,9 @@ std::string MemoryQuota::warning() const {
                      quota_size_text(facts_.quota_bytes.value_or(0));
   if (replicated_.setting.mode != rsm::QuotaMode::fixed)
     text += ", which follows the memory of member " + to_string(facts_.smallest_member);
+  if (facts_.is_enforced && replicated_.setting.mode == rsm::QuotaMode::fixed)
+    return text +
+           ". Calls that would exceed it fail. Delete rows, or raise it with 'raftcs table quota'";
   if (facts_.is_enforced)
     return text +
            ". Calls that would exceed it fail. Delete rows, or add memory and see 'raftcs table "

@@ -343,6 +343,10 @@ void TableService::step_commands(std::span<const std::string> deployed_digests) 
   if (!effects.lookup.empty())
     node_.out.apply.push_back(ApplyLookup{service_, epoch_, std::move(effects.lookup)});
   for (const std::string& text : effects.log) log_failure(text);
+  for (const std::string& text : effects.refusals)
+    if (std::string line = task_refusals_.tell(text, label() + ": " + text, node_.now);
+        !line.empty())
+      node_.log_line(RAFTCS_LOG_WARNING, std::move(line));
   if (effects.skipped_sessions > 0)
     node_.log_line(
         RAFTCS_LOG_ERROR,

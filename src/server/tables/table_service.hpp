@@ -115,6 +115,7 @@ class TableService final : private tables::SessionView {
   Mono next_ = Mono::never();
   TableQueries queries_;
   Repeats failures_;
+  Repeats task_refusals_;  // apart from those, because a refused task is not tried again
   uint64_t refused_tasks_ = 0;
 };
 

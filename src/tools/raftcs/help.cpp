@@ -121,6 +121,12 @@ std::string no_such_command(const CLI::App& parent, const std::string& word) {
     best = distance;
     suggestion = " Did you mean '" + name + "'?";
   }
+  if (parent.get_option_no_throw("--" + word) != nullptr)
+    suggestion = " Did you mean '--" + word + "'?";
+  for (const CLI::App* command : parent.get_subcommands({}))
+    for (const CLI::App* inner : command->get_subcommands({}))
+      if (inner->get_name() == word && suggestion.empty())
+        suggestion = " Did you mean '" + command->get_name() + " " + word + "'?";
   return "'" + word + "' is not a command of " + command_path(parent) + "." + suggestion;
 }
 

@@ -100,8 +100,8 @@ Explanation explain_lost_majority(const ClusterView& view) {
       say(best->name(),
           " has the newest log of the members that answer. If the disks are lost, stop all "
           "members, make it a new cluster, and start it without --cluster. Start the others with "
-          "empty directories and --join, and run 'raftcs member add' for each. Writes that only "
-          "they had are lost"));
+          "empty directories and --join, and run 'raftcs member add' and then "
+          "'raftcs member promote' for each. Writes that only they had are lost"));
   suggest(e, "raftcs force-new-cluster --data DIR", best->name());
   return e;
 }

@@ -1,7 +1,7 @@
 // step_pacer.hpp: shares an evaluator's time between calls and the steps of builds and sweeps.
 //
 // No call runs from the start of a step until it is applied. So while calls arrive, a step is
-// followed by a pause of three times that length.
+// followed by a pause of five times that length.
 #pragma once
 
 #include <algorithm>
@@ -28,7 +28,7 @@ class StepPacer {
 
  private:
   static constexpr DurationNs kPauseMaxNs = kNsPerSecond;
-  static constexpr int64_t kPauseFactor = 3;
+  static constexpr int64_t kPauseFactor = 5;
 
   int64_t pause_factor_ = kPauseFactor;
   Mono proposed_at_ = Mono::never();

@@ -19,7 +19,7 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -64,8 +64,8 @@ def status(cluster: TableCluster, node: int) -> dict[str, Any]:
 
 
 @contextlib.contextmanager
-def cluster_of(service: str, rows: int = 0) -> Iterator[TableCluster]:
-    with TableCluster(len(NODES)) as cluster:
+def cluster_of(service: str, rows: int = 0, settings: Sequence[str] = ()) -> Iterator[TableCluster]:
+    with TableCluster(len(NODES), settings) as cluster:
         install(cluster, service)
         cluster.found(NODES)
         jobs = cluster.connect().service('jobs')
@@ -118,7 +118,7 @@ def measure_idle(options: Options) -> None:
 
 
 def run_build(options: Options) -> Figures:
-    with (cluster_of('NoIndex', options.build_rows) as cluster,
+    with (cluster_of('NoIndex', options.build_rows, options.build_set) as cluster,
           client(cluster.endpoints(), 'puts', options.build_rows, options.window) as lap):
         leader = cluster.leader()
 
@@ -209,6 +209,8 @@ def main() -> None:
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument('folder', metavar='DIR', type=Path)
     parser.add_argument('--only', nargs='+', choices=MEASURES, default=MEASURES, metavar='MEASURE')
+    parser.add_argument('--build-set', nargs='+', default=[], metavar='KEY=VALUE',
+                        help='settings of the nodes for build')
     for name, default, text in SIZES:
         parser.add_argument(f'--{name}', type=type(default), default=default, metavar='N',
                             help=f'{text} (default: {default:,})')

@@ -210,7 +210,10 @@ std::optional<Store::Split> Store::insert(Page& into, const Cell& cell) {
     if (!is_equal) return add_cell(into, i, cell);
     const size_t room = into.cell(i).bytes();
     forget_row(into.cell(i));
-    if (cell.bytes() > room) return drop_cell(into, i), add_cell(into, i, cell);
+    if (cell.bytes() > room) {
+      drop_cell(into, i);
+      return add_cell(into, i, cell);
+    }
     write_cell(into, into.place(i), cell);  // otherwise each update would compact a full leaf
     into.used = static_cast<uint16_t>(into.used - room + cell.bytes());
     return std::nullopt;

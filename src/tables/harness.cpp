@@ -52,7 +52,7 @@ Status Harness::run_deferred_hooks(const Definition& definition) {
   resume_deferred_hooks(tables_->tree(), UINT64_MAX, &writes);
   RCS_TRY(apply(writes.take_bytes()));
   for (const std::string& key : hooks_after(tables_->tree(), {}, SIZE_MAX))
-    (void)run({Call::Kind::task, {}, {}, Bytes::copy(key)});
+    (void)run({.kind = Call::Kind::task, .payload = Bytes::copy(key)});
   return Status::ok();
 }
 
@@ -147,7 +147,7 @@ Status Harness::advance(int64_t ms) {
   for (const int64_t until_ms = now_.cluster_ms + ms;;) {
     const std::vector<std::string> due = due_tasks(tables_->tree(), now_, 1);
     if (!due.empty()) {
-      RCS_TRY(run({Call::Kind::task, {}, {}, Bytes::copy(due[0])}).status());
+      RCS_TRY(run({.kind = Call::Kind::task, .payload = Bytes::copy(due[0])}).status());
       continue;
     }
     int64_t step_ms = until_ms - now_.cluster_ms;
@@ -201,7 +201,7 @@ Status Harness::apply(const Bytes& writes) {
 Status Harness::run_hook(SessionNum session, const std::string& caller, store::TaskKind kind) {
   const std::string key = store::hook_key(tables_->head(), session.value, kind);
   RCS_TRY(tables_->put(key, caller));
-  return run({Call::Kind::task, {}, {}, Bytes::copy(key)}).status();
+  return run({.kind = Call::Kind::task, .payload = Bytes::copy(key)}).status();
 }
 
 CallResult Harness::run_method(const Batch& batch) {

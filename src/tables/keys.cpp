@@ -70,7 +70,10 @@ bool append_element(const Type& type, std::string_view value, bool is_terminated
   std::string canonical;
   if (!canonicalize(type, value, &canonical).is_ok()) return false;
   In in(canonical);
-  if (type.kind == Type::Kind::integer) return append_integer(in, key), true;
+  if (type.kind == Type::Kind::integer) {
+    append_integer(in, key);
+    return true;
+  }
   const std::string_view text = in.text();
   if (type.format == Type::Format::decimal)
     *key += ordered_decimal(text);

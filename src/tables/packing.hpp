@@ -26,17 +26,34 @@ class Out {
   size_t written_bytes() const { return to_.size(); }
   std::string_view written_since(size_t bytes) const { return std::string_view(to_).substr(bytes); }
 
-  Out& raw(std::string_view value) { return to_.append(value), *this; }
+  Out& raw(std::string_view value) {
+    to_.append(value);
+    return *this;
+  }
   Out& boolean(bool value) { return raw(value ? "\xc3" : "\xc2"); }
-  Out& integer(int64_t value) { return packer().pack_int64(value), *this; }
-  Out& natural(uint64_t value) { return packer().pack_uint64(value), *this; }
-  Out& array(size_t size) { return packer().pack_array(static_cast<uint32_t>(size)), *this; }
-  Out& map(size_t size) { return packer().pack_map(static_cast<uint32_t>(size)), *this; }
+  Out& integer(int64_t value) {
+    packer().pack_int64(value);
+    return *this;
+  }
+  Out& natural(uint64_t value) {
+    packer().pack_uint64(value);
+    return *this;
+  }
+  Out& array(size_t size) {
+    packer().pack_array(static_cast<uint32_t>(size));
+    return *this;
+  }
+  Out& map(size_t size) {
+    packer().pack_map(static_cast<uint32_t>(size));
+    return *this;
+  }
   Out& text(std::string_view value) {
-    return packer().pack_str(static_cast<uint32_t>(value.size())), raw(value);
+    packer().pack_str(static_cast<uint32_t>(value.size()));
+    return raw(value);
   }
   Out& bytes(std::string_view value) {
-    return packer().pack_bin(static_cast<uint32_t>(value.size())), raw(value);
+    packer().pack_bin(static_cast<uint32_t>(value.size()));
+    return raw(value);
   }
   // The packer would write a whole number as an integer.
   Out& real(double value) {

@@ -101,16 +101,17 @@ CallResult Runtime::run_call(const Batch& batch, const Call& call, uint64_t numb
   };
   if (!call.failure.empty()) return failed(call.failure);
   if (is_query && name == "$methods" && count == 1 && in->at_end())
-    return {false, 0, Bytes::adopt(describe(definition_, type_id_, batch.cluster_level))};
+    return {.reply = Bytes::adopt(describe(definition_, type_id_, batch.cluster_level))};
   const Method* method =
       definition_.find(is_query ? Method::Kind::query : Method::Kind::command, name);
-  if (method == nullptr || count == 0) return {false, kNoSuchMethod, Bytes::copy("no such method")};
+  if (method == nullptr || count == 0)
+    return {.app_code = kNoSuchMethod, .reply = Bytes::copy("no such method")};
   argument_array_.clear();
   Out arguments(&argument_array_);
   if (const Status read = read_arguments(*method, &in, count - 1, &arguments); !read.is_ok())
-    return {false, kWrongArguments,
-            Bytes::adopt("wrong arguments: " + read.text() + "; expected " + method->name + "(" +
-                         text_of(method->arguments) + ")")};
+    return {.app_code = kWrongArguments,
+            .reply = Bytes::adopt("wrong arguments: " + read.text() + "; expected " + method->name +
+                                  "(" + text_of(method->arguments) + ")")};
   CallResult result =
       invoke(batch, *method, number, call.session.value, call.caller.str(), call.user.str());
   if (result.has_failed) result.reply = failed(result.reply).reply;

@@ -139,7 +139,10 @@ bool can_hold(const Type& to, const Type& from) {
 void translate_value(const Type& from, const Type& to, std::string_view stored, Out* out) {
   if (out->written_bytes() > kDefaultsBytesMax) return;
   const bool is_record = to.kind == Type::Kind::record;
-  if (stored == kNil || (!is_record && to.parts.empty())) return void(out->raw(stored));
+  if (stored == kNil || (!is_record && to.parts.empty())) {
+    out->raw(stored);
+    return;
+  }
   if (to.kind == Type::Kind::optional)
     return translate_value(from.parts[0], to.parts[0], stored, out);
   In in(stored);
@@ -205,7 +208,10 @@ bool from_stored(const Type& type, std::string_view stored, Out* out, Layout lay
 
 void to_stored(const Type& type, std::string_view value, std::string_view replaced, Out* out) {
   if (out->written_bytes() > kDefaultsBytesMax) return;
-  if (!type.has_records || value == kNil) return void(out->raw(value));
+  if (!type.has_records || value == kNil) {
+    out->raw(value);
+    return;
+  }
   if (!type.has_unknown || replaced == kNil) replaced = {};
   if (type.kind == Type::Kind::optional) return to_stored(type.parts[0], value, replaced, out);
   In in(value), before(replaced);  // an empty `before` reads as zero items
@@ -315,7 +321,10 @@ void for_each_partial_record(const Type& code, const Type& schema, std::string_v
 
 void clear_dropped_fields(const Type& schema, std::string_view stored, Out* out) {
   const bool is_record = schema.kind == Type::Kind::record;
-  if (stored == kNil || (!is_record && schema.parts.empty())) return void(out->raw(stored));
+  if (stored == kNil || (!is_record && schema.parts.empty())) {
+    out->raw(stored);
+    return;
+  }
   if (schema.kind == Type::Kind::optional)
     return clear_dropped_fields(schema.parts[0], stored, out);
   In in(stored);

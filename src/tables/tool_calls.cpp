@@ -75,7 +75,7 @@ Status malformed_tool_call() {
 CallResult tool_refusal(const Status& why, uint64_t number) {
   std::string reply;
   Out(&reply).array(2).natural(number).text(message_of(why.text(), 2000));
-  return {false, -why.code(), Bytes::adopt(std::move(reply))};
+  return {.app_code = -why.code(), .reply = Bytes::adopt(std::move(reply))};
 }
 
 }  // namespace raftcs::tables

@@ -111,7 +111,7 @@ CallResult Transaction::call(raftcs_txn_t* txn, raftcs_status_t (*function)(raft
     return failed_call(failure_.empty() ? error.what() : failure_);
   }
   if (!resume_lease() || !failure_.empty()) return failed_call(failure_);
-  if (app_code_ != 0) return {false, app_code_, Bytes::adopt(std::move(reply_))};
+  if (app_code_ != 0) return {.app_code = app_code_, .reply = Bytes::adopt(std::move(reply_))};
   if (status != RAFTCS_OK) {
     CallResult failed =
         failed_call("it returned " + status_in_words(status) +
@@ -129,7 +129,7 @@ CallResult Transaction::call(raftcs_txn_t* txn, raftcs_status_t (*function)(raft
   }
   Bytes result =
       reply_ == kNil ? Bytes::borrow(kNil.data(), kNil.size()) : Bytes::adopt(std::move(reply_));
-  return {false, 0, std::move(result), {}, std::move(pushes_)};
+  return {.reply = std::move(result), .pushes = std::move(pushes_)};
 }
 
 Status Transaction::finish_writes() {

@@ -14,7 +14,7 @@ BatchResult WorkerSlot::run(const BatchJob& job,
     if (started)
       worker_ = std::move(*started);
     else
-      result = {{}, BatchResult::Loss::no_start, started.status().text()};
+      result = {.loss = BatchResult::Loss::no_start, .reason = started.status().text()};
   }
   if (job.batch.calls.empty()) return result;
   if (worker_ != nullptr)

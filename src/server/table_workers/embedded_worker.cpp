@@ -49,10 +49,9 @@ tables::BatchResult EmbeddedWorker::run_leased(const tables::Batch& batch, table
   try {
     return {tables::run_batch(runtime_, batch, applied.tree(), *progress_, &applied)};
   } catch (const std::bad_alloc&) {
-    return {{},
-            tables::BatchResult::Loss::crash,
-            "the call crashed: its thread has run out of memory",
-            running_call(*progress_)};
+    return {.loss = tables::BatchResult::Loss::crash,
+            .reason = "the call crashed: its thread has run out of memory",
+            .culprit = running_call(*progress_)};
   }
 }
 

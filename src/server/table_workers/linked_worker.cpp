@@ -138,7 +138,9 @@ tables::BatchResult LinkedWorker::exchange(const tables::Batch& batch,
   std::optional<size_t> culprit = running_call(*progress_);
   if (culprit >= batch.calls.size()) culprit.reset();  // the worker can write anything there
   if (sys::mono_now() >= until) return missed_deadline(timeout_ns_, culprit);
-  return {{}, tables::BatchResult::Loss::crash, "the call crashed: " + how_it_ended(), culprit};
+  return {.loss = tables::BatchResult::Loss::crash,
+          .reason = "the call crashed: " + how_it_ended(),
+          .culprit = culprit};
 }
 
 }  // namespace raftcs::server

@@ -23,11 +23,10 @@ inline std::optional<size_t> running_call(const tables::Progress& progress) {
 }
 
 inline tables::BatchResult missed_deadline(DurationNs timeout_ns, std::optional<size_t> culprit) {
-  return {{},
-          tables::BatchResult::Loss::timeout,
-          "the call did not finish within its deadline of " +
-              std::to_string(timeout_ns / kNsPerMs) + " ms (the service's timeout_ms)",
-          culprit};
+  return {.loss = tables::BatchResult::Loss::timeout,
+          .reason = "the call did not finish within its deadline of " +
+                    std::to_string(timeout_ns / kNsPerMs) + " ms (the service's timeout_ms)",
+          .culprit = culprit};
 }
 
 }  // namespace raftcs::server

@@ -123,9 +123,8 @@ class WorkerDriver::State : public std::enable_shared_from_this<State> {
     try {
       if (embedded != nullptr && !standby_.joinable()) start_standby(embedded->timeout_ns());
     } catch (const std::system_error& error) {
-      return {{},
-              tables::BatchResult::Loss::no_start,
-              std::string("cannot start a worker's thread: ") + error.what()};
+      return {.loss = tables::BatchResult::Loss::no_start,
+              .reason = std::string("cannot start a worker's thread: ") + error.what()};
     }
     // Every call starts within the batch's first slice, so each has at least its whole deadline.
     if (embedded != nullptr) {

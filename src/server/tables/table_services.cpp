@@ -202,7 +202,10 @@ void TableServices::done(TableDone&& done) {
 void TableServices::code_reported(const wire::PeerEnvelope& from,
                                   const wire::PeerContact& contact) {
   std::optional<tables::CodeReport> report = tables::decode_report(contact.text);
-  if (!report) return void(++node_.counters.malformed_peer);
+  if (!report) {
+    ++node_.counters.malformed_peer;
+    return;
+  }
   const auto number = static_cast<decltype(ServiceNum::value)>(contact.index.value);
   if (Deployer* to = deployer(ServiceNum(number))) to->heard(from, std::move(*report));
 }

@@ -481,20 +481,23 @@ template <class T>
 concept HasMovableElements =
     !HasOwnOrder<T> && std::allocator_traits<typename T::allocator_type>::is_always_equal::value;
 
-// A restore fills a tuple's containers in place, so their comparators must not be moved away.
-template <class T>
-inline constexpr bool kHoldsComparator = HasOwnOrder<T>;
-template <class... Elements>
-inline constexpr bool kHoldsComparator<std::tuple<Elements...>> = (kHoldsComparator<Elements> ||
-                                                                   ...);
-template <class First, class Second>
-inline constexpr bool kHoldsComparator<std::pair<First, Second>> =
-    kHoldsComparator<std::tuple<First, Second>>;
-
 // A record with members that are not listed may point into its own, new elements.
 template <class T>
 concept CanReuseElements = HasMovableElements<T> || Tuple<T> || kIs<T, std::optional> ||
     (Record<T> && (!HasRoomForPointer<T> || sizeof(T) == listed_size<T>(true)));
+
+// A restore fills a tuple's containers in place, so their comparators must stay there.
+template <class T>
+void move_reusable([[maybe_unused]] T& from, [[maybe_unused]] T& to) {
+  if constexpr (Tuple<T>) {
+    [&]<size_t... kAt>(std::index_sequence<kAt...>) {
+      (typed::move_reusable(std::get<kAt>(from), std::get<kAt>(to)), ...);
+    }
+    (std::make_index_sequence<std::tuple_size_v<T>>());
+  } else if constexpr (CanReuseElements<T>) {
+    to = std::move(from);
+  }
+}
 
 // Moves the content of `restored` into the elements that a constructor has made for `original`,
 // and gives those to `restored`. A member that is not listed may point to them.
@@ -697,10 +700,9 @@ class Decoder {
   }
   template <class Owner, class T>
   bool get_member(const msgpack::object& from, T& member) {
-    if constexpr (kUse == Use::state && HasRoomForPointer<Owner> && CanReuseElements<T> &&
-                  !kHoldsComparator<T>) {
+    if constexpr (kUse == Use::state && HasRoomForPointer<Owner> && CanReuseElements<T>) {
       T original{};
-      original = std::move(member);
+      typed::move_reusable(member, original);
       if (!get(from, member)) return false;
       typed::reuse_elements(member, original);
       return true;

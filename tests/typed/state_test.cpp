@@ -129,21 +129,29 @@ void a_comparator_is_restored_or_refused() {
   expect(is_refused(book, "'bids'"), "a refusal of a replaced comparator");
 }
 
+struct Shelf {
+  std::vector<int> counts{0, 0};
+  RAFTCS_FIELDS(counts)
+};
+
 struct Direction {
   std::string name = "down";
   bool operator()(int a, int b) const { return name == "down" ? b < a : a < b; }
 };
 
 struct Ranking {
-  std::pair<std::tuple<std::set<int, Direction>>, int> ranks;
+  std::pair<std::tuple<std::set<int, Direction>>, std::vector<Shelf>> ranks{{}, {Shelf{}}};
   RAFTCS_FIELDS(ranks)
-  void* unlisted = nullptr;
+  const int* unlisted = ranks.second[0].counts.data();
 };
 
 void a_comparator_in_a_tuple_is_kept() {
   Ranking written;
   std::get<0>(written.ranks.first) = {1, 2, 3};
-  expect(restore<Ranking>(save(written)).value().ranks == written.ranks, "the same order");
+  written.ranks.second[0].counts = {7};
+  const Ranking restored = restore<Ranking>(save(written)).value();
+  expect(restored.ranks.first == written.ranks.first, "the same order");
+  expect(restored.unlisted == restored.ranks.second[0].counts.data(), "the tuple's other element");
 }
 
 void a_lone_string_is_parsed_as_msgpack_does() {
@@ -161,11 +169,6 @@ void a_lone_string_is_parsed_as_msgpack_does() {
     }
   }
 }
-
-struct Shelf {
-  std::vector<int> counts{0, 0};
-  RAFTCS_FIELDS(counts)
-};
 
 struct Till {
   std::vector<int> coins{0};

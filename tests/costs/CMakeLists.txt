@@ -21,3 +21,12 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION MATCHES "
 else()
   rcs_skip(compile_cost "the bounds apply only to g++ 12 on x86-64")
 endif()
+
+# libzmq finds a daemon's cached getpid only if the daemon exports it.
+foreach(daemon server gateway)
+  if(TARGET raftcs-${daemon} AND NOT RAFTCS_SANITIZE)
+    add_test(NAME cached_pid_${daemon} COMMAND ${CMAKE_NM} -D $<TARGET_FILE:raftcs-${daemon}>)
+    set_tests_properties(cached_pid_${daemon} PROPERTIES PASS_REGULAR_EXPRESSION " T getpid\n"
+      LABELS costs)
+  endif()
+endforeach()

@@ -9,6 +9,8 @@
 
 namespace {
 
+constexpr bool kIsNoexceptInLibc = noexcept(getpid());  // in glibc, but not in musl
+
 std::atomic<pid_t> cached_pid{0};  // 0 before main(), and in a forked child
 
 pid_t pid_from_kernel() { return static_cast<pid_t>(syscall(SYS_getpid)); }
@@ -19,7 +21,7 @@ pid_t pid_from_kernel() { return static_cast<pid_t>(syscall(SYS_getpid)); }
 
 }  // namespace
 
-extern "C" [[gnu::visibility("default")]] pid_t getpid() noexcept {
+extern "C" [[gnu::visibility("default")]] pid_t getpid() noexcept(kIsNoexceptInLibc) {
   const pid_t cached = cached_pid.load(std::memory_order_relaxed);
   return cached != 0 ? cached : pid_from_kernel();
 }

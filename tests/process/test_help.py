@@ -43,6 +43,7 @@ class Help(unittest.TestCase):
                 ('deploy', "Did you mean 'deployment'?"),
                 ('version', "Did you mean '--version'?"),
                 ('export', "Did you mean 'service export'?"),
+                ('drop', "Did you mean 'service drop'?"),
                 ('help timer paws', "'paws' is not a command of raftcs timer."),
                 ('frobnicate', 'of raftcs.\nraftcs --help lists the commands.'),
                 ('table list', 'raftcs table list --help lists the options.')):

@@ -125,8 +125,10 @@ std::string no_such_command(const CLI::App& parent, const std::string& word) {
     suggestion = " Did you mean '--" + word + "'?";
   for (const CLI::App* command : parent.get_subcommands({}))
     for (const CLI::App* inner : command->get_subcommands({}))
-      if (inner->get_name() == word && suggestion.empty())
+      if (inner->get_name() == word && best > 0) {
+        best = 0;
         suggestion = " Did you mean '" + command->get_name() + " " + word + "'?";
+      }
   return "'" + word + "' is not a command of " + command_path(parent) + "." + suggestion;
 }
 

@@ -243,6 +243,9 @@ typedef struct raftcs_sql_turn {
   /* Of the connection, as sqlite3_total_changes64 and sqlite3_last_insert_rowid. */
   int64_t total_changes;
   int64_t last_id;
+  /* From the result with this number on, a last_id of 0 in `data` means the row 0 rather than no
+   * row. 0: there is no such result. */
+  uint64_t first_with_id;
 } raftcs_sql_turn_t;
 
 /* What the program has read. In a transaction, only that can cause a conflict. */

@@ -17,6 +17,9 @@ struct Counts {
   bool is_wanted = false;
   int64_t changes = 0;             // including the rows of triggers and foreign key actions
   std::optional<int64_t> last_id;  // nullopt: no statement has set last_insert_rowid()
+  int64_t results_with_id = 0;     // results that were packed with last_id set
+
+  void note_result() { results_with_id += last_id ? 1 : 0; }
 
   void pack(Packer* out) const {
     out->array(2);
@@ -35,7 +38,7 @@ struct Counts {
     out.array(0);
     out.array(1);
     pack(&out);
-    out.integer(0);
+    out.integer(results_with_id);
     out.integer(0);
     out.append(in.rest());
     return out.take();

@@ -100,6 +100,13 @@ void Engine::note_row_zero(const char* table) {
     counts_.last_id = 0;
 }
 
+// For virtual tables, whose rows the update hook does not report.
+bool Engine::has_added_row_id(const Prepared& one) {
+  return counts_.is_wanted && changes_ > 0 && !one.adds_to.empty() &&
+         sqlite3_table_column_metadata(db_.c(), "main", one.adds_to.c_str(), "_rowid_", nullptr,
+                                       nullptr, nullptr, nullptr, nullptr) == SQLITE_OK;
+}
+
 bool Engine::ignores_pragma(const char* name, const char* value) {
   if (!is_corrected()) return false;
   const Limits::Field limit = Limits::of_pragma(name);
@@ -285,6 +292,7 @@ const Prepared& Engine::prepare(std::string_view sql, std::string_view* rest) {
     one.is_recursive = db_.is_recursive();
     one.may_ask_changes = contains(sql.substr(0, size), "changes");
     one.mentions_replace = one.counts && contains(sql.substr(0, size), "replace");
+    if (one.counts) one.adds_to = plain_insert_target(sql.substr(0, size));
     one.columns = packed_columns(one.made, one.width);
   }
   const bool alters = db_.alterations() != alterations_;
@@ -505,8 +513,8 @@ void Engine::end(const Prepared& one, int64_t changes_before) {
   const bool has_changed = one.counts && sqlite3_total_changes64(db_.c()) != changes_before;
   changes_ = has_changed ? sqlite3_changes64(db_.c()) : 0;
   counts_.changes += sqlite3_total_changes64(db_.c()) - changes_before;
-  if (const int64_t id = sqlite3_last_insert_rowid(db_.c()); id != 0 || counts_.last_id)
-    counts_.last_id = id;
+  const int64_t id = sqlite3_last_insert_rowid(db_.c());
+  if (id != 0 || counts_.last_id || has_added_row_id(one)) counts_.last_id = id;
   running_change_ = {};
   targets_.reset();
   if (one.counts) earlier_changes_.reset();

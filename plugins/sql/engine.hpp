@@ -67,6 +67,7 @@ struct Prepared {
   bool is_plain = false;         // reads or changes rows, and nothing else
   bool may_ask_changes = false;  // its text mentions changes()
   bool mentions_replace = false;
+  std::string adds_to;  // its plain_insert_target()
 };
 
 class Engine {
@@ -245,6 +246,7 @@ class Engine {
   void start(const raftcs_sm::Query& query);
   void apply_setting();
   void note_row_zero(const char* table);
+  bool has_added_row_id(const Prepared& one);
   bool keeps_children() const { return version_ >= kKeepsChildrenFrom && !has_set_keys_; }
   // Runs a statement up to its first row. False: it has none.
   bool first_step(const Prepared& one, std::string_view text, ChildGuard& guard);

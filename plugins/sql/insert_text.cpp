@@ -45,6 +45,18 @@ std::vector<std::string> insert_targets(std::string_view sql) {
   return names;
 }
 
+std::string plain_insert_target(std::string_view sql) {
+  std::string name;
+  for (Tokens at(sql); !at.now().empty();) {
+    if (at.is("update")) return "";
+    if (at.skip("into"))
+      name = read_table_name(at);
+    else
+      at.next();
+  }
+  return name;
+}
+
 std::string_view first_change(std::string_view sql) {
   Tokens at(sql);
   while (at.skip(";")) {

@@ -14,6 +14,8 @@ constexpr char kRowIdFunction[] = "raftcs_row_id";  // its argument is the expli
 
 // The names that follow INTO, as in the body of a trigger.
 std::vector<std::string> insert_targets(std::string_view sql);
+// The table of an INSERT that can only add rows. "" for DO UPDATE and other statements.
+std::string plain_insert_target(std::string_view sql);
 // The first statement of the text if it can change rows, or "".
 std::string_view first_change(std::string_view sql);
 

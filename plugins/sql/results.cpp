@@ -120,6 +120,7 @@ void add_result(Engine& engine, std::string_view sql, Unpacker* parameters, size
   }
   out->integer(engine.changes());
   out->integer(sqlite3_last_insert_rowid(engine.db().c()));
+  engine.counts().note_result();
 }
 
 }  // namespace sql

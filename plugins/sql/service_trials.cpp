@@ -125,7 +125,7 @@ void SqlService::try_steps(Engine& engine, const std::vector<Step>& steps, uint3
     const Counts* counts;
     ~KeepCounts() { *copy = *counts; }
   } const keep{&trial_counts_, &engine.counts()};
-  engine.counts().changes = 0;
+  engine.counts().changes = engine.counts().results_with_id = 0;
   for (size_t i = 0; i < steps.size(); ++i, ++at_) {
     if (i < old) {
       repeat(engine, steps[i], at_, &program);

@@ -210,6 +210,7 @@ void try_part(Engine& engine, const Step& step, const PartFrom& from, Packer* ou
   out->resize(count_at, static_cast<size_t>(row - from.row));
   out->integer(0);
   out->integer(sqlite3_last_insert_rowid(engine.db().c()));
+  engine.counts().note_result();
   if (is_cut) {
     out->set(result_at, '\x95');
     out->array(1);

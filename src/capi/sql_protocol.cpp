@@ -35,6 +35,7 @@ raftcs_status_t give(raftcs_sql_protocol_t& protocol, sql::Turn turn, raftcs_sql
   if (!now.same.empty()) filled.same = now.same.data();
   filled.same_len = now.same.size();
   filled.script_changes = now.script_changes;
+  filled.first_with_id = now.first_with_id;
   filled.total_changes = protocol.protocol.total_changes();
   filled.last_id = protocol.protocol.last_id();
   return write_struct(filled, kTurnFirst, out);

@@ -31,10 +31,11 @@ Answer split_counts(Answer answer) {
     const Counts counts = read_counts(in);
     if (!in.failed()) answer.counts = counts;
   } else if (answer.app_code == kDone && fields > 0 && rest().starts_with("\x94\x90\x91\x92")) {
-    // [[], [counts], 0, 0]: no statement gives values without columns.
+    // [[], [counts], n, 0]: no statement gives values without columns.
     for (const char* what : {"result", "columns", "rows"}) in.read_array(what);
-    const Counts counts = read_counts(in);
-    for (const char* what : {"changes", "last_id"}) in.skip(what);
+    Counts counts = read_counts(in);
+    counts.results_with_id = in.read_uint("results with an id", UINT32_MAX);
+    in.skip("last_id");
     if (in.failed()) return answer;
     answer.counts = counts;
     answer.data = Message().array(fields - 1).packed(rest()).take();

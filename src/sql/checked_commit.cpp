@@ -83,7 +83,13 @@ Turn CheckedCommit::answer(const Answer& answer, const Moment& now) {
   }
   Turn turn = protocol_.answer(answer, now);
   if (turn.next != RAFTCS_SQL_NEXT_DONE) return turn;
-  if (turn.code == RAFTCS_SQL_OK) turn.data = corrections(answer);
+  if (turn.code == RAFTCS_SQL_OK) {
+    turn.data = corrections(answer);
+    const auto first = std::find_if(unseen_.begin(), unseen_.end(),
+                                    [](const auto& each) { return each.second.has_final_id; });
+    if (first != unseen_.end() && answer.counts && answer.counts->last_id)
+      turn.first_with_id = transaction_.steps[first->first].result;
+  }
   if (state_ != State::kChecked || turn.outcome != RAFTCS_OUTCOME_NOT_APPLIED) return turn;
   if (answer.status == RAFTCS_ERR_TOO_LARGE) return commit(State::kTooLarge);
   if (answer.status != RAFTCS_OK || (answer.app_code != kConflict && answer.app_code != kRefused))

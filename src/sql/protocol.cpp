@@ -44,6 +44,10 @@ std::optional<std::string> too_many_parameters(const Bytes& packed) {
          ". Split it into several statements";
 }
 
+uint64_t results_with_id(const Answer& answer) {
+  return answer.counts ? answer.counts->results_with_id : 0;
+}
+
 // After OR FAIL: [statement, code, message, false, [changes, last_id]]
 std::optional<ResultHead> kept_rows(const Answer& answer) {
   if (answer.status != RAFTCS_OK || answer.app_code != kRefused) return {};
@@ -314,6 +318,8 @@ Turn Protocol::ran(const Answer& answer) {
   for (const auto& [name, sql] : run_.settings) settings_[name] = sql;
   turn.result = next_result_;
   next_result_ += turn.count;
+  if (const uint64_t with_id = results_with_id(answer))
+    turn.first_with_id = next_result_ - std::min<uint64_t>(with_id, turn.count);
   run_.from = more;
   if (!more.empty()) open_[next_result_ - 1] = std::move(run_);
   if (open_.size() > kOpenMax) open_.erase(open_.begin());  // the caller never reported SAW_ENOUGH
@@ -519,6 +525,7 @@ Turn Protocol::take_results(const Answer& answer) {
   if (count != now.steps.size() - now.steps.known())
     in.fail("results", "are not one for each step");
   Message results;
+  uint32_t with_id = 0;
   int64_t changes = 0;
   Turn turn;
   for (size_t i = now.steps.known(); i < now.steps.size() && !in.failed(); ++i) {
@@ -538,6 +545,7 @@ Turn Protocol::take_results(const Answer& answer) {
     now.writes = now.writes || !step.reads;
     if (step.result == 0 || in.failed()) continue;
     turn.result = step.result - turn.count++;  // a gap can follow deferred steps
+    if (now.steps.size() - i <= results_with_id(answer)) ++with_id;
     results.packed(answer.data.view().substr(begin, size));
   }
   if (in.failed()) {
@@ -545,6 +553,7 @@ Turn Protocol::take_results(const Answer& answer) {
     return unreadable(answer);
   }
   turn.data = results.take();
+  if (with_id != 0) turn.first_with_id = turn.result + turn.count - with_id;
   add_counts(answer, changes);
   now.steps.know_all();
   return turn;

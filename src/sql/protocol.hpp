@@ -46,6 +46,7 @@ struct Turn {
   uint64_t result = 0;     // the number of the first result; the others follow consecutively
   uint32_t count = 0;
   int64_t script_changes = 0;
+  uint64_t first_with_id = 0;  // as in raftcs_sql_turn_t
 };
 
 // Statements that run outside a transaction. They are kept while the last result has more parts.

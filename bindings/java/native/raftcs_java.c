@@ -424,8 +424,11 @@ static jint give_turn(JNIEnv* env, raftcs_status_t status, const raftcs_sql_turn
   if (status != RAFTCS_OK) return status;
   const char* text = turn->text != NULL ? turn->text : "";
   const jlong numbers[] = {
-      turn->next,          turn->wait_ms, turn->code,           turn->outcome,      turn->statement,
-      (jlong)turn->result, turn->count,   turn->in_transaction, turn->same != NULL,
+      turn->next,         turn->wait_ms,
+      turn->code,         turn->outcome,
+      turn->statement,    (jlong)turn->result,
+      turn->count,        turn->in_transaction,
+      turn->same != NULL, (jlong)turn->first_with_id,
   };
   (*env)->SetLongArrayRegion(env, row, 0, sizeof numbers / sizeof numbers[0], numbers);
   if (put_bytes(env, bytes, 0, turn->data, turn->data_len)) {

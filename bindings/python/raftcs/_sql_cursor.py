@@ -221,7 +221,7 @@ class BaseCursor(Generic[Owner]):
         if self._id_of.waits:
             self.connection._flush()
         self.connection._session.see(self._id_of, SQL_SAW_LAST_ID)
-        return self._id_of.last_id or self._last_id
+        return self._id_of.last_id or (0 if self._id_of.has_id else self._last_id)
 
     def _next(self, end: Any = None) -> Any:
         """A row of those that are here, or `end`."""

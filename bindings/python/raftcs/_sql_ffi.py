@@ -112,6 +112,7 @@ class SqlTurn(Structure):
         ("script_changes", c_int64),
         ("total_changes", c_int64),
         ("last_id", c_int64),
+        ("first_with_id", c_uint64),
     ]
 
 

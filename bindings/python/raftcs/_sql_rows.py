@@ -27,6 +27,7 @@ class Result:
     before = 0  # rows that came in earlier parts
     changes = 0
     last_id = 0
+    has_id = False  # a last_id of 0 means the row 0
     more: Optional[List[int]] = None  # where the next part begins
     is_utf8 = True
     writes = False

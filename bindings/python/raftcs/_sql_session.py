@@ -173,8 +173,11 @@ class Session:
         earlier = sum(result.count for result in results) if results else 0
         results.append(Result(turn.result + earlier, turn.count - earlier))
         at = 0
+        number = turn.result  # not result.number: a gap can follow deferred statements
         for result in results:
             at = result.read(data, at)
+            result.has_id = result.last_id == 0 and 0 < turn.first_with_id <= number
+            number += result.count
             self._last_id = result.last_id or self._last_id
         return results[-1]
 
@@ -313,4 +316,5 @@ class Session:
             corrected = {row[0]: row[1:] for row in done.rows}
             for result in readable if corrected else ():
                 result.correct(corrected)
+                result.has_id |= 0 < self._turn.first_with_id <= result.number
         return Result()

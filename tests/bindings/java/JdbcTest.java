@@ -231,6 +231,24 @@ final class JdbcTest {
         }
     }
 
+    private static void rowZero() throws SQLException {
+        try (Connection connection = connect(); Statement each = connection.createStatement()) {
+            each.execute("create table zero(id integer primary key, n)");
+            each.execute("insert into zero values (0, 0)");
+            Tests.equal(List.of(0L), all(each.getGeneratedKeys()));
+            each.execute("delete from zero; insert into zero values (0, 0)");
+            Tests.equal(List.of(0L), all(each.getGeneratedKeys()));
+            for (boolean autoCommit : new boolean[] {true, false}) {
+                connection.setAutoCommit(autoCommit);
+                each.addBatch("delete from zero");
+                each.addBatch("insert into zero values (0, 0)");
+                each.addBatch("insert into zero values (1, 0)");
+                each.executeBatch();
+                Tests.equal(List.of(0L, 1L), all(each.getGeneratedKeys()));
+            }
+        }
+    }
+
     private static void textKeys() throws SQLException {
         String insert = "insert or ignore into codes(n, note) values (?, 'returning'); -- end";
         try (Connection connection = connect(); Statement each = connection.createStatement();
@@ -515,6 +533,7 @@ final class JdbcTest {
         Tests.test("a date is that of its calendar", JdbcTest::datesWithACalendar);
         Tests.test("ignored rows have no key, and RETURNING has a count",
                 JdbcTest::ignoredAndReturnedRows);
+        Tests.test("the row id 0 is a key", JdbcTest::rowZero);
         Tests.test("requested key columns may be text", JdbcTest::textKeys);
         Tests.end();
     }

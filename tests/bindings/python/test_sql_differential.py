@@ -354,6 +354,31 @@ class Counters(OneServer, unittest.TestCase):
                     ("executescript", "insert into u values (7, 7); insert into u values (7, 7)")
                 ], level)
 
+    def test_row_zero_of_a_virtual_table(self) -> None:
+        for module in ("rtree(id, a, b)", "fts4(a, b)", "fts5(a, b, content='', columnsize=0)"):
+            key = "id" if "rtree" in module else "rowid"
+            with self.subTest(module), closing(self.connect(isolation_level=None)) as db:
+                db.execute(f"create virtual table x using {module}")
+                insert = f"insert into X({key}, a, b) select ?, 1, 2 where ?"
+                self.assertEqual([db.execute(insert, each).lastrowid
+                                  for each in ((7, True), (0, False), (0, True))], [7, 7, 0])
+
+    def test_row_zero_with_late_errors(self) -> None:
+        def observe(db: Any, ids: Tuple[int, ...], commits: bool) -> List[int]:
+            with closing(db):
+                db.executescript(self.SCHEMA + "insert into t values (7, 7)")
+                cursors = [db.execute("update t set n = 1")]
+                db.execute("savepoint s")
+                cursors += [db.execute("insert into t values (?, 1)", [each]) for each in ids]
+                if commits:
+                    db.commit()
+                return [cursor.lastrowid for cursor in cursors]
+
+        for case in (((0,), False), ((0,), True), ((0, 5), False), ((5, 0), False)):
+            with self.subTest(case):
+                self.assertEqual(observe(self.connect(late_errors=True), *case),
+                                 observe(sqlite3.connect(":memory:"), *case))
+
     def test_a_large_transaction(self) -> None:
         rows = [(i, str(i) * 20_000) for i in range(99, -1, -1)]
         self.compare([("executemany", "insert into t values (?, ?)", rows),

@@ -22,7 +22,7 @@ TEST(SqlCounts, NeedVersion12AndARequest) {
     const std::string refused = "1 [1, 1555, 'UNIQUE constraint failed: p.id'";
     db.run({kSchema});
     EXPECT_EQ(db.run({kAsk, "insert into p values (0)"}),
-              "[" + added("[[], [[2, 0]], 0, 0], ") + asked + "[[], [], 1, 0]]");
+              "[" + added("[[], [[2, 0]], 1, 0], ") + asked + "[[], [], 1, 0]]");
     EXPECT_EQ(db.run({"insert into p values (1)"}), "[[[], [], 1, 1]]");
     EXPECT_EQ(db.run({kAsk, "insert into p values (2), (0)"}),
               refused + added(", 0, nil, [1, 2]") + "]");
@@ -36,7 +36,7 @@ TEST(SqlCounts, NeedVersion12AndARequest) {
 TEST(SqlCounts, OmitTheUndoneRunOfAReplace) {
   Database db;
   db.run({kSchema, "insert into p values (1)"});
-  EXPECT_TRUE(db.run({kAsk, "replace into p values (1)"}).starts_with("[[[], [[2, 1]], 0, 0], "));
+  EXPECT_TRUE(db.run({kAsk, "replace into p values (1)"}).starts_with("[[[], [[2, 1]], 1, 0], "));
 }
 
 }  // namespace

@@ -96,6 +96,7 @@ pub struct SqlTurn {
     pub script_changes: i64,
     pub total_changes: i64,
     pub last_id: i64,
+    pub first_with_id: u64,
 }
 
 #[repr(C)]

@@ -38,6 +38,12 @@ final class Changes {
         return look(i, LAST_ID, Protocol.SAW_LAST_ID);
     }
 
+    /** Whether {@link #lastId} is that of a row, since 0 can also mean no row. */
+    boolean hasLastId(int i) throws SQLException {
+        long first = answer.firstWithId();
+        return lastId(i) != 0 || (first != 0 && answer.result() + i >= first);
+    }
+
     /** The columns of the statements' RETURNING clause. */
     List<?> columns() throws SQLException {
         return (List<?>) result(0).get(0);

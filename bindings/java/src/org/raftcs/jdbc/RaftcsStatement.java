@@ -227,8 +227,8 @@ class RaftcsStatement extends Wrapped implements Statement {
         }
         List<List<Object>> keys = new ArrayList<>();
         for (int i = 0; changes != null && i < changes.statements(); i++) {
-            // Without a change the id is that of an earlier row; 0 means that there is none.
-            if (changes.count(i) > 0 && changes.lastId(i) != 0) {
+            // Without a change the id is that of an earlier row.
+            if (changes.count(i) > 0 && changes.hasLastId(i)) {
                 keys.add(List.of(changes.lastId(i)));
             }
         }

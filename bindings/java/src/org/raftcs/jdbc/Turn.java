@@ -20,6 +20,7 @@ record Turn(
         int count,
         boolean isInTransaction,
         boolean takesName,
+        long firstWithId,
         byte[] data,
         String text) {
     static final int DONE = 0;
@@ -32,7 +33,7 @@ record Turn(
 
     /** {@code outcome} is that of what was sent, if the library cannot say how it goes on. */
     static Turn of(Outcome outcome, Ask ask) throws SQLException {
-        long[] row = new long[9];
+        long[] row = new long[10];
         byte[][] bytes = new byte[2][];
         int status = ask.fill(row, bytes);
         if (status != 0) {
@@ -47,6 +48,7 @@ record Turn(
                 (int) row[6],
                 row[7] != 0,
                 row[8] != 0,
+                row[9],
                 bytes[0],
                 new String(bytes[1], StandardCharsets.UTF_8));
     }

@@ -197,6 +197,8 @@ class Sqlite {
   // it.
   int64_t changed_rows() const { return changed_rows_; }
   void limit_rows(int64_t most) { rows_max_ = most; }
+  // The rows that virtual tables wrote while the last successful transaction() committed.
+  int64_t commit_changes() const { return commit_changes_; }
   // How much later transactions may add to the file: at least this, and up to 512 MiB more.
   void limit_growth_mib(uint64_t most) { growth_mib_ = most; }
   // The size of each journal or sort. Beyond either limit a statement ends with SQLITE_FULL.
@@ -478,7 +480,9 @@ class Sqlite {
     try {
       start(begin);
       f();
+      const int64_t total = sqlite3_total_changes64(db_);
       control(end);
+      commit_changes_ = sqlite3_total_changes64(db_) - total;
     } catch (...) {
       has_ended_ = sqlite3_get_autocommit(db_) != 0;
       has_last_row_ = false;
@@ -681,6 +685,7 @@ class Sqlite {
   sqlite3_stmt *begin_write_ = nullptr, *begin_read_ = nullptr, *commit_ = nullptr,
                *rollback_ = nullptr, *no_changes_ = nullptr, *read_statistics_ = nullptr;
   sqlite3_int64 changes_before_ = 0;
+  int64_t commit_changes_ = 0;
   uint32_t pages_max_ = 0;
   uint64_t growth_mib_ = 512;
   int64_t changed_rows_ = 0, rows_max_ = INT64_MAX;

@@ -18,6 +18,7 @@ struct Counts {
   int64_t changes = 0;             // including the rows of triggers and foreign key actions
   std::optional<int64_t> last_id;  // nullopt: no statement has set last_insert_rowid()
   int64_t results_with_id = 0;     // results that were packed with last_id set
+  int64_t uncommitted = 0;         // while a `run` commits: changes() of its last statement
 
   void note_result() { results_with_id += last_id ? 1 : 0; }
 

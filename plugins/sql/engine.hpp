@@ -97,6 +97,7 @@ class Engine {
       follow();
       f();
     });
+    counts_.changes += db_.commit_changes();  // none in together(), which refuses virtual tables
     if (SkippedIds* const ids = skipped_ids())
       db_.schema_version() == schema_before ? ids->commit() : ids->clear();
     if (maintenance_ && maintenance_->limits) store_limits(*maintenance_->limits);

@@ -91,7 +91,8 @@ class SqlService : public raftcs_sm::FilesMachine {
       const bool has_ended = trial_has_ended_.value_or(engine_->db().has_ended());
       const Counts counts = take_counts();
       const size_t fields = has_ended ? 4 : 3;
-      reply.array(counts.is_wanted ? 6 : fields);
+      const size_t counted_fields = counts.uncommitted != 0 ? 7 : 6;
+      reply.array(counts.is_wanted ? counted_fields : fields);
       reply.integer(at_);
       reply.integer(why.code());
       reply.text(why.what());
@@ -99,6 +100,7 @@ class SqlService : public raftcs_sm::FilesMachine {
       if (counts.is_wanted) {
         reply.nil();
         counts.pack(&reply);
+        if (counts.uncommitted != 0) reply.integer(counts.uncommitted);
       }
       refused = {kRefused, reply.str()};
     }

@@ -141,17 +141,18 @@ void SqlService::apply_run(const Command& command, Unpacker in, uint32_t fields,
   const bool is_corrected = command.apply_version >= kCorrectedFrom;
   if (is_corrected && fields == 6) Lock(files()).give_up(sender_of(in, fields, 6), command.time_ns);
   Packer partial;
+  Counts& counts = engine_->counts();
   *recorded = write(command, [&] {
     if (is_corrected) engine_->allow_maintenance();
     engine_->respect(reservations_, {});
     try {
       run(in, fields, nullptr, out);
+      counts.uncommitted = engine_->changes();
     } catch (const raftcs_sm::Sqlite::Refused& why) {
       const bool is_constraint = (why.code() & 0xff) == SQLITE_CONSTRAINT;
       if (!is_corrected || !is_constraint || at_ + 1 != in.next().count ||
           !engine_->has_kept_rows())
         throw;
-      const Counts& counts = engine_->counts();
       partial.array(counts.is_wanted ? 6 : 5);
       partial.integer(at_);
       partial.integer(why.code());
@@ -160,10 +161,13 @@ void SqlService::apply_run(const Command& command, Unpacker in, uint32_t fields,
       partial.array(2);
       partial.integer(engine_->changes());
       partial.integer(sqlite3_last_insert_rowid(engine_->db().c()));
-      if (counts.is_wanted) counts.pack(&partial);
     }
   });
-  if (partial.size() > 0) throw Refusal{kRefused, partial.take()};
+  counts.uncommitted = 0;
+  if (partial.size() > 0) {
+    if (counts.is_wanted) counts.pack(&partial);
+    throw Refusal{kRefused, partial.take()};
+  }
   if (!engine_->wants_vacuum()) return;
   recorder_.stop();
   engine_->vacuum();

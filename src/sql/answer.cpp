@@ -28,7 +28,8 @@ Answer split_counts(Answer answer) {
   const auto rest = [&] { return answer.data.view().substr(in.position()); };
   if (answer.app_code == kRefused && fields > 5) {
     for (int i = 0; i < 5; ++i) in.skip("refusal");
-    const Counts counts = read_counts(in);
+    Counts counts = read_counts(in);
+    if (fields > 6) counts.uncommitted = in.read_int("uncommitted", 0, counts.changes);
     if (!in.failed()) answer.counts = counts;
   } else if (answer.app_code == kDone && fields > 0 && rest().starts_with("\x94\x90\x91\x92")) {
     // [[], [counts], n, 0]: no statement gives values without columns.

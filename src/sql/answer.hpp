@@ -15,6 +15,7 @@ struct Counts {
   int64_t changes = 0;             // including the rows of triggers and foreign key actions
   std::optional<int64_t> last_id;  // nullopt: unchanged
   uint64_t results_with_id = 0;    // in so many final results, a last_id of 0 means the row 0
+  int64_t uncommitted = 0;         // if the commit of a `run` failed: its last statement's changes
 };
 
 struct Answer {

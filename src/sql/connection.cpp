@@ -156,8 +156,10 @@ void Connection::RunningScript::add(Turn& turn, bool is_id_zero) {
 
 Turn Connection::run_batch(const Moment& now) {
   running_->had_set_keys = protocol_.settings_.contains("foreign_keys");
-  return protocol_.run(running_->script.next(protocol_.in_transaction(), running_->had_set_keys),
-                       now, running_->mode);
+  const Bytes batch = running_->script.next(protocol_.in_transaction(), running_->had_set_keys);
+  Turn turn = protocol_.run(batch, now, running_->mode);
+  protocol_.run_.is_block = running_->script.was_whole_block();
+  return turn;
 }
 
 Turn Connection::continue_script(Turn turn, const Moment& now) {

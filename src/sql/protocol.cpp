@@ -252,6 +252,7 @@ Turn Protocol::run_plain(const std::vector<Asked>& asked) {
     one.statement.text == before ? out.nil() : out.text(one.statement.text);
     before = one.statement.text;
     if (!is_bare) out.shortest(one.parameters);
+    run_.is_block = one.statement.is_block;
     only_reads = only_reads && one.statement.kind == Kind::kQuery;
     for_each_part(one.statement, [&](const Statement& part) {
       // SQLite ignores foreign_keys between BEGIN and COMMIT, so the connection must not keep it.
@@ -305,6 +306,8 @@ Turn Protocol::ran(const Answer& answer) {
   if (auto refused = refusal(answer, run_.own)) {
     const std::optional<ResultHead> kept = kept_rows(answer);
     add_counts(answer, kept ? kept->changes : 0);
+    // In autocommit mode, a deferred foreign key fails the statement itself.
+    if (answer.counts && !run_.is_block) total_changes_ -= answer.counts->uncommitted;
     if (kept) {
       refused->outcome = answer.outcome;
       last_changes_ = kept->changes;

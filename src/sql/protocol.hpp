@@ -56,6 +56,7 @@ struct PlainRun {
   uint32_t own = 0;
   Moment at;
   bool has_change = false, ends_with_change = false;  // INSERT, UPDATE or DELETE
+  bool is_block = false;                              // the program wrote BEGIN and COMMIT
   Bytes from;                                         // where the next part begins
 
   std::map<std::string, std::string> settings;  // the connection keeps them if the run succeeds

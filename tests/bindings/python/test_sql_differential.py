@@ -379,6 +379,41 @@ class Counters(OneServer, unittest.TestCase):
                 self.assertEqual(observe(self.connect(late_errors=True), *case),
                                  observe(sqlite3.connect(":memory:"), *case))
 
+    def test_a_deferred_foreign_key_that_fails(self) -> None:
+        self.compare([
+            ("execute", "create table d(t references t deferrable initially deferred)"),
+            ("execute", "insert into d values (8), (9)"),
+            ("execute", "create trigger e after insert on d begin insert into v values (1); end"),
+            ("execute", "insert into d values (8), (9)"),
+            ("executescript", "insert into d values (9)")], None)
+        for db in (self.connect(), sqlite3.connect(":memory:")):
+            with closing(db):
+                db.executescript(
+                    self.SCHEMA + "create table d(t references t deferrable initially deferred)")
+                with self.assertRaises(sqlite3.IntegrityError):
+                    db.executescript("begin; insert into d values (9); commit")
+                self.assertEqual(db.total_changes, 1)
+
+    def test_total_changes_of_full_text_tables(self) -> None:
+        def observe(db: Any, module: str) -> List[int]:
+            totals = []
+            with closing(db):
+                for text in (f"create virtual table x using {module}(a)",
+                             "insert into x values ('a b')", "insert into x values ('c')",
+                             "update x set a = 'd'", "delete from x where rowid = 1",
+                             "begin; insert into x values ('e'); create table y(a); commit"):
+                    (db.executescript if ";" in text else db.execute)(text)
+                    totals.append(db.total_changes)
+            return totals
+
+        level: Any
+        for module in ("fts4", "fts5"):
+            for level in (None, ""):
+                with self.subTest(module, level=level):
+                    theirs = sqlite3.connect(":memory:", isolation_level=level)
+                    self.assertEqual(observe(self.connect(isolation_level=level), module),
+                                     observe(theirs, module))
+
     def test_a_large_transaction(self) -> None:
         rows = [(i, str(i) * 20_000) for i in range(99, -1, -1)]
         self.compare([("executemany", "insert into t values (?, ?)", rows),

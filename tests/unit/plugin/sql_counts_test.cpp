@@ -39,5 +39,16 @@ TEST(SqlCounts, OmitTheUndoneRunOfAReplace) {
   EXPECT_TRUE(db.run({kAsk, "replace into p values (1)"}).starts_with("[[[], [[2, 1]], 1, 0], "));
 }
 
+TEST(SqlCounts, OfAFailedCommitEndWithTheLastChanges) {
+  for (const uint32_t version : {11, 12}) {
+    Database db;
+    db.apply_version = version;
+    db.run({kSchema, "create table d(p references p deferrable initially deferred)"});
+    const std::string refused = "1 [2, 787, 'FOREIGN KEY constraint failed'";
+    EXPECT_EQ(db.run({kAsk, "insert into d values (9)"}),
+              refused + (version == 12 ? ", 0, nil, [1, 1], 1]" : "]"));
+  }
+}
+
 }  // namespace
 }  // namespace raftcs::plugin::TEST_FILE

@@ -67,6 +67,7 @@ struct Prepared {
   bool is_plain = false;         // reads or changes rows, and nothing else
   bool may_ask_changes = false;  // its text mentions changes()
   bool mentions_replace = false;
+  std::string adds_to;  // its plain_insert_target()
 };
 
 class Engine {
@@ -96,6 +97,7 @@ class Engine {
       follow();
       f();
     });
+    counts_.changes += db_.commit_changes();  // none in together(), which refuses virtual tables
     if (SkippedIds* const ids = skipped_ids())
       db_.schema_version() == schema_before ? ids->commit() : ids->clear();
     if (maintenance_ && maintenance_->limits) store_limits(*maintenance_->limits);
@@ -245,6 +247,7 @@ class Engine {
   void start(const raftcs_sm::Query& query);
   void apply_setting();
   void note_row_zero(const char* table);
+  bool has_added_row_id(const Prepared& one);
   bool keeps_children() const { return version_ >= kKeepsChildrenFrom && !has_set_keys_; }
   // Runs a statement up to its first row. False: it has none.
   bool first_step(const Prepared& one, std::string_view text, ChildGuard& guard);

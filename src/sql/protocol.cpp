@@ -44,6 +44,10 @@ std::optional<std::string> too_many_parameters(const Bytes& packed) {
          ". Split it into several statements";
 }
 
+uint64_t results_with_id(const Answer& answer) {
+  return answer.counts ? answer.counts->results_with_id : 0;
+}
+
 // After OR FAIL: [statement, code, message, false, [changes, last_id]]
 std::optional<ResultHead> kept_rows(const Answer& answer) {
   if (answer.status != RAFTCS_OK || answer.app_code != kRefused) return {};
@@ -248,6 +252,7 @@ Turn Protocol::run_plain(const std::vector<Asked>& asked) {
     one.statement.text == before ? out.nil() : out.text(one.statement.text);
     before = one.statement.text;
     if (!is_bare) out.shortest(one.parameters);
+    run_.is_block = one.statement.is_block;
     only_reads = only_reads && one.statement.kind == Kind::kQuery;
     for_each_part(one.statement, [&](const Statement& part) {
       // SQLite ignores foreign_keys between BEGIN and COMMIT, so the connection must not keep it.
@@ -301,6 +306,8 @@ Turn Protocol::ran(const Answer& answer) {
   if (auto refused = refusal(answer, run_.own)) {
     const std::optional<ResultHead> kept = kept_rows(answer);
     add_counts(answer, kept ? kept->changes : 0);
+    // In autocommit mode, a deferred foreign key fails the statement itself.
+    if (answer.counts && !run_.is_block) total_changes_ -= answer.counts->uncommitted;
     if (kept) {
       refused->outcome = answer.outcome;
       last_changes_ = kept->changes;
@@ -314,6 +321,8 @@ Turn Protocol::ran(const Answer& answer) {
   for (const auto& [name, sql] : run_.settings) settings_[name] = sql;
   turn.result = next_result_;
   next_result_ += turn.count;
+  if (const uint64_t with_id = results_with_id(answer))
+    turn.first_with_id = next_result_ - std::min<uint64_t>(with_id, turn.count);
   run_.from = more;
   if (!more.empty()) open_[next_result_ - 1] = std::move(run_);
   if (open_.size() > kOpenMax) open_.erase(open_.begin());  // the caller never reported SAW_ENOUGH
@@ -519,6 +528,7 @@ Turn Protocol::take_results(const Answer& answer) {
   if (count != now.steps.size() - now.steps.known())
     in.fail("results", "are not one for each step");
   Message results;
+  uint32_t with_id = 0;
   int64_t changes = 0;
   Turn turn;
   for (size_t i = now.steps.known(); i < now.steps.size() && !in.failed(); ++i) {
@@ -538,6 +548,7 @@ Turn Protocol::take_results(const Answer& answer) {
     now.writes = now.writes || !step.reads;
     if (step.result == 0 || in.failed()) continue;
     turn.result = step.result - turn.count++;  // a gap can follow deferred steps
+    if (now.steps.size() - i <= results_with_id(answer)) ++with_id;
     results.packed(answer.data.view().substr(begin, size));
   }
   if (in.failed()) {
@@ -545,6 +556,7 @@ Turn Protocol::take_results(const Answer& answer) {
     return unreadable(answer);
   }
   turn.data = results.take();
+  if (with_id != 0) turn.first_with_id = turn.result + turn.count - with_id;
   add_counts(answer, changes);
   now.steps.know_all();
   return turn;

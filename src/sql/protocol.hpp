@@ -46,6 +46,7 @@ struct Turn {
   uint64_t result = 0;     // the number of the first result; the others follow consecutively
   uint32_t count = 0;
   int64_t script_changes = 0;
+  uint64_t first_with_id = 0;  // as in raftcs_sql_turn_t
 };
 
 // Statements that run outside a transaction. They are kept while the last result has more parts.
@@ -55,6 +56,7 @@ struct PlainRun {
   uint32_t own = 0;
   Moment at;
   bool has_change = false, ends_with_change = false;  // INSERT, UPDATE or DELETE
+  bool is_block = false;                              // the program wrote BEGIN and COMMIT
   Bytes from;                                         // where the next part begins
 
   std::map<std::string, std::string> settings;  // the connection keeps them if the run succeeds

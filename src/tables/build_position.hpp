@@ -5,7 +5,7 @@
 
 #include "tables/index_catalog.hpp"
 #include "tables/keys.hpp"
-#include "tables/overlay.hpp"
+#include "tables/tasks.hpp"
 
 namespace raftcs::tables {
 

@@ -26,6 +26,8 @@ mod serde_check;
 #[cfg(feature = "serde")]
 mod serde_hidden;
 #[cfg(feature = "serde")]
+mod serde_omitted;
+#[cfg(feature = "serde")]
 mod serde_read;
 #[cfg(feature = "serde")]
 mod serde_trace;

@@ -406,7 +406,7 @@ fn loss_in_reading<T: Data>(stored: &StoredType, bytes: &[u8]) -> Option<String>
     #[cfg(feature = "serde")]
     if stored.is_checked() {
         // Only serde omits fields. The library refuses a value that cannot be completed.
-        super::serde_check::complete(&stored.shape, &mut written).ok()?;
+        super::serde_omitted::complete(&stored.shape, &mut written).ok()?;
     }
     match T::read(&written, Purpose::Call) {
         None => Some(format!("{} rejects it{}", type_name::<T>(), findings::take_rejection())),

@@ -16,6 +16,7 @@ const { pack, unpack } = require('../../../bindings/node/msgpack.js');
 const BINDING = path.join(__dirname, '../../../bindings/node');
 const TIMED_OUT = -203;
 const UNKNOWN = 3;
+const ASKS_FOR_COUNTS = '/*raftcs_counts*/select 0';
 const RESULT = [[], [], 1, 7]; // one row changed, and its rowid is 7
 
 /** Returns a client that records its messages, and answers each with `answer(kind, message)`. */
@@ -96,15 +97,15 @@ test('calls of one connection go one after the other, and can be given up meanwh
     ['CANCELLED', 'not_applied', 'enough']);
   assert.ok(isBusy); // it did not wait for the first call
   await Promise.all([first, last]);
-  assert.deepStrictEqual(client.sent.map(({ message }) => message[1][0][0]),
-    ['delete from a', 'delete from c']);
+  assert.deepStrictEqual(client.sent.map(({ message }) => message[1].map(([text]) => text)),
+    [[ASKS_FOR_COUNTS, 'delete from a'], [ASKS_FOR_COUNTS, 'delete from c']]);
 });
 
 test('what may have happened is told, and not sent again', async () => {
   const client = clientOf((kind, [verb]) => {
     if (kind === 'command') throw new RaftcsError(TIMED_OUT, 'no answer', UNKNOWN);
     assert.strictEqual(verb, 'try');
-    return [[RESULT, Buffer.alloc(8)]];
+    return [[RESULT, Buffer.alloc(8)], [RESULT, Buffer.alloc(8)]]; // the first is ASKS_FOR_COUNTS
   });
   const db = sql.connect(client);
   const lost = { name: 'RaftcsError', code: 'TIMED_OUT', mayHaveHappened: true,

@@ -359,6 +359,9 @@ typedef struct raftcs_sm_type {
     int32_t retry_code;
     uint32_t retry_prefix_len; /* at most 64 */
     const void *retry_prefix;
+    /* minor 5. Optional, with RAFTCS_SM_TABLES: passed to `extension` in place of an instance, so
+     * that one function can serve many types. Earlier hosts pass NULL. */
+    void *tables_context;
 } raftcs_sm_type_t;
 
 typedef struct raftcs_plugin_entry {

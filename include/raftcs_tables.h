@@ -27,8 +27,8 @@
 extern "C" {
 #endif
 
-/* A raftcs_sm_type_t with the flag RAFTCS_SM_TABLES needs only an id and `extension`. Called with a
- * NULL instance and this name, that returns a const raftcs_table_service_t *. */
+/* A raftcs_sm_type_t with the flag RAFTCS_SM_TABLES needs only an id and `extension`. Called with
+ * its tables_context and this name, that returns a const raftcs_table_service_t *. */
 #define RAFTCS_TABLES_EXTENSION "raftcs.tables/1"
 
 /* One MessagePack value. An `optional` without a value is nil, the byte 0xc0, also as an argument.

@@ -556,11 +556,16 @@ class Decoder {
   bool skips_unknown_fields = false;
 
   bool get(const msgpack::object& from, bool& to) {
-    return from.type == msgpack::type::BOOLEAN && (to = from.via.boolean, true);
+    if (from.type != msgpack::type::BOOLEAN) return false;
+    to = from.via.boolean;
+    return true;
   }
   template <Integer T>
   bool get(const msgpack::object& from, T& to) {
-    const auto set = [&to](auto n) { return to = static_cast<T>(n), std::in_range<T>(n); };
+    const auto set = [&to](auto n) {
+      to = static_cast<T>(n);
+      return std::in_range<T>(n);
+    };
     if (from.type == msgpack::type::POSITIVE_INTEGER) return set(from.via.u64);
     if (from.type == msgpack::type::NEGATIVE_INTEGER) return set(from.via.i64);
     double real = 0;
@@ -576,7 +581,9 @@ class Decoder {
             std::enable_if_t<std::is_enum_v<T> && !(kUse == Use::call && Formatted<T>), int> = 0>
   bool get(const msgpack::object& from, T& to) {
     std::underlying_type_t<T> number{};
-    return get(from, number) && (to = static_cast<T>(number), true);
+    if (!get(from, number)) return false;
+    to = static_cast<T>(number);
+    return true;
   }
   bool get(const msgpack::object& from, double& to) {
     if (from.type == msgpack::type::POSITIVE_INTEGER)
@@ -591,11 +598,15 @@ class Decoder {
   }
   bool get(const msgpack::object& from, std::string& to) {
     const auto text = string_of(from);
-    return text && (kUse == Use::state || is_utf8(*text)) && (to = *text, true);
+    if (!text || (kUse != Use::state && !is_utf8(*text))) return false;
+    to = *text;
+    return true;
   }
   bool get(const msgpack::object& from, Bytes& to) {
     const auto data = string_of(from);
-    return data && (to.data = *data, true);
+    if (!data) return false;
+    to.data = *data;
+    return true;
   }
   template <class T>
   bool get(const msgpack::object& from, std::optional<T>& to) {

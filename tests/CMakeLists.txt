@@ -56,7 +56,7 @@ function(rcs_gtest name)
     PROPERTIES TIMEOUT 300 LABELS ${name} ENVIRONMENT RC_PARAMS=seed=1)
 endfunction()
 
-foreach(folder base raft rsm wire sys store tables storage files net plugin isolated config http client kv sql server replay)
+foreach(folder base raft rsm wire sys table_store tables storage state_files net plugin isolated config http client kv sql server replay)
   rcs_gtest(unit_${folder} DIR unit/${folder} DEPS ${folder})
 endforeach()
 # It has the library's objects, because the function behind RCS_CHECK is not exported.

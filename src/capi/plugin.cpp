@@ -107,7 +107,7 @@ raftcs_status_t raftcs_tables_serve(const char* address, const raftcs_sm_type_t*
   return guard([&]() -> raftcs_status_t {
     if (!address || !types) return RAFTCS_ERR_INVALID_ARGUMENT;
     if (address != raftcs::tables::kWorkerAddress) return RAFTCS_ERR_UNSUPPORTED;
-    raftcs::tables::Link link(raftcs::tables::kWorkerDescriptor);
+    raftcs::tables::WorkerLink link(raftcs::tables::kWorkerDescriptor);
     const raftcs::Status ended =
         raftcs::tables::serve(link, {types, count}, version ? version : "");
     return ended.code() == RAFTCS_ERR_CLOSED ? RAFTCS_OK : fail(ended, out_error);

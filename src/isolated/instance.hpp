@@ -10,7 +10,6 @@
 #include <string>
 #include <vector>
 
-#include "files/home.hpp"
 #include "isolated/options.hpp"
 #include "isolated/program.hpp"
 #include "isolated/query_channels.hpp"
@@ -18,6 +17,7 @@
 #include "raftcs_plugin.h"
 #include "rsm/machine.hpp"
 #include "rsm/supervision.hpp"
+#include "state_files/home.hpp"
 
 namespace raftcs::isolated {
 
@@ -35,7 +35,7 @@ class Instance {
     bool has_streams = false;  // the program supports stream sockets for queries
     bool saves = false;        // the program can write a snapshot concurrently with calls
     bool has_queries = false;  // it answers batches of queries, and none concurrently
-    bool has_files = false;    // state files (files/home.hpp)
+    bool has_files = false;    // state files (state_files/home.hpp)
   };
   Instance(Launch launch, About about, const raftcs_host_t* host, const raftcs_sm_args_t& args,
            rsm::Supervision& supervision);

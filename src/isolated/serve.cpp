@@ -11,7 +11,6 @@
 #include <cstring>
 #include <optional>
 
-#include "files/home.hpp"
 #include "isolated/call_batcher.hpp"
 #include "isolated/serve_queries.hpp"
 #include "isolated/shared_activity.hpp"
@@ -20,6 +19,7 @@
 #include "plugin/descriptor.hpp"
 #include "plugin/loader.hpp"
 #include "rsm/services.hpp"
+#include "state_files/home.hpp"
 #include "sys/clock.hpp"
 #include "sys/gated_file_system.hpp"
 #include "tables/serve.hpp"
@@ -579,7 +579,7 @@ Status serve(const std::string& path, const std::string& known_as, const std::st
   const auto accept = [](const std::string&) { return Status::ok(); };
   RCS_ASSIGN(plugin, plugin::load_plugin(path, &quiet, accept, known_as));
   if (address == tables::kWorkerAddress) {
-    tables::Link link(tables::kWorkerDescriptor);
+    tables::WorkerLink link(tables::kWorkerDescriptor);
     return tables::serve(link, plugin.types, plugin.version);
   }
   RCS_ASSIGN(line, net::IpcChannel::connect(address));

@@ -6,7 +6,7 @@
 
 #include <memory>
 
-#include "files/activity.hpp"
+#include "state_files/activity.hpp"
 #include "sys/descriptors.hpp"
 
 namespace raftcs::isolated {

@@ -13,14 +13,14 @@
 #include <utility>
 
 #include "base/byte_io.hpp"
-#include "files/copy.hpp"
-#include "files/home.hpp"
-#include "files/no_disk.hpp"
 #include "plugin/create_slots.hpp"
 #include "plugin/host_with.hpp"
 #include "plugin/readers.hpp"
 #include "plugin/store_files.hpp"
 #include "rsm/services.hpp"
+#include "state_files/copy.hpp"
+#include "state_files/home.hpp"
+#include "state_files/no_disk.hpp"
 
 namespace raftcs::plugin {
 namespace {

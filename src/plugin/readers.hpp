@@ -11,10 +11,10 @@
 #include <string>
 #include <vector>
 
-#include "files/view.hpp"
 #include "plugin/long_calls.hpp"
 #include "raftcs_plugin.h"
 #include "rsm/concurrent_queries.hpp"
+#include "state_files/view.hpp"
 
 namespace raftcs::plugin {
 

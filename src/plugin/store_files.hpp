@@ -4,8 +4,8 @@
 #include <functional>
 #include <utility>
 
-#include "files/store.hpp"
 #include "raftcs_plugin.h"
+#include "state_files/store.hpp"
 
 namespace raftcs::plugin {
 

@@ -14,12 +14,12 @@
 #include <string>
 #include <vector>
 
-#include "files/home.hpp"
 #include "isolated/loader.hpp"
 #include "plugin/host_with.hpp"
 #include "plugin/registry.hpp"
 #include "rsm/call_record.hpp"
 #include "rsm/machine.hpp"
+#include "state_files/home.hpp"
 #include "storage/skips.hpp"
 
 namespace raftcs::replay {

@@ -2,8 +2,8 @@
 #include "rsm/moved_keys.hpp"
 
 #include "rsm/table_state.hpp"
-#include "store/imported.hpp"
-#include "store/imported_keys.hpp"
+#include "table_store/imported.hpp"
+#include "table_store/imported_keys.hpp"
 
 namespace raftcs::rsm {
 

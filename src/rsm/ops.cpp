@@ -45,7 +45,7 @@
 #include <algorithm>
 
 #include "rsm/hash.hpp"
-#include "store/layout.hpp"
+#include "table_store/layout.hpp"
 
 namespace raftcs::rsm {
 namespace {

@@ -86,7 +86,7 @@ struct Touch {
 struct Expire {
   std::vector<SessionNum> sessions;
 };
-// The table service that a new one continues (store/imported.hpp).
+// The table service that a new one continues (table_store/imported.hpp).
 struct ExportedService {
   uint64_t id = 0;
   uint64_t head = 0;          // the number of its last transaction
@@ -224,7 +224,7 @@ struct Transaction {
   Result result = Result::replied;
   int32_t app_code = 0;
   Bytes reply{};
-  Bytes writes{};  // store/layout.hpp
+  Bytes writes{};  // table_store/layout.hpp
   std::vector<Answers::Push> pushes{};
 
   void set_command(const Command& whole);

@@ -3,7 +3,7 @@
 // Each operation replies even if it changes nothing, because a caller may be waiting.
 #include "rsm/applier.hpp"
 #include "rsm/table_state.hpp"
-#include "store/imported.hpp"
+#include "table_store/imported.hpp"
 
 namespace raftcs::rsm {
 namespace {

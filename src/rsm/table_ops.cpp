@@ -8,8 +8,8 @@
 #include "base/mutant.hpp"
 #include "rsm/applier.hpp"
 #include "rsm/table_state.hpp"
-#include "store/imported.hpp"
-#include "store/layout.hpp"
+#include "table_store/imported.hpp"
+#include "table_store/layout.hpp"
 
 namespace raftcs::rsm {
 namespace {

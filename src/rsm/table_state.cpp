@@ -1,13 +1,13 @@
 // table_state.cpp: see table_state.hpp.
 //
 // The snapshot is blocks, each a 32-bit size and its bytes, and then a size of 0. The first block
-// is the head (u64). The others are writes (store/layout.hpp), in the order of their keys.
+// is the head (u64). The others are writes (table_store/layout.hpp), in the order of their keys.
 #include "rsm/table_state.hpp"
 
 #include <cstring>
 
-#include "store/layout.hpp"
-#include "store/verify.hpp"
+#include "table_store/layout.hpp"
+#include "table_store/verify.hpp"
 
 namespace raftcs::rsm {
 namespace {

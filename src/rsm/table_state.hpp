@@ -5,7 +5,7 @@
 #pragma once
 
 #include "rsm/services.hpp"
-#include "store/store.hpp"
+#include "table_store/store.hpp"
 
 namespace raftcs::rsm {
 

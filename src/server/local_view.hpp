@@ -8,7 +8,7 @@
 #include "server/core/access.hpp"
 #include "server/reads/freshness.hpp"
 #include "server/sessions/call_meter.hpp"
-#include "store/imported.hpp"
+#include "table_store/imported.hpp"
 #include "tables/worker.hpp"
 
 namespace raftcs::server {

@@ -42,7 +42,7 @@ class CheckedCommit {
   Bytes corrections(const Answer& answer);
 
   Protocol& protocol_;
-  Transaction transaction_;
+  OpenTransaction transaction_;
   std::map<size_t, Unseen> unseen_;  // by step
   size_t first_ = 0;                 // the first step with an expectation
   State state_ = State::kChecked;

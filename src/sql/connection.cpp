@@ -45,7 +45,7 @@ Turn Connection::run(const Bytes& statements, const Moment& now, raftcs_sql_mode
 
 Turn Connection::commit(const Bytes& statements, const Moment& now,
                         const std::map<uint64_t, uint32_t>& wanted) {
-  Transaction& open = *protocol_.transaction_;
+  OpenTransaction& open = *protocol_.transaction_;
   if (open.writes || open.failed) sent_.emplace(open);
   if (wanted.empty() || open.failed || !open.writes) return protocol_.run(statements, now);
   protocol_.now_ = now;
@@ -65,7 +65,7 @@ Turn Connection::note_commit(Turn turn) {
 
 // Returns the result of the statement, unless it is to run as usual.
 std::optional<Turn> Connection::follow_failure(const Statement& next, bool is_implicit) {
-  std::optional<Transaction>& open = protocol_.transaction_;
+  std::optional<OpenTransaction>& open = protocol_.transaction_;
   if (next.kind == Kind::kBegin || next.kind == Kind::kBeginLocked) {
     if (!is_implicit && !open) failed_.reset();  // the program knows that no transaction is open
   } else if (next.kind == Kind::kRollback) {
@@ -74,7 +74,7 @@ std::optional<Turn> Connection::follow_failure(const Statement& next, bool is_im
   } else if (next.kind != Kind::kCommit) {
     if (!next.is_busy_timeout && !failed_->outlasts_statement()) failed_.reset();
   } else if (open || is_implicit) {
-    if (std::optional<Transaction> again = failed_->take_transaction())
+    if (std::optional<OpenTransaction> again = failed_->take_transaction())
       open = std::move(again);
     else if (!open)
       return failed_->report();
@@ -122,7 +122,7 @@ Statement Connection::control_of(const Bytes& statements) const {
   wire::MsgpackIn in(statements);
   if (in.read_array("statements") != 1 || in.read_array("statement") != 2) return {};
   Statement statement = whole_text(in.read_str("sql", UINT32_MAX), true).value_or(Statement{});
-  const std::optional<Transaction>& open = protocol_.transaction_;
+  const std::optional<OpenTransaction>& open = protocol_.transaction_;
   if (statement.kind != Kind::kRelease || !open || !open->of_savepoint) return statement;
   const auto& names = open->savepoints;
   if (names.rend() - std::find(names.rbegin(), names.rend(), folded(statement.name)) == 1)

@@ -15,7 +15,7 @@ std::string text_and_parameters(const Step& step) {
 
 }  // namespace
 
-FailedCommit::FailedCommit(const Transaction& sent) {
+FailedCommit::FailedCommit(const OpenTransaction& sent) {
   if (sent.failed) return;
   for (size_t i = 0; i < sent.steps.size() && first_write_.empty(); ++i)
     if (!sent.steps[i].reads) first_write_ = text_and_parameters(sent.steps[i]);

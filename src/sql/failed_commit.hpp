@@ -15,11 +15,11 @@ namespace raftcs::sql {
 
 class FailedCommit {
  public:
-  explicit FailedCommit(const Transaction& sent);
+  explicit FailedCommit(const OpenTransaction& sent);
   void fail(const Turn& why);
 
   // The transaction, if it can be sent again.
-  std::optional<Transaction> take_transaction() { return std::exchange(transaction_, {}); }
+  std::optional<OpenTransaction> take_transaction() { return std::exchange(transaction_, {}); }
   // Call when the program runs another statement. Returns whether the program may still believe
   // that the transaction is open.
   bool outlasts_statement();
@@ -29,7 +29,7 @@ class FailedCommit {
   Turn report();
 
  private:
-  std::optional<Transaction> transaction_;
+  std::optional<OpenTransaction> transaction_;
   std::string first_write_;      // with its parameters; empty unless SQLite would have kept it
   std::optional<Turn> unknown_;  // the COMMIT may have been applied
 };

@@ -391,7 +391,7 @@ Turn Protocol::begin(bool of_savepoint) {
 }
 
 Turn Protocol::try_steps(const std::vector<Asked>& asked) {
-  Transaction& now = *transaction_;
+  OpenTransaction& now = *transaction_;
   if (now.failed) return *now.failed;
   if (const std::string counts = now.has_id && last_changes_ == 0 ? "" : earlier_counts(asked);
       !counts.empty())
@@ -473,7 +473,7 @@ Turn Protocol::ask_part(const Step& step, size_t steps, Then then) {
 }
 
 Turn Protocol::tried(const Answer& answer) {
-  Transaction& now = *transaction_;
+  OpenTransaction& now = *transaction_;
   if (answer.status == RAFTCS_OK && answer.app_code == kForgotten && known_ != 0) {
     now.steps.were_forgotten();
     return attempt(0);
@@ -520,7 +520,7 @@ Turn Protocol::on_part_reply(const Answer& answer) {
 }
 
 Turn Protocol::take_results(const Answer& answer) {
-  Transaction& now = *transaction_;
+  OpenTransaction& now = *transaction_;
   if (auto refused = refusal(answer, asked_))
     return refused_in_transaction(std::move(*refused), answer);
   wire::MsgpackIn in(answer.data);
@@ -563,7 +563,7 @@ Turn Protocol::take_results(const Answer& answer) {
 }
 
 Turn Protocol::refused_in_transaction(Turn turn, const Answer& answer) {
-  Transaction& now = *transaction_;
+  OpenTransaction& now = *transaction_;
   turn.outcome = RAFTCS_OUTCOME_NOT_APPLIED;  // nothing is applied before COMMIT
   if (turn.code == RAFTCS_SQL_CONFLICT) {
     now.failed = turn;
@@ -636,7 +636,7 @@ void Protocol::keep_last_changes() {
 
 Turn Protocol::commit() {
   keep_last_changes();
-  Transaction now = std::move(*transaction_);
+  OpenTransaction now = std::move(*transaction_);
   transaction_.reset();
   Turn turn = now.failed ? *now.failed : done();
   if (now.failed || !now.writes) {  // all its reads saw one database state

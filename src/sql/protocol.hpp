@@ -67,7 +67,7 @@ enum class Lock {
   kWrite,
   kLarge,  // the write lock, with a long lease
 };
-struct Transaction {
+struct OpenTransaction {
   Steps steps;
   std::vector<std::string> savepoints;
   std::optional<Turn> failed;  // returned for every statement until the transaction ends
@@ -220,7 +220,7 @@ class Protocol {
   bool wants_ids();
   Turn tried_with_ids(const Answer& answer);
   Turn tried_without_ids(const Answer& answer);
-  void settle_ids(Transaction& ending);
+  void settle_ids(OpenTransaction& ending);
   Turn reserved(const Answer& answer);
 
   bool may_grow() const;
@@ -257,7 +257,7 @@ class Protocol {
   std::map<uint64_t, PlainRun> open_;  // by number: results that have more parts
   uint64_t more_of_ = 0;
 
-  std::optional<Transaction> transaction_;
+  std::optional<OpenTransaction> transaction_;
   uint64_t turns_ = 0;  // transactions so far
   size_t known_ = 0;    // steps that the last trial expects the service to have kept
   size_t asked_ = 0;    // the first step of the current call

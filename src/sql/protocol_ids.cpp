@@ -80,7 +80,7 @@ Turn Protocol::reserved(const Answer& answer) {
 }
 
 // Under the write lock nothing has changed, and later rows depend on the ids of earlier ones.
-void Protocol::settle_ids(Transaction& ending) {
+void Protocol::settle_ids(OpenTransaction& ending) {
   if (ending.is_locked() || !ending.steps.has_ids()) return;
   ending.steps.forget_unread_ids();
   blind_commits_ = ending.steps.has_ids() ? 0 : blind_commits_ + 1;

@@ -8,7 +8,7 @@
 #include <memory>
 
 #include "rsm/ops.hpp"
-#include "store/tree.hpp"
+#include "table_store/tree.hpp"
 #include "tables/review.hpp"
 
 namespace raftcs::tables {

@@ -9,13 +9,13 @@
 
 #include "base/time.hpp"
 #include "rsm/ops.hpp"
-#include "store/memory.hpp"
+#include "table_store/memory.hpp"
 #include "tables/tasks.hpp"
 
 namespace raftcs::tables {
 
 // A worker may have loaded another libraftcs than its node. Raise this with any change of these
-// messages or of store/page.hpp.
+// messages or of table_store/page.hpp.
 constexpr uint32_t kWorkerProtocol = 2;
 // The protocol of release 0.5, which a node also speaks. It has no allowance, level, growth,
 // note, user, index or read set.

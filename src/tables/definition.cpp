@@ -440,8 +440,9 @@ Result<std::vector<Table>> parse_schema(std::string_view text, std::string* doc)
 
 const raftcs_table_service_t* service_of(const raftcs_sm_type_t& type) {
   if ((type.flags & RAFTCS_SM_TABLES) == 0 || type.extension == nullptr) return nullptr;
+  const bool has_context = type.struct_size > offsetof(raftcs_sm_type_t, tables_context);
   return static_cast<const raftcs_table_service_t*>(
-      type.extension(nullptr, RAFTCS_TABLES_EXTENSION));
+      type.extension(has_context ? type.tables_context : nullptr, RAFTCS_TABLES_EXTENSION));
 }
 
 std::string definition_text(const raftcs_table_service_t& service) {

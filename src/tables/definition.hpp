@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "raftcs_tables.h"
-#include "store/layout.hpp"
+#include "table_store/layout.hpp"
 #include "tables/index_layout.hpp"
 #include "tables/type.hpp"
 

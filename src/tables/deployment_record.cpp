@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <array>
 
-#include "store/store.hpp"
-#include "tables/transaction.hpp"
+#include "table_store/store.hpp"
+#include "tables/method_run.hpp"
 
 namespace raftcs::tables {
 namespace {

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "base/strong_id.hpp"
-#include "store/layout.hpp"
-#include "store/tree.hpp"
+#include "table_store/layout.hpp"
+#include "table_store/tree.hpp"
 
 namespace raftcs::tables {
 

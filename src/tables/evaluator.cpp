@@ -12,6 +12,7 @@
 #include "tables/deferred_hooks.hpp"
 #include "tables/growth_meter.hpp"
 #include "tables/index_build.hpp"
+#include "tables/method_run.hpp"
 #include "tables/schema.hpp"
 #include "tables/service_import.hpp"
 #include "tables/stored_schema.hpp"
@@ -20,7 +21,6 @@
 #include "tables/tool_drop.hpp"
 #include "tables/tool_import.hpp"
 #include "tables/tool_indexes.hpp"
-#include "tables/transaction.hpp"
 
 namespace raftcs::tables {
 namespace {

@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "rsm/machine.hpp"
-#include "store/imported.hpp"
+#include "table_store/imported.hpp"
 #include "tables/fair_queue.hpp"
 #include "tables/index_catalog.hpp"
 #include "tables/quota.hpp"

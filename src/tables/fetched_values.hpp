@@ -3,8 +3,8 @@
 
 #include "tables/chunk.hpp"
 #include "tables/keys.hpp"
+#include "tables/method_run.hpp"
 #include "tables/pickle.hpp"
-#include "tables/transaction.hpp"
 
 namespace raftcs::tables {
 
@@ -15,7 +15,7 @@ inline Status no_row() { return {RAFTCS_ERR_NOT_FOUND, {}}; }
 inline raftcs_packed_t packed_of(const std::string& value) { return {value.data(), value.size()}; }
 
 // Gives out `buffers->row` in the form that the batch asks for. Overwrites `buffers->key`.
-inline void give_values(Transaction::Buffers* buffers, raftcs_row_batch_t* batch) {
+inline void give_values(MethodRun::Buffers* buffers, raftcs_row_batch_t* batch) {
   if ((batch->flags & RAFTCS_FETCH_PICKLE) != 0) {
     buffers->key.clear();
     append_pickle(buffers->row, &buffers->key);
@@ -85,7 +85,7 @@ class FetchedValues {
 class FetchedBatch {
  public:
   // A row that has an origin counts as read, so it must not be fetched ahead.
-  FetchedBatch(const Table& table, RowOrigins* origins, Transaction::Buffers* buffers,
+  FetchedBatch(const Table& table, RowOrigins* origins, MethodRun::Buffers* buffers,
                raftcs_row_batch_t* batch)
       : table_(table),
         has_rows_((batch->flags & RAFTCS_FETCH_ROWS) != 0),
@@ -125,7 +125,7 @@ class FetchedBatch {
   const bool has_rows_, is_lookup_, skips_unreadable_;
   RowOrigins* const origins_;
   const uint32_t rows_max_;
-  Transaction::Buffers& buffers_;
+  MethodRun::Buffers& buffers_;
   raftcs_row_batch_t& batch_;
   std::string_view last_key_;
   FetchedValues values_;

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "store/layout.hpp"
+#include "table_store/layout.hpp"
 #include "tables/keys.hpp"
 
 namespace raftcs::tables {

@@ -7,11 +7,11 @@
 #include "tables/hook_upkeep.hpp"
 #include "tables/index_build.hpp"
 #include "tables/live_queries.hpp"
+#include "tables/method_run.hpp"
 #include "tables/review.hpp"
 #include "tables/schema.hpp"
 #include "tables/sweep.hpp"
 #include "tables/tool_reader.hpp"
-#include "tables/transaction.hpp"
 #include "tables/user_name.hpp"
 
 namespace raftcs::tables {

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "store/store.hpp"
+#include "table_store/store.hpp"
 #include "tables/definition.hpp"
 #include "tables/overlay.hpp"
 

@@ -8,8 +8,8 @@
 #include <string_view>
 #include <vector>
 
-#include "store/layout.hpp"
-#include "store/tree.hpp"
+#include "table_store/layout.hpp"
+#include "table_store/tree.hpp"
 
 namespace raftcs::tables {
 

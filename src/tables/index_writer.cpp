@@ -6,9 +6,9 @@
 #include "base/mutant.hpp"
 #include "tables/build_position.hpp"
 #include "tables/keys.hpp"
+#include "tables/method_run.hpp"
 #include "tables/row_access.hpp"
 #include "tables/stored_schema.hpp"
-#include "tables/transaction.hpp"
 
 namespace raftcs::tables {
 namespace {

@@ -39,12 +39,12 @@ class IntervalTree {
 
  private:
   struct Node;
-  using Link = std::unique_ptr<Node>;
+  using Subtree = std::unique_ptr<Node>;
   struct Node {
     std::string_view low, high, highest;
     Owner owner;
     uint64_t priority;
-    Link left{}, right{};
+    Subtree left{}, right{};
 
     bool is_before(std::string_view other_low, Owner other) const {
       return std::tie(low, owner) < std::tie(other_low, other);
@@ -56,9 +56,9 @@ class IntervalTree {
     }
   };
 
-  static std::pair<Link, Link> split(Link node, std::string_view low, Owner owner) {
+  static std::pair<Subtree, Subtree> split(Subtree node, std::string_view low, Owner owner) {
     if (!node) return {};
-    Link other;
+    Subtree other;
     const bool is_before = node->is_before(low, owner);
     if (is_before)
       std::tie(node->right, other) = split(std::move(node->right), low, owner);
@@ -69,7 +69,7 @@ class IntervalTree {
     return {std::move(other), std::move(node)};
   }
 
-  static Link join(Link before, Link after) {
+  static Subtree join(Subtree before, Subtree after) {
     if (!before) return after;
     if (!after) return before;
     if (before->priority > after->priority) {
@@ -82,7 +82,7 @@ class IntervalTree {
     return after;
   }
 
-  void erase_below(Link* link, std::string_view low, Owner owner) {
+  void erase_below(Subtree* link, std::string_view low, Owner owner) {
     Node* node = link->get();
     if (node == nullptr) return;
     if (node->owner == owner && node->low == low) {
@@ -103,7 +103,7 @@ class IntervalTree {
     }
   }
 
-  Link root_;
+  Subtree root_;
   size_t size_ = 0;
 };
 

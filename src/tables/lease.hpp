@@ -11,7 +11,7 @@
 #include <memory>
 #include <utility>
 
-#include "store/store.hpp"
+#include "table_store/store.hpp"
 
 namespace raftcs::tables {
 

@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "base/check.hpp"
-#include "store/layout.hpp"
-#include "store/store.hpp"
+#include "table_store/layout.hpp"
+#include "table_store/store.hpp"
 #include "tables/deferred_hooks.hpp"
 
 namespace raftcs::tables {

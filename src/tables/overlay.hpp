@@ -8,7 +8,7 @@
 #include <string>
 
 #include "base/byte_io.hpp"
-#include "store/tree.hpp"
+#include "table_store/tree.hpp"
 #include "tables/changes.hpp"
 #include "tables/gaps.hpp"
 #include "tables/read_set.hpp"
@@ -46,7 +46,7 @@ class Overlay {
   // Hooks and failures are recorded even beyond the quota, so deleting them pays for nothing.
   uint64_t growth_bytes() const;
   uint64_t written_bytes() const { return written_bytes_; }
-  void commit(ByteWriter* writes);  // appends them as in store/layout.hpp
+  void commit(ByteWriter* writes);  // appends them as in table_store/layout.hpp
   void roll_back();
 
  private:

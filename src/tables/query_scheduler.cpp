@@ -7,7 +7,7 @@
 #include "base/check.hpp"
 #include "base/mutant.hpp"
 #include "rsm/hash.hpp"
-#include "tables/transaction.hpp"
+#include "tables/method_run.hpp"
 
 namespace raftcs::tables {
 namespace {

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/byte_io.hpp"
-#include "store/page.hpp"
+#include "table_store/page.hpp"
 
 namespace raftcs::tables {
 

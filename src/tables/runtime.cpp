@@ -183,7 +183,7 @@ CallResult Runtime::invoke(const Batch& batch, const Method& method, uint64_t nu
   txn.arguments = arguments_.data();
   txn.argument_array = {argument_array_.data(), argument_array_.size()};
   buffers_.writer.indexes.begin(tables_, allowance_.room_bytes);
-  CallResult result = Transaction(definition_, method, batch, tables_, buffers_, deadline_)
+  CallResult result = MethodRun(definition_, method, batch, tables_, buffers_, deadline_)
                           .run(txn, service_.methods[txn.method].run);
   // Start hooks have some room beyond the quota, so the evaluator decides on them.
   const bool fits =

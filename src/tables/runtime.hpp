@@ -9,8 +9,8 @@
 
 #include "tables/batch.hpp"
 #include "tables/definition.hpp"
+#include "tables/method_run.hpp"
 #include "tables/overlay.hpp"
-#include "tables/transaction.hpp"
 
 namespace raftcs::tables {
 
@@ -50,7 +50,7 @@ class Runtime {
   CallDeadline deadline_;
   Allowance allowance_;  // what the running batch has left
   Overlay tables_;
-  Transaction::Buffers buffers_;
+  MethodRun::Buffers buffers_;
   std::string argument_array_;
   std::vector<raftcs_packed_t> arguments_;
 };

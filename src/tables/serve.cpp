@@ -11,7 +11,7 @@ namespace {
 
 Status link_closed() { return {RAFTCS_ERR_CLOSED, "the node has closed the worker's connection"}; }
 
-Status serve_batches(Link& link, Runtime& runtime, Progress& progress) {
+Status serve_batches(WorkerLink& link, Runtime& runtime, Progress& progress) {
   // A failed check ends the worker before it sends results.
   const auto checks = std::make_shared<CheckSink>();
   const CheckScope scope(checks.get());
@@ -54,7 +54,7 @@ std::vector<CallResult> run_batch(Runtime& runtime, const Batch& batch, const st
   return results;
 }
 
-Status serve(Link& link, std::span<const raftcs_sm_type_t* const> types,
+Status serve(WorkerLink& link, std::span<const raftcs_sm_type_t* const> types,
              const std::string& version) {
   ::fcntl(link.fd(), F_SETFD, FD_CLOEXEC);  // a method may start other programs
   Bytes type_id;

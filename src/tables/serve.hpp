@@ -8,8 +8,8 @@
 #include <string>
 
 #include "raftcs_plugin.h"
-#include "tables/link.hpp"
 #include "tables/runtime.hpp"
+#include "tables/worker_link.hpp"
 
 namespace raftcs::tables {
 
@@ -23,7 +23,7 @@ std::vector<CallResult> run_batch(Runtime& runtime, const Batch& batch, const st
                                   Progress& progress, Lease* lease = nullptr);
 
 // Returns when the node closes the link, or on an error.
-Status serve(Link& link, std::span<const raftcs_sm_type_t* const> types,
+Status serve(WorkerLink& link, std::span<const raftcs_sm_type_t* const> types,
              const std::string& version);
 
 }  // namespace raftcs::tables

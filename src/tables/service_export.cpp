@@ -4,8 +4,8 @@
 #include <algorithm>
 
 #include "rsm/moved_keys.hpp"
-#include "store/imported.hpp"
-#include "store/imported_keys.hpp"
+#include "table_store/imported.hpp"
+#include "table_store/imported_keys.hpp"
 #include "tables/argument_order.hpp"
 #include "tables/deferred_hooks.hpp"
 #include "tables/deployment_record.hpp"

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "store/imported_keys.hpp"
+#include "table_store/imported_keys.hpp"
 #include "tables/argument_order.hpp"
 #include "tables/deployment_record.hpp"
 #include "tables/keys.hpp"

@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "store/imported.hpp"
+#include "table_store/imported.hpp"
 #include "tables/tool_calls.hpp"
 #include "tables/worker.hpp"
 

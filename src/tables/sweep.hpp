@@ -4,8 +4,8 @@
 // with its writes, so any later leader continues it. No I/O, clock or thread.
 #pragma once
 
-#include "store/layout.hpp"
-#include "store/tree.hpp"
+#include "table_store/layout.hpp"
+#include "table_store/tree.hpp"
 #include "tables/batch.hpp"
 
 namespace raftcs::tables {

@@ -1,4 +1,5 @@
-// tasks.hpp: timers and session hooks, which are rows of a service's store (store/layout.hpp).
+// tasks.hpp: timers and session hooks, which are rows of a service's store
+// (table_store/layout.hpp).
 //
 // The transaction that runs a task deletes its rows. If it fails, it makes the task due again
 // later instead.
@@ -8,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "store/layout.hpp"
+#include "table_store/layout.hpp"
 #include "tables/overlay.hpp"
 
 namespace raftcs::tables {

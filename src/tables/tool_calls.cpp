@@ -1,10 +1,10 @@
 // tool_calls.cpp: see tool_calls.hpp.
 #include "tables/tool_calls.hpp"
 
+#include "tables/method_run.hpp"
 #include "tables/schema.hpp"
 #include "tables/stored_rows.hpp"
 #include "tables/stored_schema.hpp"
-#include "tables/transaction.hpp"
 
 namespace raftcs::tables {
 namespace {

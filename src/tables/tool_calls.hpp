@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "store/tree.hpp"
+#include "table_store/tree.hpp"
 #include "tables/batch.hpp"
 #include "tables/definition.hpp"
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "store/store.hpp"
+#include "table_store/store.hpp"
 #include "tables/batch.hpp"
 #include "tables/definition.hpp"
 

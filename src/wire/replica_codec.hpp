@@ -26,7 +26,7 @@ struct ReplyDigest {
 };
 constexpr size_t kOverruledMax = 64;  // per service
 
-// See server/services/reply_audit.hpp.
+// See server/decoupled/reply_audit.hpp.
 struct PeerDissent {
   ServiceNum service;
   std::optional<ReplyDigest> vote;  // the sender's replies, where they differ from the log's

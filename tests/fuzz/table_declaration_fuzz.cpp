@@ -4,7 +4,7 @@
 // deployment has written must be readable by every later one, and by the tools.
 #include <map>
 
-#include "store/store.hpp"
+#include "table_store/store.hpp"
 #include "tables/description.hpp"
 #include "tables/tool_calls.hpp"
 #include "tests/fuzz/table_support.hpp"

@@ -2,7 +2,7 @@
 //
 // The node runs them in its event loop, and proposes their results. So every result must be one
 // that the log accepts, and imported rows must be counted and readable.
-#include "store/store.hpp"
+#include "table_store/store.hpp"
 #include "tables/keys.hpp"
 #include "tables/tool_import.hpp"
 #include "tables/tool_reader.hpp"

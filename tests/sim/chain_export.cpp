@@ -4,7 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/check.hpp"
-#include "store/store.hpp"
+#include "table_store/store.hpp"
 #include "tables/service_export.hpp"
 
 namespace raftcs::sim {

@@ -6,7 +6,7 @@
 
 #include "rsm/hash.hpp"
 #include "sim/chain_export.hpp"
-#include "store/layout.hpp"
+#include "table_store/layout.hpp"
 #include "tables/tasks.hpp"
 #include "tables/timers.hpp"
 

@@ -11,7 +11,7 @@
 #include "sim/chain_service.hpp"
 #include "sim/index_oracle.hpp"
 #include "sim/session_model.hpp"
-#include "store/imported.hpp"
+#include "table_store/imported.hpp"
 #include "tables/deployment_record.hpp"
 
 namespace raftcs::sim {

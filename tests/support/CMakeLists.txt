@@ -2,14 +2,14 @@
 add_library(rcs_test_support STATIC sim_disk.cpp)
 target_include_directories(rcs_test_support PUBLIC ${PROJECT_SOURCE_DIR}/tests ${PROJECT_SOURCE_DIR})
 target_link_libraries(rcs_test_support PRIVATE rcs_flags PUBLIC rcs_base rcs_sys)
-foreach(name unit_storage unit_files unit_plugin)
+foreach(name unit_storage unit_state_files unit_plugin)
   if(TARGET ${name})
     target_link_libraries(${name} PRIVATE rcs_test_support)
   endif()
 endforeach()
 
 # These tests run code with checks outside any node, where a failed one would stop nothing.
-foreach(name unit_storage unit_files unit_isolated)
+foreach(name unit_storage unit_state_files unit_isolated)
   if(TARGET ${name})
     target_sources(${name} PRIVATE fail_on_check.cpp)
     set_source_files_properties(fail_on_check.cpp TARGET_DIRECTORY ${name}

@@ -29,7 +29,7 @@ COMMENTED = CODE + ('.py', '.sh', '.js', '.mjs', '.ts', '.go', '.rs', '.java', '
 # May hold long lines or none of the usual form.
 DATA_FOLDERS = ('tests/fixtures/', 'tests/abi/frozen/')
 
-THREAD_FOLDERS = ('sys', 'server', 'net', 'http', 'capi', 'plugin', 'files')
+THREAD_FOLDERS = ('sys', 'server', 'net', 'http', 'capi', 'plugin', 'state_files')
 # The client's runtime, and the table of snapshot files that two lanes of a node share.
 THREAD_FILES = re.compile(r'src/client/runtime[^/]*$|src/storage/snapshot_files\.hpp$'
                           r'|src/isolated/snapshot_(sender|receiver)\.[ch]pp$'
@@ -62,7 +62,7 @@ TOKENS = [
 ]
 # The core knows no service by name: types declare capabilities instead.
 CORE = tuple(f'src/{folder}/' for folder in ('rsm', 'server', 'raft', 'wire', 'plugin', 'isolated',
-                                             'files', 'storage', 'replay'))
+                                             'state_files', 'storage', 'replay'))
 CORE_LEGACY = 'src/rsm/legacy.hpp'
 EXCEPTION = re.compile(r'\b(throw|try|catch)\b')
 THROW = re.compile(r'\bthrow\b')

@@ -1,4 +1,4 @@
-// audit_record.hpp: the durable part of a replica's ReplyAudit (services/reply_audit.hpp).
+// audit_record.hpp: the durable part of a replica's ReplyAudit (decoupled/reply_audit.hpp).
 #pragma once
 
 #include <optional>

@@ -32,7 +32,7 @@ struct Bounds {
   DurationNs gather_ns = 2 * kNsPerMs;
   uint64_t gather_pause = 32;
   // Replies that were sent early wait this long for commands with which to share a log entry
-  // (services/early_replies.hpp).
+  // (decoupled/early_replies.hpp).
   DurationNs replied_wait_ns = 5 * kNsPerMs;
   uint64_t peer_frame_bytes = 1 << 20;  // a peer frame is closed at this size
   uint64_t return_lag_max = 4'096;      // a lag, in entries, that any disk makes up in one round

@@ -14,7 +14,7 @@
 #include <variant>
 #include <vector>
 
-#include "files/home.hpp"
+#include "state_files/home.hpp"
 #include "net/server_sockets.hpp"
 #include "plugin/library.hpp"
 #include "raft/node.hpp"
@@ -303,7 +303,7 @@ struct FilesRead {  // state files of a service apart, for another member
   uint64_t token = 0;
   ServiceNum service;
   Index at;
-  Bytes ask;  // files/copy.hpp; empty: the list
+  Bytes ask;  // state_files/copy.hpp; empty: the list
   uint64_t bytes_max = 1 << 20;
 };
 struct FilesScrub {  // state files are read again, from a page on

@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "files/copy.hpp"
 #include "rsm/snapshot.hpp"
+#include "state_files/copy.hpp"
 
 namespace raftcs::server {
 

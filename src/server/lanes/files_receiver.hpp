@@ -1,5 +1,5 @@
 // files_receiver.hpp: receives a decoupled service's state files from another member
-// (services/file_transfers.hpp).
+// (decoupled/file_transfers.hpp).
 //
 // Threads: the service's worker thread. Requires: no instance has the files open.
 #pragma once
@@ -7,10 +7,10 @@
 #include <memory>
 #include <optional>
 
-#include "files/copy.hpp"
-#include "files/home.hpp"
-#include "files/repair.hpp"
 #include "server/core/jobs.hpp"
+#include "state_files/copy.hpp"
+#include "state_files/home.hpp"
+#include "state_files/repair.hpp"
 
 namespace raftcs::server {
 

@@ -5,8 +5,8 @@
 #include <cstdlib>
 #include <cstring>
 
-#include "files/copy.hpp"
 #include "server/lanes/service_home.hpp"
+#include "state_files/copy.hpp"
 
 namespace raftcs::server {
 namespace {

@@ -11,9 +11,9 @@
 #include <set>
 #include <string>
 
-#include "files/store.hpp"
 #include "server/core/jobs.hpp"
 #include "server/core/library_record.hpp"
+#include "state_files/store.hpp"
 
 namespace raftcs::server {
 

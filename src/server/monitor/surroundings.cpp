@@ -3,7 +3,7 @@
 
 #include <cstdlib>
 
-#include "files/paths.hpp"
+#include "state_files/paths.hpp"
 
 namespace raftcs::server {
 

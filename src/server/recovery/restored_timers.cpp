@@ -3,8 +3,8 @@
 
 #include <algorithm>
 
-#include "store/imported.hpp"
-#include "store/store.hpp"
+#include "table_store/imported.hpp"
+#include "table_store/store.hpp"
 #include "tables/timers.hpp"
 
 namespace raftcs::server {

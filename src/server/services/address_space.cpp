@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "store/memory.hpp"
+#include "table_store/memory.hpp"
 
 namespace raftcs::server {
 namespace {

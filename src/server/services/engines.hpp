@@ -5,7 +5,7 @@
 #include <nlohmann/json_fwd.hpp>
 #include <string>
 
-#include "server/services/replicas.hpp"
+#include "server/decoupled/replicas.hpp"
 
 namespace raftcs::server {
 

@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
+#include "server/decoupled/replicas.hpp"
 #include "server/services/offers.hpp"
-#include "server/services/replicas.hpp"
 
 namespace raftcs::server {
 

@@ -8,7 +8,7 @@
 
 #include "server/core/service_health.hpp"
 #include "server/core/usage_facts.hpp"
-#include "server/services/files_facts.hpp"
+#include "server/decoupled/files_facts.hpp"
 
 namespace raftcs::server {
 

@@ -3,16 +3,16 @@
 
 #include <vector>
 
+#include "server/decoupled/file_transfers.hpp"
+#include "server/decoupled/replicas.hpp"
 #include "server/services/changes.hpp"
 #include "server/services/deployments.hpp"
-#include "server/services/file_transfers.hpp"
 #include "server/services/leaders_plugins.hpp"
 #include "server/services/levels.hpp"
 #include "server/services/lists.hpp"
 #include "server/services/memory_quota.hpp"
 #include "server/services/offers.hpp"
 #include "server/services/plugin_advice.hpp"
-#include "server/services/replicas.hpp"
 #include "server/services/service_facts.hpp"
 #include "server/services/services.hpp"
 #include "server/services/skips.hpp"

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "server/core/waiting_calls.hpp"
-#include "server/services/replicas.hpp"
+#include "server/decoupled/replicas.hpp"
 
 namespace raftcs::server {
 

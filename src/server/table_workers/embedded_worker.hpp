@@ -6,8 +6,8 @@
 #include <string>
 
 #include "server/table_workers/starting_worker.hpp"
-#include "tables/link.hpp"
 #include "tables/runtime.hpp"
+#include "tables/worker_link.hpp"
 
 namespace raftcs::server {
 

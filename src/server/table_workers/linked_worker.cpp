@@ -122,7 +122,7 @@ tables::BatchResult LinkedWorker::run(const tables::Batch& batch, const tables::
 tables::BatchResult LinkedWorker::exchange(const tables::Batch& batch,
                                            const tables::Pinned& applied) {
   const Mono until = sys::mono_now() + timeout_ns_ + tables::kBatchSliceNs;
-  const tables::Link::Wait in_time = [&](short events) { return wait(events, until); };
+  const tables::WorkerLink::Wait in_time = [&](short events) { return wait(events, until); };
   const int memory = memory_.lock() == applied->memory ? -1 : applied->memory->fd();
   memory_ = applied->memory;
   output_.forget();

@@ -40,7 +40,7 @@ class LinkedWorker final : public StartingWorker {
   std::string how_it_ended();
 
   const WorkerSetup setup_;
-  tables::Link link_;
+  tables::WorkerLink link_;
   std::shared_ptr<tables::Progress> progress_;
   DurationNs timeout_ns_ = 0;
   uint32_t protocol_ = tables::kWorkerProtocol;

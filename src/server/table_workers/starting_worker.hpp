@@ -5,8 +5,8 @@
 #include <optional>
 #include <string>
 
-#include "tables/link.hpp"
 #include "tables/worker.hpp"
+#include "tables/worker_link.hpp"
 
 namespace raftcs::server {
 

@@ -11,7 +11,7 @@
 
 #include "server/sessions/sessions.hpp"
 #include "server/tables/table_watches.hpp"
-#include "store/imported.hpp"
+#include "table_store/imported.hpp"
 #include "tables/query_scheduler.hpp"
 
 namespace raftcs::server {

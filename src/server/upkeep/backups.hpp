@@ -21,7 +21,7 @@
 #include <nlohmann/json_fwd.hpp>
 
 #include "server/core/waiting_calls.hpp"
-#include "server/services/replicas.hpp"
+#include "server/decoupled/replicas.hpp"
 #include "storage/archive_format.hpp"
 
 namespace raftcs::server {

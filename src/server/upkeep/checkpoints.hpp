@@ -7,7 +7,7 @@
 // second checkpoint. Every wait is bounded, and commands that remain are reported.
 #pragma once
 
-#include "server/services/replicas.hpp"
+#include "server/decoupled/replicas.hpp"
 #include "server/upkeep/snapshots.hpp"
 
 namespace raftcs::server {

@@ -1,8 +1,8 @@
 // files_scrubbing.hpp: scrubs the state files of decoupled services while they are in use.
 //
 // Reads slice by slice, within the scrub rate limit. This only detects corrupt pages; repair uses
-// the usual transfer from another member (services/file_transfers.hpp). The node is unhealthy until
-// the corrupt slice can be read again.
+// the usual transfer from another member (decoupled/file_transfers.hpp). The node is unhealthy
+// until the corrupt slice can be read again.
 #pragma once
 
 #include <map>
@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "server/core/node_state.hpp"
-#include "server/services/replicas.hpp"
+#include "server/decoupled/replicas.hpp"
 #include "server/upkeep/scrubbing.hpp"
 
 namespace raftcs::server {

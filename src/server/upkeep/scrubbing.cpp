@@ -15,7 +15,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "files/paths.hpp"
+#include "state_files/paths.hpp"
 
 namespace raftcs::server {
 

@@ -6,10 +6,10 @@
 #include <array>
 #include <string>
 
-#include "files/home.hpp"
 #include "plugin/registry.hpp"
 #include "raftcs_plugin.hpp"
 #include "rsm/ops.hpp"
+#include "state_files/home.hpp"
 #include "support/sim_disk.hpp"
 
 namespace raftcs::plugin::TEST_FILE {

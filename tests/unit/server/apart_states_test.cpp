@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "part_fixture.hpp"
-#include "server/services/replicas.hpp"
+#include "server/decoupled/replicas.hpp"
 
 namespace raftcs::test::TEST_FILE {
 namespace {

@@ -4,7 +4,7 @@
 #include "membership_fixture.hpp"
 #include "part_fixture.hpp"
 #include "raftcs_plugin.hpp"
-#include "server/services/replicas.hpp"
+#include "server/decoupled/replicas.hpp"
 
 namespace raftcs::test::TEST_FILE {
 namespace {

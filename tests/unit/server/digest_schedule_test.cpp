@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <set>
 
-#include "server/services/checkpoint_set.hpp"
+#include "server/decoupled/checkpoint_set.hpp"
 
 namespace raftcs::test::TEST_FILE {
 namespace {

@@ -1,6 +1,6 @@
 // Early replies of a decoupled service, which are sent before they are logged, and how they
 // restrict skipping a command.
-#include "server/services/early_replies.hpp"
+#include "server/decoupled/early_replies.hpp"
 
 #include <gtest/gtest.h>
 

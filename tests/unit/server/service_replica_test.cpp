@@ -1,8 +1,8 @@
 // A replica's phases and checkpoints, and that one service's failure affects no other.
 #include "faulty_fixture.hpp"
+#include "server/decoupled/checkpoint_set.hpp"
 #include "server/monitor/probes.hpp"
 #include "server/monitor/prometheus.hpp"
-#include "server/services/checkpoint_set.hpp"
 #include "state_files_fixture.hpp"
 
 namespace raftcs::test::TEST_FILE {

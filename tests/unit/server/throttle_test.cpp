@@ -1,10 +1,10 @@
 // Commands are delayed when state files change faster than checkpoints can write them.
-#include "server/services/throttle.hpp"
+#include "server/decoupled/throttle.hpp"
 
 #include <gtest/gtest.h>
 
 #include "part_fixture.hpp"
-#include "server/services/replicas.hpp"
+#include "server/decoupled/replicas.hpp"
 
 namespace raftcs::test::TEST_FILE {
 namespace {

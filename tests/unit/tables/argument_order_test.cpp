@@ -5,7 +5,7 @@
 
 #include "base/prng.hpp"
 #include "rsm/hash.hpp"
-#include "store/store.hpp"
+#include "table_store/store.hpp"
 #include "tables/arguments.hpp"
 #include "wire/comparable.hpp"
 #include "wire/named_call.hpp"

@@ -6,7 +6,7 @@
 
 #include <functional>
 
-#include "store/store.hpp"
+#include "table_store/store.hpp"
 #include "tables/runtime.hpp"
 #include "tables/schema.hpp"
 #include "tables/tool_drop.hpp"

@@ -3,7 +3,7 @@
 
 #include "base/prng.hpp"
 #include "rig.hpp"
-#include "store/imported_keys.hpp"
+#include "table_store/imported_keys.hpp"
 #include "tables/deferred_hooks.hpp"
 #include "tables/service_export.hpp"
 #include "tables/sweep.hpp"

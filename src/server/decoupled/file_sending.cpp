@@ -1,0 +1,163 @@
+// file_sending.cpp: the part of FileTransfers that serves state files to members and clients.
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "server/core/state_files.hpp"
+#include "server/decoupled/file_transfers.hpp"
+
+namespace raftcs::server {
+namespace {
+
+constexpr DurationNs kKeptNs = 30 * kNsPerSecond;   // after a member's last request
+constexpr DurationNs kHeldNs = 600 * kNsPerSecond;  // after a client's last request
+constexpr DurationNs kSnapshotPollNs = 500 * kNsPerMs;
+constexpr size_t kFilesAskersMax = 64;
+
+using HoldKind = FileHolds::Kind;
+
+}  // namespace
+
+// --- holds --------------------------------------------------------------------------------------
+
+bool FileTransfers::is_available(const std::map<ServiceNum, Index>& checkpoints) const {
+  return std::all_of(checkpoints.begin(), checkpoints.end(), [this](const auto& each) {
+    return holds_.has(each.first, each.second) || !replicas_.may_be_merged(each.first, each.second);
+  });
+}
+
+void FileTransfers::update_pins(Mono now) {
+  std::set<uint64_t> receivers;
+  const bool sends_snapshot = holds_.has(HoldKind::snapshot);
+  if (sends_snapshot)
+    for (const raft::PeerProgress& peer : node_.raft.status().peers)
+      if (peer.snapshotting) receivers.insert(peer.id.value);
+  poll_at_ = sends_snapshot ? now + kSnapshotPollNs : Mono::never();
+  const bool has_ended = holds_.release_if([&](const auto& key, const auto& hold) {
+    return now >= hold.until || (key.kind == HoldKind::snapshot && !receivers.contains(key.reader));
+  });
+  if (has_ended) node_.out.snapshot.push_back(FilesSweep{});  // open layers keep their disk space
+  std::erase_if(outgoing_transfers_, [&](const auto& each) { return now >= each.second.until; });
+  replicas_.pin(Pin::transfer, holds_.oldest(false));
+  replicas_.pin(Pin::backup, holds_.oldest(true));
+}
+
+bool FileTransfers::chunk_read(NodeId to, const std::map<ServiceNum, Index>& checkpoints,
+                               Mono now) {
+  if (!is_available(checkpoints)) return false;
+  for (const raft::PeerProgress& peer : node_.raft.status().peers)
+    if (peer.id == to && !peer.recently_active) return true;  // retries to a member that is down
+  holds_.expire(HoldKind::snapshot, to.value);  // it may have been sent an earlier snapshot
+  for (const auto& [service, at] : checkpoints)
+    holds_.renew({service, at, HoldKind::snapshot, to.value}, now + kKeptNs);
+  update_pins(now);
+  return true;
+}
+
+void FileTransfers::backup_read(BackupPart* part, Mono now) {
+  const bool is_intact = is_available(part->files);
+  if (part->unreadable)
+    read_failed(part->unreadable, part->files[part->unreadable], part->status, now);
+  // Pages are checked against their hashes, so a repeated last part needs no hold.
+  if (!is_intact && part->step != BackupPart::Step::last)
+    part->status = {RAFTCS_ERR_BAD_STATE,
+                    "the backup was not read for " + std::to_string(kHeldNs / kNsPerSecond) +
+                        " s, and the state files have changed since: begin a new one"};
+  if (is_intact && part->status.is_ok()) {
+    for (const auto& [service, at] : part->files) {
+      auto& hold = holds_.renew({service, at, HoldKind::client, part->reader}, now + kHeldNs);
+      if (part->step == BackupPart::Step::first && part->reader == 0) ++hold.transfers;
+      if (part->step == BackupPart::Step::last && hold.transfers-- <= 1) hold.until = now;
+    }
+  }
+  if (part->step == BackupPart::Step::last && part->reader != 0)
+    holds_.expire(HoldKind::client, part->reader);
+  update_pins(now);
+}
+
+// A checkpoint that must be here is also not found if a layer is missing or has a corrupt trailer.
+void FileTransfers::read_failed(ServiceNum service, Index at, const Status& why, Mono now) {
+  if (replicas_.may_be_merged(service, at) && !holds_.has(service, at)) return;
+  const bool must_exist = at <= replicas_.begins_at(service) && !node_.is_restoring() &&
+                          replicas_.staying().contains(service);
+  if (why.code() == RAFTCS_ERR_CORRUPT || (why.code() == RAFTCS_ERR_NOT_FOUND && must_exist))
+    corrupt(service, {RAFTCS_ERR_CORRUPT, why.text()}, now);
+}
+
+// --- requests of members ------------------------------------------------------------------------
+
+std::optional<Checkpoint> FileTransfers::offer(ServiceNum service, Index least) {
+  const auto repair = wanted_.find(service);
+  if (repair != wanted_.end() && repair->second.own) {
+    const Checkpoint& own = *repair->second.own;
+    if (own.at >= least && own.at == replicas_.begins_at(service)) return own;
+  }
+  return replicas_.checkpoint_covering(service, least);
+}
+
+void FileTransfers::asked(const wire::PeerEnvelope& e, wire::PeerFiles&& f, Mono now) {
+  f.answers = true;
+  const uint64_t bytes_max =
+      f.bytes_max == 0 ? kPartBytesMax : std::min(f.bytes_max, kPartBytesMax);
+  Bytes request = std::exchange(f.data, {});
+  const auto refuse = [&](raftcs_status_t status) {
+    f.status = status;
+    send(e.from, f);
+  };
+  std::optional<Checkpoint> offered;
+  if (f.what == wire::FilesPart::begin) {
+    offered = offer(f.service, f.index);
+    if (!offered) return refuse(RAFTCS_ERR_BUSY);
+    f.index = offered->at;
+    f.offset = offered->base.size();
+  }
+  if (!is_available({{f.service, f.index}})) return refuse(RAFTCS_ERR_NOT_FOUND);
+  const bool must_exist = offered
+                              ? references_files(offered->base)
+                              : holds_.has({f.service, f.index, HoldKind::snapshot, e.from.value});
+  auto& hold = holds_.renew({f.service, f.index, HoldKind::member, e.from.value}, now + kKeptNs);
+  if (offered) hold.base = offered->base;
+  update_pins(now);
+  if (f.what == wire::FilesPart::rest) {
+    if (f.offset >= hold.base.size()) return refuse(RAFTCS_ERR_NOT_FOUND);
+    f.data = hold.base.slice(f.offset, std::min<uint64_t>(bytes_max, hold.base.size() - f.offset));
+    return send(e.from, f);
+  }
+  if (offered && !must_exist) return send(e.from, f);  // no state files, so no list of them
+  if (askers_.size() >= kFilesAskersMax) return;
+  FilesRead job;
+  job.token = ++count_;
+  job.service = f.service;
+  job.at = f.index;
+  job.bytes_max = bytes_max;
+  if (f.what == wire::FilesPart::pages) job.ask = std::move(request);
+  askers_[job.token] = {e.from, std::move(f), must_exist};
+  node_.out.snapshot.push_back(std::move(job));
+}
+
+void FileTransfers::read(FilesWereRead&& done, Mono now) {
+  auto asker = askers_.extract(done.token);
+  if (!asker) return;
+  const NodeId to = asker.mapped().to;
+  wire::PeerFiles& answer = asker.mapped().answer;
+  answer.status = done.status.code();
+  answer.data = std::move(done.data);
+  send(to, answer);
+  if (done.status.is_ok() && done.bytes_done < done.bytes_all) {
+    outgoing_transfers_[{answer.service, to}] = {done.bytes_done, done.bytes_all, now + kKeptNs};
+    return;
+  }
+  outgoing_transfers_.erase({answer.service, to});
+  if (!done.status.is_ok()) {
+    node_.log_line(RAFTCS_LOG_WARNING, "state files of service " + to_string(answer.service) +
+                                           " cannot be sent to node " + to_string(to) + ": " +
+                                           done.status.text());
+    if (asker.mapped().must_exist || done.status.code() == RAFTCS_ERR_CORRUPT)
+      read_failed(answer.service, answer.index, done.status, now);
+  }
+  if (done.status.is_ok() && answer.what == wire::FilesPart::begin) return;  // its base follows
+  holds_.renew({answer.service, answer.index, HoldKind::member, to.value}, now);
+  update_pins(now);
+}
+
+}  // namespace raftcs::server

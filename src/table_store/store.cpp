@@ -1,0 +1,317 @@
+// store.cpp: see store.hpp.
+#include "table_store/store.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <utility>
+
+#include "base/check.hpp"
+#include "table_store/digest.hpp"
+#include "table_store/page_edit.hpp"
+
+namespace raftcs::store {
+namespace {
+
+constexpr size_t kInlineBytesMax = 1024;  // of a key and its value
+constexpr size_t kSlotBytes = Page::kSlotBytes;
+constexpr size_t kSparseBytes = Page::kRoom / 3;  // a page below this tries to merge
+// A block may pass through several pins, and releasing must outpace retiring.
+constexpr size_t kReleasesPerRetired = 4;
+constexpr size_t kReleasesPerPin = 1024;
+constexpr uint64_t kLongRunBytes = 64 << 10;
+
+static_assert(kPageBytes == kFrameBytes);
+
+}  // namespace
+
+Result<std::unique_ptr<Store>> Store::create() {
+  RCS_ASSIGN(memory, Memory::create());
+  return std::unique_ptr<Store>(new Store(std::move(memory)));
+}
+
+// --- room ---------------------------------------------------------------------------------------
+
+// Large values never move, so little data can leave no long free run, and pins can hold the rest.
+// That costs only address space, but `ulimit -f` and `-v` limit it. A small store is rebuilt
+// instead of growing, while there is still room for a second one. A large one only as the last
+// resort.
+Status Store::reserve(uint64_t run_bytes) {
+  const uint64_t needed_bytes = 2 * data_bytes() + run_bytes + kSettledSlackBytes;
+  if (run_bytes >= kLongRunBytes && data_bytes() < Memory::kSegmentBytes &&
+      frames_->free_bytes() > needed_bytes && !frames_->has_run(run_bytes))
+    (void)rebuild();
+  Status status = frames_->reserve(run_bytes, kChangeBytesMax);
+  if (status.is_ok() || frames_->taken_bytes() + frames_->free_bytes() < needed_bytes ||
+      !rebuild().is_ok())
+    return status;
+  return frames_->reserve(run_bytes, kChangeBytesMax);
+}
+
+// Pins keep the old memory, as after a snapshot is installed. A failure changes nothing.
+Status Store::rebuild() {
+  RCS_ASSIGN(fresh, create());
+  Status status;
+  tree().for_each([&, &to = *fresh](const Row& row) {
+    status = to.put(row.key, row.value);
+    return status.is_ok();
+  });
+  RCS_TRY(status);
+  fresh->set_head(head_);
+  if (fresh->digest() != digest()) return {RAFTCS_ERR_CORRUPT, "the tables are corrupt in memory"};
+  std::swap(*this, *fresh);
+  return Status::ok();
+}
+
+// --- versions -----------------------------------------------------------------------------------
+
+std::shared_ptr<const Version> Store::pin() {
+  release_pins(kReleasesPerPin + kReleasesPerRetired * std::exchange(newly_retired_, 0));
+  if (auto latest = unchanged_.lock()) return latest;
+  auto version = std::make_shared<Version>();
+  version->is_released = std::make_shared<std::atomic<bool>>(false);
+  version->memory = memory_;
+  version->segments = memory_->segments();
+  version->root = root_;
+  version->head = head_;
+  version->bytes = row_bytes_;
+  version->rows = rows_;
+  version->digest = digest();
+  version->spaces = spaces_;
+  pins_.push_back({version_++, version->is_released, {}});
+  unchanged_ = version;
+  return version;
+}
+
+// Returns true if the budget, in blocks, did not suffice.
+bool Store::release_pins(size_t budget) {
+  bool has_more = false;
+  for (size_t i = 0; i < pins_.size();) {
+    std::vector<Block>& retired = pins_[i].retired;
+    if (!pins_[i].is_released->load(std::memory_order_acquire)) {
+      ++i;
+      continue;
+    }
+    for (; !retired.empty() && budget > 0; --budget) {
+      retired_bytes_ -= retired.back().bytes;
+      keep_or_free(retired.back(), i);
+      retired.pop_back();
+    }
+    if (retired.empty()) {
+      pins_.erase(pins_.begin() + static_cast<ptrdiff_t>(i));
+    } else {
+      has_more = true;
+      ++i;
+    }
+  }
+  return has_more;
+}
+
+void Store::retire(Block block) {
+  ++newly_retired_;
+  keep_or_free(block, pins_.size());
+}
+
+// Only the first `pins` pins can contain the block. The last of them does if any does.
+void Store::keep_or_free(Block block, size_t pins) {
+  if (pins > 0 && load<uint64_t>(memory_->at(block.offset)) <= pins_[pins - 1].version) {
+    pins_[pins - 1].retired.push_back(block);
+    retired_bytes_ += block.bytes;
+  } else if (block.is_page) {
+    frames_->release(block.offset, kPageBytes);
+  } else {
+    allocator_->release(block.offset, block.bytes);
+  }
+}
+
+Spill Store::write_spill(Offset offset, std::string_view value) {
+  std::memcpy(memory_->at(offset), &version_, sizeof version_);
+  std::memcpy(memory_->at(offset) + sizeof version_, value.data(), value.size());
+  return {.offset = offset, .size = value.size()};
+}
+
+Offset Store::new_page(uint8_t height, std::span<const Cell> cells) {
+  const Offset offset = frames_->take(kPageBytes);
+  page(offset).version = version_;
+  page(offset).height = height;
+  fill_page(page(offset), cells);
+  return offset;
+}
+
+Offset Store::writable(Offset offset) {
+  if (pins_.empty() || page(offset).version > pins_.back().version) return offset;
+  const Offset copy = frames_->take(kPageBytes);
+  // The gap between the slots and the cells holds nothing.
+  const Page& from = page(offset);
+  std::memmove(&page(copy), &from, offsetof(Page, room) + kSlotBytes * from.count);
+  std::memmove(page(copy).room + from.cells_at, from.room + from.cells_at,
+               Page::kRoom - from.cells_at);
+  page(copy).version = version_;
+  retire_page(offset);
+  return copy;
+}
+
+Offset Store::writable_child(Page& parent, size_t i) {
+  const Cell cell = parent.cell(i);
+  const Offset child = writable(cell.child());
+  overwrite_value(parent, cell, child);
+  return child;
+}
+
+void Store::begin_change() {
+  unchanged_.reset();
+  ++changes_;
+}
+
+void Store::set_head(uint64_t number) {
+  RCS_CHECK(number >= head_);
+  unchanged_.reset();
+  head_ = number;
+}
+
+uint64_t Store::digest() const { return digest_of(row_hashes_, head_); }
+
+// --- insertion ----------------------------------------------------------------------------------
+
+Status Store::put(std::string_view key, std::string_view value) {
+  RCS_CHECK(key.size() <= kKeyBytesMax && value.size() <= kValueBytesMax);
+  Cell cell{key, value};
+  Spill spill{};
+  if (key.size() + value.size() > kInlineBytesMax && value.size() > sizeof spill) {
+    const uint64_t bytes = sizeof version_ + value.size();
+    RCS_TRY(reserve(Allocator::run_bytes_for(bytes)));
+    spill = write_spill(allocator_->allocate(bytes), value);
+    cell = {key, bytes_of(spill), true};
+  } else if (frames_->free_bytes() < kChangeBytesMax) {
+    RCS_TRY(reserve(0));
+  }
+  begin_change();
+  ++rows_;
+  row_hashes_ += row_hash(key, value);
+  row_bytes_ += key.size() + value.size();
+  spaces_.of_key(key) += key.size() + value.size();
+  root_ = root_ == 0 ? new_page(0, {}) : writable(root_);
+  Page& root = page(root_);
+  if (const std::optional<Split> split = insert(root, cell))
+    grow_root(*split);
+  else if (root.count == 1)
+    shrink_root();
+  return Status::ok();
+}
+
+void Store::grow_root(const Split& split) {
+  const Offset left = root_;
+  const Cell children[] = {{{}, bytes_of(left)}, {split.separator, bytes_of(split.right)}};
+  root_ = new_page(static_cast<uint8_t>(page(left).height + 1), children);
+}
+
+std::optional<Store::Split> Store::insert(Page& into, const Cell& cell) {
+  if (into.height == 0) {
+    const auto [i, is_equal] = into.find(cell.key);
+    if (!is_equal) return add_cell(into, i, cell);
+    const size_t room = into.cell(i).bytes();
+    forget_row(into.cell(i));
+    if (cell.bytes() > room) {
+      drop_cell(into, i);
+      return add_cell(into, i, cell);
+    }
+    write_cell(into, into.place(i), cell);  // otherwise each update would compact a full leaf
+    into.used = static_cast<uint16_t>(into.used - room + cell.bytes());
+    return std::nullopt;
+  }
+  const size_t i = into.route(cell.key);
+  Page& child = page(writable_child(into, i));
+  const size_t used = child.used;
+  if (const std::optional<Split> split = insert(child, cell))
+    return add_cell(into, i + 1, {split->separator, bytes_of(split->right)});
+  if (child.used < used && child.used < kSparseBytes && into.count > 1)
+    merge_children(into, i == 0 ? 0 : i - 1);
+  return std::nullopt;
+}
+
+std::optional<Store::Split> Store::add_cell(Page& to, size_t i, const Cell& cell) {
+  if (kSlotBytes * (to.count + 1) + cell.bytes() <= to.cells_at) {
+    share_prefix(to, cell.key);
+    place_cell(to, i, cell);
+    return std::nullopt;
+  }
+  const size_t total = to.used + kSlotBytes + cell.bytes();
+  // Ascending keys leave full leaves. The lowest possible separator sends all later keys of this
+  // gap to the new leaf.
+  if (total > Page::kRoom && to.height == 0 && i == to.count)
+    return Split{std::string(to.key(i - 1)) + '\0', new_page(0, {&cell, 1})};
+  const Page before = to;
+  std::vector<Cell> all;
+  all.reserve(before.count + 1);
+  append_cells(before, &all);
+  all.insert(all.begin() + static_cast<ptrdiff_t>(i), cell);
+  size_t kept = total <= Page::kRoom ? all.size() : 0;
+  for (size_t bytes = 0; kept + 1 < all.size() && 2 * bytes < total; ++kept)
+    bytes += kSlotBytes + all[kept].bytes();
+  fill_page(to, std::span(all).first(kept));
+  if (kept == all.size()) return std::nullopt;
+  return Split{std::string(all[kept].key), new_page(to.height, std::span(all).subspan(kept))};
+}
+
+// --- removal ------------------------------------------------------------------------------------
+
+Status Store::erase(std::string_view key) {
+  if (!tree().get(key)) return Status::ok();
+  RCS_TRY(reserve(0));
+  begin_change();
+  root_ = writable(root_);
+  remove(page(root_), key);
+  shrink_root();
+  return Status::ok();
+}
+
+void Store::shrink_root() {
+  while (root_ != 0 && page(root_).count <= (page(root_).height == 0 ? 0 : 1)) {
+    const Offset old = root_;
+    root_ = page(old).count == 0 ? 0 : page(old).cell(0).child();
+    retire_page(old);
+  }
+}
+
+void Store::forget_row(const Cell& cell) {
+  const std::string_view value = value_of(*memory_, cell);
+  --rows_;
+  row_hashes_ -= row_hash(cell.key, value);
+  row_bytes_ -= cell.key.size() + value.size();
+  spaces_.of_key(cell.key) -= cell.key.size() + value.size();
+  if (cell.is_spilled) retire(block_of(cell.spill()));
+}
+
+void Store::remove(Page& from, std::string_view key) {
+  if (from.height == 0) {
+    const size_t row = from.lower_bound(key);
+    forget_row(from.cell(row));
+    return drop_cell(from, row);
+  }
+  const size_t i = from.route(key);
+  const Offset child = writable_child(from, i);
+  remove(page(child), key);
+  if (page(child).count == 0) {
+    retire_page(child);
+    drop_cell(from, i);
+  } else if (page(child).used < kSparseBytes && from.count > 1) {
+    merge_children(from, i == 0 ? 0 : i - 1);
+  }
+}
+
+// Does nothing unless the children `left` and `left + 1` fit into one page.
+void Store::merge_children(Page& parent, size_t left) {
+  const Cell right = parent.cell(left + 1);
+  const Offset offsets[] = {parent.cell(left).child(), right.child()};
+  const Page& first = page(offsets[0]);
+  if (first.used + page(offsets[1]).used + right.key.size() > Page::kRoom) return;
+  std::vector<Cell> all;
+  append_cells(first, &all);
+  append_cells(page(offsets[1]), &all);
+  if (first.height > 0) all[first.count].key = right.key;  // it is no longer ignored
+  const Offset merged = new_page(first.height, all);
+  overwrite_value(parent, parent.cell(left), merged);
+  drop_cell(parent, left + 1);
+  for (const Offset offset : offsets) retire_page(offset);
+}
+
+}  // namespace raftcs::store

@@ -1,0 +1,170 @@
+// store.hpp: the replicated state of a table service: a copy-on-write B+tree in shared memory.
+//
+// A reader pins a version, which then never changes. The writer copies a page only if a pinned
+// version contains it. A replaced block is freed as soon as no pinned version contains it, so a
+// long-lived pin costs at most one copy of the state.
+//
+// Threads: one writer. A Version may be read and destroyed on any thread, also after the Store.
+#pragma once
+
+#include <atomic>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "table_store/allocator.hpp"
+#include "table_store/layout.hpp"
+#include "table_store/tree.hpp"
+
+namespace raftcs::store {
+
+// A store's data is its keys and values, and this for each row: its slot and its two sizes.
+constexpr uint64_t kRowOverheadBytes = 10;
+// Without old pins, trim() brings a store's memory down to twice its data plus this.
+constexpr uint64_t kSettledSlackBytes = 8 << 20;
+
+// The bytes of keys and values in each key space.
+class SpaceBytes {
+ public:
+  uint64_t of(Space space) const {
+    const auto i = static_cast<size_t>(space);
+    return i < bytes_.size() ? bytes_[i] : 0;
+  }
+  uint64_t& of_key(std::string_view key) {
+    const size_t i = number_in(key.substr(0, kSpaceBytes));
+    if (i >= bytes_.size()) bytes_.resize(i + 1);
+    return bytes_[i];
+  }
+
+ private:
+  std::vector<uint64_t> bytes_;
+};
+
+struct Version {
+  ~Version() { is_released->store(true, std::memory_order_release); }
+  Tree tree() const { return {*memory, root}; }
+  uint64_t space_bytes(Space space) const { return spaces.of(space); }
+  uint64_t data_bytes() const { return bytes + kRowOverheadBytes * rows; }  // equal on all members
+  // What the whole store takes on this member now, with all its versions. It is a system call.
+  uint64_t resident_bytes() const { return memory->resident_bytes(); }
+
+  std::shared_ptr<const Memory> memory;
+  size_t segments = 0;  // that a reader must map
+  Offset root = 0;
+  uint64_t head = 0;
+  uint64_t bytes = 0;  // of keys and values
+  uint64_t rows = 0;
+  uint64_t digest = 0;
+  SpaceBytes spaces;
+  std::shared_ptr<std::atomic<bool>> is_released;
+};
+
+class Store {
+ public:
+  static Result<std::unique_ptr<Store>> create();
+
+  // Requires: sizes within kKeyBytesMax and kValueBytesMax. A failure changes nothing.
+  Status put(std::string_view key, std::string_view value);
+  Status erase(std::string_view key);
+
+  // The number of the last transaction that was accepted.
+  uint64_t head() const { return head_; }
+  void set_head(uint64_t number);
+
+  Tree tree() const { return {*memory_, root_}; }  // valid until the next change
+  std::shared_ptr<const Version> pin();
+  // One short step of compacting the store and returning unused memory to the system. It counts as
+  // a change for tree() and pin(). False: there is no more to do until a change or a pin's release.
+  bool trim();
+  // Whether trim() may have more to do once pins are released.
+  bool has_old_pins() const { return pins_.size() > (is_pinned() ? 1u : 0u); }
+  bool is_pinned() const { return !unchanged_.expired(); }  // in its current version
+  uint64_t digest() const;  // of the rows and the head, in constant time
+  uint64_t data_bytes() const { return row_bytes_ + kRowOverheadBytes * rows_; }
+  uint64_t memory_bytes() const { return frames_->taken_bytes(); }  // without spare frames
+  uint64_t space_bytes(Space space) const { return spaces_.of(space); }
+
+ private:
+  // One change takes up to three pages for each level of the tree.
+  static constexpr uint64_t kChangeBytesMax = 128 * kPageBytes;
+
+  struct Block {
+    Offset offset;
+    uint32_t bytes;
+    bool is_page;
+  };
+  struct Pin {
+    uint64_t version;
+    std::shared_ptr<std::atomic<bool>> is_released;
+    std::vector<Block> retired;  // no later pin contains them
+  };
+  struct Split {
+    std::string separator;
+    Offset right;
+  };
+  struct PathStep {
+    Page* page;
+    size_t child;
+  };
+  struct Compaction {
+    uint8_t height = 0;      // of the page to fill next
+    std::string key{};       // that leads to this page
+    uint64_t pins_from = 0;  // the next step waits for the pins of lower versions
+  };
+
+  explicit Store(std::shared_ptr<Memory> memory)
+      : memory_(std::move(memory)),
+        frames_(std::make_unique<Frames>(*memory_)),
+        allocator_(std::make_unique<Allocator>(*frames_)) {}
+  Page& page(Offset offset) const { return *reinterpret_cast<Page*>(memory_->at(offset)); }
+  static Block block_of(const Spill& spill) {
+    return {spill.offset, static_cast<uint32_t>(sizeof(uint64_t) + spill.size), false};
+  }
+  Status reserve(uint64_t run_bytes);
+  Status rebuild();
+  void begin_change();
+  bool release_pins(size_t budget);
+  void retire(Block block);
+  void retire_page(Offset offset) { retire({offset, kPageBytes, true}); }
+  void keep_or_free(Block block, size_t pins);
+  Spill write_spill(Offset offset, std::string_view value);
+  Offset new_page(uint8_t height, std::span<const Cell> cells);
+  Offset writable(Offset offset);
+  Offset writable_child(Page& parent, size_t i);
+  void forget_row(const Cell& cell);
+  std::optional<Split> add_cell(Page& to, size_t i, const Cell& cell);
+  std::optional<Split> insert(Page& into, const Cell& cell);
+  void remove(Page& from, std::string_view key);
+  void merge_children(Page& parent, size_t left);
+  void grow_root(const Split& split);
+  void shrink_root();
+
+  // In compaction.cpp.
+  uint64_t unpinned_bytes() const { return frames_->taken_bytes() - retired_bytes_; }
+  bool compact();
+  uint64_t compact_page(Compaction& at);
+  bool fill_from(Page& subtree, Page& to, std::string* separator);
+  void add_child(std::span<const PathStep> path, Split child);
+  uint64_t move_values_down(Page& of);
+
+  std::shared_ptr<Memory> memory_;
+  std::unique_ptr<Frames> frames_;
+  std::unique_ptr<Allocator> allocator_;
+  Offset root_ = 0;
+  uint64_t head_ = 0;
+  uint64_t row_hashes_ = 0, row_bytes_ = 0;  // sums over all rows
+  uint64_t rows_ = 0;
+  SpaceBytes spaces_;
+  uint64_t version_ = 1;                    // above that of every pin
+  std::vector<Pin> pins_;                   // oldest first
+  std::weak_ptr<const Version> unchanged_;  // the latest pin, until the next change
+  uint64_t retired_bytes_ = 0;              // of the blocks that only pins contain
+  size_t newly_retired_ = 0;                // blocks, since the last call of pin()
+  uint64_t changes_ = 0;                    // of rows
+  uint64_t changes_compacted_ = 0;          // when the latest compaction began
+  std::optional<Compaction> compaction_;    // in progress
+};
+
+}  // namespace raftcs::store

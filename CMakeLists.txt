@@ -14,6 +14,7 @@ option(RAFTCS_PLUGINS "Build the plugins kv, queue and counter" ${PROJECT_IS_TOP
 option(RAFTCS_INSTALL "Install what is built" ${PROJECT_IS_TOP_LEVEL})
 option(RAFTCS_STATIC "Build libraftcs.a too" ON)
 option(RAFTCS_SIMULATOR "Build raftcs-sim with the tools" ON)
+option(RAFTCS_BENCH "Build raftcs-bench with the tools" ON)
 option(RAFTCS_MUTANTS "For tests/mutants only: bugs that RAFTCS_BUG=ID switches in" OFF)
 set(RAFTCS_SANITIZE "" CACHE STRING "Sanitizers: \"address,undefined\" or \"thread\"")
 # Developers, who build the tests, rebuild after small changes. Other users build once.

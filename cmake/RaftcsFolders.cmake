@@ -35,15 +35,21 @@ endif()
 # rcs_precompile(TARGET HEADER...): precompiles third-party headers that take longer to parse than
 # the target's own files. Never list raftcs headers, so that each file must include what it uses.
 function(rcs_precompile target)
+  if(RAFTCS_UNITY)
+    return()  # a single batch parses them only once
+  endif()
   if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
     target_compile_options(${target} PRIVATE -fpch-preprocess)
   endif()
   target_precompile_headers(${target} PRIVATE ${ARGN})
 endfunction()
 
-# rcs_unity(TARGET): compiles the target in unity batches if RAFTCS_UNITY is on.
+# rcs_unity(TARGET): compiles the target in unity batches if RAFTCS_UNITY is on. Each batch parses
+# and instantiates the same templates again, so most targets are a single one.
+set(RAFTCS_UNITY_FILES 90 CACHE STRING "Sources in one compilation; fewer need less memory")
 function(rcs_unity target)
-  set_target_properties(${target} PROPERTIES UNITY_BUILD ${RAFTCS_UNITY})
+  set_target_properties(${target} PROPERTIES
+    UNITY_BUILD ${RAFTCS_UNITY} UNITY_BUILD_BATCH_SIZE ${RAFTCS_UNITY_FILES})
 endfunction()
 
 function(rcs_folder name)

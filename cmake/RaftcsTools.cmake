@@ -69,6 +69,17 @@ endforeach()
 configure_file(${projects}/../project_files.cpp.in
   ${PROJECT_BINARY_DIR}/raftcs-new/project_files.cpp @ONLY)
 target_sources(raftcs-cli PRIVATE ${PROJECT_BINARY_DIR}/raftcs-new/project_files.cpp)
+# In one batch, two local names of the queue commands would clash with those of the kv commands.
+if(RAFTCS_UNITY)
+  set(queue_commands ${PROJECT_SOURCE_DIR}/src/tools/raftcs/queue/queue.cpp)
+  file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/queue_commands.cpp CONTENT [[
+#define finish finish_queue_command
+#define add_reads add_queue_reads
+#include "@queue_commands@"
+]])
+  set_source_files_properties(${queue_commands} PROPERTIES HEADER_FILE_ONLY ON)
+  target_sources(raftcs-cli PRIVATE ${PROJECT_BINARY_DIR}/queue_commands.cpp)
+endif()
 rcs_precompile(raftcs-cli <CLI/CLI.hpp> <nlohmann/json.hpp>)
 # The CLI reads SQLite files if SQLite can be linked, and finds it as the sql plugin does. Otherwise
 # it reports that the feature is missing.
@@ -83,7 +94,9 @@ else()
   file(GLOB not_compiled ${PROJECT_SOURCE_DIR}/src/tools/raftcs/sql/sqlite_*.cpp)
 endif()
 set_source_files_properties(${not_compiled} PROPERTIES HEADER_FILE_ONLY ON)
-rcs_tool(raftcs-bench tools)
+if(RAFTCS_BENCH)
+  rcs_tool(raftcs-bench tools)
+endif()
 rcs_tool(raftcs-plugin-check development)
 # This file defines libc functions that a hardened build declares inline.
 set_source_files_properties(src/tools/raftcs-plugin-check/fake_environment.cpp PROPERTIES

@@ -575,6 +575,7 @@ __attribute__((visibility("hidden"))) const raftcs_sm_type_t* type_of() {
       d.retry_code,
       static_cast<uint32_t>(d.retry_prefix.size()),
       d.retry_prefix.data(),
+      nullptr,
   };
   return &type;
 }

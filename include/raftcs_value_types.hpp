@@ -274,7 +274,8 @@ struct Format<std::chrono::time_point<std::chrono::system_clock, Duration>> {
     if (!Format<Timestamp>::read(kIsDate ? text + "T00:00:00.000000000Z" : text, time))
       return false;
     const auto exact = time.to<Duration>();
-    return exact && (to = *exact, true);
+    if (exact) to = *exact;
+    return exact.has_value();
   }
 };
 
@@ -302,7 +303,8 @@ struct Format<Uuid> {
   static std::string write(const Uuid& id) { return id.text(); }
   static bool read(std::string_view text, Uuid& to) {
     const std::optional<Uuid> id = Uuid::parse(text);
-    return id && (to = *id, true);
+    if (id) to = *id;
+    return id.has_value();
   }
 };
 
@@ -381,13 +383,18 @@ struct Format<T> {
   }
   static std::string write(T wanted) {
     std::string text;
-    if (!find(
-            [&](std::string_view name, T value) { return value == wanted && (text = name, true); }))
+    if (!find([&](std::string_view name, T value) {
+          if (value == wanted) text = name;
+          return value == wanted;
+        }))
       throw std::out_of_range("RAFTCS_ENUM does not list this value of " + declared());
     return text;
   }
   static bool read(std::string_view text, T& to) {
-    return find([&](std::string_view name, T value) { return name == text && (to = value, true); });
+    return find([&](std::string_view name, T value) {
+      if (name == text) to = value;
+      return name == text;
+    });
   }
 };
 

@@ -7,7 +7,7 @@ build=$(mktemp -d)
 trap 'rm -rf "$build"' EXIT
 
 if ! cmake -S "$source" -B "$build" -DCMAKE_BUILD_TYPE="${CMAKE_BUILD_TYPE:-Release}" \
-  -DCMAKE_UNITY_BUILD_BATCH_SIZE=24 -DRAFTCS_{TESTS,TOOLS,PLUGINS,INSTALL,JAVAC}=OFF; then
+  -DRAFTCS_UNITY_FILES=24 -DRAFTCS_{TESTS,TOOLS,PLUGINS,INSTALL,JAVAC}=OFF; then
   # Not an error: the library may be installed later, or on the machine that the package is for.
   echo "raftcs: cannot build libraftcs here (see above), so the package will not contain it." \
     "docs/operate/installation.md lists the dependencies." >&2

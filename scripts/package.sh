@@ -63,7 +63,7 @@ build_static_libraries() {
 [ -e "$static/lib/pkgconfig/libzmq.pc" ] || build_static_libraries
 
 # No libraftcs.a: it would link only with this compiler's libstdc++.
-cmake -B "$work/build" -G Ninja -DCMAKE_BUILD_TYPE=None -DCMAKE_UNITY_BUILD_BATCH_SIZE=24 \
+cmake -B "$work/build" -G Ninja -DCMAKE_BUILD_TYPE=None \
   -DCMAKE_PREFIX_PATH="$static;$toolchain" -DCMAKE_INSTALL_PREFIX="$work/prefix" \
   -DCMAKE_INSTALL_LIBDIR=lib -DCMAKE_DISABLE_PRECOMPILE_HEADERS=ON \
   -DRAFTCS_{TESTS,STATIC,SIMULATOR,JAVAC}=OFF

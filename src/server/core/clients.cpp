@@ -58,9 +58,10 @@ void Clients::answer(const AdminOrigin& origin, Status status, std::string json)
   if (origin.audit != 0)
     if (std::string line = audit.end(origin.audit, status); !line.empty())
       node_.log_line(RAFTCS_LOG_INFO, std::move(line));
-  if (origin.local)
-    return void(
-        node_.out.local_replies.push_back({origin.id, {std::move(status), std::move(json)}}));
+  if (origin.local) {
+    node_.out.local_replies.push_back({origin.id, {std::move(status), std::move(json)}});
+    return;
+  }
   Connection* c = find(origin.conn);
   if (c == nullptr) return;
   if (status.is_ok() && json.size() > node_.wire_limits.payload_bytes_max)

@@ -107,7 +107,10 @@ void Carrier::take(const wire::PeerEnvelope& e, const wire::PeerRelay& frame, Mo
   const auto up = ups_.find(e.from);
   if (up == ups_.end() || frame.line != up->second.line.number()) return;
   bool is_news = false;
-  if (frame.over || !up->second.line.take(frame, &is_news, now)) return void(close_link(up, now));
+  if (frame.over || !up->second.line.take(frame, &is_news, now)) {
+    close_link(up, now);
+    return;
+  }
   if (!is_news) return;
   for (const wire::RelayPart& part : frame.parts) {
     const auto found = conns_.find(part.connection);

@@ -20,8 +20,14 @@ void Host::take(const wire::PeerEnvelope& e, const wire::PeerRelay& frame, Mono 
     member = members_.emplace(e.from, Member{RelayLink(frame.line, true), {}}).first;
   }
   bool is_news = false;
-  if (frame.over) return void(close_link(member, false));
-  if (!member->second.line.take(frame, &is_news, now)) return void(close_link(member, true));
+  if (frame.over) {
+    close_link(member, false);
+    return;
+  }
+  if (!member->second.line.take(frame, &is_news, now)) {
+    close_link(member, true);
+    return;
+  }
   if (!is_news) return;
   for (const wire::RelayPart& part : frame.parts) take_part(member->second, e.from, part, now);
 }

@@ -18,7 +18,7 @@ namespace {
 
 using nlohmann::json;
 
-constexpr size_t kChangesMax = 256;  // pending calls of each kind
+constexpr size_t kServiceChangesMax = 256;  // pending calls of each kind
 constexpr const char* kTooManyChanges = "too many services are being changed";
 
 Status change_was_lost() {
@@ -39,9 +39,12 @@ ServiceChanges::ServiceChanges(NodeState& node, Clients& clients, Proposals& pro
     : node_(node),
       clients_(clients),
       proposals_(proposals),
-      proposed_(clients, AnsweredBy::leader, kChangesMax, kTooManyChanges, change_was_lost()),
-      measures_(clients, AnsweredBy::leader, kChangesMax, kTooManyChanges, change_was_lost()),
-      reply_modes_(clients, AnsweredBy::leader, kChangesMax, kTooManyChanges, change_was_lost()) {}
+      proposed_(clients, AnsweredBy::leader, kServiceChangesMax, kTooManyChanges,
+                change_was_lost()),
+      measures_(clients, AnsweredBy::leader, kServiceChangesMax, kTooManyChanges,
+                change_was_lost()),
+      reply_modes_(clients, AnsweredBy::leader, kServiceChangesMax, kTooManyChanges,
+                   change_was_lost()) {}
 
 void ServiceChanges::drop(const AdminOrigin& origin, const json& args) {
   const Result<rsm::ServiceInfo> service = service_named(node_, text_arg(args, "name"));

@@ -255,7 +255,10 @@ void Requests::query(Connection& c, const wire::Query& m, const Bytes& user, Mon
   if (!((does || asks_leader) && has_state) && !node_.serving())
     return refuse(item, node_.view.leader ? RAFTCS_ERR_NOT_LEADER : RAFTCS_ERR_NO_LEADER);
   // This server has lost the binding. Unless it says so, the client considers its session healthy.
-  if (m.channel != 0 && !item.session && node_.serving()) return void(sessions_.on(c, m.channel));
+  if (m.channel != 0 && !item.session && node_.serving()) {
+    sessions_.on(c, m.channel);
+    return;
+  }
   if (!node_.standstill().is_ok()) return refuse(item, redirect_status());
   auto service = node_.services.find(m.service);
   if (service == node_.services.end() && node_.is_creating_service(m.service))
@@ -336,7 +339,10 @@ raftcs_status_t Requests::redirect_status() const {
 // --- read rounds --------------------------------------------------------------------------------
 
 void Requests::want_read_index(uint64_t ticket, Mono now) {
-  if (node_.serving()) return void(next_ticket_ = ticket);
+  if (node_.serving()) {
+    next_ticket_ = ticket;
+    return;
+  }
   if (!may_answer_here()) return tickets.refuse(ticket);
   begin_questions();
   questions.add({{}, {}, now + node_.options.election_timeout_ns, 0, {}, ticket});

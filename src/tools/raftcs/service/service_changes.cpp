@@ -8,7 +8,7 @@
 namespace tools {
 namespace {
 
-Json ask(const Context& context, const std::string& verb, const Json& args) {
+Json request_change(const Context& context, const std::string& verb, const Json& args) {
   Session session(context.endpoint_list(), context.left_ms());
   return parse_reply(session.admin({}, verb, args.dump()), verb);
 }
@@ -32,7 +32,7 @@ void add_wish(CLI::App* command, Wish* wish) {
 }
 
 int drop_service(const Context& context, const std::string& name, const Wish& wish) {
-  const Json plan = ask(context, "service_drop", {{"name", name}, {"dry_run", true}});
+  const Json plan = request_change(context, "service_drop", {{"name", name}, {"dry_run", true}});
   const std::string what = "service " + name + " of type " + plan.value("type", "") + " holds " +
                            (plan.value("bytes_are_all", true) ? "" : "more than ") +
                            cell_of(plan["bytes"]) + " bytes";
@@ -44,12 +44,12 @@ int drop_service(const Context& context, const std::string& name, const Wish& wi
       throw Failure(kFailed, "nothing was changed");
     context.restart_timeout();
   }
-  const Json answer = ask(context, "service_drop", {{"name", name}});
+  const Json answer = request_change(context, "service_drop", {{"name", name}});
   return tell(context, answer, true, "service " + name + " was dropped");
 }
 
 int rename_service(const Context& context, const std::string& name, const std::string& to) {
-  const Json answer = ask(context, "service_rename", {{"name", name}, {"to", to}});
+  const Json answer = request_change(context, "service_rename", {{"name", name}, {"to", to}});
   return tell(context, answer, true,
               "service " + name + " was renamed to " + to + ": clients that ask for " + name +
                   " are refused from now on");
@@ -67,14 +67,15 @@ void add_set_command(CLI::App& service, Context& context) {
       ->check(CLI::IsMember({"early", "logged"}));
   command->callback([&context, name, mode] {
     context.action = [&context, name, mode] {
-      return tell(context, ask(context, "service_set", {{"name", *name}, {"replies", *mode}}), true,
-                  "service " + *name + " uses " + *mode + " replies");
+      return tell(context,
+                  request_change(context, "service_set", {{"name", *name}, {"replies", *mode}}),
+                  true, "service " + *name + " uses " + *mode + " replies");
     };
   });
 }
 
 int show_level(const Context& context) {
-  const Json level{{"level", ask(context, "status", Json::object()).value("level", 1)}};
+  const Json level{{"level", request_change(context, "status", Json::object()).value("level", 1)}};
   if (context.json())
     print_json(level);
   else
@@ -83,7 +84,7 @@ int show_level(const Context& context) {
 }
 
 int raise_level(const Context& context, const Wish& wish) {
-  const Json plan = ask(context, "level_raise", {{"dry_run", true}});
+  const Json plan = request_change(context, "level_raise", {{"dry_run", true}});
   const std::string to = cell_of(plan["level"]);
   const bool changes = plan["level"] != plan["from"];
   if (!changes) return tell(context, plan, false, "the cluster is at level " + to + " already");
@@ -96,7 +97,7 @@ int raise_level(const Context& context, const Wish& wish) {
       throw Failure(kFailed, "nothing was changed");
     context.restart_timeout();
   }
-  return tell(context, ask(context, "level_raise", Json::object()), true,
+  return tell(context, request_change(context, "level_raise", Json::object()), true,
               "the cluster is at level " + to);
 }
 

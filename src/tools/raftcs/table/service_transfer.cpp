@@ -185,9 +185,9 @@ class ServiceImport {
 
   // Code may load, and hooks may run, for longer than one answer takes. False: the time is up.
   bool pause(int64_t since_ms) const {
-    constexpr int64_t kPollMs = 100, kPatienceMs = 60'000;
-    if (mono_ms() - since_ms >= std::max(context_.timeout_ms, kPatienceMs)) return false;
-    std::this_thread::sleep_for(std::chrono::milliseconds(kPollMs));
+    constexpr int64_t kImportPollMs = 100, kImportPatienceMs = 60'000;
+    if (mono_ms() - since_ms >= std::max(context_.timeout_ms, kImportPatienceMs)) return false;
+    std::this_thread::sleep_for(std::chrono::milliseconds(kImportPollMs));
     return true;
   }
 

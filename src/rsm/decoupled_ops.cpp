@@ -111,7 +111,7 @@ void Applier::give_command(const CommandView& op, Session* session, Service& ser
 
 // Notifies each decoupled service of how many of its pushes the session has acknowledged.
 void Applier::tell_taken(const Session& session, PushId up_to) {
-  for (const auto& service : s_.services) {
+  for (Service* service : s_.without_tables) {
     if (service->apart == nullptr) continue;
     uint64_t count = 0;
     for (size_t i = 0; i < session.pushes.size() && session.acked_push + i < up_to; ++i)
@@ -121,7 +121,7 @@ void Applier::tell_taken(const Session& session, PushId up_to) {
 }
 
 void Applier::hand_out_work(const raft::Entry& entry) {
-  for (const auto& service : s_.services) {
+  for (Service* service : s_.without_tables) {
     if (service->apart == nullptr) continue;
     Apart& apart = *service->apart;
     if (!apart.stands && !s_.replays && !apart.open.empty() &&

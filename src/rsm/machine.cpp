@@ -4,9 +4,11 @@
 #include <algorithm>
 #include <deque>
 
+#include "base/check.hpp"
 #include "rsm/applier.hpp"
 #include "rsm/forecast.hpp"
 #include "rsm/snapshot.hpp"
+#include "rsm/table_pins.hpp"
 #include "rsm/table_state.hpp"
 
 namespace raftcs::rsm {
@@ -246,7 +248,7 @@ LogTime Machine::time() const { return impl_->state.time; }
 LogTime Machine::next_timer() const {
   LogTime next = LogTime::never();
   if (!impl_->applier.failed().is_ok()) return next;
-  for (const auto& s : impl_->state.services) {
+  for (const Service* s : impl_->state.without_tables) {
     if (s->apart != nullptr) continue;
     LogTime at;
     std::string what;
@@ -257,7 +259,7 @@ LogTime Machine::next_timer() const {
   return next;
 }
 bool Machine::wants_presence() const {
-  for (const auto& s : impl_->state.services)
+  for (const Service* s : impl_->state.without_tables)
     if (s->apart == nullptr &&
         function_of(*s->type, &raftcs_sm_type_t::session_presence) != nullptr)
       return true;
@@ -355,19 +357,34 @@ TableVersions Machine::pin_tables() {
   return all;
 }
 
+void Machine::pin_changed_tables(TableVersions* out) {
+  if (impl_->applier.failed().is_ok()) pin_changed(impl_->state, out);
+}
+
 Status Machine::put_table_row(ServiceNum service, std::string_view key, std::string_view value) {
+  impl_->state.changed_tables.insert(service);
   return store_of(*impl_->state.service(service)).put(key, value);
 }
 
 TablesTrimmed Machine::trim_tables() {
-  TablesTrimmed trimmed;
-  for (const auto& s : impl_->state.services) {
-    if (!s->has_tables || !impl_->applier.failed().is_ok()) continue;
-    store::Store& tables = store_of(*s);
-    if (tables.trim() || tables.has_old_pins()) trimmed.has_more = true;
-    if (!tables.is_pinned()) trimmed.needs_new_pins = true;
+  return impl_->applier.failed().is_ok() ? trim_changed(impl_->state) : TablesTrimmed();
+}
+
+std::vector<ServiceNum> Machine::quick_writers(std::span<const raft::Entry> entries,
+                                               uint64_t rows_max) const {
+  if (!impl_->applier.between_entries().is_ok()) return {};
+  return find_quick_writers(impl_->state, entries, rows_max);
+}
+
+void Machine::write_in_place(std::span<const ServiceNum> writers,
+                             const std::function<void()>& apply_entries, TableVersions* out) {
+  for (const ServiceNum num : writers) {
+    store_of(*impl_->state.service(num)).collect_pins();
+    impl_->state.changed_tables.insert(num);
   }
-  return trimmed;
+  apply_entries();
+  RCS_CHECK(impl_->applier.failed().is_ok());
+  pin_changed(impl_->state, out);
 }
 
 std::vector<bool> Machine::forecast(const std::vector<Command>& commands) const {
@@ -459,6 +476,7 @@ static raftcs_status_t leap_apart(TypeSource& types, const State& state, Service
 Result<std::vector<ServiceInfo>> Machine::leap(Index to, const std::vector<ServiceNum>& except) {
   RCS_TRY(impl_->applier.between_entries());
   State& state = impl_->state;
+  state.note_all_tables_changed();
   std::vector<ServiceInfo> unaware;
   for (const auto& s : state.services) {
     std::string what;
@@ -489,6 +507,8 @@ Status Machine::restore(const ReadFn& read) {
   state->limits.service_push_bytes_max = impl_->state.limits.service_push_bytes_max;
   state->limits.names_max = impl_->state.limits.names_max;
   state->limits.name_bytes_max = impl_->state.limits.name_bytes_max;
+  state->index_services();
+  state->note_all_tables_changed();
   impl_->state = std::move(*state);
   impl_->applier.reset();
   return Status::ok();

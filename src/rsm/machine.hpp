@@ -462,6 +462,14 @@ class Machine {
   bool is_apart(ServiceNum service) const;
   bool has_tables(ServiceNum service) const;
   TableVersions pin_tables();  // of all table services; none while failed
+  void pin_changed_tables(TableVersions* out);  // appends only those changed since its last call
+  // The table services that the entries write, if applying them runs no code of a user, cannot
+  // fail, and changes at most `rows_max` rows. Otherwise empty.
+  std::vector<ServiceNum> quick_writers(std::span<const raft::Entry> entries,
+                                        uint64_t rows_max) const;
+  // For such entries, after the caller has released its pins of the writers. Appends new ones.
+  void write_in_place(std::span<const ServiceNum> writers,
+                      const std::function<void()>& apply_entries, TableVersions* out);
   // Bypasses the log, so it is only for the initial state of a new cluster. Requires: has_tables().
   Status put_table_row(ServiceNum service, std::string_view key, std::string_view value);
   TablesTrimmed trim_tables(); // as Store::trim(), for all of them

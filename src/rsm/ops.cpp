@@ -245,17 +245,19 @@ void put_name(const CommandName& name, ByteWriter* out) {
   out->blob(name.owner);
   out->blob(name.name);
 }
-Kind body_of(const Transaction& op, ByteWriter* out) {
+void put_head(const Transaction& op, ByteWriter* out) {
   out->varint(op.service.value);
   out->varint(op.number);
   out->blob(op.writes);
+}
+void put_tail(const Transaction& op, ByteWriter* out) {
   out->varint(op.pushes.size());
   for (const Answers::Push& push : op.pushes) {
     out->varint(push.session.value);
     out->blob(push.payload);
   }
   out->varint(op.command.session.value);
-  if (!op.command.session) return Kind::transaction;
+  if (!op.command.session) return;
   out->varint(op.command.id.value);
   out->varint(op.command.lowest_pending.value);
   out->u64(op.digest);
@@ -263,6 +265,10 @@ Kind body_of(const Transaction& op, ByteWriter* out) {
   out->varint(static_cast<uint32_t>(op.app_code));
   out->blob(op.reply);
   if (op.command.name != nullptr) put_name(*op.command.name, out);
+}
+Kind body_of(const Transaction& op, ByteWriter* out) {
+  put_head(op, out);
+  put_tail(op, out);
   return Kind::transaction;
 }
 Kind body_of(const SetQuota& op, ByteWriter* out) {
@@ -573,11 +579,15 @@ void OpsWriter::add(const Op& op) {
 }
 
 void OpsWriter::add(const Transaction& op) {
-  constexpr size_t kBodyBytesKept = 64 << 10;
-  body_.clear();
-  out_.u8(static_cast<uint8_t>(body_of(op, &body_)));
-  out_.blob(body_.data(), body_.size());
-  if (body_.size() > kBodyBytesKept) body_ = ByteWriter();
+  constexpr size_t kTailBytesKept = 64 << 10;
+  tail_.clear();
+  put_tail(op, &tail_);
+  out_.u8(static_cast<uint8_t>(Kind::transaction));
+  out_.varint(varint_size(op.service.value) + varint_size(op.number) +
+              varint_size(op.writes.size()) + op.writes.size() + tail_.size());
+  put_head(op, &out_);
+  out_.raw(tail_.data(), tail_.size());
+  if (tail_.size() > kTailBytesKept) tail_ = ByteWriter();
 }
 
 void OpsWriter::add_command(SessionNum session, RequestId id, RequestId lowest_pending,
@@ -637,7 +647,16 @@ std::span<CommandView> OpsReader::next_plain(std::span<CommandView> room) {
   return {room.begin(), next};
 }
 
-bool OpsReader::next_transaction(Transaction* op) {
+bool skim_transaction(ByteReader* in, ServiceNum* service, Bytes* writes) {
+  if (static_cast<Kind>(in->u8()) != Kind::transaction) return false;
+  ByteReader body(in->blob());
+  *service = ServiceNum(body.varint());
+  body.varint();  // its number
+  *writes = body.blob();
+  return !body.failed();
+}
+
+[[gnu::flatten]] bool OpsReader::next_transaction(Transaction* op) {
   if (failed_ || in_.remaining() == 0 || static_cast<Kind>(*in_.peek()) != Kind::transaction)
     return false;
   ByteReader rest(Bytes::borrow(in_.peek() + 1, in_.remaining() - 1));

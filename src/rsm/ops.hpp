@@ -291,8 +291,11 @@ class OpsWriter {
   void add_named(const Command& op);
 
   ByteWriter out_;
-  ByteWriter body_;  // of the latest transaction
+  ByteWriter tail_;  // what follows the writes of the latest transaction
 };
+
+// Passes over one operation, and reads only these two fields. False: it is no transaction.
+bool skim_transaction(ByteReader* in, ServiceNum* service, Bytes* writes);
 
 // Walks a payload; slices share its owner. next() is false at the end or when the bytes are
 // not what they should be: then failed() is true.

@@ -25,7 +25,9 @@ Service* Applier::named(const std::string& name) const {
 
 void Applier::replace(std::shared_ptr<Service> service) {
   const auto at = s_.place_of(service->num);
+  if (service->has_tables) s_.changed_tables.insert(service->num);
   s_.services[static_cast<size_t>(at - s_.services.begin())] = std::move(service);
+  s_.index_services();
 }
 
 const ServiceCapabilities& Applier::capabilities_of(const Service& service) const {
@@ -93,6 +95,7 @@ Status Applier::on(const CreateService& op, uint64_t* outcome) {
     if (s_.level >= kLevelReplyModes)
       service->apart->early_until = op.early_replies ? kAlwaysEarly : Index();
     s_.services.push_back(std::move(service));
+    s_.index_services();
   } else if (created.refused.empty() && !created.existed) {
     RCS_ASSIGN(service, op.tables
                             ? open_table_service(op.name, op.type)
@@ -104,6 +107,8 @@ Status Applier::on(const CreateService& op, uint64_t* outcome) {
     created.apply_version = op.apply_version;
     created.snapshot_bytes = service->snapshot_bytes;
     s_.services.push_back(service);
+    s_.index_services();
+    if (op.tables) s_.changed_tables.insert(service->num);
     if (records) service->capabilities = op.capabilities;
     service->callers.emplace();
     RCS_TRY(track_callers(*service));  // by default, this starts each open session for it
@@ -163,6 +168,7 @@ Status Applier::on(const DropService& op, uint64_t* outcome) {
   if (s_.level < kLevelServices || at == s_.services.end()) return Status::ok();
   refuse_open(**at);
   s_.services.erase(at);
+  s_.index_services();
   ++s_.service_changes;
   *outcome = op.service.value;
   out_->services_dropped.push_back({op.service, index_});

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <set>
 #include <vector>
 
 #include "rsm/hash.hpp"
@@ -34,6 +35,23 @@ struct State {
   uint64_t reply_bytes = 0;  // in the caches of all sessions
   Names names;
   TableQuota table_quota;
+
+  // Not replicated. They keep idle table services from slowing the others, and may name dropped
+  // ones.
+  std::set<ServiceNum> changed_tables;    // since they were last pinned
+  std::set<ServiceNum> untrimmed_tables;  // Store::trim() may have work
+  std::vector<Service*> without_tables;   // in the order of `services`
+
+  // Call after each change of `services`.
+  void index_services() {
+    without_tables.clear();
+    for (const auto& each : services)
+      if (!each->has_tables) without_tables.push_back(each.get());
+  }
+  void note_all_tables_changed() {
+    for (const auto& each : services)
+      if (each->has_tables) changed_tables.insert(each->num);
+  }
 
   // What follows from the sessions, after a restore.
   void count_bytes() {

@@ -31,6 +31,7 @@ Status Applier::on(const Transaction& op, uint64_t* outcome) {
   Service* service = s_.service(op.service);
   if (service == nullptr || !service->has_tables) return Status::ok();
   store::Store& tables = store_of(*service);
+  s_.changed_tables.insert(op.service);
   TransactionEnded ended{op.service, op.number};
   if (op.number == tables.head() + 1 && !op.pushes.empty())
     ended.full_sessions = full_sessions(*service, op);
@@ -174,6 +175,7 @@ Status Applier::record_hook(Service& service, const Session& session, bool has_e
   const std::string_view aliases = tables.tree().get(store::kSessionAliasesKey).value_or("");
   const SessionNum seen =
       store::SessionAliases(Bytes::borrow(aliases.data(), aliases.size())).in_service(session.num);
+  s_.changed_tables.insert(service.num);
   return failed_ = tables.put(store::hook_key(index_.value, seen.value, kind), key_name);
 }
 

@@ -15,7 +15,7 @@ Result<std::shared_ptr<Service>> open_table_service(const std::string& name,
 // Why a snapshot has failed if this type returns RAFTCS_ERR_CORRUPT while it writes.
 Status corrupt_tables(const std::string& service);
 
-// Requires: service.has_tables.
+// Requires: service.has_tables. A change must be noted in State::changed_tables.
 inline store::Store& store_of(const Service& service) {
   return *static_cast<store::Store*>(service.sm);
 }

@@ -11,7 +11,7 @@ constexpr int kWorkerRetryMs = 500;            // a full disk, a missing plugin
 constexpr int kApplyEveryMs = 10;              // the apply interval while no caller is waiting
 constexpr int kWorkPerTrim = 19;               // so trimming takes 5 % of a busy apply thread
 constexpr DurationNs kTellNs = 50 * kNsPerMs;  // busy workers report results this often
-constexpr size_t kLocalTurnBytesMax = 4096;
+constexpr size_t kLocalTurnBytesMax = 32 << 10;
 
 }  // namespace
 
@@ -223,11 +223,39 @@ bool RealServer::turn(std::vector<net::ServerInput>* inputs) {
       node_->client_frame(input.conn, input.frame, now, input.key);
   }
   if (now >= node_->next_deadline()) node_->tick(now);
-  NodeEffects effects = node_->take_effects(now);
-  const bool wakes_readers = board_->publish(*node_);
-  carry_out(std::move(effects));
+  bool wakes_readers = false;
+  for (bool has_applied = true; has_applied;) {
+    NodeEffects effects = node_->take_effects(now);
+    if (board_->publish(*node_)) wakes_readers = true;
+    std::vector<ApplyJob> jobs = std::exchange(effects.apply, {});
+    const bool is_awaited = effects.awaits_applied;
+    carry_out(std::move(effects));
+    if (!runs_services_) break;
+    has_applied = !jobs.empty() && !finished_ && apply_in_loop(&jobs, is_awaited);
+    post_apply(std::move(jobs), is_awaited);
+    if (has_applied) now = sys::mono_now();
+  }
   if (monitor_ && now >= monitor_->next()) monitor_->publish(node_->facts(now));
   return wakes_readers;
+}
+
+// Saves waking the apply thread, and copying pages. Returns true if the node has new effects.
+bool RealServer::apply_in_loop(std::vector<ApplyJob>* jobs, bool is_awaited) {
+  const Mono begun = sys::mono_now();
+  const auto unpin = [this, begun](ServiceNum service) {
+    node_->unpin_tables(service);
+    board_->unpin(service, begun);
+  };
+  std::optional<ApplyDone> done;
+  apply_worker_->stand_in([&] {
+    if (!outbox_.has_applied()) done = apply_lane_->run_in_loop(jobs, is_awaited, unpin);
+    return done.has_value();
+  });
+  if (!done) return false;
+  const Mono now = sys::mono_now();
+  done->took_ns = now - begun;
+  node_->apply_done(std::move(*done), now);
+  return true;
 }
 
 // Rate-limited, because a member's connection errors may alternate until their cause is fixed.
@@ -274,7 +302,6 @@ void RealServer::carry_out(NodeEffects&& e) {
     sockets_->send_peer(f.peer, f.frame);  // lossy; raft sends again
   log_worker_->post(std::move(e.log));
   if (runs_services_) {
-    post_apply(std::move(e.apply), e.awaits_applied);
     snapshot_worker_->post(std::move(e.snapshot));
     for (TableJob& job : e.tables) table_threads_->post(std::move(job));
     for (auto& [service, job] : e.apart) service_threads_->post(service, std::move(job));

@@ -3,6 +3,27 @@
 #include "server/node_impl.hpp"
 
 namespace raftcs::server {
+namespace {
+
+void update_service_view(ServiceNum num, const TableService* hosted, LocalView* view) {
+  if (hosted == nullptr || hosted->code() == nullptr || hosted->code()->for_callers == nullptr ||
+      hosted->is_importing()) {
+    view->services.erase(num);
+    return;
+  }
+  const auto [at, is_new] = view->services.try_emplace(num);
+  LocalView::Service& service = at->second;
+  if (is_new) {
+    view->numbers[hosted->name()] = service.num = num;
+    service.limits = hosted->limits();
+    service.aliases = hosted->aliases();
+  }
+  service.tables = hosted->applied();
+  service.code = hosted->code()->for_callers;
+  service.clock_offset_ms = hosted->clock_offset_ms();
+}
+
+}  // namespace
 
 void Node::local_news(const LocalNews& news, Mono now) {
   NodeState& node = impl_->node_;
@@ -27,28 +48,24 @@ void Node::update_view(LocalView* view) const {
   const Requests& requests = impl_->sessions_.requests;
   // A rate limit is kept for each connection, so only the usual way can apply it.
   const bool may_read = node.can_take_part() && node.standstill().is_ok() && !node.is_restoring() &&
-                        node.options.queries_per_second_max == 0;
-  size_t count = 0;
-  for (const auto& [name, info] : node.services) {
-    const TableService* hosted =
-        may_read && info.tables ? impl_->services_.table_services.find(info.num) : nullptr;
-    if (hosted == nullptr || hosted->code() == nullptr || hosted->code()->for_callers == nullptr ||
-        hosted->is_importing() || node.has_diverged_replica(info.num))
-      continue;
-    if (count == view->services.size()) view->services.emplace_back();
-    LocalView::Service& service = view->services[count++];
-    service.name = name;
-    service.num = info.num;
-    service.tables = hosted->applied();
-    service.code = hosted->code()->for_callers;
-    service.limits = hosted->limits();
-    service.aliases = hosted->aliases();
-    service.clock_offset_ms = hosted->clock_offset_ms();
+                        !node.has(Trouble::quarantined) && node.options.queries_per_second_max == 0;
+  const TableServices& hosted = impl_->services_.table_services;
+  if (!may_read || view->name_changes != hosted.name_changes()) {
+    view->services.clear();
+    view->numbers.clear();
+    view->name_changes.reset();
   }
-  view->services.resize(count);
+  if (view->name_changes) {
+    for (const auto& [num, state] : hosted.awake())
+      update_service_view(num, hosted.find(num), view);
+  } else if (may_read) {
+    view->name_changes = hosted.name_changes();
+    for (const auto& [name, info] : node.services)
+      update_service_view(info.num, hosted.find(info.num), view);
+  }
   view->granted = requests.tickets.granted();
   view->refused = requests.tickets.refused();
-  if (count == 0) return;
+  if (view->services.empty()) return;
   view->access = node.access.list();
   view->cluster_level = node.cluster_level;
   view->result_bytes_max = node.wire_limits.payload_bytes_max;

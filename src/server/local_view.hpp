@@ -1,6 +1,7 @@
 // local_view.hpp: what a node and the queries on callers' threads exchange (query_board.hpp).
 #pragma once
 
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -17,15 +18,16 @@ namespace raftcs::server {
 // store copies no further page for it.
 struct LocalView {
   struct Service {
-    std::string name;
     ServiceNum num;
-    tables::Pinned tables;
+    tables::Pinned tables;  // null while the event loop writes them in place
     std::shared_ptr<tables::CallerCode> code;
     tables::Limits limits;
     store::SessionAliases aliases{};
     int64_t clock_offset_ms = 0;
   };
-  std::vector<Service> services;  // only those that callers may read now
+  std::map<ServiceNum, Service> services;                  // only those that callers may read now
+  std::map<std::string, ServiceNum, std::less<>> numbers;  // of at least those
+  std::optional<uint64_t> name_changes;  // see TableServices; none while no caller may read
   Access::List access;
   uint64_t result_bytes_max = 0;
   bool is_serving = false;

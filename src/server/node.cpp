@@ -422,6 +422,7 @@ void Node::client_moves(net::ConnId conn, Mono now) {
   impl_->gateway_.moves(conn, now);
 }
 void Node::log_done(const LogDone& done, Mono now) { impl_->log_done(done, now); }
+void Node::unpin_tables(ServiceNum service) { impl_->services_.table_services.unpin(service); }
 void Node::apply_done(ApplyDone&& done, Mono now) { impl_->apply_done(std::move(done), now); }
 void Node::read_beside(std::vector<QueryDone>&& done, Mono now) {
   impl_->read_beside(std::move(done), now);

@@ -47,6 +47,8 @@ class Node {
   void peer_connection_ended(NodeId peer, Mono now);
   void client_moves(net::ConnId conn, Mono now);  // a part of a long frame has come
   void log_done(const LogDone& done, Mono now);
+  // For ApplyLane::run_in_loop(). The next call must be apply_done() with its result.
+  void unpin_tables(ServiceNum service);
   void apply_done(ApplyDone&& done, Mono now);
   void read_beside(std::vector<QueryDone>&& done, Mono now);  // queries of services apart
   void service_done(ServiceNum service, ServiceDone&& done, Mono now);

@@ -12,6 +12,7 @@
 namespace raftcs::server {
 namespace {
 
+constexpr DurationNs kPinnedAfterReadNs = 100 * kNsPerMs;
 constexpr size_t kLocalFailuresMax = 64;  // between two iterations; the log drops repeats anyway
 
 LocalAnswer local_failure(raftcs_status_t status, const std::string& reason) {
@@ -88,7 +89,14 @@ bool QueryBoard::publish(const Node& node) {
   }
   const std::pair before(view_.granted, view_.refused);
   node.update_view(&view_);
+  published_.notify_all();
   return before != std::pair(view_.granted, view_.refused);
+}
+
+void QueryBoard::unpin(ServiceNum service, Mono now) {
+  const Lock lock(mutex_);
+  const auto found = view_.services.find(service);
+  if (found != view_.services.end() && now >= pinned_until_) found->second.tables.reset();
 }
 
 void QueryBoard::close() {
@@ -104,9 +112,10 @@ void QueryBoard::close() {
 // --- callers ------------------------------------------------------------------------------------
 
 const LocalView::Service* QueryBoard::find(std::string_view service) const {
-  for (const LocalView::Service& each : view_.services)
-    if (each.name == service) return &each;
-  return nullptr;
+  const auto number = view_.numbers.find(service);
+  if (number == view_.numbers.end()) return nullptr;
+  const auto found = view_.services.find(number->second);
+  return found == view_.services.end() ? nullptr : &found->second;
 }
 
 bool QueryBoard::offers(std::string_view service) {
@@ -176,7 +185,13 @@ std::optional<LocalAnswer> QueryBoard::run(const LocalQuery& query) {
 std::optional<LocalAnswer> QueryBoard::evaluate(const LocalQuery& query, Mono since, Mono now,
                                                 Lock& lock) {
   const config::Grant* grant = nullptr;
-  const LocalView::Service* service = admit(query, &grant);
+  const LocalView::Service* service = nullptr;
+  pinned_until_ = now + kPinnedAfterReadNs;
+  published_.wait(lock, [&] {
+    grant = nullptr;
+    service = admit(query, &grant);
+    return service == nullptr || service->tables != nullptr;
+  });
   if (service == nullptr) return std::nullopt;
   const ServiceNum num = service->num;
   const Index index = view_.applied;

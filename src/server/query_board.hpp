@@ -34,6 +34,9 @@ class QueryBoard final : public LocalQueries {
   void collect(Node& node, Mono now);
   // Returns true if a caller's wait is over. interrupt() must follow.
   [[nodiscard]] bool publish(const Node& node);
+  // [event loop] Releases a service's tables until the next publish(), unless callers have read
+  // any recently: a caller would have to wait meanwhile.
+  void unpin(ServiceNum service, Mono now);
   // Waits for running queries, but not beyond their deadlines. Host functions must be able to end.
   void close();
 
@@ -55,7 +58,7 @@ class QueryBoard final : public LocalQueries {
   const Host host_;
 
   std::mutex mutex_;
-  std::condition_variable changed_;
+  std::condition_variable changed_, published_;
   LocalView view_;
   std::vector<RunningQuery*> running_;
   LocalNews news_;
@@ -63,7 +66,8 @@ class QueryBoard final : public LocalQueries {
   uint64_t tickets_ = 0;
   bool is_closed_ = false;
   size_t in_host_ = 0, in_methods_ = 0;  // threads
-  Mono methods_until_;                   // the latest deadline of any
+  Mono pinned_until_;
+  Mono methods_until_;  // the latest deadline of any
 };
 
 }  // namespace raftcs::server

@@ -106,6 +106,7 @@ class RealServer final : public Server {
   void run_apply(std::vector<ApplyJob>* jobs);
   void trim_tables_while_busy();
   bool trim_tables_while_idle();
+  bool apply_in_loop(std::vector<ApplyJob>* jobs, bool is_awaited);
   void post_apply(std::vector<ApplyJob>&& jobs, bool awaits_applied);
   void read_again(std::vector<std::pair<ServiceNum, QueryItem>>&& items, Mono now);
 

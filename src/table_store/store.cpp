@@ -19,10 +19,21 @@ constexpr size_t kSparseBytes = Page::kRoom / 3;  // a page below this tries to 
 constexpr size_t kReleasesPerRetired = 4;
 constexpr size_t kReleasesPerPin = 1024;
 constexpr uint64_t kLongRunBytes = 64 << 10;
+constexpr uint64_t kQuicklyHashedBytes = 16 << 20;  // about 2 ms
 
 static_assert(kPageBytes == kFrameBytes);
 
+bool is_spilled(std::string_view key, std::string_view value) {
+  return key.size() + value.size() > kInlineBytesMax && value.size() > sizeof(Spill);
+}
+
 }  // namespace
+
+void WriteSizes::add(std::string_view key, std::optional<std::string_view> value) {
+  ++rows;
+  if (value && is_spilled(key, *value))
+    run_bytes += Allocator::run_bytes_for(sizeof(uint64_t) + value->size());
+}
 
 Result<std::unique_ptr<Store>> Store::create() {
   RCS_ASSIGN(memory, Memory::create());
@@ -47,6 +58,15 @@ Status Store::reserve(uint64_t run_bytes) {
   return frames_->reserve(run_bytes, kChangeBytesMax);
 }
 
+// For each level, a change copies at most one page that is older than these changes. Splits and
+// merges each take one more. Replacing or deleting a value hashes all of it.
+bool Store::can_write_quickly(const WriteSizes& sizes) const {
+  if (root_ == 0 || sizes.rows * longest_spill_bytes_ > kQuicklyHashedBytes) return false;
+  const uint64_t pages = sizes.rows * (2 * (page(root_).height + 1) + 1);
+  const uint64_t bytes = sizes.run_bytes + pages * kPageBytes + kChangeBytesMax;
+  return sizes.run_bytes == 0 ? frames_->free_bytes() >= bytes : frames_->has_run(bytes);
+}
+
 // Pins keep the old memory, as after a snapshot is installed. A failure changes nothing.
 Status Store::rebuild() {
   RCS_ASSIGN(fresh, create());
@@ -64,8 +84,12 @@ Status Store::rebuild() {
 
 // --- versions -----------------------------------------------------------------------------------
 
-std::shared_ptr<const Version> Store::pin() {
+void Store::collect_pins() {
   release_pins(kReleasesPerPin + kReleasesPerRetired * std::exchange(newly_retired_, 0));
+}
+
+std::shared_ptr<const Version> Store::pin() {
+  collect_pins();
   if (auto latest = unchanged_.lock()) return latest;
   auto version = std::make_shared<Version>();
   version->is_released = std::make_shared<std::atomic<bool>>(false);
@@ -176,8 +200,9 @@ Status Store::put(std::string_view key, std::string_view value) {
   RCS_CHECK(key.size() <= kKeyBytesMax && value.size() <= kValueBytesMax);
   Cell cell{key, value};
   Spill spill{};
-  if (key.size() + value.size() > kInlineBytesMax && value.size() > sizeof spill) {
+  if (is_spilled(key, value)) {
     const uint64_t bytes = sizeof version_ + value.size();
+    longest_spill_bytes_ = std::max(longest_spill_bytes_, bytes);
     RCS_TRY(reserve(Allocator::run_bytes_for(bytes)));
     spill = write_spill(allocator_->allocate(bytes), value);
     cell = {key, bytes_of(spill), true};

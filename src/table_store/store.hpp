@@ -61,6 +61,14 @@ struct Version {
   std::shared_ptr<std::atomic<bool>> is_released;
 };
 
+// What some changes need at most.
+struct WriteSizes {
+  uint64_t rows = 0;
+  uint64_t run_bytes = 0;  // for the values that do not fit into a page
+
+  void add(std::string_view key, std::optional<std::string_view> value);
+};
+
 class Store {
  public:
   static Result<std::unique_ptr<Store>> create();
@@ -68,6 +76,8 @@ class Store {
   // Requires: sizes within kKeyBytesMax and kValueBytesMax. A failure changes nothing.
   Status put(std::string_view key, std::string_view value);
   Status erase(std::string_view key);
+  // True if these changes cannot fail, and need no slow work such as a rebuild.
+  bool can_write_quickly(const WriteSizes& sizes) const;
 
   // The number of the last transaction that was accepted.
   uint64_t head() const { return head_; }
@@ -75,6 +85,8 @@ class Store {
 
   Tree tree() const { return {*memory_, root_}; }  // valid until the next change
   std::shared_ptr<const Version> pin();
+  // Notices released pins, so that the next changes copy no page for them.
+  void collect_pins();
   // One short step of compacting the store and returning unused memory to the system. It counts as
   // a change for tree() and pin(). False: there is no more to do until a change or a pin's release.
   bool trim();
@@ -156,6 +168,7 @@ class Store {
   uint64_t head_ = 0;
   uint64_t row_hashes_ = 0, row_bytes_ = 0;  // sums over all rows
   uint64_t rows_ = 0;
+  uint64_t longest_spill_bytes_ = 0;  // that it has ever held
   SpaceBytes spaces_;
   uint64_t version_ = 1;                    // above that of every pin
   std::vector<Pin> pins_;                   // oldest first

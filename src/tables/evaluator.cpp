@@ -129,6 +129,11 @@ void Evaluator::set_tables(Pinned tables) {
   follow_tables();
 }
 
+void Evaluator::unpin() {
+  tables_.reset();
+  tasks_.unpin();
+}
+
 void Evaluator::submit(Request request) {
   const FlowId flow = request.command.session.value;
   waiting_.push({.flow = flow, .request = std::move(request)});

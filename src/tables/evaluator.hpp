@@ -91,6 +91,8 @@ class Evaluator {
   std::optional<Request> transaction_ended(const rsm::TransactionEnded& ended, Mono now);
   // Must follow the transactions that it includes, before the next step.
   void set_tables(Pinned tables);
+  // Releases the tables. Until set_tables(), only submit() and transaction_ended() may be called.
+  void unpin();
 
   Effects step(const Conditions& conditions);
   Mono next() const { return next_; }

@@ -11,7 +11,7 @@
 namespace raftcs::tables {
 namespace {
 
-constexpr size_t kWritesBytesExpected = 160;  // of a call; only for reserving
+constexpr size_t kExpectedWriteBytesMax = 4096;
 // A batch of queries ends here, so that the node sends these replies while the next ones are made.
 constexpr uint64_t kQueryResultBytesMax = 128 << 10;
 constexpr size_t kLoggedRefusalBytesMax = 2000;
@@ -52,7 +52,7 @@ std::vector<CallResult> Runtime::run(const Batch& batch, const store::Tree& appl
   std::vector<CallResult> results;
   results.reserve(batch.calls.size());
   uint64_t bytes = 0;
-  ByteWriter writes(kWritesBytesExpected * batch.calls.size());  // one block for all calls
+  ByteWriter writes(expected_write_bytes_ * batch.calls.size());  // one block for all calls
   std::vector<size_t> ends;
   ends.reserve(batch.calls.size());
   for (size_t i = 0;
@@ -75,6 +75,9 @@ std::vector<CallResult> Runtime::run(const Batch& batch, const store::Tree& appl
     results.push_back(std::move(result));
     if (may_be_withheld || (call.kind == Call::Kind::query && bytes >= kQueryResultBytesMax)) break;
   }
+  if (!results.empty())
+    expected_write_bytes_ =
+        std::min(writes.size() / results.size() * 5 / 4, kExpectedWriteBytesMax);
   const Bytes block = writes.take_bytes();
   for (size_t i = 0, begin = 0; i < results.size(); begin = ends[i++])
     if (ends[i] != begin) results[i].writes = block.slice(begin, ends[i] - begin);

@@ -48,7 +48,8 @@ class Runtime {
   Status binding_;
   std::optional<uint64_t> query_head_;  // of the tables that the last query read
   CallDeadline deadline_;
-  Allowance allowance_;  // what the running batch has left
+  size_t expected_write_bytes_ = 0;  // of a call, from the previous batch; only for reserving
+  Allowance allowance_;              // what the running batch has left
   Overlay tables_;
   MethodRun::Buffers buffers_;
   std::string argument_array_;

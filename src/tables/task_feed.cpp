@@ -19,13 +19,17 @@ bool has_tasks(const store::Version& tables) {
 }  // namespace
 
 TaskFeed::TaskFeed(const Pinned& tables)
-    : tables_(tables), summary_(tables->tree()), searched_to_(store::key_in(store::Space::hooks)) {
+    : tables_(tables),
+      has_tasks_(has_tasks(*tables)),
+      summary_(tables->tree()),
+      searched_to_(store::key_in(store::Space::hooks)) {
   find_starts();
 }
 
 void TaskFeed::set_tables(const Pinned& tables) {
+  tables_ = tables;
   // Most services have no tasks, and this runs for each commit.
-  if (!has_tasks(*std::exchange(tables_, tables)) && !has_tasks(*tables)) return;
+  if (!std::exchange(has_tasks_, has_tasks(*tables)) && !has_tasks_) return;
   summary_ = TaskSummary(tables_->tree());
   find_starts();
 }

@@ -20,6 +20,7 @@ class TaskFeed {
  public:
   explicit TaskFeed(const Pinned& tables);
   void set_tables(const Pinned& tables);
+  void unpin() { tables_.reset(); }  // see Evaluator
 
   // Both return the keys of rows. Call the matching function below when the log has accepted one.
   std::vector<std::string> take_timers(Clocks now);
@@ -53,6 +54,7 @@ class TaskFeed {
   void find_starts();
 
   Pinned tables_;
+  bool has_tasks_;                                // in those tables
   TaskSummary summary_;                           // every event-loop iteration steps every service
   size_t timers_ = 0, hooks_ = 0;                 // handed out and not done
   std::string last_hook_;                         // the key of the last one that was handed out

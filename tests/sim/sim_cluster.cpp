@@ -113,7 +113,7 @@ void Cluster::start(SimNode& n) {
   n.up = true;
   ++n.life;
   n.log_busy = n.apply_busy = n.snapshot_busy = n.halting_disk = false;
-  n.unreported = 0;
+  n.unreported = n.unreported_applies = 0;
   n.stalled_until = Mono();
   n.ticks.clear();
   n.seen_commit = n.seen_applied = n.seen_snapshot = n.seen_durable = n.seen_config = Index();
@@ -213,6 +213,7 @@ void Cluster::drive(SimNode& n) {
   if (p_.churn) note_membership(n);
   check_node(n);
   if (e.stopped) return stopped(n);
+  if (p_.tables > 0 && apply_in_loop(n, e.awaits_applied)) return drive(n);
   run_lanes(n);
   if (p_.tables > 0) tables_.take_jobs(n);
   Mono deadline = n.clock.global(n.node->next_deadline());

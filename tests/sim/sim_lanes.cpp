@@ -137,6 +137,22 @@ void Cluster::somebody_restarts(SimNode& n) {
   });
 }
 
+// A real apply thread is sometimes awake without a job. Entries are small here, so some of a
+// follower's are treated as awaited.
+bool Cluster::apply_in_loop(SimNode& n, bool is_awaited) {
+  if (!n.up || n.apply_jobs.empty() || n.apply_busy || n.unreported_applies > 0) return false;
+  if (faults_.chance(0.3)) return false;
+  tables_.take_jobs(n);
+  std::optional<server::ApplyDone> done = n.apply_in_loop(is_awaited || faults_.chance(0.5));
+  if (!done) return false;
+  hit("the event loop applied transactions");
+  if (!done->halted.is_ok()) fail("node " + to_string(n.id) + " halted: " + done->halted.text());
+  check_applied(n, *done);
+  n.told_applied = done->applied;
+  n.node->apply_done(std::move(*done), n.clock.local(now_));
+  return true;
+}
+
 void Cluster::run_apply_lane(SimNode& n) {
   const uint64_t life = n.life;
   n.apply_busy = true;
@@ -164,7 +180,9 @@ void Cluster::run_apply_lane(SimNode& n) {
     check_applied(n, *done);
     if (done->restored) hit("a state was restored");
     n.apply_busy = false;
+    ++n.unreported_applies;
     report(n, &n.apply_told, [this, &n, done] {
+      --n.unreported_applies;
       n.told_applied = done->applied;
       n.node->apply_done(std::move(*done), n.clock.local(now_));
     });

@@ -56,6 +56,7 @@ struct SimNode : test::NodeProcess {
   std::vector<std::function<void()>> kept;
   bool log_busy = false, apply_busy = false, snapshot_busy = false;
   Mono log_told, apply_told, snapshot_told;  // when the last result of the lane arrives
+  size_t unreported_applies = 0;
   size_t unreported = 0;                     // results that are on their way to the process
   Mono stalled_until;                        // a lane stands still
   std::set<Mono> ticks;           // global, of those that are scheduled

@@ -205,6 +205,7 @@ class Cluster {
   void run_lanes(SimNode& n);
   void run_log_lane(SimNode& n);
   void quiet_moment(SimNode& n, uint64_t life);
+  bool apply_in_loop(SimNode& n, bool is_awaited);
   void run_apply_lane(SimNode& n);
   void run_apart(SimNode& n, ServiceNum service);
   void write_checkpoint(SimNode& n, const server::WriteCheckpoint& job);

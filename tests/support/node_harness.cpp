@@ -213,7 +213,10 @@ bool NodeHarness::run_lanes(Machine& m) {
   if (!m.hold_apply && !m.apply_jobs.empty() && now_ >= m.apply_retry_at) {
     worked = true;
     server::ApplyDone done;
-    m.apply_lane->run(&m.apply_jobs, &done);
+    if (auto quick = m.stopped ? std::nullopt : m.apply_in_loop(m.awaits_applied))
+      done = std::move(*quick);
+    else
+      m.apply_lane->run(&m.apply_jobs, &done);
     if (done.halted.code() == RAFTCS_ERR_PLUGIN_LOAD)
       m.apply_retry_at = now_ + kLaneRetryNs;
     else if (!done.halted.is_ok())

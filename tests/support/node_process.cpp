@@ -61,6 +61,11 @@ void NodeProcess::take_jobs(server::NodeEffects* effects) {
     aparts[job.service].checkpoints.push_back(std::move(job));
 }
 
+std::optional<server::ApplyDone> NodeProcess::apply_in_loop(bool is_awaited) {
+  return apply_lane->run_in_loop(&apply_jobs, is_awaited,
+                                 [this](ServiceNum service) { node->unpin_tables(service); });
+}
+
 void NodeProcess::end() {
   node.reset();
   snapshot_lane.reset();

@@ -34,6 +34,8 @@ struct NodeProcess {
   // Requires: `dir` has been opened on `files`.
   void begin_lanes(std::unique_ptr<sim::LedgerTypes> with, const rsm::Limits& limits);
   void begin_node(raft::BootImage image, server::NodeEnvironment environment, Mono now);
+  // As the event loop does with the first of `apply_jobs`. The node must get the result at once.
+  std::optional<server::ApplyDone> apply_in_loop(bool is_awaited);
   void take_jobs(server::NodeEffects* effects);
   void end();  // the disk keeps what was written
 

@@ -84,7 +84,11 @@ struct LaneBounds {
   size_t past_hashes = 4'096;
   uint64_t mark_every = 4'096;  // entries; equal on all members
   size_t marks = 256;
-  size_t query_threads = 4;  // threads for one service's concurrent queries
+  // The event loop itself applies table transactions of up to so many rows. It has time for more
+  // on a member where no caller waits.
+  uint64_t in_loop_rows = 128, in_loop_unawaited_rows = 1024;
+  uint64_t in_loop_unawaited_bytes_min = 4096;  // smaller ones are cheaper to apply many at a time
+  size_t query_threads = 4;                     // threads for one service's concurrent queries
 };
 
 }  // namespace raftcs::server

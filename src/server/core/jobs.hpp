@@ -247,7 +247,7 @@ struct ApplyDone {
   std::vector<QueryItem> apart_queries;  // of decoupled services
   std::vector<QueryItem> table_queries;
   std::vector<LookedUp> looked_up;
-  rsm::TableVersions tables;  // at `applied`
+  rsm::TableVersions tables;  // at `applied`, of the services that have changed
   rsm::NamesView idempotency_keys;  // at `applied`, if one of `table_queries` begins an export
   std::vector<HashFound> hashes;               // none for an index that is too long ago
   std::shared_ptr<rsm::Snapshot> snapshot;     // to be written by the snapshot lane ...

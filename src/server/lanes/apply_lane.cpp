@@ -112,17 +112,53 @@ void ApplyLane::run(std::vector<ApplyJob>* jobs, ApplyDone* out) {
   }
   erase_front(jobs, at);
   if (watch_) watch_->run_ends();
-  out->applied = machine_.applied();
-  out->applied_time = machine_.time();
-  out->state_hash = whole_hash_;
-  out->next_timer = machine_.next_timer();
-  out->wants_presence = machine_.wants_presence();
-  out->pushes_dropped = machine_.pushes_dropped();
-  out->names = machine_.names();
-  out->tables = machine_.pin_tables();
+  next_timer_ = machine_.next_timer();
+  describe_state(out);
+  machine_.pin_changed_tables(&out->tables);
   for (const QueryItem& item : out->table_queries)
     if (tables::begins_export(item.payload.view()))
       out->idempotency_keys = machine_.idempotency_keys();
+}
+
+void ApplyLane::describe_state(ApplyDone* out) const {
+  out->applied = machine_.applied();
+  out->applied_time = machine_.time();
+  out->state_hash = whole_hash_;
+  out->next_timer = next_timer_;
+  out->wants_presence = machine_.wants_presence();
+  out->pushes_dropped = machine_.pushes_dropped();
+  out->names = machine_.names();
+}
+
+std::vector<ServiceNum> ApplyLane::quick_writers(const ApplyEntries& job, bool is_awaited) const {
+  if (!other_past_.is_ok()) return {};
+  uint64_t bytes = 0;
+  for (const raft::Entry& entry : job.entries) {
+    if (entry.index.value % bounds_.mark_every == 0) return {};  // plugins compute digests there
+    bytes += entry.payload.size();
+  }
+  if (!is_awaited && bytes < bounds_.in_loop_unawaited_bytes_min) return {};
+  return machine_.quick_writers(job.entries,
+                                is_awaited ? bounds_.in_loop_rows : bounds_.in_loop_unawaited_rows);
+}
+
+// The history of results is written by the next run(). No replaced plugin can change these results.
+std::optional<ApplyDone> ApplyLane::run_in_loop(std::vector<ApplyJob>* jobs, bool is_awaited,
+                                                const std::function<void(ServiceNum)>& unpin) {
+  auto* job = jobs->empty() ? nullptr : std::get_if<ApplyEntries>(&jobs->front());
+  if (job == nullptr) return std::nullopt;
+  const std::vector<ServiceNum> writers = quick_writers(*job, is_awaited);
+  if (writers.empty()) return std::nullopt;
+  for (const ServiceNum service : writers) unpin(service);
+  std::optional<ApplyDone> done(std::in_place);
+  const auto apply = [&] {
+    for (const raft::Entry& entry : job->entries)
+      if (done->halted.is_ok()) done->halted = apply_entry(entry, &*done);
+  };
+  machine_.write_in_place(writers, std::cref(apply), &done->tables);
+  if (done->halted.is_ok()) erase_front(jobs, 1);  // otherwise run() tries the rest again
+  describe_state(&*done);
+  return done;
 }
 
 Status ApplyLane::run_one(ApplyJob& job, ApplyDone* out) {
@@ -242,23 +278,28 @@ Status ApplyLane::apply_entries(ApplyEntries& job, ApplyDone* out) {
   Status status = other_past_;
   size_t n = 0;
   for (; status.is_ok() && n < job.entries.size() && !is_full(*out); ++n) {
-    if (job.entries[n].index <= machine_.applied()) continue;  // in a snapshot that came first
-    const size_t replies = out->output.replies.size(), pushes = out->output.pushes.size();
-    status = machine_.apply(job.entries[n], &out->output);
-    out->result_bytes += bytes_from(out->output, replies, pushes);
-    if (!status.is_ok()) break;
-    note_hash();
-    if (!watch_) continue;
-    const Index at = machine_.applied();
-    other_past_ = watch_->applied(job.entries[n], machine_, whole_hash_,
-                                  mark_at(at).index == at ? mark_at(at).digest : std::nullopt);
-    status = other_past_;
-    if (status.is_ok()) continue;
-    out->output.replies.resize(replies);
-    out->output.pushes.resize(pushes);
+    status = apply_entry(job.entries[n], out);
+    if (!status.is_ok() && other_past_.is_ok()) break;  // it is tried again
   }
   erase_front(&job.entries, n);
   return status;
+}
+
+Status ApplyLane::apply_entry(const raft::Entry& entry, ApplyDone* out) {
+  if (entry.index <= machine_.applied()) return Status::ok();  // in a snapshot that came first
+  const size_t replies = out->output.replies.size(), pushes = out->output.pushes.size();
+  const Status status = machine_.apply(entry, &out->output);
+  out->result_bytes += bytes_from(out->output, replies, pushes);
+  RCS_TRY(status);
+  note_hash();
+  if (!watch_) return Status::ok();
+  const Index at = machine_.applied();
+  other_past_ = watch_->applied(entry, machine_, whole_hash_,
+                                mark_at(at).index == at ? mark_at(at).digest : std::nullopt);
+  if (other_past_.is_ok()) return Status::ok();
+  out->output.replies.resize(replies);
+  out->output.pushes.resize(pushes);
+  return other_past_;
 }
 
 Status ApplyLane::restore(const ApplyRestore& job, ApplyDone* out) {

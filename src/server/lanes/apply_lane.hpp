@@ -37,6 +37,11 @@ class ApplyLane {
   // why), or the results in *out are many or old. What is unfinished stays in *jobs. One entry is
   // never divided, and one query or list is not.
   void run(std::vector<ApplyJob>* jobs, ApplyDone* out);
+  // Runs the first job if it has only small table transactions, which neither run a user's code
+  // nor use the disk. `unpin` must release the node's pins of a service, so that its pages change
+  // in place unless a reader has pinned them. Requires: the node has all earlier results.
+  std::optional<ApplyDone> run_in_loop(std::vector<ApplyJob>* jobs, bool is_awaited,
+                                       const std::function<void(ServiceNum)>& unpin);
   rsm::TablesTrimmed trim_tables() { return machine_.trim_tables(); }
   const rsm::Machine& machine() const { return machine_; }
   static bool only_entries(const std::vector<ApplyJob>& jobs);
@@ -66,6 +71,9 @@ class ApplyLane {
   void list(const ApplyList& job, ApplyDone* out);
   void measure(const ApplyMeasure& job, ApplyDone* out);
   Status apply_entries(ApplyEntries& job, ApplyDone* out);
+  Status apply_entry(const raft::Entry& entry, ApplyDone* out);
+  std::vector<ServiceNum> quick_writers(const ApplyEntries& job, bool is_awaited) const;
+  void describe_state(ApplyDone* out) const;
   Status restore(const ApplyRestore& job, ApplyDone* out);
   Status begin_snapshot(const ApplyBeginSnapshot& job, ApplyDone* out);
 
@@ -90,6 +98,7 @@ class ApplyLane {
   std::vector<Past> past_;   // of the last entries, each at its index modulo the size
   std::vector<Mark> marks_;  // likewise
   uint64_t whole_hash_;      // of the last entry: the machine's own may be of half of the next one
+  LogTime next_timer_ = LogTime::never();  // of the inline services, after the last run()
   DigestSchedule digests_;
   std::function<Mono()> clock_;
   std::function<bool()> enough_, ended_;

@@ -58,11 +58,12 @@ class Outbox {
     fill(handed_);
   }
   void wake() { wake_(); }
-  // Wakes the core if results of the apply thread are pending.
+  bool has_applied() {  // results of the apply thread are pending
+    const std::lock_guard lock(mutex_);
+    return !handed_.apply.empty();
+  }
   void wake_if_applied() {
-    bool untold = false;
-    leave([&](const Handed& handed) { untold = !handed.apply.empty(); });
-    if (untold) wake_();
+    if (has_applied()) wake_();
   }
   // [apply thread] Blocks while too many results are pending. Returns false if the server is
   // stopping.

@@ -60,6 +60,15 @@ class Worker {
     std::unique_lock lock(mutex_);
     if (!queue_.empty()) wake(lock);
   }
+  // Calls `work` in place of the thread, if that is asleep and has no job. If `work` returns true,
+  // a quiet moment follows, as after a job.
+  template <class Work>
+  void stand_in(const Work& work) {
+    std::unique_lock lock(mutex_);
+    if (!sleeps_ || !queue_.empty() || !jobs_.empty() || !work()) return;
+    idle_work_ = idle_ != nullptr;
+    if (!naps_) wake(lock);
+  }
   bool has_jobs() {
     std::lock_guard lock(mutex_);
     return !queue_.empty();
@@ -94,35 +103,34 @@ class Worker {
 
   void loop() {
     prepare_thread(name_);
-    std::vector<Job> jobs;
-    bool idle_work = idle_ != nullptr;
+    idle_work_ = idle_ != nullptr;
     while (true) {
       bool last;
       {
         std::unique_lock lock(mutex_);
         auto wanted = [&] { return stopping_ || !queue_.empty(); };
-        if (jobs.empty() && idle_work) {
+        if (jobs_.empty() && idle_work_) {
           naps_ = true;
           const bool is_wanted = wait(lock, sys::mono_in_ms(quiet_ms_), wanted);
           naps_ = false;
           if (!is_wanted) {
             lock.unlock();
-            idle_work = idle_();
+            idle_work_ = idle_();
             continue;
           }
-        } else if (jobs.empty()) {
-          wait(lock, Mono::never(), wanted);
+        } else if (jobs_.empty()) {
+          wait(lock, Mono::never(), [&] { return wanted() || idle_work_; });
         } else {
           wait(lock, sys::mono_in_ms(retry_ms_),
                [&] { return stopping_ || (retry_early_ && !queue_.empty()); });
         }
         last = stopping_;
-        for (Job& job : queue_) jobs.push_back(std::move(job));
+        for (Job& job : queue_) jobs_.push_back(std::move(job));
         queue_.clear();
       }
-      if (!jobs.empty()) {
-        run_(&jobs);
-        idle_work = idle_ != nullptr;
+      if (!jobs_.empty()) {
+        run_(&jobs_);
+        idle_work_ = idle_ != nullptr;
       }
       if (last) return;
     }
@@ -139,6 +147,9 @@ class Worker {
   std::mutex mutex_;
   sys::Semaphore woken_;
   std::vector<Job> queue_;
+  // Only the thread uses these two, except while it sleeps.
+  std::vector<Job> jobs_;
+  bool idle_work_ = false;
   bool stopping_ = false;
   bool sleeps_ = false;  // and nobody has woken it yet
   bool naps_ = false;    // it waits for quiet_ms_ at most

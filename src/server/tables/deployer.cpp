@@ -14,6 +14,8 @@ constexpr DurationNs kCodeReportPatienceNs = 30 * kNsPerSecond;
 // The leader's own file usually follows within this time, which saves an election.
 constexpr DurationNs kOutvotedPatienceNs = 2 * kNsPerSecond;
 constexpr DurationNs kUnsettledPlanNs = 200 * kNsPerMs;
+// Reports are due at multiples of this, so that many services share an event-loop iteration.
+constexpr DurationNs kReportStepNs = 100 * kNsPerMs;
 constexpr size_t kDigestPrefixMin = 8;
 
 }  // namespace
@@ -58,7 +60,7 @@ void Deployer::step() {
   reported_to_ = node_.view.leader;
   next_ = Mono::never();
   if (node_.cluster_level < rsm::kLevelDeployments) return;
-  next_ = node_.now + kReportIntervalNs;
+  next_ = node_.now + (kReportIntervalNs - node_.now.ns % kReportStepNs);
   if (is_leading_) return lead();
   if (reported_to_ && !node_.leads())
     node_.send_contact(reported_to_, reported_to_,

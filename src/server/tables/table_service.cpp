@@ -75,6 +75,7 @@ void TableService::post(uint64_t epoch, tables::BatchJob&& job) {
 void TableService::set_tables(tables::Pinned applied) {
   if (applied == tables_) return;
   tables_ = std::move(applied);
+  data_bytes_ = tables_->data_bytes();
   if (evaluator_) evaluator_->set_tables(tables_);
   const store::Tree tree = tables_->tree();
   const auto has_rows = [this](store::Space space) { return tables_->space_bytes(space) != 0; };
@@ -95,6 +96,11 @@ void TableService::set_tables(tables::Pinned applied) {
   if (has_changed) deployment_bytes_ = tables::deployment_bytes(tree);
   task_failure_ = std::move(failure);
   code_changed();
+}
+
+void TableService::unpin() {
+  tables_.reset();
+  if (evaluator_) evaluator_->unpin();
 }
 
 void TableService::code_event(CodeEvent&& event) {

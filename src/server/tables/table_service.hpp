@@ -25,6 +25,7 @@ class TableService final : private tables::SessionView {
   std::vector<tables::Request> close();  // returns the commands without an answer
 
   void set_tables(tables::Pinned applied);
+  void unpin();  // until set_tables(), in the same iteration
   void code_event(CodeEvent&& event);
   void ran(TablesRan&& done);
   TableQueries& queries() { return queries_; }
@@ -60,6 +61,7 @@ class TableService final : private tables::SessionView {
   const tables::Limits& limits() const { return limits_; }
   bool has_timers() const { return has_timers_; }
   uint64_t bytes() const { return tables_->bytes; }
+  uint64_t data_bytes() const { return data_bytes_; }
   uint64_t deployment_bytes() const { return deployment_bytes_; }
   bool has_code() const { return code_ != nullptr; }
   const tables::Definition& definition() const { return code_->definition; }  // requires code
@@ -94,7 +96,7 @@ class TableService final : private tables::SessionView {
 
   tables::Pinned tables_;
   std::string schema_, task_failure_;  // as in `tables_`
-  uint64_t deployment_bytes_ = 0;
+  uint64_t data_bytes_ = 0, deployment_bytes_ = 0;
   bool has_timers_ = false, are_timers_paused_ = false;
   store::ImportState import_;
 

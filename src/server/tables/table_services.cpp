@@ -78,16 +78,16 @@ void TableServices::describe(PluginFile* plugin) const {
   }
 }
 
-bool TableServices::have_timers() const {
-  return std::any_of(services_.begin(), services_.end(),
-                     [](const auto& each) { return each.second.has_timers(); });
+void TableServices::Totals::add(const TableService& service) {
+  data_bytes += service.data_bytes();
+  deployment_bytes += service.deployment_bytes();
+  if (service.has_timers()) ++with_timers;
 }
 
-uint64_t TableServices::data_bytes() const {
-  uint64_t bytes = 0;
-  for (const auto& [num, service] : services_)
-    bytes += service.applied()->data_bytes() - service.deployment_bytes();
-  return bytes;
+void TableServices::Totals::remove(const TableService& service) {
+  data_bytes -= service.data_bytes();
+  deployment_bytes -= service.deployment_bytes();
+  if (service.has_timers()) --with_timers;
 }
 
 Mono TableServices::next() const {
@@ -112,12 +112,17 @@ void TableServices::set_tables(ServiceNum num, tables::Pinned applied) {
   } else if (at->second.applied() == applied) {
     return;
   } else {
-    deployment_bytes_ -= at->second.deployment_bytes();
+    totals_.remove(at->second);
     at->second.set_tables(applied);
   }
-  deployment_bytes_ += at->second.deployment_bytes();
+  totals_.add(at->second);
   readers_[num].set_tables(std::move(applied));
   schedule_.wake(num);
+}
+
+void TableServices::unpin(ServiceNum service) {
+  services_.at(service).unpin();
+  readers_.at(service).set_tables(nullptr);
 }
 
 void TableServices::applied(ApplyDone& done) {
@@ -157,16 +162,19 @@ void TableServices::applied(ApplyDone& done) {
         {std::move(item), {{RAFTCS_ERR_BUSY, done.halted.text()}, 0, {}}, {}}};
     sessions_.requests.answer_queries(refusal);
   }
-  if (done.restored || !done.output.services_renamed.empty())
+  if (done.restored || !done.output.services_renamed.empty()) {
+    ++name_changes_;
     for (auto& [num, service] : services_)
       if (info_of(num) != node_.services.end()) wake(num)->renamed();
+  }
   if (!done.restored && done.output.services_dropped.empty()) return;
   for (auto next = services_.begin(); next != services_.end();) {
     if (info_of((next++)->first) != node_.services.end()) continue;
     auto dropped = services_.extract(std::prev(next));
     readers_.erase(dropped.key());
     schedule_.remove(dropped.key());
-    deployment_bytes_ -= dropped.mapped().deployment_bytes();
+    totals_.remove(dropped.mapped());
+    ++name_changes_;
     // The log refuses them, or finds that they were applied before.
     const std::vector<tables::Request> unanswered = dropped.mapped().close();
     for (const tables::Request& request : unanswered) sessions_.proposals.add(request.command);
@@ -311,7 +319,8 @@ void TableServices::step_commands() {
   if (std::exchange(leader_and_level_, leader_and_level) != leader_and_level) wake_all();
   schedule_.begin_iteration(node_.now, [this](ServiceNum num) { return idle_until(num); });
   RCS_CHECK(schedule_.size() == services_.size());
-  ledger_.set_quota(quota_bytes_ + std::min(deployment_bytes_, tables::kNoQuota - quota_bytes_));
+  ledger_.set_quota(quota_bytes_ +
+                    std::min(totals_.deployment_bytes, tables::kNoQuota - quota_bytes_));
   std::vector<Successor> successors;
   for (const auto& [num, state] : schedule_.awake()) {
     TableService& service = services_.at(num);

@@ -28,12 +28,17 @@ class TableServices {
   Deployer* deployer(ServiceNum service);
   bool watches(const std::string& file) const;
   void describe(PluginFile* plugin) const;  // if a service refuses or holds that file
-  bool have_timers() const;
+  bool have_timers() const { return totals_.with_timers != 0; }
   bool empty() const { return services_.empty(); }
-  uint64_t data_bytes() const;  // of all applied tables, as the quota counts them
+  // Of all applied tables, as the quota counts them.
+  uint64_t data_bytes() const { return totals_.data_bytes - totals_.deployment_bytes; }
+  // After an iteration, these include every service that it has changed.
+  const auto& awake() const { return schedule_.awake(); }
+  uint64_t name_changes() const { return name_changes_; }  // renames, drops and restores
   void set_quota(uint64_t bytes) { quota_bytes_ = bytes; }
 
-  void applied(ApplyDone& done);  // after NodeState::services is up to date
+  void unpin(ServiceNum service);  // applied() must follow at once, with new tables
+  void applied(ApplyDone& done);   // after NodeState::services is up to date
   void done(TableDone&& done);
   void code_reported(const wire::PeerEnvelope& from, const wire::PeerContact& contact);
   void log_failure(ServiceNum service, const std::string& reason);
@@ -50,6 +55,15 @@ class TableServices {
     ServiceNum service;  // evaluates the session's commands, and its budget pays for the held ones
     size_t evaluating = 0;
     std::deque<tables::Request> held;
+  };
+
+  struct Totals {
+    uint64_t data_bytes = 0;
+    uint64_t deployment_bytes = 0;  // the part of those that the quota does not count
+    uint64_t with_timers = 0;       // services
+
+    void add(const TableService& service);
+    void remove(const TableService& service);
   };
 
   // For an event that may give the service work. Null: there is no such service.
@@ -75,7 +89,8 @@ class TableServices {
   std::map<ServiceNum, tables::ToolReader> readers_;  // of the same services
   StepSchedule schedule_;                             // of the same services
   std::pair<NodeId, uint32_t> leader_and_level_;      // when all services were last woken
-  uint64_t deployment_bytes_ = 0;  // of all services, which the quota does not count
+  Totals totals_;
+  uint64_t name_changes_ = 0;
   QueryClock clock_;
   CodeLeadership leadership_;
   ToolAudit audit_;

@@ -1,0 +1,69 @@
+// table_pins.cpp: see table_pins.hpp.
+#include "rsm/table_pins.hpp"
+
+#include <algorithm>
+
+#include "rsm/table_state.hpp"
+
+namespace raftcs::rsm {
+namespace {
+
+constexpr uint64_t kQuickBytesPerRow = 1024;  // bounds values, replies and pushes
+
+}  // namespace
+
+void pin_changed(State& state, TableVersions* out) {
+  for (const ServiceNum num : state.changed_tables)
+    if (const Service* service = state.service(num))
+      out->emplace_back(num, store_of(*service).pin());
+  state.untrimmed_tables.merge(state.changed_tables);
+  state.changed_tables.clear();
+}
+
+TablesTrimmed trim_changed(State& state) {
+  TablesTrimmed trimmed;
+  std::erase_if(state.untrimmed_tables, [&state](ServiceNum num) {
+    const Service* service = state.service(num);
+    if (service == nullptr) return true;
+    store::Store& tables = store_of(*service);
+    const bool has_more = tables.trim() || tables.has_old_pins();
+    if (!tables.is_pinned()) state.changed_tables.insert(num);
+    return !has_more;
+  });
+  trimmed.has_more = !state.untrimmed_tables.empty();
+  trimmed.needs_new_pins = !state.changed_tables.empty();
+  return trimmed;
+}
+
+[[gnu::flatten]] std::vector<ServiceNum> find_quick_writers(const State& state,
+                                                            std::span<const raft::Entry> entries,
+                                                            uint64_t rows_max) {
+  std::vector<ServiceNum> writers;
+  store::WriteSizes sizes;
+  const auto add = [&](std::string_view key, std::optional<std::string_view> value) {
+    sizes.add(key, value);
+    // Enabling hooks writes a further row for each session.
+    return sizes.rows <= rows_max && key != store::kHooksKey;
+  };
+  uint64_t bytes = 0, transactions = 0;
+  for (const raft::Entry& entry : entries) {
+    bytes += entry.payload.size();
+    if (entry.type != raft::EntryType::ops || bytes > rows_max * kQuickBytesPerRow) return {};
+    ServiceNum num;
+    Bytes writes;
+    for (ByteReader in(Bytes::borrow(entry.payload.data(), entry.payload.size())); !in.at_end();) {
+      if (++transactions > rows_max || !skim_transaction(&in, &num, &writes) ||
+          !store::for_each_write(writes, add))
+        return {};
+      if (std::ranges::find(writers, num) == writers.end()) writers.push_back(num);
+    }
+  }
+  for (const ServiceNum num : writers) {
+    const Service* service = state.service(num);
+    if (service == nullptr || !service->has_tables || !store_of(*service).can_write_quickly(sizes))
+      return {};
+  }
+  return writers;
+}
+
+}  // namespace raftcs::rsm

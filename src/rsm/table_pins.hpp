@@ -1,0 +1,17 @@
+// table_pins.hpp: pins and trims the stores that have changed, and finds the entries that may
+// change them in place. The functions of Machine describe the results.
+#pragma once
+
+#include <span>
+#include <vector>
+
+#include "rsm/state.hpp"
+
+namespace raftcs::rsm {
+
+void pin_changed(State& state, TableVersions* out);
+TablesTrimmed trim_changed(State& state);
+std::vector<ServiceNum> find_quick_writers(const State& state, std::span<const raft::Entry> entries,
+                                           uint64_t rows_max);
+
+}  // namespace raftcs::rsm

@@ -3,8 +3,13 @@
 find_package(Python3 COMPONENTS Interpreter)
 if(Python3_FOUND AND NOT RAFTCS_SANITIZE)
   set(described ${CMAKE_CURRENT_BINARY_DIR}/described)
-  set(programs raftcs-cli raftcs-server raftcs-bench raftcs-plugin-check)
+  set(programs raftcs-cli raftcs-server raftcs-plugin-check)
   set(completed server:raftcs-server tools:raftcs)  # component and program
+  if(TARGET raftcs-bench)
+    list(APPEND programs raftcs-bench)
+    install(FILES ${described}/man/raftcs-bench.1.gz DESTINATION ${CMAKE_INSTALL_MANDIR}/man1
+      COMPONENT tools)
+  endif()
   if(TARGET raftcs-gateway)
     list(APPEND programs raftcs-gateway)
     list(APPEND completed gateway:raftcs-gateway)
@@ -22,7 +27,7 @@ if(Python3_FOUND AND NOT RAFTCS_SANITIZE)
     COMPONENT server)
   install(FILES ${described}/man/raftcs-plugin-check.1.gz DESTINATION ${CMAKE_INSTALL_MANDIR}/man1
     COMPONENT development)
-  install(FILES ${described}/man/raftcs.1.gz ${described}/man/raftcs-bench.1.gz
+  install(FILES ${described}/man/raftcs.1.gz
     DESTINATION ${CMAKE_INSTALL_MANDIR}/man1 COMPONENT tools)
   foreach(pair ${completed})
     string(REPLACE ":" ";" pair ${pair})

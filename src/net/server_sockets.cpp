@@ -109,6 +109,7 @@ class ZmqServerSockets final : public ServerSockets {
     if (clients_dirty_) drain_clients(out);
     if (!out->empty()) {
       peers_dirty_ = true;  // busy clients never keep peers waiting for more than a turn
+      may_watched_be_readable_ = true;
       look_at_lines(false);
       return;
     }
@@ -117,6 +118,7 @@ class ZmqServerSockets final : public ServerSockets {
     poller_.add(waker_.fd());
     poller_.add(clients_fd_);
     poller_.add(peers_fd_);
+    poller_.add(watched_fd_);
     poller_.add(clients_.events_fd());
     poller_.add(peers_in_.events_fd());
     peers_.watch(&poller_);
@@ -127,8 +129,11 @@ class ZmqServerSockets final : public ServerSockets {
     waker_.drain();
     if (poller_.readable(2)) drain_peers(out);
     if (poller_.readable(1)) drain_clients(out);
-    look_at_lines(poller_.readable_from(3));
+    may_watched_be_readable_ = poller_.readable(3);
+    look_at_lines(poller_.readable_from(4));
   }
+  void watch(int fd) override { watched_fd_ = fd; }
+  bool may_watched_be_readable() const override { return may_watched_be_readable_; }
 
   LocalListener& local() override { return *local_; }
   void take_local(std::vector<ServerInput>* out) override {
@@ -258,6 +263,8 @@ class ZmqServerSockets final : public ServerSockets {
   Mono looked_at_;
   int clients_fd_ = -1;
   int peers_fd_ = -1;
+  int watched_fd_ = -1;
+  bool may_watched_be_readable_ = false;
   bool clients_dirty_ = true;
   bool peers_dirty_ = true;
   bool lines_changed_ = false;  // the poller may not have all descriptors

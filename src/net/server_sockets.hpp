@@ -94,6 +94,9 @@ class ServerSockets {
   // Frames of clients in this process do not end a poll(), and only take_local() returns them.
   virtual LocalListener& local() = 0;
   virtual void take_local(std::vector<ServerInput>* out) = 0;
+  // poll() also ends when this descriptor is readable.
+  virtual void watch(int fd) = 0;
+  virtual bool may_watched_be_readable() const = 0;  // after a poll()
   virtual void wake() = 0;
   virtual void close() = 0;  // frees the addresses; only wake() may be called afterwards
   virtual uint64_t foreign_frames() const = 0;  // dropped: own identity, several parts

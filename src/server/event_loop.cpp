@@ -26,7 +26,7 @@ void RealServer::start_service_lanes() {
   service_threads_ = std::make_unique<ServiceThreads>(ServiceThreads::Environment{
       options_, *fs_, plugins_, outbox_, [this](bool is_busy) { hand_over(is_busy); }, end_lanes_,
       kTellNs});
-  table_threads_ = std::make_unique<TableThreads>(TableThreads::Environment{
+  table_threads_ = std::make_unique<TableThreads>(TableEnvironment{
       options_, *fs_, plugins_, [this](int level, const std::string& line) { log(level, line); },
       [this](TableDone&& done) {
         outbox_.leave([&](Handed& o) { o.tables.push_back(std::move(done)); });
@@ -159,11 +159,16 @@ void RealServer::run_core() {
   sockets_->local().set_on_frame(
       // NOLINTNEXTLINE(bugprone-exception-escape): std::visit throws only for a valueless job.
       [this](size_t bytes) noexcept { hand_over(bytes > kLocalTurnBytesMax); });
+  if (table_threads_) sockets_->watch(table_threads_->fd());
   sockets_->wake();  // for frames that came earlier
   std::vector<net::ServerInput> inputs;
   while (!finished_) {
     inputs.clear();
     sockets_->poll(next_deadline(), &inputs, &lock);
+    if (table_threads_) {
+      for (TableDone& done : table_threads_->collect(sockets_->may_watched_be_readable()))
+        outbox_.leave([&](Handed& o) { o.tables.push_back(std::move(done)); });
+    }
     if (!finished_ && turn(&inputs)) {
       lock.unlock();
       board_->interrupt();
@@ -179,7 +184,8 @@ void RealServer::run_core() {
 }
 
 Mono RealServer::next_deadline() const {
-  const Mono deadline = node_->next_deadline();
+  Mono deadline = node_->next_deadline();
+  if (table_threads_) deadline = std::min(deadline, table_threads_->next_deadline());
   return monitor_ ? std::min(deadline, monitor_->next()) : deadline;
 }
 

@@ -98,8 +98,16 @@ Result<std::unique_ptr<ChildProcess>> ChildProcess::start(const std::vector<std:
   for (const std::string& word : arguments) words.push_back(const_cast<char*>(word.c_str()));
   words.push_back(nullptr);
   const Setup setup(out.get(), given.get(), link.get());
-  const int error = ::posix_spawn(&child->pid_, words[0], setup.actions(), setup.attributes(),
-                                  words.data(), environ);
+  int error = 0;
+  const auto spawn = [&] {
+    error = ::posix_spawn(&child->pid_, words[0], setup.actions(), setup.attributes(), words.data(),
+                          environ);
+  };
+  if (child->limits_.watcher != nullptr) {
+    RCS_TRY(child->limits_.watcher->run(spawn));
+  } else {
+    spawn();
+  }
   if (error != 0) return failed("cannot start " + arguments[0], error);
   child->ended_ = false;
   RCS_TRY(child->start_watching());
@@ -122,6 +130,12 @@ Status ChildProcess::start_watching() {
     ::fcntl(each, F_SETSIG, SIGKILL);
     ::fcntl(each, F_SETFL, O_ASYNC);
   }
+  observed_.pause_ms = kLookMinMs;
+  if (limits_.watcher != nullptr) {
+    if (clockid_t clock{}; ::clock_getcpuclockid(pid_, &clock) == 0) observed_.cpu_clock = clock;
+    limits_.watcher->add(this, mono_in_ms(kLookMinMs), [this] { return check_shared(); });
+    return Status::ok();
+  }
   try {
     const BlockedSignals blocked;
     watcher_ = std::thread([this] { watch(); });
@@ -142,39 +156,78 @@ bool ChildProcess::has_outgrown(uint64_t bytes) {
   return is_outgrown_;
 }
 
-// The child's output closes shortly before it exits. The time that the child spends stopped is a
-// sum of poll intervals, so stopping and continuing all processes together does not count.
+// The child's output closes shortly before it exits.
 void ChildProcess::watch() {
   ::pthread_setname_np(::pthread_self(), "rcs-watch");
   pollfd ends[] = {{ended_end_.get(), POLLIN, 0}, {output_.get(), 0, 0}};
-  DurationNs stopped_ns = 0;
-  bool is_reported = false;
-  for (uint64_t pause_ms = kLookMinMs;;) {
-    ::poll(ends, 2, static_cast<int>(pause_ms));
+  while (true) {
+    ::poll(ends, 2, static_cast<int>(observed_.pause_ms));
     if (ends[0].revents != 0 || !is_running()) break;
-    ProcessTree tree;
-    try {
-      tree = inspect_process_tree(pid_);
-      siginfo_t found{};  // needs no /proc
-      ::waitid(P_PID, pid_, &found, WSTOPPED | WNOWAIT | WNOHANG);
-      tree.is_stopped = tree.is_stopped || found.si_pid != 0;
-      if (limits_.on_stopped && is_reported != (tree.is_stopped && stopped_ns > 0)) {
-        limits_.on_stopped(!is_reported);
-        is_reported = !is_reported;
-      }
-    } catch (const std::exception&) {  // out of memory; the next check may succeed
-    }
-    stopped_ns = tree.is_stopped ? stopped_ns + static_cast<DurationNs>(pause_ms) * kNsPerMs : 0;
-    if (stopped_ns > limits_.stopped_ns) is_stopped_too_long_ = true;
-    if (has_outgrown(tree.memory_bytes) || is_stopped_too_long_) ::kill(-pid_, SIGKILL);
-    pause_ms = std::min(2 * pause_ms, kLookMaxMs);
-    if (const uint64_t limit = limits_.memory_bytes; limit != 0) {
-      const uint64_t room = limit - std::min(limit, tree.memory_bytes);
-      pause_ms = std::min(pause_ms, std::max(room / kGrowthBytesPerMs, kLookMinMs));
-    }
-    if (ends[1].revents != 0) ends[1].fd = -1, pause_ms = 1;
+    inspect();
+    enforce_limits();
+    if (ends[1].revents == 0) continue;
+    ends[1].fd = -1;
+    observed_.pause_ms = 1;
   }
   ::shutdown(own_end_.get(), SHUT_RDWR);
+}
+
+// Checks are due at multiples of their pause, so that idle children share one wake-up.
+Mono ChildProcess::check_shared() {
+  if (may_have_changed()) {
+    if (!is_running()) {
+      ::shutdown(own_end_.get(), SHUT_RDWR);
+      return Mono::never();
+    }
+    inspect();
+  }
+  enforce_limits();
+  const Mono now = mono_now();
+  const DurationNs pause_ns = static_cast<DurationNs>(observed_.pause_ms) * kNsPerMs;
+  return now + (pause_ns - now.ns % pause_ns);
+}
+
+// A process cannot grow, fork, stop or exit without running, and reading /proc costs far more.
+bool ChildProcess::may_have_changed() {
+  timespec used{};
+  if (!observed_.cpu_clock || ::clock_gettime(*observed_.cpu_clock, &used) != 0) return true;
+  const DurationNs cpu_ns = used.tv_sec * kNsPerSecond + used.tv_nsec;
+  return std::exchange(observed_.cpu_ns, cpu_ns) != cpu_ns || observed_.tree.has_descendants ||
+         observed_.tree.is_stopped;
+}
+
+void ChildProcess::inspect() {
+  ProcessTree& tree = observed_.tree;
+  tree = {};
+  try {
+    tree = inspect_process_tree(pid_);
+    siginfo_t found{};  // needs no /proc
+    ::waitid(P_PID, pid_, &found, WSTOPPED | WNOWAIT | WNOHANG);
+    tree.is_stopped = tree.is_stopped || found.si_pid != 0;
+    const bool stays_stopped = tree.is_stopped && observed_.stopped_ns > 0;
+    if (limits_.on_stopped && observed_.is_stop_reported != stays_stopped) {
+      limits_.on_stopped(stays_stopped);
+      observed_.is_stop_reported = stays_stopped;
+    }
+  } catch (const std::exception&) {
+    observed_.cpu_ns = -1;  // Memory has run out, and the next check tries again.
+  }
+}
+
+// The time that the child spends stopped is a sum of pauses, so stopping and continuing all
+// processes together does not count.
+void ChildProcess::enforce_limits() {
+  const ProcessTree& tree = observed_.tree;
+  uint64_t& pause_ms = observed_.pause_ms;
+  observed_.stopped_ns =
+      tree.is_stopped ? observed_.stopped_ns + static_cast<DurationNs>(pause_ms) * kNsPerMs : 0;
+  if (observed_.stopped_ns > limits_.stopped_ns) is_stopped_too_long_ = true;
+  if (has_outgrown(tree.memory_bytes) || is_stopped_too_long_) ::kill(-pid_, SIGKILL);
+  pause_ms = std::min(2 * pause_ms, kLookMaxMs);
+  if (const uint64_t limit = limits_.memory_bytes; limit != 0) {
+    const uint64_t room = limit - std::min(limit, tree.memory_bytes);
+    pause_ms = std::min(pause_ms, std::max(room / kGrowthBytesPerMs, kLookMinMs));
+  }
 }
 
 bool ChildProcess::has_ended() {
@@ -197,6 +250,7 @@ void ChildProcess::end() {
     for (const pid_t each : {pid_, -pid_}) ::kill(each, SIGKILL);
   ::shutdown(own_end_.get(), SHUT_RDWR);
   if (watcher_.joinable()) watcher_.join();
+  if (limits_.watcher != nullptr) limits_.watcher->remove(this);
   state_ = reap_child(pid_);
   while (::getpid() == 1 && (::waitpid(-pid_, nullptr, 0) > 0 || errno == EINTR)) continue;
 }

@@ -23,7 +23,9 @@
 
 #include "base/result.hpp"
 #include "base/time.hpp"
+#include "sys/child_watcher.hpp"
 #include "sys/descriptors.hpp"
+#include "sys/process_tree.hpp"
 
 namespace raftcs::sys {
 
@@ -31,6 +33,8 @@ struct ChildLimits {
   uint64_t memory_bytes = 0;             // see ProcessTree; 0: no limit
   DurationNs stopped_ns = kNsPerSecond;  // a child that stays stopped for longer is killed
   std::function<void(bool is_stopped)> on_stopped{};  // optional; called by the watching thread
+  // Null: the child gets a thread of its own. Otherwise end_fd() may be up to 250 ms late.
+  std::shared_ptr<ChildWatcher> watcher{};
 };
 
 class ChildProcess {
@@ -60,6 +64,10 @@ class ChildProcess {
   ChildProcess(int output, ChildLimits limits) : limits_(std::move(limits)), output_(output) {}
   Status start_watching();
   void watch();
+  Mono check_shared();
+  bool may_have_changed();
+  void inspect();
+  void enforce_limits();
   bool is_running() const;
   bool has_outgrown(uint64_t bytes);
 
@@ -69,6 +77,15 @@ class ChildProcess {
   Descriptor own_end_{-1}, ended_end_{-1};  // the socket pair
   std::thread watcher_;
   std::atomic<bool> is_outgrown_{false}, is_stopped_too_long_{false};
+  struct Observed {  // by the watching thread
+    ProcessTree tree;
+    std::optional<clockid_t> cpu_clock;
+    DurationNs cpu_ns = -1;
+    DurationNs stopped_ns = 0;
+    bool is_stop_reported = false;
+    uint64_t pause_ms = 0;  // until the next check
+  };
+  Observed observed_;
   Mono measure_at_;
   bool ended_ = true;
   std::optional<int> state_;  // the status from waitpid(), unless the child was already reaped

@@ -33,6 +33,7 @@ ProcessTree inspect_process_tree(pid_t root) {
       std::ifstream children(task->path() / "children");
       for (pid_t child = 0; children >> child;) left.push_back(child);
     }
+    if (!left.empty()) tree.has_descendants = true;
   }
   return tree;
 }

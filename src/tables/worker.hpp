@@ -74,6 +74,8 @@ class WorkerSlot {
   std::unique_ptr<Worker> take_outdated(const BatchJob& job) {
     return job.code != code_ ? std::move(worker_) : nullptr;
   }
+  Worker* worker() const { return worker_.get(); }  // may be null
+  const std::shared_ptr<Code>& code() const { return code_; }
 
  private:
   std::shared_ptr<Code> code_;

@@ -25,9 +25,9 @@ struct Control {
 
 }  // namespace
 
-bool WorkerLink::send(const Bytes& message, int descriptor, const Wait& wait) const {
+bool WorkerLink::send(const Bytes& message, int descriptor, const Wait& wait) {
   auto size = static_cast<uint32_t>(message.size());
-  for (size_t done = 0; done < sizeof size + size;) {
+  for (size_t& done = sent_bytes_; done < sizeof size + size;) {
     const size_t of_head = std::min(done, sizeof size), of_body = done - of_head;
     iovec parts[] = {{reinterpret_cast<char*>(&size) + of_head, sizeof size - of_head},
                      {const_cast<uint8_t*>(message.data()) + of_body, size - of_body}};
@@ -50,17 +50,24 @@ bool WorkerLink::send(const Bytes& message, int descriptor, const Wait& wait) co
     else if (errno != EINTR && (errno != EAGAIN || !wait || !wait(POLLOUT)))
       return false;
   }
+  sent_bytes_ = 0;
   return true;
+}
+
+void WorkerLink::Incoming::grow(size_t bytes) {
+  auto larger = std::make_shared_for_overwrite<uint8_t[]>(bytes);
+  if (done > 0) std::memcpy(larger.get(), block.get(), done);
+  block = std::move(larger);
+  room = bytes;
 }
 
 // The two sides take turns, so a read never gets a part of the next message.
 bool WorkerLink::receive(Bytes* message, const Wait& wait) {
-  auto block = std::make_shared_for_overwrite<uint8_t[]>(kFirstReadBytes);
-  uint32_t size = 0;
-  size_t done = 0, wanted = kFirstReadBytes;
+  auto& [block, room, done, size] = incoming_;
   while (done < sizeof size + size) {
-    if (wait && !wait(POLLIN)) return false;
-    iovec part{block.get() + done, wanted - done};
+    if (size > kMessageBytesMax || (wait && !wait(POLLIN))) return false;
+    if (room < sizeof size + size) incoming_.grow(std::max(sizeof size + size, kFirstReadBytes));
+    iovec part{block.get() + done, room - done};
     Control control;
     msghdr header{};
     header.msg_iov = &part;
@@ -77,16 +84,12 @@ bool WorkerLink::receive(Bytes* message, const Wait& wait) {
     }
     done += static_cast<size_t>(n);
     if (done >= sizeof size) std::memcpy(&size, block.get(), sizeof size);
-    if (size > kMessageBytesMax) return false;
-    if (sizeof size + size <= wanted) continue;
-    wanted = sizeof size + size;
-    auto larger = std::make_shared_for_overwrite<uint8_t[]>(wanted);
-    std::memcpy(larger.get(), block.get(), done);
-    block = std::move(larger);
   }
+  if (done != sizeof size + size) return false;
   const uint8_t* body = block.get() + sizeof size;
   *message = Bytes(std::shared_ptr<const void>(std::move(block), body), body, size);
-  return done == sizeof size + size;
+  incoming_ = {};
+  return true;
 }
 
 int WorkerLink::take_descriptor() {

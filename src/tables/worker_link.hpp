@@ -24,13 +24,26 @@ class WorkerLink {
   explicit WorkerLink(int fd) : socket_(fd) {}
   int fd() const { return socket_.get(); }
 
-  // Without `wait` these block. False: the other side is gone, or `wait` gave up.
-  bool send(const Bytes& message, int descriptor = -1, const Wait& wait = nullptr) const;
+  // Without `wait` these block. False: the other side is gone, or `wait` gave up. Repeating the
+  // call then continues the same message.
+  bool send(const Bytes& message, int descriptor = -1, const Wait& wait = nullptr);
   bool receive(Bytes* message, const Wait& wait = nullptr);
+  size_t received_bytes() const { return incoming_.done; }  // of an unfinished message
+  size_t incoming_bytes() const { return incoming_.size; }  // its size, once that is known
   int take_descriptor();  // that came with the last message; -1: none
 
  private:
+  struct Incoming {
+    std::shared_ptr<uint8_t[]> block;  // begins with the size
+    size_t room = 0, done = 0;
+    uint32_t size = 0;
+
+    void grow(size_t bytes);
+  };
+
   sys::Descriptor socket_;
+  size_t sent_bytes_ = 0;
+  Incoming incoming_;
   std::unique_ptr<sys::Descriptor> received_;
 };
 

@@ -29,8 +29,8 @@ std::string file_in_label(const std::string& label) {
 
 }  // namespace
 
-CodeWatcher::CodeWatcher(const TableThreads::Environment& environment, ServiceNum service,
-                         WorkerSetup setup, std::string notes, Report report)
+CodeWatcher::CodeWatcher(const TableEnvironment& environment, ServiceNum service, WorkerSetup setup,
+                         std::string notes, Report report)
     : environment_(environment),
       setup_(std::move(setup)),
       notes_(std::move(notes)),

@@ -1,7 +1,7 @@
 // code_watcher.hpp: finds the code of a table service, loads it again whenever its file changes,
 // and keeps the copy of the active one.
 //
-// Threads: the service's loader thread.
+// Threads: one at a time (code_loaders.hpp).
 #pragma once
 
 #include <functional>
@@ -9,9 +9,9 @@
 #include <optional>
 #include <string>
 
+#include "server/table_workers/environment.hpp"
 #include "server/table_workers/kept_code.hpp"
 #include "server/table_workers/loaded_code.hpp"
-#include "server/table_workers/table_threads.hpp"
 
 namespace raftcs::server {
 
@@ -20,11 +20,16 @@ class CodeWatcher {
   using Report = std::function<void(CodeEvent&& event)>;
 
   // Embedded workers keep their progress in files whose paths begin with `notes`.
-  CodeWatcher(const TableThreads::Environment& environment, ServiceNum service, WorkerSetup setup,
+  CodeWatcher(const TableEnvironment& environment, ServiceNum service, WorkerSetup setup,
               std::string notes, Report report);
 
   void open();
   void poll();
+  // poll() has nothing to do until the plugins directory changes, or a worker does not start.
+  bool is_settled() const {
+    return is_embedded_ || (seen_ == tried_ && retry_at_ == Mono::never());
+  }
+  bool is_cancelled() const { return *setup_.is_cancelled; }  // [any thread]
   void keep(const KeepCode& request);
   void drop();  // the service was dropped
 
@@ -40,7 +45,7 @@ class CodeWatcher {
   Status missing() const;
   Result<std::shared_ptr<LoadedCode>> find_active(const KeepCode& request);
 
-  const TableThreads::Environment& environment_;
+  const TableEnvironment& environment_;
   const WorkerSetup setup_;
   const std::string notes_;
   const Report report_;

@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <system_error>
 
+#include "base/check.hpp"
 #include "sys/clock.hpp"
 #include "sys/memory_file.hpp"
 #include "tables/arguments.hpp"
@@ -17,6 +18,7 @@ namespace {
 
 constexpr DurationNs kCancelCheckNs = 100 * kNsPerMs;
 constexpr DurationNs kWorkerExitNs = kNsPerSecond;  // its socket closes a moment before it exits
+constexpr size_t kUnblockedBytesMax = 160 << 10;    // fits into the default buffer of a socket
 
 Status worker_resource_error(const char* what) {
   const int error = errno;
@@ -43,7 +45,9 @@ Result<std::unique_ptr<StartingWorker>> LinkedWorker::start(
   worker->progress_ = std::move(progress);
   if (!worker->link_.send(Bytes::copy(setup.type), page.get()))
     return worker_resource_error("a message");
-  RCS_ASSIGN(process, sys::ChildProcess::start(arguments, file, other_end.get(), {memory_bytes}));
+  RCS_ASSIGN(process,
+             sys::ChildProcess::start(arguments, file, other_end.get(),
+                                      {.memory_bytes = memory_bytes, .watcher = setup.watcher}));
   worker->process_ = std::move(process);
   return std::unique_ptr<StartingWorker>(std::move(worker));
 }
@@ -119,22 +123,74 @@ tables::BatchResult LinkedWorker::run(const tables::Batch& batch, const tables::
 }
 
 // Every call starts within the batch's first slice, so each has at least its whole deadline.
-tables::BatchResult LinkedWorker::exchange(const tables::Batch& batch,
-                                           const tables::Pinned& applied) {
-  const Mono until = sys::mono_now() + timeout_ns_ + tables::kBatchSliceNs;
-  const tables::WorkerLink::Wait in_time = [&](short events) { return wait(events, until); };
-  const int memory = memory_.lock() == applied->memory ? -1 : applied->memory->fd();
+void LinkedWorker::begin(const tables::Batch& batch, const tables::Pinned& applied) {
+  RCS_CHECK(exchange_.phase == Exchange::Phase::none);
+  exchange_ = {.phase = Exchange::Phase::sending,
+               .deadline = sys::mono_now() + timeout_ns_ + tables::kBatchSliceNs,
+               .request = tables::encode(batch, protocol_),
+               .memory_fd = memory_.lock() == applied->memory ? -1 : applied->memory->fd()};
   memory_ = applied->memory;
   output_.forget();
+}
+
+bool LinkedWorker::send(const tables::WorkerLink::Wait& may_continue) {
+  if (exchange_.phase == Exchange::Phase::sending &&
+      link_.send(exchange_.request, exchange_.memory_fd, may_continue))
+    exchange_ = {.phase = Exchange::Phase::receiving, .deadline = exchange_.deadline};
+  return exchange_.phase == Exchange::Phase::receiving;
+}
+
+std::optional<tables::BatchResult> LinkedWorker::receive(
+    const tables::Batch& batch, const tables::WorkerLink::Wait& may_continue) {
+  RCS_CHECK(exchange_.phase == Exchange::Phase::receiving);
   Bytes message;
+  if (!link_.receive(&message, may_continue)) return std::nullopt;
   tables::BatchResult done;
-  if (link_.send(tables::encode(batch, protocol_), memory, in_time) &&
-      link_.receive(&message, in_time) && tables::decode(message, &done.results, protocol_) &&
-      !done.results.empty() && done.results.size() <= batch.calls.size() &&
-      std::all_of(done.results.begin(), done.results.end(), [&](const tables::CallResult& each) {
-        return each.bytes() <= batch.limits.transaction_bytes;
-      }))
-    return done;
+  const auto fits = [&](const tables::CallResult& each) {
+    return each.bytes() <= batch.limits.transaction_bytes;
+  };
+  if (!tables::decode(message, &done.results, protocol_) || done.results.empty() ||
+      done.results.size() > batch.calls.size() || !std::ranges::all_of(done.results, fits)) {
+    exchange_.phase = Exchange::Phase::malformed;
+    return std::nullopt;
+  }
+  exchange_ = {};
+  return done;
+}
+
+bool LinkedWorker::try_send(const tables::Batch& batch, const tables::Pinned& applied) {
+  size_t bytes = 0;
+  for (const tables::Call& call : batch.calls) bytes += call.payload.size();
+  if (protocol_ == tables::kWorkerProtocolUnmetered || bytes > kUnblockedBytesMax) return false;
+  begin(batch, applied);
+  return send([](short) { return false; });
+}
+
+bool LinkedWorker::try_receive(const tables::Batch& batch,
+                               std::optional<tables::BatchResult>* result) {
+  const size_t before = link_.received_bytes();
+  int reads = 0;  // The first one finds the size.
+  *result = receive(
+      batch, [&](short) { return ++reads <= 2 && link_.incoming_bytes() <= kUnblockedBytesMax; });
+  return result->has_value() ||
+         (link_.received_bytes() > before && link_.received_bytes() < link_.incoming_bytes() &&
+          link_.incoming_bytes() <= kUnblockedBytesMax);
+}
+
+std::vector<int> LinkedWorker::other_fds() const {
+  std::vector<int> all{process_->end_fd()};
+  if (has_output_) all.push_back(process_->output_fd());
+  return all;
+}
+
+tables::BatchResult LinkedWorker::exchange(const tables::Batch& batch,
+                                           const tables::Pinned& applied) {
+  if (exchange_.phase == Exchange::Phase::none) begin(batch, applied);
+  const Mono until = exchange_.deadline;
+  const tables::WorkerLink::Wait in_time = [&](short events) { return wait(events, until); };
+  if (send(in_time)) {
+    if (std::optional<tables::BatchResult> done = receive(batch, in_time)) return std::move(*done);
+  }
   std::optional<size_t> culprit = running_call(*progress_);
   if (culprit >= batch.calls.size()) culprit.reset();  // the worker can write anything there
   if (sys::mono_now() >= until) return missed_deadline(timeout_ns_, culprit);

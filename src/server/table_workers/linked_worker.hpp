@@ -19,6 +19,7 @@ struct WorkerSetup {  // shared by all workers of a service
   DurationNs start_timeout_ns = 0;
   std::shared_ptr<const std::atomic<bool>> is_cancelled;  // the service or the server stops
   std::function<void(const std::string& line)> log_output;
+  std::shared_ptr<sys::ChildWatcher> watcher;
 };
 
 class LinkedWorker final : public StartingWorker {
@@ -32,7 +33,28 @@ class LinkedWorker final : public StartingWorker {
   tables::BatchResult run(const tables::Batch& batch, const tables::Pinned& applied) override;
   std::optional<size_t> current_call() const override { return running_call(*progress_); }
 
+  // These run a small batch without blocking. If either returns false, or the deadline passes, or
+  // one of other_fds() is readable, run() must continue the same batch.
+  bool try_send(const tables::Batch& batch, const tables::Pinned& applied);
+  // Call it when socket_fd() is readable. `result` stays empty until the reply is complete.
+  bool try_receive(const tables::Batch& batch, std::optional<tables::BatchResult>* result);
+  Mono deadline() const { return exchange_.deadline; }
+  int socket_fd() const { return link_.fd(); }
+  std::vector<int> other_fds() const;
+
  private:
+  struct Exchange {  // of one batch and its results
+    enum class Phase : uint8_t { none, sending, receiving, malformed };
+    Phase phase = Phase::none;
+    Mono deadline{};
+    Bytes request{};
+    int memory_fd = -1;
+  };
+
+  void begin(const tables::Batch& batch, const tables::Pinned& applied);
+  bool send(const tables::WorkerLink::Wait& may_continue);
+  std::optional<tables::BatchResult> receive(const tables::Batch& batch,
+                                             const tables::WorkerLink::Wait& may_continue);
   LinkedWorker(const WorkerSetup& setup, int socket);
   tables::BatchResult exchange(const tables::Batch& batch, const tables::Pinned& applied);
   bool wait(short events, Mono until);
@@ -41,6 +63,7 @@ class LinkedWorker final : public StartingWorker {
 
   const WorkerSetup setup_;
   tables::WorkerLink link_;
+  Exchange exchange_;
   std::shared_ptr<tables::Progress> progress_;
   DurationNs timeout_ns_ = 0;
   uint32_t protocol_ = tables::kWorkerProtocol;

@@ -6,24 +6,12 @@
 
 #include <algorithm>
 #include <set>
-#include <system_error>
-
-#include "server/lanes/worker.hpp"
-#include "server/table_workers/code_watcher.hpp"
-#include "server/table_workers/worker_driver.hpp"
 
 namespace raftcs::server {
 namespace {
 
-constexpr int kWatchFileMs = 200;
-constexpr DurationNs kLoaderRetryNs = 2 * kNsPerSecond;
 // After this time no client is still resending a call from before the restart.
 constexpr DurationNs kCrashNoteNs = 600 * kNsPerSecond, kQueryCrashNoteNs = 30 * kNsPerSecond;
-
-std::string no_thread_text(const std::system_error& error) {
-  return "cannot start a thread: " + error.code().message() +
-         "; raise the node's limit of threads (TasksMax, pids.max or ulimit -u)";
-}
 
 }  // namespace
 
@@ -64,136 +52,88 @@ class CrashNotes {
 
 class TableThreads::Service {
  public:
-  Service(const Environment& environment, ServiceNum num, const std::string& type)
-      : environment_(environment),
-        num_(num),
-        note_prefix_("running-" + to_string(num) + "-"),
-        watcher_(environment, num,
-                 {type, environment.options.isolated.timeout_ns, is_cancelled_,
-                  [log = environment.log, type](const std::string& line) {
-                    log(RAFTCS_LOG_INFO, type + " says: " + line);
-                  }},
-                 environment.options.data_dir + "/" + note_prefix_, [this](CodeEvent&& event) {
-                   if (!*is_cancelled_) environment_.report({num_, std::move(event)});
-                 }) {}
-
-  // Returns false if it must be tried again.
-  bool start_loader() {
-    if (loader_) return true;
-    try {
-      loader_.emplace(
-          "rcs-deploy", 0, false, [this](auto* jobs) { run_loader_jobs(jobs); },
-          [this] { return watch(); }, kWatchFileMs);
-    } catch (const std::system_error& error) {
-      const Status status(RAFTCS_ERR_RESOURCE_LIMIT, no_thread_text(error));
-      environment_.report_later({num_, CodeLoaded{.code = nullptr, .status = status}});
-      return false;
-    }
-    loader_->post({LoaderJob{LoaderJob::Kind::open}});
-    return true;
+  Service(TableThreads& owner, ServiceNum num, const std::string& type) : owner_(owner), num_(num) {
+    const TableEnvironment& environment = owner.environment_;
+    const std::string note_prefix = "running-" + to_string(num) + "-";
+    const auto log_output = [log = environment.log, type](const std::string& line) {
+      log(RAFTCS_LOG_INFO, type + " says: " + line);
+    };
+    // The watcher may outlive this object.
+    const auto report = [&environment, num, is_cancelled = is_cancelled_](CodeEvent&& event) {
+      if (!*is_cancelled) environment.report({num, std::move(event)});
+    };
+    const WorkerSetup setup{.type = type,
+                            .start_timeout_ns = environment.options.isolated.timeout_ns,
+                            .is_cancelled = is_cancelled_,
+                            .log_output = log_output,
+                            .watcher = owner.children_};
+    watcher_ = std::make_shared<CodeWatcher>(
+        environment, num, setup, environment.options.data_dir + "/" + note_prefix, report);
+    owner_.loaders_.post(watcher_,
+                         [&environment, note_prefix, crashes = crashes_](CodeWatcher& watcher) {
+                           crashes->read(environment.fs, environment.options.data_dir, note_prefix);
+                           watcher.open();
+                         });
   }
 
-  void keep(KeepCode&& request) {
-    if (loader_) return loader_->post({LoaderJob{LoaderJob::Kind::keep, std::move(request)}});
-    const Status status(RAFTCS_ERR_NOT_FOUND, "no thread can look for a copy of the code");
-    environment_.report_later({num_, CodeKept{request.token, status}});
+  void keep(KeepCode&& wanted) {
+    owner_.loaders_.post(watcher_, [request = std::move(wanted)](CodeWatcher& watcher) {
+      if (request.code != nullptr || !watcher.is_cancelled()) watcher.keep(request);
+    });
   }
   void drop() {
-    if (loader_) loader_->post({LoaderJob{LoaderJob::Kind::drop}});
     close();
+    owner_.loaders_.post(watcher_, &CodeWatcher::drop);
   }
 
   void post(RunTables&& run) {
-    const tables::WorkerId worker = run.job.worker;
-    const char* name = worker == tables::kCommandWorker ? "rcs-commands" : "rcs-queries";
-    try {
-      if (!drivers_.contains(worker)) drivers_.try_emplace(worker, name, driver_callbacks());
-    } catch (const std::system_error& error) {
-      const tables::BatchResult result{.loss = tables::BatchResult::Loss::no_start,
-                                       .reason = no_thread_text(error)};
-      environment_.report_later({num_, TablesRan{run.epoch, worker, result}});
-      return;
-    }
-    drivers_.at(worker).post(std::move(run));
+    crashes_->fail_culprits(&run.job.batch);
+    WorkerDriver& driver = driver_of(run.job.worker);
+    owner_.batches_.post(num_, driver, std::move(run));
   }
 
   void probe(tables::WorkerId worker) {
-    WorkerProbed found{.worker = worker};
-    if (drivers_.contains(worker)) found.running_call = drivers_.at(worker).current_call();
-    environment_.report_later({num_, found});
+    const WorkerProbed found{.worker = worker,
+                             .running_call = owner_.batches_.current_call(driver_of(worker))};
+    owner_.environment_.report_later({num_, found});
   }
 
   void close() {
-    if (is_cancelled_->exchange(true)) return;
-    if (loader_) loader_->post({LoaderJob{LoaderJob::Kind::close}});
-    for (auto& [worker, driver] : drivers_) driver.close();
+    *is_cancelled_ = true;
+    for (auto& [worker, driver] : drivers_) owner_.batches_.close(driver);
   }
   bool is_closed() const {
-    return (!loader_ || is_loader_closed_) &&
-           std::all_of(drivers_.begin(), drivers_.end(),
-                       [](const auto& each) { return each.second.is_closed(); });
+    return std::ranges::all_of(drivers_, [](const auto& each) { return each.second.is_closed(); });
   }
 
  private:
-  struct LoaderJob {
-    enum class Kind : uint8_t { open, keep, drop, close };
-    Kind kind = Kind::open;
-    KeepCode request{};
-  };
-
-  WorkerDriver::Callbacks driver_callbacks() {
-    return {[this](tables::Batch* batch) { crashes_.fail_culprits(batch); },
-            [this](TablesRan&& ran) {
-              if (!*is_cancelled_) environment_.report({num_, std::move(ran)});
-            }};
-  }
-  void run_loader_jobs(std::vector<LoaderJob>* jobs) {
-    for (const LoaderJob& job : std::exchange(*jobs, {})) {
-      switch (job.kind) {
-        case LoaderJob::Kind::open:
-          crashes_.read(environment_.fs, environment_.options.data_dir, note_prefix_);
-          watcher_.open();
-          watch();
-          break;
-        case LoaderJob::Kind::keep:
-          if (job.request.code != nullptr || !*is_cancelled_) watcher_.keep(job.request);
-          break;
-        case LoaderJob::Kind::drop:
-          watcher_.drop();
-          break;
-        case LoaderJob::Kind::close:
-          is_loader_closed_ = true;
-          break;
-      }
-    }
-  }
-  bool watch() {
-    if (*is_cancelled_) return false;
-    watcher_.poll();
-    return true;
+  WorkerDriver& driver_of(tables::WorkerId worker) {
+    const char* name = worker == tables::kCommandWorker ? "rcs-commands" : "rcs-queries";
+    const auto report = [this](TablesRan&& ran) {
+      if (*is_cancelled_) return;
+      // A file that the code imports may have changed.
+      if (ran.result.loss == tables::BatchResult::Loss::no_start) owner_.loaders_.post(watcher_);
+      owner_.environment_.report({num_, std::move(ran)});
+    };
+    return drivers_.try_emplace(worker, name, report).first->second;
   }
 
-  const Environment& environment_;
+  TableThreads& owner_;
   const ServiceNum num_;
-  const std::string note_prefix_;
   const std::shared_ptr<std::atomic<bool>> is_cancelled_ = std::make_shared<std::atomic<bool>>();
-  std::atomic<bool> is_loader_closed_{false};
-  CodeWatcher watcher_;
-  CrashNotes crashes_;
-  // Last, so that the threads end first.
-  std::optional<Worker<LoaderJob>> loader_;
-  std::map<tables::WorkerId, WorkerDriver> drivers_;
+  const std::shared_ptr<CrashNotes> crashes_ = std::make_shared<CrashNotes>();
+  std::shared_ptr<CodeWatcher> watcher_;
+  std::map<tables::WorkerId, WorkerDriver> drivers_;  // last, so that the threads end first
 };
 
-TableThreads::TableThreads(Environment environment) : environment_(std::move(environment)) {}
+TableThreads::TableThreads(TableEnvironment environment) : environment_(std::move(environment)) {}
 TableThreads::~TableThreads() { stop(); }
 
 void TableThreads::post(TableJob&& job) {
   if (auto* run = std::get_if<RunTables>(&job.what)) {
     services_.at(job.service)->post(std::move(*run));
   } else if (const auto* open = std::get_if<OpenTables>(&job.what)) {
-    services_[job.service] = std::make_unique<Service>(environment_, job.service, open->type);
-    start_loaders();
+    services_[job.service] = std::make_unique<Service>(*this, job.service, open->type);
   } else if (auto* keep = std::get_if<KeepCode>(&job.what)) {
     services_.at(job.service)->keep(std::move(*keep));
   } else if (const auto* probe = std::get_if<ProbeWorker>(&job.what)) {
@@ -204,14 +144,7 @@ void TableThreads::post(TableJob&& job) {
   }
 }
 
-void TableThreads::start_loaders() {
-  retry_at_ = Mono::never();
-  for (auto& [num, service] : services_)
-    if (!service->start_loader()) retry_at_ = sys::mono_now() + kLoaderRetryNs;
-}
-
 void TableThreads::sweep() {
-  if (retry_at_ != Mono::never() && sys::mono_now() >= retry_at_) start_loaders();
   std::erase_if(closing_, [](const auto& service) { return service->is_closed(); });
 }
 
@@ -219,6 +152,7 @@ void TableThreads::stop() {
   for (auto& [num, service] : services_) service->close();
   services_.clear();
   closing_.clear();
+  loaders_.stop();
 }
 
 }  // namespace raftcs::server

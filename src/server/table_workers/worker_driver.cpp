@@ -8,33 +8,40 @@
 
 #include "server/lanes/worker.hpp"
 #include "server/table_workers/embedded_worker.hpp"
+#include "server/table_workers/linked_worker.hpp"
+#include "sys/thread_error.hpp"
 
 namespace raftcs::server {
 
 class WorkerDriver::State : public std::enable_shared_from_this<State> {
  public:
-  State(const char* thread_name, Callbacks callbacks)
-      : thread_name_(thread_name), callbacks_(std::move(callbacks)) {}
+  State(const char* thread_name, Report report)
+      : thread_name_(thread_name), report_(std::move(report)) {}
 
-  void start() {
-    const std::lock_guard lock(mutex_);
-    active_ = std::thread(inherit_checks([self = shared_from_this()] {
-      prepare_thread(self->thread_name_);
-      self->drive();
-    }));
-  }
-
-  void post(RunTables&& run) {
+  std::optional<TablesRan> post(RunTables&& run) {
     std::unique_lock lock(mutex_);
-    if (phase_ != Phase::open) return;
+    if (phase_ != Phase::open) return std::nullopt;
+    if (const Status started = start_active(); !started.is_ok())
+      return TablesRan{
+          .epoch = run.epoch,
+          .worker = run.job.worker,
+          .result = {.loss = tables::BatchResult::Loss::no_start, .reason = started.text()}};
     jobs_.push_back(std::move(run));
     wake_active(lock);
+    return std::nullopt;
   }
 
   void close() {
     std::unique_lock lock(mutex_);
-    if (phase_ == Phase::open) phase_ = Phase::closing;
+    if (phase_ != Phase::open) return;
+    phase_ = start_active().is_ok() ? Phase::closing : Phase::closed;
     wake_active(lock);
+  }
+
+  LinkedWorker* idle_process(const tables::Code* code) {
+    const std::lock_guard lock(mutex_);
+    if (phase_ != Phase::open || !jobs_.empty() || slot_.code().get() != code) return nullptr;
+    return dynamic_cast<LinkedWorker*>(slot_.worker());
   }
 
   std::optional<size_t> current_call() {
@@ -51,12 +58,15 @@ class WorkerDriver::State : public std::enable_shared_from_this<State> {
     std::unique_lock lock(mutex_);
     closed_.wait(lock, [this] { return phase_ == Phase::closed; });
     lock.unlock();
-    active_.join();
-    if (standby_.joinable()) standby_.join();
+    for (std::thread* thread : {&active_, &standby_, &retiring_})
+      if (thread->joinable()) thread->join();
   }
 
  private:
+  static constexpr int kIdleExitMs = 2000;
+
   enum class Phase : uint8_t { open, closing, closed };
+  enum class Activity : uint8_t { exited, asleep, awake };  // of the active thread
   struct Watched {  // the batch of embedded code that the active thread is running
     EmbeddedWorker* worker;
     const RunTables* run;
@@ -64,25 +74,44 @@ class WorkerDriver::State : public std::enable_shared_from_this<State> {
     Mono deadline;
   };
 
-  void wake_active(std::unique_lock<std::mutex>& lock) {
-    const bool was_asleep = std::exchange(is_asleep_, false);
-    lock.unlock();
-    if (was_asleep) job_posted_.post();
+  // Requires: mutex_. A failure stops the worker, which may be in the middle of a batch.
+  Status start_active() {
+    if (activity_ != Activity::exited) return Status::ok();
+    if (active_.joinable()) active_.join();
+    try {
+      active_ = std::thread(inherit_checks([self = shared_from_this()] {
+        prepare_thread(self->thread_name_);
+        self->drive();
+      }));
+    } catch (const std::system_error& error) {
+      slot_ = {};
+      return {RAFTCS_ERR_RESOURCE_LIMIT, sys::no_thread_text(error)};
+    }
+    activity_ = Activity::awake;
+    return Status::ok();
   }
 
-  // Returns nullopt when the driver is closing.
-  std::optional<RunTables> next_job() {
-    std::unique_lock lock(mutex_);
-    while (jobs_.empty() && phase_ == Phase::open) {
-      is_asleep_ = true;
+  void wake_active(std::unique_lock<std::mutex>& lock) {
+    if (activity_ != Activity::asleep) return;
+    activity_ = Activity::awake;
+    lock.unlock();
+    job_posted_.post();
+  }
+
+  // Returns false if the thread has been idle for long enough to exit. Embedded code may keep state
+  // for its thread, so that one stays.
+  bool await_work(std::unique_lock<std::mutex>& lock) {
+    const bool stays =
+        standby_.joinable() || dynamic_cast<EmbeddedWorker*>(slot_.worker()) != nullptr;
+    const Mono until = stays ? Mono::never() : sys::mono_in_ms(kIdleExitMs);
+    for (bool is_in_time = true; jobs_.empty() && phase_ == Phase::open;) {
+      activity_ = is_in_time ? Activity::asleep : Activity::exited;
+      if (!is_in_time) return false;
       lock.unlock();
-      job_posted_.wait(Mono::never());
+      is_in_time = job_posted_.wait(until);
       lock.lock();
     }
-    if (phase_ != Phase::open) return std::nullopt;
-    RunTables run = std::move(jobs_.front());
-    jobs_.pop_front();
-    return run;
+    return true;
   }
 
   // A process that has mapped large tables is slow to exit, and calls must not wait for that.
@@ -97,21 +126,40 @@ class WorkerDriver::State : public std::enable_shared_from_this<State> {
   }
 
   void drive() {
-    tables::WorkerSlot slot;
-    while (std::optional<RunTables> run = next_job()) {
-      callbacks_.before_batch(&run->job.batch);
-      retire(slot.take_outdated(run->job));
-      bool is_abandoned = false;
-      tables::BatchResult result = slot.run(
-          run->job, [&](tables::Worker& worker) { return run_batch(worker, *run, &is_abandoned); });
-      if (is_abandoned) return;
-      run->job.tables.reset();
-      callbacks_.report({run->epoch, run->job.worker, std::move(result)});
+    std::unique_lock lock(mutex_);
+    while (await_work(lock)) {
+      if (phase_ != Phase::open) return finish_closing(lock);
+      if (!run_job(lock)) return;
+      lock.lock();
     }
-    slot = {};
+  }
+
+  // Releases the lock. Returns false if this thread was abandoned.
+  bool run_job(std::unique_lock<std::mutex>& lock) {
+    tables::WorkerSlot slot = std::exchange(slot_, {});
+    RunTables run = std::move(jobs_.front());
+    jobs_.pop_front();
+    lock.unlock();
+    retire(slot.take_outdated(run.job));
+    bool is_abandoned = false;
+    tables::BatchResult result = slot.run(
+        run.job, [&](tables::Worker& worker) { return run_batch(worker, run, &is_abandoned); });
+    if (is_abandoned) return false;
+    run.job.tables.reset();
+    lock.lock();
+    slot_ = std::move(slot);
+    lock.unlock();
+    report_({.epoch = run.epoch, .worker = run.job.worker, .result = std::move(result)});
+    return true;
+  }
+
+  // No other thread uses the worker or the jobs of a closing driver.
+  void finish_closing(std::unique_lock<std::mutex>& lock) {
+    lock.unlock();
+    slot_ = {};
     if (retiring_.joinable()) retiring_.join();
-    jobs_.clear();  // post() no longer touches them
-    const std::lock_guard lock(mutex_);
+    jobs_.clear();
+    lock.lock();
     phase_ = Phase::closed;
     closed_.notify_all();
   }
@@ -154,7 +202,7 @@ class WorkerDriver::State : public std::enable_shared_from_this<State> {
       prepare_thread("rcs-standby");
       if (std::optional<TablesRan> missed = self->await_missed_deadline(timeout_ns)) {
         prepare_thread(self->thread_name_);
-        self->callbacks_.report(std::move(*missed));
+        self->report_(std::move(*missed));
         self->drive();
       }
     }));
@@ -183,30 +231,34 @@ class WorkerDriver::State : public std::enable_shared_from_this<State> {
   }
 
   const char* const thread_name_;
-  const Callbacks callbacks_;
+  const Report report_;
   sys::Semaphore job_posted_;
   std::thread retiring_;  // only the active thread uses it
   std::mutex mutex_;      // guards the rest
   std::condition_variable closed_;
   Phase phase_ = Phase::open;
   std::deque<RunTables> jobs_;
-  bool is_asleep_ = false;  // the active thread waits for a job, and has not been woken
+  Activity activity_ = Activity::exited;
+  tables::WorkerSlot slot_;                  // empty while the active thread has it for a job
   const tables::Worker* running_ = nullptr;  // while the active thread is in a batch
   std::optional<Watched> watched_;
   std::thread active_, standby_;
 };
 
-WorkerDriver::WorkerDriver(const char* thread_name, Callbacks callbacks)
-    : state_(std::make_shared<State>(thread_name, std::move(callbacks))) {
-  state_->start();
-}
+WorkerDriver::WorkerDriver(const char* thread_name, Report report)
+    : state_(std::make_shared<State>(thread_name, std::move(report))) {}
 
 WorkerDriver::~WorkerDriver() {
   state_->close();
   state_->join();
 }
 
-void WorkerDriver::post(RunTables&& run) { state_->post(std::move(run)); }
+std::optional<TablesRan> WorkerDriver::post(RunTables&& run) {
+  return state_->post(std::move(run));
+}
+LinkedWorker* WorkerDriver::idle_process(const tables::Code* code) const {
+  return state_->idle_process(code);
+}
 std::optional<size_t> WorkerDriver::current_call() const { return state_->current_call(); }
 void WorkerDriver::close() { state_->close(); }
 bool WorkerDriver::is_closed() const { return state_->is_closed(); }

@@ -1,8 +1,12 @@
 // worker_driver.hpp: the thread that runs the batches of one worker of a table service.
 //
-// A plugin's worker is a process, and the thread waits for it. Embedded code runs on the thread
-// itself, which saves two wake-ups for each batch. A standby thread then watches the deadline. If a
-// method misses it, the standby fails the batch and takes over:
+// A plugin's worker is a process. The thread starts and stops it, and waits for the batches that
+// the event loop cannot run itself (batch_dispatcher.hpp). It exits when it has been idle for a
+// while.
+//
+// Embedded code runs on the thread itself, which saves two wake-ups for each batch. A standby
+// thread then watches the deadline. If a method misses it, the standby fails the batch and takes
+// over:
 //
 //   standby ──deadline missed──▶ active ──deadline missed──▶ abandoned
 //
@@ -17,21 +21,22 @@
 
 namespace raftcs::server {
 
+class LinkedWorker;
+
 class WorkerDriver {
  public:
-  // Both are called on the active thread, and never after is_closed() has returned true.
-  struct Callbacks {
-    std::function<void(tables::Batch* batch)> before_batch;
-    std::function<void(TablesRan&& ran)> report;
-  };
+  // Called on the active thread, and never after is_closed() has returned true.
+  using Report = std::function<void(TablesRan&& ran)>;
 
-  // Throws std::system_error if its thread cannot start.
-  WorkerDriver(const char* thread_name, Callbacks callbacks);
+  WorkerDriver(const char* thread_name, Report report);
   ~WorkerDriver();  // closes, and waits for a running batch at most until its deadline
   WorkerDriver(const WorkerDriver&) = delete;
   WorkerDriver& operator=(const WorkerDriver&) = delete;
 
-  void post(RunTables&& run);
+  // If no thread can start, it stops the worker, and returns the job's result.
+  [[nodiscard]] std::optional<TablesRan> post(RunTables&& run);
+  // The process that runs this code, if there is no job. It is valid until post() or close().
+  LinkedWorker* idle_process(const tables::Code* code) const;
   std::optional<size_t> current_call() const;  // see tables::Worker
   void close();                                // drops the waiting jobs, and stops the worker
   bool is_closed() const;

@@ -1,0 +1,87 @@
+"""Counts the system calls and sleeps of a node and its workers for one call of a table plugin.
+
+The node runs on one processor, a woken thread preempts no other, and the log is in memory. So most
+calls take the same steps. The others coincide with a timer or another program, and cost more.
+"""
+import os
+import re
+import subprocess
+import sys
+import tempfile
+import time
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'tables'))
+from table_cluster import BUILT, TableCluster, support  # noqa: E402
+
+RECORDED = {'command.sleeps': 0, 'command.system_calls': 0}
+MORE = 1.05  # as in costs.py
+SAMPLES = 100
+SETTLE_S = 0.02  # longer than a thread waits before its idle work
+
+
+def threads_of(pids):
+    return [each for pid in pids for each in Path(f'/proc/{pid}/task').iterdir()]
+
+
+def sleeps_of(threads):
+    return sum(int(re.search(r'^voluntary_ctxt_switches:\s*(\d+)', (each / 'status').read_text(),
+                             re.M)[1]) for each in threads)
+
+
+def usual_cost(call, count):
+    costs = []
+    for _ in range(SAMPLES):
+        before = count()
+        call()
+        time.sleep(SETTLE_S)
+        costs.append(count() - before)
+    print(*sorted(costs))
+    return sorted(costs)[SAMPLES // 10]
+
+
+def count_system_calls(cluster, pids, call):
+    trace = Path(cluster.folder, 'trace')
+    command = ['strace', '-qq', '-f', '-o', trace, '-p', ','.join(map(str, pids))]
+    with subprocess.Popen(command) as strace:
+        try:
+            cluster.wait('strace, which needs the permission to attach', lambda: all(
+                'TracerPid:\t0\n' not in (each / 'status').read_text()
+                for each in threads_of(pids)))
+            return usual_cost(call, lambda: len(re.findall(r'^\d+ +\w+\(', trace.read_text(), re.M)))
+        finally:
+            strace.terminate()
+
+
+def measure(cluster):
+    cluster.install(1, 'tally.so', (BUILT / 'tables_tally.so').read_bytes())
+    cluster.found((1,))
+    tally = cluster.connect().service('tally')
+    tally.add('a', 1)
+    node = cluster.servers[1].process.pid
+    time.sleep(5)
+    pids = [node, *support.processes_of(node)]
+    threads = threads_of(pids)
+    for thread in threads:
+        os.sched_setaffinity(int(thread.name), {min(os.sched_getaffinity(0))})
+        os.sched_setscheduler(int(thread.name), os.SCHED_BATCH, os.sched_param(0))
+
+    def command():
+        tally.add('a', 1)
+
+    return {'command.sleeps': usual_cost(command, lambda: sleeps_of(threads)),
+            'command.system_calls': count_system_calls(cluster, pids, command)}
+
+
+def main():
+    tempfile.tempdir = '/dev/shm'
+    with TableCluster(1, ['log.segment_bytes=1MiB', 'log.disk_reserve_bytes=0']) as cluster:
+        found = measure(cluster)
+    for name, count in found.items():
+        print(f'{name:24}{RECORDED[name]:6}{count:6}')
+    if not all(0 < count <= RECORDED[name] * MORE for name, count in found.items()):
+        sys.exit('kernel_costs.py: a command costs more. If that is worth it, change RECORDED')
+
+
+if __name__ == '__main__':
+    main()

@@ -16,7 +16,7 @@ from ._indexed_parts import IndexedParts
 from ._table import Table
 from ._table_changes import read_back
 from ._table_ffi import ORIGIN_UNKNOWN
-from ._write_barrier import LISTED_REFERENCES, WriteBarrier
+from ._write_barrier import LISTED_REFERENCES, WriteBarrier, shares_vars
 
 T = TypeVar("T")
 # The barrier changes the user's classes, so it is used only beyond both of these.
@@ -133,8 +133,7 @@ class HeldRows:
             known = 1 + (place in call.origins) + (place in call.derived)
             if count > LISTED_REFERENCES + known + in_snapshot.get(place, 0):
                 return True
-        return any(count > LISTED_REFERENCES + 1 for count in map(
-            getrefcount, [vars(each) for each in containers if hasattr(each, "__dict__")]))
+        return any(map(shares_vars, containers))
 
     def check_unchanged(self, key: bytes) -> None:
         """Fails the call if a change has bypassed the barrier. A write would hide that."""

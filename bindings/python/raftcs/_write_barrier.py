@@ -1,8 +1,9 @@
 """Reports assignments to chosen objects, so that those need not be compared again and again.
 
 Until the command ends, the class of such an object has another __setattr__, and descriptors that
-see object.__setattr__. The object's __dict__ reports changes too. Giving the object a subclass
-instead would change its type(), and the == of a dataclass."""
+see object.__setattr__. Taking the object's __dict__ counts as an assignment, since no hook sees all
+changes to a dict. Giving the object a subclass instead would change its type(), and the == of a
+dataclass."""
 from __future__ import annotations
 
 import threading
@@ -15,6 +16,17 @@ _barriers: Set[WriteBarrier] = set()  # those that observe an object
 _hooked: Dict[type, Tuple[Dict[str, Any], Set[WriteBarrier]]] = {}
 _ABSENT: Any = object()
 LISTED_REFERENCES, = map(getrefcount, [object()])
+
+
+def _vars(row: Any) -> Any:
+    """As vars(), without a report."""
+    return object.__getattribute__(row, "__dict__")
+
+
+def shares_vars(row: Any) -> bool:
+    """Whether anything but the object refers to its __dict__."""
+    has_vars = type(row).__dictoffset__ != 0
+    return has_vars and max(map(getrefcount, [_vars(row)])) > LISTED_REFERENCES + 1
 
 
 def _report(changing: object, has_changed: bool = False) -> None:
@@ -36,7 +48,7 @@ def _reporting(method: Any) -> Any:
 
 
 class ObservedDict(Dict[str, Any]):
-    """A __dict__, or a TypedDict with an indexed field. A plain dict takes no hook."""
+    """A TypedDict with an indexed field. A plain dict takes no hook."""
 
     __slots__ = ()
 
@@ -57,7 +69,7 @@ class _Field:
     def __get__(self, row: Any, owner: Optional[type] = None) -> Any:
         if self._is_slot:
             return self._hidden.__get__(row, owner)
-        value = self._hidden if row is None else vars(row).get(self._name, self._hidden)
+        value = self._hidden if row is None else _vars(row).get(self._name, self._hidden)
         if value is _ABSENT:
             raise AttributeError(self._name)
         return value
@@ -67,13 +79,13 @@ class _Field:
         if self._is_slot:
             self._hidden.__set__(row, value)
         else:
-            vars(row)[self._name] = value
+            _vars(row)[self._name] = value
 
     def __delete__(self, row: Any) -> None:
         _report(row)
         if self._is_slot:
             self._hidden.__delete__(row)
-        elif vars(row).pop(self._name, _ABSENT) is _ABSENT:
+        elif _vars(row).pop(self._name, _ABSENT) is _ABSENT:
             raise AttributeError(self._name)
 
 
@@ -83,7 +95,7 @@ def _replace(cls: Any, name: str, hook: Any) -> None:
 
 
 def _hook(cls: Any) -> None:
-    own = vars(cls).get("__setattr__")
+    own, inner_get = vars(cls).get("__setattr__"), cls.__getattribute__
 
     def assign(self: Any, name: str, value: Any) -> None:
         if _barriers:
@@ -93,7 +105,13 @@ def _hook(cls: Any) -> None:
         else:
             own(self, name, value)
 
+    def get(self: Any, name: str) -> Any:
+        if name == "__dict__":
+            _report(self)
+        return inner_get(self, name)
+
     _hooked[cls] = ({}, set())
+    _replace(cls, "__getattribute__", get)
     _replace(cls, "__setattr__", assign)
 
 
@@ -103,15 +121,6 @@ def _unhook(cls: Any) -> None:
             type.__delattr__(cls, name)
         else:
             type.__setattr__(cls, name, own)
-
-
-def _observe_vars(row: Any) -> bool:
-    """False if the method already has the plain __dict__."""
-    if type(vars(row)) is not ObservedDict:
-        if max(map(getrefcount, [vars(row)])) > LISTED_REFERENCES + 1:
-            return False
-        object.__setattr__(row, "__dict__", ObservedDict(vars(row)))
-    return True
 
 
 class WriteBarrier:
@@ -133,10 +142,8 @@ class WriteBarrier:
                 if isinstance(each, (dict, list, bytearray)):
                     return False
                 self._add_class(cls)
-            if hasattr(each, "__dict__"):
-                if not _observe_vars(each):
-                    return False
-                self.keys.setdefault(id(vars(each)), set()).add(key)
+            if shares_vars(each):
+                return False
             self.keys.setdefault(id(each), set()).add(key)
         return True
 

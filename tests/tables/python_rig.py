@@ -31,9 +31,9 @@ class Rig:
             'put': raftcs.command(put), 'run': raftcs.command(run), 'look': raftcs.query(look),
             **members}))
 
-    def deploy(self, row, key=None):
+    def deploy(self, row, key=None, **members):
         self._key = key or self._key
-        self.harness.deploy(self._service(row, {}))
+        self.harness.deploy(self._service(row, members))
 
     def roll_back(self, row, lost_field):
         with unittest.TestCase().assertWarns(RuntimeWarning) as caught:

@@ -3,10 +3,11 @@ import copy
 import enum
 import random
 import unittest
+import warnings
 from dataclasses import dataclass
 from datetime import datetime, time, timezone
 from decimal import Decimal
-from ipaddress import IPv6Address
+from ipaddress import IPv4Address, IPv4Network, IPv6Address
 from pathlib import Path
 from typing import NamedTuple, Optional, TypedDict
 from unittest import mock
@@ -70,9 +71,13 @@ def assign(row, value, name='due'):
         setattr(part, name, value)
 
 
-def indexed(row, *fields, key=int, unique=False):
+def with_index(row, *fields, key=int, unique=False):
     table = raftcs.Table(key, row)
-    return Rig(row, key, t=table, i=raftcs.Index(table, *fields, unique=unique))
+    return {'row': row, 'key': key, 't': table, 'i': raftcs.Index(table, *fields, unique=unique)}
+
+
+def indexed(row, *fields, **options):
+    return Rig(**with_index(row, *fields, **options))
 
 
 def by_due(cls, count, unique=False):
@@ -132,23 +137,6 @@ class Values(RowTest):
         for call in ('get("0")', 'get(())', 'get((0, 0))', 'scan(prefix=None)', 'scan((0, 0, 0))'):
             with self.fails(r"index 'i' must have the fields \(due: int\)"):
                 by_due(Flat, 1, unique=True).do('self.i.' + call)
-
-    def test_a_derived_field(self):
-        @dataclass
-        class User:
-            email: str
-            low: str = ''
-
-            def __post_init__(self):
-                self.low = self.email.lower()
-
-        indexed(User, 'email')
-        with self.warns("assigns User.low .* index 'i'"):
-            rig = indexed(User, 'low').fill(User('Old'))
-        with self.fails("indexed field 'low'"):
-            rig.do('t[0].email = "New"')
-        rig.do('t[0].email, t[0].low = "New", "new"')
-        self.assertEqual(keys(rig, prefix='new'), [0])
 
     def test_a_duplicate_is_not_applied(self):
         rig = by_due(Flat, 2, unique=True)
@@ -239,21 +227,25 @@ class Changes(RowTest):
     def test_a_change_without_an_assignment(self):
         rig = by_due(Flat, 500, unique=True)
         rig.do('for k, row in self.i.scan(): vars(row).update(due=~k); assert self.i.get(~k)')
-        with self.assertRaisesRegex(raftcs.errors.PluginFailed, 'without an assignment'):
-            rig.do('rows = dict(self.i.scan()); dict.update(vars(rows[400]), due=7); self.i.get(7)')
-        self.assertEqual(keys(rig, prefix=7), [])
 
-    def test_an_assignment_does_not_hide_an_earlier_bypass(self):
-        rig = by_due(Flat, 500, unique=True)
-        for later in ('rows[400].due = 400', 'vars(rows[400])["due"] = -2', 't[400] = rows[400]',
-                      'del t[400]'):
-            with (self.subTest(later=later),
-                  self.assertRaisesRegex(raftcs.errors.PluginFailed, 'without an assignment')):
-                rig.do('rows = dict(self.i.scan()); dict.update(vars(rows[400]), due=-1)\n'
+    def test_a_bypass_in_a_typed_dict_fails_the_command(self):
+        rig = by_due(Mapped, 500, unique=True)
+        for later in ('pass', 'rows[400]["due"] = 400', 't[400] = rows[400]', 'del t[400]'):
+            with self.subTest(later=later), self.fails('without an assignment'):
+                rig.do('rows = dict(self.i.scan()); dict.update(rows[400], due=-1)\n'
                        f'self.i.get(-1); {later}')
+        self.assertEqual(keys(rig, prefix=-1), [])
+
+    def test_vars_of_an_observed_row_may_be_kept(self):
+        by_due(Flat, 500, unique=True).do(
+            'rows = dict(self.i.scan()); fields = [vars(rows[k]) for k in range(20)]\n'
+            'for n in range(99): self.i.get(-1)\n'
+            'for due in -1, 9: dict.update(fields[9], due=due); assert self.i.get(due)')
 
     def test_a_brief_change_without_an_assignment(self):
         for cls, first, change in [(Flat, '', 'vars(rows[9]).update(due=due)'),
+                                   (Flat, '', 'dict.update(vars(rows[9]), due=due)'),
+                                   (Flat, '', 'dict.update(rows[9].__dict__, due=due)'),
                                    (Flat, 'fields = vars(t[9])', 'fields["due"] = due'),
                                    (Flat, '', 'object.__setattr__(rows[9], "due", due)'),
                                    (Slotted, '', 'object.__setattr__(rows[9], "due", due)')]:
@@ -266,24 +258,135 @@ class Changes(RowTest):
             self.assertEqual(dict(vars(cls)), before)
 
 
+class Lower(str):
+    def __new__(cls, text):
+        return super().__new__(cls, text.lower())
+
+
+class Modern(str):
+    """Changes only a value that no sample has."""
+
+    def __new__(cls, text):
+        return super().__new__(cls, text.replace('Bombay', 'Mumbai'))
+
+
+def place(convert=None, city_type=str):
+    @dataclass
+    class Place:
+        city: city_type
+        size: int = 0
+
+        if convert:
+            def __post_init__(self):
+                self.city = convert(self.city)
+
+    return Place
+
+
+class ChangedByReading(RowTest):
+    def assert_refused(self, row, field, **options):
+        with self.assertRaises(TypeError) as caught:
+            indexed(row, field, **options)
+        self.assertIn(f"index 'i' cannot have the field '{field}'", str(caught.exception))
+
+    def test_a_sample_shows_the_change(self):
+        self.assert_refused(Lower, '$row')
+        self.assert_refused(int, '$key', key=tuple[int, Lower])
+        self.assert_refused(place(city_type=Optional[Lower]), 'city')
+        self.assert_refused(place(lambda city: city or 'Rome', Optional[str]), 'city')
+        self.assert_refused(tuple[IPv6Address, list[UUID], place(str.strip)], '2.city')
+
+    def test_the_source_shows_the_change(self):
+        @dataclass(frozen=True)
+        class Line:
+            code: str
+            count: int
+            total: int
+
+            def __post_init__(self):
+                assert self.code.startswith('SKU-')
+                object.__setattr__(self, 'code', self.code.upper())
+                object.__setattr__(self, 'total', self.count * 3)
+
+        self.assert_refused(Line, 'code')
+        self.assert_refused(Line, 'total')
+        self.assertEqual(keys(indexed(Line, 'count').fill(Line('SKU-a', 1, 0)), prefix=1), [0])
+
+    def test_code_that_keeps_the_value_is_accepted(self):
+        moment = datetime(2030, 1, 1, tzinfo=timezone.utc)
+        for value, convert in [('Rome', str), (b'a', bytearray), (True, bool),
+                               (Decimal('1.50'), Decimal.normalize), (moment, datetime.astimezone),
+                               (UUID(int=1), copy.copy)]:
+            cls = place(convert, type(value))
+            with self.subTest(value):
+                with self.warns('assigns Place.city'):
+                    rig = indexed(cls, 'city')
+                self.assertEqual(keys(rig.fill(cls(value)), prefix=value), [0])
+
+    def test_a_row_is_unreadable_until_it_is_stored_again(self):
+        warnings.filterwarnings('ignore', '.*assigns Place.city')
+        for cls in place(Modern), place(city_type=Modern):
+            old = place()
+            rig = Rig(old).fill(old('Bombay'), old('Rome'))
+            rig.deploy(**with_index(cls, 'city', unique=True))
+            for read in ('it.t[0]', 'list(it.t.values())', 'list(it.i.scan())',
+                         'try: it.t[0]\nexcept Exception: pass'):
+                for call in rig.run, rig.look:
+                    with self.fails("table 't'.* 'city' .* index 'i'.* store each row again"):
+                        call(lambda it: exec(read, {'it': it}))
+            with self.fails("'city'|Bombay"):
+                rig.do('t[1].city = "Bombay"')
+            rig.deploy(cls)
+            rig.do('for key in t: t[key] = t[key]')
+            rig.deploy(**with_index(cls, 'city', unique=True))
+            self.assertEqual(keys(rig, prefix='Mumbai'), [0])
+
+    def test_a_negative_flag_is_unreadable(self):
+        access = enum.Flag('Access', 'READ WRITE')
+        rig = Rig(int).fill(-1, 1)
+        rig.deploy(**with_index(access, '$row'))
+        self.assertEqual(keys(rig, prefix=access.READ), [1])
+        with self.fails("index 'i'"):
+            rig.rows()
+
+    def test_a_key_is_unreadable_until_its_row_is_moved(self):
+        rig = Rig(int, str)
+        rig.do('t["Bombay"] = 1')
+        rig.deploy(**with_index(int, '$key', key=Modern))
+        with self.fails("index 'i'.* move the row"):
+            rig.rows()
+        rig.deploy(int, str)
+        rig.do('t["Mumbai"] = t.pop("Bombay")')
+        rig.deploy(**with_index(int, '$key', key=Modern))
+        self.assertEqual(keys(rig), ['Mumbai'])
+
+
 class StoredAsText(RowTest):
-    SPELLINGS = {Path: 'a/b/', IPv6Address: '2001:DB8::0001', time: '09:30'}
+    SPELLINGS = {Path: 'a/b/', IPv6Address: '2001:DB8::0001', IPv4Network: '10.0.0.1',
+                 time: '09:30'}
 
-    def test_an_index_is_reported_at_load_time(self):
+    def test_an_index_is_refused(self):
         for cls in self.SPELLINGS:
-            with self.subTest(cls), self.warns("index 'i' has the stored text"):
-                indexed(Optional[cls], '$row')
+            for row, field in (Optional[cls], '$row'), (tuple[int, cls], '$row'), (int, '$key'):
+                with self.subTest(row), self.assertRaisesRegex(TypeError, 'several spellings'):
+                    with_index(row, field, key=cls)
 
-    def test_a_key_in_another_spelling_is_reported_when_it_is_read(self):
+    def test_a_type_with_one_spelling_is_accepted(self):
+        address = IPv4Address('10.0.0.1')
+        self.assertEqual(keys(indexed(IPv4Address, '$row').fill(address), prefix=address), [0])
+
+    def test_a_key_in_another_spelling_is_unreadable_until_its_row_is_moved(self):
         for cls, text in self.SPELLINGS.items():
-            rig = Rig(int, str)
-            rig.typed.put(text, 1)
-            rig.deploy(int, cls)
-            with self.subTest(cls), self.warns('lookups miss its row'):
-                key, = rig.rows()
-            rig = Rig(int, cls)
-            rig.typed.put(key, 1)
-            self.assertEqual(rig.rows(), {key: 1})
+            value = getattr(cls, 'fromisoformat', cls)(text)
+            rig = Rig(int, tuple[int, str])
+            rig.typed.put((0, text), 1)
+            rig.deploy(int, tuple[int, cls])
+            with self.fails("table 't'.* another spelling.* move the row"):
+                rig.rows()
+            rig.deploy(int, tuple[int, str])
+            rig.do('t[0, str(value)] = t.pop((0, text))', value=value, text=text)
+            rig.deploy(int, tuple[int, cls])
+            self.assertEqual(rig.rows(), {(0, value): 1})
 
 
 if __name__ == '__main__':

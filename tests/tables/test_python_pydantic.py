@@ -41,6 +41,22 @@ class Models(RowTest):
         rig.do('t[0].lines[0].count += 1; t[1]')
         self.assertEqual((rig.rows()[0].lines[0].count, rig.rows()[1]), (3, order))
 
+    def test_a_validator_does_not_change_an_indexed_field(self):
+        class Plain(BaseModel):
+            name: str
+
+        class User(Plain):
+            @validator('name')
+            def lower(cls, name):
+                return name.lower()
+
+        rig = Rig(Plain).fill(Plain(name='Ann'), *(Plain(name=str(n)) for n in range(500)))
+        table = raftcs.Table(int, User)
+        rig.deploy(User, t=table, i=raftcs.Index(table, 'name', unique=True))
+        with self.warns('stored and read as it is'):
+            rig.do('assert self.i.get("Ann")[1].name == "Ann"')
+        rig.do('rows = dict(self.i.scan()); rows[1].name = "bob"; assert self.i.get("bob")')
+
     def test_an_invalid_value_is_never_stored(self):
         rig = Rig(Line).fill(Line(itemName='tea'))
         with self.fails('itemCount'):

@@ -4,7 +4,7 @@ from __future__ import annotations
 import copy
 from ctypes import byref, sizeof
 from pickle import loads
-from typing import Any, Generic, Iterator, Optional, Tuple
+from typing import Any, Generic, Iterator, List, Optional, Tuple
 
 from ._direct import MEMORY, word
 from ._index_fields import IndexField, find_field
@@ -30,13 +30,16 @@ class Index(Generic[K, V]):
                             'raftcs.Index(jobs, "state", "due")')
         self._table, self._is_unique = table, unique
         self._fields = [find_field(table._key, table._row, each) for each in fields]
-        self._row_key = IndexField("$key", table._key, False, None)
+        self._row_key = IndexField("$key", table._key, False, True, ())
         self._name, self._number = "", 0
 
     def _bound(self, name: str, number: int, table: Table[K, V]) -> Index[K, V]:
         index = copy.copy(self)
         index._name, index._number, index._table = name, number, table
         return index
+
+    def _row_paths(self) -> List[Tuple[int, ...]]:
+        return [each.path for each in self._fields if not each.is_in_key]
 
     def _declaration(self, name: str, table: str) -> str:
         return (f"{checked_name(name)}: {'unique ' if self._is_unique else ''}index "

@@ -1,7 +1,7 @@
 """Finds the fields of an index in the types of its table, and encodes values as those types."""
 from __future__ import annotations
 
-from typing import Any, NamedTuple, Optional, Tuple
+from typing import Any, List, NamedTuple, Optional, Tuple
 
 from ._table_records import former_names_in
 from ._table_values import TableValue
@@ -11,7 +11,8 @@ class IndexField(NamedTuple):
     name: str
     kind: TableValue  # never an optional
     may_be_absent: bool
-    row_path: Optional[Tuple[int, ...]]  # the position in each record or tuple; None in the key
+    is_in_key: bool
+    path: Tuple[int, ...]  # the position in each record or tuple
 
     def write(self, value: Any) -> Any:
         if value is None and self.may_be_absent:
@@ -21,6 +22,16 @@ class IndexField(NamedTuple):
 
 def without_optional(kind: TableValue) -> TableValue:
     return kind.parts[0] if kind.shape == "optional" else kind
+
+
+def leaf_paths(kind: TableValue) -> List[Tuple[int, ...]]:
+    """To the elements of a tuple, or else to the value itself."""
+    is_tuple = kind.shape in ("tuple", "record")
+    return [(i,) for i in range(len(kind.parts))] if is_tuple else [()]
+
+
+def _has_spellings(kind: TableValue) -> bool:
+    return kind.has_spellings or any(map(_has_spellings, kind.parts))
 
 
 def _position(kind: TableValue, name: str, is_key: bool) -> Optional[int]:
@@ -45,5 +56,9 @@ def find_field(key: TableValue, row: TableValue, name: str) -> IndexField:
         may_be_absent = may_be_absent or kind.shape == "optional"
         kind = without_optional(kind).parts[position]
         path.append(position)
+    if _has_spellings(kind):
+        raise TypeError(f"cannot index '{name}': its type is stored as text with several "
+                        "spellings, so the index would miss older and imported rows. Declare the "
+                        "field as str, and store str(value) in your commands")
     return IndexField(name, without_optional(kind), may_be_absent or kind.shape == "optional",
-                      None if is_key else tuple(path))
+                      is_key, tuple(path))

@@ -77,6 +77,10 @@ class Call:
                                "on the thread that runs it")
         return self.address
 
+    def fail(self, reason: str) -> None:
+        text = reason.encode()
+        raise CallFailed(self.functions.fail(self.txn(), text, len(text)))
+
     def write_back(self) -> None:
         for (_, key), (table, row, snapshot, stored) in list((self.tracked or {}).items()):
             if not table._is_tracked:

@@ -86,7 +86,7 @@ class Record:
         return self.has_code and not (self.is_model or hasattr(self.cls, "__pydantic_model__"))
 
     @functools.cached_property
-    def _takes_fields(self) -> bool:
+    def takes_fields(self) -> bool:
         try:
             inspect.signature(self.cls.__init__).bind(None, **dict.fromkeys(self.names))
         except TypeError:
@@ -95,7 +95,7 @@ class Record:
 
     def build(self, values: Dict[str, Any]) -> Any:
         """Fields that have a default may be absent."""
-        if not self.has_code or self._takes_fields:
+        if not self.has_code or self.takes_fields:
             return self.cls(**values)
         computed = {each.name: each.default_factory() if each.default is MISSING else each.default
                     for each in self.fields if each.name not in values}

@@ -15,6 +15,7 @@ from . import _ffi, _table_ffi, errors
 from ._callback import Callback, is_interrupt
 from ._direct import MEMORY, word
 from ._held_rows import HeldRows
+from ._index_checks import check_reads, refuse_changing_fields
 from ._library import api
 from ._table import Call, CallFailed, check
 from ._table_codec import value_encoder_of
@@ -152,6 +153,8 @@ class TableType:
         if not hasattr(api.library, "raftcs_harness_next_message"):
             raise errors.make(_ffi.ERR_UNSUPPORTED, f"cannot run table service '{definition.id}': "
                               "this package needs a libraftcs newer than 0.5. Upgrade the library")
+        for name, index in definition.indexes.items():
+            refuse_changing_fields(name, index)
         self._definition = definition
         self._idle = [self._new_instance()]  # a failing __init__ is an error now, not later
         self._entries: List[_Entry] = []
@@ -198,15 +201,17 @@ class TableType:
 
     def _bind_indexes(self, instance: Any, call: Call) -> None:
         definition = self._definition
-        paths: Dict[str, List[Tuple[int, ...]]] = {name: [] for name in definition.tables}
+        indexes: Dict[str, List[Any]] = {name: [] for name in definition.tables}
         for number, (name, index) in enumerate(definition.indexes.items(), len(definition.tables)):
             owner = definition.table_of(name)
             setattr(instance, name, index._bound(name, number, getattr(instance, owner)))
-            paths[owner] += [each.row_path for each in index._fields if each.row_path is not None]
-        for name in filter(paths.get, paths):
+            indexes[owner].append(getattr(instance, name))
+        for name in definition.tables:
             table = getattr(instance, name)
-            if table._is_tracked:
-                table._held = HeldRows(table, paths[name])
+            check_reads(table, indexes[name])
+            paths = [path for index in indexes[name] for path in index._row_paths()]
+            if paths and table._is_tracked:
+                table._held = HeldRows(table, paths)
                 call.held += (table._held,)
 
     def _run(self, address: int) -> int:

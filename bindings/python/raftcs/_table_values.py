@@ -5,6 +5,7 @@ import collections
 import dataclasses
 import datetime
 import enum
+import sys
 import types
 import typing
 import warnings
@@ -282,18 +283,11 @@ def _write_time(value: Any) -> str:
     return str(value)
 
 
-def _as_text(conversion: Conversion, role: Role) -> TableValue:
+def _as_text(conversion: Conversion) -> TableValue:
     """The library knows it only as a string, so an import may store it in another spelling."""
-    def read_key(text: str) -> Any:
-        key = conversion.read(text)
-        if str(key) != text:
-            warnings.warn(f"a key of type {conversion.cls.__name__} is stored in another form than "
-                          "str() gives, so lookups miss its row. Export the table, correct its "
-                          "keys, and import it into an empty one", RuntimeWarning)
-        return key
-
-    checked = conversion._replace(read=read_key) if role is Role.KEY else conversion
-    return _converted("str", checked)._replace(has_spellings=True)
+    # Earlier versions of Python accept leading zeros.
+    is_strict = conversion.cls.__name__ == "IPv4Address" and sys.version_info >= (3, 9, 5)
+    return _converted("str", conversion)._replace(has_spellings=not is_strict)
 
 
 def _subclass(cls: type, basic: type, role: Role) -> TableValue:
@@ -328,10 +322,10 @@ def _class(cls: type, role: Role, takes_enum_values: bool) -> Optional[TableValu
         return _converted("bytes", Conversion(cls, bytes, cls, SCALARS[bytes].write))._replace(
             is_mutable=True)
     if cls is datetime.time:
-        return _as_text(Conversion(cls, str, datetime.time.fromisoformat, _write_time), role)
+        return _as_text(Conversion(cls, str, datetime.time.fromisoformat, _write_time))
     if cls.__module__.split(".")[0] in ("ipaddress", "pathlib") or (
             cls.__module__.startswith("pydantic") and hasattr(cls, "unicode_string")):  # a URL
-        return _as_text(Conversion(cls, str, cls, lambda value: str(expect(value, cls))), role)
+        return _as_text(Conversion(cls, str, cls, lambda value: str(expect(value, cls))))
     for basic in SCALARS:
         if issubclass(cls, basic):
             return _subclass(cls, basic, role)

@@ -107,25 +107,20 @@ def _changed_outside(function: Any, cls: type) -> Iterator[str]:
                 yield name
 
 
-def _is_derived(record: Record, name: str) -> bool:
+def _is_assigned(record: Record, name: str) -> bool:
     roots = [each for each in constructors_of(record.cls) if not is_generated(each)]
     return record.may_derive_fields and any(
         name in path[1:] or path == parameters_of(function)[:1]
         for function in functions_from(roots, record.cls) for path in source_of(function).changes())
 
 
-def _derived_in_index(name: str, index: Index[Any, Any]) -> Iterator[str]:
-    paths = [each.row_path for each in index._fields if each.row_path is not None]
-    for record, field in IndexedParts(index._table._row, paths).fields():
-        if _is_derived(record, field):
-            yield (f"the constructor assigns {record.cls.__name__}.{field} in each read, but index "
-                   f"'{name}' has the stored value, which can differ in older and imported rows. "
-                   "Compute the field in your commands, and store those rows again")
-    for each in index._fields:
-        if any(kind.has_spellings for kind in (each.kind, *each.kind.parts)):
-            yield (f"index '{name}' has the stored text of '{each.name}', so it misses older and "
-                   "imported rows in which that differs from str() of the value. Declare the field "
-                   "as str, or store those rows again")
+def _assigned_in_index(name: str, index: Index[Any, Any]) -> Iterator[str]:
+    """What _index_checks.py could not prove to be a change."""
+    for record, field in IndexedParts(index._table._row, index._row_paths()).fields():
+        if _is_assigned(record, field):
+            yield (f"the constructor assigns {record.cls.__name__}.{field} in each read. If that "
+                   f"changes a stored value, index '{name}' misses the row, and reading the row "
+                   "fails. Validate the field without assigning it")
 
 
 def warnings_of(definition: Definition, instance: Any) -> str:
@@ -146,5 +141,5 @@ def warnings_of(definition: Definition, instance: Any) -> str:
         f"Keep it in a table. If it is a cache, put 'cache' in its name{advice[place]}"
         for place in sorted(advice) if "cache" not in place.rpartition(".")[2].lower()]
     for name, index in definition.indexes.items():
-        warnings += _derived_in_index(name, index)
+        warnings += _assigned_in_index(name, index)
     return "\n".join(warnings)

@@ -4,6 +4,7 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.*;
+import java.util.function.Supplier;
 import org.raftcs.Outcome;
 import org.raftcs.RaftcsException;
 import org.raftcs.Status;
@@ -119,20 +120,84 @@ final class IndexCases {
         Tests.isTrue(why.contains("no field 'when'"), why);
     }
 
+    private static void isRefused(String reason, Supplier<Rig.Code> code) {
+        var why = Tests.fails(IllegalArgumentException.class, () -> new Rig<>(code)).getMessage();
+        Tests.isTrue(why.contains(reason), why);
+    }
+
     private static void derivedFields() throws Exception {
-        record Cart(String name, List<String> items, int size) {
+        record Cart(String name, List<Order> items, int size, byte[] tag, String shop, String city,
+                @Length(4) byte[] hash) {
             Cart {
                 name = Objects.requireNonNull(name);
                 size = items.size();
+                Arrays.sort(tag);
+                city = city.replace("Bombay", "Mumbai");
+                hash = hash.clone();
             }
+
+            public String shop() { return shop.strip(); }
+        }
+        record Slot(int hour) {
+            Slot { hour %= 24; }
         }
         class Carts extends Rig.Code {
-            final Table<Integer, Cart> carts = new Table<>();
-            final Table.Index<Integer, Cart> bySize = carts.index("size", "name");
+            final Table<Slot, Cart> carts = new Table<>();
+            final Table.Index<Slot, Cart> byField;
+
+            Carts(String... fields) { byField = carts.index(fields); }
         }
-        new Rig<>(Carts::new).hasWarned("assigns Cart.size")
-                .run(c -> c.carts.set(1, new Cart("a", List.of(), 0)))
-                .fails("indexed field", c -> c.carts.get(1).items.add("tea"));
+        for (String field : List.of("size", "tag", "shop", "hour", "$key", "$key.0")) {
+            isRefused("'byField' cannot have the field '" + field + "'", () -> new Carts(field));
+        }
+        isRefused("cannot have the field Cart.city", () -> new Carts("city"));
+        var cart = new Cart("a", List.of(), 0, hash(1), "", "", hash(1));
+        new Rig<>(() -> new Carts("name", "hash")).run(c -> c.carts.set(new Slot(1), cart))
+                .run(c -> Tests.equal(1L, c.byField.scan().prefix("a").stream().count()));
+    }
+
+    private static String modern(String city) { return city.replace("Bombay", "Mumbai"); }
+
+    private static void changedByReading() throws Exception {
+        record Plain(String city) {}
+        record Place(String city) {
+            Place { city = modern(city); }
+        }
+        record Trip(List<String> stops, int delay) {
+            Trip { delay = stops.contains("Rome") ? 1 : delay; }
+        }
+        class Trips extends Rig.Code {
+            final Table<Integer, Trip> trips = new Table<>();
+            final Table.Index<Integer, Trip> byDelay = trips.index("delay");
+        }
+        class Old extends Rig.Code {
+            final Table<Plain, Plain> places = new Table<>();
+        }
+        class Unindexed extends Rig.Code {
+            final Table<Place, Place> places = new Table<>();
+        }
+        class Indexed extends Unindexed {
+            final Table.Index<Place, Place> byCity = places.index("city", "$key");
+        }
+        new Rig<>(Trips::new).run(c -> c.trips.set(1, new Trip(List.of(), 0)))
+                .fails("indexed field", c -> c.trips.get(1).stops.add("Rome"));
+
+        Plain bombay = new Plain("Bombay");
+        Place mumbai = new Place("Mumbai");
+        var rig = new Rig<>(Old::new).run(c -> c.places.set(bombay, bombay))
+                .deploy(Indexed::new).hasWarned("assigns Place.city")
+                .fails("move the row", c -> c.places.keySet().iterator().next())
+                .deploy(Old::new)
+                .run(c -> c.places.set(new Plain("Mumbai"), c.places.remove(bombay)))
+                .deploy(Indexed::new)
+                .fails("table 'places', field 'city'", c -> c.places.get(mumbai))
+                .fails("index 'byCity'", c -> c.byCity.scan().iterator().next())
+                .fails("store each row again",
+                        c -> Tests.fails(RuntimeException.class, () -> c.places.get(mumbai)));
+        rig.harness.warnings();
+        rig.deploy(Unindexed::new).warns("replaces", c -> c.places.replaceAll((key, row) -> row));
+        rig.deploy(Indexed::new).harness.warnings();
+        rig.run(c -> Tests.equal(List.of(mumbai), Jobs.keys(c.byCity.scan().prefix("Mumbai"))));
     }
 
     private static void manyRows() throws Exception {
@@ -155,6 +220,7 @@ final class IndexCases {
         Tests.test("an index's iterator allows writes", IndexCases::iterators);
         Tests.test("mistakes with indexes are explained", IndexCases::mistakes);
         Tests.test("a constructor derives an indexed field", IndexCases::derivedFields);
+        Tests.test("a row that differs from its index is unreadable", IndexCases::changedByReading);
         Tests.test("many indexed arrays change in place", IndexCases::manyRows);
         Tests.test("random programs with indexes", IndexPrograms::testAll);
     }

@@ -19,7 +19,7 @@ import org.raftcs.service.ClassFile.Step;
 
 /**
  * Searches a table service's bytecode at load time for losses that a call cannot observe. It knows
- * the types of objects but not their identities, so it never rejects a service.
+ * the types of objects but not their identities, so it rejects only the field of an index.
  */
 final class CodeChecks {
     private static final List<Class<?>> SCHEDULERS =
@@ -33,6 +33,9 @@ final class CodeChecks {
                     + "|swap)([A-Z].*)?|reverse";
     private static final String CONTAINERS = "java/util/(?!regex|logging).*|java/lang/ThreadLocal";
     private static final String FREEZES = "of|ofEntries|copyOf|toList|(unmodifiable|empty).*";
+    private static final String CONVERSIONS =
+            "java/.*\\.(to(Lower|Upper)Case|trim|strip(Leading|Trailing)?|replace(All|First)?"
+                    + "|substring|size|length|sum|abs|min|max|truncatedTo)";
     private static final String CLOCKS =
             "java/time/.*\\.(now|instant|millis)\\(.*|java/lang/System\\.currentTimeMillis.*"
                     + "|java/util/(Date\\.<init>\\(\\)|Calendar\\.getInstance).*";
@@ -144,7 +147,7 @@ final class CodeChecks {
         return member.shape().raw() == long.class || member.shape().raw() == double.class ? 2 : 1;
     }
 
-    /** A lookup that misses a row does not read it, so only this check can warn. */
+    /** Refuses a known conversion, and warns of any other assignment, which may only validate. */
     void checkIndexedMember(Shape.Member member) {
         Class<?> type = member.field().getDeclaringClass();
         int slot = 1 + Shape.membersOf(type).stream()
@@ -156,10 +159,13 @@ final class CodeChecks {
             boolean assigns = step.equals(new Step(Kind.STORE, load.name()))
                     || step.kind() == Kind.PUT_FIELD && step.name().equals(member.name());
             if (assigns && !source.equals(load)) {
-                warn.accept("the constructor assigns " + type.getSimpleName() + "." + member.name()
-                        + " in each read, but an index has the stored value, which can differ in"
-                        + " older and imported rows. Compute the field in a factory method, and"
-                        + " store those rows again");
+                String place = type.getSimpleName() + "." + member.name();
+                Wire.require(
+                        !(source.owner() + "." + source.name()).matches(CONVERSIONS),
+                        "an index cannot have the field " + place + IndexedField.CHANGES);
+                warn.accept("the constructor assigns " + place + " in each read. If that changes a"
+                        + " stored value, an index misses the row, and reading the row fails."
+                        + " Validate the field without assigning it");
             }
             source = step.name().matches("requireNonNull|clone") ? source : step;
         }

@@ -1,15 +1,23 @@
 package org.raftcs.service;
 
+import java.lang.reflect.Method;
+import java.math.BigDecimal;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 
-/** A value in a row that an index covers: the members that lead to it, and its class. */
+/** A value in a key or row that an index covers: the members that lead to it, and its class. */
 record IndexedField(List<Shape.Member> path, Class<?> type) {
-    /** Takes a name from a declaration. A tuple gives several values, and a part of a key none. */
-    static List<IndexedField> find(Shape row, String name) {
+    /** Ends the message that refuses a field. */
+    static final String CHANGES =
+            ": a record's constructor or accessor changes it when it is read, so the index would"
+                    + " miss rows. Compute the field in a factory method instead";
+
+    /** Takes a name from a declaration, and "$key" or "$row". A tuple gives several values. */
+    static List<IndexedField> find(Shape shape, String name, String whole) {
         List<String> names = List.of(name.split("\\.", -1));
-        return find(row, names, names.get(0).equals("$row") ? 1 : 0);
+        return find(shape, names, names.get(0).equals(whole) ? 1 : 0);
     }
 
     private static List<IndexedField> find(Shape shape, List<String> names, int depth) {
@@ -50,5 +58,34 @@ record IndexedField(List<Shape.Member> path, Class<?> type) {
             value = value == null ? null : unwrapped(member.get(value));
         }
         return value;
+    }
+
+    /** As {@link #valueIn}, through the accessors, which a record may override. */
+    Object accessedIn(Object row) throws ReflectiveOperationException {
+        Object value = unwrapped(row);
+        for (Shape.Member member : path) {
+            Method accessor = member.field().getDeclaringClass().getMethod(member.name());
+            accessor.setAccessible(true);
+            value = value == null ? null : unwrapped(accessor.invoke(value));
+        }
+        return value;
+    }
+
+    /** As {@link #valueIn} for a parsed row, without running a constructor. */
+    Object storedIn(Object parsed) {
+        Object value = parsed;
+        for (Shape.Member member : path) {
+            int position = Shape.membersOf(member.field().getDeclaringClass()).indexOf(member);
+            value = value == null ? null : ((List<?>) value).get(position);
+        }
+        value = value == null ? null : Decoder.BY_POSITION.value(Shape.of(type), value);
+        return value instanceof byte[] bytes ? bytes.clone() : value;
+    }
+
+    /** Whether two values are equal in an index. */
+    static boolean isSame(Object a, Object b) {
+        return a instanceof BigDecimal first && b instanceof BigDecimal second
+                ? first.compareTo(second) == 0
+                : Objects.deepEquals(a, b);
     }
 }

@@ -64,12 +64,19 @@ public final class Table<K, V> extends AbstractMap<K, V> {
 
     private static final int BATCH_GROWTH = 4;
     private static final int BATCH_ROWS_MAX = 1024;
+    private static final String ROW_REPAIR =
+            "Deploy the code without that index, store each row again, and then add the index";
+    private static final String KEY_REPAIR =
+            "Deploy code whose key has no constructor, move the row to the corrected key, and then"
+                    + " deploy this code again";
 
-    private final Decoder decoder = Decoder.forRows(this::warn);
-    final Set<IndexedField> indexedFields = new LinkedHashSet<>();
+    final Set<IndexedField> indexedFields = new LinkedHashSet<>(); // of the key too
+    private final Set<IndexedField> indexedInRow = new LinkedHashSet<>();
     private final Set<IndexedField> indexedArrays = new LinkedHashSet<>();
     private TableService owner;
     private Layout layout;
+    private StoredType keyType;
+    private StoredType rowType;
     private long writes; // a cursor discards its batch when this changes
 
     /** Assign it to a final field of the service. */
@@ -79,6 +86,8 @@ public final class Table<K, V> extends AbstractMap<K, V> {
         Wire.require(owner == null, "each instance needs a new Table for '" + declared.name + "'");
         owner = service;
         layout = declared;
+        keyType = new StoredType(layout.key, text -> {}, problem -> fail(problem, KEY_REPAIR));
+        rowType = new StoredType(layout.row, this::warn, problem -> fail(problem, ROW_REPAIR));
     }
 
     /** Declares an index on fields such as "due", "address.city" or "$key.1". */
@@ -99,9 +108,15 @@ public final class Table<K, V> extends AbstractMap<K, V> {
         return layout.name;
     }
 
-    void addIndexedField(String field) {
-        indexedFields.addAll(IndexedField.find(layout.row, field));
-        indexedFields.stream().filter(f -> f.type() == byte[].class).forEach(indexedArrays::add);
+    void addIndexedField(String index, String name) {
+        List<IndexedField> inRow = IndexedField.find(layout.row, name, "$row");
+        boolean isInKey = inRow.isEmpty();
+        for (IndexedField field : isInKey ? IndexedField.find(layout.key, name, "$key") : inRow) {
+            (isInKey ? keyType : rowType).addIndexed(index, name, field);
+            indexedFields.add(field);
+        }
+        indexedInRow.addAll(inRow);
+        inRow.stream().filter(f -> f.type() == byte[].class).forEach(indexedArrays::add);
     }
 
     private boolean tracksArrays(TableContext call) {
@@ -134,6 +149,10 @@ public final class Table<K, V> extends AbstractMap<K, V> {
         context().note("a row of " + this + ": " + text);
     }
 
+    private void fail(String problem, String repair) {
+        context().fail("in " + this + ", " + problem + ". " + repair);
+    }
+
     private IllegalArgumentException invalid(String what, IllegalArgumentException wrong) {
         return new IllegalArgumentException(
                 what + " of " + this + ": " + wrong.getMessage(), wrong.getCause());
@@ -157,7 +176,9 @@ public final class Table<K, V> extends AbstractMap<K, V> {
 
     @SuppressWarnings("unchecked")
     private K decodeKey(Object parsed) {
-        return (K) Decoder.BY_POSITION.value(layout.key, parsed);
+        return (K) (keyType.isIndexed()
+                ? keyType.decode(parsed)
+                : Decoder.BY_POSITION.value(layout.key, parsed));
     }
 
     private Object idOf(byte[] key) {
@@ -169,7 +190,7 @@ public final class Table<K, V> extends AbstractMap<K, V> {
     private V read(TableContext call, byte[] key, Object parsed, long origin) {
         boolean isTracked = layout.isMutable && call.rows != null;
         Tracked<?> known = isTracked ? call.rows.get(idOf(key)) : null;
-        V row = (V) (known != null ? known.row : decoder.value(layout.row, parsed));
+        V row = (V) (known != null ? known.row : rowType.decode(parsed));
         if (isTracked && known == null) {
             call.rows.put(idOf(key), new Tracked<>(this, key, row, encodeRow(row)));
         }
@@ -183,7 +204,7 @@ public final class Table<K, V> extends AbstractMap<K, V> {
     private void write(byte[] key, V row, byte[] encoded, long origin) {
         try {
             Object later = ReadBack.check(layout.row, row, encoded, this::warn);
-            for (IndexedField field : indexedFields) {
+            for (IndexedField field : indexedInRow) {
                 Wire.require(
                         ReadBack.isStoredAlike(field.valueIn(row), field.valueIn(later)),
                         "a constructor would change an indexed field. Store a new record");

@@ -91,6 +91,12 @@ public final class TableContext {
         return origins == null ? ORIGIN_UNKNOWN : origins.getOrDefault(row, ORIGIN_UNKNOWN);
     }
 
+    /** Throws, and fails the call even if the method catches that. */
+    void fail(String reason) {
+        ServerNative.failCall(txn(), reason.getBytes(StandardCharsets.UTF_8));
+        throw new IllegalStateException(reason);
+    }
+
     /** Adds a warning, or the details of a failure, for the node's log. */
     void note(String text) {
         ServerNative.note(txn(), text.getBytes(StandardCharsets.UTF_8));

@@ -39,7 +39,7 @@ final class TableIndex<K, V> implements Table.UniqueIndex<K, V> {
         }
         index.name = name;
         index.number = number;
-        index.fields.forEach(index.table::addIndexedField);
+        index.fields.forEach(each -> index.table.addIndexedField(name, each));
         return name + (index.isUnique ? ": unique index " : ": index ") + index.table.name()
                 + "(" + String.join(", ", index.fields) + ")";
     }

@@ -42,8 +42,6 @@ pub(super) struct TableState {
     pub borrowed_key: RefCell<Option<Vec<u8>>>,
     /// That `RowMut` may differ from the stored row.
     pub has_unstored_change: Cell<bool>,
-    /// The call has warned of a row that differs from its index entry.
-    pub has_stale_row: Cell<bool>,
 }
 
 impl Transaction {

@@ -112,7 +112,7 @@ fn new_offer<S: TableService>() -> Offer {
     findings::take();
     let types = S::tables();
     let mut warnings = findings::with(|it| it.row_warnings.clone());
-    warnings.extend(types.iter().flat_map(TableType::index_warnings));
+    types.iter().for_each(TableType::refuse_changing_fields);
     let methods: Vec<_> = S::methods().into_iter().chain(hooks()).collect();
     warnings.extend(findings::take().warnings);
     let declarations = methods.iter().map(|(text, _)| leak(text)).chain([null()]);

@@ -10,7 +10,17 @@ use crate::service::{Data, Purpose, Value, Writer};
 use std::panic::catch_unwind;
 
 /// Values that usual normalizations change. A type may reject any of them.
-const TEXTS: [&str; 6] = ["a", "Ab", " a  b ", "", "Ann+b@Example.com", "+1 (555) 123-4567"];
+const TEXTS: [&str; 9] = [
+    "a",
+    "Ab",
+    " a  b ",
+    "",
+    "Ann+b@Example.com",
+    "+1 (555) 123-4567",
+    "2001:DB8::0001",
+    "HTTP://Example.com",
+    "09:30",
+];
 const INTEGERS: [i128; 5] = [1, 0, -1, 127, 1_234_567_891];
 
 /// A scalar in an index.
@@ -27,6 +37,15 @@ impl IndexedField {
     pub fn mismatch(&self) -> String {
         let IndexedField { index, name, .. } = self;
         format!("field '{name}' is read as another value than the stored one in index '{index}'")
+    }
+
+    pub fn refusal(&self) -> String {
+        let IndexedField { index, name, .. } = self;
+        format!(
+            "index '{index}' cannot have the field '{name}': its type's code changes it when it is \
+             read, so the index would miss older and imported rows. Give the field a plain type, \
+             and compute it in your commands instead"
+        )
     }
 
     /// The library gives out canonical forms, and a type may write other ones.

@@ -111,15 +111,10 @@ impl TableType {
         self
     }
 
-    pub(super) fn index_warnings(&self) -> impl Iterator<Item = String> + '_ {
-        self.key.probe().chain(self.row.probe()).map(|field| {
-            format!(
-                "for some values in table '{}', {}, so the index can miss older or imported rows. \
-                 Store those again, and compute the field in the command",
-                self.name,
-                field.mismatch()
-            )
-        })
+    pub(super) fn refuse_changing_fields(&self) {
+        if let Some(field) = self.key.probe().chain(self.row.probe()).next() {
+            panic!("{}", field.refusal());
+        }
     }
 }
 
@@ -317,8 +312,8 @@ impl<K: Data, V: Data> Table<K, V> {
     pub(super) fn decode<T: Data>(&self, stored: &StoredType, value: Option<Value>) -> T {
         let read = |value| Some((value, T::read(value, Purpose::Call)?));
         if let Some((value, decoded)) = value.as_ref().and_then(read) {
-            if stored.is_checked() && !self.state().has_stale_row.get() {
-                self.warn_if_stale(stored, value, &decoded);
+            if stored.is_checked() {
+                self.fail_if_changed(stored, value, &decoded);
             }
             return decoded;
         }
@@ -326,15 +321,17 @@ impl<K: Data, V: Data> Table<K, V> {
         self.transaction.fail(format!("table '{table}' has a value that is no valid {name}{why}"))
     }
 
-    /// Does not fail the call, because a repair must read the row.
-    fn warn_if_stale(&self, stored: &StoredType, value: &Value, decoded: &dyn Data) {
+    #[track_caller]
+    fn fail_if_changed(&self, stored: &StoredType, value: &Value, decoded: &dyn Data) {
         if let Some(field) = stored.changed_field(value, decoded) {
-            self.state().has_stale_row.set(true);
-            self.transaction.note(&format!(
-                "in a row of table '{}', {}, so the index misses the row. Store the rows again",
-                self.declared.name,
-                field.mismatch()
-            ));
+            let repair = if std::ptr::eq(stored, &self.declared.key) {
+                "Deploy code whose key has plain types such as String, move the row to the \
+                 corrected key, and then deploy this code again"
+            } else {
+                "Deploy the code without that index, store each row again, and then add the index"
+            };
+            let (table, mismatch) = (self.declared.name, field.mismatch());
+            self.transaction.fail(format!("in table '{table}', {mismatch}. {repair}"))
         }
     }
 

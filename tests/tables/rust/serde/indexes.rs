@@ -1,31 +1,33 @@
-//! An index has stored values, so code that reads an indexed field as another value is reported.
+//! An index has stored values, so code that reads an indexed field as another value is refused.
 
-use crate::runner::assert_fails;
-use crate::scripted::assert_logged;
+use crate::runner::{assert_fails, assert_panics};
 use raftcs::service::{Data, Kind, Purpose, Value, Writer};
 use raftcs::tables::*;
 use raftcs::Result;
 use serde::{Deserialize, Deserializer, Serialize};
 
 crate::tests![
-    a_normalized_field_warns_at_load_time,
-    a_stale_row_warns_until_it_is_stored_again,
+    a_normalized_field_is_refused_at_load_time,
+    a_stale_row_is_unreadable_until_it_is_stored_again,
     a_stale_value_cannot_be_stored,
     an_implementation_of_data_is_checked_too,
     equivalent_values_pass_without_a_warning,
 ];
 
-/// A service with one index. `put` stores the row that `$make` gives for a text.
+/// A service with at most one index. `put` stores the row that `$make` gives for a text.
 macro_rules! indexed {
-    ($name:ident, $key:ty, $row:ty, ($($field:literal),+), $make:expr) => {
+    ($name:ident, $key:ty, $row:ty, $(($($field:literal),+))?, $make:expr) => {
         mod $name {
             use super::*;
 
             raftcs::table_service! {
-                pub(super) struct Code { rows: Table<$key, $row> { by_field: Index($($field),+) } }
+                pub(super) struct Code {
+                    rows: Table<$key, $row> $({ by_field: Index($($field),+) })?
+                }
                 client CodeClient;
                 command put(text: String) -> ();
                 command store_again() -> ();
+                command rename(from: $key, to: $key) -> ();
             }
 
             impl TableService for Code {
@@ -39,8 +41,12 @@ macro_rules! indexed {
                     Ok(())
                 }
 
+                fn rename(&mut self, _: &mut Context, from: $key, to: $key) -> Answer {
+                    self.rows.rename(&from, &to)
+                }
+
                 fn store_again(&mut self, _: &mut Context) -> Answer {
-                    for (key, row) in self.by_field.scan() {
+                    for (key, row) in self.rows.scan() {
                         self.rows.insert(&key, &row);
                     }
                     Ok(())
@@ -88,36 +94,49 @@ impl From<Plain> for Modern {
     }
 }
 
-raftcs::serde_data!(Plain, Lower, Modern, Exact);
+#[derive(Serialize, Deserialize)]
+struct Host {
+    address: std::net::IpAddr,
+}
+
+raftcs::serde_data!(Host, Plain, Lower, Modern, Exact);
 raftcs::data! { struct Outer { id: Uuid, inner: Option<Lower> } }
 
 indexed!(plain, i64, Plain, ("name"), |name| (1, Plain { name }));
 indexed!(lower, i64, Lower, ("name"), |name| (1, Lower { name }));
 indexed!(modern, i64, Modern, ("name"), |name| (1, Modern { name }));
+indexed!(unindexed, i64, Modern, , |name| (1, Modern { name }));
+indexed!(host, i64, Host, ("address"), |_| (1, Host { address: [0; 4].into() }));
 indexed!(outer, i64, Outer, ("inner.name"), |_| (1, Outer { id: Uuid(1), inner: None }));
 
-fn a_normalized_field_warns_at_load_time() -> Result<()> {
-    assert_logged(&Harness::new::<lower::Code>()?, &["index 'by_field'", "field 'name'"]);
-    assert_logged(&Harness::new::<outer::Code>()?, &["index 'by_field'", "field 'inner.name'"]);
+fn a_normalized_field_is_refused_at_load_time() -> Result<()> {
+    assert_panics(Harness::new::<lower::Code>, "index 'by_field' cannot have the field 'name'");
+    assert_panics(Harness::new::<host::Code>, "cannot have the field 'address'");
+    assert_panics(Harness::new::<outer::Code>, "cannot have the field 'inner.name'");
     Ok(())
 }
 
-fn a_stale_row_warns_until_it_is_stored_again() -> Result<()> {
+fn a_stale_row_is_unreadable_until_it_is_stored_again() -> Result<()> {
     let harness = Harness::new::<plain::Code>()?;
     put(&harness, "Bombay")?;
     harness.deploy::<modern::Code>()?;
     assert_eq!(harness.take_messages(), [""; 0]);
+    for part in ["table 'rows'", "index 'by_field'", "field 'name'", "store each row again"] {
+        assert_fails(store_again(&harness), part);
+    }
+    harness.deploy::<unindexed::Code>()?;
     store_again(&harness)?;
-    assert_logged(&harness, &["a row of table 'rows'", "index 'by_field'", "field 'name'"]);
+    harness.deploy::<modern::Code>()?;
+    harness.take_messages();
     store_again(&harness)?;
     assert_eq!(harness.take_messages(), [""; 0]);
     Ok(())
 }
 
 fn a_stale_value_cannot_be_stored() -> Result<()> {
-    let harness = Harness::new::<lower::Code>()?;
-    assert_fails(put(&harness, "Ann"), "index 'by_field'");
-    put(&harness, "ann")
+    let harness = Harness::new::<modern::Code>()?;
+    assert_fails(put(&harness, "Bombay"), "index 'by_field'");
+    put(&harness, "Mumbai")
 }
 
 struct Trimmed(String);
@@ -130,7 +149,7 @@ impl Data for Trimmed {
         self.0.write(out)
     }
     fn read(value: &Value, purpose: Purpose) -> Option<Self> {
-        Some(Trimmed(String::read(value, purpose)?.trim().into()))
+        Some(Trimmed(String::read(value, purpose)?.trim_matches('~').into()))
     }
 }
 
@@ -139,12 +158,15 @@ indexed!(trimmed_key, (i64, Trimmed), bool, ("$key.1"), |text| ((1, Trimmed(text
 
 fn an_implementation_of_data_is_checked_too() -> Result<()> {
     let harness = Harness::new::<raw_key::Code>()?;
-    put(&harness, " ann")?;
+    put(&harness, "~ann")?;
     harness.deploy::<trimmed_key::Code>()?;
-    assert_logged(&harness, &["field '$key.1'"]);
+    assert_fails(store_again(&harness), "move the row");
+    harness.deploy::<raw_key::Code>()?;
+    let [from, to] = ["~ann", "ann"].map(|name| (1i64, name.to_owned()));
+    Endpoint::<()>::call(&harness, "", "command", "rename", &[&from, &to])?;
+    harness.deploy::<trimmed_key::Code>()?;
     store_again(&harness)?;
-    assert_logged(&harness, &["a row of table 'rows'", "field '$key.1'"]);
-    assert_fails(put(&harness, " bob"), "index 'by_field'");
+    assert_fails(put(&harness, "~bob"), "index 'by_field'");
     Ok(())
 }
 

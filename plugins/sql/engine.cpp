@@ -102,9 +102,18 @@ void Engine::note_row_zero(const char* table) {
 
 // For virtual tables, whose rows the update hook does not report.
 bool Engine::has_added_row_id(const Prepared& one) {
-  return counts_.is_wanted && changes_ > 0 && !one.adds_to.empty() &&
-         sqlite3_table_column_metadata(db_.c(), "main", one.adds_to.c_str(), "_rowid_", nullptr,
-                                       nullptr, nullptr, nullptr, nullptr) == SQLITE_OK;
+  if (!counts_.is_wanted || changes_ <= 0 || one.adds_to.empty()) return false;
+  // A column may have any of these names, but the key of a WITHOUT ROWID table is NOT NULL.
+  for (const char* name : {"_rowid_", "rowid", "oid"}) {
+    int is_not_null = 0;
+    int is_key = 0;
+    const int code =
+        sqlite3_table_column_metadata(db_.c(), "main", one.adds_to.c_str(), name, nullptr, nullptr,
+                                      &is_not_null, &is_key, nullptr);
+    if (code != SQLITE_OK) return false;
+    if (is_key != 0 && is_not_null == 0) return true;
+  }
+  return false;
 }
 
 bool Engine::ignores_pragma(const char* name, const char* value) {

@@ -147,7 +147,6 @@ void SqlService::apply_run(const Command& command, Unpacker in, uint32_t fields,
     engine_->respect(reservations_, {});
     try {
       run(in, fields, nullptr, out);
-      counts.uncommitted = engine_->changes();
     } catch (const raftcs_sm::Sqlite::Refused& why) {
       const bool is_constraint = (why.code() & 0xff) == SQLITE_CONSTRAINT;
       if (!is_corrected || !is_constraint || at_ + 1 != in.next().count ||
@@ -162,6 +161,7 @@ void SqlService::apply_run(const Command& command, Unpacker in, uint32_t fields,
       partial.integer(engine_->changes());
       partial.integer(sqlite3_last_insert_rowid(engine_->db().c()));
     }
+    counts.uncommitted = engine_->changes();
   });
   counts.uncommitted = 0;
   if (partial.size() > 0) {

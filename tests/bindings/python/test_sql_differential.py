@@ -355,7 +355,8 @@ class Counters(OneServer, unittest.TestCase):
                 ], level)
 
     def test_row_zero_of_a_virtual_table(self) -> None:
-        for module in ("rtree(id, a, b)", "fts4(a, b)", "fts5(a, b, content='', columnsize=0)"):
+        for module in ("rtree(id, a, b)", "fts4(a, b)", "fts4(a, b, _rowid_)",
+                       "fts5(a, b, content='', columnsize=0)"):
             key = "id" if "rtree" in module else "rowid"
             with self.subTest(module), closing(self.connect(isolation_level=None)) as db:
                 db.execute(f"create virtual table x using {module}")
@@ -393,6 +394,21 @@ class Counters(OneServer, unittest.TestCase):
                 with self.assertRaises(sqlite3.IntegrityError):
                     db.executescript("begin; insert into d values (9); commit")
                 self.assertEqual(db.total_changes, 1)
+
+    def test_or_fail_with_a_deferred_foreign_key_that_fails(self) -> None:
+        self.compare([
+            ("execute", "create table d(t references t deferrable initially deferred, n unique)"),
+            ("execute", "insert or fail into d values (99, 1), (98, 1)"),
+            ("execute", "insert or fail into d values (null, 1), (98, 1)")], None)
+
+    def test_columns_with_the_names_of_the_row_id(self) -> None:
+        for table in ("(_rowid_ integer primary key, a, b) without rowid",
+                      "(_rowid_, rowid, oid primary key) without rowid",
+                      "(a integer primary key not null, _rowid_, b)"):
+            with self.subTest(table):
+                self.compare([("execute", "create table x" + table),
+                              ("execute", "insert into t values (7, 7)"),
+                              ("execute", "insert into x values (0, 0, 0)")], None)
 
     def test_total_changes_of_full_text_tables(self) -> None:
         def observe(db: Any, module: str) -> List[int]:

@@ -147,10 +147,10 @@ final class IndexCases {
 
             Carts(String... fields) { byField = carts.index(fields); }
         }
-        for (String field : List.of("size", "tag", "shop", "hour", "$key", "$key.0")) {
-            isRefused("'byField' cannot have the field '" + field + "'", () -> new Carts(field));
+        isRefused("'byField' cannot have the field 'tag'", () -> new Carts("tag"));
+        for (String field : List.of("size", "shop", "city", "hour", "$key", "$key.0")) {
+            isRefused("cannot have the field", () -> new Carts(field));
         }
-        isRefused("cannot have the field Cart.city", () -> new Carts("city"));
         var cart = new Cart("a", List.of(), 0, hash(1), "", "", hash(1));
         new Rig<>(() -> new Carts("name", "hash")).run(c -> c.carts.set(new Slot(1), cart))
                 .run(c -> Tests.equal(1L, c.byField.scan().prefix("a").stream().count()));
@@ -158,17 +158,48 @@ final class IndexCases {
 
     private static String modern(String city) { return city.replace("Bombay", "Mumbai"); }
 
-    private static void changedByReading() throws Exception {
-        record Plain(String city) {}
-        record Place(String city) {
-            Place { city = modern(city); }
+    private static void unprovenAssignments() throws Exception {
+        record Stop(String city, String name) {
+            Stop(String city, String name) {
+                this.city = modern(city);
+                this.name = Objects.requireNonNull(name, "name");
+            }
         }
-        record Trip(List<String> stops, int delay) {
-            Trip { delay = stops.contains("Rome") ? 1 : delay; }
+        record Trip(long id, String city, String via, int delay, int gate, int seat, int price,
+                String shop, String alias, Stop stop, byte[] hash) {
+            Trip {
+                city = modern(city);
+                via = via.equals("Bombay") ? "Mumbai" : via;
+                if (delay == 999) { delay = 0; }
+                if (gate == 13) { gate++; }
+                if (seat == 13) { seat += 1000; }
+                price %= 100_000;
+                hash = Objects.requireNonNull(hash).clone();
+            }
+
+            public long id() { return id; }
+            public String shop() { return modern(shop); }
+            public String alias() { return alias.equals("Bombay") ? city : alias; }
+            public byte[] hash() { return hash.clone(); }
         }
         class Trips extends Rig.Code {
             final Table<Integer, Trip> trips = new Table<>();
-            final Table.Index<Integer, Trip> byDelay = trips.index("delay");
+            final Table.Index<Integer, Trip> byField;
+
+            Trips(String... fields) { byField = trips.index(fields); }
+        }
+        for (String field : List.of("city", "via", "delay", "gate", "seat", "price", "stop.city")) {
+            isRefused("without assigning it", () -> new Trips(field));
+        }
+        isRefused("its accessor", () -> new Trips("shop"));
+        isRefused("its accessor", () -> new Trips("alias"));
+        new Rig<>(() -> new Trips("id", "stop.name", "hash")).hasWarned();
+    }
+
+    private static void changedByReading() throws Exception {
+        record Plain(byte[] city) {}
+        record Place(byte[] city) {
+            Place { ByteBuffer.wrap(city).put(modern(new String(city)).getBytes()); }
         }
         class Old extends Rig.Code {
             final Table<Plain, Plain> places = new Table<>();
@@ -179,25 +210,24 @@ final class IndexCases {
         class Indexed extends Unindexed {
             final Table.Index<Place, Place> byCity = places.index("city", "$key");
         }
-        new Rig<>(Trips::new).run(c -> c.trips.set(1, new Trip(List.of(), 0)))
-                .fails("indexed field", c -> c.trips.get(1).stops.add("Rome"));
-
-        Plain bombay = new Plain("Bombay");
-        Place mumbai = new Place("Mumbai");
+        Plain bombay = new Plain("Bombay".getBytes());
+        Place mumbai = new Place("Mumbai".getBytes());
         var rig = new Rig<>(Old::new).run(c -> c.places.set(bombay, bombay))
-                .deploy(Indexed::new).hasWarned("assigns Place.city")
+                .deploy(Indexed::new)
                 .fails("move the row", c -> c.places.keySet().iterator().next())
                 .deploy(Old::new)
-                .run(c -> c.places.set(new Plain("Mumbai"), c.places.remove(bombay)))
+                .run(c -> c.places.set(new Plain("Mumbai".getBytes()), c.places.remove(bombay)))
                 .deploy(Indexed::new)
                 .fails("table 'places', field 'city'", c -> c.places.get(mumbai))
                 .fails("index 'byCity'", c -> c.byCity.scan().iterator().next())
                 .fails("store each row again",
                         c -> Tests.fails(RuntimeException.class, () -> c.places.get(mumbai)));
         rig.harness.warnings();
-        rig.deploy(Unindexed::new).warns("replaces", c -> c.places.replaceAll((key, row) -> row));
-        rig.deploy(Indexed::new).harness.warnings();
-        rig.run(c -> Tests.equal(List.of(mumbai), Jobs.keys(c.byCity.scan().prefix("Mumbai"))));
+        rig.deploy(Unindexed::new).run(c -> c.places.replaceAll((key, row) -> row))
+                .deploy(Indexed::new)
+                .run(c -> Tests.equal(1L, c.byCity.scan().prefix(mumbai.city).stream().count()))
+                .fails("indexed field",
+                        c -> ByteBuffer.wrap(c.places.get(mumbai).city).put(bombay.city));
     }
 
     private static void manyRows() throws Exception {
@@ -220,6 +250,7 @@ final class IndexCases {
         Tests.test("an index's iterator allows writes", IndexCases::iterators);
         Tests.test("mistakes with indexes are explained", IndexCases::mistakes);
         Tests.test("a constructor derives an indexed field", IndexCases::derivedFields);
+        Tests.test("code may change an indexed field", IndexCases::unprovenAssignments);
         Tests.test("a row that differs from its index is unreadable", IndexCases::changedByReading);
         Tests.test("many indexed arrays change in place", IndexCases::manyRows);
         Tests.test("random programs with indexes", IndexPrograms::testAll);

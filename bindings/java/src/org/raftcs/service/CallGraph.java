@@ -58,10 +58,14 @@ final class CallGraph {
     }
 
     private Map<String, List<Step>> methodsOf(Class<?> type) {
-        return classes.computeIfAbsent(type, each -> isOwn(each) ? read(each) : Map.of());
+        return classes.computeIfAbsent(type, each -> {
+            Map<String, List<Step>> methods = isOwn(each) ? read(each) : Map.of();
+            methods.values().forEach(body -> body.removeIf(step -> step.kind().isOnlyOnStack()));
+            return methods;
+        });
     }
 
-    private static Map<String, List<Step>> read(Class<?> type) {
+    static Map<String, List<Step>> read(Class<?> type) {
         String file = "/" + type.getName().replace('.', '/') + ".class";
         try (InputStream in = type.getResourceAsStream(file)) {
             Wire.require(in != null, "it has no class file");

@@ -3,6 +3,7 @@ package org.raftcs.service;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -11,7 +12,12 @@ import java.util.Map;
 final class ClassFile {
     enum Kind {
         GET_STATIC, PUT_STATIC, GET_FIELD, PUT_FIELD, // in the order of their opcodes
-        CALL, LAMBDA, LOAD, STORE, PUT_ELEMENT
+        CALL, LAMBDA, LOAD, STORE, PUT_ELEMENT, CONSTANT, CAST,
+        OTHER; // also the place where the branches of an expression join
+
+        boolean isOnlyOnStack() {
+            return this == CONSTANT || this == CAST || this == OTHER;
+        }
     }
 
     /** An instruction. The name of a local variable is its slot, and a type is a descriptor. */
@@ -20,6 +26,8 @@ final class ClassFile {
             this(kind, "", name, "");
         }
     }
+
+    private static final Step OTHER = new Step(Kind.OTHER, "");
 
     /** The length of each instruction by opcode, or 0 if it varies. */
     private static final String LENGTHS =
@@ -116,9 +124,23 @@ final class ClassFile {
     private List<Step> stepsOf(int start, int length) {
         List<Step> steps = new ArrayList<>();
         String allocated = ""; // A method that allocates an array is assumed to fill that one.
+        BitSet joins = new BitSet();
         for (int at = start; at < start + length; at = endOfInstruction(start, at)) {
             int op = data.get(at) & 255;
-            if (op >= 0x15 && op <= 0x2d) { // iload to aload_3
+            if (joins.get(at)) {
+                steps.add(OTHER);
+            }
+            int count = steps.size();
+            if (op == 0x12 || op == 0x13) { // ldc, ldc_w
+                steps.add(new Step(Kind.CONSTANT, ""));
+            } else if (op == 0xc0) { // checkcast
+                steps.add(new Step(Kind.CAST, ""));
+            } else if (op == 0xa7 || op == 0xc8) { // goto, goto_w
+                joins.set(at + (op == 0xa7 ? data.getShort(at + 1) : data.getInt(at + 1)));
+            } else if (op == 0x84 || op == 0xc4 && data.get(at + 1) == (byte) 0x84) { // iinc
+                String slot = op == 0x84 ? slot(-1, at) : Integer.toString(data.getChar(at + 2));
+                steps.addAll(List.of(new Step(Kind.LOAD, slot), OTHER, new Step(Kind.STORE, slot)));
+            } else if (op >= 0x15 && op <= 0x2d) { // iload to aload_3
                 steps.add(new Step(Kind.LOAD, slot(op - 0x1a, at)));
             } else if (op >= 0x36 && op <= 0x4e) { // istore to astore_3
                 steps.add(new Step(Kind.STORE, slot(op - 0x3b, at)));
@@ -137,6 +159,9 @@ final class ClassFile {
                 }
             } else if (op == 0xbc || op == 0xbd) { // newarray, anewarray
                 allocated += op == 0xbd ? 'L' : "BCFDBSIJ".charAt(data.get(at + 1) - 4);
+            }
+            if (steps.size() == count) {
+                steps.add(OTHER);
             }
         }
         return steps;

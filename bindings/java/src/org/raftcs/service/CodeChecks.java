@@ -33,9 +33,6 @@ final class CodeChecks {
                     + "|swap)([A-Z].*)?|reverse";
     private static final String CONTAINERS = "java/util/(?!regex|logging).*|java/lang/ThreadLocal";
     private static final String FREEZES = "of|ofEntries|copyOf|toList|(unmodifiable|empty).*";
-    private static final String CONVERSIONS =
-            "java/.*\\.(to(Lower|Upper)Case|trim|strip(Leading|Trailing)?|replace(All|First)?"
-                    + "|substring|size|length|sum|abs|min|max|truncatedTo)";
     private static final String CLOCKS =
             "java/time/.*\\.(now|instant|millis)\\(.*|java/lang/System\\.currentTimeMillis.*"
                     + "|java/util/(Date\\.<init>\\(\\)|Calendar\\.getInstance).*";
@@ -147,27 +144,21 @@ final class CodeChecks {
         return member.shape().raw() == long.class || member.shape().raw() == double.class ? 2 : 1;
     }
 
-    /** Refuses a known conversion, and warns of any other assignment, which may only validate. */
+    /** A lookup that misses a row does not read it, so no later check could report a change. */
     void checkIndexedMember(Shape.Member member) {
         Class<?> type = member.field().getDeclaringClass();
         int slot = 1 + Shape.membersOf(type).stream()
                 .takeWhile(each -> !each.name().equals(member.name()))
                 .mapToInt(CodeChecks::slotsOf).sum();
-        Step load = new Step(Kind.LOAD, Integer.toString(slot));
-        Step source = load;
-        for (Step step : graph.bodyOf(constructorOf(type))) {
-            boolean assigns = step.equals(new Step(Kind.STORE, load.name()))
-                    || step.kind() == Kind.PUT_FIELD && step.name().equals(member.name());
-            if (assigns && !source.equals(load)) {
-                String place = type.getSimpleName() + "." + member.name();
-                Wire.require(
-                        !(source.owner() + "." + source.name()).matches(CONVERSIONS),
-                        "an index cannot have the field " + place + IndexedField.CHANGES);
-                warn.accept("the constructor assigns " + place + " in each read. If that changes a"
-                        + " stored value, an index misses the row, and reading the row fails."
-                        + " Validate the field without assigning it");
-            }
-            source = step.name().matches("requireNonNull|clone") ? source : step;
-        }
+        String refusal = "an index cannot have the field " + type.getSimpleName() + "."
+                + member.name() + ": the index would miss rows if ";
+        Wire.require(
+                RecordCode.constructorKeeps(member, slot),
+                refusal + "the constructor's assignment changed a stored value. Validate the field"
+                        + " without assigning it, and compute it in a factory method");
+        Wire.require(
+                RecordCode.accessorKeeps(member),
+                refusal + "its accessor changed a stored value. Return only the field or its"
+                        + " clone(), or give that method another name");
     }
 }

@@ -34,7 +34,6 @@ final class Decoder {
 
     private final Constants constants; // only for state
     private final Consumer<String> warn; // only for stored rows
-    private long replacements;
 
     Decoder(Constants constants) {
         this(constants, null);
@@ -48,11 +47,6 @@ final class Decoder {
     /** As BY_POSITION, and warns if a constructor replaces a stored value. */
     static Decoder forRows(Consumer<String> warn) {
         return new Decoder(null, warn);
-    }
-
-    /** How often a constructor has not kept the very object that {@link #forRows} gave it. */
-    long replacements() {
-        return replacements;
     }
 
     private boolean isTyped() {
@@ -134,12 +128,7 @@ final class Decoder {
         Object made = construct(shape.raw(), values);
         for (int i = 0; warn != null && i < count; i++) {
             Shape.Member member = members.get(i);
-            Object kept = member.get(made);
-            if (member.shape().raw().isPrimitive() ? values[i].equals(kept) : values[i] == kept) {
-                continue;
-            }
-            replacements++;
-            if (!values[i].equals(kept) && !member.shape().isMutable()) {
+            if (!values[i].equals(member.get(made)) && !member.shape().isMutable()) {
                 warn.accept("the constructor of " + shape.raw().getSimpleName()
                         + " replaces the stored field '" + member.name() + "' at each read, and"
                         + " that value is not stored. Use @Default, or set the field in a command");

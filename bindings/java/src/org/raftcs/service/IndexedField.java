@@ -1,6 +1,5 @@
 package org.raftcs.service;
 
-import java.lang.reflect.Method;
 import java.math.BigDecimal;
 import java.util.ArrayList;
 import java.util.List;
@@ -9,11 +8,6 @@ import java.util.Optional;
 
 /** A value in a key or row that an index covers: the members that lead to it, and its class. */
 record IndexedField(List<Shape.Member> path, Class<?> type) {
-    /** Ends the message that refuses a field. */
-    static final String CHANGES =
-            ": a record's constructor or accessor changes it when it is read, so the index would"
-                    + " miss rows. Compute the field in a factory method instead";
-
     /** Takes a name from a declaration, and "$key" or "$row". A tuple gives several values. */
     static List<IndexedField> find(Shape shape, String name, String whole) {
         List<String> names = List.of(name.split("\\.", -1));
@@ -56,17 +50,6 @@ record IndexedField(List<Shape.Member> path, Class<?> type) {
         Object value = unwrapped(row);
         for (Shape.Member member : path) {
             value = value == null ? null : unwrapped(member.get(value));
-        }
-        return value;
-    }
-
-    /** As {@link #valueIn}, through the accessors, which a record may override. */
-    Object accessedIn(Object row) throws ReflectiveOperationException {
-        Object value = unwrapped(row);
-        for (Shape.Member member : path) {
-            Method accessor = member.field().getDeclaringClass().getMethod(member.name());
-            accessor.setAccessible(true);
-            value = value == null ? null : unwrapped(accessor.invoke(value));
         }
         return value;
     }

@@ -8,7 +8,8 @@ import java.util.function.Consumer;
 
 /**
  * Decodes the keys or the rows of a table, and finds indexed fields that a record changes when it
- * is read. An index has the stored value, so it would miss such a row.
+ * is read. An index has the stored value, so it would miss such a row. It checks only what
+ * {@link RecordCode} cannot: arrays, which can change in place, and records without a class file.
  */
 final class StoredType {
     private record Indexed(String index, String name, IndexedField field) {}
@@ -28,7 +29,6 @@ final class StoredType {
     private final Decoder decoder;
     private final Consumer<String> fail;
     private final List<Indexed> indexed = new ArrayList<>();
-    private boolean hasIndexedArray;
 
     StoredType(Shape shape, Consumer<String> warn, Consumer<String> fail) {
         this.shape = shape;
@@ -38,20 +38,21 @@ final class StoredType {
 
     /** Throws an IllegalArgumentException if reading a sample changes the field. */
     void addIndexed(String index, String name, IndexedField field) {
-        if (field.path().isEmpty()) {
-            return; // only records have code
+        if (field.path().stream()
+                .allMatch(each -> field.type() != byte[].class && RecordCode.isReadable(each))) {
+            return;
         }
         Set<IndexedField> probed = PROBED.get(field.path().get(0).field().getDeclaringClass());
         Wire.require(
                 probed.contains(field) || !changesASample(field),
-                "index '" + index + "' cannot have the field '" + name + "'"
-                        + IndexedField.CHANGES);
+                "index '" + index + "' cannot have the field '" + name + "': a constructor changes"
+                        + " it when it is read, so the index would miss rows. Compute the field in"
+                        + " a factory method instead");
         probed.add(field);
         indexed.add(new Indexed(index, name, field));
-        hasIndexedArray |= field.type() == byte[].class;
     }
 
-    boolean isIndexed() {
+    boolean isChecked() {
         return !indexed.isEmpty();
     }
 
@@ -62,10 +63,10 @@ final class StoredType {
                 Object parsed = samples.next(shape);
                 Object stored = field.storedIn(parsed);
                 Object read = Decoder.BY_POSITION.value(shape, parsed);
-                if (!IndexedField.isSame(stored, field.accessedIn(read))) {
+                if (!IndexedField.isSame(stored, field.valueIn(read))) {
                     return true;
                 }
-            } catch (RuntimeException | ReflectiveOperationException | AssertionError rejected) {
+            } catch (RuntimeException | AssertionError rejected) {
                 // A record may reject any sample.
             }
         }
@@ -77,14 +78,9 @@ final class StoredType {
     }
 
     Object decode(Object parsed) {
-        // A constructor can change an array in place, which the decoder does not notice.
-        List<Object> stored = hasIndexedArray ? storedValues(parsed) : null;
-        long replacements = decoder.replacements();
+        List<Object> stored = isChecked() ? storedValues(parsed) : List.of();
         Object read = decoder.value(shape, parsed);
-        if (stored == null && isIndexed() && decoder.replacements() != replacements) {
-            stored = storedValues(parsed);
-        }
-        for (int i = 0; stored != null && i < stored.size(); i++) {
+        for (int i = 0; i < stored.size(); i++) {
             Indexed each = indexed.get(i);
             if (!IndexedField.isSame(stored.get(i), each.field.valueIn(read))) {
                 fail.accept("field '" + each.name + "' is read as another value than the stored"

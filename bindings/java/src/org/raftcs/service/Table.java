@@ -176,7 +176,7 @@ public final class Table<K, V> extends AbstractMap<K, V> {
 
     @SuppressWarnings("unchecked")
     private K decodeKey(Object parsed) {
-        return (K) (keyType.isIndexed()
+        return (K) (keyType.isChecked()
                 ? keyType.decode(parsed)
                 : Decoder.BY_POSITION.value(layout.key, parsed));
     }

@@ -3,8 +3,7 @@ import copy
 import enum
 import random
 import unittest
-import warnings
-from dataclasses import dataclass
+from dataclasses import InitVar, dataclass
 from datetime import datetime, time, timezone
 from decimal import Decimal
 from ipaddress import IPv4Address, IPv4Network, IPv6Address
@@ -228,7 +227,27 @@ class Changes(RowTest):
         rig = by_due(Flat, 500, unique=True)
         rig.do('for k, row in self.i.scan(): vars(row).update(due=~k); assert self.i.get(~k)')
 
-    def test_a_bypass_in_a_typed_dict_fails_the_command(self):
+    def test_a_bypass_that_the_source_shows_is_seen(self):
+        update = dict.update
+
+        def unbound(self, row, due):
+            dict.update(row, due=due)
+
+        def aliased(self, row, due):
+            update(row, due=due)
+
+        def unhooked(self, row, due):
+            object.__getattribute__(row, '__dict__')['due'] = due
+
+        for cls, change in (Mapped, unbound), (Mapped, aliased), (Flat, unhooked):
+            rig = Rig(**with_index(cls, 'due', unique=True), change=change)
+            rig.fill(*(make(cls, due) for due in range(500)))
+            with self.subTest(change.__name__):
+                rig.do('rows = dict(self.i.scan())\n'
+                       'self.change(rows[9], -1); found = self.i.get(-1)\n'
+                       'self.change(rows[9], 9); assert found')
+
+    def test_a_hidden_bypass_in_a_typed_dict_fails_the_command(self):
         rig = by_due(Mapped, 500, unique=True)
         for later in ('pass', 'rows[400]["due"] = 400', 't[400] = rows[400]', 'del t[400]'):
             with self.subTest(later=later), self.fails('without an assignment'):
@@ -277,8 +296,8 @@ def place(convert=None, city_type=str):
         size: int = 0
 
         if convert:
-            def __post_init__(self):
-                self.city = convert(self.city)
+            def __setattr__(self, name, value):  # only constructors are searched for assignments
+                super().__setattr__(name, convert(value) if name == 'city' else value)
 
     return Place
 
@@ -312,6 +331,86 @@ class ChangedByReading(RowTest):
         self.assert_refused(Line, 'total')
         self.assertEqual(keys(indexed(Line, 'count').fill(Line('SKU-a', 1, 0)), prefix=1), [0])
 
+    def test_an_assignment_that_may_change_the_field(self):
+        def direct(self):
+            self.city = Modern(self.city)
+
+        def conditional(self):
+            if self.city == 'Bombay':
+                self.city = 'Mumbai'
+
+        def in_a_helper(self):
+            direct(self)
+
+        def by_name(self):
+            for name in ['city']:
+                setattr(self, name, Modern(self.city))
+
+        def in_its_dict(self):
+            self.__dict__['city'] = Modern(self.city)
+
+        for code in direct, conditional, in_a_helper, by_name, in_its_dict:
+            cls = dataclass(type('Place', (place(),), {'__post_init__': code}))
+            with self.subTest(code.__name__):
+                self.assert_refused(cls, 'city')
+                if code is not by_name:
+                    indexed(cls, 'size')
+
+    def test_an_assignment_in_another_constructor(self):
+        @dataclass
+        class Trip:
+            to: place()
+            city: str
+
+            def __post_init__(self):
+                self.to.city = Modern(self.to.city)
+
+        class Inherits(Trip):
+            def __post_init__(self):
+                super().__post_init__()
+
+        class Rebinds(place()):
+            def __init__(self, city, size):
+                city = Modern(city)
+                self.city, self.size = city, size
+
+        class Passes(place()):
+            def __init__(self, city, size):
+                super().__init__(Modern(city), size)
+
+        class Key(NamedTuple('Key', [('city', str), ('size', int)])):
+            def __new__(cls, city, size):
+                return super().__new__(cls, Modern(city), size)
+
+        for cls, changed, kept in [(Trip, 'to.city', 'city'), (Inherits, 'to.city', 'to.size'),
+                                   (Rebinds, 'city', 'size'), (Passes, 'city', 'size'),
+                                   (Key, 'city', 'size')]:
+            with self.subTest(cls.__name__):
+                self.assert_refused(cls, changed)
+                indexed(cls, kept)
+
+    def test_an_assignment_that_keeps_the_stored_value(self):
+        class Invalid(ValueError):
+            def __init__(self, city):
+                self.city = city.upper()
+
+        @dataclass
+        class Visit:
+            city: str
+            ticket: int = 0
+            length: int = 0
+            note: InitVar[str] = ''
+
+            def __post_init__(self, note):
+                if not self.city:
+                    raise Invalid(self.city)
+                self.city = str(self.city)
+                self.ticket = self.ticket or random.randrange(1, 99)
+                self.length = self.length or len(note)
+
+        rig = indexed(Visit, 'city', 'ticket', 'length').fill(Visit('Rome', 7, note='abc'))
+        self.assertEqual(keys(rig, prefix=('Rome', 7, 3)), [0])
+
     def test_code_that_keeps_the_value_is_accepted(self):
         moment = datetime(2030, 1, 1, tzinfo=timezone.utc)
         for value, convert in [('Rome', str), (b'a', bytearray), (True, bool),
@@ -319,12 +418,10 @@ class ChangedByReading(RowTest):
                                (UUID(int=1), copy.copy)]:
             cls = place(convert, type(value))
             with self.subTest(value):
-                with self.warns('assigns Place.city'):
-                    rig = indexed(cls, 'city')
+                rig = indexed(cls, 'city')
                 self.assertEqual(keys(rig.fill(cls(value)), prefix=value), [0])
 
     def test_a_row_is_unreadable_until_it_is_stored_again(self):
-        warnings.filterwarnings('ignore', '.*assigns Place.city')
         for cls in place(Modern), place(city_type=Modern):
             old = place()
             rig = Rig(old).fill(old('Bombay'), old('Rome'))
@@ -335,7 +432,7 @@ class ChangedByReading(RowTest):
                     with self.fails("table 't'.* 'city' .* index 'i'.* store each row again"):
                         call(lambda it: exec(read, {'it': it}))
             with self.fails("'city'|Bombay"):
-                rig.do('t[1].city = "Bombay"')
+                rig.do('vars(t[1])["city"] = "Bombay"')
             rig.deploy(cls)
             rig.do('for key in t: t[key] = t[key]')
             rig.deploy(**with_index(cls, 'city', unique=True))

@@ -35,8 +35,9 @@ def _references_in(snapshot: List[Any]) -> Dict[int, int]:
 class HeldRows:
     """The rows of one indexed table that the running command has read or assigned."""
 
-    def __init__(self, table: Table[Any, Any], paths: Sequence[Tuple[int, ...]]) -> None:
-        self._table, self._call = table, table._call
+    def __init__(self, table: Table[Any, Any], paths: Sequence[Tuple[int, ...]],
+                 may_observe: bool) -> None:
+        self._table, self._call, self._may_observe = table, table._call, may_observe
         self._parts = IndexedParts(table._row, paths)
         self._leaves_of = self._parts.reader()
         self._stored: Dict[bytes, Sequence[Any]] = {}  # the leaves that the indexes have
@@ -111,7 +112,7 @@ class HeldRows:
 
     def _sweep(self) -> None:
         held = list(filter(self._is_held, self._active))
-        if len(held) > HELD_ROWS_MAX and self._comparisons > COMPARISONS_MAX:
+        if self._may_observe and len(held) > HELD_ROWS_MAX and self._comparisons > COMPARISONS_MAX:
             # The newest row is the most likely one to change.
             held[:-1] = [key for key in held[:-1] if not self._barrier.observe(
                 key, self._parts.containers(self._tracked(key)[1]))]

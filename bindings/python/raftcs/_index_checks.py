@@ -1,9 +1,8 @@
 """Finds fields that a read changes. A lookup compares stored values, so it would miss such a row.
 
-Loading a service refuses an index whose field provably changes. Each read checks the others."""
+Loading a service refuses an index whose field is assigned or changed. Reads check the others."""
 from __future__ import annotations
 
-import ast
 import contextlib
 import random
 import warnings
@@ -11,19 +10,14 @@ from decimal import Decimal
 from typing import Any, Callable, Iterator, List, Tuple
 
 from ._index import Index
+from ._index_assignments import find_assignment
 from ._index_fields import leaf_paths, without_optional
 from ._table import Table
-from ._table_attributes import CLOCK, INIT_VAR, fields_from
-from ._table_records import Record
 from ._table_samples import sample_of
-from ._table_source import callee_of, constructors_of, is_own, parameters_of, source_of
 from ._table_values import Convert, TableValue
 from .msgpack import pack
 
 _SAMPLE_COUNT = 200
-_CONVERSIONS = {"abs", "capitalize", "casefold", "join", "len", "lower", "lstrip", "max", "min",
-                "removeprefix", "removesuffix", "replace", "round", "rstrip", "strip", "sum",
-                "title", "upper"}
 _ROW_REPAIR = "Deploy the code without that index, store each row again, and then add the index"
 _KEY_REPAIR = ("Deploy code whose key has plain types such as str, move the row to the corrected "
                "key, and then deploy this code again")
@@ -39,7 +33,8 @@ class _Leaf:
             self._steps.append((kind.record, position))
             kind = kind.parts[position]
         self.kind = without_optional(kind)
-        records = [record for record, _ in self._steps if record]
+        self.route = [(record, record.fields[i]) for record, i in self._steps if record]
+        records = [record for record, _ in self.route]
         is_flag = self.kind.text == "int" and not self.kind.is_basic  # it reads -1 as all its bits
         self.has_code = is_flag or self.kind.has_code or any(each.has_code for each in records)
         # A read undoes the changes of other code, such as pydantic's validators.
@@ -59,23 +54,6 @@ class _Leaf:
         if type(written) is type(stored):
             return bool(written != stored)
         return pack(written) != pack(stored)  # a subclass may have its own ==
-
-    def is_computed(self) -> bool:
-        return any(record and _computes(record, record.names[position])
-                   for record, position in self._steps[-1:])
-
-
-def _computes(record: Record, name: str) -> bool:
-    """Whether the source shows a conversion. The result of an unknown function may be its input."""
-    if not (record.may_derive_fields and record.takes_fields) or any(
-            fields_from(origin, record, [name]) for origin in (CLOCK, INIT_VAR)):
-        return False
-    return any(isinstance(value, (ast.BinOp, ast.Compare, ast.JoinedStr))
-               or (isinstance(value, ast.Call) and callee_of(value) in _CONVERSIONS)
-               for each in constructors_of(record.cls)
-               # An overridden constructor may never run.
-               if is_own(each, record.cls) and getattr(record.cls, each.__name__, None) is each
-               for value in source_of(each).assigned_to((*parameters_of(each)[:1], name)))
 
 
 def _changes_a_sample(kind: TableValue, leaf: _Leaf) -> bool:
@@ -100,7 +78,12 @@ def _leaves_of(index: Index[Any, Any]) -> Iterator[Tuple[str, TableValue, _Leaf]
 
 def refuse_changing_fields(name: str, index: Index[Any, Any]) -> None:
     for field, whole, leaf in _leaves_of(index):
-        if leaf.may_change and (leaf.is_computed() or _changes_a_sample(whole, leaf)):
+        if function := find_assignment(leaf.route):
+            raise TypeError(f"index '{name}' cannot have the field '{field}': {function}() may "
+                            "assign it another value when it is read, so the index would miss "
+                            "older and imported rows. Validate the field without assigning it, "
+                            "and compute it in your commands")
+        if leaf.may_change and _changes_a_sample(whole, leaf):
             raise TypeError(f"index '{name}' cannot have the field '{field}': a constructor "
                             "changes it when it is read, so the index would miss older and "
                             "imported rows. Compute the field in your commands instead")

@@ -22,11 +22,12 @@ from ._table_codec import value_encoder_of
 from ._table_described import write_untyped
 from ._table_ffi import SmType, TableMethod, TableService, Txn
 from ._table_values import TableValue, doc_bytes
-from ._table_warnings import warnings_of
+from ._table_warnings import functions_of, warnings_of
 from ._typed_codec import decoder_of, encoder_of, extension
 from ._typed_definition import Definition, Refused
 from ._typed_replica import DEADLINE_MAX_MS, Context, milliseconds
 from ._typed_values import NIL, ValueType, type_of
+from ._write_barrier import may_bypass
 from .msgpack import pack
 
 HOOKS = {"on_timer": "timer", "on_session_start": "session_start", "on_session_end": "session_end"}
@@ -156,6 +157,7 @@ class TableType:
         for name, index in definition.indexes.items():
             refuse_changing_fields(name, index)
         self._definition = definition
+        self._may_observe = not any(map(may_bypass, functions_of(definition)))
         self._idle = [self._new_instance()]  # a failing __init__ is an error now, not later
         self._entries: List[_Entry] = []
         declarations = []
@@ -211,7 +213,7 @@ class TableType:
             check_reads(table, indexes[name])
             paths = [path for index in indexes[name] for path in index._row_paths()]
             if paths and table._is_tracked:
-                table._held = HeldRows(table, paths)
+                table._held = HeldRows(table, paths, self._may_observe)
                 call.held += (table._held,)
 
     def _run(self, address: int) -> int:

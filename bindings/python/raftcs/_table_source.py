@@ -10,7 +10,7 @@ import linecache
 import os
 import sys
 import types
-from typing import Any, Dict, Iterable, Iterator, List, Set, Tuple
+from typing import Any, Dict, Iterable, List, Set, Tuple
 
 Path = Tuple[str, ...]  # a variable and its attributes, without subscripts: a.b[0].c is (a, b, c)
 _LIBRARIES = (os.path.dirname(ast.__file__) + "/", os.path.dirname(__file__) + "/", "<frozen")
@@ -180,17 +180,10 @@ class Source:
         if callee in ("setattr", "__setattr__") and len(node.args) == 3:
             path, name = self.path(node.args[0]), node.args[1]
             return (*path, str(name.value)) if isinstance(name, ast.Constant) else path
-        if callee in _CHANGES_ARGUMENT and node.args:
+        is_unbound = callee in _CHANGES_RECEIVER and self.path(node.func)[:-1] == ("dict",)
+        if (is_unbound or callee in _CHANGES_ARGUMENT) and node.args:
             return self.path(node.args[0])
         return self.path(node.func)[:-1] if callee in _CHANGES_RECEIVER else ()
-
-    def assigned_to(self, path: Path) -> Iterator[ast.expr]:
-        """The expressions that this attribute is set to."""
-        for node in self.nodes:
-            if isinstance(node, ast.Assign) and path in map(self.changed_by, node.targets):
-                yield node.value
-            elif isinstance(node, ast.Call) and self.changed_by(node) == path:
-                yield from node.args[2:]  # of setattr()
 
     def changes(self) -> Set[Path]:
         return set(map(self.changed_by, self.nodes)) - {()}

@@ -1,4 +1,4 @@
-"""Finds state that a table service may keep outside its tables or indexes, when it is loaded."""
+"""Finds state that a table service may keep outside its tables, when it is loaded."""
 from __future__ import annotations
 
 import ast
@@ -9,13 +9,12 @@ import numbers
 import threading
 import types
 from collections import abc
-from typing import Any, Dict, Iterator, Tuple
+from typing import Any, Dict, Iterator, Set, Tuple
 
 from ._index import Index
-from ._indexed_parts import IndexedParts
 from ._table import Table
 from ._table_changes import CONTAINERS
-from ._table_records import Record, is_generated, is_pydantic
+from ._table_records import is_pydantic
 from ._table_source import (Path, Source, constructors_of, functions_from, is_a, is_own, members_of,
                             methods_of, parameters_of, scope_of, source_of, steps_of)
 from ._table_values import TableValue
@@ -107,20 +106,10 @@ def _changed_outside(function: Any, cls: type) -> Iterator[str]:
                 yield name
 
 
-def _is_assigned(record: Record, name: str) -> bool:
-    roots = [each for each in constructors_of(record.cls) if not is_generated(each)]
-    return record.may_derive_fields and any(
-        name in path[1:] or path == parameters_of(function)[:1]
-        for function in functions_from(roots, record.cls) for path in source_of(function).changes())
-
-
-def _assigned_in_index(name: str, index: Index[Any, Any]) -> Iterator[str]:
-    """What _index_checks.py could not prove to be a change."""
-    for record, field in IndexedParts(index._table._row, index._row_paths()).fields():
-        if _is_assigned(record, field):
-            yield (f"the constructor assigns {record.cls.__name__}.{field} in each read. If that "
-                   f"changes a stored value, index '{name}' misses the row, and reading the row "
-                   "fails. Validate the field without assigning it")
+def functions_of(definition: Definition) -> Set[Any]:
+    """The program's functions that a call of the service may run."""
+    return set(methods_of(definition.cls)).union(
+        *(_functions_of_rows(table._row) for table in definition.tables.values()))
 
 
 def warnings_of(definition: Definition, instance: Any) -> str:
@@ -128,18 +117,13 @@ def warnings_of(definition: Definition, instance: Any) -> str:
     cls: Any = definition.cls
     places = [f"{cls.__name__}.{name}" for name, value in vars(instance).items()
               if _is_state(value)]
-    functions = set(methods_of(cls))
     for table in definition.tables.values():
         places += _shared_by_rows(table._row)
-        functions.update(_functions_of_rows(table._row))
     places = [each for each in places if not each.rpartition(".")[2].isupper()]
     advice = dict.fromkeys(places, "; name a constant in capitals")
-    for function in functions:
+    for function in functions_of(definition):
         advice.update(dict.fromkeys(_changed_outside(function, cls), ""))
-    warnings = [
+    return "\n".join(
         f"'{place}' is not stored, so a change to it is lost at the next deployment or failover. "
         f"Keep it in a table. If it is a cache, put 'cache' in its name{advice[place]}"
-        for place in sorted(advice) if "cache" not in place.rpartition(".")[2].lower()]
-    for name, index in definition.indexes.items():
-        warnings += _assigned_in_index(name, index)
-    return "\n".join(warnings)
+        for place in sorted(advice) if "cache" not in place.rpartition(".")[2].lower())

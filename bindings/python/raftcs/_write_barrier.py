@@ -6,15 +6,20 @@ changes to a dict. Giving the object a subclass instead would change its type(),
 dataclass."""
 from __future__ import annotations
 
+import ast
 import threading
 from sys import getrefcount
 from typing import Any, Callable, Dict, Optional, Sequence, Set, Tuple
+
+from ._table_source import scope_of, source_of
 
 _lock = threading.Lock()
 _barriers: Set[WriteBarrier] = set()  # those that observe an object
 # What the hooks have replaced in each class, and their users.
 _hooked: Dict[type, Tuple[Dict[str, Any], Set[WriteBarrier]]] = {}
 _ABSENT: Any = object()
+_DICT_CHANGES = "__setitem__ __delitem__ __ior__ clear pop popitem setdefault update".split()
+_BYPASSES = (object.__getattribute__, *(getattr(dict, name) for name in _DICT_CHANGES))
 LISTED_REFERENCES, = map(getrefcount, [object()])
 
 
@@ -27,6 +32,14 @@ def shares_vars(row: Any) -> bool:
     """Whether anything but the object refers to its __dict__."""
     has_vars = type(row).__dictoffset__ != 0
     return has_vars and max(map(getrefcount, [_vars(row)])) > LISTED_REFERENCES + 1
+
+
+def may_bypass(function: Any) -> bool:
+    """Whether its source shows a way around the hooks, such as dict.update(row, ...)."""
+    return any(value is each for value in scope_of(function).values() for each in _BYPASSES) or any(
+        node.attr == "__getattribute__"
+        or (getattr(node.value, "id", "") == "dict" and node.attr in _DICT_CHANGES)
+        for node in source_of(function).nodes if isinstance(node, ast.Attribute))
 
 
 def _report(changing: object, has_changed: bool = False) -> None:
@@ -53,7 +66,7 @@ class ObservedDict(Dict[str, Any]):
     __slots__ = ()
 
 
-for _name in "__setitem__ __delitem__ __ior__ clear pop popitem setdefault update".split():
+for _name in _DICT_CHANGES:
     setattr(ObservedDict, _name, _reporting(getattr(dict, _name)))
 
 

@@ -51,10 +51,11 @@ target_link_libraries(raftcs-server PRIVATE PkgConfig::SPDLOG)
 target_compile_definitions(raftcs-server PRIVATE
   RAFTCS_PLUGINS_FROM_BIN="${library_from_bin}/raftcs/plugins")
 rcs_tool(raftcs tools raftcs-cli)
-# The CLI mostly waits for servers, and its argument and JSON parsers take twice as long to optimize
-# fully.
+# The CLI mostly waits for servers, and the server's own code only parses its options. Those parsers
+# take twice as long to optimize fully.
 if(NOT CMAKE_BUILD_TYPE STREQUAL Debug)
   target_compile_options(raftcs-cli PRIVATE -O1)
+  target_compile_options(raftcs-server PRIVATE -O1)
 endif()
 # Embeds the project templates of `raftcs new` as ProjectFile initializers.
 set(projects ${PROJECT_SOURCE_DIR}/src/tools/raftcs/develop/projects)

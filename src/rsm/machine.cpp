@@ -366,6 +366,8 @@ Status Machine::put_table_row(ServiceNum service, std::string_view key, std::str
   return store_of(*impl_->state.service(service)).put(key, value);
 }
 
+bool Machine::may_need_trim() const { return !impl_->state.untrimmed_tables.empty(); }
+
 TablesTrimmed Machine::trim_tables() {
   return impl_->applier.failed().is_ok() ? trim_changed(impl_->state) : TablesTrimmed();
 }

@@ -472,6 +472,7 @@ class Machine {
                       const std::function<void()>& apply_entries, TableVersions* out);
   // Bypasses the log, so it is only for the initial state of a new cluster. Requires: has_tables().
   Status put_table_row(ServiceNum service, std::string_view key, std::string_view value);
+  bool may_need_trim() const;
   TablesTrimmed trim_tables(); // as Store::trim(), for all of them
   std::vector<bool> forecast(const std::vector<Command>& commands) const;  // see forecast.hpp
   // Back to how it was made.

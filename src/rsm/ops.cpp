@@ -372,9 +372,12 @@ std::shared_ptr<const CommandName> get_name(ByteReader* in) {
   return name;
 }
 
-Transaction get_transaction(ByteReader* in, bool* ok) {
-  Transaction op{ServiceNum(in->varint()), in->varint()};
+// Overwrites an earlier one, which is cheaper than constructing and moving a new one.
+void get_transaction(ByteReader* in, Transaction& op, bool* ok) {
+  op.service = ServiceNum(in->varint());
+  op.number = in->varint();
   op.writes = in->blob();
+  op.pushes.clear();
   for (uint64_t n = in->varint(); n > 0 && !in->failed(); --n)
     op.pushes.push_back({SessionNum(in->varint()), in->blob()});
   op.command.session = SessionNum(in->varint());
@@ -385,16 +388,17 @@ Transaction get_transaction(ByteReader* in, bool* ok) {
     op.result = static_cast<Transaction::Result>(in->u8());
     op.app_code = static_cast<int32_t>(get_u32(in, ok));
     op.reply = in->blob();
-    if (in->remaining() != 0) op.command.name = get_name(in);
+    op.command.name = in->remaining() != 0 ? get_name(in) : nullptr;
+  } else {
+    op = {.service = op.service, .number = op.number, .writes = op.writes, .pushes = op.pushes};
   }
   // Release 0.5 could commit a schema that no member can store, and halted there. Without a number
   // it is ignored, so such a cluster resumes after an upgrade.
   if (!op.command.session && op.writes.size() > store::kValueBytesMax &&
       !store::are_valid_writes(op.writes))
-    return {op.service};
+    op = {.service = op.service};
   *ok = *ok && op.result <= Transaction::Result::not_run && op.app_code >= 0 &&
         store::are_valid_writes(op.writes);
-  return op;
 }
 
 bool decode(Kind kind, Bytes body, Op* op) {
@@ -438,7 +442,7 @@ bool decode(Kind kind, Bytes body, Op* op) {
       break;
     }
     case Kind::transaction:
-      *op = get_transaction(&in, &ok);
+      get_transaction(&in, op->emplace<Transaction>(), &ok);
       break;
     case Kind::set_quota: {
       const QuotaSetting setting{static_cast<QuotaMode>(in.u8()), in.varint()};
@@ -662,7 +666,7 @@ bool skim_transaction(ByteReader* in, ServiceNum* service, Bytes* writes) {
   ByteReader rest(Bytes::borrow(in_.peek() + 1, in_.remaining() - 1));
   ByteReader body(rest.blob());
   bool ok = true;
-  *op = get_transaction(&body, &ok);
+  get_transaction(&body, *op, &ok);
   if (!ok || rest.failed() || !body.at_end()) return false;
   in_.skip(1 + rest.position());
   return true;

@@ -13,10 +13,12 @@ constexpr uint64_t kQuickBytesPerRow = 1024;  // bounds values, replies and push
 }  // namespace
 
 void pin_changed(State& state, TableVersions* out) {
-  for (const ServiceNum num : state.changed_tables)
-    if (const Service* service = state.service(num))
-      out->emplace_back(num, store_of(*service).pin());
-  state.untrimmed_tables.merge(state.changed_tables);
+  for (const ServiceNum num : state.changed_tables) {
+    const Service* service = state.service(num);
+    if (service == nullptr) continue;
+    out->emplace_back(num, store_of(*service).pin());
+    if (store_of(*service).may_need_trim()) state.untrimmed_tables.insert(num);
+  }
   state.changed_tables.clear();
 }
 

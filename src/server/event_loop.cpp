@@ -78,6 +78,7 @@ void RealServer::start_lanes() {
     outbox_.leave(
         [&](Handed& o) { std::move(done.begin(), done.end(), std::back_inserter(o.log)); });
     hand_over(log_worker_->has_jobs());
+    if (dir_->is_prepared()) log_worker_->skip_quiet_moment();
   };
   // If the disk is full, a vote that is queued after the blocked entries does not wait for the
   // retry.
@@ -255,7 +256,7 @@ bool RealServer::apply_in_loop(std::vector<ApplyJob>* jobs, bool is_awaited) {
   std::optional<ApplyDone> done;
   apply_worker_->stand_in([&] {
     if (!outbox_.has_applied()) done = apply_lane_->run_in_loop(jobs, is_awaited, unpin);
-    return done.has_value();
+    return done && apply_lane_->machine().may_need_trim();
   });
   if (!done) return false;
   const Mono now = sys::mono_now();

@@ -74,6 +74,7 @@ class DataDirFiles final : public DataDir {
   Status leave_segment(uint64_t number) override { return log_.leave(number); }
   Status space() const override { return log_.space(); }
   bool prepare_ahead() override { return log_.prepare_ahead(); }
+  bool is_prepared() const override { return log_.is_prepared(); }
   uint64_t log_file_bytes() const override { return log_.bytes(); }
 
   Result<std::unique_ptr<SnapshotWriter>> begin_snapshot(const raft::SnapshotMeta& meta) override {

@@ -152,6 +152,7 @@ class DataDir {
   // two). True while there is more to prepare. Not calling it costs speed only. With the disk full
   // most calls do nothing.
   virtual bool prepare_ahead() { return false; }
+  virtual bool is_prepared() const { return true; }  // prepare_ahead() has nothing to do
   // NO_SPACE: less is free than Options::reserve_bytes. Entries are stored still, so propose none
   // that can be refused.
   virtual Status space() const { return Status::ok(); }

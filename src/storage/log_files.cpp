@@ -367,6 +367,12 @@ Status LogFiles::leave(uint64_t number) {
   return Status::ok();
 }
 
+bool LogFiles::is_prepared() const {
+  return segments_.back().file_bytes >= options_.segment_bytes &&
+         spares_.size() >= options_.spare_segments &&
+         (spares_.empty() || spares_.back().prepared >= options_.segment_bytes);
+}
+
 bool LogFiles::prepare_ahead() {
   if (!poison_.get()) return false;
   // On a full disk each try writes up to 1 MiB for nothing, beside commands that have room still.
@@ -377,9 +383,7 @@ bool LogFiles::prepare_ahead() {
   SegmentInfo& active = segments_.back();
   const bool is_whole = active.file_bytes >= options_.segment_bytes;
   const bool lacks_spare = spares_.size() < options_.spare_segments;
-  if (is_whole && !lacks_spare &&
-      (spares_.empty() || spares_.back().prepared >= options_.segment_bytes))
-    return false;
+  if (is_prepared()) return false;
   if (options_.reserve_bytes > 0) {
     auto free = fs_.free_bytes(directory_);
     if (!free || *free < options_.reserve_bytes + options_.bounds.prepare_bytes) return false;

@@ -58,6 +58,7 @@ class LogFiles {
   }
   Status compact(Index up_to);
   bool prepare_ahead();
+  bool is_prepared() const;
   std::vector<ScrubTarget> segments() const;
   uint64_t first_segment() const { return segments_.front().number; }
   Status leave(uint64_t number);  // see DataDir::leave_segment

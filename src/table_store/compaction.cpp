@@ -44,20 +44,31 @@ void move_cells(Page& from, Page& to, std::string_view separator) {
 }  // namespace
 
 // Half of the slack is for partly used slabs and pages, and half for spare frames.
+bool Store::is_sparse() const {
+  return unpinned_bytes() > 2 * data_bytes() + kSettledSlackBytes / 2;
+}
+
+uint64_t Store::spare_bytes_max() const {
+  const uint64_t room_bytes = 2 * data_bytes() - std::min(2 * data_bytes(), unpinned_bytes());
+  const uint64_t useful_bytes = std::max(kUsefulSpareBytes, data_bytes() / 4);
+  return kSettledSlackBytes / 2 + std::min(room_bytes, useful_bytes);
+}
+
+bool Store::may_need_trim() const {
+  return has_old_pins() || compaction_ || rows_ == 0 || is_sparse() ||
+         frames_->needs_trim(spare_bytes_max());
+}
+
 bool Store::trim() {
   if (release_pins(kBlocksReleasedPerStep)) return true;
-  const uint64_t allowed_bytes = 2 * data_bytes() + kSettledSlackBytes / 2;
-  if (compaction_ || rows_ == 0 || unpinned_bytes() > allowed_bytes) allocator_->flush();
-  if (!compaction_ && unpinned_bytes() > allowed_bytes && changes_ != changes_compacted_) {
+  if (compaction_ || rows_ == 0 || is_sparse()) allocator_->flush();
+  if (!compaction_ && is_sparse() && changes_ != changes_compacted_) {
     compaction_ = Compaction{.pins_from = version_};
     changes_compacted_ = changes_;
     unchanged_.reset();
   }
   const bool has_compacted = compact();
-  const uint64_t room_bytes = 2 * data_bytes() - std::min(2 * data_bytes(), unpinned_bytes());
-  const uint64_t useful_bytes = std::max(kUsefulSpareBytes, data_bytes() / 4);
-  return frames_->trim(kSettledSlackBytes / 2 + std::min(room_bytes, useful_bytes)) ||
-         has_compacted;
+  return frames_->trim(spare_bytes_max()) || has_compacted;
 }
 
 // Each step waits until the blocks that the previous one replaced are free. Otherwise compacting

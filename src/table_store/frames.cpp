@@ -111,8 +111,8 @@ void Frames::merge_recent() {
 }
 
 bool Frames::trim(uint64_t spare_bytes_max) {
+  if (!needs_trim(spare_bytes_max)) return false;
   if (!sweep_at_) {
-    if (spare_bytes_ + recent_.size() * kFrameBytes <= spare_bytes_max) return false;
     merge_recent();
     sweep_at_ = 0;
   }

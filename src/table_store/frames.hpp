@@ -28,6 +28,9 @@ class Frames {
   // One short step of a sweep, if one is due or in progress. Returns false if there was no work.
   bool trim(uint64_t spare_bytes_max);
 
+  bool needs_trim(uint64_t spare_bytes_max) const {
+    return sweep_at_ || spare_bytes_ + recent_.size() * kFrameBytes > spare_bytes_max;
+  }
   bool has_run(uint64_t bytes) const;
   uint64_t taken_bytes() const { return taken_bytes_; }
   uint64_t free_bytes() const { return total_bytes_ - taken_bytes_; }

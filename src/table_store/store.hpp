@@ -90,6 +90,7 @@ class Store {
   // One short step of compacting the store and returning unused memory to the system. It counts as
   // a change for tree() and pin(). False: there is no more to do until a change or a pin's release.
   bool trim();
+  bool may_need_trim() const;  // now, or once pins are released
   // Whether trim() may have more to do once pins are released.
   bool has_old_pins() const { return pins_.size() > (is_pinned() ? 1u : 0u); }
   bool is_pinned() const { return !unchanged_.expired(); }  // in its current version
@@ -155,6 +156,8 @@ class Store {
 
   // In compaction.cpp.
   uint64_t unpinned_bytes() const { return frames_->taken_bytes() - retired_bytes_; }
+  bool is_sparse() const;
+  uint64_t spare_bytes_max() const;
   bool compact();
   uint64_t compact_page(Compaction& at);
   bool fill_from(Page& subtree, Page& to, std::string* separator);

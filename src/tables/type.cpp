@@ -431,10 +431,15 @@ Status canonicalize(const Type& type, std::string_view value, std::string* to, C
 }
 
 bool is_utf8(std::string_view text) {
+  constexpr uint64_t kHighBits = 0x8080808080808080;
   size_t at = 0;
-  for (uint64_t word = 0; at + sizeof word <= text.size(); at += sizeof word) {  // skips ASCII
+  for (uint64_t words[4]; at + sizeof words <= text.size(); at += sizeof words) {  // skips ASCII
+    std::memcpy(words, &text[at], sizeof words);
+    if (((words[0] | words[1] | words[2] | words[3]) & kHighBits) != 0) break;
+  }
+  for (uint64_t word = 0; at + sizeof word <= text.size(); at += sizeof word) {
     std::memcpy(&word, &text[at], sizeof word);
-    if ((word & 0x8080808080808080) != 0) break;
+    if ((word & kHighBits) != 0) break;
   }
   while (at < text.size()) {
     const auto first = static_cast<uint8_t>(text[at++]);

@@ -25,7 +25,7 @@ class OutBuffer {
     }
     size_ = front;
   }
-  void write(const char* data, size_t size) {
+  [[gnu::always_inline]] void write(const char* data, size_t size) {
     if (capacity_ - size_ < size) [[unlikely]] grow(size);
     if (size != 0) std::memcpy(block_.get() + size_, data, size);  // empty data may be null
     size_ += size;

@@ -94,6 +94,8 @@ class Load {
         engine_.call(std::move(call), cluster_.now());
       }
   }
+  // Makes the apply thread write the history of the entries that the event loop has applied.
+  void settle() { cluster_.admin(lead_, "services"); }
   uint64_t log_bytes() { return cluster_.disk(lead_).bytes_written(); }
   uint64_t syncs() { return cluster_.disk(lead_).calls(sim::Call::sync); }
   uint64_t peer_bytes() { return cluster_.peer_bytes(lead_); }
@@ -137,7 +139,8 @@ void tell(const char* name, uint64_t count, uint64_t commands) {
   std::printf("%s %.2f\n", name, static_cast<double>(count) / static_cast<double>(commands));
 }
 
-void count_load(Load& load, uint64_t commands, uint64_t at_once, MakeCall make) {
+// costs.py counts only the copies within a function of this name.
+[[gnu::noinline]] void count_load(Load& load, uint64_t commands, uint64_t at_once, MakeCall make) {
   const uint64_t before[] = {allocations, load.log_bytes(), load.syncs(), load.peer_bytes()};
   load.run(commands, at_once, make);
   tell("allocations", allocations - before[0], commands);
@@ -159,6 +162,7 @@ void run_tables(uint64_t at_once, MakeCall make, int services = 1) {
   Load load;
   load.create_table_services(services);
   load.run(kRows, 64, table_put);
+  load.settle();
   costs_begin();
   count_load(load, at_once == 1 ? kSlowTableCommands : kCommands, at_once, make);
 }

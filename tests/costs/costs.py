@@ -5,8 +5,10 @@
   costs.py PROGRAM --record   writes recorded.txt anew, for a change that is worth it
 
 callgrind counts instructions from the entry into a component until it returns, which excludes the
-test harness. The counts are per command, summed over the three nodes.
+test harness. DHAT counts the bytes that memcpy and its kin copy in the same components.
+The counts are per command, summed over the three nodes.
 """
+import json
 import os
 import re
 import subprocess
@@ -55,6 +57,23 @@ def entered(lines, prefix):
     return total
 
 
+def copied_bytes(program, load, folder):
+    out = os.path.join(folder, load + '.copies')
+    subprocess.run(['valgrind', '-q', '--tool=dhat', '--mode=copy', '--num-callers=100',
+                    '--dhat-out-file=' + out, program, load], check=True, stdout=subprocess.DEVNULL)
+    with open(out, encoding='utf-8') as f:
+        profile = json.load(f)
+    total = 0
+    for point in profile['pps']:
+        stack = ' '.join(profile['ftbl'][frame] for frame in point['fs'])
+        is_product = any(part in stack for part in PARTS.values()) and 'sim::' not in stack
+        if is_product and 'count_load' in stack:
+            total += point['tb']
+    if total == 0:
+        sys.exit(f'costs.py: found no copies in {load}; has a function been renamed?')
+    return total / COMMANDS[load]
+
+
 def measure(program):
     """{'one.core': instructions, 'one.syncs': ...}"""
     found = {}
@@ -77,6 +96,8 @@ def measure(program):
                 lines = f.read().splitlines()
             for part in parts:
                 found[f'{load}.{part}'] = entered(lines, PARTS[part]) / COMMANDS[load]
+        for load in ('table_one', 'table_many', 'table_reads'):
+            found[f'{load}.copied_bytes'] = copied_bytes(program, load, folder)
     return found
 
 

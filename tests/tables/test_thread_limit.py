@@ -93,7 +93,7 @@ class StateMachine(AnyService, unittest.TestCase):
 class TableService(AnyService, unittest.TestCase):
     plugin = BUILT / 'tables_tally.so'
     type = 'org.example.tally'
-    faults = ['plugin_unavailable'] * 4  # by the number of threads that can start
+    faults = ['plugin_unavailable'] * 3  # by the number of threads that can start
     command, query, result = pack(['add', 'a', 2]), pack(['get', 'a']), pack(2)
 
     def test_the_leader(self):

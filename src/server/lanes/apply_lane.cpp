@@ -151,12 +151,15 @@ std::optional<ApplyDone> ApplyLane::run_in_loop(std::vector<ApplyJob>* jobs, boo
   if (writers.empty()) return std::nullopt;
   for (const ServiceNum service : writers) unpin(service);
   std::optional<ApplyDone> done(std::in_place);
+  done->output.replies.reserve(in_loop_replies_);
+  done->output.transactions.reserve(in_loop_replies_);
   const auto apply = [&] {
     for (const raft::Entry& entry : job->entries)
       if (done->halted.is_ok()) done->halted = apply_entry(entry, &*done);
   };
   machine_.write_in_place(writers, std::cref(apply), &done->tables);
   if (done->halted.is_ok()) erase_front(jobs, 1);  // otherwise run() tries the rest again
+  in_loop_replies_ = done->output.replies.size();
   describe_state(&*done);
   return done;
 }

@@ -99,6 +99,7 @@ class ApplyLane {
   std::vector<Mark> marks_;  // likewise
   uint64_t whole_hash_;      // of the last entry: the machine's own may be of half of the next one
   LogTime next_timer_ = LogTime::never();  // of the inline services, after the last run()
+  size_t in_loop_replies_ = 0;             // of the last run_in_loop(); only for reserving
   DigestSchedule digests_;
   std::function<Mono()> clock_;
   std::function<bool()> enough_, ended_;

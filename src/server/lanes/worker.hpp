@@ -69,6 +69,8 @@ class Worker {
     idle_work_ = idle_ != nullptr;
     if (!naps_) wake(lock);
   }
+  // [within `run`] There will be no idle work, so the thread need not wake for it.
+  void skip_quiet_moment() { idle_work_ = false; }
   bool has_jobs() {
     std::lock_guard lock(mutex_);
     return !queue_.empty();
@@ -129,8 +131,8 @@ class Worker {
         queue_.clear();
       }
       if (!jobs_.empty()) {
-        run_(&jobs_);
         idle_work_ = idle_ != nullptr;
+        run_(&jobs_);
       }
       if (last) return;
     }

@@ -69,6 +69,7 @@ std::vector<std::string> TableQueries::ran(TablesRan&& done) {
   const bool has_started = done.result.loss != tables::BatchResult::Loss::no_start;
   std::vector<std::string> failures;
   std::vector<QueryDone> answers;
+  answers.reserve(done.result.results.size());
   for (auto& [id, result, applied, has_lost_worker] :
        scheduler_.job_done(done.worker, std::move(done.result), node_.now)) {
     if (result.is_logged()) failures.push_back(result.log_text());

@@ -205,8 +205,10 @@ std::optional<ServiceFault> TableService::find_fault() const {
   if (node_.now >= pending_warning_at()) return of_code(member_code_.why_pending(name()));
   if (is_importing()) return own(FaultCode::import_unfinished, std::string(tables::kImportingText));
   if (are_timers_paused_)
-    return own(FaultCode::timers_paused,
-               "its timers are paused. To let them run: raftcs timer resume " + name());
+    return own(
+        FaultCode::timers_paused,
+        "its timers are paused. Overdue ones would run at once, so check 'raftcs timer list " +
+            name() + "' first. To let them run: raftcs timer resume " + name());
   if (node_.now >= late_warning_at_)
     return own(FaultCode::timers_late,
                "its timers are over 5 s late. Make its timers or commands faster, or cancel "

@@ -9,7 +9,6 @@
 #include <dlfcn.h>
 #include <node_api.h>
 #include <pthread.h>
-#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>

@@ -33,7 +33,6 @@ static raftcs_harness_t* enter_harness(napi_env env, napi_value* in) {
   harness_t* self = external_of(env, in[0]);
   here.env = env;
   here.run = in[1];
-  here.deployed = self->type;
   return self->handle;
 }
 
@@ -42,7 +41,6 @@ static napi_value harness_deploy(napi_env env, napi_value* in) {
   harness_t* self = external_of(env, in[0]);
   table_type_t* made = new_type(env, in[2]);
   if (made == NULL) return NULL;
-  here.deployed = made;
   raftcs_error_t* error = NULL;
   const raftcs_status_t status =
       self->handle == NULL ? table_api.raftcs_harness_open(&made->type, &self->handle, &error)

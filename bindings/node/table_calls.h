@@ -54,8 +54,7 @@ static _Thread_local struct thread_state {
   napi_env env;
   napi_value run;  // the JavaScript function that runs a call
   raftcs_txn_t* txn;
-  const table_type_t* deployed;  // what a harness is being given
-  double code_id;                // of the class that `run` runs; 0 outside a blocking query
+  double code_id;  // of the class that `run` runs; 0 outside a blocking query
 } here;
 
 static raftcs_packed_t packed_of(napi_env env, napi_value value) {
@@ -154,39 +153,8 @@ static raftcs_status_t run_method(raftcs_txn_t* txn) {
 
 // ---- types
 
-// `extension` has no argument that identifies its type, so each type needs a function of its own.
-#define SLOTS_4(X, n) X(n##0) X(n##1) X(n##2) X(n##3)
-#define SLOTS_16(X, n) SLOTS_4(X, n##0) SLOTS_4(X, n##1) SLOTS_4(X, n##2) SLOTS_4(X, n##3)
-#define SLOTS_64(X, n) SLOTS_16(X, n##0) SLOTS_16(X, n##1) SLOTS_16(X, n##2) SLOTS_16(X, n##3)
-#define SLOTS(X) SLOTS_64(X, 0) SLOTS_64(X, 1) SLOTS_64(X, 2) SLOTS_64(X, 3)
-
-static const void* service_of(const table_type_t* type, const char* name) {
-  return type != NULL && strcmp(name, RAFTCS_TABLES_EXTENSION) == 0 ? &type->service : NULL;
-}
-
-#define X(n)                                                     \
-  static table_type_t* _Atomic slot_##n;                         \
-  static const void* extension_##n(void* sm, const char* name) { \
-    (void)sm;                                                    \
-    return service_of(slot_##n, name);                           \
-  }
-SLOTS(X)
-#undef X
-
-static const struct {
-  table_type_t* _Atomic* type;
-  const void* (*extension)(void* sm, const char* name);
-} slots[] = {
-#define X(n) {&slot_##n, extension_##n},
-    SLOTS(X)
-#undef X
-};
-enum { kSlots = sizeof slots / sizeof slots[0] };
-
-// A harness has no threads, so its types need no slot.
-static const void* harness_extension(void* sm, const char* name) {
-  (void)sm;
-  return service_of(here.deployed, name);
+static const void* extension(void* service, const char* name) {
+  return strcmp(name, RAFTCS_TABLES_EXTENSION) == 0 ? service : NULL;
 }
 
 static void free_type(table_type_t* self) {
@@ -222,7 +190,8 @@ static table_type_t* new_type(napi_env env, napi_value declared) {
                                   .id = copy_text(env, element(env, declared, 0)),
                                   .apply_version_min = 1,
                                   .apply_version_max = 1,
-                                  .extension = harness_extension};
+                                  .extension = extension,
+                                  .tables_context = &self->service};
   self->service = (raftcs_table_service_t){.struct_size = sizeof self->service,
                                            .timeout_ms = uint_of(env, element(env, declared, 1)),
                                            .tables = tables,
@@ -248,29 +217,26 @@ static table_type_t* new_type(napi_env env, napi_value declared) {
   return NULL;
 }
 
-// A type for a node, which is never freed. NULL: it has thrown.
+// Never freed, because an abandoned call may outlive its server. Returns NULL after throwing.
 static table_type_t* new_served_type(napi_env env, napi_value all, uint32_t i, pool_t* pool) {
   table_type_t* self = new_type(env, element(env, all, i));
   if (self == NULL) return NULL;
   self->number = i;
   self->pool = pool;
-  for (size_t slot = 0; slot < kSlots; ++slot) {
-    table_type_t* none = NULL;
-    self->type.extension = slots[slot].extension;
-    if (atomic_compare_exchange_strong(slots[slot].type, &none, self)) return self;
-  }
-  free_type(self);
-  fail(env, "a process can serve at most 256 table services at once: close unused servers");
-  return NULL;
+  return self;
 }
 
 // serve(address, declarations, version, run)
 static napi_value tables_serve(napi_env env, napi_value* in) {
-  const raftcs_sm_type_t* types[kSlots];
   const uint32_t count = length_of(env, in[1]);
+  const raftcs_sm_type_t** types = calloc((size_t)count + 1, sizeof *types);
+  if (types == NULL) return fail(env, "out of memory");
   for (uint32_t i = 0; i < count; ++i) {
     const table_type_t* made = new_served_type(env, in[1], i, NULL);
-    if (made == NULL) return NULL;
+    if (made == NULL) {
+      free(types);
+      return NULL;
+    }
     types[i] = &made->type;
   }
   char* address = copy_text(env, in[0]);
@@ -280,6 +246,7 @@ static napi_value tables_serve(napi_env env, napi_value* in) {
   here.run = in[3];
   const raftcs_status_t status =
       table_api.raftcs_tables_serve(address, types, count, version, &error);
+  free(types);
   free(address);
   free(version);
   return outcome(env, status, error, NULL);
@@ -372,10 +339,6 @@ static napi_value pool_close(napi_env env, napi_value* in) {
   pthread_cond_broadcast(&pool->has_call);
   pthread_cond_broadcast(&pool->has_load);
   pthread_mutex_unlock(&pool->mutex);
-  for (size_t slot = 0; slot < kSlots; ++slot) {
-    const table_type_t* type = *slots[slot].type;
-    if (type != NULL && type->pool == pool) *slots[slot].type = NULL;
-  }
   return NULL;
 }
 

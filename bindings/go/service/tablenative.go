@@ -4,6 +4,7 @@ package service
 
 /*
 #include <raftcs.h>
+#include <raftcs_harness.h>
 #include <raftcs_tables.h>
 #include <stdlib.h>
 
@@ -12,29 +13,34 @@ extern void raftcsGoRunMethod(void *txn);
 typedef struct {
 	raftcs_sm_type_t type;
 	raftcs_table_service_t service;
-} slot_t;
+	uintptr_t offer; // a cgo.Handle
+} table_type_t;
 
-enum { SLOTS = 256 };
-static slot_t slots[SLOTS];
+static const void *extension(void *service, const char *name) {
+	return strcmp(name, RAFTCS_TABLES_EXTENSION) == 0 ? service : NULL;
+}
 
-// A type's extension function gets no context, so each slot needs a function of its own.
-#define SIXTEEN(X, n) X(n##0) X(n##1) X(n##2) X(n##3) X(n##4) X(n##5) X(n##6) X(n##7) \
-	X(n##8) X(n##9) X(n##a) X(n##b) X(n##c) X(n##d) X(n##e) X(n##f)
-#define ALL(X) SIXTEEN(X, 0x0) SIXTEEN(X, 0x1) SIXTEEN(X, 0x2) SIXTEEN(X, 0x3) SIXTEEN(X, 0x4) \
-	SIXTEEN(X, 0x5) SIXTEEN(X, 0x6) SIXTEEN(X, 0x7) SIXTEEN(X, 0x8) SIXTEEN(X, 0x9) \
-	SIXTEEN(X, 0xa) SIXTEEN(X, 0xb) SIXTEEN(X, 0xc) SIXTEEN(X, 0xd) SIXTEEN(X, 0xe) SIXTEEN(X, 0xf)
-#define DEFINE(n) static const void *extension_##n(void *sm, const char *name) { \
-	return strcmp(name, RAFTCS_TABLES_EXTENSION) == 0 ? &slots[n].service : NULL; }
-#define NAME(n) extension_##n,
-ALL(DEFINE)
+static const void *note_context(void *is_passed, const char *name) {
+	if (is_passed != NULL) *(int *)is_passed = 1;
+	return NULL;
+}
+
+// Release 0.5 ignores tables_context. Unlike dlsym, this probe also works with a static library.
+static int library_passes_context(void) {
+	int is_passed = 0;
+	const raftcs_sm_type_t probe = {
+		.struct_size = sizeof probe, .flags = RAFTCS_SM_TABLES, .id = "org.raftcs.probe",
+		.apply_version_min = 1, .apply_version_max = 1, .extension = note_context,
+		.tables_context = &is_passed};
+	raftcs_harness_t *harness = NULL;
+	raftcs_harness_open(&probe, &harness, NULL); // fails, because the type has no service
+	return is_passed;
+}
 
 static __thread raftcs_txn_t *running;
 static raftcs_txn_t *running_txn(void) { return running; }
 
 static raftcs_status_t run(raftcs_txn_t *txn) {
-	static const char too_old[] = "this program's table services need a libraftcs after release "
-		"0.5: upgrade raftcs, or build the program with the Go binding of 0.5";
-	if (!RAFTCS_TXN_HAS_ROWS(txn)) return txn->fail(txn, too_old, sizeof too_old - 1);
 	raftcs_txn_t *outer = running;
 	running = txn;
 	raftcsGoRunMethod(txn);
@@ -42,21 +48,19 @@ static raftcs_status_t run(raftcs_txn_t *txn) {
 	return RAFTCS_OK;
 }
 
-static raftcs_sm_type_t *fill_slot(size_t n, char *id, char *doc, uint32_t timeout_ms,
+static raftcs_sm_type_t *init_type(table_type_t *self, char *id, char *doc, uint32_t timeout_ms,
                                    char **tables, raftcs_table_method_t *methods, char *warnings) {
-	static const void *(*const extensions[])(void *, const char *) = {ALL(NAME)};
 	for (raftcs_table_method_t *each = methods; each->declaration; ++each) each->run = run;
-	slots[n].service = (raftcs_table_service_t){
+	self->service = (raftcs_table_service_t){
 		.struct_size = sizeof(raftcs_table_service_t), .timeout_ms = timeout_ms, .doc = doc,
-		.tables = (const char *const *)tables, .methods = methods, .context = &slots[n],
+		.tables = (const char *const *)tables, .methods = methods, .context = self,
 		.flags = RAFTCS_TABLES_QUERY_ON_CALLER, .warnings = warnings};
-	slots[n].type = (raftcs_sm_type_t){
+	self->type = (raftcs_sm_type_t){
 		.struct_size = sizeof(raftcs_sm_type_t), .flags = RAFTCS_SM_TABLES, .id = id,
-		.apply_version_min = 1, .apply_version_max = 1, .extension = extensions[n]};
-	return &slots[n].type;
+		.apply_version_min = 1, .apply_version_max = 1, .extension = extension,
+		.tables_context = &self->service};
+	return &self->type;
 }
-
-static size_t slot_of(raftcs_txn_t *txn) { return (slot_t *)txn->context - slots; }
 
 typedef struct {
 	raftcs_status_t status;
@@ -132,6 +136,7 @@ import (
 	"math"
 	"os"
 	"runtime"
+	"runtime/cgo"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -152,23 +157,21 @@ type offer struct {
 	service *TableService
 	methods []*tableMethod
 	native  *C.raftcs_sm_type_t
-	slot    int
+	handle  cgo.Handle
 	memory  []unsafe.Pointer
 }
 
-var (
-	offersMutex sync.Mutex
-	offers      [C.SLOTS]atomic.Pointer[offer]
-)
+var offersMutex sync.Mutex
+
+var errOldLibrary = errors.New("raftcs: this program's table services need a libraftcs after " +
+	"release 0.5: upgrade raftcs, or build the program with the Go binding of 0.5")
 
 func newOffer(s *TableService) (*offer, error) {
-	o := &offer{service: s, methods: s.methodsAndHooks()}
-	for !offers[o.slot].CompareAndSwap(nil, o) {
-		if o.slot++; o.slot == len(offers) {
-			return nil, errors.New("raftcs: a process can use 256 table services at a time: " +
-				"close each Harness, and give all nodes the same *TableService")
-		}
+	if C.library_passes_context() == 0 {
+		return nil, errOldLibrary
 	}
+	o := &offer{service: s, methods: s.methodsAndHooks()}
+	o.handle = cgo.NewHandle(o)
 	tables := allocate[*C.char](o, len(s.tables)+len(s.indexes)+1)
 	for i, each := range s.tables {
 		tables[i] = o.text(each.declaration)
@@ -181,7 +184,9 @@ func newOffer(s *TableService) (*offer, error) {
 		methods[i].declaration = o.text(each.declaration + values.Doc(each.doc))
 	}
 	timeoutMs := math.Max(0, math.Min(float64(roundUpToMs(s.Timeout)), math.MaxUint32))
-	o.native = C.fill_slot(C.size_t(o.slot), o.text(s.ID), o.text(s.Doc), C.uint32_t(timeoutMs),
+	tableType := &allocate[C.table_type_t](o, 1)[0]
+	tableType.offer = C.uintptr_t(o.handle)
+	o.native = C.init_type(tableType, o.text(s.ID), o.text(s.Doc), C.uint32_t(timeoutMs),
 		&tables[0], &methods[0], o.text(s.warnings))
 	return o, nil
 }
@@ -205,7 +210,7 @@ func (o *offer) release() {
 	for _, each := range o.memory {
 		C.free(each)
 	}
-	offers[o.slot].Store(nil)
+	o.handle.Delete()
 }
 
 // splitTypes never releases its offers, because an abandoned method may outlive its node.
@@ -273,7 +278,7 @@ const misuseText = "tables and a Tx work only inside their method, on the gorout
 
 func beginTx(address unsafe.Pointer) (tx *Tx, method *tableMethod, arguments []byte) {
 	txn := (*C.raftcs_txn_t)(address)
-	offered := offers[C.slot_of(txn)].Load()
+	offered := cgo.Handle((*C.table_type_t)(txn.context).offer).Value().(*offer)
 	tx = &Tx{Index: uint64(txn.index), Session: uint64(txn.session), NowMs: int64(txn.now_ms),
 		Caller: C.GoString(txn.caller), User: C.GoString(txn.user), service: offered.service, txn: txn}
 	if method = offered.methods[txn.method]; !method.isQuery {

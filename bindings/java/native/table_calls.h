@@ -2,38 +2,21 @@
 
 // ---- offering a service
 
+// The same allocation continues with the arrays of tables and methods, and then the strings.
 typedef struct {
-  raftcs_sm_type_t type;  // first, so that its address is that of the slot
+  raftcs_sm_type_t type;  // first, so that its address is that of the struct
   raftcs_table_service_t service;
   JavaVM* vm;
-  jobject runner;  // the TableType; NULL in a free slot
+  jobject runner;  // the TableType
   jmethodID run;
-} slot_t;
+} table_type_t;
 
 static const char kOldLibrary[] =
     "table services in this raftcs.jar need a libraftcs after release 0.5: upgrade the library";
 
-// ServerNative synchronizes offer() and release().
-enum { kSlots = 256 };
-static slot_t slots[kSlots];
-
-// A type's extension function gets no context, so each slot needs a function of its own.
-// clang-format off
-#define SIXTEEN(X, n) X(n##0) X(n##1) X(n##2) X(n##3) X(n##4) X(n##5) X(n##6) X(n##7) \
-  X(n##8) X(n##9) X(n##a) X(n##b) X(n##c) X(n##d) X(n##e) X(n##f)
-#define ALL_SLOTS(X) SIXTEEN(X, 0x0) SIXTEEN(X, 0x1) SIXTEEN(X, 0x2) SIXTEEN(X, 0x3) \
-  SIXTEEN(X, 0x4) SIXTEEN(X, 0x5) SIXTEEN(X, 0x6) SIXTEEN(X, 0x7) SIXTEEN(X, 0x8) SIXTEEN(X, 0x9) \
-  SIXTEEN(X, 0xa) SIXTEEN(X, 0xb) SIXTEEN(X, 0xc) SIXTEEN(X, 0xd) SIXTEEN(X, 0xe) SIXTEEN(X, 0xf)
-// clang-format on
-#define X(n)                                                                      \
-  static const void* extension_##n(void* sm UNUSED, const char* name) {           \
-    return strcmp(name, RAFTCS_TABLES_EXTENSION) == 0 ? &slots[n].service : NULL; \
-  }
-ALL_SLOTS(X)
-#undef X
-#define X(n) extension_##n,
-static const void* (*const kExtensions[kSlots])(void*, const char*) = {ALL_SLOTS(X)};
-#undef X
+static const void* extension(void* service, const char* name) {
+  return strcmp(name, RAFTCS_TABLES_EXTENSION) == 0 ? service : NULL;
+}
 
 static pthread_key_t attached_vm;
 static void detach(void* vm) { (*(JavaVM*)vm)->DetachCurrentThread(vm); }
@@ -53,8 +36,8 @@ static JNIEnv* attach(JavaVM* vm) {
 
 static raftcs_status_t run_method(raftcs_txn_t* txn) {
   if (!RAFTCS_TXN_HAS_ROWS(txn)) return txn->fail(txn, kOldLibrary, strlen(kOldLibrary));
-  const slot_t* slot = txn->context;
-  JNIEnv* env = attach(slot->vm);
+  const table_type_t* self = txn->context;
+  JNIEnv* env = attach(self->vm);
   if (env == NULL) return RAFTCS_ERR_NO_MEMORY;
   if ((*env)->PushLocalFrame(env, 3) == JNI_OK) {
     jbyteArray caller = text_from(env, txn->caller);
@@ -63,7 +46,7 @@ static raftcs_status_t run_method(raftcs_txn_t* txn) {
         user ? bytes_from(env, txn->argument_array.data, txn->argument_array.len) : NULL;
     if (arguments != NULL) {
       txn->ignores_caller = (*env)->CallBooleanMethod(
-          env, slot->runner, slot->run, NUMBER(txn), (jint)txn->method, (jlong)txn->index,
+          env, self->runner, self->run, NUMBER(txn), (jint)txn->method, (jlong)txn->index,
           (jlong)txn->session, (jlong)txn->now_ms, caller, user, arguments);
     }
     (*env)->PopLocalFrame(env, NULL);
@@ -80,56 +63,54 @@ static const char* next_text(const char** texts) {
 }
 
 // `texts` are the id, the doc, the warnings, the tables with their indexes, and the methods, each
-// ending with a NUL. Returns a raftcs_sm_type_t, or 0 if no slot is free.
+// ending with a NUL. Returns a raftcs_sm_type_t, or throws.
 SERVER(jlong, offer, jobject runner, jbyteArray texts, jint table_count, jint method_count,
        jint timeout_ms) {
   if (server_api.next_message == NULL) {
     throw_failure(env, declaring, RAFTCS_ERR_UNSUPPORTED, RAFTCS_OUTCOME_NONE, kOldLibrary);
     return 0;
   }
-  size_t n = 0;
-  while (n < kSlots && slots[n].runner != NULL) ++n;
-  if (n == kSlots) return 0;
-  slot_t* slot = &slots[n];
-  slot->run =
+  const jmethodID run =
       (*env)->GetMethodID(env, (*env)->GetObjectClass(env, runner), "run", "(JIJJJ[B[B[B)Z");
-  if (slot->run == NULL) return 0;
+  if (run == NULL) return 0;
   const jsize length = (*env)->GetArrayLength(env, texts);
   const size_t tables_size = ((size_t)table_count + 1) * sizeof(char*);
   const size_t methods_size = ((size_t)method_count + 1) * sizeof(raftcs_table_method_t);
-  const char** tables = calloc(1, tables_size + methods_size + (size_t)length);
-  if (!check(env, declaring, tables ? RAFTCS_OK : RAFTCS_ERR_NO_MEMORY, NULL)) return 0;
+  table_type_t* self = calloc(1, sizeof *self + tables_size + methods_size + (size_t)length);
+  if (!check(env, declaring, self ? RAFTCS_OK : RAFTCS_ERR_NO_MEMORY, NULL)) return 0;
+  const char** tables = (void*)(self + 1);
   raftcs_table_method_t* methods = (void*)(tables + table_count + 1);
   jbyte* copy = (void*)(methods + method_count + 1);
   (*env)->GetByteArrayRegion(env, texts, 0, length, copy);
   const char* rest = (const char*)copy;
-  slot->type = (raftcs_sm_type_t){.struct_size = sizeof slot->type,
+  self->type = (raftcs_sm_type_t){.struct_size = sizeof self->type,
                                   .flags = RAFTCS_SM_TABLES,
                                   .id = next_text(&rest),
                                   .apply_version_min = 1,
                                   .apply_version_max = 1,
-                                  .extension = kExtensions[n]};
-  slot->service = (raftcs_table_service_t){.struct_size = sizeof slot->service,
+                                  .extension = extension,
+                                  .tables_context = &self->service};
+  self->service = (raftcs_table_service_t){.struct_size = sizeof self->service,
                                            .timeout_ms = (uint32_t)timeout_ms,
                                            .tables = tables,
                                            .methods = methods,
-                                           .context = slot,
+                                           .context = self,
                                            .doc = next_text(&rest),
                                            .flags = RAFTCS_TABLES_QUERY_ON_CALLER};
-  slot->service.warnings = next_text(&rest);
+  self->service.warnings = next_text(&rest);
   for (jint i = 0; i < table_count; ++i) tables[i] = next_text(&rest);
   for (jint i = 0; i < method_count; ++i)
     methods[i] = (raftcs_table_method_t){next_text(&rest), run_method};
-  (*env)->GetJavaVM(env, &slot->vm);
-  slot->runner = (*env)->NewGlobalRef(env, runner);
-  return NUMBER(slot);
+  (*env)->GetJavaVM(env, &self->vm);
+  self->run = run;
+  self->runner = (*env)->NewGlobalRef(env, runner);
+  return NUMBER(self);
 }
 
 SERVER(void, release, jlong type) {
-  slot_t* slot = HANDLE(type);
-  free((void*)slot->service.tables);
-  (*env)->DeleteGlobalRef(env, slot->runner);
-  slot->runner = NULL;
+  table_type_t* self = HANDLE(type);
+  (*env)->DeleteGlobalRef(env, self->runner);
+  free(self);
 }
 
 SERVER(void, registerTables, jlong server, jlong type, jbyteArray version_text) {
@@ -143,18 +124,21 @@ SERVER(void, registerTables, jlong server, jlong type, jbyteArray version_text) 
 // False if the node has not started this program as a worker.
 SERVER(jboolean, serveTables, jbyteArray address_text, jlongArray handles, jbyteArray version_text,
        jboolean loads_files) {
-  const raftcs_sm_type_t* types[kSlots] = {0};
-  jsize count = 0;
-  for (jlong each = 0; count < (*env)->GetArrayLength(env, handles) && count < kSlots; ++count) {
-    (*env)->GetLongArrayRegion(env, handles, count, 1, &each);
-    slot_t* slot = HANDLE(each);
-    if (loads_files) slot->service.flags |= RAFTCS_TABLES_LOADS_FILES;
-    types[count] = &slot->type;
+  const jsize count = (*env)->GetArrayLength(env, handles);
+  const raftcs_sm_type_t** types = calloc((size_t)count + 1, sizeof *types);
+  if (!check(env, declaring, types ? RAFTCS_OK : RAFTCS_ERR_NO_MEMORY, NULL)) return JNI_FALSE;
+  for (jsize i = 0; i < count; ++i) {
+    jlong each = 0;
+    (*env)->GetLongArrayRegion(env, handles, i, 1, &each);
+    table_type_t* self = HANDLE(each);
+    if (loads_files) self->service.flags |= RAFTCS_TABLES_LOADS_FILES;
+    types[i] = &self->type;
   }
   raftcs_error_t* error = NULL;
   const bytes_t address = open_bytes(env, address_text), version = open_bytes(env, version_text);
   const raftcs_status_t status = server_api.raftcs_tables_serve(
       text_of(&address), types, (size_t)count, text_of(&version), &error);
+  free(types);
   close_bytes(env, &address);
   close_bytes(env, &version);
   return status != RAFTCS_ERR_UNSUPPORTED && check(env, declaring, status, &error);

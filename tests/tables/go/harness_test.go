@@ -249,9 +249,7 @@ func TestDeployment(t *testing.T) {
 	notes := service.NewTable[historyKey, extended](second, "notes")
 	read := service.TableQuery(second, "read",
 		func(tx tx, _ none) (*extended, error) { return notes.Get(tx, historyKey{}), nil })
-	for i := 0; i < 300; i++ { // more than a process can use at a time
-		must(0, h.Deploy(second))
-	}
+	must(0, h.Deploy(second))
 	equal(t, *must(read.Run(h, none{})), extended{"kept", map[string]int{}, 2, time.Minute,
 		&service.Date{Year: 2024, Month: 2, Day: 29}, "0", map[historyKey]struct{}{},
 		[]any{json.Number("9007199254740993")}})
@@ -259,6 +257,21 @@ func TestDeployment(t *testing.T) {
 	equal(t, must(olderClient.Run(h, none{})).Text, "kept")
 	h.Close()
 	equal(t, errors.Is(h.Advance(0), raftcs.Closed), true)
+}
+
+func TestHundredsOfLiveServicesEachRunTheirOwnCode(t *testing.T) {
+	var harnesses [300]*service.Harness
+	var queries [len(harnesses)]service.Method[none, int]
+	for i := range harnesses {
+		number := i
+		s := &service.TableService{ID: "org.test.numbered"}
+		queries[i] = service.TableQuery(s, "number", func(tx, none) (int, error) { return number, nil })
+		harnesses[i] = harnessOf(t, s)
+	}
+	for i, h := range harnesses {
+		equal(t, must(queries[i].Run(h, none{})), i)
+		h.Close()
+	}
 }
 
 func TestTheClientPassesValueTypes(t *testing.T) {

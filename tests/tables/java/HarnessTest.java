@@ -248,9 +248,7 @@ final class HarnessTest {
                 Status.MALFORMED,
                 Tests.fails(RaftcsException.class, harness.proxy(Other.class)::third).status());
         ServiceType later = ServiceType.ofTables(Later.class, LaterCode::new);
-        for (int i = 0; i < 300; i++) { // more than a process can use at a time
-            harness.deploy(later);
-        }
+        harness.deploy(later);
         Tests.equal(
                 new Extended(
                         "kept", Level.HIGH, Duration.ofMinutes(1),
@@ -260,6 +258,27 @@ final class HarnessTest {
         Tests.equal("kept", harness.proxy(Other.class).read().words);
         var keys = Map.of(UUID.randomUUID(), Set.of(KEY, new Key("b", -1)));
         Tests.equal(keys, harness.proxy(Later.class).echo(keys));
+    }
+
+    @Service("org.test.numbered")
+    interface Numbered {
+        @Query int number();
+    }
+
+    private static void manyServices() {
+        List<Harness> harnesses = new ArrayList<>();
+        for (int i = 0; i < 300; i++) {
+            int number = i;
+            class NumberedCode extends TableService implements Numbered {
+                public int number() { return number; }
+            }
+            harnesses.add(new Harness(ServiceType.ofTables(Numbered.class, NumberedCode::new)));
+        }
+        for (int i = 0; i < harnesses.size(); i++) {
+            try (Harness each = harnesses.get(i)) {
+                Tests.equal(i, each.proxy(Numbered.class).number());
+            }
+        }
     }
 
     private static void clientValues() {
@@ -319,6 +338,7 @@ final class HarnessTest {
         test("a mistake fails only its call", HarnessTest::mistakes);
         test("timers, hooks and pushes", HarnessTest::hooks);
         test("deployment", HarnessTest::deployment);
+        test("hundreds of live services each run their own code", HarnessTest::manyServices);
         test("the client passes value types", HarnessTest::clientValues);
         test("wrong declarations are explained", HarnessTest::declarations);
         IndexCases.testAll();

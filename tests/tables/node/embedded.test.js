@@ -280,6 +280,19 @@ test('clients convert values, and leave defaults to the service', async () => {
   });
 });
 
+test('a node has hundreds of table service types, each with its own code', async () => {
+  const files = Array.from({ length: 300 }, (_, i) => write(`numbered${i}.js`, `
+    const { query, table } = require('raftcs');
+    module.exports = class {
+      static service = { id: 'org.test.numbered${i}' };
+      rows = table('int', 'int');
+      number = query({ result: 'int' }, () => ${i});
+    };`));
+  await withNode('numbered', files, async (client) => {
+    for (const i of [0, 299]) assert.equal(await client.service(`numbered${i}`).number(), i);
+  }, { 'server.auto_services': 'numbered0, numbered299' });
+});
+
 test('reload() reads the keys again', async () => {
   const cli = path.join(path.dirname(process.env.RAFTCS_LIBRARY), 'bin/raftcs');
   const key = (name) => path.join(folder, name);

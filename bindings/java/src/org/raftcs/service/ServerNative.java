@@ -104,10 +104,10 @@ final class ServerNative {
 
     static native void destroyCluster(long cluster);
 
-    static synchronized native long offer(
+    static native long offer(
             TableType runner, byte[] texts, int tableCount, int methodCount, int timeoutMs);
 
-    static synchronized native void release(long type);
+    static native void release(long type);
 
     static native void registerTables(long server, long type, byte[] version);
 

@@ -153,13 +153,7 @@ final class TableType {
         Wire.require(texts.stream().noneMatch(t -> t.contains("\0")), "a @Doc contains a NUL");
         byte[] joined = Wire.utf8(String.join("\0", texts) + "\0");
         int tableCount = tables.size() + indexes.size();
-        long handle = ServerNative.offer(this, joined, tableCount, entries.size(), timeoutMs);
-        if (handle == 0) {
-            throw new IllegalStateException(
-                    "a process can use 256 table services at a time: close each Harness, and give"
-                            + " all nodes the same ServiceType");
-        }
-        return handle;
+        return ServerNative.offer(this, joined, tableCount, entries.size(), timeoutMs);
     }
 
     /** For nodes. It is never freed, because an abandoned method may outlive its node. */

@@ -1,4 +1,4 @@
-// build.js: compiles addon.c for the Node.js that runs this. npm runs it when it installs the
+// build.js: compiles addon/*.c for the Node.js that runs this. npm runs it when it installs the
 // package.
 //
 // Not node-gyp, which would fetch headers from elsewhere: they are where Node.js is installed, in
@@ -27,11 +27,13 @@ const out = path.join(__dirname, 'build');
 const made = path.join(out, `raftcs.${process.pid}.tmp`);
 const compiler = process.env.CC || 'cc';
 const flags = ['-std=gnu11', '-O2', '-Wall', '-Wextra', '-fPIC', '-shared', '-DNAPI_VERSION=8',
-  `-I${headers}`, `-I${path.join(__dirname, '..', '..', 'include')}`];
+  '-fvisibility=hidden', `-I${headers}`, `-I${path.join(__dirname, '..', '..', 'include')}`];
 fs.mkdirSync(out, { recursive: true });
-const source = path.join(__dirname, 'addon.c');
-const { status, error } = spawnSync(compiler, [...flags, source, '-o', made, '-pthread', '-ldl'],
-  { stdio: 'inherit' });
+const folder = path.join(__dirname, 'addon');
+const sources = fs.readdirSync(folder).filter((name) => name.endsWith('.c')).sort()
+  .map((name) => path.join(folder, name));
+const { status, error } = spawnSync(compiler,
+  [...flags, ...sources, '-o', made, '-pthread', '-ldl'], { stdio: 'inherit' });
 if (status !== 0) {
   const reason = error ? `: ${error.message}` : '';
   fail(`${compiler} failed${reason}. A C compiler is needed; CC names it.`);

@@ -196,7 +196,7 @@ class Runner {
     if (!call.isQuery) this.#state.afterCommand(note);
   }
 
-  /** Takes the arguments of run_here() in table_calls.h. Returns what the method threw. */
+  /** Takes the arguments of run_here() in addon/table_method.c. Returns what the method threw. */
   run(number, raw, ...circumstances) {
     const method = this.#methods[number];
     const call = new Call(this.#layouts, method.kind === 'query', method.body);

@@ -67,9 +67,10 @@ if(RAFTCS_NODE)
 endif()
 if(RAFTCS_NODE AND NOT node_lacks)
   set(addon ${bindings}/node/build/raftcs.node)
-  file(GLOB addon_headers CONFIGURE_DEPENDS ${bindings}/node/*.h ${PROJECT_SOURCE_DIR}/include/*.h)
+  file(GLOB addon_sources CONFIGURE_DEPENDS ${bindings}/node/addon/*.[ch]
+    ${PROJECT_SOURCE_DIR}/include/*.h)
   add_custom_command(OUTPUT ${addon} VERBATIM COMMAND ${RAFTCS_NODE} ${bindings}/node/build.js
-    DEPENDS ${bindings}/node/addon.c ${bindings}/node/build.js ${addon_headers})
+    DEPENDS ${bindings}/node/build.js ${addon_sources})
   add_custom_target(bindings_node_cases ALL DEPENDS ${addon})
   rcs_cases(node ${RAFTCS_NODE} ${CMAKE_CURRENT_SOURCE_DIR}/runner.js)
   rcs_language_test(node ${CMAKE_CURRENT_SOURCE_DIR}/../node ${RAFTCS_NODE} --test)

@@ -1,6 +1,13 @@
-// harness_calls.h: the part of table_calls.h for table_harness.js.
+// table_harness.c: runs a table service without a cluster, for table_harness.js.
 //
 // The first two arguments of a call are the harness and the function that runs its methods.
+#include <stdlib.h>
+
+#include "exports.h"
+#include "library.h"
+#include "table_method.h"
+#include "table_type.h"
+#include "values.h"
 
 typedef struct {
   raftcs_harness_t* handle;
@@ -8,15 +15,23 @@ typedef struct {
 } harness_t;
 
 static void close_harness(harness_t* self) {
-  table_api.raftcs_harness_close(self->handle);
+  api.raftcs_harness_close(self->handle);
   free_type(self->type);
   *self = (harness_t){0};
 }
 
 static void finalize_harness(napi_env env, void* self, void* hint) {
-  (void)env, (void)hint;
+  (void)env;
+  (void)hint;
   close_harness(self);
   free(self);
+}
+
+static raftcs_harness_t* enter_harness(napi_env env, napi_value* in) {
+  harness_t* self = external_of(env, in[0]);
+  here.env = env;
+  here.run = in[1];
+  return self->handle;
 }
 
 static napi_value harness_create(napi_env env, napi_value* in) {
@@ -29,22 +44,15 @@ static napi_value harness_create(napi_env env, napi_value* in) {
   return fail(env, "out of memory");
 }
 
-static raftcs_harness_t* enter_harness(napi_env env, napi_value* in) {
-  harness_t* self = external_of(env, in[0]);
-  here.env = env;
-  here.run = in[1];
-  return self->handle;
-}
-
 // deploy(harness, run, declarations): the first deployment opens it.
 static napi_value harness_deploy(napi_env env, napi_value* in) {
   harness_t* self = external_of(env, in[0]);
   table_type_t* made = new_type(env, in[2]);
   if (made == NULL) return NULL;
   raftcs_error_t* error = NULL;
-  const raftcs_status_t status =
-      self->handle == NULL ? table_api.raftcs_harness_open(&made->type, &self->handle, &error)
-                           : table_api.raftcs_harness_deploy(self->handle, &made->type, &error);
+  const raftcs_status_t status = self->handle == NULL
+                                     ? api.raftcs_harness_open(&made->type, &self->handle, &error)
+                                     : api.raftcs_harness_deploy(self->handle, &made->type, &error);
   free_type(status == RAFTCS_OK ? self->type : made);
   if (status == RAFTCS_OK) self->type = made;
   return outcome(env, status, error, NULL);
@@ -57,8 +65,8 @@ static napi_value harness_use_session(napi_env env, napi_value* in) {
   const raftcs_status_t status =
       caller == NULL
           ? RAFTCS_ERR_INVALID_ARGUMENT
-          : table_api.raftcs_harness_use_session(enter_harness(env, in),
-                                                 (uintptr_t)pointer_of(env, in[2]), caller, &error);
+          : api.raftcs_harness_use_session(enter_harness(env, in),
+                                           (uintptr_t)pointer_of(env, in[2]), caller, &error);
   free(caller);
   return outcome(env, status, error, NULL);
 }
@@ -69,14 +77,14 @@ static napi_value harness_use_user(napi_env env, napi_value* in) {
   raftcs_error_t* error = NULL;
   const raftcs_status_t status =
       user == NULL ? RAFTCS_ERR_INVALID_ARGUMENT
-                   : table_api.raftcs_harness_use_user(enter_harness(env, in), user, &error);
+                   : api.raftcs_harness_use_user(enter_harness(env, in), user, &error);
   free(user);
   return outcome(env, status, error, NULL);
 }
 
 static napi_value harness_end_session(napi_env env, napi_value* in) {
   raftcs_error_t* error = NULL;
-  const raftcs_status_t status = table_api.raftcs_harness_end_session(
+  const raftcs_status_t status = api.raftcs_harness_end_session(
       enter_harness(env, in), (uintptr_t)pointer_of(env, in[2]), &error);
   return outcome(env, status, error, NULL);
 }
@@ -88,18 +96,18 @@ static napi_value harness_call(napi_env env, napi_value* in) {
   int32_t code = 0;
   raftcs_error_t* error = NULL;
   const raftcs_status_t status =
-      table_api.raftcs_harness_call(enter_harness(env, in), uint_of(env, in[2]), call.data,
-                                    call.len, &code, &reply.data, &reply.len, &error);
+      api.raftcs_harness_call(enter_harness(env, in), uint_of(env, in[2]), call.data, call.len,
+                              &code, &reply.data, &reply.len, &error);
   if (status != RAFTCS_OK) return outcome(env, status, error, NULL);
-  return message_of(env, &(field_t){"appCode", code}, 1, reply.data, reply.len, NULL);
+  return message_of(env, &(field_t){.name = "appCode", .value = code}, 1, reply.data, reply.len,
+                    NULL);
 }
 
 static napi_value harness_advance(napi_env env, napi_value* in) {
   int64_t ms = -1;
   napi_get_value_int64(env, in[2], &ms);
   raftcs_error_t* error = NULL;
-  const raftcs_status_t status =
-      table_api.raftcs_harness_advance(enter_harness(env, in), ms, &error);
+  const raftcs_status_t status = api.raftcs_harness_advance(enter_harness(env, in), ms, &error);
   return outcome(env, status, error, NULL);
 }
 
@@ -107,7 +115,7 @@ static napi_value harness_advance(napi_env env, napi_value* in) {
 static napi_value harness_next_push(napi_env env, napi_value* in) {
   uint64_t session = 0;
   raftcs_packed_t data = {0};
-  if (table_api.raftcs_harness_next_push(enter_harness(env, in), &session, &data.data, &data.len))
+  if (api.raftcs_harness_next_push(enter_harness(env, in), &session, &data.data, &data.len))
     return NULL;
   napi_value made = message_of(env, NULL, 0, data.data, data.len, NULL);
   napi_set_named_property(env, made, "session", natural(env, session));
@@ -121,12 +129,44 @@ static napi_value harness_next_message(napi_env env, napi_value* in) {
   const char* data = NULL;
   size_t length = 0;
   if (self->handle == NULL ||
-      table_api.raftcs_harness_next_message(self->handle, &is_failure, &data, &length) != RAFTCS_OK)
+      api.raftcs_harness_next_message(self->handle, &is_failure, &data, &length) != RAFTCS_OK)
     return NULL;
-  return message_of(env, &(field_t){"isFailure", is_failure}, 1, data, length, NULL);
+  return message_of(env, &(field_t){.name = "isFailure", .value = is_failure}, 1, data, length,
+                    NULL);
 }
 
 static napi_value harness_close(napi_env env, napi_value* in) {
   close_harness(external_of(env, in[0]));
   return NULL;
 }
+
+// harnessWatchNext(harness, run, state, payload): {appCode, data}. `state` is a BigUint64Array.
+static napi_value harness_watch_next(napi_env env, napi_value* in) {
+  if (api.raftcs_harness_watch_next == NULL) return fail_without_watches(env);
+  void* state = NULL;
+  napi_get_typedarray_info(env, in[2], NULL, NULL, &state, NULL, NULL);
+  const raftcs_packed_t call = packed_of(env, in[3]);
+  raftcs_packed_t reply = {0};
+  int32_t code = 0;
+  raftcs_error_t* error = NULL;
+  const raftcs_status_t status = api.raftcs_harness_watch_next(
+      enter_harness(env, in), state, call.data, call.len, &code, &reply.data, &reply.len, &error);
+  if (status != RAFTCS_OK) return outcome(env, status, error, NULL);
+  return message_of(env, &(field_t){.name = "appCode", .value = code}, 1, reply.data, reply.len,
+                    NULL);
+}
+
+const export_t table_harness_exports[] = {
+    {.name = "newHarness", .run = harness_create},
+    {.name = "deploy", .run = harness_deploy},
+    {.name = "useSession", .run = harness_use_session},
+    {.name = "useUser", .run = harness_use_user},
+    {.name = "endSession", .run = harness_end_session},
+    {.name = "call", .run = harness_call},
+    {.name = "advance", .run = harness_advance},
+    {.name = "nextPush", .run = harness_next_push},
+    {.name = "nextMessage", .run = harness_next_message},
+    {.name = "closeHarness", .run = harness_close},
+    {.name = "harnessWatchNext", .run = harness_watch_next},
+    {.name = NULL},
+};

@@ -24,7 +24,7 @@ full_packages=(
   meson  # a project that links the installed library
   git  # the library and the bindings are installed from a repository
   perl e2fsprogs tzdata  # an HTTP client, disks that fail, Django's time zone
-  clang-format clang-tidy flake8 mypy shellcheck valgrind gdb
+  clang-format clang-tidy flake8 mypy shellcheck valgrind gdb strace
   python3-zmq python3-msgpack  # the state machine in Python
   python3-yaml python3-jsonschema curl openssl  # the gateway's description, its page and TLS
   librust-serde-dev librust-serde-derive-dev  # the feature "serde" of the Rust binding

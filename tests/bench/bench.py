@@ -39,7 +39,7 @@ class Load(NamedTuple):
 LOADS = [Load('put', 1, 1), Load('put', 1, 64), Load('put', 1, 1024),
          Load('get', 1, 64), Load('get', 1, 1024), Load('put', 64, 1)]
 OURS = {'built-in kv': [], 'user plugin': ['--replies', 'logged'],
-        'user plugin, early replies': ['--replies', 'early']}
+        'user plugin, early replies': ['--replies', 'early'], 'table plugin': []}
 SYSTEMS = (*OURS, 'etcd', 'zookeeper')
 
 
@@ -101,8 +101,17 @@ def as_user_plugin(folder: str) -> str:
     return str(plugins)
 
 
+def as_table_plugin(folder: str) -> str:
+    """Returns a plugins directory in which kv is a table service."""
+    plugins = pathlib.Path(folder, 'table-plugins')
+    plugins.mkdir(parents=True, exist_ok=True)
+    shutil.copy(os.path.join(ROOT, 'build/release/tests/bench/bench_tables.so'), plugins / 'kv.so')
+    return str(plugins)
+
+
 def raftcs(system: str, folder: str, seconds: float, loads: list[Load]) -> list[dict]:
-    plugins = PLUGINS if system == 'built-in kv' else as_user_plugin(folder)
+    install = as_table_plugin if system == 'table plugin' else as_user_plugin
+    plugins = PLUGINS if system == 'built-in kv' else install(folder)
     data = os.path.join(folder, 'raftcs')
     shutil.rmtree(data, ignore_errors=True)  # of the round before
     command = [os.path.join(BIN, 'raftcs-bench'), '--start', '3', '--dir', data, '--plugins',

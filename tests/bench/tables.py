@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Compares table services, at two sizes, with the built-in kv and a deterministic service.
 
-    scripts/bench.sh tables DIR [--rounds N] [--seconds S] [--rows N]
+    scripts/bench.sh tables DIR [--rounds N] [--seconds S] [--rows N] [--idle N]
 
 Three durable nodes with default settings, and one client connection. A row has a key and a value of
 100 bytes. DIR is on a real disk. Ten million rows need 20 GiB of it, and 12 GiB of memory.
@@ -120,6 +120,27 @@ def measure_size(rows, seconds):
           f'{restart_s:.1f} s |', flush=True)
 
 
+def cpu_seconds(pid):
+    return time.clock_gettime(~pid << 3 | 2)  # what clock_getcpuclockid(3) gives
+
+
+def measure_idle(count, options):
+    with TableCluster(3) as cluster:
+        start(cluster, 'C++ tables')
+        for number in range(count):
+            cluster.must('service', 'create', f'idle{number}', 'org.bench.kv')
+        time.sleep(10)
+        leader = cluster.servers[cluster.leader()].process.pid
+        before = cpu_seconds(leader)
+        time.sleep(5)
+        share = (cpu_seconds(leader) - before) / 5
+        threads, memory = len(os.listdir(f'/proc/{leader}/task')), proportional_bytes(leader)
+        runs = [[each['per_second'] for each in puts(cluster, SMALL_ROWS, options.seconds, WINDOWS)]
+                for _ in range(3)]
+    print(f'| {count:,} | {share:.1%} | {threads:,} | {memory >> 20:,} MiB |',
+          *(f'{statistics.median(rates):,.0f} |' for rates in zip(*runs)), flush=True)
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument('folder', metavar='DIR')
@@ -127,11 +148,17 @@ def main():
     parser.add_argument('--seconds', type=float, default=3)
     parser.add_argument('--rows', type=int, default=10_000_000, help='of the large table; 0: none')
     parser.add_argument('--size-seconds', type=float, default=30)
+    parser.add_argument('--idle', type=int, default=0, help='also beside so many idle services')
     options = parser.parse_args()
     os.makedirs(options.folder, exist_ok=True)
     tempfile.tempdir = os.path.abspath(options.folder)
     if options.rounds:
         compare_systems(options)
+    if options.idle:
+        print('\n| idle services | CPU at rest | threads | memory | puts: 1 | 64 | 1,024 |')
+        print('|---|---|---|---|---|---|---|')
+        for count in (0, options.idle):
+            measure_idle(count, options)
     if options.rows:
         print('\n| rows | puts a second | longest call | memory (of the rows\' bytes) | restart |')
         print('|---|---|---|---|---|')

@@ -7,6 +7,6 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-cmake --preset release -DRAFTCS_UNITY=ON >/dev/null
+cmake --preset release -DRAFTCS_UNITY=ON -DRAFTCS_BENCH=ON >/dev/null
 cmake --build --preset release --target raftcs raftcs-server raftcs-bench kv >/dev/null
 exec python3 -B tests/bench/bindings.py "$@"

@@ -12,11 +12,12 @@ import time
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'tables'))
-from table_cluster import BUILT, TableCluster, support  # noqa: E402
+from table_cluster import BUILT, TableCluster, has_no_service_threads, support  # noqa: E402
 
-RECORDED = {'command.sleeps': 0, 'command.system_calls': 0}
+RECORDED = {'command.sleeps': 7, 'command.system_calls': 29}
 MORE = 1.05  # as in costs.py
-SAMPLES = 100
+SAMPLES = 200
+CALL = re.compile(r'^\d+ +\w+\(', re.M)
 SETTLE_S = 0.02  # longer than a thread waits before its idle work
 
 
@@ -36,8 +37,7 @@ def usual_cost(call, count):
         call()
         time.sleep(SETTLE_S)
         costs.append(count() - before)
-    print(*sorted(costs))
-    return sorted(costs)[SAMPLES // 10]
+    return sorted(costs)[SAMPLES // 40]
 
 
 def count_system_calls(cluster, pids, call):
@@ -48,7 +48,7 @@ def count_system_calls(cluster, pids, call):
             cluster.wait('strace, which needs the permission to attach', lambda: all(
                 'TracerPid:\t0\n' not in (each / 'status').read_text()
                 for each in threads_of(pids)))
-            return usual_cost(call, lambda: len(re.findall(r'^\d+ +\w+\(', trace.read_text(), re.M)))
+            return usual_cost(call, lambda: len(CALL.findall(trace.read_text())))
         finally:
             strace.terminate()
 
@@ -59,7 +59,7 @@ def measure(cluster):
     tally = cluster.connect().service('tally')
     tally.add('a', 1)
     node = cluster.servers[1].process.pid
-    time.sleep(5)
+    cluster.wait('an idle node', lambda: has_no_service_threads(node))
     pids = [node, *support.processes_of(node)]
     threads = threads_of(pids)
     for thread in threads:
@@ -75,7 +75,8 @@ def measure(cluster):
 
 def main():
     tempfile.tempdir = '/dev/shm'
-    with TableCluster(1, ['log.segment_bytes=1MiB', 'log.disk_reserve_bytes=0']) as cluster:
+    settings = ['log.segment_bytes=1MiB', 'log.disk_reserve_bytes=0']
+    with TableCluster(1, settings) as cluster:
         found = measure(cluster)
     for name, count in found.items():
         print(f'{name:24}{RECORDED[name]:6}{count:6}')

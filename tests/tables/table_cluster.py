@@ -25,6 +25,14 @@ def program(source):
             f'import raftcs\n{textwrap.dedent(source)}\nraftcs.serve(Service)\n').encode()
 
 
+def has_no_service_threads(pid):
+    try:
+        names = {each.read_text().strip() for each in Path(f'/proc/{pid}/task').glob('*/comm')}
+    except (FileNotFoundError, ProcessLookupError):  # a thread has just exited
+        return False
+    return not names & {'rcs-commands', 'rcs-queries', 'rcs-load'}
+
+
 class TableCluster(Members):
     """Default settings, and a plugins directory for each node."""
 

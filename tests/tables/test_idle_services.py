@@ -2,9 +2,8 @@
 import os
 import signal
 import unittest
-from pathlib import Path
 
-from table_cluster import TableCluster, program, raftcs, support
+from table_cluster import TableCluster, has_no_service_threads, program, raftcs, support
 
 SOURCE = '''
     @raftcs.service('org.test.idle', timeout_ms=3000)
@@ -43,21 +42,13 @@ class IdleService(unittest.TestCase):
         self.node = self.cluster.servers[1].process.pid
         self.service = self.cluster.connect().service('idle')
         self.worker = self.service.put(b'')
-        self.cluster.wait('an idle node', self.has_no_service_threads)
-
-    def has_no_service_threads(self):
-        try:
-            names = {each.read_text().strip()
-                     for each in Path(f'/proc/{self.node}/task').glob('*/comm')}
-        except (FileNotFoundError, ProcessLookupError):  # a thread has just exited
-            return False
-        return not names & {'rcs-commands', 'rcs-queries', 'rcs-load'}
+        self.cluster.wait('an idle node', lambda: has_no_service_threads(self.node))
 
     def test_calls_of_any_size_use_the_same_worker(self):
         for size in (1, 4090, 20_000):
             self.assertEqual(self.service.put(bytes(size)), self.worker)
             self.assertEqual(self.service.get(), bytes(size))
-        self.assertTrue(self.has_no_service_threads())
+        self.assertTrue(has_no_service_threads(self.node))
         for size in (100_000, 163_800, 170_000, 900_000, 1):
             value = os.urandom(size)
             self.assertEqual(self.service.put(value), self.worker)
@@ -74,7 +65,7 @@ class IdleService(unittest.TestCase):
             with self.assertRaisesRegex(raftcs.errors.PluginFailed, reason):
                 self.service.misbehave(how)
         self.assertEqual(self.service.get(), b'kept')
-        self.cluster.wait('an idle node', self.has_no_service_threads)
+        self.cluster.wait('an idle node', lambda: has_no_service_threads(self.node))
         self.cluster.install(1, 'idle.run', program(SOURCE % 2), in_place=True)
         self.cluster.wait('the new code', lambda: self.service.version() == 2)
 

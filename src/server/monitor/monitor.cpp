@@ -11,6 +11,8 @@ namespace raftcs::server {
 namespace {
 
 constexpr DurationNs kPublishNs = 200 * kNsPerMs;
+// Collecting the facts of many services would take too much of the event loop.
+constexpr DurationNs kPublishPerServiceNs = 2 * kNsPerMs, kPublishMaxNs = 2 * kNsPerSecond;
 
 http::Answer answer_of(const Probe& probe) {
   http::Answer answer;
@@ -40,7 +42,8 @@ Result<std::unique_ptr<Monitor>> Monitor::listen(const Options& options, sys::Fi
 }
 
 void Monitor::publish(Facts&& facts) {
-  next_ = facts.at + kPublishNs;
+  next_ = facts.at + std::clamp<DurationNs>(std::ssize(facts.services) * kPublishPerServiceNs,
+                                            kPublishNs, kPublishMaxNs);
   auto copy = std::make_shared<const Facts>(std::move(facts));
   std::lock_guard lock(mutex_);
   history_.add(*copy);

@@ -12,11 +12,13 @@
 
 #include <cstdio>
 #include <cstring>
+#include <ctime>
 
 namespace {
 
 constexpr size_t kSmallBytes = 16 << 20;  // of anonymous memory
 constexpr unsigned kLookEveryS = 1;
+constexpr timespec kCpuBetweenLooks{.tv_sec = 0, .tv_nsec = 2'000'000};
 constexpr int kCollapse = 25;  // MADV_COLLAPSE, which the C library may not know yet
 
 // This must precede the first allocation, so it runs before main() and all constructors.
@@ -56,7 +58,11 @@ void make_huge() {
 }
 
 void* allow_when_large(void*) {
-  while (is_small()) sleep(kLookEveryS);
+  while (is_small()) {
+    // A process cannot grow without running, and a node may have thousands of idle ones.
+    clock_nanosleep(CLOCK_PROCESS_CPUTIME_ID, 0, &kCpuBetweenLooks, nullptr);
+    sleep(kLookEveryS);
+  }
   if (prctl(PR_SET_THP_DISABLE, 0, 0, 0, 0) == 0) make_huge();
   return nullptr;
 }

@@ -40,10 +40,16 @@ configure() {
   sed -n 's/^-- raftcs: /  /p' "$directory/configure.log"
 }
 
+# compile_jobs: one for each processor, but the largest unity batches take 2 to 3 GiB each.
+compile_jobs() {
+  awk -v most="$(nproc)" '$1 == "MemAvailable:" { fit = int($2 / 2500000) }
+    END { print (fit < 1 ? 1 : fit < most ? fit : most) }' /proc/meminfo
+}
+
 # compile DIRECTORY NINJA_ARGUMENT...: ccache skips the preprocessor, and compilers get huge pages.
 compile() {
   CCACHE_DEPEND=1 GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.top_pad=16777216 \
-    NINJA_STATUS='[%f/%t, %es] ' ninja -j "${RAFTCS_JOBS:-$(nproc)}" -C "$@"
+    NINJA_STATUS='[%f/%t, %es] ' ninja -j "${RAFTCS_JOBS:-$(compile_jobs)}" -C "$@"
 }
 
 # conda_environment DIRECTORY PACKAGE...: from conda-forge; reused while the list stays the same.

@@ -115,6 +115,12 @@ void Names::keep_no_longer_than(LogTime until) {
     if (at(num).until > until) change(num).until = until;
 }
 
+bool Names::can_advance_quickly(LogTime now, uint64_t added) const {
+  if (count() <= kNamesBlock) return true;
+  const bool may_rehash = by_key_.size() + added >= by_key_.bucket_count();
+  return !may_rehash && (at(first_).until > now || at(first_ + kNamesBlock).until > now);
+}
+
 uint64_t Names::used_percent(uint64_t count_max, uint64_t bytes_max) const {
   return empty() ? 0 : std::max(100 * count() / count_max, 100 * bytes_ / bytes_max);
 }

@@ -73,6 +73,8 @@ class Names {
 
   void expire(LogTime now);
   void keep_no_longer_than(LogTime until);
+  // True if neither expire() nor adding so many keys visits more than a block of records.
+  bool can_advance_quickly(LogTime now, uint64_t added) const;
 
   NamesView view() const;
   // To restore a snapshot, set the first record's number, then add the records in order.

@@ -10,6 +10,13 @@ namespace {
 
 constexpr uint64_t kQuickBytesPerRow = 1024;  // bounds values, replies and pushes
 
+// Once keys are scarce, a command may shorten the retention of all of them.
+bool are_keys_quick(const State& state, LogTime now, uint64_t commands) {
+  const Limits& limits = state.limits;
+  return state.names.can_advance_quickly(now, commands) &&
+         state.names.used_percent(limits.names_max, limits.name_bytes_max) + 1 < kKeysScarcePercent;
+}
+
 }  // namespace
 
 void pin_changed(State& state, TableVersions* out) {
@@ -48,8 +55,10 @@ TablesTrimmed trim_changed(State& state) {
     return sizes.rows <= rows_max && key != store::kHooksKey;
   };
   uint64_t bytes = 0, transactions = 0;
+  LogTime now = state.time;
   for (const raft::Entry& entry : entries) {
     bytes += entry.payload.size();
+    now = std::max(now, entry.time);
     if (entry.type != raft::EntryType::ops || bytes > rows_max * kQuickBytesPerRow) return {};
     ServiceNum num;
     Bytes writes;
@@ -60,6 +69,7 @@ TablesTrimmed trim_changed(State& state) {
       if (std::ranges::find(writers, num) == writers.end()) writers.push_back(num);
     }
   }
+  if (!are_keys_quick(state, now, transactions)) return {};
   for (const ServiceNum num : writers) {
     const Service* service = state.service(num);
     if (service == nullptr || !service->has_tables || !store_of(*service).can_write_quickly(sizes))

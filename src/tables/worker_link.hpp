@@ -29,7 +29,9 @@ class WorkerLink {
   bool send(const Bytes& message, int descriptor = -1, const Wait& wait = nullptr);
   bool receive(Bytes* message, const Wait& wait = nullptr);
   size_t received_bytes() const { return incoming_.done; }  // of an unfinished message
-  size_t incoming_bytes() const { return incoming_.size; }  // its size, once that is known
+  size_t incoming_bytes() const {
+    return sizeof incoming_.size + incoming_.size;
+  }                       // its size, once that is known
   int take_descriptor();  // that came with the last message; -1: none
 
  private:

@@ -1,8 +1,10 @@
 """At its limit of threads a node reports a fault and keeps serving, and then it recovers."""
+import os
+import signal
 import unittest
 from pathlib import Path
 
-from table_cluster import BUILD, BUILT, TableCluster, support
+from table_cluster import BUILD, BUILT, TableCluster, has_no_service_threads, raftcs, support
 
 from raftcs.msgpack import pack
 
@@ -57,7 +59,7 @@ class AnyService:
             self.await_recovery(2, name)
         self.limit(2).touch()
         cluster.must('service', 'create', 'last', self.type)
-        self.await_fault(2, 'last')
+        self.await_last()
         self.assertEqual(cluster.servers[2].stop(), 0)
 
 
@@ -66,6 +68,9 @@ class StateMachine(AnyService, unittest.TestCase):
     type = 'org.test.sum'
     faults = ['plugin_unavailable', 'call_failed']  # the second thread watches its process
     command, query, result = b'2', b'', b'2'
+
+    def await_last(self):
+        self.await_fault(2, 'last')
 
     def test_the_leader_refuses_to_create_it(self):
         self.limit(1).touch()
@@ -93,8 +98,28 @@ class StateMachine(AnyService, unittest.TestCase):
 class TableService(AnyService, unittest.TestCase):
     plugin = BUILT / 'tables_tally.so'
     type = 'org.example.tally'
-    faults = ['plugin_unavailable'] * 3  # by the number of threads that can start
+    faults = ['plugin_unavailable']  # only the first service needs a thread, to watch all workers
     command, query, result = pack(['add', 'a', 2]), pack(['get', 'a']), pack(2)
+
+    def await_last(self):
+        self.add('last')
+        self.assertEqual(self.cluster.connect(2).query('last', self.query).data, self.result)
+
+    def test_a_running_service_needs_no_new_thread(self):
+        self.cluster.must('service', 'create', 'new', self.type)
+        self.add('new')
+        node = self.cluster.servers[1].process.pid
+        self.cluster.wait('an idle node', lambda: has_no_service_threads(node))
+        self.limit(1).touch()
+        workers = support.processes_of(node)
+        tally = self.cluster.connect().service('new')
+        with self.assertRaisesRegex(raftcs.errors.PluginFailed, 'a key of table'):
+            tally.add('k' * 500_000, 1)  # too large for the event loop
+        self.assertEqual(support.processes_of(node), workers)
+        for worker in workers:
+            os.kill(worker, signal.SIGKILL)
+        self.assertEqual(tally.add('a', 1), 3)
+        self.assertEqual(tally.get('a'), 3)
 
     def test_the_leader(self):
         self.limit(1).touch()

@@ -1,6 +1,7 @@
 // monitor.cpp: see monitor.hpp.
 #include "server/monitor/monitor.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "server/monitor/page.hpp"

@@ -12,8 +12,7 @@
 
 namespace raftcs::server {
 
-BatchDispatcher::BatchDispatcher(Report report_no_thread)
-    : report_no_thread_(std::move(report_no_thread)), epoll_(::epoll_create1(EPOLL_CLOEXEC)) {}
+BatchDispatcher::BatchDispatcher() : epoll_(::epoll_create1(EPOLL_CLOEXEC)) {}
 
 void BatchDispatcher::post(ServiceNum service, WorkerDriver& driver, RunTables&& run) {
   const tables::BatchJob& job = run.job;
@@ -23,7 +22,7 @@ void BatchDispatcher::post(ServiceNum service, WorkerDriver& driver, RunTables&&
   if (loan == nullptr) {
     const bool was_running = end_loan(driver).has_value();
     RCS_CHECK(!was_running);
-    return post_to_thread(service, driver, std::move(run));
+    return driver.post(std::move(run));
   }
   RCS_CHECK(loan->process == process && !loan->running);
   loan->running = std::move(run);
@@ -71,14 +70,7 @@ std::optional<RunTables> BatchDispatcher::end_loan(WorkerDriver& driver) {
 
 // The next batch finds what an idle process has done meanwhile.
 void BatchDispatcher::give_back(WorkerDriver& driver) {
-  const ServiceNum service = loans_.at(&driver).service;
-  if (std::optional<RunTables> run = end_loan(driver))
-    post_to_thread(service, driver, std::move(*run));
-}
-
-void BatchDispatcher::post_to_thread(ServiceNum service, WorkerDriver& driver, RunTables&& run) {
-  if (std::optional<TablesRan> failure = driver.post(std::move(run)))
-    report_no_thread_({.service = service, .what = std::move(*failure)});
+  if (std::optional<RunTables> run = end_loan(driver)) driver.post(std::move(*run));
 }
 
 Mono BatchDispatcher::next_deadline() const {

@@ -10,7 +10,6 @@
 // Threads: the one that runs the event loop.
 #pragma once
 
-#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -24,9 +23,7 @@ namespace raftcs::server {
 
 class BatchDispatcher {
  public:
-  using Report = std::function<void(TableDone&& done)>;
-
-  explicit BatchDispatcher(Report report_no_thread);
+  BatchDispatcher();
 
   void post(ServiceNum service, WorkerDriver& driver, RunTables&& run);
   std::optional<size_t> current_call(WorkerDriver& driver) const;
@@ -48,10 +45,8 @@ class BatchDispatcher {
   Loan* borrow(ServiceNum service, WorkerDriver& driver, LinkedWorker& process);
   std::optional<RunTables> end_loan(WorkerDriver& driver);  // returns the running batch
   void give_back(WorkerDriver& driver);
-  void post_to_thread(ServiceNum service, WorkerDriver& driver, RunTables&& run);
   void receive(WorkerDriver& driver, std::vector<TableDone>* done);
 
-  const Report report_no_thread_;
   const sys::Descriptor epoll_;  // without it, every batch goes to a thread
   std::map<WorkerDriver*, Loan> loans_;
   std::map<int, WorkerDriver*> by_fd_;

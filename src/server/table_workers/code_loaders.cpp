@@ -124,7 +124,7 @@ bool CodeLoaders::has_directory_changed() {
   for (std::filesystem::directory_iterator at(environment_.options.plugins_dir, error);
        !error && at != end(at); at.increment(error)) {
     const std::string name = at->path().filename();
-    const bool is_plugin = name.find(".so") != std::string::npos || name.ends_with(".run");
+    const bool is_plugin = name.ends_with(".so") || name.ends_with(".run");
     found.files[name] = is_plugin ? stamp_of(at->path()) : std::nullopt;
   }
   for (const auto& list : {environment_.plugins.list(), environment_.list_new_plugins()})

@@ -115,7 +115,10 @@ class TableThreads::Service {
       if (ran.result.loss == tables::BatchResult::Loss::no_start) owner_.loaders_.post(watcher_);
       owner_.environment_.report({num_, std::move(ran)});
     };
-    return drivers_.try_emplace(worker, name, report).first->second;
+    const auto reserve = [this](std::function<void()> work) {
+      owner_.reserve_.post({std::move(work)});
+    };
+    return drivers_.try_emplace(worker, name, report, reserve).first->second;
   }
 
   TableThreads& owner_;
@@ -126,7 +129,11 @@ class TableThreads::Service {
   std::map<tables::WorkerId, WorkerDriver> drivers_;  // last, so that the threads end first
 };
 
-TableThreads::TableThreads(TableEnvironment environment) : environment_(std::move(environment)) {}
+TableThreads::TableThreads(TableEnvironment environment)
+    : environment_(std::move(environment)), reserve_("rcs-reserve", 0, false, [](auto* jobs) {
+        for (const auto& work : std::exchange(*jobs, {})) work();
+      }) {}
+
 TableThreads::~TableThreads() { stop(); }
 
 void TableThreads::post(TableJob&& job) {
@@ -152,6 +159,7 @@ void TableThreads::stop() {
   for (auto& [num, service] : services_) service->close();
   services_.clear();
   closing_.clear();
+  reserve_.stop();
   loaders_.stop();
 }
 

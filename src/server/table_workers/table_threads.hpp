@@ -1,7 +1,7 @@
 // table_threads.hpp: carries out the jobs of this node's table services.
 //
 // Threads load their code (code_loaders.hpp) and drive their workers (worker_driver.hpp), but an
-// idle plugin has none. A thread that cannot start is a fault of its service, and is tried again.
+// idle plugin has none. At the limit of threads, plugins share one that is kept in reserve.
 //
 // Threads: the one that runs the event loop.
 #pragma once
@@ -35,7 +35,8 @@ class TableThreads {
   const TableEnvironment environment_;
   const std::shared_ptr<sys::ChildWatcher> children_ = std::make_shared<sys::ChildWatcher>();
   CodeLoaders loaders_{environment_};
-  BatchDispatcher batches_{environment_.report_later};
+  BatchDispatcher batches_;
+  Worker<std::function<void()>> reserve_;
   std::map<ServiceNum, std::unique_ptr<Service>> services_;
   std::vector<std::unique_ptr<Service>> closing_;
 };

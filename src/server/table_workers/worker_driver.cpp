@@ -15,26 +15,20 @@ namespace raftcs::server {
 
 class WorkerDriver::State : public std::enable_shared_from_this<State> {
  public:
-  State(const char* thread_name, Report report)
-      : thread_name_(thread_name), report_(std::move(report)) {}
+  State(const char* thread_name, Report report, Reserve reserve)
+      : thread_name_(thread_name), report_(std::move(report)), reserve_(std::move(reserve)) {}
 
-  std::optional<TablesRan> post(RunTables&& run) {
+  void post(RunTables&& run) {
     std::unique_lock lock(mutex_);
-    if (phase_ != Phase::open) return std::nullopt;
-    if (const Status started = start_active(); !started.is_ok())
-      return TablesRan{
-          .epoch = run.epoch,
-          .worker = run.job.worker,
-          .result = {.loss = tables::BatchResult::Loss::no_start, .reason = started.text()}};
+    if (phase_ != Phase::open) return;
     jobs_.push_back(std::move(run));
     wake_active(lock);
-    return std::nullopt;
   }
 
   void close() {
     std::unique_lock lock(mutex_);
     if (phase_ != Phase::open) return;
-    phase_ = start_active().is_ok() ? Phase::closing : Phase::closed;
+    phase_ = Phase::closing;
     wake_active(lock);
   }
 
@@ -74,9 +68,15 @@ class WorkerDriver::State : public std::enable_shared_from_this<State> {
     Mono deadline;
   };
 
-  // Requires: mutex_. A failure stops the worker, which may be in the middle of a batch.
-  Status start_active() {
-    if (activity_ != Activity::exited) return Status::ok();
+  void wake_active(std::unique_lock<std::mutex>& lock) {
+    const Activity before = std::exchange(activity_, Activity::awake);
+    if (before == Activity::exited) start_active();
+    lock.unlock();
+    if (before == Activity::asleep) job_posted_.post();
+  }
+
+  // Requires: mutex_.
+  void start_active() {
     if (active_.joinable()) active_.join();
     try {
       active_ = std::thread(inherit_checks([self = shared_from_this()] {
@@ -84,18 +84,30 @@ class WorkerDriver::State : public std::enable_shared_from_this<State> {
         self->drive();
       }));
     } catch (const std::system_error& error) {
-      slot_ = {};
-      return {RAFTCS_ERR_RESOURCE_LIMIT, sys::no_thread_text(error)};
+      reserve_(
+          [self = shared_from_this(), why = sys::no_thread_text(error)] { self->drive_once(why); });
     }
-    activity_ = Activity::awake;
-    return Status::ok();
   }
 
-  void wake_active(std::unique_lock<std::mutex>& lock) {
-    if (activity_ != Activity::asleep) return;
-    activity_ = Activity::awake;
-    lock.unlock();
-    job_posted_.post();
+  // [the reserve thread] Embedded code might never give that thread back, so its job fails.
+  void drive_once(const std::string& why_no_thread) {
+    std::unique_lock lock(mutex_);
+    if (phase_ != Phase::open) return finish_closing(lock);
+    if (const RunTables& next = jobs_.front();
+        next.job.code != nullptr && next.job.code->is_embedded) {
+      TablesRan failed{
+          .epoch = next.epoch,
+          .worker = next.job.worker,
+          .result = {.loss = tables::BatchResult::Loss::no_start, .reason = why_no_thread}};
+      jobs_.pop_front();
+      lock.unlock();
+      report_(std::move(failed));
+    } else {
+      run_job(lock);
+    }
+    lock.lock();
+    activity_ = Activity::exited;
+    if (!jobs_.empty() || phase_ != Phase::open) wake_active(lock);
   }
 
   // Returns false if the thread has been idle for long enough to exit. Embedded code may keep state
@@ -232,6 +244,7 @@ class WorkerDriver::State : public std::enable_shared_from_this<State> {
 
   const char* const thread_name_;
   const Report report_;
+  const Reserve reserve_;
   sys::Semaphore job_posted_;
   std::thread retiring_;  // only the active thread uses it
   std::mutex mutex_;      // guards the rest
@@ -245,17 +258,15 @@ class WorkerDriver::State : public std::enable_shared_from_this<State> {
   std::thread active_, standby_;
 };
 
-WorkerDriver::WorkerDriver(const char* thread_name, Report report)
-    : state_(std::make_shared<State>(thread_name, std::move(report))) {}
+WorkerDriver::WorkerDriver(const char* thread_name, Report report, Reserve reserve)
+    : state_(std::make_shared<State>(thread_name, std::move(report), std::move(reserve))) {}
 
 WorkerDriver::~WorkerDriver() {
   state_->close();
   state_->join();
 }
 
-std::optional<TablesRan> WorkerDriver::post(RunTables&& run) {
-  return state_->post(std::move(run));
-}
+void WorkerDriver::post(RunTables&& run) { state_->post(std::move(run)); }
 LinkedWorker* WorkerDriver::idle_process(const tables::Code* code) const {
   return state_->idle_process(code);
 }

@@ -28,13 +28,15 @@ class WorkerDriver {
   // Called on the active thread, and never after is_closed() has returned true.
   using Report = std::function<void(TablesRan&& ran)>;
 
-  WorkerDriver(const char* thread_name, Report report);
+  // Queues work for a thread that all drivers share, when their own cannot start.
+  using Reserve = std::function<void(std::function<void()> work)>;
+
+  WorkerDriver(const char* thread_name, Report report, Reserve reserve);
   ~WorkerDriver();  // closes, and waits for a running batch at most until its deadline
   WorkerDriver(const WorkerDriver&) = delete;
   WorkerDriver& operator=(const WorkerDriver&) = delete;
 
-  // If no thread can start, it stops the worker, and returns the job's result.
-  [[nodiscard]] std::optional<TablesRan> post(RunTables&& run);
+  void post(RunTables&& run);
   // The process that runs this code, if there is no job. It is valid until post() or close().
   LinkedWorker* idle_process(const tables::Code* code) const;
   std::optional<size_t> current_call() const;  // see tables::Worker

@@ -89,6 +89,24 @@ TEST_F(TablePins, MuchWorkIsNotQuick) {
   EXPECT_FALSE(is_quick(two));  // each might replace such a row
 }
 
+TEST_F(TablePins, ExpiringManyIdempotencyKeysIsNotQuick) {
+  log.apply({testing::new_session(1)});
+  for (uint64_t id = 1; id <= 2000; ++id) {
+    Command command = testing::cmd(1, id, std::to_string(id), id);
+    command.name = std::make_shared<CommandName>(
+        CommandName{.owner = {}, .name = command.payload, .keep_ms = 1000});
+    Transaction keyed = put(key_of(0), "");
+    keyed.set_command(command);
+    log.apply({keyed});
+  }
+  const Transaction next = put(key_of(0), "");
+  EXPECT_TRUE(is_quick({next}));
+  log.now_ms += 1000;
+  EXPECT_FALSE(is_quick({next}));
+  log.apply({Tick{}});
+  EXPECT_TRUE(is_quick({next}));
+}
+
 TEST_F(TablePins, AQuickWriteNeedsNoFurtherMemory) {
   const size_t segments = pins[0].second->segments;
   for (int row = 1;; ++row) {

@@ -582,7 +582,7 @@ void OpsWriter::add(const Op& op) {
   out_.blob(body.data(), body.size());
 }
 
-void OpsWriter::add(const Transaction& op) {
+[[gnu::flatten]] void OpsWriter::add(const Transaction& op) {
   constexpr size_t kTailBytesKept = 64 << 10;
   tail_.clear();
   put_tail(op, &tail_);

@@ -176,6 +176,7 @@ Offset Store::writable(Offset offset) {
 
 Offset Store::writable_child(Page& parent, size_t i) {
   const Cell cell = parent.cell(i);
+  if (pins_.empty()) return cell.child();
   const Offset child = writable(cell.child());
   overwrite_value(parent, cell, child);
   return child;

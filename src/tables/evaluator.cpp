@@ -42,7 +42,7 @@ uint64_t fingerprint_of(const rsm::Command& command) {
 }
 
 // A committed entry that members cannot apply would halt them for good.
-bool can_be_applied(const CallResult& result, const Limits& limits) {
+[[gnu::flatten]] bool can_be_applied(const CallResult& result, const Limits& limits) {
   return result.bytes() <= limits.transaction_bytes && store::are_valid_writes(result.writes);
 }
 

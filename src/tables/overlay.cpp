@@ -180,7 +180,7 @@ uint64_t Overlay::growth_bytes() const {
   return static_cast<uint64_t>(std::max({int64_t{0}, net_bytes_, net_bytes_ - net_exempt_bytes_}));
 }
 
-void Overlay::commit(ByteWriter* writes) {
+[[gnu::flatten]] void Overlay::commit(ByteWriter* writes) {
   for (; running_ < changes_.end(); ++running_)
     store::append_write(writes, changes_.at(running_).key, value_at(running_));
   net_bytes_ = net_exempt_bytes_ = 0;

@@ -9,7 +9,8 @@ if(TARGET kv AND TARGET raftcs-plugin-host AND CMAKE_SYSTEM_PROCESSOR STREQUAL "
   add_test(NAME costs COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/costs.py
     $<TARGET_FILE:costs>)
   set_tests_properties(costs PROPERTIES TIMEOUT 300 LABELS costs)
-  add_test(NAME kernel_costs COMMAND ${Python3_EXECUTABLE} -B
+  find_package(Python3 COMPONENTS Interpreter REQUIRED)
+  add_test(NAME kernel_costs COMMAND Python3::Interpreter -B
     ${CMAKE_CURRENT_SOURCE_DIR}/kernel_costs.py)
   set_tests_properties(kernel_costs PROPERTIES TIMEOUT 300 LABELS costs RUN_SERIAL ON
     ENVIRONMENT RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR})

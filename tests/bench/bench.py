@@ -221,7 +221,7 @@ def main() -> None:
     parser.add_argument('--plots', default='')
     parser.add_argument('--without', default='')
     options = parser.parse_args()
-    systems = [s for s in SYSTEMS if s not in options.without.split(',')]
+    systems = [s for s in SYSTEMS if s.partition(',')[0] not in options.without.split(',')]
     folder = os.path.abspath(options.folder)
     results: dict[str, list[list[dict]]] = {s: [] for s in systems}
     for _ in range(options.rounds):

@@ -13,7 +13,7 @@ if(TARGET kv AND TARGET raftcs-plugin-host AND CMAKE_SYSTEM_PROCESSOR STREQUAL "
   add_test(NAME kernel_costs COMMAND Python3::Interpreter -B
     ${CMAKE_CURRENT_SOURCE_DIR}/kernel_costs.py)
   set_tests_properties(kernel_costs PROPERTIES TIMEOUT 300 LABELS costs RUN_SERIAL ON
-    ENVIRONMENT RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR})
+    SKIP_RETURN_CODE 77 ENVIRONMENT RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR})
 else()
   rcs_skip(costs "the recorded counts apply only to the release preset on x86-64")
 endif()

@@ -1,7 +1,8 @@
 """Counts the system calls and sleeps of a node and its workers for one call of a table plugin.
 
-The node runs on one processor, a woken thread preempts no other, and the log is in memory. So most
-calls take the same steps. The others coincide with a timer or another program, and cost more.
+The node runs on one processor with fixed real-time priorities, and the log is in memory. So its
+threads take the same steps in the same order for each call, even on a busy machine. A call that
+coincides with a timer costs more, and is ignored.
 """
 import os
 import re
@@ -14,11 +15,18 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'tables'))
 from table_cluster import BUILT, TableCluster, has_no_service_threads, support  # noqa: E402
 
-RECORDED = {'command.sleeps': 7, 'command.system_calls': 29}
+RECORDED = {'command.sleeps': 6, 'command.system_calls': 29}
 MORE = 1.05  # as in costs.py
-SAMPLES = 200
+SAMPLES = 100
+SKIPPED = 77
+TEST, WORKER, CORE, TRACER = 1, 2, 3, 4  # priorities
 CALL = re.compile(r'^\d+ +\w+\(', re.M)
 SETTLE_S = 0.02  # longer than a thread waits before its idle work
+
+
+def confine(thread, priority):
+    os.sched_setaffinity(thread, {min(os.sched_getaffinity(0))})
+    os.sched_setscheduler(thread, os.SCHED_FIFO, os.sched_param(priority))
 
 
 def threads_of(pids):
@@ -30,14 +38,14 @@ def sleeps_of(threads):
                              re.M)[1]) for each in threads)
 
 
-def usual_cost(call, count):
+def cost_of(call, count):
     costs = []
     for _ in range(SAMPLES):
         before = count()
         call()
         time.sleep(SETTLE_S)
         costs.append(count() - before)
-    return sorted(costs)[SAMPLES // 40]
+    return min(costs)
 
 
 def count_system_calls(cluster, pids, call):
@@ -45,10 +53,11 @@ def count_system_calls(cluster, pids, call):
     command = ['strace', '-qq', '-f', '-o', trace, '-p', ','.join(map(str, pids))]
     with subprocess.Popen(command) as strace:
         try:
+            confine(strace.pid, TRACER)
             cluster.wait('strace, which needs the permission to attach', lambda: all(
                 'TracerPid:\t0\n' not in (each / 'status').read_text()
                 for each in threads_of(pids)))
-            return usual_cost(call, lambda: len(CALL.findall(trace.read_text())))
+            return cost_of(call, lambda: len(CALL.findall(trace.read_text())))
         finally:
             strace.terminate()
 
@@ -63,17 +72,20 @@ def measure(cluster):
     pids = [node, *support.processes_of(node)]
     threads = threads_of(pids)
     for thread in threads:
-        os.sched_setaffinity(int(thread.name), {min(os.sched_getaffinity(0))})
-        os.sched_setscheduler(int(thread.name), os.SCHED_BATCH, os.sched_param(0))
+        confine(int(thread.name), CORE if (thread / 'comm').read_text() == 'rcs-core\n' else WORKER)
+    confine(0, TEST)
 
     def command():
         tally.add('a', 1)
 
-    return {'command.sleeps': usual_cost(command, lambda: sleeps_of(threads)),
+    return {'command.sleeps': cost_of(command, lambda: sleeps_of(threads)),
             'command.system_calls': count_system_calls(cluster, pids, command)}
 
 
 def main():
+    if subprocess.run(['chrt', '--fifo', str(TRACER), 'true'], check=False).returncode != 0:
+        print('skipped: exact counts need the permission to use real-time priorities')
+        sys.exit(SKIPPED)
     tempfile.tempdir = '/dev/shm'
     settings = ['log.segment_bytes=1MiB', 'log.disk_reserve_bytes=0']
     with TableCluster(1, settings) as cluster:

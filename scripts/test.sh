@@ -53,7 +53,8 @@ export TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1:suppressions=$PWD/te
 # Each is a target and a ctest label. The rest can be run by hand:
 # cmake --build --preset asan && ctest --test-dir build/asan.
 asan_suites=(
-  unit_{base,raft,rsm,store,tables,storage,sys,server,client,files,isolated,plugin,sql} paper scenario
+  unit_{base,raft,rsm,table_store,tables,storage,sys,server,client,state_files,isolated,plugin,sql}
+  paper scenario
   replay_{{client,server,peer}_frame,config_entry,core_step,ops,segment,session_table,snapshot_file}
   replay_table_{declaration,value,tool,reply} tables_c tables_c_sanitized
 )

@@ -89,12 +89,12 @@ target_link_libraries(raftcs PRIVATE $<BUILD_INTERFACE:rcs_kv>
 # files.
 set(client_sources "")
 foreach(folder base sys config wire net client kv sql tables capi)
-  file(GLOB sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/src/${folder}/*.cpp)
+  file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/src/${folder}/*.cpp)
   set_property(SOURCE ${sources} PROPERTY UNITY_GROUP ${folder})
   list(APPEND client_sources ${sources})
 endforeach()
 set(server_tables ${client_sources})
-list(FILTER server_tables INCLUDE REGEX "/src/tables/[a-z_]+.cpp$")
+list(FILTER server_tables INCLUDE REGEX "/src/tables/[a-z_/]+.cpp$")
 list(FILTER server_tables EXCLUDE REGEX
   "/(arguments|definition|description_reader|formats|index_(fields|layout)|keys|translation|type|value_(access|copy|functions|pool|set|tree)).cpp$")
 list(REMOVE_ITEM client_sources ${server_tables})

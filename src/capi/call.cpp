@@ -12,8 +12,8 @@
 #include "capi/guard.hpp"
 #include "capi/handle.hpp"
 #include "rsm/ops.hpp"
-#include "tables/description_reader.hpp"
-#include "tables/value_tree.hpp"
+#include "tables/c_values/value_tree.hpp"
+#include "tables/types/description_reader.hpp"
 
 namespace values = raftcs::tables::values;
 

@@ -12,7 +12,7 @@
 #include "client/token.hpp"
 #include "rsm/hash.hpp"
 #include "sys/clock.hpp"
-#include "tables/user_name.hpp"
+#include "tables/types/user_name.hpp"
 #include "wire/call_user.hpp"
 #include "wire/command_name.hpp"
 #include "wire/comparable.hpp"

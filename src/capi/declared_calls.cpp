@@ -7,9 +7,9 @@
 
 #include "raftcs.h"
 #include "rsm/ops.hpp"
-#include "tables/arguments.hpp"
-#include "tables/description_reader.hpp"
-#include "tables/translation.hpp"
+#include "tables/types/arguments.hpp"
+#include "tables/types/description_reader.hpp"
+#include "tables/types/translation.hpp"
 #include "wire/command_name.hpp"
 
 namespace raftcs::capi {

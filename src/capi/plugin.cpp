@@ -13,7 +13,7 @@
 #include "isolated/serve.hpp"
 #include "plugin/registry.hpp"
 #include "raftcs.h"
-#include "tables/serve.hpp"
+#include "tables/worker/serve.hpp"
 
 struct raftcs_plugin : raftcs::capi::Handle<0x6e67756c70736372> {  // "rcsplugn"
   const raftcs::plugin::LoadedPlugin* loaded = nullptr;

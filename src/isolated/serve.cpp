@@ -22,7 +22,7 @@
 #include "state_files/home.hpp"
 #include "sys/clock.hpp"
 #include "sys/gated_file_system.hpp"
-#include "tables/serve.hpp"
+#include "tables/worker/serve.hpp"
 #include "wire/program_messages.hpp"
 
 namespace raftcs::isolated {

@@ -7,7 +7,7 @@
 
 #include "plugin/library.hpp"
 #include "rsm/services.hpp"
-#include "tables/definition.hpp"
+#include "tables/types/definition.hpp"
 
 namespace raftcs::plugin {
 namespace {

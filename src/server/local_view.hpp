@@ -10,7 +10,7 @@
 #include "server/reads/freshness.hpp"
 #include "server/sessions/call_meter.hpp"
 #include "table_store/imported.hpp"
-#include "tables/worker.hpp"
+#include "tables/worker/worker.hpp"
 
 namespace raftcs::server {
 

@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "sys/clock.hpp"
-#include "tables/caller_code.hpp"
-#include "tables/tool_calls.hpp"
+#include "tables/admin/tool_calls.hpp"
+#include "tables/worker/caller_code.hpp"
 
 namespace raftcs::server {
 namespace {

@@ -21,7 +21,7 @@ enum class Space : uint16_t {
   due = 4,            // clock, deadline in ms, a task -> nothing
   failures = 5,       // a task -> why its last attempt failed
   indexes = 6,        // the catalog, and an index -> the progress of its build
-  index_entries = 7,  // tables/index_layout.hpp
+  index_entries = 7,  // tables/types/index_layout.hpp
   imported_keys = 8,  // imported_keys.hpp
   first_table = 16
 };

@@ -3,16 +3,16 @@
 
 #include <algorithm>
 
-#include "tables/deferred_hooks.hpp"
-#include "tables/hook_upkeep.hpp"
-#include "tables/index_build.hpp"
-#include "tables/live_queries.hpp"
-#include "tables/method_run.hpp"
-#include "tables/review.hpp"
-#include "tables/schema.hpp"
-#include "tables/sweep.hpp"
-#include "tables/tool_reader.hpp"
-#include "tables/user_name.hpp"
+#include "tables/admin/tool_reader.hpp"
+#include "tables/deploy/review.hpp"
+#include "tables/rows/deferred_hooks.hpp"
+#include "tables/rows/hook_upkeep.hpp"
+#include "tables/rows/index_build.hpp"
+#include "tables/rows/sweep.hpp"
+#include "tables/scheduler/live_queries.hpp"
+#include "tables/schema/schema.hpp"
+#include "tables/types/user_name.hpp"
+#include "tables/worker/method_run.hpp"
 
 namespace raftcs::tables {
 namespace {

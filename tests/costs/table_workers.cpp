@@ -1,7 +1,7 @@
 // table_workers.cpp: see table_workers.hpp.
 #include "table_workers.hpp"
 
-#include "tables/runtime.hpp"
+#include "tables/worker/runtime.hpp"
 
 namespace raftcs::costs {
 namespace {

@@ -5,8 +5,8 @@
 #include <map>
 
 #include "table_store/store.hpp"
-#include "tables/description.hpp"
-#include "tables/tool_calls.hpp"
+#include "tables/admin/tool_calls.hpp"
+#include "tables/types/description.hpp"
 #include "tests/fuzz/table_support.hpp"
 
 namespace raftcs::fuzz {

@@ -3,9 +3,9 @@
 // The input is the length of the description in two bytes, the description, and the reply. Reading
 // a reply gives values or an error. One of the declared type reads without an error, and a copy
 // through the handles is the same value.
-#include "tables/description.hpp"
-#include "tables/description_reader.hpp"
-#include "tables/value_tree.hpp"
+#include "tables/c_values/value_tree.hpp"
+#include "tables/types/description.hpp"
+#include "tables/types/description_reader.hpp"
 #include "tests/fuzz/table_support.hpp"
 
 namespace raftcs::fuzz {

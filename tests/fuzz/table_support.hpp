@@ -1,8 +1,8 @@
 // table_support.hpp: sample declarations and values for the fuzz targets of table services.
 #pragma once
 
-#include "tables/schema.hpp"
-#include "tables/stored_rows.hpp"
+#include "tables/schema/schema.hpp"
+#include "tables/schema/stored_rows.hpp"
 #include "tests/fuzz/fuzz.hpp"
 
 namespace raftcs::fuzz {

@@ -3,9 +3,9 @@
 // The node runs them in its event loop, and proposes their results. So every result must be one
 // that the log accepts, and imported rows must be counted and readable.
 #include "table_store/store.hpp"
-#include "tables/keys.hpp"
-#include "tables/tool_import.hpp"
-#include "tables/tool_reader.hpp"
+#include "tables/admin/tool_import.hpp"
+#include "tables/admin/tool_reader.hpp"
+#include "tables/types/keys.hpp"
 #include "tests/fuzz/table_support.hpp"
 
 namespace raftcs::fuzz {

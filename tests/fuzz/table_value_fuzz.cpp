@@ -1,7 +1,7 @@
 // table_value_fuzz.cpp: a type, a line break, and MessagePack values as its rows and keys.
 //
 // A value has one canonical form, which survives storage. Keys sort as their values do.
-#include "tables/keys.hpp"
+#include "tables/types/keys.hpp"
 #include "tests/fuzz/table_support.hpp"
 
 namespace raftcs::fuzz {

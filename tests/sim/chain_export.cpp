@@ -5,7 +5,7 @@
 
 #include "base/check.hpp"
 #include "table_store/store.hpp"
-#include "tables/service_export.hpp"
+#include "tables/admin/service_export.hpp"
 
 namespace raftcs::sim {
 namespace {

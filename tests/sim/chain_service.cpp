@@ -6,8 +6,8 @@
 
 #include "raftcs_method.h"
 #include "sim/chain_jobs.hpp"
-#include "tables/runtime.hpp"
-#include "tables/tool_calls.hpp"
+#include "tables/admin/tool_calls.hpp"
+#include "tables/worker/runtime.hpp"
 #include "wire/named_call.hpp"
 
 namespace raftcs::sim {

@@ -14,7 +14,7 @@
 #include "base/prng.hpp"
 #include "raftcs_tables.h"
 #include "sim/ledger_bytes.hpp"
-#include "tables/worker.hpp"
+#include "tables/worker/worker.hpp"
 
 namespace raftcs::sim {
 

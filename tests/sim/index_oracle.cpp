@@ -4,8 +4,8 @@
 #include <algorithm>
 
 #include "sim/chain_jobs.hpp"
-#include "tables/keys.hpp"
-#include "tables/stored_schema.hpp"
+#include "tables/schema/stored_schema.hpp"
+#include "tables/types/keys.hpp"
 
 namespace raftcs::sim {
 namespace {

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "rsm/ops.hpp"
-#include "tables/index_catalog.hpp"
+#include "tables/rows/index_catalog.hpp"
 
 namespace raftcs::sim {
 

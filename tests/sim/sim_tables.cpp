@@ -5,7 +5,7 @@
 
 #include "sim/chain_export.hpp"
 #include "sim/sim_world.hpp"
-#include "tables/evaluator.hpp"
+#include "tables/scheduler/evaluator.hpp"
 
 namespace raftcs::sim {
 

@@ -7,8 +7,8 @@
 #include "rsm/hash.hpp"
 #include "sim/chain_export.hpp"
 #include "table_store/layout.hpp"
-#include "tables/tasks.hpp"
-#include "tables/timers.hpp"
+#include "tables/admin/timers.hpp"
+#include "tables/rows/tasks.hpp"
 
 namespace raftcs::sim {
 namespace {

@@ -12,7 +12,7 @@
 #include "sim/index_oracle.hpp"
 #include "sim/session_model.hpp"
 #include "table_store/imported.hpp"
-#include "tables/deployment_record.hpp"
+#include "tables/deploy/deployment_record.hpp"
 
 namespace raftcs::sim {
 

@@ -64,6 +64,9 @@ TOKENS = [
 CORE = tuple(f'src/{folder}/' for folder in ('rsm', 'server', 'raft', 'wire', 'plugin', 'isolated',
                                              'state_files', 'storage', 'replay'))
 CORE_LEGACY = 'src/rsm/legacy.hpp'
+# The folders of src/tables, lowest first. Its own files are above them all.
+TABLES_ORDER = [f'src/tables/{folder}' for folder in (
+    'types', 'schema', 'rows', 'c_values', 'worker', 'deploy', 'admin', 'scheduler')] + ['src/tables']
 EXCEPTION = re.compile(r'\b(throw|try|catch)\b')
 THROW = re.compile(r'\bthrow\b')
 # Where exceptions of others (plugins, allocation, a library) end; they throw nothing themselves.
@@ -187,6 +190,8 @@ class Checker:
             for other, (name, number) in others.items():
                 if other != room and reaches(other, room, set()):
                     self.say(name, number, f'a circle: {other} needs {room}, too')
+                if room in TABLES_ORDER and other not in TABLES_ORDER[:TABLES_ORDER.index(room) + 1]:
+                    self.say(name, number, f'{other} is not below {room} (TABLES_ORDER)')
 
     def check_tokens(self, name, text):
         if not name.startswith('src/'):
@@ -360,6 +365,7 @@ BAD_FILES = [
     ('src/raft/a.cpp', HEAD + '#include "b.hpp"\n', 'write the folder'),
     ('src/tools/x/a.cpp', HEAD + '#include "raft/b.hpp"\n', 'tools use raftcs.h'),
     ('src/net/out/b.hpp', HEAD + '#include "net/in/a.hpp"\n', 'a circle'),
+    ('src/tables/rows/a.cpp', HEAD + '#include "tables/admin/b.hpp"\n', 'is not below'),
     ('src/base/a.cpp', HEAD + '#include <zmq.h>\n', 'ZeroMQ'),
     ('src/net/a.cpp', HEAD + '#include <msgpack.hpp>\n', 'msgpack'),
     ('src/net/a.cpp', HEAD + '#include <boost/dll/shared_library.hpp>\n', 'Boost.DLL'),

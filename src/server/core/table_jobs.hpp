@@ -6,7 +6,7 @@
 #include <variant>
 #include <vector>
 
-#include "tables/worker.hpp"
+#include "tables/worker/worker.hpp"
 
 namespace raftcs::server {
 

@@ -5,7 +5,7 @@
 #include <iterator>
 
 #include "server/lanes/session_rows.hpp"
-#include "tables/tool_calls.hpp"
+#include "tables/admin/tool_calls.hpp"
 
 namespace raftcs::server {
 namespace {

@@ -5,7 +5,7 @@
 
 #include "table_store/imported.hpp"
 #include "table_store/store.hpp"
-#include "tables/timers.hpp"
+#include "tables/admin/timers.hpp"
 
 namespace raftcs::server {
 

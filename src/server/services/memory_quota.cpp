@@ -7,7 +7,7 @@
 
 #include "raft/membership.hpp"
 #include "server/core/admin_json.hpp"
-#include "tables/quota.hpp"
+#include "tables/rows/quota.hpp"
 
 namespace raftcs::server {
 namespace {

@@ -1,7 +1,7 @@
 // memory_quota.hpp: the size of the quota for all tables, its health warning and its admin verbs.
 //
 // While there are table services, the leader polls the members for their memory limits and records
-// changes in the log. tables/quota.hpp enforces the resulting size.
+// changes in the log. tables/rows/quota.hpp enforces the resulting size.
 //
 // Threads: none.
 #pragma once

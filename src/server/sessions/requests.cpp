@@ -12,9 +12,9 @@
 #include "server/core/unused_plugins.hpp"
 #include "server/sessions/opening.hpp"
 #include "server/sessions/pending_bootstrap.hpp"
-#include "tables/evaluator.hpp"
-#include "tables/service_import.hpp"
-#include "tables/tool_calls.hpp"
+#include "tables/admin/service_import.hpp"
+#include "tables/admin/tool_calls.hpp"
+#include "tables/scheduler/evaluator.hpp"
 #include "wire/command_name.hpp"
 
 namespace raftcs::server {

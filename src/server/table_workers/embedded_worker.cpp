@@ -7,7 +7,7 @@
 #include <new>
 #include <utility>
 
-#include "tables/serve.hpp"
+#include "tables/worker/serve.hpp"
 
 namespace raftcs::server {
 

@@ -6,8 +6,8 @@
 #include <string>
 
 #include "server/table_workers/starting_worker.hpp"
-#include "tables/runtime.hpp"
-#include "tables/worker_link.hpp"
+#include "tables/worker/runtime.hpp"
+#include "tables/worker/worker_link.hpp"
 
 namespace raftcs::server {
 

@@ -11,7 +11,7 @@
 #include "base/check.hpp"
 #include "sys/clock.hpp"
 #include "sys/memory_file.hpp"
-#include "tables/arguments.hpp"
+#include "tables/types/arguments.hpp"
 
 namespace raftcs::server {
 namespace {

@@ -1,4 +1,4 @@
-// linked_worker.hpp: the node's end of a worker process (tables/serve.hpp).
+// linked_worker.hpp: the node's end of a worker process (tables/worker/serve.hpp).
 #pragma once
 
 #include <atomic>
@@ -10,7 +10,7 @@
 #include "isolated/program_output.hpp"
 #include "server/table_workers/starting_worker.hpp"
 #include "sys/child_process.hpp"
-#include "tables/growth_meter.hpp"
+#include "tables/rows/growth_meter.hpp"
 
 namespace raftcs::server {
 

@@ -14,10 +14,10 @@
 #include "server/table_workers/embedded_worker.hpp"
 #include "server/table_workers/sibling_files.hpp"
 #include "sys/memory_file.hpp"
-#include "tables/caller_code.hpp"
-#include "tables/index_fields.hpp"
-#include "tables/review.hpp"
-#include "tables/serve.hpp"
+#include "tables/deploy/review.hpp"
+#include "tables/types/index_fields.hpp"
+#include "tables/worker/caller_code.hpp"
+#include "tables/worker/serve.hpp"
 
 namespace raftcs::server {
 namespace {

@@ -5,8 +5,8 @@
 #include <optional>
 #include <string>
 
-#include "tables/worker.hpp"
-#include "tables/worker_link.hpp"
+#include "tables/worker/worker.hpp"
+#include "tables/worker/worker_link.hpp"
 
 namespace raftcs::server {
 

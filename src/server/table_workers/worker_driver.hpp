@@ -10,8 +10,8 @@
 //
 //   standby ──deadline missed──▶ active ──deadline missed──▶ abandoned
 //
-// An abandoned thread owns its worker and its batch, but loses its pin (tables/lease.hpp). If its
-// method ever returns, it frees them and exits without calling the node.
+// An abandoned thread owns its worker and its batch, but loses its pin (tables/rows/lease.hpp). If
+// its method ever returns, it frees them and exits without calling the node.
 #pragma once
 
 #include <functional>

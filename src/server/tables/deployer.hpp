@@ -1,5 +1,5 @@
 // deployer.hpp: one table service's part in deployments. On a follower it reports the member's
-// code. On the leader it collects those reports, and has tables/deployment_plan.hpp decide.
+// code. On the leader it collects those reports, and has tables/deploy/deployment_plan.hpp decide.
 //
 // Threads: none.
 #pragma once

@@ -5,7 +5,7 @@
 
 #include "base/check.hpp"
 #include "base/mutant.hpp"
-#include "tables/evaluator.hpp"
+#include "tables/scheduler/evaluator.hpp"
 
 namespace raftcs::server {
 namespace {

@@ -12,8 +12,8 @@
 #include <string>
 
 #include "server/core/node_state.hpp"
-#include "tables/deployment_plan.hpp"
-#include "tables/index_catalog.hpp"
+#include "tables/deploy/deployment_plan.hpp"
+#include "tables/rows/index_catalog.hpp"
 
 namespace raftcs::server {
 

@@ -1,8 +1,8 @@
 // table_facts.cpp: monitoring data about the timers, watches, indexes and tables of a service.
 #include "server/tables/table_service.hpp"
-#include "tables/index_build.hpp"
-#include "tables/stored_schema.hpp"
-#include "tables/timers.hpp"
+#include "tables/admin/timers.hpp"
+#include "tables/rows/index_build.hpp"
+#include "tables/schema/stored_schema.hpp"
 
 namespace raftcs::server {
 

@@ -12,7 +12,7 @@
 #include "server/sessions/sessions.hpp"
 #include "server/tables/table_watches.hpp"
 #include "table_store/imported.hpp"
-#include "tables/query_scheduler.hpp"
+#include "tables/scheduler/query_scheduler.hpp"
 
 namespace raftcs::server {
 

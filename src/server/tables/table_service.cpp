@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "base/check.hpp"
-#include "tables/service_import.hpp"
-#include "tables/timers.hpp"
+#include "tables/admin/service_import.hpp"
+#include "tables/admin/timers.hpp"
 
 namespace raftcs::server {
 namespace {

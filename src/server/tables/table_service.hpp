@@ -14,7 +14,7 @@
 #include "server/sessions/sessions.hpp"
 #include "server/tables/deployer.hpp"
 #include "server/tables/table_queries.hpp"
-#include "tables/evaluator.hpp"
+#include "tables/scheduler/evaluator.hpp"
 
 namespace raftcs::server {
 

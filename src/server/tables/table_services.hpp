@@ -16,7 +16,7 @@
 #include "server/tables/step_schedule.hpp"
 #include "server/tables/table_service.hpp"
 #include "server/tables/tool_audit.hpp"
-#include "tables/tool_reader.hpp"
+#include "tables/admin/tool_reader.hpp"
 
 namespace raftcs::server {
 

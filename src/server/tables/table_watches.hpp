@@ -11,7 +11,7 @@
 #include <string>
 
 #include "server/sessions/sessions.hpp"
-#include "tables/live_queries.hpp"
+#include "tables/scheduler/live_queries.hpp"
 
 namespace raftcs::server {
 

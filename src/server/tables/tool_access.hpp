@@ -4,7 +4,7 @@
 #include <string>
 
 #include "server/core/node_state.hpp"
-#include "tables/tool_calls.hpp"
+#include "tables/admin/tool_calls.hpp"
 
 namespace raftcs::server {
 

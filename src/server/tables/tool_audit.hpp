@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "server/core/clients.hpp"
-#include "tables/evaluator.hpp"
+#include "tables/scheduler/evaluator.hpp"
 
 namespace raftcs::server {
 

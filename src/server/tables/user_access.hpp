@@ -5,7 +5,7 @@
 
 #include "base/bytes.hpp"
 #include "server/core/access.hpp"
-#include "tables/user_name.hpp"
+#include "tables/types/user_name.hpp"
 #include "wire/call_user.hpp"
 
 namespace raftcs::server {

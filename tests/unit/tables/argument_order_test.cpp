@@ -1,12 +1,12 @@
 // argument_order_test.cpp: which calls an idempotency key takes for the same across deployments.
-#include "tables/argument_order.hpp"
+#include "tables/deploy/argument_order.hpp"
 
 #include <gtest/gtest.h>
 
 #include "base/prng.hpp"
 #include "rsm/hash.hpp"
 #include "table_store/store.hpp"
-#include "tables/arguments.hpp"
+#include "tables/types/arguments.hpp"
 #include "wire/comparable.hpp"
 #include "wire/named_call.hpp"
 

@@ -1,5 +1,5 @@
 // The ring of unapplied writes, compared with a plain list while it grows, shrinks and wraps.
-#include "tables/changes.hpp"
+#include "tables/rows/changes.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // deployment_plan_test.cpp: which code becomes active. A digest is one letter here.
-#include "tables/deployment_plan.hpp"
+#include "tables/deploy/deployment_plan.hpp"
 
 #include <gtest/gtest.h>
 

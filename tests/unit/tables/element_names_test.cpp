@@ -1,6 +1,6 @@
 // element_names_test.cpp: deployments that rename or reorder the elements of tuples.
 #include "rig.hpp"
-#include "tables/schema.hpp"
+#include "tables/schema/schema.hpp"
 
 namespace raftcs::tables::test::TEST_FILE {
 namespace {

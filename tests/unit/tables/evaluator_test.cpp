@@ -1,5 +1,5 @@
 // evaluator_test.cpp: how often calls run when the real log refuses some of their transactions.
-#include "tables/evaluator.hpp"
+#include "tables/scheduler/evaluator.hpp"
 
 #include <set>
 

@@ -6,8 +6,8 @@
 #include <set>
 
 #include "rig.hpp"
-#include "tables/sweep.hpp"
-#include "tables/tool_reader.hpp"
+#include "tables/admin/tool_reader.hpp"
+#include "tables/rows/sweep.hpp"
 
 namespace raftcs::tables::test::TEST_FILE {
 namespace {

@@ -1,7 +1,7 @@
 // evolution_test.cpp: renames, widening, unknown enum values, drops and their sweeps.
 #include "rig.hpp"
-#include "tables/evaluator.hpp"
-#include "tables/sweep.hpp"
+#include "tables/rows/sweep.hpp"
+#include "tables/scheduler/evaluator.hpp"
 #include "tests/unit/rsm/support.hpp"
 
 namespace raftcs::tables::test::TEST_FILE {

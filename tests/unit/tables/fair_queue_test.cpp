@@ -1,5 +1,5 @@
 // fair_queue_test.cpp: the shares of time that flows get from one worker.
-#include "tables/fair_queue.hpp"
+#include "tables/scheduler/fair_queue.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,13 +1,13 @@
 // The value types of docs/extend/value-types.md: canonical forms, key order and schema changes.
-#include "tables/formats.hpp"
+#include "tables/types/formats.hpp"
 
 #include <bit>
 #include <cmath>
 
 #include "base/prng.hpp"
 #include "rig.hpp"
-#include "tables/description.hpp"
-#include "tables/keys.hpp"
+#include "tables/types/description.hpp"
+#include "tables/types/keys.hpp"
 
 namespace raftcs::tables::test::TEST_FILE {
 namespace {

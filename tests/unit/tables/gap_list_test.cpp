@@ -1,5 +1,5 @@
 // gap_list_test.cpp: a GapList has the items of a vector, and erasing in a scan moves few of them.
-#include "tables/gap_list.hpp"
+#include "tables/c_values/gap_list.hpp"
 
 #include <gtest/gtest.h>
 

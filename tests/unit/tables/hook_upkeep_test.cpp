@@ -1,6 +1,6 @@
 // hook_upkeep_test.cpp: session hooks that fail, or exceed the quota, under the real log.
-#include "tables/evaluator.hpp"
-#include "tables/runtime.hpp"
+#include "tables/scheduler/evaluator.hpp"
+#include "tables/worker/runtime.hpp"
 #include "tests/unit/rsm/support.hpp"
 #include "tests/unit/tables/rig.hpp"
 

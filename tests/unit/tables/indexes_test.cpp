@@ -2,11 +2,11 @@
 #include <map>
 
 #include "rig.hpp"
-#include "tables/evaluator.hpp"
-#include "tables/index_build.hpp"
-#include "tables/sweep.hpp"
-#include "tables/tool_import.hpp"
-#include "tables/tool_indexes.hpp"
+#include "tables/admin/tool_import.hpp"
+#include "tables/admin/tool_indexes.hpp"
+#include "tables/rows/index_build.hpp"
+#include "tables/rows/sweep.hpp"
+#include "tables/scheduler/evaluator.hpp"
 
 namespace raftcs::tables::test {
 namespace {

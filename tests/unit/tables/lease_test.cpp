@@ -1,5 +1,5 @@
 // A revoked lease releases its pin as soon as nothing reads the store, and never earlier.
-#include "tables/lease.hpp"
+#include "tables/rows/lease.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // live_queries_test.cpp: which writes wake a watcher, and which watchers share a run.
-#include "tables/live_queries.hpp"
+#include "tables/scheduler/live_queries.hpp"
 
 #include "base/prng.hpp"
 #include "rig.hpp"

@@ -1,5 +1,5 @@
 // pickle_test.cpp: RAFTCS_FETCH_PICKLE and RAFTCS_FETCH_ONE.
-#include "tables/pickle.hpp"
+#include "tables/types/pickle.hpp"
 
 #include "rig.hpp"
 

@@ -1,5 +1,5 @@
 // query_scheduler_test.cpp: when query workers start and stop, and which queries they get.
-#include "tables/query_scheduler.hpp"
+#include "tables/scheduler/query_scheduler.hpp"
 
 #include <gtest/gtest.h>
 

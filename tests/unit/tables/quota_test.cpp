@@ -1,9 +1,9 @@
 // The memory quota: how growth is measured, what a worker refuses, and what the ledger admits.
-#include "tables/quota.hpp"
+#include "tables/rows/quota.hpp"
 
 #include "base/prng.hpp"
 #include "rig.hpp"
-#include "tables/growth_meter.hpp"
+#include "tables/rows/growth_meter.hpp"
 
 namespace raftcs::tables::test::TEST_FILE {
 namespace {

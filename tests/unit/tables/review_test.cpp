@@ -1,9 +1,9 @@
 // review_test.cpp: the findings about methods when one version of code follows another.
-#include "tables/review.hpp"
+#include "tables/deploy/review.hpp"
 
 #include <gtest/gtest.h>
 
-#include "tables/schema.hpp"
+#include "tables/schema/schema.hpp"
 
 namespace raftcs::test::TEST_FILE {
 

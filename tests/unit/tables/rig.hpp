@@ -7,9 +7,9 @@
 #include <functional>
 
 #include "table_store/store.hpp"
-#include "tables/runtime.hpp"
-#include "tables/schema.hpp"
-#include "tables/tool_drop.hpp"
+#include "tables/admin/tool_drop.hpp"
+#include "tables/schema/schema.hpp"
+#include "tables/worker/runtime.hpp"
 
 namespace raftcs::tables::test {
 

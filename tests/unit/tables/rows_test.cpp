@@ -1,6 +1,6 @@
 // rows_test.cpp: the library's part of docs/extend/row-contract.md.
 #include "rig.hpp"
-#include "tables/gaps.hpp"
+#include "tables/rows/gaps.hpp"
 
 namespace raftcs::tables::test::TEST_FILE {
 namespace {

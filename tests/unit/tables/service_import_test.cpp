@@ -1,13 +1,13 @@
 // service_import_test.cpp: a whole service passes through its export, in pieces of any size.
-#include "tables/service_import.hpp"
+#include "tables/admin/service_import.hpp"
 
 #include "base/prng.hpp"
 #include "rig.hpp"
 #include "table_store/imported_keys.hpp"
-#include "tables/deferred_hooks.hpp"
-#include "tables/service_export.hpp"
-#include "tables/sweep.hpp"
-#include "tables/timers.hpp"
+#include "tables/admin/service_export.hpp"
+#include "tables/admin/timers.hpp"
+#include "tables/rows/deferred_hooks.hpp"
+#include "tables/rows/sweep.hpp"
 
 namespace raftcs::tables::test {
 namespace {

@@ -1,8 +1,8 @@
 // The pins of `raftcs table`, and the stored progress of an import.
-#include "tables/tool_reader.hpp"
+#include "tables/admin/tool_reader.hpp"
 
 #include "rig.hpp"
-#include "tables/tool_import.hpp"
+#include "tables/admin/tool_import.hpp"
 
 namespace raftcs::tables::TEST_FILE {
 namespace {

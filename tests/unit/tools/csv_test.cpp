@@ -1,11 +1,11 @@
 // csv_test.cpp: reading CSV files as people and spreadsheets save them, and mapping them to tables.
-#include "raftcs/sql/csv.hpp"
+#include "raftcs/csv/csv.hpp"
 
 #include <gtest/gtest.h>
 
 #include "common/api.hpp"
+#include "raftcs/csv/text_encoding.hpp"
 #include "raftcs/sql/csv_table.hpp"
-#include "raftcs/sql/text_encoding.hpp"
 #include "raftcs/table/json_records.hpp"
 
 namespace tools::TEST_FILE {

@@ -12,7 +12,7 @@
 #include "common/api.hpp"
 #include "common/packing.hpp"
 #include "common/payload.hpp"
-#include "raftcs/sql/csv_numbers.hpp"
+#include "raftcs/csv/csv_numbers.hpp"
 #include "raftcs/sql/sql_output.hpp"
 
 namespace tools {

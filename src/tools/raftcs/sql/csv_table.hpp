@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "raftcs/sql/csv.hpp"
+#include "raftcs/csv/csv.hpp"
 
 namespace tools {
 

@@ -5,13 +5,13 @@
 #include <memory>
 
 #include "raftcs/context.hpp"
+#include "raftcs/csv/text_encoding.hpp"
 #include "raftcs/sql/sql_engine.hpp"
 #include "raftcs/sql/sql_export.hpp"
 #include "raftcs/sql/sql_follow.hpp"
 #include "raftcs/sql/sql_import.hpp"
 #include "raftcs/sql/sql_script.hpp"
 #include "raftcs/sql/sql_shell.hpp"
-#include "raftcs/sql/text_encoding.hpp"
 
 namespace tools {
 

@@ -13,13 +13,13 @@
 
 #include "common/packing.hpp"
 #include "common/text.hpp"
+#include "raftcs/csv/text_encoding.hpp"
 #include "raftcs/sql/dump.hpp"
 #include "raftcs/sql/import_sending.hpp"
 #include "raftcs/sql/sql_batches.hpp"
 #include "raftcs/sql/sql_script.hpp"
 #include "raftcs/sql/sqlite_import.hpp"
 #include "raftcs/sql/statements.hpp"
-#include "raftcs/sql/text_encoding.hpp"
 
 namespace tools {
 

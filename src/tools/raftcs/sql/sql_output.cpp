@@ -94,14 +94,6 @@ std::optional<std::string> blob_of_literal(std::string_view text) {
   return bytes;
 }
 
-bool is_decimal(std::string_view text) {
-  if (text.starts_with('+') || text.starts_with('-')) text.remove_prefix(1);
-  if (text.empty() || (text[0] != '.' && (text[0] < '0' || text[0] > '9'))) return false;
-  double number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  return end == text.data() + text.size() && error != std::errc::invalid_argument;
-}
-
 bool looks_like_formula(std::string_view cell) {
   // Skip leading apostrophes: such a cell is escaped again, so that it reads back unchanged.
   cell.remove_prefix(std::min(cell.find_first_not_of('\''), cell.size()));

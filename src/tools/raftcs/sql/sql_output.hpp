@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "raftcs/context.hpp"
+#include "raftcs/csv/csv_numbers.hpp"
 
 namespace tools {
 
@@ -32,8 +33,6 @@ class SqlOutput {
 
 // Returns whether a spreadsheet would evaluate the cell as a formula. Numbers are not formulas.
 bool looks_like_formula(std::string_view cell);
-// Returns whether SQLite reads the text as a number, with optional sign, point and exponent.
-bool is_decimal(std::string_view text);
 
 // Decodes a literal such as X'00ff'. Returns nullopt for any other text.
 std::optional<std::string> blob_of_literal(std::string_view text);

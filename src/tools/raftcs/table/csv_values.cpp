@@ -6,7 +6,7 @@
 #include <initializer_list>
 
 #include "common/json_input.hpp"
-#include "raftcs/sql/csv_numbers.hpp"
+#include "raftcs/csv/csv_numbers.hpp"
 #include "raftcs/sql/sql_output.hpp"
 
 namespace tools {

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "common/value_input.hpp"
-#include "raftcs/sql/csv.hpp"
+#include "raftcs/csv/csv.hpp"
 
 namespace tools {
 

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <utility>
 
-#include "raftcs/sql/text_window.hpp"
+#include "raftcs/csv/text_window.hpp"
 
 namespace tools {
 

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "common/value_input.hpp"
-#include "raftcs/sql/text_encoding.hpp"
+#include "raftcs/csv/text_encoding.hpp"
 #include "raftcs/table/table_client.hpp"
 #include "raftcs/table/table_transfer.hpp"
 

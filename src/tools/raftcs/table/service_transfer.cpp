@@ -1,7 +1,7 @@
 // service_transfer.cpp: `raftcs service export` and `import`, which move a whole table service.
 //
 // The file's first block is JSON. The nodes write and read the rest
-// (src/tables/service_export.hpp).
+// (src/tables/admin/service_export.hpp).
 #include <algorithm>
 #include <chrono>
 #include <cstdio>

@@ -1,7 +1,8 @@
 // table_import.cpp: checks all rows of a file against the stored schema, and then writes them.
 //
 // Each command also records its end under a digest of the rows, so a repeated import continues
-// there (src/tables/tool_import.hpp). That record is deleted only after success has been reported.
+// there (src/tables/admin/tool_import.hpp). That record is deleted only after success has been
+// reported.
 #include <unistd.h>
 
 #include <csignal>

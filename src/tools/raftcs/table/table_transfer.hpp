@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "raftcs/context.hpp"
-#include "raftcs/sql/csv.hpp"
+#include "raftcs/csv/csv.hpp"
 
 namespace tools {
 

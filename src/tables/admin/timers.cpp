@@ -1,0 +1,115 @@
+// timers.cpp: see timers.hpp.
+#include "tables/admin/timers.hpp"
+
+#include <algorithm>
+
+namespace raftcs::tables {
+namespace {
+
+constexpr size_t kListedTimersMax = 2000, kListedTimerBytesMax = 256 << 10;
+
+// Gives `visit` the lateness of each, from the highest, until it returns false for that clock.
+template <class Visit>
+void visit_overdue_timers(const store::Tree& tree, Clocks now, const Visit& visit) {
+  for (const int32_t clock : {RAFTCS_TIMER_AFTER, RAFTCS_TIMER_AT})
+    visit_prefix(tree, due_prefix(clock), [&](const store::Row& row) {
+      const int64_t late_ms = now.of(clock) - deadline_in(row.key);
+      return late_ms >= 0 && (kind_of_task(row.key) != store::TaskKind::timer || visit(late_ms));
+    });
+}
+
+}  // namespace
+
+// The stored count includes the hooks that are being retried.
+uint64_t count_timers(const store::Tree& tree) {
+  Overlay rows;
+  rows.rebase(tree, 0);
+  uint64_t count = count_rows(rows, store::Space::tasks);
+  for (const auto kind : {store::TaskKind::session_start, store::TaskKind::session_end})
+    visit_prefix(tree, task_prefix(kind), [&count](const store::Row&) { return --count > 0; });
+  return count;
+}
+
+uint64_t count_overdue_timers(const store::Tree& tree, Clocks now) {
+  uint64_t count = 0;
+  visit_overdue_timers(tree, now, [&count](int64_t) {
+    ++count;
+    return true;
+  });
+  return count;
+}
+
+int64_t timer_lateness_ms(const store::Tree& tree, Clocks now) {
+  int64_t highest_ms = 0;
+  visit_overdue_timers(tree, now, [&highest_ms](int64_t late_ms) {
+    highest_ms = std::max(highest_ms, late_ms);
+    return false;
+  });
+  return highest_ms;
+}
+
+Status list_timers(const store::Tree& tree, Clocks now, In* arguments, Out* out) {
+  const std::string prefix = task_prefix(store::TaskKind::timer).append(arguments->text());
+  const std::string from = task_prefix(store::TaskKind::timer).append(arguments->text());
+  const uint64_t limit =
+      std::min<uint64_t>((*arguments)->read_uint("", UINT64_MAX), kListedTimersMax);
+  std::string items;
+  Out item(&items);
+  uint64_t count = 0;
+  std::optional<std::string> next;
+  tree.for_each_from(std::max(prefix, from), [&](const store::Row& row) {
+    if (!row.key.starts_with(prefix)) return false;
+    const Timer timer = timer_of(row);
+    if (count == limit || items.size() >= kListedTimerBytesMax) {
+      next = timer.name;
+      return false;
+    }
+    ++count;
+    const auto failure =
+        tree.get(store::key_in(store::Space::failures, row.key.substr(store::kSpaceBytes)));
+    item.map(5).text("name").text(timer.name);
+    item.text("clock").text(timer.clock == RAFTCS_TIMER_AT ? "wall" : "cluster");
+    item.text("due_in_ms").integer(timer.deadline_ms - now.of(timer.clock));
+    item.text("failures").natural(scheduled_task_of(row).attempts);
+    item.text("reason").text(failure.value_or(""));
+    return true;
+  });
+  out->map(5).text("count").natural(count_timers(tree));
+  out->text("paused").boolean(are_timers_paused(tree));
+  out->text("lateness_ms").integer(timer_lateness_ms(tree, now));
+  out->text("timers").array(count).raw(items).text("next");
+  next ? out->text(*next) : out->raw(kNil);
+  return Status::ok();
+}
+
+bool is_timer_command(std::string_view verb) {
+  return verb == "pause_timers" || verb == "resume_timers" || verb == "cancel_timer";
+}
+
+CallResult run_timer_command(const store::Tree& applied, std::string_view tool_call,
+                             uint32_t cluster_level) {
+  const std::string_view verb = tool_verb(tool_call);
+  if (verb == "pause_timers" && cluster_level < rsm::kLevelPausedTimers)
+    return tool_refusal(
+        {RAFTCS_ERR_UNSUPPORTED, "pausing timers needs cluster feature level " +
+                                     std::to_string(rsm::kLevelPausedTimers) +
+                                     ". Upgrade all members, and run 'raftcs level raise'"});
+  In in(tool_arguments(tool_call));
+  Overlay rows;
+  rows.rebase(applied, 0);
+  rows.begin(1);
+  if (verb == "cancel_timer")
+    unschedule(&rows, {.name = std::string(in.text())});
+  else if (const bool pauses = verb == "pause_timers"; pauses != are_timers_paused(applied))
+    rows.set(kTimersPausedKey, pauses ? Overlay::Value("") : std::nullopt);
+  if (!in->at_end()) return tool_refusal(malformed_tool_call());
+  ByteWriter writes;
+  rows.commit(&writes);
+  const uint64_t changes = writes.size() == 0 ? 0 : 1;
+  if (verb == "cancel_timer" && changes == 0)
+    return tool_refusal(
+        {RAFTCS_ERR_NOT_FOUND, "there is no such timer; it may have run. See 'raftcs timer list'"});
+  return tool_count(changes, writes.take_bytes());
+}
+
+}  // namespace raftcs::tables

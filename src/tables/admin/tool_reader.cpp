@@ -1,0 +1,218 @@
+// tool_reader.cpp: see tool_reader.hpp.
+#include "tables/admin/tool_reader.hpp"
+
+#include <algorithm>
+#include <array>
+
+#include "tables/admin/service_import.hpp"
+#include "tables/admin/timers.hpp"
+#include "tables/admin/tool_import.hpp"
+#include "tables/admin/tool_indexes.hpp"
+#include "tables/rows/row_access.hpp"
+#include "tables/rows/sweep.hpp"
+#include "tables/types/description.hpp"
+#include "tables/types/index_fields.hpp"
+#include "tables/types/keys.hpp"
+
+namespace raftcs::tables {
+namespace {
+
+// A page is made in the event loop, so it must take no longer than a batch of commands.
+constexpr size_t kPageRowsMax = 2000, kPageBytesMax = 256 << 10;
+
+// Reads a prefix, a start and a stop, each of which may be nil.
+raftcs_range_t take_range(In* in) {
+  raftcs_range_t range{};
+  for (raftcs_packed_t* part : {&range.prefix, &range.start, &range.stop})
+    if (const std::string_view value = in->value(); value != kNil)
+      *part = {value.data(), value.size()};
+  return range;
+}
+
+// The reply has [key, row] for each row, and the stored key to continue after, or nil at the end.
+// `range` has rows of the table, or entries of one of its indexes.
+Status read_page(const store::Tree& tree, const Table& table, KeyRange range, In* in, Out* out) {
+  const std::string space = store::key_in(table.space);
+  const bool is_reverse = (*in)->read_bool("");
+  std::string after(in->text()), rows;
+  const uint64_t limit = std::clamp<uint64_t>((*in)->read_uint("", UINT64_MAX), 1, kPageRowsMax);
+  Out page(&rows);
+  for (size_t count = 0;; ++count) {
+    if (!after.empty() && is_reverse) range.high = std::min(range.high, after);
+    if (!after.empty() && !is_reverse) range.low = std::max(range.low, after + '\0');
+    const auto row = is_reverse ? tree.last_before(range.high) : tree.first_from(range.low);
+    const bool has_ended = !row || row->key < range.low || row->key >= range.high;
+    if (has_ended || count == limit || rows.size() >= kPageBytesMax) {
+      out->array(2).array(count).raw(rows);
+      has_ended ? out->raw(kNil) : out->bytes(after);
+      return Status::ok();
+    }
+    after = row->key;
+    const bool is_entry = !after.starts_with(space);
+    const std::string key = is_entry ? store::key_in(table.space, row_key_in(*row)) : after;
+    const std::optional<std::string_view> value = is_entry ? tree.get(key) : row->value;
+    if (!value) return {RAFTCS_ERR_CORRUPT, "the index has an entry without a row"};
+    decode_key(table, key, &page.array(2));
+    RCS_TRY(append_row(table, {key, *value}, Layout::by_name, &rows));
+  }
+}
+
+Status read_table_page(const store::Tree& tree, In* in, Out* out) {
+  RCS_ASSIGN(tables, stored_tables(tree));
+  RCS_ASSIGN(table, find_table(tables, in->text()));
+  RCS_ASSIGN(range, key_range_of(*table, take_range(in)));
+  return read_page(tree, *table, std::move(range), in, out);
+}
+
+Status read_index_page(const store::Tree& tree, In* in, Out* out) {
+  RCS_ASSIGN(tables, stored_tables(tree));
+  RCS_ASSIGN(found, find_ready_index(tree, tables, in->text()));
+  RCS_ASSIGN(range, index_range_of(*found.table, found.index, found.prefix, take_range(in)));
+  return read_page(tree, *found.table, std::move(range), in, out);
+}
+
+Status read_row(const store::Tree& tree, In* in, std::string* out) {
+  RCS_ASSIGN(tables, stored_tables(tree));
+  RCS_ASSIGN(table, find_table(tables, in->text()));
+  std::string key;
+  RCS_TRY(canonicalize(table->key, in->value(), &key).with_context("key"));
+  RCS_ASSIGN(stored_key, encode_key(*table, key, KeyUse::whole));
+  const std::optional<std::string_view> row = tree.get(stored_key);
+  if (!row) return {RAFTCS_ERR_NOT_FOUND, "table '" + table->name + "' has no row with this key"};
+  return append_row(*table, {stored_key, *row}, Layout::by_name, out);
+}
+
+// The caller's session is there for an export: a new one is above all that a pinned state has seen.
+void describe_import(const store::Tree& tree, SessionNum session, const std::string& type,
+                     Out* out) {
+  constexpr std::array kStages{"done", "loading", "ending_sessions"};
+  const auto state = store::ImportState::of(tree);
+  out->map(6).text("type").text(type);
+  out->text("stage").text(kStages.at(static_cast<size_t>(state.stage)));
+  out->text("id").natural(state.export_id).text("bytes").natural(state.received_bytes);
+  out->text("failure").text(first_failure(tree)).text("session").natural(session.value);
+}
+
+Status state_is_gone() {
+  return {RAFTCS_ERR_EVICTED,
+          "the tables have changed, and the state that was being read is no longer kept: the "
+          "leader has changed, or the pause was too long"};
+}
+
+}  // namespace
+
+CallResult ToolReader::answer(std::string_view payload, SessionNum session, Mono now,
+                              const Surroundings& cluster) {
+  const store::Tree tree = applied_->tree();
+  const std::string_view verb = tool_verb(payload);
+  In in(tool_arguments(payload));
+  std::string reply;
+  Out out(&reply);
+  Status status;
+  if (verb == "import_state")
+    describe_import(tree, session, cluster.type, &out);
+  else if (store::ImportState::of(tree).stage == store::ImportStage::loading)
+    status = {RAFTCS_ERR_BUSY, std::string(kImportingText)};
+  else if (verb == "check")
+    return check_rows(tree, &in, {});
+  else if (verb == "get")
+    status = read_row(tree, &in, &reply);
+  else if (verb == "timers")
+    status = list_timers(tree, cluster.clocks, &in, &out);
+  else
+    status = answer_for_holder(verb, {.tables = applied_, .session = session, .seen = now}, cluster,
+                               &in, &out);
+  if (status.is_ok() && !in->at_end()) status = malformed_tool_call();
+  return status.is_ok() ? CallResult{.reply = Bytes::adopt(std::move(reply))}
+                        : tool_refusal(status);
+}
+
+Status ToolReader::answer_for_holder(std::string_view verb, Pin present,
+                                     const Surroundings& cluster, In* in, Out* out) {
+  const uint64_t holder = (*in)->read_uint("", UINT64_MAX);
+  if (verb == "list" || verb == "export") {
+    if (verb == "export")
+      present.whole.emplace(applied_->tree(), cluster.sessions ? cluster.sessions() : SessionKeys(),
+                            cluster.applied_ms, cluster.keys);
+    if (holder != 0) RCS_TRY(hold(holder, std::move(present)));
+    return list(out);
+  }
+  if (verb == "read" || verb == "read_index") {
+    RCS_ASSIGN(state,
+               state_for(holder, (*in)->read_uint("", UINT64_MAX), present.session, present.seen));
+    return (verb == "read" ? read_table_page : read_index_page)(state->tree(), in, out);
+  }
+  if (verb == "read_export") return read_export(holder, in, out);
+  if (verb != "release") return malformed_tool_call();
+  out->boolean(pins_.erase(holder) != 0);
+  return Status::ok();
+}
+
+// A resent call may have pinned another state for the holder, so the head is checked.
+Status ToolReader::read_export(uint64_t holder, In* in, Out* out) const {
+  const uint64_t head = (*in)->read_uint("", UINT64_MAX), offset = (*in)->read_uint("", UINT64_MAX);
+  const auto found = pins_.find(holder);
+  if (found == pins_.end()) return state_is_gone();
+  const Pin& pin = found->second;
+  if (!pin.whole || pin.tables->head != head) return state_is_gone();
+  RCS_ASSIGN(page, pin.whole->read(pin.tables->tree(), offset, in->text()));
+  out->array(2).bytes(page.bytes);
+  page.next_key ? out->bytes(*page.next_key) : out->raw(kNil);
+  return Status::ok();
+}
+
+Status ToolReader::list(Out* out) const {
+  const store::Tree tree = applied_->tree();
+  RCS_ASSIGN(tables, stored_tables(tree));
+  out->map(6).text("state").natural(applied_->head).text("pins").natural(pins_.size());
+  out->text("sweeping").boolean(needs_sweep(tree)).text("timers").natural(count_timers(tree));
+  list_indexes(tree, tables, &out->text("indexes"));
+  out->text("tables").array(tables.size());
+  for (const Table& table : tables) {
+    out->map(5).text("name").text(table.name).text("rows").natural(stored_row_count(tree, table));
+    out->text("was").array(table.other_names.size());
+    for (const std::string& name : table.other_names) out->text(name);
+    describe_with_formats(table.key, &out->text("key"));
+    describe_with_formats(table.row, &out->text("row"));
+  }
+  return Status::ok();
+}
+
+// A pin whose holder has gone makes room for a new one.
+Status ToolReader::hold(uint64_t holder, Pin pin) {
+  if (pins_.size() >= kPinsMax && !pins_.contains(holder)) {
+    const auto oldest = std::min_element(pins_.begin(), pins_.end(), [](auto& a, auto& b) {
+      return a.second.has_holder != b.second.has_holder ? b.second.has_holder
+                                                        : a.second.seen < b.second.seen;
+    });
+    if (oldest->second.has_holder)
+      return {RAFTCS_ERR_RESOURCE_LIMIT, std::to_string(kPinsMax) +
+                                             " scans or exports of this service are running, which "
+                                             "is the limit. Wait for one of them, or end it"};
+    pins_.erase(oldest);
+  }
+  pins_.insert_or_assign(holder, std::move(pin));
+  return Status::ok();
+}
+
+Result<Pinned> ToolReader::state_for(uint64_t holder, uint64_t head, SessionNum session, Mono now) {
+  const auto pin = pins_.find(holder);
+  Pinned state =
+      pin != pins_.end() && pin->second.tables->head == head ? pin->second.tables : applied_;
+  if (state->head != head) return state_is_gone();
+  if (holder != 0)
+    (void)hold(holder, {state, session, now});  // without room it lasts until a write
+  return state;
+}
+
+void ToolReader::expire(Mono now, const std::function<bool(SessionNum)>& is_open) {
+  if (pins_.empty()) return;
+  checked_ = now;
+  for (auto& [holder, pin] : pins_) {
+    pin.has_holder = is_open(pin.session);
+    if (pin.has_holder) pin.seen = now;
+  }
+  std::erase_if(pins_, [now](const auto& each) { return now - each.second.seen >= kKeptForNs; });
+}
+
+}  // namespace raftcs::tables

@@ -1,0 +1,60 @@
+// tool_reader.hpp: answers the queries of `raftcs table`, and pins the states that they read.
+//
+// A state is named by its head, so any member whose tables are at that head can continue a read.
+// A pin costs at most one copy of the tables. It ends when its holder releases it, or some time
+// after the holder's session, so that an interrupted export can resume. No I/O, clock or thread.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <string>
+
+#include "tables/admin/service_export.hpp"
+#include "tables/admin/tool_calls.hpp"
+#include "tables/worker/worker.hpp"
+
+namespace raftcs::tables {
+
+class ToolReader {
+ public:
+  static constexpr size_t kPinsMax = 4;
+  static constexpr DurationNs kKeptForNs = 60 * kNsPerSecond;
+
+  // The cluster, in the same state as the applied tables.
+  struct Surroundings {
+    int64_t applied_ms;  // the time of the last applied entry
+    Clocks clocks;       // the service's present time
+    std::function<SessionKeys()> sessions;
+    std::string type;  // of the service
+    IdempotencyKeys keys;
+  };
+
+  void set_tables(Pinned applied) { applied_ = std::move(applied); }
+  CallResult answer(std::string_view payload, SessionNum session, Mono now,
+                    const Surroundings& cluster = {});
+
+  void expire(Mono now, const std::function<bool(SessionNum)>& is_open);
+  Mono next() const { return pins_.empty() ? Mono::never() : checked_ + kNsPerSecond; }
+
+ private:
+  struct Pin {
+    Pinned tables;
+    SessionNum session;
+    Mono seen;
+    bool has_holder = true;  // its session is open
+    std::optional<ServiceExport> whole{};
+  };
+
+  Status answer_for_holder(std::string_view verb, Pin present, const Surroundings& cluster, In* in,
+                           Out* out);
+  Status hold(uint64_t holder, Pin pin);
+  Status read_export(uint64_t holder, In* in, Out* out) const;
+  Status list(Out* out) const;
+  Result<Pinned> state_for(uint64_t holder, uint64_t head, SessionNum session, Mono now);
+
+  Pinned applied_;
+  std::map<uint64_t, Pin> pins_;  // by a number that the holder has chosen
+  Mono checked_;
+};
+
+}  // namespace raftcs::tables

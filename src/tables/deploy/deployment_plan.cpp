@@ -1,0 +1,418 @@
+// deployment_plan.cpp: see deployment_plan.hpp.
+#include "tables/deploy/deployment_plan.hpp"
+
+#include <algorithm>
+#include <array>
+#include <set>
+
+#include "tables/deploy/argument_order.hpp"
+#include "tables/deploy/deployment_writes.hpp"
+#include "tables/rows/index_catalog.hpp"
+#include "tables/schema/schema.hpp"
+#include "tables/schema/stored_schema.hpp"
+
+namespace raftcs::tables {
+namespace {
+
+// A larger schema follows in a transaction of its own, because both might not fit into a frame.
+constexpr uint64_t kSchemaWithActivationBytesMax = 256 << 10;
+
+class DeploymentPlanner {
+ public:
+  DeploymentPlanner(const store::Tree& applied, const LeaderView& view)
+      : applied_(applied),
+        view_(view),
+        before_(read_record(applied)),
+        record_(before_),
+        indexes_(IndexCatalog::of(applied)) {}
+
+  DeploymentPlan plan() {
+    if (!view_.accepted.empty() && view_.accepted != record_.active)
+      record_.accepted = view_.accepted;
+    if (record_.cluster == view_.cluster) {
+      note_files();
+      if (is_pending_code_gone()) indexes_.cancel_pending();
+      choose();
+      if (record_.protection != Protection::unidentified)
+        record_.protection = are_own_builds() ? Protection::own_builds : Protection::enforced;
+      if (record_.protection == Protection::enforced) supersede_abandoned();
+    } else if (view_.running != nullptr) {
+      adopt();
+    }
+    if (record_.number == before_.number) {  // an activation has written the catalog itself
+      const Bytes of_indexes = indexes_.writes();
+      writes_.raw(of_indexes.data(), of_indexes.size());
+    }
+    if (record_ == before_ && writes_.size() == 0)
+      return {.activators = activators().empty() ? stand_ins() : activators()};
+    ++record_.revision;
+    append_record(&writes_, record_);
+    return {.writes = writes_.take_bytes()};
+  }
+
+ private:
+  const MemberView& leader() const { return view_.members.front(); }
+
+  const MemberFile* file_of(const MemberView& member) const {
+    const auto found = record_.members.find(member.id);
+    return found == record_.members.end() ? nullptr : &found->second;
+  }
+
+  template <class Matches>
+  size_t count_voters(const Matches& matches) const {
+    size_t count = 0;
+    for (const MemberView& member : view_.members) count += member.is_voter && matches(member);
+    return count;
+  }
+
+  bool has(const MemberView& member, const std::string& digest) const {
+    return file_of(member) != nullptr && file_of(member)->digest == digest;
+  }
+
+  size_t holders_of(const std::string& digest) const {
+    return count_voters([&](const MemberView& member) { return has(member, digest); });
+  }
+
+  static bool is_undecided(const MemberView& member) {
+    return !member.is_down &&
+           (!member.report || member.report->verdict == CodeReport::Verdict::loading);
+  }
+
+  // A member that is about to report for the first time probably has the active code.
+  bool had_active(const MemberView& member) const {
+    return file_of(member) != nullptr ? file_of(member)->had_active : is_undecided(member);
+  }
+
+  // take_over() must see whether the leader's file changed while the active code was unreachable.
+  // A new leader does not know that yet, and a file that it alone has can win no vote meanwhile.
+  bool is_too_early_for_leaders_file() const {
+    const std::string& digest = leader().report->digest;
+    const auto decides = [&](const MemberView& member) {
+      return !member.is_down && member.report &&
+             (member.report->can_run_commands ||
+              (member.id != leader().id && member.report->digest == digest));
+    };
+    return digest != record_.accepted && holders_of(digest) == 0 && count_voters(decides) == 0 &&
+           count_voters(is_undecided) > 0;
+  }
+
+  // The first file of a data directory is no change, so an old image does not vote.
+  void note_files() {
+    std::erase_if(record_.members, [this](const auto& each) {
+      return std::ranges::count(view_.members, each.first, &MemberView::id) == 0;
+    });
+    for (const MemberView& member : view_.members) {
+      if (!member.report) continue;
+      if (file_of(member) != nullptr && file_of(member)->incarnation != member.incarnation)
+        record_.members.erase(member.id);
+      if (member.report->verdict == CodeReport::Verdict::refused) withdraw_vote(member);
+      if (!member.report->has_loaded()) continue;
+      if (member.id == leader().id && is_too_early_for_leaders_file()) continue;
+      const std::string& digest = member.report->digest;
+      // Its file may have changed before its first report. It then still runs the active code.
+      const bool runs_active = member.report->running == record_.active;
+      const MemberFile first{member.incarnation, runs_active ? record_.active : digest,
+                             runs_active};
+      MemberFile& file = record_.members.try_emplace(member.id, first).first->second;
+      file.has_changed = file.has_changed || file.digest != digest;
+      file.had_active = file.had_active || digest == record_.active;
+      file.digest = digest;
+    }
+    if (holders_of(record_.accepted) == 0) record_.accepted.clear();
+    if (holders_of(record_.active) > 1) record_.was_copied = true;
+  }
+
+  // A member that has lost the new code could not run it after a failover.
+  void withdraw_vote(const MemberView& member) {
+    const auto file = record_.members.find(member.id);
+    if (record_.protection == Protection::enforced && file != record_.members.end() &&
+        file->second.has_changed && file->second.digest != record_.active)
+      file->second.digest.clear();
+  }
+
+  static bool has_usable_file(const MemberView& member) {
+    return member.report && member.report->verdict == CodeReport::Verdict::fits;
+  }
+
+  // Why this code is to replace the active one, if it is.
+  std::optional<Activation> mandate_of(const std::string& digest) const {
+    if (digest == record_.active || digest.empty()) return std::nullopt;
+    if (digest == record_.accepted) return Activation::accepted;
+    if (record_.protection != Protection::enforced) return std::nullopt;
+    size_t voters = 0, changed = 0, electors = 0, in_favour = 0, reachable = 0, against = 0;
+    for (const MemberView& member : view_.members) {
+      if (!member.is_voter) continue;
+      ++voters;
+      changed += record_.has_changed_to(member.id, digest);
+      if (!had_active(member)) continue;
+      ++electors;
+      in_favour += has(member, digest);
+      reachable += !member.is_down;
+      against += !member.is_down && !has(member, digest);
+    }
+    if (2 * in_favour > electors || 2 * changed > voters) return Activation::majority;
+    if (changed > 0 && holders_of(digest) == voters) return Activation::majority;
+    if (reachable > 0 && against == 0) return Activation::reachable;
+    return std::nullopt;
+  }
+
+  // All have replaced the active file, but not with the same one.
+  bool is_split() const {
+    return had_active(leader()) && !has(leader(), record_.active) &&
+           count_voters([this](const MemberView& member) {
+             const MemberFile* file = file_of(member);
+             if (file != nullptr && file->digest != record_.active)
+               return mandate_of(file->digest) || (file->had_active && !has_usable_file(member));
+             return had_active(member) && !member.is_down;
+           }) == 0;
+  }
+
+  bool is_active_unreachable() const {
+    return count_voters([](const MemberView& member) {
+             return is_undecided(member) ||
+                    (!member.is_down && member.report && member.report->can_run_commands);
+           }) == 0;
+  }
+
+  // A refused file is no vote, but its refusal must stay recorded, or the build would start again.
+  bool is_pending_code_gone() const {
+    const std::string& digest = indexes_.pending_digest();
+    if (digest == record_.active)  // only its modules have changed
+      return view_.file != nullptr && view_.file == view_.running;
+    return count_voters([&](const MemberView& member) {
+             return is_undecided(member) ||
+                    (member.report ? member.report->digest == digest : has(member, digest));
+           }) == 0;
+  }
+
+  // Starts to build the new indexes of the code, if older code can serve meanwhile.
+  bool waits_for_indexes(const Code& code) {
+    if (code.definition.indexes.empty() || code.is_embedded || is_active_unreachable() ||
+        (view_.running != nullptr && view_.running->definition.has_old_library))
+      return false;
+    const Definition bound = bound_to(applied_, code);
+    if (!indexes_.delays(bound)) return false;
+    indexes_.set_pending(bound, code.digest);
+    return true;
+  }
+
+  void choose() {
+    const bool is_enforced = record_.protection == Protection::enforced;
+    if (view_.file != nullptr) {
+      const std::optional<Activation> cause = mandate_of(view_.file->digest);
+      const bool is_next = is_enforced ? cause || is_split() : view_.file != view_.running;
+      const bool is_delayed = is_next && waits_for_indexes(*view_.file);
+      if (cause && !is_delayed) return activate(*view_.file, *cause, true);
+      if (is_enforced && is_next && !is_delayed) {
+        record_.was_copied = false;
+        return activate(*view_.file, Activation::leader, true);
+      }
+    }
+    if (view_.running == nullptr) return;
+    const Code& code = *view_.running;
+    if (code.digest == record_.active) {
+      if (has_other_interface(code)) activate(code, Activation::reloaded, false);
+      return;
+    }
+    // A member that is only down must be able to lead again with its file.
+    const bool is_abandoned = holders_of(record_.active) == 0;
+    if (may_run_commands(applied_, record_, leader().id, code.digest))
+      activate(code, Activation::leader, is_abandoned && holders_of(code.digest) > 1);
+    else if (is_enforced && !is_superseded(applied_, code.digest) && is_active_unreachable() &&
+             activators().empty())
+      take_over(code);
+  }
+
+  // No reachable voter has the active code. A file that changes now is a deployment. One that
+  // changed earlier has stood beside the active file, as own builds do.
+  void take_over(const Code& code) {
+    const size_t holders = holders_of(record_.active);
+    const bool changed_earlier = before_.has_changed_to(leader().id, code.digest);
+    const bool is_deployed = !changed_earlier && record_.has_changed_to(leader().id, code.digest);
+    if (changed_earlier && holders == 1) record_.was_copied = false;
+    activate(code, Activation::leader, is_deployed || holders == 0);
+  }
+
+  // Code that was replaced without a vote is superseded once the last voter has given it up.
+  void supersede_abandoned() {
+    for (const auto& [id, file] : before_.members) {
+      if (record_.members == before_.members || file.digest == record_.active ||
+          holders_of(file.digest) > 0)
+        continue;
+      if (std::ranges::count(read_history(applied_), file.digest, &Deployment::digest) > 0)
+        store::append_write(&writes_, superseded_key(file.digest), "");
+    }
+  }
+
+  bool has_other_interface(const Code& code) const {
+    return code.is_identified == (record_.protection == Protection::unidentified) ||
+           review_code(applied_, code).interface != applied_.get(kInterfaceKey);
+  }
+
+  void adopt() {
+    if (record_.number == 0 && !applied_.get(store::kSchemaKey)) record_.may_hold = true;
+    record_.cluster = view_.cluster;
+    record_.was_copied = false;
+    record_.members = {{leader().id, {leader().incarnation, view_.running->digest, true}}};
+    activate(*view_.running, Activation::adopted, false);
+  }
+
+  void activate(const Code& code, Activation cause, bool supersedes) {
+    if (supersedes && record_.protection != Protection::unidentified) {
+      superseded_ = record_.active;
+      store::append_write(&writes_, superseded_key(superseded_), "");
+    }
+    // The changes that brought the outgoing code must not count as votes for its return.
+    const bool was_unidentified = record_.protection == Protection::unidentified;
+    for (auto& [id, file] : record_.members)
+      if (supersedes || file.digest == record_.active || (was_unidentified && code.is_identified))
+        file.has_changed = false;
+    if (was_unidentified) record_.was_copied = false;
+    if (cause != Activation::reloaded) {
+      for (auto& [id, file] : record_.members) file.had_active = file.digest == code.digest;
+      record_.accepted.clear();
+    }
+    record_.active = code.digest;
+    record_.protection = code.is_identified ? Protection::enforced : Protection::unidentified;
+    store::append_write(&writes_, superseded_key(code.digest), std::nullopt);
+    const Limits small{.transaction_bytes = kSchemaWithActivationBytesMax};
+    // A new leader of an unprotected service records its old code, and must continue the build.
+    const bool is_stand_in = view_.file != nullptr && view_.file != &code;
+    if (const auto schema =
+            deployment_writes(applied_, code.definition, small, rsm::kLevelDeployments,
+                              is_stand_in ? Occasion::running : Occasion::activation))
+      writes_.raw(schema->data(), schema->size());
+    const Review review = review_code(applied_, code);
+    store::append_write(&writes_, kInterfaceKey, review.interface);
+    store::append_write(&writes_, layout_key(code.digest), review.layout);
+    append_argument_orders(applied_, code.definition, review, &writes_);
+    std::vector<std::string> warnings = review.hazards();
+    warnings.insert(warnings.end(), review.warnings.begin(), review.warnings.end());
+    if (record_.number != 0 && !was_unidentified && !code.is_identified)
+      warnings.emplace_back(kUnprotectedWarning);
+    append_history(&writes_, {.number = ++record_.number,
+                              .wall_ms = view_.wall_ms,
+                              .digest = code.digest,
+                              .label = code.label,
+                              .cause = cause,
+                              .changes = review.changes,
+                              .warnings = std::move(warnings)});
+  }
+
+  // Neither a held file nor an old image may end the protection.
+  bool may_be_own_build(const MemberView& member) const {
+    const MemberFile* file = file_of(member);
+    if (file == nullptr) return !is_undecided(member);
+    return file->digest == record_.active || (has_usable_file(member) && !record_.was_copied);
+  }
+
+  // A superseded file, or two voters that had the active one, show that files are copied.
+  bool are_own_builds() const {
+    if (before_.protection != Protection::own_builds &&
+        count_voters([this](const MemberView& member) { return !may_be_own_build(member); }) > 0)
+      return false;
+    std::set<std::string> digests;
+    size_t electors = 0;
+    for (const MemberView& member : view_.members) {
+      const MemberFile* file = file_of(member);
+      if (!member.is_voter || file == nullptr) continue;
+      const bool is_old = file->digest != record_.active &&
+                          (file->digest == superseded_ || is_superseded(applied_, file->digest));
+      if (is_old || !digests.insert(file->digest).second) return false;
+      electors += file->had_active;
+    }
+    return digests.size() > 1 && electors <= 1;
+  }
+
+  // Any leader can continue a build, and one with the active code also serves meanwhile.
+  bool is_being_indexed(const std::string& digest) const {
+    const auto has_pending = [this](StoredIndex::State state) {
+      return indexes_.find(StoredIndex::Owner::pending, state) != nullptr;
+    };
+    return digest == indexes_.pending_digest() &&
+           (has_pending(StoredIndex::State::building) || has_pending(StoredIndex::State::failed));
+  }
+
+  std::vector<NodeId> activators() const {
+    std::vector<NodeId> all;
+    if (record_.cluster != view_.cluster) return all;
+    for (const MemberView& member : view_.members)
+      if (member.id != leader().id && member.is_voter && !member.is_down &&
+          has_usable_file(member) && mandate_of(member.report->digest) &&
+          !is_being_indexed(member.report->digest))
+        all.push_back(member.id);
+    return all;
+  }
+
+  // The voters whose own code would become active, as the leader's has not.
+  std::vector<NodeId> stand_ins() const {
+    std::vector<NodeId> all;
+    if (!is_active_unreachable()) return all;
+    for (const MemberView& member : view_.members)
+      if (member.is_voter && !member.is_down && member.report && !member.report->running.empty() &&
+          !is_superseded(applied_, member.report->running))
+        all.push_back(member.id);
+    return all;
+  }
+
+  const store::Tree& applied_;
+  const LeaderView& view_;
+  const DeploymentRecord before_;
+  DeploymentRecord record_;
+  IndexCatalog indexes_;
+  std::string superseded_;  // by this plan
+  ByteWriter writes_;
+};
+
+}  // namespace
+
+DeploymentPlan plan_deployment(const store::Tree& applied, const LeaderView& view) {
+  return DeploymentPlanner(applied, view).plan();
+}
+
+Definition bound_to(const store::Tree& applied, const Code& code) {
+  Definition bound = code.definition;
+  (void)bind(applied.get(store::kSchemaKey).value_or(""), &bound);
+  return bound;
+}
+
+// The schema alone cannot tell code from before a drop from code that reuses the name.
+Review review_code(const store::Tree& applied, const Code& code) {
+  const std::string_view schema = applied.get(store::kSchemaKey).value_or("");
+  Review review =
+      review_deployment(schema, applied.get(kInterfaceKey).value_or(""), code.definition);
+  if (code.is_identified && review.row_hazards.empty() && is_extended_schema(schema) &&
+      applied.get(layout_key(code.digest)).value_or(review.layout) != review.layout)
+    review.row_hazards.emplace_back(
+        "a table or a field of this code was dropped or displaced after the code last ran, so it "
+        "would read other data under that name. Do not roll back past that change");
+  return review;
+}
+
+bool may_run_commands(const store::Tree& applied, const DeploymentRecord& record, NodeId member,
+                      const std::string& digest) {
+  if (digest == record.active) return true;
+  return record.protection != Protection::enforced &&
+         (!is_superseded(applied, digest) || record.has_changed_to(member, digest));
+}
+
+const char* text_of(FileState state) {
+  constexpr std::array kNames{"loading", "refused", "held", "pending", "superseded", "active"};
+  return kNames.at(static_cast<size_t>(state));
+}
+
+FileState state_of_file(const store::Tree& applied, const DeploymentRecord& record, NodeId member,
+                        const CodeReport& report) {
+  using Verdict = CodeReport::Verdict;
+  if (report.verdict == Verdict::loading) return FileState::loading;
+  if (report.verdict == Verdict::fits && report.can_run_commands && report.running == report.digest)
+    return FileState::active;
+  const auto file = record.members.find(member);
+  if (file != record.members.end() && file->second.digest == report.digest &&
+      !file->second.has_changed && is_superseded(applied, report.digest))
+    return FileState::superseded;
+  if (report.verdict == Verdict::fits) return FileState::pending;
+  return report.verdict == Verdict::held ? FileState::held : FileState::refused;
+}
+
+}  // namespace raftcs::tables

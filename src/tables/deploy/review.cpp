@@ -1,0 +1,352 @@
+// review.cpp: see review.hpp.
+#include "tables/deploy/review.hpp"
+
+#include <algorithm>
+#include <array>
+#include <map>
+#include <set>
+
+#include "base/sha256.hpp"
+#include "tables/schema/schema.hpp"
+#include "tables/schema/stored_schema.hpp"
+#include "tables/types/index_fields.hpp"
+
+namespace raftcs::tables {
+namespace {
+
+// An entry can exceed the limit of a transaction by 1 MiB and still fit into a frame.
+constexpr size_t kInterfaceBytesMax = 512 << 10;
+constexpr std::string_view kOfArgument = ", argument ";
+constexpr std::array kMethodLabels{"command", "query", "the timer hook", "the session start hook",
+                                   "the session end hook"};
+
+struct CodeInterface {
+  std::map<std::string, std::string> signatures;  // of tables, their fields, and methods
+  // The names of values that travel by position. Those of removed methods and arguments stay,
+  // because their clients may still run when a later deployment brings them back.
+  std::map<std::string, std::vector<std::string>> positions;
+  // A method, and the path of an argument or of a field in one, whose default is not nil.
+  std::set<std::pair<std::string, std::string>> defaults;
+
+  // These are not stored.
+  std::map<std::string, std::vector<Field>> arguments;                // for their former names
+  std::map<std::pair<std::string, std::string>, std::string> inputs;  // each path, and its default
+
+  static CodeInterface decode(std::string_view bytes) {
+    CodeInterface all;
+    ByteReader in(Bytes::copy(bytes));
+    for (uint64_t left = in.varint(); left > 0 && !in.failed(); --left) {
+      std::string& signature = all.signatures[in.text()];
+      signature = in.text();
+    }
+    for (uint64_t left = in.varint(); left > 0 && !in.failed(); --left) {
+      std::vector<std::string>& names = all.positions[in.text()];
+      for (uint64_t count = in.varint(); count > 0 && !in.failed(); --count)
+        names.push_back(in.text());
+    }
+    for (uint64_t left = in.varint(); left > 0 && !in.failed(); --left)
+      all.defaults.insert({in.text(), in.text()});
+    return all;
+  }
+
+  std::string encode() const {
+    ByteWriter out;
+    out.varint(signatures.size());
+    for (const auto& [name, signature] : signatures) {
+      out.text(name);
+      out.text(signature);
+    }
+    out.varint(positions.size());
+    for (const auto& [place, names] : positions) {
+      out.text(place);
+      out.varint(names.size());
+      for (const std::string& name : names) out.text(name);
+    }
+    out.varint(defaults.size());
+    for (const auto& [label, path] : defaults) {
+      out.text(label);
+      out.text(path);
+    }
+    return out.take_bytes().str();
+  }
+
+  void add(const Table& table) {
+    const bool is_record = table.row.kind == Type::Kind::record;
+    signatures["table " + table.name] =
+        text_of(table.key) + " -> " + (is_record ? "record" : text_of(table.row));
+    for (const Field& field : table.row.fields)
+      signatures["table " + table.name + ", field " + field.name] = text_of(field.type);
+  }
+
+  void add(const Method& method) {
+    std::string label = kMethodLabels.at(static_cast<size_t>(method.kind));
+    if (method.kind != Method::Kind::command && method.kind != Method::Kind::query) {
+      signatures.try_emplace(label);
+      return;
+    }
+    label += " " + method.name;
+    signatures[label] = "(" + text_of(method.arguments) + ") -> " + text_of(method.result);
+    positions.try_emplace(label);
+    arguments[label] = method.arguments;
+    for (const Field& argument : method.arguments) {
+      positions[label].push_back(argument.name);
+      add_tuples(argument.type,
+                 label + std::string(kOfArgument) + std::to_string(positions[label].size()));
+      add_input(label, "", argument);
+    }
+    add_tuples(method.result, label + ", result");
+  }
+
+  // A path has former names, so that a declared rename and its rollback remove nothing.
+  void add_input(const std::string& label, const std::string& prefix, const Field& field) {
+    const std::string path =
+        prefix + (field.other_names.empty() ? field.name : field.other_names.back());
+    const std::string fallback = field.fallback.value_or(std::string(kNil));
+    inputs[{label, path}] = inputs[{label, prefix + field.name}] = fallback;
+    if (fallback != kNil) defaults.emplace(label, path);
+    add_inputs(label, path + ".", field.type);
+  }
+
+  void add_inputs(const std::string& label, const std::string& prefix, const Type& type) {
+    for (const Type& part : type.parts) add_inputs(label, prefix, part);
+    for (const Field& field : type.fields) add_input(label, prefix, field);
+  }
+
+  bool has_tuple_in_arguments(const std::string& label) const {
+    const std::string prefix = label + std::string(kOfArgument);
+    const auto first = positions.lower_bound(prefix);
+    return first != positions.end() && first->first.starts_with(prefix);
+  }
+
+  void add_tuples(const Type& type, const std::string& place) {
+    if (!type.element_names.empty()) positions[place] = type.element_names;
+    for (size_t i = 0; i < type.parts.size(); ++i)
+      add_tuples(type.parts[i],
+                 type.kind == Type::Kind::optional ? place : place + "." + std::to_string(i + 1));
+    for (const Field& field : type.fields) {
+      add_tuples(field.type, place + "." + field.name);
+      for (const std::string& other : field.other_names)
+        add_tuples(field.type, std::string(place).append(".").append(other));
+    }
+  }
+};
+
+std::string loss_by_removing(const std::string& label) {
+  const auto is = [&label](Method::Kind kind) {
+    return label == kMethodLabels.at(static_cast<size_t>(kind));
+  };
+  if (is(Method::Kind::session_end))
+    return "for the sessions that are open now, it is deferred until it returns. Others that end "
+           "meanwhile never get it";
+  if (is(Method::Kind::timer)) return "timers that are set keep failing until it returns";
+  return {};
+}
+
+// Gives `from`, and the fields of a table of that label, the label `to`.
+void rename_signatures(const std::string& from, const std::string& to, CodeInterface* code,
+                       Review* review) {
+  std::map<std::string, std::string>& all = code->signatures;
+  if (!all.contains(from) || all.contains(to)) return;
+  review->changes.push_back("renames " + from + " to " + to.substr(to.rfind(' ') + 1));
+  for (auto at = all.find(from);
+       at != all.end() && (at->first == from || at->first.starts_with(from + ","));) {
+    all[to + at->first.substr(from.size())] = at->second;
+    at = all.erase(at);
+  }
+}
+
+void follow_renames(const Table& table, CodeInterface* before, Review* review) {
+  const std::string label = "table " + table.name, of_field = label + ", field ";
+  for (const std::string& former : table.other_names)
+    rename_signatures("table " + former, label, before, review);
+  for (const Field& field : table.row.fields)
+    for (const std::string& former : field.other_names)
+      rename_signatures(of_field + former, of_field + field.name, before, review);
+}
+
+void compare_signatures(const CodeInterface& before, const CodeInterface& after, Review* review) {
+  for (const auto& [label, signature] : after.signatures) {
+    const auto old = before.signatures.find(label);
+    if (old == before.signatures.end())
+      review->changes.push_back("adds " + label + (signature.empty() ? "" : ": " + signature));
+    else if (old->second != signature)
+      review->changes.push_back(("changes " + label + " from " + old->second + " to ") +=
+                                signature);
+  }
+  for (const auto& [label, signature] : before.signatures) {
+    if (after.signatures.contains(label)) continue;
+    review->changes.push_back("removes " + label);
+    if (const std::string loss = loss_by_removing(label); !loss.empty())
+      review->warnings.push_back((label + " is missing from the code: ") += loss);
+  }
+}
+
+// Returns whether a value has moved.
+bool compare_positions(const std::string& place, const std::vector<std::string>& before,
+                       const std::vector<std::string>& after, Review* review) {
+  for (size_t i = 0; i < after.size(); ++i) {
+    const auto old = static_cast<size_t>(std::ranges::find(before, after[i]) - before.begin());
+    if (old == i || old == before.size()) continue;
+    review->call_hazards.push_back(
+        place + ": '" + after[i] + "' moves from position " + std::to_string(old + 1) + " to " +
+        std::to_string(i + 1) +
+        ", so running clients would mix up the values. Keep the order, or use a method of another "
+        "name");
+    return true;
+  }
+  for (size_t i = 0; i < std::min(before.size(), after.size()); ++i)
+    if (before[i] != after[i])
+      review->warnings.push_back(place + ": '" + after[i] + "' takes the position of '" +
+                                 before[i] + "', and running clients use it in the old meaning");
+  return false;
+}
+
+// Tuples are compared by the positions of their arguments, so a move of those can hide their own.
+void note_move(const std::string& place, const CodeInterface& before, Review* review) {
+  constexpr std::string_view kCommand = "command ";
+  const std::string label = place.substr(0, place.find(kOfArgument));
+  const auto arguments = before.positions.find(label);
+  if (label.starts_with(kCommand) && label.find(',') == std::string::npos &&
+      arguments != before.positions.end())
+    review->moves[label.substr(kCommand.size())] = {arguments->second,
+                                                    before.has_tuple_in_arguments(label)};
+}
+
+// A rollback takes nil for an omitted argument, as clients of release 0.5 expect.
+void check_optionals(const std::string& place, const std::vector<Field>& arguments,
+                     const std::string& old_signature, Review* review) {
+  for (const Field& argument : arguments) {
+    const std::string text = argument.name + ": optional[";
+    if (argument.type.kind == Type::Kind::optional && argument.fallback != kNil &&
+        old_signature.find("(" + text) == std::string::npos &&
+        old_signature.find(", " + text) == std::string::npos)
+      review->warnings.push_back(place + ": the argument '" + argument.name +
+                                 "' now takes nil and has another default. After a rollback, a "
+                                 "call that sets it to nil runs as if it were omitted");
+  }
+}
+
+// Code that lacks an argument or a field still takes the calls that leave it at its default. Only
+// the programmer knows whether it then does what that default asks for.
+void check_defaults(const CodeInterface& before, const CodeInterface& after, Review* review) {
+  const auto warn = [review](const auto& input, const char* text) {
+    review->warnings.push_back(input.first + ": the argument '" + input.second + "' " + text);
+  };
+  for (const auto& input : before.defaults)
+    if (after.signatures.contains(input.first) && !after.inputs.contains(input))
+      warn(input,
+           "is missing from the code. Calls that leave it at its default now run without it. If "
+           "this code does not behave as that default says, stop those clients");
+  for (const auto& input : after.defaults)
+    if (before.signatures.contains(input.first) && !before.defaults.contains(input) &&
+        after.inputs.at(input) == "\xc3")
+      warn(input,
+           "is now true by default. After a rollback to code that lacks it, calls run without it, "
+           "so its default must mean the previous behaviour");
+}
+
+// bind() suspects a rename only while the new name is not stored. After a rollback both are.
+void check_exchanged_fields(const std::vector<Table>& stored, const CodeInterface& before,
+                            const CodeInterface& after, Review* review) {
+  for (const Table& table : stored) {
+    const auto declares = [&table](const CodeInterface& code, const Field& field) {
+      const auto has = [&](const std::string& name) {
+        return code.signatures.contains("table " + table.name + ", field " + name);
+      };
+      return has(field.name) || std::ranges::any_of(field.other_names, has);
+    };
+    std::vector<const Field*> gone, back;
+    for (const Field& field : table.row.fields)
+      if (!table.is_dropped && !field.is_dropped &&
+          declares(before, field) != declares(after, field))
+        (declares(after, field) ? back : gone).push_back(&field);
+    for (const Field* old : gone)
+      for (const Field* field : back)
+        if (has_same_outline(old->type, field->type))
+          review->warnings.push_back("table '" + table.name + "', field '" + field->name +
+                                     "': it does not have the values of '" + old->name +
+                                     "', which is missing from the code. If this is a rename, "
+                                     "declare the old name to raftcs");
+  }
+}
+
+void append_slots(const Type& type, std::string* layout) {
+  for (const Type& part : type.parts) append_slots(part, layout);
+  for (const Field& field : type.fields) {
+    store::append_number(layout, field.slot);
+    append_slots(field.type, layout);
+  }
+}
+
+std::string layout_of(const Definition& bound) {
+  std::string layout;
+  for (const Table& table : bound.tables) {
+    layout += store::key_in(table.space);
+    append_slots(table.row, &layout);
+  }
+  return sha256_hex(layout).substr(0, 16);
+}
+
+void apply_renames(const std::vector<Field>& arguments, std::vector<std::string>* names) {
+  for (const Field& argument : arguments) {
+    if (std::ranges::count(*names, argument.name) > 0) continue;
+    const auto former = std::ranges::find_first_of(*names, argument.other_names);
+    if (former != names->end()) *former = argument.name;
+  }
+}
+
+// Adds the names that the new code has dropped from the end.
+void keep_positions(const std::vector<std::string>& before, std::vector<std::string>* after) {
+  for (size_t i = after->size(); i < before.size(); ++i) {
+    if (std::ranges::count(*after, before[i]) > 0) return;
+    after->push_back(before[i]);
+  }
+}
+
+}  // namespace
+
+std::vector<std::string> Review::hazards() const {
+  std::vector<std::string> all = row_hazards;
+  all.insert(all.end(), call_hazards.begin(), call_hazards.end());
+  return all;
+}
+
+Review review_deployment(std::string_view schema, std::string_view interface, Definition code) {
+  CodeInterface before = CodeInterface::decode(interface);
+  CodeInterface after;
+  for (const Table& table : code.tables) after.add(table);
+  for (const Method& method : code.methods) after.add(method);
+  for (const TableIndex& index : code.indexes)
+    after.signatures["index " + index.name] = text_of(index);
+  (void)bind(schema, &code);
+  Review review{.warnings = std::move(code.warnings), .row_hazards = std::move(code.hazards)};
+  review.layout = layout_of(code);
+  for (const Table& table : code.tables) follow_renames(table, &before, &review);
+  compare_signatures(before, after, &review);
+  if (const auto stored = read_schema(schema))
+    check_exchanged_fields(*stored, before, after, &review);
+  check_defaults(before, after, &review);
+  CodeInterface merged = after;
+  for (auto& [place, names] : before.positions) {
+    apply_renames(after.arguments[place], &names);
+    if (const auto old = before.signatures.find(place); old != before.signatures.end())
+      check_optionals(place, after.arguments[place], old->second, &review);
+    if (compare_positions(place, names, merged.positions[place], &review))
+      note_move(place, before, &review);
+    keep_positions(names, &merged.positions[place]);
+  }
+  review.interface = merged.encode();
+  if (review.interface.size() > kInterfaceBytesMax) review.interface = after.encode();
+  after.signatures.clear();
+  after.defaults.clear();
+  if (review.interface.size() > kInterfaceBytesMax) review.interface = after.encode();
+  if (review.interface.size() > kInterfaceBytesMax) {
+    review.interface.clear();
+    review.warnings.emplace_back(
+        "the code has too many methods to record, so the next deployment cannot be compared with "
+        "it");
+  }
+  return review;
+}
+
+}  // namespace raftcs::tables

@@ -1,0 +1,87 @@
+// quota.cpp: see quota.hpp.
+#include "tables/rows/quota.hpp"
+
+#include <algorithm>
+
+#include "base/check.hpp"
+#include "base/mutant.hpp"
+
+namespace raftcs::tables {
+namespace {
+
+// For the log, requests in flight, workers and other services.
+constexpr uint64_t kNodeReserveBytes = 512 << 20;
+// A store takes up to twice its data, and a pin up to as much again. A snapshot is installed into
+// a compact new store while the old one still exists.
+constexpr uint64_t kMemoryPerDataByte = 5;
+
+// Running batches reserve little, so that a slow method cannot take the room of other services.
+constexpr uint64_t kReservedBytesMax = 4 << 20;
+constexpr uint64_t kRoomPerReservedByte = 4;
+
+constexpr uint64_t kQuotaPerHeadroomByte = 16;
+
+}  // namespace
+
+uint64_t automatic_quota_bytes(uint64_t memory_limit_bytes) {
+  const uint64_t reserve_bytes = std::min(kNodeReserveBytes, memory_limit_bytes / 2);
+  return (memory_limit_bytes - reserve_bytes) / kMemoryPerDataByte;
+}
+
+uint64_t QuotaLedger::room_bytes() const {
+  return quota_bytes_ - std::min(quota_bytes_, held_bytes_);
+}
+
+uint64_t QuotaLedger::headroom_bytes() const {
+  const uint64_t extra_bytes = std::max(headroom_bytes_min_, quota_bytes_ / kQuotaPerHeadroomByte);
+  const uint64_t limit_bytes = quota_bytes_ + std::min(extra_bytes, kNoQuota - quota_bytes_);
+  return limit_bytes - std::min(limit_bytes, held_bytes_);
+}
+
+QuotaAccount::QuotaAccount(QuotaLedger& ledger) : ledger_(ledger) { ++ledger_.accounts_; }
+
+QuotaAccount::~QuotaAccount() {
+  ledger_.held_bytes_ -= applied_bytes_ + reserved_bytes_ + proposed_bytes_;
+  --ledger_.accounts_;
+}
+
+void QuotaAccount::set_part(uint64_t* part, uint64_t bytes) {
+  RCS_CHECK(*part <= ledger_.held_bytes_);
+  ledger_.held_bytes_ = ledger_.held_bytes_ - *part + bytes;
+  *part = bytes;
+}
+
+void QuotaAccount::set_applied(uint64_t data_bytes) { set_part(&applied_bytes_, data_bytes); }
+
+Allowance QuotaAccount::begin_batch() {
+  RCS_CHECK(reserved_bytes_ == 0);
+  const uint64_t room_bytes = ledger_.room_bytes();
+  const uint64_t share_bytes = room_bytes / (kRoomPerReservedByte * ledger_.accounts_);
+  set_part(&reserved_bytes_, std::min(share_bytes, kReservedBytesMax));
+  return {.room_bytes = room_bytes, .reserved_bytes = reserved_bytes_};
+}
+
+void QuotaAccount::end_batch() { set_part(&reserved_bytes_, 0); }
+
+bool QuotaAccount::admits(const CallResult& result) const {
+  return result.has_failed || result.growth_bytes <= reserved_bytes_ + ledger_.room_bytes();
+}
+
+bool QuotaAccount::admits_start_hook(const CallResult& result) const {
+  return admits(result) || result.growth_bytes <= ledger_.headroom_bytes();
+}
+
+void QuotaAccount::proposed(const CallResult& result) {
+  set_part(&reserved_bytes_, reserved_bytes_ - std::min(reserved_bytes_, result.growth_bytes));
+  proposals_.push_back(RCS_MUTANT("T13") ? 0 : result.growth_bytes);
+  set_part(&proposed_bytes_, proposed_bytes_ + proposals_.back());
+}
+
+void QuotaAccount::oldest_proposal_ended() {
+  RCS_CHECK(!proposals_.empty());
+  if (proposals_.empty()) return;
+  set_part(&proposed_bytes_, proposed_bytes_ - proposals_.front());
+  proposals_.pop_front();
+}
+
+}  // namespace raftcs::tables

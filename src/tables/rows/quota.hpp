@@ -1,0 +1,66 @@
+// quota.hpp: decides on the leader whether a transaction fits the memory quota of all tables.
+//
+// Each service's evaluator has an account in one ledger. The account holds the service's applied
+// data, the growth of its proposals, and a reservation for its running batch. A deletion makes room
+// only once it is applied, because the log may still ignore it. No I/O, clock or thread.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+
+#include "tables/types/batch.hpp"
+
+namespace raftcs::tables {
+
+// The default quota if the smallest member may use this much memory.
+uint64_t automatic_quota_bytes(uint64_t memory_limit_bytes);
+
+class QuotaLedger {
+ public:
+  explicit QuotaLedger(uint64_t headroom_bytes_min = 1 << 20)
+      : headroom_bytes_min_(headroom_bytes_min) {}
+  void set_quota(uint64_t bytes) { quota_bytes_ = bytes; }  // kNoQuota: nothing is refused
+
+ private:
+  friend class QuotaAccount;
+
+  uint64_t room_bytes() const;
+  uint64_t headroom_bytes() const;  // the room, and what start hooks may add beyond it
+
+  const uint64_t headroom_bytes_min_;
+  uint64_t quota_bytes_ = kNoQuota;
+  uint64_t held_bytes_ = 0;  // by all accounts
+  uint64_t accounts_ = 0;
+};
+
+class QuotaAccount {
+ public:
+  explicit QuotaAccount(QuotaLedger& ledger);  // which must outlive the account
+  ~QuotaAccount();
+  QuotaAccount(const QuotaAccount&) = delete;
+  QuotaAccount& operator=(const QuotaAccount&) = delete;
+
+  void set_applied(uint64_t data_bytes);
+
+  Allowance begin_batch();
+  void end_batch();  // after its results are proposed or discarded
+
+  // Whether the result may be proposed now. A failure always may, so that a task can be retried.
+  bool admits(const CallResult& result) const;
+  // Start hooks get a little more room, so that a new client can still connect and delete rows.
+  bool admits_start_hook(const CallResult& result) const;
+  bool is_beyond_headroom() const { return ledger_.headroom_bytes() == 0; }
+  void proposed(const CallResult& result);
+  void oldest_proposal_ended();
+
+ private:
+  void set_part(uint64_t* part, uint64_t bytes);
+
+  QuotaLedger& ledger_;
+  uint64_t applied_bytes_ = 0;
+  uint64_t reserved_bytes_ = 0;
+  uint64_t proposed_bytes_ = 0;     // the sum of `proposals_`
+  std::deque<uint64_t> proposals_;  // the growth of each, oldest first
+};
+
+}  // namespace raftcs::tables

@@ -1,0 +1,598 @@
+// evaluator.cpp: see evaluator.hpp.
+#include "tables/scheduler/evaluator.hpp"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "base/check.hpp"
+#include "base/mutant.hpp"
+#include "rsm/hash.hpp"
+#include "tables/admin/service_import.hpp"
+#include "tables/admin/timers.hpp"
+#include "tables/admin/tool_drop.hpp"
+#include "tables/admin/tool_import.hpp"
+#include "tables/admin/tool_indexes.hpp"
+#include "tables/deploy/argument_order.hpp"
+#include "tables/rows/growth_meter.hpp"
+#include "tables/rows/index_build.hpp"
+#include "tables/rows/sweep.hpp"
+#include "tables/types/batch.hpp"
+
+namespace raftcs::tables {
+namespace {
+
+constexpr uint64_t kProposedBytesMax = 32 << 20;  // also bounds the worker's overlay
+constexpr size_t kWindowFirst = 16;
+constexpr DurationNs kFullForNs = 250 * kNsPerMs;  // then a push to the session is tried again
+// Cluster time can stand still, and the time of day can jump.
+constexpr int64_t kTimerWaitMaxMs = 1000;
+constexpr int64_t kRetrySearchMs = 100;  // while timers are held
+// A search for excess hooks reads all that are kept, so it waits until many may have changed.
+constexpr uint64_t kHooksSearchedPerEvent = 64;
+
+constexpr const char* kUnappliableText = "its writes exceed what members can store";
+
+uint64_t fingerprint_of(const rsm::Command& command) {
+  return rsm::hash64(rsm::mix(command.session.value, command.id.value), command.payload.data(),
+                     command.payload.size());
+}
+
+}  // namespace
+
+Evaluator::Evaluator(ServiceNum service, Pinned tables, const Limits& limits,
+                     const SessionView& sessions, QuotaLedger& ledger)
+    : service_(service),
+      limits_(limits),
+      sessions_(sessions),
+      tables_(std::move(tables)),
+      aliases_(store::SessionAliases::of(tables_->tree())),
+      tasks_(tables_),
+      quota_(ledger),
+      window_(kWindowFirst) {
+  follow_tables();
+}
+
+// A pause is proposed alone, so each timer that was handed out is still waiting.
+void Evaluator::follow_tables() {
+  const store::Tree tree = tables_->tree();
+  quota_.set_applied(tables_->data_bytes());
+  needs_sweep_ = needs_sweep(tree);
+  import_ = store::ImportState::of(tree);
+  if (const std::string_view bytes = IndexCatalog::bytes_in(*tables_);
+      bytes != indexes_.stored_bytes()) {
+    indexes_ = IndexCatalog(bytes);
+    ++catalog_version_;
+  }
+  const bool holds = are_timers_paused(tree) || import_.stage != store::ImportStage::done;
+  if (std::exchange(holds_timers_, holds) == holds || !holds) return;
+  for (size_t left = waiting_.size(kTimerFlow); left > 0; --left) tasks_.timer_done();
+  if (waiting_.size(kTimerFlow) > 0) waiting_.take_flow(kTimerFlow);
+}
+
+void Evaluator::check_invariants() const {
+  RCS_CHECK(batch_.empty() == (stage_ == BatchStage::none));
+  RCS_CHECK(phase_ == Phase::broken ? undecided_ <= proposed_.size()
+                                    : undecided_ == proposed_.size());
+  RCS_CHECK(phase_ != Phase::open || next_number_ == tables_->head + 1 + proposed_.size());
+  RCS_CHECK(!proposed_.empty() || proposed_bytes_ == 0);
+  RCS_CHECK(import_.stage != store::ImportStage::loading || code_ == nullptr);
+}
+
+// --- events -------------------------------------------------------------------------------------
+
+void Evaluator::set_code(const std::shared_ptr<Code>& code, std::string why_none) {
+  if (code != code_ && phase_ == Phase::open) phase_ = Phase::draining;
+  code_ = code;
+  why_no_code_ = std::move(why_none);
+}
+
+void Evaluator::set_tables(Pinned tables) {
+  tables_ = std::move(tables);
+  tasks_.set_tables(tables_);
+  follow_tables();
+}
+
+void Evaluator::unpin() {
+  tables_.reset();
+  tasks_.unpin();
+}
+
+void Evaluator::submit(Request request) {
+  const FlowId flow = request.command.session.value;
+  waiting_.push({.flow = flow, .request = std::move(request)});
+}
+
+void Evaluator::session_ended(SessionNum session) {
+  if (waiting_.size(session.value) > 0 && !RCS_MUTANT("T9")) waiting_.take_flow(session.value);
+  refused_up_to_.erase(session);
+  full_sessions_.erase(session);
+  failed_starts_.erase(aliases_.in_service(session));
+  tasks_.session_ended(aliases_.in_service(session));
+  count_hook_event();
+}
+
+// The last answers are those for the batch's commands.
+void Evaluator::looked_up(const std::vector<bool>& will_run) {
+  const auto commands =
+      std::count_if(batch_.begin(), batch_.end(), [](const Item& item) { return !item.is_task(); });
+  RCS_CHECK(stage_ == BatchStage::looking_up && commands <= std::ssize(will_run));
+  auto answer = will_run.end() - commands;
+  std::set<SessionNum> running_alone;
+  std::vector<Item> postponed;
+  for (Item& item : std::exchange(batch_, {})) {
+    if (!item.is_task() && !*answer++) item.result = rsm::Transaction::Result::not_run;
+    if (running_alone.contains(item.session())) {
+      postponed.push_back(std::move(item));
+      continue;
+    }
+    if (item.runs() && refused_up_to_.contains(item.session()))
+      running_alone.insert(item.session());
+    batch_.push_back(std::move(item));
+  }
+  for (; !postponed.empty(); postponed.pop_back()) put_back(std::move(postponed.back()));
+  stage_ = BatchStage::ready;
+}
+
+void Evaluator::batch_done(BatchResult&& done, Mono now) {
+  RCS_CHECK(stage_ == BatchStage::running && done.results.size() <= batch_.size() &&
+            done.culprit.value_or(0) < batch_.size());
+  if (done.loss != BatchResult::Loss::none) return worker_lost(done, now);
+  if (!RCS_MUTANT("T8"))
+    waiting_.charge(std::span(batch_).first(done.results.size()), now - running_since_);
+  if (phase_ == Phase::broken) return end_batch(0);
+  effects_.proposals.reserve(effects_.proposals.size() + done.results.size());
+  size_t count = 0;
+  for (CallResult& result : done.results) {
+    if (result.awaits_index && indexes_.next_to_build() != nullptr) {
+      batch_[count].awaited_catalog = catalog_version_;
+      break;
+    }
+    if (const std::string_view refusal = refusal_of(batch_[count], result); !refusal.empty()) {
+      batch_[count].failure = Bytes::copy(refusal);
+      phase_ = Phase::draining;
+      break;
+    }
+    propose(std::move(batch_[count++]), std::move(result));
+  }
+  overlay_end_ = next_number_;
+  end_batch(count);
+}
+
+// Why the result must not be proposed, or nothing.
+std::string_view Evaluator::refusal_of(const Item& item, const CallResult& result) const {
+  // The reason for a failure is short, whatever the limit.
+  if (!can_be_applied(result, result.has_failed ? Limits() : limits_)) return kUnappliableText;
+  const bool fits = item.is_start_hook() ? quota_.admits_start_hook(result) : quota_.admits(result);
+  return fits ? std::string_view() : kOverQuotaReason;
+}
+
+void Evaluator::worker_lost(const BatchResult& lost, Mono now) {
+  const bool has_run = lost.loss != BatchResult::Loss::no_start;
+  if (has_run) {
+    // Without a culprit the first call is blamed, so that a worker cannot be restarted for ever.
+    Item& culprit = batch_[lost.culprit.value_or(0)];
+    if (phase_ != Phase::broken) culprit.failure = failure_after(lost, &culprit.crashes);
+    waiting_.charge({&culprit, 1}, now - running_since_ + kWorkerRestartNs);
+    window_ = 1;
+  }
+  end_batch(0);
+  if (phase_ == Phase::broken) return;
+  if (!has_run) fail_waiting(lost.reason);
+  if (RCS_MUTANT("T1-overlay")) return;
+  phase_ = Phase::draining;
+}
+
+// The calls after the first `proposed` ones wait again.
+void Evaluator::end_batch(size_t proposed) {
+  for (; batch_.size() > proposed; batch_.pop_back()) put_back(std::move(batch_.back()));
+  batch_.clear();
+  quota_.end_batch();
+  stage_ = BatchStage::none;
+}
+
+void Evaluator::put_back(Item&& item) {
+  if (item.flow == kNodeFlow) return;  // step() finds it again
+  if (!item.is_task() && !sessions_.is_open(item.session())) return;
+  item.result = rsm::Transaction::Result::replied;
+  waiting_.put_back(std::move(item));
+}
+
+void Evaluator::propose(Item&& item, CallResult&& result) {
+  item.proposed_bytes = result.bytes();
+  item.app_code = result.has_failed ? 0 : result.app_code;
+  proposed_bytes_ += item.proposed_bytes;
+  quota_.proposed(result);
+  if (result.has_failed) item.result = rsm::Transaction::Result::failed;
+  const bool is_refused_task = item.is_task() && item.app_code != 0;
+  if (result.is_logged())
+    (is_refused_task ? effects_.refusals : effects_.log).push_back(result.log_text());
+  rsm::Transaction& made = effects_.proposals.emplace_back();
+  made.service = service_;
+  made.number = next_number_++;
+  made.writes = std::move(result.writes);
+  made.pushes = std::move(result.pushes);
+  for (rsm::Answers::Push& push : made.pushes) push.session = aliases_.in_cluster(push.session);
+  if (!item.is_task()) {
+    made.set_command(item.request.command);
+    if (made.command.name != nullptr)
+      if (auto key = key_in_first_order(tables_->tree(), item.request.command))
+        made.command.name = std::move(key);
+    made.result = item.result;
+    made.app_code = result.app_code;
+    made.reply = std::move(result.reply);
+  }
+  proposed_.push_back(std::move(item));
+  ++undecided_;
+}
+
+std::optional<Request> Evaluator::transaction_ended(const rsm::TransactionEnded& ended, Mono now) {
+  RCS_CHECK(undecided_ > 0 && ended.number == next_number_ - undecided_);
+  if (undecided_ == 0) return std::nullopt;
+  --undecided_;
+  quota_.oldest_proposal_ended();
+  if (phase_ == Phase::broken) {
+    RCS_CHECK(ended.fate == rsm::TransactionFate::ignored);
+    return std::nullopt;
+  }
+  if (ended.fate == rsm::TransactionFate::accepted) {
+    ++window_;
+  } else {
+    phase_ = Phase::broken;
+    if (!RCS_MUTANT("T11-keys")) window_ = 1;
+  }
+  Item& item = proposed_.front();
+  if (!ended.full_sessions.empty()) {
+    for (const SessionNum session : ended.full_sessions) full_sessions_[session] = now + kFullForNs;
+    push_retry_ = {.flow = item.flow, .attempts = push_retry_ ? push_retry_->attempts + 1 : 1};
+  }
+  if (ended.fate == rsm::TransactionFate::ignored) return std::nullopt;
+  note_answer(item, ended);
+  std::optional<Request> answered;
+  if (!item.is_task()) answered = std::move(item.request);
+  proposed_bytes_ -= item.proposed_bytes;
+  proposed_.pop_front();
+  return answered;
+}
+
+void Evaluator::note_answer(const Item& item, const rsm::TransactionEnded& ended) {
+  push_retry_.reset();
+  if (item.is_task() && item.app_code != 0) ++effects_.refused_tasks;
+  if (item.flow == kTimerFlow) tasks_.timer_done();
+  if (item.flow == kHookFlow) tasks_.hook_done();
+  if (item.flow == kAwaitedHookFlow) tasks_.awaited_done();
+  if (item.is_task() && item.flow != kNodeFlow) count_hook_event();
+  const RequestId id = item.request.command.id;
+  if (ended.will_be_resent && !RCS_MUTANT("T11-replies") && sessions_.is_open(item.session())) {
+    RequestId& last = refused_up_to_[item.session()];
+    last = std::max(last, id);
+  } else if (const auto last = refused_up_to_.find(item.session());
+             last != refused_up_to_.end() && id >= last->second) {
+    refused_up_to_.erase(last);
+  }
+}
+
+std::vector<Request> Evaluator::take_unanswered() {
+  end_batch(0);
+  for (; !proposed_.empty(); proposed_.pop_back()) put_back(std::move(proposed_.back()));
+  std::vector<Request> requests;
+  for (Item& item : waiting_.take_while([](const Item& each) { return !each.is_task(); }))
+    requests.push_back(std::move(item.request));
+  return requests;
+}
+
+// --- steps --------------------------------------------------------------------------------------
+
+Evaluator::Effects Evaluator::step(const Conditions& conditions) {
+  next_ = Mono::never();
+  if (phase_ == Phase::open && !conditions.deployment_record.empty()) phase_ = Phase::draining;
+  if (stage_ == BatchStage::ready) start_batch(conditions);
+  if (phase_ == Phase::open && batch_.empty() &&
+      (needs_upkeep(conditions) || conditions.now >= background_step_at(conditions)))
+    phase_ = Phase::draining;
+  if (phase_ != Phase::open && undecided_ == 0 && batch_.empty()) reopen(conditions);
+  if (code_ != nullptr) queue_tasks(conditions);
+  if (phase_ == Phase::open && batch_.empty() && waiting_.size() > 0) {
+    if (code_ == nullptr && !why_no_code_.empty()) fail_waiting(why_no_code_);
+    choose_batch(conditions);
+    const bool has_found_work =
+        needs_upkeep(conditions) || (code_ != nullptr && tasks_.has_awaited());
+    if (batch_.empty() && has_found_work) next_ = conditions.now;
+  }
+  if (phase_ == Phase::open && batch_.empty())
+    next_ = std::min(next_, std::max(conditions.now, background_step_at(conditions)));
+  check_invariants();
+  return std::exchange(effects_, {});
+}
+
+// The code's additions to the schema are applied before any of its methods runs.
+void Evaluator::reopen(const Conditions& conditions) {
+  for (; !proposed_.empty(); proposed_.pop_back()) put_back(std::move(proposed_.back()));
+  proposed_bytes_ = 0;
+  next_number_ = tables_->head + 1;
+  overlay_end_ = 0;
+  phase_ = Phase::open;
+  // The first retry may have waited for a slow batch. Later ones keep the list, so that they end.
+  if (push_retry_ && push_retry_->attempts == 1)
+    std::erase_if(full_sessions_, [&](const auto& each) {
+      return conditions.now > each.second && !sessions_.has_unacknowledged_pushes(each.first);
+    });
+  Bytes writes = conditions.deployment_record;
+  if (writes.empty() && code_ != nullptr) {
+    const Result<Bytes> schema =
+        deployment_writes(tables_->tree(), code_->definition, limits_, conditions.cluster_level);
+    RCS_CHECK(schema.is_ok());  // the node chooses only code that fits
+    if (schema) writes = *schema;
+  }
+  if (writes.empty() && needs_upkeep(conditions)) writes = upkeep_writes(conditions.clocks);
+  const bool has_stepped = pacer_.drained(conditions.now);
+  if (!writes.empty()) {
+    propose({.flow = kNodeFlow}, {.writes = std::move(writes)});
+    phase_ = Phase::draining;
+  } else if (!has_stepped && conditions.now >= background_step_at(conditions)) {
+    start_background_step(conditions);
+  }
+}
+
+Mono Evaluator::background_step_at(const Conditions& conditions) const {
+  const bool has_work = needs_sweep_ || indexes_.next_to_build() != nullptr;
+  return has_work && conditions.has_disk_space ? pacer_.next_step_at() : Mono::never();
+}
+
+// Builds go first, because deployments and calls wait for them. But a sweep may make room.
+void Evaluator::start_background_step(const Conditions& conditions) {
+  const store::Tree tree = tables_->tree();
+  CallResult step = index_build_step(tree, limits_);
+  if (step.writes.empty() || !quota_.admits(step))
+    step = {.writes = needs_sweep_ ? sweep_step(tree, limits_) : fail_build_at_quota(tree)};
+  const StoredIndex* building = indexes_.next_to_build();
+  const bool is_urgent = building != nullptr && build_progress_of(tree, *building).is_behind;
+  pacer_.step_proposed(conditions.now, is_urgent);
+  propose({.flow = kNodeFlow}, std::move(step));
+  phase_ = Phase::draining;
+}
+
+bool Evaluator::needs_upkeep(const Conditions& conditions) const {
+  return conditions.has_disk_space &&
+         (!failed_starts_.empty() || is_hook_search_due() || can_finish_import() ||
+          have_imported_keys_expired(*tables_, conditions.clocks.cluster_ms));
+}
+
+bool Evaluator::can_finish_import() const {
+  return import_.stage == store::ImportStage::ending_sessions && code_ != nullptr &&
+         indexes_.next_to_build() == nullptr &&
+         have_exported_sessions_ended(tables_->tree(), aliases_);
+}
+
+Bytes Evaluator::upkeep_writes(Clocks now) {
+  const store::Tree applied = tables_->tree();
+  const uint64_t bytes_max = std::min<uint64_t>(limits_.transaction_bytes / 2, kBatchBytesMax);
+  Overlay rows;
+  rows.rebase(applied, 0);
+  if (can_finish_import()) {
+    store::ImportState finished = import_;
+    finished.stage = store::ImportStage::done;
+    rows.set(store::kImportStateKey, finished.encode());
+  }
+  for (const SessionNum session : std::exchange(failed_starts_, {}))
+    if (rows.written_bytes() < bytes_max) abandon_start_hook(&rows, session);
+  if (is_hook_search_due()) {
+    HookSearch found;
+    if (quota_.is_beyond_headroom())
+      found = skip_unseen_sessions(applied, limits_.pending_hooks, bytes_max, &rows);
+    effects_.skipped_sessions = found.skipped_sessions;
+    owed_hooks_ = found.owed;
+    if (rows.written_bytes() < bytes_max) events_since_search_ = 0;
+  }
+  ByteWriter writes;
+  rows.commit(&writes);
+  if (have_imported_keys_expired(*tables_, now.cluster_ms)) drop_imported_keys(&writes);
+  return writes.take_bytes();
+}
+
+void Evaluator::count_hook_event() {
+  if (quota_.is_beyond_headroom() || owed_hooks_.failing + owed_hooks_.waiting > 0)
+    ++events_since_search_;
+}
+
+bool Evaluator::is_hook_search_due() const {
+  return events_since_search_ * kHooksSearchedPerEvent > limits_.pending_hooks;
+}
+
+bool Evaluator::exceeds_hook_limit(uint64_t hooks) const {
+  return hooks >= limits_.pending_hooks && quota_.is_beyond_headroom();
+}
+
+bool Evaluator::is_from_unseen_session(const Item& item) const {
+  return !item.is_task() && !item.is_tool() &&
+         tasks_.is_starting(aliases_.in_service(item.session()));
+}
+
+// A start hook that ran after a command of its session could overwrite that command's writes.
+bool Evaluator::waits_for_start_hook(SessionNum session) {
+  if (tasks_.is_starting(session) && !RCS_MUTANT("T4")) {
+    tasks_.await_start(session);
+    return true;
+  }
+  const StartHook hook = RCS_MUTANT("T4-retry") ? StartHook::settled : tasks_.start_hook(session);
+  if (hook == StartHook::retrying) tasks_.await_start(session);
+  if (hook == StartHook::failing) failed_starts_.insert(session);
+  return hook != StartHook::settled;
+}
+
+void Evaluator::queue_tasks(const Conditions& conditions) {
+  const auto queue = [this](FlowId flow, const std::vector<std::string>& keys) {
+    for (const std::string& key : keys) {
+      Item item{.flow = flow};
+      item.request.command.payload = Bytes::copy(key);
+      waiting_.push(std::move(item));
+    }
+  };
+  queue(kHookFlow, tasks_.take_hooks());
+  queue(kAwaitedHookFlow, tasks_.take_awaited());
+  queue(kTimerFlow, holds_timers_ ? tasks_.take_retries(conditions.clocks)
+                                  : tasks_.take_timers(conditions.clocks));
+  const int64_t wait_min_ms = holds_timers_ ? kRetrySearchMs : 1;
+  if (const std::optional<int64_t> due_in_ms = tasks_.next_timer_in_ms(conditions.clocks))
+    next_ =
+        conditions.now + std::clamp<int64_t>(*due_in_ms, wait_min_ms, kTimerWaitMaxMs) * kNsPerMs;
+}
+
+// A failure has no writes, so it needs no worker. The log still answers duplicates as such.
+void Evaluator::fail_waiting(const std::string& reason) {
+  const auto is_method = [](const Item& item) { return !item.is_task() && !item.is_tool(); };
+  for (Item& item : waiting_.take_while(is_method)) propose(std::move(item), failed_call(reason));
+}
+
+// After a failed start, only a client's call causes another attempt before its time.
+bool Evaluator::can_run_methods(const Conditions& conditions) const {
+  if (code_ == nullptr) return false;
+  if (conditions.worker != WorkerState::Phase::failed)
+    return conditions.worker == WorkerState::Phase::idle;
+  return !batch_.empty() || waiting_.size() > waiting_.size(kTimerFlow) + waiting_.size(kHookFlow) +
+                                                  waiting_.size(kAwaitedHookFlow);
+}
+
+void Evaluator::choose_batch(const Conditions& conditions) {
+  if (proposed_.size() >= window_ || proposed_bytes_ >= kProposedBytesMax) return;
+  std::set<SessionNum> running_alone;
+  if (!refused_up_to_.empty())
+    for (const Item& item : proposed_)
+      if (refused_up_to_.contains(item.session())) running_alone.insert(item.session());
+  const bool has_worker = can_run_methods(conditions);
+  // Once a session has had any effect, its end hook must run, and there is no room to keep that.
+  const bool is_closed = exceeds_hook_limit(owed_hooks_.failing + owed_hooks_.waiting);
+  const bool is_importing = import_.stage != store::ImportStage::done;
+  const auto is_refused = [&](const Item& item) {
+    if (is_importing) return !item.is_task() && !item.is_tool();
+    return is_closed && is_from_unseen_session(item);
+  };
+  const auto choose = [&](const Item& item) {
+    if (push_retry_ && item.flow != push_retry_->flow) return Pick::skip_flow;
+    if (running_alone.contains(item.session())) return Pick::skip_flow;
+    if (item.awaited_catalog == catalog_version_) return Pick::skip_flow;
+    if (item.is_tool()) return proposed_.empty() ? Pick::take_alone : Pick::stop;
+    if (!has_worker) return Pick::skip_flow;
+    if (is_refused(item)) return Pick::take;
+    if (item.flow == kHookFlow && item.is_start_hook() && exceeds_hook_limit(owed_hooks_.failing))
+      return Pick::skip_flow;
+    if (item.is_task() ? !conditions.has_disk_space
+                       : waits_for_start_hook(aliases_.in_service(item.session())))
+      return Pick::skip_flow;
+    return item.crashes != 0 ? Pick::take_alone : Pick::take;
+  };
+  const size_t calls_max = std::min(window_ - proposed_.size(), kBatchCallsMax);
+  batch_ = waiting_.take_batch(calls_max, choose);
+  if (batch_.empty() && push_retry_) {  // that call cannot run now, and must not stop the others
+    push_retry_.reset();
+    batch_ = waiting_.take_batch(calls_max, choose);
+  }
+  if (batch_.empty()) return;
+  for (Item& item : batch_)
+    if (is_refused(item))
+      item.failure = Bytes::copy(is_importing ? kImportingText : kTooManyHooksText);
+  if (std::any_of(batch_.begin(), batch_.end(), [this](const Item& i) { return needs_lookup(i); }))
+    start_lookup();
+  else
+    start_batch(conditions);
+}
+
+bool Evaluator::needs_lookup(const Item& item) const {
+  return item.request.may_be_known ||
+         (item.request.command.name != nullptr && !RCS_MUTANT("T11-keys")) ||
+         refused_up_to_.contains(item.session());
+}
+
+// The apply thread may not have seen the proposed commands yet, so they are part of the question.
+void Evaluator::start_lookup() {
+  const auto add = [this](const Item& item) {
+    if (item.is_task()) return;
+    rsm::Command& command = effects_.lookup.emplace_back(item.request.command);
+    if (item.result != rsm::Transaction::Result::replied) command.name = nullptr;
+  };
+  effects_.lookup.reserve(proposed_.size() + batch_.size());
+  std::for_each(proposed_.begin(), proposed_.end(), add);
+  std::for_each(batch_.begin(), batch_.end(), add);
+  stage_ = BatchStage::looking_up;
+}
+
+// Conditions may have changed during a lookup. The calls then wait again.
+void Evaluator::start_batch(const Conditions& conditions) {
+  const auto has_ended = [this](const Item& item) {
+    return !item.is_task() && !sessions_.is_open(item.session());
+  };
+  if (stage_ == BatchStage::ready) std::erase_if(batch_, has_ended);
+  if (phase_ != Phase::open || batch_.empty()) return end_batch(0);
+  pacer_.calls_ran(conditions.now);
+  if (batch_.front().is_tool()) return run_tool(conditions);
+  if (!can_run_methods(conditions)) return end_batch(0);
+  if (!push_retry_ && !RCS_MUTANT("T7"))
+    std::erase_if(full_sessions_, [&](const auto& each) { return conditions.now > each.second; });
+
+  // A worker drops its overlay only if nothing is proposed. So no proposal may bypass the worker
+  // between two batches, or the second could read discarded writes.
+  RCS_CHECK(proposed_.empty() || next_number_ == overlay_end_);
+  Batch batch{.root = tables_->root,
+              .segments = tables_->segments,
+              .head = tables_->head,
+              .first_number = next_number_,
+              .now = conditions.clocks,
+              .limits = limits_,
+              .allowance = quota_.begin_batch()};
+  for (const auto& [session, until] : full_sessions_)
+    batch.full_sessions.push_back(aliases_.in_service(session));
+  batch.calls.reserve(batch_.size());
+  for (const Item& item : batch_) {
+    const Call::Kind kind = item.runs() ? Call::Kind::command : Call::Kind::duplicate;
+    batch.calls.push_back({.kind = item.is_task() ? Call::Kind::task : kind,
+                           .session = aliases_.in_service(item.session()),
+                           .caller = item.request.caller,
+                           .payload = item.request.command.payload,
+                           .failure = item.failure,
+                           .fingerprint = fingerprint_of(item.request.command),
+                           .user = item.request.user});
+  }
+  effects_.batch = {
+      .worker = kCommandWorker, .code = code_, .tables = tables_, .batch = std::move(batch)};
+  stage_ = BatchStage::running;
+  running_since_ = conditions.now;
+}
+
+// Only imports count against the quota, so that an admin can always make room or stop timers.
+CallResult Evaluator::tool_result(const Item& item, const Conditions& conditions) const {
+  const store::Tree tree = tables_->tree();
+  const std::string_view call = item.request.command.payload.view(), verb = tool_verb(call);
+  if (import_.stage == store::ImportStage::loading && verb != "load" && verb != "pause_timers")
+    return tool_refusal({RAFTCS_ERR_BUSY, std::string(kImportingText)});
+  if (is_timer_command(verb)) return run_timer_command(tree, call, conditions.cluster_level);
+  if (is_index_command(verb)) return run_index_command(tree, call);
+  if (verb == "drop")
+    return run_drop(tree, call,
+                    {.code = code_ != nullptr ? &code_->definition : nullptr,
+                     .limits = limits_,
+                     .cluster_level = conditions.cluster_level});
+  const LoadConditions loading{.code = conditions.loaded_code,
+                               .deployed_digests = conditions.deployed_digests,
+                               .limits = limits_,
+                               .cluster_ms = conditions.clocks.cluster_ms};
+  CallResult result =
+      verb == "load" ? run_load(tree, call, loading) : run_tool_command(tree, call, limits_);
+  result.growth_bytes = growth_bytes_of(result.writes, tree);
+  if (const std::string_view refusal = refusal_of(item, result); !refusal.empty())
+    return failed_call("the import failed: " + std::string(refusal));
+  return result;
+}
+
+// Tools need no worker. They read the applied tables, and their writes are in no overlay, so they
+// run between two drained states. Those cost the other flows about a time slice.
+void Evaluator::run_tool(const Conditions& conditions) {
+  RCS_CHECK(proposed_.empty() && batch_.size() == 1);
+  CallResult result =
+      batch_.front().runs() ? tool_result(batch_.front(), conditions) : CallResult();
+  waiting_.charge(batch_, kBatchSliceNs);
+  propose(std::move(batch_.front()), std::move(result));
+  end_batch(1);
+  phase_ = Phase::draining;
+}
+
+}  // namespace raftcs::tables

@@ -1,0 +1,212 @@
+// evaluator.hpp: orders the commands of one table service on the leader, has a worker run them, and
+// proposes their results. docs/internals/table-services.md has the protocol and the state diagram.
+//
+// A call is in one of three places until the log has decided on it: waiting, in the batch, or
+// proposed. Transactions are numbered consecutively, and each has read the writes of those before
+// it. If one is not accepted, all later calls wait again.
+//
+// An evaluator lives for one term of leadership. No I/O, clock or thread.
+#pragma once
+
+#include <deque>
+#include <map>
+#include <optional>
+#include <set>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "rsm/machine.hpp"
+#include "table_store/imported.hpp"
+#include "tables/admin/tool_calls.hpp"
+#include "tables/deploy/deployment_writes.hpp"
+#include "tables/rows/index_catalog.hpp"
+#include "tables/rows/quota.hpp"
+#include "tables/scheduler/fair_queue.hpp"
+#include "tables/scheduler/step_pacer.hpp"
+#include "tables/scheduler/task_feed.hpp"
+#include "tables/worker/worker_state.hpp"
+
+namespace raftcs::tables {
+
+struct Request {
+  rsm::Command command;
+  Bytes caller{};
+  Mono since{};
+  bool may_be_known = false;  // it may have been sent before
+  Bytes user{};               // empty: the caller
+};
+
+constexpr std::string_view kTooManyHooksText =
+    "the service accepts no new session, because the tables exceed their memory quota and too many "
+    "of its end hooks are waiting or failing. Correct the hook, or see 'raftcs table quota'";
+
+// What the leader knows about sessions.
+class SessionView {
+ public:
+  virtual ~SessionView() = default;
+  virtual bool is_open(SessionNum session) const = 0;
+  virtual bool has_unacknowledged_pushes(SessionNum session) const = 0;
+};
+
+class Evaluator {
+ public:
+  struct Conditions {
+    Mono now{};
+    Clocks clocks{};
+    WorkerState::Phase worker = WorkerState::Phase::idle;
+    bool has_disk_space = true;  // otherwise timers and hooks wait
+    uint32_t cluster_level = rsm::kLevelMax;
+    Bytes deployment_record{};  // writes that follow from the applied tables, and precede all calls
+    const Code* loaded_code = nullptr;                // this member's, even if it is not active
+    std::span<const std::string> deployed_digests{};  // see LoadConditions
+  };
+  struct Effects {
+    std::vector<rsm::Transaction> proposals;
+    std::optional<BatchJob> batch;
+    std::vector<rsm::Command> lookup;   // for rsm::forecast_runs()
+    std::vector<std::string> log;       // failures and warnings of calls
+    std::vector<std::string> refusals;  // of timers and hooks, for the log too
+    uint64_t skipped_sessions = 0;      // of which no hook or command has run or will
+    uint64_t refused_tasks = 0;
+  };
+
+  // Requires: every entry of earlier terms is applied in `tables`.
+  Evaluator(ServiceNum service, Pinned tables, const Limits& limits, const SessionView& sessions,
+            QuotaLedger& ledger);
+
+  // Without code, calls wait. With `why_none` they fail for that reason instead.
+  void set_code(const std::shared_ptr<Code>& code, std::string why_none = {});
+  void submit(Request request);
+  void session_ended(SessionNum session);  // drops its waiting commands
+  void looked_up(const std::vector<bool>& will_run);
+  void batch_done(BatchResult&& done, Mono now);
+  // Returns the command, if the log has answered it.
+  std::optional<Request> transaction_ended(const rsm::TransactionEnded& ended, Mono now);
+  // Must follow the transactions that it includes, before the next step.
+  void set_tables(Pinned tables);
+  // Releases the tables. Until set_tables(), only submit() and transaction_ended() may be called.
+  void unpin();
+
+  Effects step(const Conditions& conditions);
+  Mono next() const { return next_; }
+  bool is_idle() const {
+    return phase_ == Phase::open && waiting_.size() == 0 && batch_.empty() && proposed_.empty();
+  }
+  int64_t lateness_ms(Clocks now) const { return holds_timers_ ? 0 : tasks_.lateness_ms(now); }
+  std::vector<Request> take_unanswered();  // the service was dropped
+
+ private:
+  // The flow of a command is its session's number. Writes of kNodeFlow never wait in the queue.
+  static constexpr FlowId kNodeFlow = UINT64_MAX, kTimerFlow = kNodeFlow - 1,
+                          kHookFlow = kNodeFlow - 2, kAwaitedHookFlow = kNodeFlow - 3;
+
+  enum class Phase : uint8_t {
+    open,      // the worker's overlay has exactly the proposed transactions
+    draining,  // the overlay is gone or outdated, so nothing runs until all proposals are applied
+    broken     // likewise, and what is proposed or running has read a write that was not accepted
+  };
+  enum class BatchStage : uint8_t { none, looking_up, ready, running };
+  struct Item {
+    FlowId flow = 0;
+    Request request{};  // of a task: no session, and the key of its row as the payload
+    rsm::Transaction::Result result = rsm::Transaction::Result::replied;  // expected or proposed
+    uint8_t crashes = 0;
+    Bytes failure{};
+    uint64_t proposed_bytes = 0;
+    int32_t app_code = 0;          // as proposed
+    uint64_t awaited_catalog = 0;  // it needs an index that this version of `indexes_` is building
+
+    SessionNum session() const { return request.command.session; }
+    size_t payload_bytes() const { return request.command.payload.size(); }
+    bool runs() const { return result != rsm::Transaction::Result::not_run; }
+    bool is_task() const { return !session(); }
+    bool is_start_hook() const {
+      return is_task() &&
+             kind_of_task(request.command.payload.view()) == store::TaskKind::session_start;
+    }
+    bool is_tool() const { return is_tool_call(request.command.payload.view()); }
+  };
+  // The call whose pushes did not fit. It runs next, while `full_sessions_` is still true.
+  struct PushRetry {
+    FlowId flow = 0;
+    uint32_t attempts = 0;
+  };
+
+  void check_invariants() const;
+  void follow_tables();
+  void worker_lost(const BatchResult& lost, Mono now);
+  std::string_view refusal_of(const Item& item, const CallResult& result) const;
+  void end_batch(size_t proposed);
+  void put_back(Item&& item);
+  void propose(Item&& item, CallResult&& result);
+  void note_answer(const Item& item, const rsm::TransactionEnded& ended);
+
+  void reopen(const Conditions& conditions);
+  bool needs_upkeep(const Conditions& conditions) const;
+  bool can_finish_import() const;
+  Bytes upkeep_writes(Clocks now);
+  Mono background_step_at(const Conditions& conditions) const;
+  void start_background_step(const Conditions& conditions);
+  void count_hook_event();
+  bool is_hook_search_due() const;
+  bool exceeds_hook_limit(uint64_t hooks) const;
+  bool is_from_unseen_session(const Item& item) const;
+  bool waits_for_start_hook(SessionNum session);
+  void queue_tasks(const Conditions& conditions);
+  void fail_waiting(const std::string& reason);
+  void choose_batch(const Conditions& conditions);
+  bool can_run_methods(const Conditions& conditions) const;
+  bool needs_lookup(const Item& item) const;
+  void start_lookup();
+  void start_batch(const Conditions& conditions);
+  CallResult tool_result(const Item& item, const Conditions& conditions) const;
+  void run_tool(const Conditions& conditions);
+
+  const ServiceNum service_;
+  const Limits limits_;
+  const SessionView& sessions_;
+  Pinned tables_;
+  // Workers, `tasks_` and `failed_starts_` have the service's numbers of sessions.
+  const store::SessionAliases aliases_;
+  // These follow from `tables_`.
+  store::ImportState import_;
+  bool needs_sweep_ = false;
+  bool holds_timers_ = false;
+  IndexCatalog indexes_;
+  uint64_t catalog_version_ = 1;
+
+  StepPacer pacer_;
+  TaskFeed tasks_;
+  QuotaAccount quota_;
+  std::shared_ptr<Code> code_;
+  std::string why_no_code_;
+
+  Phase phase_ = Phase::draining;
+  FairQueue<Item> waiting_;
+  std::vector<Item> batch_;
+  BatchStage stage_ = BatchStage::none;
+  Mono running_since_;
+  std::deque<Item> proposed_;
+  size_t undecided_ = 0;  // the transactions that the log has yet to report
+  uint64_t proposed_bytes_ = 0;
+  uint64_t next_number_ = 0;
+  uint64_t overlay_end_ =
+      0;  // the number after the worker's last result; 0: its overlay is outdated
+  // How many calls may be running or proposed. It grows with each accepted transaction and restarts
+  // at 1 when work is discarded, so no more work is discarded than was accepted before.
+  size_t window_;
+
+  // The last id that the log has refused for a session's full reply cache. Its commands up to that
+  // one run one at a time, because each reply may fill the cache again.
+  std::map<SessionNum, RequestId> refused_up_to_;
+  std::map<SessionNum, Mono> full_sessions_;  // pushes to them are refused until then
+  std::optional<PushRetry> push_retry_;
+  std::set<SessionNum> failed_starts_;  // their commands wait until their hooks are abandoned
+  OwedHooks owed_hooks_;                // at the last search
+  uint64_t events_since_search_ = 0;    // ends of sessions and runs of tasks that may change that
+  Mono next_ = Mono::never();
+  Effects effects_;
+};
+
+}  // namespace raftcs::tables

@@ -1,0 +1,92 @@
+// query_scheduler.hpp: runs the queries of one table service on this member's query workers.
+//
+// The first worker always runs. Another one starts when queries wait and every worker is in a slow
+// call, and stops when it has been idle for a while. A worker returns a batch's results together,
+// so the other calls of a slow call's batch are taken back and run elsewhere.
+//
+// No I/O, clock or thread.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "tables/scheduler/fair_queue.hpp"
+#include "tables/worker/worker_state.hpp"
+
+namespace raftcs::tables {
+
+using QueryId = uint64_t;
+
+class QueryScheduler {
+ public:
+  struct Answer {
+    QueryId id = 0;
+    CallResult result{};
+    Index applied{};  // of the tables that it has read
+    bool has_lost_worker = false;
+  };
+  struct Conditions {
+    Mono now;
+    const std::shared_ptr<Code>& code;  // null stops the workers
+    const Pinned& tables;
+    Index applied;
+    Clocks clocks;
+    uint32_t cluster_level = 0;
+  };
+  struct Effects {
+    std::vector<BatchJob> jobs;
+    std::vector<WorkerId> probes;  // which call are these running? See probed()
+    std::vector<QueryId> dropped;  // their callers are gone
+  };
+  using HasCaller = std::function<bool(QueryId)>;
+
+  QueryScheduler(const Limits& limits, size_t workers_max, HasCaller has_caller);
+
+  void add(QueryId id, FlowId flow, Call call);
+  std::vector<Answer> job_done(WorkerId worker, BatchResult&& done, Mono now);
+  void probed(WorkerId worker, std::optional<size_t> running_call, Mono now);
+  std::vector<QueryId> take_waiting();
+
+  Effects step(const Conditions& conditions);
+  Mono next() const { return next_; }
+  const std::string& start_failure() const { return slots_.front().state.start_failure(); }
+
+ private:
+  struct Item {
+    FlowId flow = 0;
+    QueryId id = 0;
+    Call call{};
+    uint8_t crashes = 0;
+    size_t payload_bytes() const { return call.payload.size(); }
+  };
+  struct Running {
+    std::vector<Item> items{};
+    Index applied{};
+    Mono charged_until{};
+    Mono probe_at = Mono::never();
+    std::optional<size_t> probed_call{};  // what the last probe found
+    std::optional<size_t> slow_call{};    // its place in the batch; `items` then holds only that
+  };
+  struct Slot {
+    WorkerState state{};
+    Running running{};
+  };
+
+  Slot& slot_of(WorkerId worker) { return slots_.at(worker - kFirstQueryWorker); }
+  void put_back(std::vector<Item>* items, size_t kept);
+  void start_batch(WorkerId worker, const Conditions& conditions, Effects* effects);
+  bool must_leave_last_worker(FlowId flow) const;
+  bool wants_worker(const Slot& slot, const Conditions& conditions) const;
+  Mono deadline_of(const Slot& slot) const;
+
+  const Limits limits_;
+  const size_t workers_max_;
+  const HasCaller has_caller_;
+  FairQueue<Item> waiting_;
+  std::vector<Slot> slots_;
+  Mono next_ = Mono::never();
+};
+
+}  // namespace raftcs::tables

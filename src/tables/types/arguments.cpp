@@ -1,0 +1,197 @@
+// arguments.cpp: see arguments.hpp.
+#include "tables/types/arguments.hpp"
+
+#include <algorithm>
+
+#include "tables/types/translation.hpp"
+#include "wire/named_call.hpp"
+
+namespace raftcs::tables {
+namespace {
+
+Status default_argument(const Field& argument, Out* out) {
+  if (!argument.fallback) return {RAFTCS_ERR_INVALID_ARGUMENT, argument.name + " is missing"};
+  out->raw(*argument.fallback);
+  return Status::ok();
+}
+
+// A client that knows no defaults sends nil.
+Status take_argument(const Field& argument, In* in, Out* out) {
+  if (argument.type.kind != Type::Kind::optional && (*in)->take_nil())
+    return default_argument(argument, out);
+  if (const Status valid = canonicalize(argument.type, in, out, {Source::caller}); !valid.is_ok())
+    return valid.with_context(argument.name);
+  return Status::ok();
+}
+
+// A client may predate an argument and omit it. It may also send nil for an argument of code that
+// has been rolled back.
+Status arguments_by_position(const std::vector<Field>& declared, In* in, size_t count, Out* out) {
+  for (size_t i = 0; i < declared.size(); ++i)
+    RCS_TRY(i < count ? take_argument(declared[i], in, out) : default_argument(declared[i], out));
+  size_t taken = declared.size();
+  while (taken < count && (*in)->take_nil()) ++taken;
+  if (taken >= count && (*in)->at_end()) return Status::ok();
+  return {RAFTCS_ERR_INVALID_ARGUMENT, "there are too many"};
+}
+
+bool take_names_mark(In* in, size_t count) {
+  if (count < wire::kArgumentNamesElements || !in->rest().starts_with(wire::kArgumentNamesMark))
+    return false;
+  in->take(wire::kArgumentNamesMark.size());
+  return true;
+}
+
+Status names_mismatch() {
+  return {RAFTCS_ERR_INVALID_ARGUMENT, "the names do not match the values"};
+}
+
+// `given` has the canonical value of each declared argument, which is empty if it is omitted.
+Status write_arguments(const std::vector<Field>& declared, const std::vector<std::string>& given,
+                       Out* out) {
+  for (size_t i = 0; i < declared.size(); ++i) {
+    if (given[i].empty()) RCS_TRY(default_argument(declared[i], out));
+    out->raw(given[i]);
+  }
+  return Status::ok();
+}
+
+Status take_argument_once(const Field& argument, In* in, std::string* value) {
+  if (!value->empty()) return {RAFTCS_ERR_INVALID_ARGUMENT, argument.name + " is given twice"};
+  Out out(value);
+  return take_argument(argument, in, &out);
+}
+
+// The values are those of the client's own arguments, in their order. `names` continues with the
+// client's declaration, and then has the names if the call had any.
+Status arguments_as_declared(const std::vector<Field>& declared, In& names, In* in, size_t count,
+                             Out* out) {
+  RCS_ASSIGN(client, parse_client_method(names.text()));
+  const bool has_names = !names->take_nil();
+  if (count > client.arguments.size() || (has_names && names.array() != count))
+    return names_mismatch();
+  std::vector<std::string> given(declared.size());
+  for (size_t i = 0; i < count; ++i) {
+    const Field& sent = client.arguments[i];
+    const std::string_view value = in->value();
+    if (has_names && names.value() == kNil) continue;
+    const Field* argument =
+        has_names ? counterpart_of(sent, declared) : argument_for(client.arguments, i, declared);
+    if (argument == nullptr) {
+      const bool is_omitted = value == kNil && sent.type.kind != Type::Kind::optional;
+      // A call with names has set this argument itself.
+      if (is_omitted || (!has_names && is_default_of(sent, value))) continue;
+      return {RAFTCS_ERR_INVALID_ARGUMENT, "there is no argument " + quoted_name(sent.name)};
+    }
+    RCS_ASSIGN(translated, translate_argument(sent.type, argument->type, value));
+    In taken(translated);
+    RCS_TRY(take_argument_once(*argument, &taken,
+                               &given[static_cast<size_t>(argument - declared.data())]));
+  }
+  if (names.failed() || !(*in)->at_end()) return names_mismatch();
+  return write_arguments(declared, given, out);
+}
+
+Status arguments_by_name(const std::vector<Field>& declared, In* in, size_t count, Out* out) {
+  In names(in->value());
+  if (names.next_is_map())
+    return names.map() == 1 ? arguments_as_declared(declared, names, in, count, out)
+                            : names_mismatch();
+  if (names.array() != count || names.failed()) return names_mismatch();
+  std::vector<std::string> given(declared.size());
+  for (size_t i = 0; i < count; ++i) {
+    if (names->take_nil()) {
+      in->value();
+      continue;
+    }
+    const std::string_view name = names.text();
+    if (names.failed()) return names_mismatch();
+    auto argument = std::ranges::find(declared, name, &Field::name);
+    if (argument == declared.end())
+      argument = std::ranges::find_if(declared, [name](const Field& each) {
+        return std::ranges::find(each.other_names, name) != each.other_names.end();
+      });
+    if (argument == declared.end())
+      return {RAFTCS_ERR_INVALID_ARGUMENT, "there is no argument " + quoted_name(name)};
+    RCS_TRY(take_argument_once(*argument, in,
+                               &given[static_cast<size_t>(argument - declared.begin())]));
+  }
+  if (!(*in)->at_end()) return names_mismatch();
+  return write_arguments(declared, given, out);
+}
+
+}  // namespace
+
+Status read_arguments(const Method& method, In* in, size_t count, Out* out) {
+  out->array(method.arguments.size());
+  if (!take_names_mark(in, count)) return arguments_by_position(method.arguments, in, count, out);
+  return arguments_by_name(method.arguments, in, count - wire::kArgumentNamesElements, out);
+}
+
+const Field* argument_for(const std::vector<Field>& sent, size_t position,
+                          const std::vector<Field>& declared) {
+  if (const Field* named = counterpart_of(sent[position], declared)) return named;
+  if (position >= declared.size() || counterpart_of(declared[position], sent) != nullptr)
+    return nullptr;
+  return &declared[position];
+}
+
+std::optional<SentCall> split_call(std::string_view payload) {
+  constexpr size_t kValuesMax = 4096;
+  In in(payload);
+  size_t count = in.array();
+  if (count-- == 0 || count > kValuesMax) return std::nullopt;
+  SentCall call{.method = in.text()};
+  if (take_names_mark(&in, count)) {
+    count -= wire::kArgumentNamesElements;
+    In names(in.value());
+    if (!names.next_is_map()) {
+      if (names.array() != count) return std::nullopt;
+      while (call.arguments.size() < count)
+        call.arguments.push_back({.name = std::string(names->take_nil() ? "" : names.text())});
+    } else if (names.map() == 1) {
+      if (Result<Method> client = parse_client_method(names.text()))
+        call.arguments = std::move(client->arguments);
+    }
+    if (names.failed() || call.arguments.size() < count) return std::nullopt;
+  }
+  call.values = in.values(count);
+  return in->at_end() ? std::optional(std::move(call)) : std::nullopt;
+}
+
+std::string with_declaration(std::string_view call, std::string_view declaration) {
+  In in(call);
+  size_t count = in.array();
+  const std::string_view method = in.value();
+  if (count == 0 || in.failed()) return std::string(call);
+  const bool has_names = take_names_mark(&in, count - 1);
+  if (!has_names) count += wire::kArgumentNamesElements;
+  std::string payload;
+  Out out(&payload);
+  out.array(count).raw(method).raw(wire::kArgumentNamesMark).map(1).text(declaration);
+  out.raw(has_names ? "" : kNil).raw(in.rest());
+  return payload;
+}
+
+void resolve_argument_names(const Definition& definition, Call* call) {
+  const bool is_query = call->kind == Call::Kind::query;
+  if (!is_query && call->kind != Call::Kind::command) return;
+  In in(call->payload.view());
+  const size_t count = in.array();
+  const std::string_view name = in.text();
+  if (count == 0 || !take_names_mark(&in, count - 1)) return;
+  const Method* method =
+      definition.find(is_query ? Method::Kind::query : Method::Kind::command, name);
+  if (method == nullptr) return;
+  std::string payload;
+  Out out(&payload);
+  out.array(1 + method->arguments.size()).text(name);
+  const Status read =
+      arguments_by_name(method->arguments, &in, count - 1 - wire::kArgumentNamesElements, &out);
+  if (read.is_ok())
+    call->payload = Bytes::adopt(std::move(payload));
+  else
+    call->failure = Bytes::adopt("wrong arguments: " + read.text());
+}
+
+}  // namespace raftcs::tables

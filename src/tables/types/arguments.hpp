@@ -1,0 +1,33 @@
+// arguments.hpp: matches the arguments of a call with those that the running code declares.
+#pragma once
+
+#include "tables/types/batch.hpp"
+#include "tables/types/definition.hpp"
+
+namespace raftcs::tables {
+
+// `in` has the `count` elements of a call that follow the method's name. Appends the canonical
+// array of all declared arguments, with defaults for those that the caller has omitted.
+Status read_arguments(const Method& method, In* in, size_t count, Out* out);
+
+// The one of `declared` that takes argument `position` of a client that declares `sent`, or null.
+// An argument whose name is unknown keeps its position, unless another one has that by its name.
+const Field* argument_for(const std::vector<Field>& sent, size_t position,
+                          const std::vector<Field>& declared);
+
+struct SentCall {
+  std::string_view method{};
+  std::vector<std::string_view> values{};
+  std::vector<Field> arguments{};  // at least one for each value, or none if they go by position
+};
+// Nothing: no method would take this call.
+std::optional<SentCall> split_call(std::string_view payload);
+
+// The same call with the client's declaration of its method, by which read_arguments() adapts it.
+std::string with_declaration(std::string_view call, std::string_view declaration);
+
+// Rewrites a call with names for a worker of release 0.5, which takes arguments only by position.
+// The call fails if its arguments do not match.
+void resolve_argument_names(const Definition& definition, Call* call);
+
+}  // namespace raftcs::tables

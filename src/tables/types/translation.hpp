@@ -1,0 +1,30 @@
+// translation.hpp: converts the records of a call between two versions of a service's code.
+//
+// See docs/extend/changing-methods.md. Only the names and the presence of fields change. A value of
+// another type is copied, and its reader refuses it.
+#pragma once
+
+#include "tables/types/definition.hpp"
+
+namespace raftcs::tables {
+
+// A client's declaration of one command or query. An argument keeps its default only if that value
+// means that the caller has not passed it.
+Result<Method> parse_client_method(std::string_view declaration);
+
+// The field that has a present or former name of `field`, or null.
+const Field* counterpart_of(const Field& field, const std::vector<Field>& among);
+bool is_default_of(const Field& field, std::string_view value);
+
+// Gives fields the service's names, and omits those that it lacks if they have their defaults.
+Result<std::string> translate_argument(const Type& client, const Type& service,
+                                       std::string_view value);
+
+// Whether a record in the result lacks a field of `client`. It allocates nothing.
+bool lacks_fields(const Type& client, std::string_view result);
+// Gives fields the client's names, and adds the defaults of missing ones. Fails if a missing field
+// may be present under another name, which a newer `service` can settle. An unknown one is nil.
+Result<std::string> translate_result(const Type& client, const Type& service,
+                                     std::string_view result);
+
+}  // namespace raftcs::tables

@@ -6,8 +6,8 @@ LD_LIBRARY_PATH; the one that was installed under the same prefix as this packag
 system's loader finds. A file that was named but cannot be loaded is an error: another library is
 never taken in its place.
 
-What must hold: the library has the major version of the declarations and at least their minor
-version, so that every declared function is there.
+What must hold: the library has the major version of the declarations and at least the minor version
+OLDEST_MINOR. Functions that were added later are checked where they are used.
 """
 from __future__ import annotations
 
@@ -19,6 +19,7 @@ from . import _ffi
 
 
 INSTALLED = f"libraftcs.so.{_ffi.HEADER_VERSION_MAJOR}"
+OLDEST_MINOR = 5  # Release 0.6 reports this too.
 
 
 def _find() -> str:
@@ -50,10 +51,10 @@ def _checked(api: _ffi.Api, path: str) -> _ffi.Api:
         raise ImportError(f"{path} is not libraftcs")
     version = api.raftcs_version()
     major, minor = version >> 24, version >> 16 & 0xFF
-    if major != _ffi.HEADER_VERSION_MAJOR or minor < _ffi.HEADER_VERSION_MINOR:
+    if major != _ffi.HEADER_VERSION_MAJOR or minor < OLDEST_MINOR:
         raise ImportError(
             f"{path} has version {major}.{minor}; this package needs "
-            f"{_ffi.HEADER_VERSION_MAJOR}.{_ffi.HEADER_VERSION_MINOR} or a later minor")
+            f"{_ffi.HEADER_VERSION_MAJOR}.{OLDEST_MINOR} or a later minor")
     return api
 
 

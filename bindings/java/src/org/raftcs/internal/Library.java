@@ -16,6 +16,9 @@ import java.nio.file.StandardCopyOption;
  * there is one.
  */
 final class Library {
+    // Release 0.6 reports this too. Later functions are checked where they are used.
+    private static final int OLDEST_MINOR = 5;
+
     private static final String OF_SYSTEM = "libraftcs.so." + Version.MAJOR;
 
     private Library() {}
@@ -66,12 +69,12 @@ final class Library {
         }
         long major = version >> 24;
         long minor = version >> 16 & 255;
-        if (major == Version.MAJOR && minor >= Version.MINOR) {
+        if (major == Version.MAJOR && minor >= OLDEST_MINOR) {
             return null;
         }
         return String.format(
                 "%s has version %d.%d, and this needs %d.%d or a later minor",
-                file, major, minor, Version.MAJOR, Version.MINOR);
+                file, major, minor, Version.MAJOR, OLDEST_MINOR);
     }
 
     private static String platform() {

@@ -11,6 +11,7 @@
 #include "tables/deploy/review.hpp"
 #include "tables/rows/row_access.hpp"
 #include "tables/rows/sweep.hpp"
+#include "tables/rows/tasks.hpp"
 #include "tables/schema/schema.hpp"
 #include "tables/schema/stored_rows.hpp"
 #include "tables/types/keys.hpp"

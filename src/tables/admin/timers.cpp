@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "tables/rows/tasks.hpp"
+
 namespace raftcs::tables {
 namespace {
 

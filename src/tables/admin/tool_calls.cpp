@@ -1,6 +1,7 @@
 // tool_calls.cpp: see tool_calls.hpp.
 #include "tables/admin/tool_calls.hpp"
 
+#include "tables/rows/tasks.hpp"
 #include "tables/schema/schema.hpp"
 #include "tables/schema/stored_rows.hpp"
 #include "tables/schema/stored_schema.hpp"

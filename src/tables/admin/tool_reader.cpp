@@ -10,6 +10,7 @@
 #include "tables/admin/tool_indexes.hpp"
 #include "tables/rows/row_access.hpp"
 #include "tables/rows/sweep.hpp"
+#include "tables/rows/tasks.hpp"
 #include "tables/types/description.hpp"
 #include "tables/types/index_fields.hpp"
 #include "tables/types/keys.hpp"

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "tables/rows/tasks.hpp"
 #include "tables/schema/stored_rows.hpp"
 #include "tables/types/keys.hpp"
 

@@ -6,6 +6,7 @@
 
 #include "base/statuses.hpp"
 #include "tables/c_values/value_method.hpp"
+#include "tables/rows/tasks.hpp"
 
 namespace raftcs::tables {
 namespace {

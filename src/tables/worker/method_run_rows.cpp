@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "tables/c_values/value_method.hpp"
+#include "tables/rows/tasks.hpp"
 #include "tables/types/keys.hpp"
 #include "tables/worker/fetched_values.hpp"
 #include "tables/worker/method_run.hpp"

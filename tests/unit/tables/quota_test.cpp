@@ -4,6 +4,7 @@
 #include "base/prng.hpp"
 #include "rig.hpp"
 #include "tables/rows/growth_meter.hpp"
+#include "tables/rows/tasks.hpp"
 
 namespace raftcs::tables::test::TEST_FILE {
 namespace {

@@ -3,6 +3,7 @@
 
 #include "base/prng.hpp"
 #include "rig.hpp"
+#include "tables/rows/tasks.hpp"
 #include "tables/types/keys.hpp"
 
 namespace raftcs::tables::test::TEST_FILE {

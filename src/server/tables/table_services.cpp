@@ -341,6 +341,9 @@ void TableServices::ask(QueryItem&& item, const rsm::NamesView* idempotency_keys
     return sessions_.requests.answer_queries(refusal);
   }
   if (tables::is_tool_call(item.payload.view())) {
+    const Connection* connection = clients_.find(item.conn);
+    // Without a caller to log, it must not pin a state that another connection could read.
+    if (connection == nullptr) return sessions_.requests.settle(item);
     const auto open_sessions = [this] {
       tables::SessionKeys all;
       sessions_.table.for_each(
@@ -355,6 +358,8 @@ void TableServices::ask(QueryItem&& item, const rsm::NamesView* idempotency_keys
         .keys = {.service = item.service, .of_cluster = idempotency_keys}};
     const tables::CallResult result =
         readers_.at(item.service).answer(item.payload.view(), item.session, node_.now, cluster);
+    audit_.queried(service->name(), node_.access.name_of(connection->key), item.payload.view(),
+                   result);
     std::vector<QueryDone> answer{
         {std::move(item), {{}, result.app_code, result.reply}, node_.applied}};
     return sessions_.requests.answer_queries(answer);

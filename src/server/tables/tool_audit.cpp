@@ -36,13 +36,25 @@ const char* describe_tool_command(std::string_view call, nlohmann::json* args) {
   return verb == "resume_timers" ? "timer_resume" : nullptr;
 }
 
-Status outcome_of_tool(const rsm::Reply& reply) {
-  if (reply.kind == rsm::ReplyKind::failed) return {RAFTCS_ERR_PLUGIN_FAILED, reply.data.str()};
-  if (reply.app_code == 0) return Status::ok();
-  tables::In refusal(reply.data.view());
+// A listing with a holder pins the state whose rows are read next.
+const char* describe_tool_query(std::string_view call) {
+  if (tables::begins_export(call)) return "service_export";
+  if (tables::tool_verb(call) != "list") return nullptr;
+  tables::In in(tables::tool_arguments(call));
+  return in->read_uint("", UINT64_MAX) != 0 ? "table_read" : nullptr;
+}
+
+Status outcome_of_tool(int32_t app_code, const Bytes& reply) {
+  if (app_code == 0) return Status::ok();
+  tables::In refusal(reply.view());
   refusal.array();
   refusal.value();
-  return {-reply.app_code, std::string(refusal.text())};
+  return {-app_code, std::string(refusal.text())};
+}
+
+Status outcome_of_tool(const rsm::Reply& reply) {
+  if (reply.kind == rsm::ReplyKind::failed) return {RAFTCS_ERR_PLUGIN_FAILED, reply.data.str()};
+  return outcome_of_tool(reply.app_code, reply.data);
 }
 
 }  // namespace
@@ -62,6 +74,14 @@ void ToolAudit::answered(const std::string& service, const tables::Request& requ
       audit_.end(audit_.begin(request.caller.str(), verb, text_of(args)), outcome_of_tool(*reply));
   if (args.contains("id") && std::exchange(last_lines_[command.session], line) == line) return;
   node_.log_line(RAFTCS_LOG_INFO, std::move(line));
+}
+
+void ToolAudit::queried(const std::string& service, const std::string& caller,
+                        std::string_view call, const tables::CallResult& result) {
+  const char* verb = describe_tool_query(call);
+  if (verb == nullptr) return;
+  const uint64_t id = audit_.begin(caller, verb, text_of(nlohmann::json{{"name", service}}));
+  node_.log_line(RAFTCS_LOG_INFO, audit_.end(id, outcome_of_tool(result.app_code, result.reply)));
 }
 
 }  // namespace raftcs::server

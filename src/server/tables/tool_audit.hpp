@@ -1,4 +1,4 @@
-// tool_audit.hpp: writes the commands that bypass a service's methods to the audit log.
+// tool_audit.hpp: writes the calls that bypass a service's methods to the audit log.
 //
 // Threads: none.
 #pragma once
@@ -19,6 +19,9 @@ class ToolAudit {
   // `replies` were applied together with the command.
   void answered(const std::string& service, const tables::Request& request,
                 const std::vector<rsm::Reply>& replies);
+  // Logs a query if it begins an export or a scan.
+  void queried(const std::string& service, const std::string& caller, std::string_view call,
+               const tables::CallResult& result);
   void session_ended(SessionNum session) { last_lines_.erase(session); }
   void lost_leadership() { last_lines_.clear(); }
 

@@ -114,7 +114,7 @@ Applier::PushRoom Applier::push_room(const raftcs_sink_t* sink, uint64_t session
 }
 
 void Applier::store_push(Service& service, Session& to, Bytes payload) {
-  out_->pushes.push_back({to.num, to.last_push().next(), payload, now_});
+  out_->pushes.push_back({to.num, to.last_push().next(), payload, now_, service.num});
   to.push_bytes += payload.size();
   service.push_bytes += payload.size();
   to.pushes.push_back({service.num, now_, std::move(payload)});

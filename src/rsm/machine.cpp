@@ -446,7 +446,7 @@ std::vector<Push> Machine::pushes_after(SessionNum num, PushId after, size_t cou
     const StoredPush& p = session->pushes[i];
     bytes += p.payload.size();
     if (bytes > bytes_max && !found.empty()) break;
-    found.push_back({num, session->acked_push + i + 1, p.payload, p.created});
+    found.push_back({num, session->acked_push + i + 1, p.payload, p.created, p.service});
   }
   return found;
 }

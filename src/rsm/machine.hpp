@@ -165,6 +165,7 @@ struct Push {
   PushId id;
   Bytes payload;
   LogTime created;
+  ServiceNum service{};
 };
 struct PresenceChanged {
   SessionNum num;

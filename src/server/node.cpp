@@ -393,7 +393,10 @@ void Node::client_frame(net::ConnId conn, const Bytes& frame, Mono now, const Cu
     impl_->gateway_.frame(conn, key, frame, now);
 }
 void Node::set_access(Access::List list) {
+  const Access::List before = impl_->node_.access.list();
   impl_->node_.access.set(std::move(list));
+  impl_->sessions_.revocation.access_changed(before);
+  impl_->clients_.take_frames();  // before the connections of removed keys are forgotten
   impl_->gateway_.access_changed();
   impl_->relays_.access_changed();
 }

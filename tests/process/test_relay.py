@@ -2,6 +2,7 @@
 """A client that reaches one member only does everything through it: commands, queries, pushes and
 administration, while leaders change, with large values and with keys."""
 import json
+import signal
 import time
 import unittest
 
@@ -110,6 +111,19 @@ class RelayWithKeys(KeyFiles):
             self.be('bob', ['server'])
             self.assertEqual(self.done(support.cli(*here, 'kv', 'get', 'a')), '1\n')
             self.assertIn('may not write', self.done(support.cli(*here, 'kv', 'put', 'a', '2'), 1))
+
+            # A relayed watch ends with its permission.
+            watch = self.enterContext(cluster.start_cli('kv', 'watch', 'a'))
+            self.addCleanup(watch.kill)
+            self.assertIn('put', watch.stdout.readline())
+            self.allow(bob='read:app')
+            for server in cluster.servers.values():
+                server.process.send_signal(signal.SIGHUP)
+                server.says('keys were reloaded')
+            self.be('alice', ['server'])
+            self.done(support.cli(*here, 'kv', 'put', 'a', 'secret'))
+            self.assertEqual(watch.stdout.readline(), '')
+            self.assertIn('the session is lost', watch.stderr.read())
 
 
 # Do not repeat the inherited tests; test_keys.py runs them.

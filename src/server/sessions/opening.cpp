@@ -203,6 +203,7 @@ void Opening::started(const rsm::SessionStarted& started, Mono now) {
   }
   Session& s = sessions_.add(started.num, started.id, started.proof, started.timeout_ms);
   s.key_name = key_name_in(started.capabilities);
+  if (waiting) s.opened_here_in = node_.view.term;
   liveness_.started(s, now);
   if (conn == nullptr) return;
   bind(*conn, *waiting, s, PushId(), now);

@@ -54,7 +54,7 @@ void Pushes::deliver(rsm::Push& push) {
     return;
   }
   Connection* conn = clients_.find(s.conn);
-  if (conn == nullptr) return;
+  if (conn == nullptr || !revocation_.admit_push(s, conn->key, push.service)) return;
   s.pushes.sent = push.id;
   s.pushes.unacked_sizes.push_back(static_cast<uint32_t>(push.payload.size()));
   s.pushes.unacked_bytes += push.payload.size();
@@ -99,7 +99,7 @@ void Pushes::fetched(PushesFetched& fetched) {
   acknowledged(s, fetched.acked);
   for (rsm::Push& push : fetched.pushes) {
     deliver(push);
-    if (s.pushes.fetch_epoch != 0) return;
+    if (!s.bound || s.pushes.fetch_epoch != 0) return;
     if (s.pushes.behind) break;
   }
   // A fetch is bounded, and newer ones may have come since: look again until it is empty.

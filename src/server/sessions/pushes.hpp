@@ -4,14 +4,20 @@
 #include <vector>
 
 #include "server/sessions/proposals.hpp"
+#include "server/sessions/revocation.hpp"
 #include "server/sessions/session_table.hpp"
 
 namespace raftcs::server {
 
 class Pushes {
  public:
-  Pushes(NodeState& node, Clients& clients, SessionTable& sessions, Proposals& proposals)
-      : node_(node), clients_(clients), sessions_(sessions), proposals_(proposals) {}
+  Pushes(NodeState& node, Clients& clients, SessionTable& sessions, Proposals& proposals,
+         Revocation& revocation)
+      : node_(node),
+        clients_(clients),
+        sessions_(sessions),
+        proposals_(proposals),
+        revocation_(revocation) {}
 
   // Delivery to a new binding starts after the last push that its client has received.
   void begin(Session& s, PushId received);
@@ -35,6 +41,7 @@ class Pushes {
   Clients& clients_;
   SessionTable& sessions_;
   Proposals& proposals_;
+  Revocation& revocation_;
   std::vector<SessionNum> acks_due_;  // session numbers, because many sessions may end meanwhile
   Mono ack_at_;
 };

@@ -4,6 +4,7 @@
 // What must hold: a session is bound to one channel at most, and that channel to it alone.
 #pragma once
 
+#include <map>
 #include <unordered_map>
 
 #include "rsm/ring.hpp"
@@ -28,6 +29,13 @@ struct Session {
   RequestId highest_evaluated;  // of its commands that this node has passed to table services
   RequestId last_after_gap;     // the latest of those that may have passed a lower id
   PendingCalls pending;         // admitted by this leader
+
+  struct Use {
+    bool has_written = false;  // it has sent a command that is not a subscription
+    bool has_vouched = false;
+  };
+  std::map<ServiceNum, Use> uses;  // its commands and pushes on this node, if keys are required
+  Term opened_here_in;             // `uses` is complete while this term lasts
 
   bool bound = false;
   net::ConnId conn = 0;

@@ -28,7 +28,8 @@ Sessions::Sessions(NodeState& node, Clients& clients, const LeadershipTransfer& 
     : admission(admission_limits(node.options)),
       table(node, clients),
       proposals(node, admission),
-      pushes(node, clients, table, proposals),
+      revocation(node, table, proposals, clients),
+      pushes(node, clients, table, proposals, revocation),
       liveness(node, table, proposals, now),
       timers(node, clients, table, proposals),
       opening(node, clients, transfer, table, proposals, admission, pushes, liveness),
@@ -77,10 +78,12 @@ void Sessions::restored(const Restored& restored) {
   liveness.forget_all();
   pushes.forget_acks();
   table.restore(restored.sessions);
+  revocation.restored(restored);
 }
 
 void Sessions::applied(ApplyDone& done, Mono now) {
   proposals.applied(now);
+  revocation.applied(done.output);
   for (const auto& started : done.output.sessions_started) opening.started(started, now);
   for (const auto& taken : done.output.takeovers) opening.taken(taken, now);
   requests.answer_replies(done.output.replies);

@@ -7,6 +7,7 @@
 #include "server/sessions/proposals.hpp"
 #include "server/sessions/pushes.hpp"
 #include "server/sessions/requests.hpp"
+#include "server/sessions/revocation.hpp"
 #include "server/sessions/session_facts.hpp"
 #include "server/sessions/session_table.hpp"
 #include "server/sessions/timers.hpp"
@@ -60,6 +61,7 @@ struct Sessions {
   Admission admission;
   SessionTable table;
   Proposals proposals;
+  Revocation revocation;
   Pushes pushes;
   Liveness liveness;
   Timers timers;

@@ -78,7 +78,11 @@ TEST(Access, PermissionChangesApplyImmediately) {
   w.cluster.settle();
   EXPECT_EQ(w.bob.all<wire::Response>().size(), 1u);
   w.cluster.node(1).set_access(list(line('c', "bob read")));
-  w.bob.command(1, 2);
+  w.cluster.settle();
+  // That session has written, so it may hold a lock.
+  EXPECT_EQ(w.bob.last<wire::SessionClosed>().value().reason, wire::CloseReason::closed);
+  ASSERT_TRUE(w.bob.create(2, 9));
+  w.bob.command(2, 1);
   w.cluster.settle();
   const auto refused = w.bob.last<wire::RequestError>();
   ASSERT_TRUE(refused);
@@ -87,7 +91,7 @@ TEST(Access, PermissionChangesApplyImmediately) {
             "the key 'bob' may not write to service 'ledger': security.allow gives it read");
   // X11: bob may have missed the refusal, so the next command must not overtake that one.
   w.cluster.node(1).set_access(list(line('c', "bob read,write")));
-  w.bob.command(1, 3);
+  w.bob.command(2, 2);
   w.cluster.settle();
   EXPECT_EQ(w.bob.last<wire::RequestError>()->status, RAFTCS_ERR_BUSY);
   // alice's keys are no longer listed, so her frames are ignored.

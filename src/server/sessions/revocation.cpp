@@ -1,0 +1,122 @@
+// revocation.cpp: see revocation.hpp.
+#include "server/sessions/revocation.hpp"
+
+#include <utility>
+
+namespace raftcs::server {
+namespace {
+
+// The role write may send any command, including subscriptions. An administrator's tools open
+// sessions with table services, whose hooks may push to every session.
+bool may_receive_pushes(const config::Grant& grant, const std::string& service, bool has_tables) {
+  return grant.has(config::Role::read, service) || grant.has(config::Role::write, service) ||
+         (has_tables && grant.has(config::Role::admin));
+}
+
+// Finds the grant under which a session runs.
+class SessionGrants {
+ public:
+  explicit SessionGrants(const config::AllowList& list) : by_key_(list) {
+    for (const auto& [key, grant] : list) {
+      config::Grant& all = by_name_[grant.name];
+      all.name = grant.name;
+      all.roles |= grant.roles;
+      for (const auto& [service, roles] : grant.services) all.services[service] |= roles;
+    }
+  }
+
+  // Without a connection whose key is listed, any key of the session's name may continue it.
+  const config::Grant* find(const Session& s, const Connection* connection) const {
+    if (connection != nullptr)
+      if (const auto own = by_key_.find(connection->key); own != by_key_.end()) return &own->second;
+    const auto named = by_name_.find(s.key_name);
+    return named == by_name_.end() ? nullptr : &named->second;
+  }
+
+ private:
+  const config::AllowList& by_key_;
+  std::map<std::string, config::Grant> by_name_;
+};
+
+}  // namespace
+
+void Revocation::restored(const Restored& restored) {
+  for (const rsm::ServiceInfo& each : restored.services)
+    senders_[each.num] = {each.name, each.tables};
+}
+
+void Revocation::applied(const rsm::ApplyOutput& output) {
+  for (const rsm::ServiceCreated& each : output.services_created)
+    if (each.num) senders_.try_emplace(each.num, Sender{each.name, each.tables});
+  for (const rsm::ServiceRenamed& each : output.services_renamed)
+    senders_[each.num].name = each.name;
+}
+
+// A service that was dropped before the snapshot has no name, so it takes a role for all services.
+bool Revocation::admit_push(Session& s, const CurveKey& key, ServiceNum service) {
+  const Access::List& list = node_.access.list();
+  if (list == nullptr) return true;
+  const Sender& sender = senders_[service];
+  const auto listed = list->find(key);
+  if (listed != list->end() && may_receive_pushes(listed->second, sender.name, sender.has_tables)) {
+    s.uses.try_emplace(service);
+    return true;
+  }
+  // A service may push to a session unasked, as a queue does to a worker. That client would reopen
+  // its session in a tight loop, so it finds out only with its next request or keep-alive.
+  if (s.uses.empty() && s.opened_here_in == node_.view.term) sessions_.unbind(s);
+  end(s, "may not receive the pushes of service '" + sender.name + "'");
+  return false;
+}
+
+void Revocation::access_changed(const Access::List& before) {
+  if (before == nullptr || node_.access.list() == nullptr || !node_.leads()) return;
+  const SessionGrants old_grants(*before), new_grants(*node_.access.list());
+  sessions_.for_each([&](Session& s) {
+    const Connection* connection = s.bound ? clients_.find(s.conn) : nullptr;
+    const config::Grant* had = old_grants.find(s, connection);
+    const config::Grant* has = new_grants.find(s, connection);
+    if (had == nullptr) return;
+    if (has == nullptr || has->name != had->name) return end(s, "was removed or renamed");
+    if (const std::string lost = lost_permission(s, *had, *has); !lost.empty())
+      end(s, "may no longer " + lost);
+  });
+}
+
+// What a session did under an earlier leader is unknown, so it may hold something in any service.
+// Its subscriptions need no such caution, because each push is checked.
+std::string Revocation::lost_permission(const Session& s, const config::Grant& before,
+                                        const config::Grant& after) const {
+  using config::Role;
+  if (before.roles == after.roles && before.services == after.services) return {};
+  const bool is_inherited = s.opened_here_in != node_.view.term;
+  for (const auto& [name, service] : node_.services) {
+    const auto use = s.uses.find(service.num);
+    const bool is_used = use != s.uses.end();
+    if (is_used && may_receive_pushes(before, name, service.tables) &&
+        !may_receive_pushes(after, name, service.tables))
+      return "use service '" + name + "'";
+    const Session::Use how = is_used ? use->second : Session::Use();
+    if ((is_inherited || how.has_written) && before.has(Role::write, name) &&
+        !after.has(Role::write, name))
+      return "write to service '" + name + "'";
+    if ((is_inherited || how.has_vouched) && before.has(Role::vouch) && !after.has(Role::vouch))
+      return "name a user";
+  }
+  return {};
+}
+
+// The client is notified first, because a removed key is about to lose its connection. If the
+// proposal is lost, the abandoned session expires.
+void Revocation::end(Session& s, const std::string& reason) {
+  sessions_.drop_binding(s, wire::CloseReason::closed);
+  if (s.pushes.ack_due) proposals_.add(rsm::Acknowledge{s.num, s.pushes.ack_to});
+  proposals_.add(rsm::CloseSession{s.num});
+  std::string line = logged_.tell(s.key_name,
+                                  single_line("ended session " + to_string(s.num) + ": its key '" +
+                                              s.key_name + "' " + reason + "; see security.allow"),
+                                  node_.now);
+  if (!line.empty()) node_.log_line(RAFTCS_LOG_WARNING, std::move(line));
+}
+
+}  // namespace raftcs::server

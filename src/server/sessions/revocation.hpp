@@ -1,0 +1,53 @@
+// revocation.hpp: the leader ends the sessions that have outlived a permission of their key.
+//
+// A command can leave something behind that lasts as long as its session, such as a lock or a
+// subscription. Only the service knows what, and pushes are numbered without gaps, so the whole
+// session has to end. The log gets an ordinary CloseSession.
+//
+// Invariant: no push is sent to a key that may not use the service which made it.
+//
+// Threads: none.
+#pragma once
+
+#include <map>
+#include <string>
+
+#include "server/sessions/proposals.hpp"
+#include "server/sessions/session_table.hpp"
+
+namespace raftcs::server {
+
+class Revocation {
+ public:
+  Revocation(NodeState& node, SessionTable& sessions, Proposals& proposals, Clients& clients)
+      : node_(node), sessions_(sessions), proposals_(proposals), clients_(clients) {}
+
+  void restored(const Restored& restored);
+  void applied(const rsm::ApplyOutput& output);  // before its pushes are delivered
+
+  // Returns false if it has ended the session instead.
+  bool admit_push(Session& s, const CurveKey& key, ServiceNum service);
+  void access_changed(const Access::List& before);
+
+ private:
+  struct Sender {
+    std::string name;
+    bool has_tables = false;
+  };
+
+  // Returns the permission that the session relies on and has lost, or an empty string.
+  std::string lost_permission(const Session& s, const config::Grant& before,
+                              const config::Grant& after) const;
+  void end(Session& s, const std::string& reason);
+
+  NodeState& node_;
+  SessionTable& sessions_;
+  Proposals& proposals_;
+  Clients& clients_;
+  // NodeState::services is updated only after the pushes, and lacks the dropped services, whose
+  // stored pushes are still delivered.
+  std::map<ServiceNum, Sender> senders_;
+  Repeats logged_;  // by key name
+};
+
+}  // namespace raftcs::server

@@ -70,9 +70,15 @@ std::optional<Answer> refuse_foreign(const Head& head, const std::vector<std::st
                             ".");
   const bool is_foreign =
       !head.fetch_site.empty() && head.fetch_site != "same-origin" && head.fetch_site != "none";
-  if (is_foreign || !is_same_origin(head))
+  if (is_foreign)
     return problem(403,
                    "Cross-origin requests are not allowed. Call the gateway from your own server.");
+  if (!is_same_origin(head))
+    return problem(403, "Cross-origin requests are not allowed: the header Origin is '" +
+                            std::string(head.origin.substr(0, 80)) + "', but Host is '" +
+                            std::string(head.host.substr(0, 80)) +
+                            "'. A reverse proxy must forward Host with its port. In nginx, use: "
+                            "proxy_set_header Host $http_host;");
   return std::nullopt;
 }
 

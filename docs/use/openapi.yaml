@@ -139,7 +139,7 @@ paths:
           schema: {type: string}
         - name: watch
           in: query
-          description: "1: a stream of server-sent events: put, delete, current and reset."
+          description: "1: a stream of server-sent events: put, delete, current, reset and problem."
           schema: {type: integer, enum: [0, 1]}
         - name: from
           in: query

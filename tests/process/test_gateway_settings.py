@@ -85,6 +85,10 @@ class SettingsTest(unittest.TestCase):
         self.tokens.write_text(f'{TOKEN} reader read\n', 'utf-16')
         self.assert_does_not_start('UTF-8', '--tokens', str(self.tokens))
 
+    def test_a_file_without_tokens_prevents_the_start(self) -> None:
+        self.tokens.write_text('# nobody\n')
+        self.assert_does_not_start('no token', '--tokens', str(self.tokens))
+
     def test_signals_work_after_a_failed_reload(self) -> None:
         with Gateway(self.cluster.endpoints, '--tokens', self.tokens) as gateway:
             self.addCleanup(gateway.process.kill)

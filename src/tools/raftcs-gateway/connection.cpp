@@ -231,7 +231,9 @@ class Connection : public ConnectionLimiter::Member,
     http::async_read_some(*stream_, buffer_, *parser_, [self = self()](const Error& error, size_t) {
       if (error) return self->is_open() ? self->refuse(answer_to(error)) : void();
       self->around_.crowd.set_bytes(*self, self->parser_->get().body().size());
-      self->parser_->is_done() ? self->run() : self->read_body();
+      if (!self->parser_->is_done()) return self->read_body();
+      auto refused = self->around_.gateway.authorize(&self->request_);
+      refused ? self->refuse(std::move(*refused)) : self->run();
     });
   }
 

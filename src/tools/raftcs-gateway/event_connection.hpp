@@ -77,8 +77,7 @@ class EventConnection : public ConnectionLimiter::Member,
     }
     const std::optional<Answer>& refusal = subscription_->refusal();
     if (!refusal || std::exchange(is_refused_, true)) return;
-    // After the first event an error can only close the stream. The reader's retry gets the error.
-    write(has_head_ ? "" : head_text(*refusal, false) + refusal->body);
+    write(has_head_ ? problem_event(*refusal) : head_text(*refusal, false) + refusal->body);
   }
 
   void write(std::string text) {

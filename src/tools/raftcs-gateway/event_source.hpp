@@ -11,6 +11,11 @@
 
 namespace gateway {
 
+// It is not named "error", which a browser's EventSource uses for a lost connection.
+inline std::string problem_event(const Answer& answer) {
+  return "event: problem\ndata: " + answer.body + "\n";
+}
+
 class EventSource {
  public:
   EventSource() = default;
@@ -21,6 +26,8 @@ class EventSource {
   // `wake` is called when there is something to take, or a refusal.
   virtual void begin(std::function<void()> wake) = 0;
   virtual void end() = 0;
+  // Discards the buffered events, and ends the stream with this problem.
+  virtual void refuse(Answer answer) = 0;
 
   // Removes and returns the buffered events. It is called again once they are written.
   virtual std::string take() = 0;

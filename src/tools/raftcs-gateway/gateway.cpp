@@ -120,30 +120,35 @@ std::optional<Answer> Gateway::refuse(const Grant* grant, Role role, const std::
                           wanted + ":" + service + ".");
 }
 
+std::optional<Answer> Gateway::authorize(Accepted* request) const {
+  const Route& route = request->route;
+  if (!tokens_ || route.action == Action::description || route.action == Action::health)
+    return std::nullopt;
+  const std::shared_ptr<const Grant> grant = tokens_->find(request->authorization);
+  if (request->grant != nullptr && (grant == nullptr || grant->name != request->grant->name))
+    return problem(401, "The token was removed or renamed. Connect with a valid one.");
+  if (grant == nullptr)
+    return problem(401,
+                   "The header Authorization: Bearer TOKEN is needed, with a token that the "
+                   "gateway knows.");
+  request->grant = grant;
+  if (vouches_) request->user = grant->name;
+  // Whether SQL writes is known only later, and the write role may read too. The role for a
+  // method is checked again once its kind is known.
+  const bool takes_either_role = route.action == Action::sql || route.action == Action::methods ||
+                                 route.action == Action::openapi || route.action == Action::invoke;
+  if (takes_either_role && grant->has(Role::write, route.service)) return std::nullopt;
+  return refuse(grant.get(), route.writes() ? Role::write : Role::read, route.service);
+}
+
 std::variant<Accepted, Answer> Gateway::receive(const Head& head) const {
   if (auto foreign = refuse_foreign(head, names_)) return std::move(*foreign);
   auto routed = route_of(head.method, head.target);
   if (auto* nowhere = std::get_if<Answer>(&routed)) return std::move(*nowhere);
   Accepted request{.route = std::get<Route>(std::move(routed))};
   const Route& route = request.route;
-  if (!tokens_.empty() && route.action != Action::description && route.action != Action::health) {
-    request.grant = tokens_.find(head.authorization);
-    if (request.grant == nullptr)
-      return problem(401,
-                     "The header Authorization: Bearer TOKEN is needed, with a token that the "
-                     "gateway knows.");
-    if (vouches_) request.user = request.grant->name;
-    const Role role = route.writes() ? Role::write : Role::read;
-    // Whether SQL writes is known only later, and the write role may read too. The role for a
-    // method is checked again once its kind is known.
-    const bool takes_either_role = route.action == Action::sql || route.action == Action::methods ||
-                                   route.action == Action::openapi ||
-                                   route.action == Action::invoke;
-    const bool is_open = takes_either_role && request.grant->has(Role::write, route.service);
-    if (!is_open)
-      if (auto refused = refuse(request.grant.get(), role, route.service))
-        return std::move(*refused);
-  }
+  request.authorization = head.authorization;
+  if (auto refused = authorize(&request)) return std::move(*refused);
   auto key = idempotency_key_of(head);
   if (auto* wrong = std::get_if<Answer>(&key)) return std::move(*wrong);
   if (const std::string& its = std::get<std::string>(key); !its.empty())
@@ -151,7 +156,6 @@ std::variant<Accepted, Answer> Gateway::receive(const Head& head) const {
   if (auto decided = check_conditions(head, route)) return std::move(*decided);
   request.conditions = head.conditions;
   request.last_event_id = head.last_event_id;
-  if (route.action == Action::live_query) request.authorization = head.authorization;
   request.as_json = head.wants_json();
   return request;
 }
@@ -258,20 +262,26 @@ void Gateway::run_sql(const Accepted& request, std::string_view body, Done done)
 
 void Gateway::set_tokens(Tokens tokens) {
   tokens_ = std::move(tokens);
-  for (LiveQuery* query : *live_queries_) query->check_token(tokens_);
+  for (Streams* all : {subscriptions_.get(), live_queries_.get()})
+    for (auto& [source, request] : *all)
+      if (auto refused = authorize(&request)) source->refuse(std::move(*refused));
+}
+
+template <class Source>
+std::shared_ptr<EventSource> Gateway::track(std::unique_ptr<Source> source, const Accepted& request,
+                                            const std::shared_ptr<Streams>& all) {
+  all->emplace(source.get(), request);
+  return std::shared_ptr<Source>(source.release(), [all](Source* ended) {
+    all->erase(ended);
+    delete ended;
+  });
 }
 
 std::variant<std::shared_ptr<EventSource>, Answer> Gateway::watch_query(const Accepted& request) {
   if (live_queries_->size() >= kLiveQueriesMax)
     return problem(503, "The limit of 2,000 live queries is reached. Retry later.", "not_applied");
-  const auto forget = [all = live_queries_](LiveQuery* query) {
-    all->erase(query);
-    delete query;
-  };
   try {
-    const std::shared_ptr<LiveQuery> made(new LiveQuery(cluster_, request), forget);
-    live_queries_->insert(made.get());
-    return made;
+    return track(std::make_unique<LiveQuery>(cluster_, request), request, live_queries_);
   } catch (const raftcs::Error& error) {
     return failure({.status = error.status(), .text = error.text()}, Repetition::harmless);
   }
@@ -286,16 +296,12 @@ std::variant<std::shared_ptr<EventSource>, Answer> Gateway::watch(const Accepted
     from = ChangeStream::place_of(request.last_event_id);
     if (!from) return problem(400, "The Last-Event-ID was not issued by this gateway.");
   }
-  if (*subscriptions_ >= kSubscriptionsMax)
+  if (subscriptions_->size() >= kSubscriptionsMax)
     return problem(503, "The limit of 2,000 change streams is reached. Retry later.",
                    "not_applied");
-  ++*subscriptions_;
-  auto* made =
-      new Subscription(cluster_, route.service, ChangeStream(route.key, route.is_prefix, from));
-  return std::shared_ptr<Subscription>(made, [count = subscriptions_](Subscription* each) {
-    delete each;
-    --*count;
-  });
+  ChangeStream changes(route.key, route.is_prefix, from);
+  return track(std::make_unique<Subscription>(cluster_, route.service, std::move(changes)), request,
+               subscriptions_);
 }
 
 }  // namespace gateway

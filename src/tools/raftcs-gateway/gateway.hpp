@@ -4,9 +4,9 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -30,26 +30,28 @@ struct Accepted {
   Conditions conditions{};
   std::string last_event_id{};
   bool as_json = false;
-  std::string authorization{};  // of a live query, whose token is checked again
+  std::string authorization{};  // for checking the token again
 };
-
-class LiveQuery;
 
 class Gateway {
  public:
   using Done = std::function<void(Answer)>;
 
-  // With empty `tokens`, every request is allowed.
-  Gateway(Cluster& cluster, Tokens tokens, std::vector<std::string> names, bool vouches)
+  // Without `tokens`, every request is allowed. An empty set allows none.
+  Gateway(Cluster& cluster, std::optional<Tokens> tokens, std::vector<std::string> names,
+          bool vouches)
       : cluster_(cluster),
         tokens_(std::move(tokens)),
         names_(std::move(names)),
         vouches_(vouches) {}
 
-  void set_tokens(Tokens tokens);  // ends the live queries that they no longer allow
+  void set_tokens(Tokens tokens);  // ends the streams that they no longer allow
 
   // Accepts or rejects a request by its head, before the body is read.
   std::variant<Accepted, Answer> receive(const Head& head) const;
+  // Gives the request the present grant of its token, or returns the refusal. Whatever has waited
+  // for its client since receive() must pass this again.
+  std::optional<Answer> authorize(Accepted* request) const;
   // Runs any request except a watch. `done` may be called before this returns.
   void run(const Accepted& request, std::string_view body, Done done);
   // Returns the subscription, or an error response.
@@ -58,17 +60,23 @@ class Gateway {
   static std::optional<Answer> refuse(const Grant* grant, Role role, const std::string& service);
 
  private:
+  using Streams = std::map<EventSource*, Accepted>;
+
+  // The stream stays in `all` until it is destroyed.
+  template <class Source>
+  static std::shared_ptr<EventSource> track(std::unique_ptr<Source> source, const Accepted& request,
+                                            const std::shared_ptr<Streams>& all);
   std::variant<std::shared_ptr<EventSource>, Answer> watch_query(const Accepted& request);
   void run_kv(const Accepted& request, std::string_view body, Done done);
   void run_service(const Accepted& request, std::string_view body, Done done);
   void run_sql(const Accepted& request, std::string_view body, Done done);
 
   Cluster& cluster_;
-  Tokens tokens_;
+  std::optional<Tokens> tokens_;
   const std::vector<std::string> names_;
   const bool vouches_;
-  std::shared_ptr<size_t> subscriptions_ = std::make_shared<size_t>(0);
-  std::shared_ptr<std::set<LiveQuery*>> live_queries_ = std::make_shared<std::set<LiveQuery*>>();
+  std::shared_ptr<Streams> subscriptions_ = std::make_shared<Streams>();
+  std::shared_ptr<Streams> live_queries_ = std::make_shared<Streams>();
 };
 
 }  // namespace gateway

@@ -11,11 +11,6 @@ namespace gateway {
 
 namespace {
 
-// It is not named "error", which a browser's EventSource uses for a lost connection.
-std::string problem_event(const Answer& answer) {
-  return "event: problem\ndata: " + answer.body + "\n";
-}
-
 Answer problem_of_watch(const Reply& reply) {
   if (reply.done()) return problem(500, "The service's reply cannot be read.", "done");
   if (reply.status == RAFTCS_OK) return method_refusal(reply, Repetition::harmless);
@@ -56,15 +51,6 @@ void LiveQuery::end() {
 std::string LiveQuery::take() {
   if (unsent_.empty()) request_next();
   return std::exchange(unsent_, {});
-}
-
-void LiveQuery::check_token(const Tokens& tokens) {
-  if (request_.grant == nullptr) return;
-  const std::shared_ptr<const Grant> grant = tokens.find(request_.authorization);
-  if (grant == nullptr || grant->name != request_.grant->name)
-    return refuse(problem(401, "The token was removed or renamed. Connect with a valid one."));
-  if (auto refused = Gateway::refuse(grant.get(), Role::read, request_.route.service))
-    refuse(std::move(*refused));
 }
 
 std::optional<std::string> LiveQuery::encode(const tools::ServiceMethod* method) {
@@ -122,7 +108,7 @@ void LiveQuery::send(std::string event) {
 
 void LiveQuery::refuse(Answer answer) {
   if (refusal_) return;
-  unsent_ = problem_event(answer);
+  unsent_.clear();
   refusal_ = std::move(answer);
   wake_later();
 }

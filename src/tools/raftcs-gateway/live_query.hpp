@@ -22,12 +22,10 @@ class LiveQuery final : public EventSource, public std::enable_shared_from_this<
 
   void begin(std::function<void()> wake) override;
   void end() override;
+  void refuse(Answer answer) override;
   std::string take() override;
   bool has_begun() const override { return has_begun_; }
   const std::optional<Answer>& refusal() const override { return refusal_; }
-
-  // Ends the stream unless its token still has the same name, and may read.
-  void check_token(const Tokens& tokens);
 
  private:
   std::optional<std::string> encode(const tools::ServiceMethod* method);
@@ -35,7 +33,6 @@ class LiveQuery final : public EventSource, public std::enable_shared_from_this<
   void on_result(const raftcs::Event& event, const std::string& json);
   void on_error(const raftcs::Event& event);
   void send(std::string event);
-  void refuse(Answer answer);
   void wake_later();
 
   Cluster& cluster_;

@@ -15,6 +15,7 @@
 #include <cstdlib>
 #include <exception>
 #include <fstream>
+#include <optional>
 #include <string>
 
 #include "common/api.hpp"
@@ -52,8 +53,8 @@ size_t take_all_descriptors() {
   return std::min(kConnectionsMax, all > 4 * kOtherDescriptors ? all / 2 : all / 4);
 }
 
-gateway::Tokens read_tokens(const std::string& path) {
-  if (path.empty()) return {};
+std::optional<gateway::Tokens> read_tokens(const std::string& path) {
+  if (path.empty()) return std::nullopt;
   std::ifstream file(path, std::ios::binary);
   std::string text;
   for (std::string line; std::getline(file, line);) text += line + '\n';
@@ -62,6 +63,14 @@ gateway::Tokens read_tokens(const std::string& path) {
   if (const auto* wrong = std::get_if<std::string>(&tokens))
     throw Failure(tools::kUsage, path + ": " + *wrong);
   return std::get<gateway::Tokens>(std::move(tokens));
+}
+
+// A reload may revoke the last token, but a start without any is a mistake.
+std::optional<gateway::Tokens> read_first_tokens(const std::string& path) {
+  std::optional<gateway::Tokens> tokens = read_tokens(path);
+  if (tokens && tokens->empty())
+    throw Failure(tools::kUsage, path + ": it has no token, so every request would be refused");
+  return tokens;
 }
 
 gateway::Listener::Tls read_certificate(const Options& options) {
@@ -84,7 +93,7 @@ class Program {
   explicit Program(const Options& options)
       : options_(options),
         cluster_(io_, config_of(options), std::chrono::milliseconds{options.timeout_ms}),
-        gateway_(cluster_, read_tokens(options.tokens), options.names, options.vouch),
+        gateway_(cluster_, read_first_tokens(options.tokens), options.names, options.vouch),
         listener_(io_, listening_at(options), surroundings_, read_certificate(options)) {
     wait_for_signal();
   }
@@ -132,9 +141,12 @@ class Program {
   // Certificates and tokens change while it serves. On failure the old ones stay in force.
   void read_files_again() {
     try {
-      gateway::Tokens tokens = read_tokens(options_.tokens);
+      std::optional<gateway::Tokens> tokens = read_tokens(options_.tokens);
       listener_.set_tls(read_certificate(options_));
-      gateway_.set_tokens(std::move(tokens));
+      if (tokens && tokens->empty())
+        say(options_.tokens +
+            " has no token, so requests are refused until you add one and reload");
+      if (tokens) gateway_.set_tokens(std::move(*tokens));
       say("tokens and certificate were reloaded");
     } catch (const Failure& failure) {
       say(std::string("nothing was changed: ") + failure.what());

@@ -85,19 +85,26 @@ void Subscription::ask() {
 void Subscription::on_reply(const Reply& reply) {
   is_asking_ = false;
   if (reply.status != RAFTCS_OK) {
-    if (has_begun_) return start_session_later();
-    refusal_ = failure(reply, Repetition::harmless);
-  } else {
-    refusal_ = stream_.answered(reply);
+    const bool is_denied =
+        reply.status == RAFTCS_ERR_PERMISSION_DENIED || reply.status == RAFTCS_ERR_SESSION_REJECTED;
+    if (has_begun_ && !is_denied) return start_session_later();
+    return refuse(failure(reply, Repetition::harmless));
   }
-  if (refusal_) {
-    is_over_ = true;
-    end_session();
-  } else {
-    has_begun_ = true;
-    ask();
-  }
+  if (auto refused = stream_.answered(reply)) return refuse(std::move(*refused));
+  has_begun_ = true;
+  ask();
   tell();
+}
+
+void Subscription::refuse(Answer answer) {
+  if (is_over_) return;
+  refusal_ = std::move(answer);
+  is_over_ = true;
+  end_session();
+  // The caller may be take(), or a loop over all streams, and a write can end any of them.
+  boost::asio::post(cluster_.io(), [weak = weak_from_this()] {
+    if (const auto self = weak.lock()) self->tell();
+  });
 }
 
 void Subscription::on_event(const raftcs::Event& event) {
@@ -121,6 +128,7 @@ void Subscription::tell() {
 }
 
 std::string Subscription::take() {
+  if (refusal_) return {};
   std::string events = stream_.take();
   if (std::exchange(is_behind_, false)) start_session();
   ask();  // resumes after the buffer was full

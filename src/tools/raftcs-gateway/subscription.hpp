@@ -26,6 +26,7 @@ class Subscription final : public EventSource, public std::enable_shared_from_th
 
   void begin(std::function<void()> wake) override;
   void end() override;
+  void refuse(Answer answer) override;
   std::string take() override;
   bool has_begun() const override { return has_begun_; }
   const std::optional<Answer>& refusal() const override { return refusal_; }

@@ -78,7 +78,6 @@ std::variant<Tokens, std::string> Tokens::parse(std::string_view text) {
     if (const auto wrong = tokens.add(line))
       return "line " + std::to_string(number) + ": " + *wrong;
   }
-  if (tokens.empty()) return "it has no token, so every request would be refused";
   return tokens;
 }
 

@@ -73,7 +73,7 @@ TEST(Tokens, AnInvalidLineIsReportedWithItsNumber) {
   EXPECT_NE(complaint(token + " shop write:"), "");
   EXPECT_NE(complaint(token + " " + std::string(kOwnerBytesMax + 1, 'n') + " read"), "");
   EXPECT_NE(complaint(token + " a read\n" + token + " b read"), "");
-  EXPECT_NE(complaint("# nobody\n"), "");
+  EXPECT_EQ(complaint("# nobody\n"), "");  // a reload may revoke the last token
   EXPECT_EQ(complaint(token + " shop read"), "");
 }
 

@@ -51,7 +51,7 @@ case "$tier" in
 esac
 
 if ! command -v apt-get >/dev/null || ! command -v dpkg-query >/dev/null; then
-  [ "$tier" != full ] || wanted+=(prometheus)
+  [ "$tier" != full ] || wanted+=(prometheus nginx)
   echo "deps: apt is not available. Install your system's equivalents of these Debian packages:"
   echo "${wanted[*]}"
   exit 0
@@ -66,7 +66,7 @@ with_lists() {
 }
 
 # unpack PACKAGE DIRECTORY: puts that directory of the package in the cache, where tests find it.
-# Installing Prometheus would start a daemon that listens on all interfaces.
+# Installing Prometheus or nginx would start a daemon that listens on all interfaces.
 unpack() (
   target=$cache/${2##*/}
   echo "deps: unpacking $1 into $target"
@@ -98,6 +98,7 @@ if [ "$tier" = full ]; then
   for program in prometheus promtool; do  # one package in Debian 12, two in Debian 13
     PATH=$PATH:$cache/bin command -v $program >/dev/null || unpack $program usr/bin
   done
+  PATH=$PATH:/usr/sbin:$cache/sbin command -v nginx >/dev/null || unpack nginx usr/sbin
   # Debian's Node.js has @types/node, but other builds do not.
   if [ ! -d /usr/share/nodejs/@types/node ] && [ ! -d "$cache/@types/node" ]; then
     debians=$(apt-cache madison nodejs | awk '/dfsg/ { version = $3 } END { print version }')

@@ -151,7 +151,8 @@ constexpr uint32_t kLevelDeployments = 8;  // recorded deployments, and schemas 
 constexpr uint32_t kLevelImports = 8;      // of whole table services
 constexpr uint32_t kLevelPausedTimers = 8;
 constexpr uint32_t kLevelIndexes = 8;
-constexpr uint32_t kLevelMax = 8;
+constexpr uint32_t kLevelHeadFloor = 9;  // store::kHeadFloorKey
+constexpr uint32_t kLevelMax = 9;
 
 // The codes with which a table service refuses a call before any method runs.
 constexpr int32_t kNoSuchMethod = 1'000'001, kWrongArguments = 1'000'002;

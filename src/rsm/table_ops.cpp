@@ -2,6 +2,7 @@
 //
 // A transaction has read the state that its predecessor left. So it is ignored unless its number
 // follows the store's head. Otherwise the checks of commands.cpp decide, as for any command.
+#include <algorithm>
 #include <map>
 #include <utility>
 
@@ -56,7 +57,7 @@ Status Applier::on(const Transaction& op, uint64_t* outcome) {
     ended.will_be_resent =
         out_->replies.size() > replies && out_->replies.back().kind == ReplyKind::too_many_replies;
     // Later transactions depend only on its writes, so without any they stay valid.
-    if (tables.head() == op.number)
+    if (tables.head() >= op.number)
       ended.fate = TransactionFate::accepted;
     else if (out_->replies.size() == replies)
       ended.fate = TransactionFate::ignored;
@@ -125,16 +126,19 @@ Status Applier::commit(const CommandView& op, Session* session, Service& service
 Status Applier::write_tables(Service& service, const Transaction& op) {
   store::Store& tables = store_of(service);
   bool enables_hooks = false;
+  uint64_t head = op.number;
   if (out_->written_keys.empty() || out_->written_keys.back().first != op.service)
     out_->written_keys.emplace_back(op.service, std::string());
   store::for_each_write(op.writes, [&](std::string_view key, std::optional<std::string_view> row) {
     enables_hooks = enables_hooks || (key == store::kHooksKey && !wants_hooks(service));
+    if (key == store::kHeadFloorKey && row && s_.level >= kLevelHeadFloor)
+      head = std::max(head, std::min(store::number_in(*row), store::kHeadFloorMax));
     store::list_key(&out_->written_keys.back().second, key);
     failed_ = row ? tables.put(key, *row) : tables.erase(key);
     return failed_.is_ok();
   });
   RCS_TRY(failed_);
-  tables.set_head(op.number);
+  tables.set_head(head);
   const size_t first_push = out_->pushes.size();
   for (const Answers::Push& each : op.pushes) {
     if (Session* session = s_.sessions.find(each.session))

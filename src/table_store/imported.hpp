@@ -16,6 +16,9 @@ namespace raftcs::store {
 constexpr std::string_view kImportStateKey("\0\0transfer", 10);
 constexpr std::string_view kSessionAliasesKey("\0\0aliases", 9);
 constexpr size_t kSessionAliasesMax = 1'000'000;  // they are one row
+// A transaction that writes a number here raises the store's head to that number.
+constexpr std::string_view kHeadFloorKey("\0\0head_floor", 12);
+constexpr uint64_t kHeadFloorMax = uint64_t{1} << 52;  // later numbers stay exact in JSON
 
 enum class ImportStage : uint8_t {  // stored: do not renumber
   done = 0,                         // or the service was never imported

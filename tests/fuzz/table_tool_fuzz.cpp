@@ -86,6 +86,7 @@ void make_seeds(const SeedSink& sink) {
   sink("import", first + first + call_of("import", {"\x09", "\x03", rows}));
   sink("forget", first + call_of("forget", {"\x09"}) + first);
   sink("check", call_of("check", {rows}));
+  sink("identify", call_of("identify", {rows}));
   sink("get", first + call_of("get", {"\xa1t", key}));
   sink("release", list + call_of("release", {"\x02"}));
   sink("read",

@@ -17,6 +17,10 @@ const char* describe_tool_command(std::string_view call, nlohmann::json* args) {
     (*args)["id"] = in->read_uint("", UINT64_MAX);
     return verb == "import" ? "table_import" : "service_load";
   }
+  if (verb == "advance") {
+    (*args)["index"] = in->read_uint("", UINT64_MAX);
+    return in->read_bool("") ? nullptr : "table_advance_index";
+  }
   if (verb == "drop") {
     (*args)["table"] = in.text();
     if (const std::string_view field = in.value(); field != tables::kNil)

@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "rsm/hash.hpp"
+#include "table_store/imported.hpp"
 #include "tables/rows/row_access.hpp"
 #include "tables/types/keys.hpp"
 
@@ -12,6 +14,12 @@ namespace {
 // The unfinished imports, oldest first: an id and a number of rows for each.
 constexpr std::string_view kImportsKey("\0\0imports", 9);
 constexpr size_t kImportBytes = 16, kImportsMax = 64;
+
+// With 64 bits, two different keys of a very large file could collide.
+void append_wide_hash(std::string_view bytes, Out* out) {
+  for (const uint64_t seed : {0x243f6a8885a308d3U, 0x13198a2e03707344U})
+    out->natural(rsm::hash64(seed, bytes.data(), bytes.size()));
+}
 
 class ImportStep {
  public:
@@ -73,7 +81,31 @@ class ImportStep {
   uint64_t added() const { return done_ - replaced_; }
   uint64_t done() const { return done_; }
 
+  // Rows with the same key all get the values of the last one.
+  std::string identities() const {
+    std::string reply;
+    Out out(&reply);
+    out.array(keys_.size());
+    for (const std::string& key : keys_) identify({key, rows_.get(key).value_or("")}, &out);
+    return reply;
+  }
+
  private:
+  void identify(const store::Row& row, Out* out) const {
+    std::vector<std::pair<std::string_view, std::string>> values;
+    for (const StoredIndex& index : writer_.indexes.catalog().all()) {
+      const bool is_enforced = index.layout.is_unique &&
+                               index.owner == StoredIndex::Owner::active &&
+                               index.state != StoredIndex::State::failed;
+      if (!is_enforced || !row.key.starts_with(store::key_in(index.layout.table))) continue;
+      std::string value = index.prefix;
+      if (index.layout.append_columns(row, &value))
+        values.emplace_back(index.name, std::move(value));
+    }
+    append_wide_hash(row.key, &out->array(2 + 3 * values.size()));
+    for (const auto& [name, value] : values) append_wide_hash(value, &out->text(name));
+  }
+
   Status put(const Table& table, std::string_view key, std::string_view row) {
     std::string canonical;
     RCS_TRY(canonicalize(table.key, key, &canonical).with_context("key"));
@@ -120,6 +152,40 @@ CallResult check_rows(const store::Tree& applied, In* rows, const Limits& limits
   ImportStep writer(applied, limits);
   const Status status = writer.put_all(rows);
   return status.is_ok() ? tool_count(writer.added()) : tool_refusal(status, writer.done());
+}
+
+CallResult identify_rows(const store::Tree& applied, In* rows, const Limits& limits) {
+  ImportStep writer(applied, limits);
+  if (const Status status = writer.put_all(rows); !status.is_ok())
+    return tool_refusal(status, writer.done());
+  return {.reply = Bytes::adopt(writer.identities())};
+}
+
+CallResult run_advance(uint64_t head, std::string_view tool_call, Clocks now,
+                       uint32_t cluster_level) {
+  In in(tool_arguments(tool_call));
+  const uint64_t number = in->read_uint("", UINT64_MAX);
+  const bool is_dry_run = in->read_bool("");
+  if (!in->at_end()) return tool_refusal(malformed_tool_call());
+  if (number <= head) return tool_count(0);
+  if (cluster_level < rsm::kLevelHeadFloor)
+    return tool_refusal(
+        {RAFTCS_ERR_UNSUPPORTED, "advancing ctx.index needs cluster feature level " +
+                                     std::to_string(rsm::kLevelHeadFloor) +
+                                     ". Upgrade all members, and run 'raftcs level raise'"});
+  // A restore continues at the microseconds since 1970, which must exceed every number in use.
+  if (number > store::kHeadFloorMax || static_cast<int64_t>(number / 1000) > now.wall_ms)
+    return tool_refusal({RAFTCS_ERR_INVALID_ARGUMENT,
+                         "cannot advance ctx.index to " + std::to_string(number) +
+                             ": above the microseconds since 1970, a restore would repeat its "
+                             "values. Give the number that the export printed, and check the "
+                             "leader's clock"});
+  if (is_dry_run) return tool_count(1);
+  std::string row;
+  store::append_number(&row, number);
+  ByteWriter writes;
+  store::append_write(&writes, store::kHeadFloorKey, row);
+  return tool_count(1, writes.take_bytes());
 }
 
 }  // namespace raftcs::tables

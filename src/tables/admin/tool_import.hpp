@@ -16,5 +16,13 @@ CallResult run_tool_command(const store::Tree& applied, std::string_view payload
 // Refuses what an import of these rows would refuse, and writes nothing. The reply is the number of
 // their keys that the tables lack.
 CallResult check_rows(const store::Tree& applied, In* rows, const Limits& limits);
+// Refuses like check_rows. With the reply, a tool can compare the rows of different calls. It has
+// an array for each row: the hash of its key, then the name of each unique index in which the row
+// has a value, and the hash of that value. A hash is two numbers.
+CallResult identify_rows(const store::Tree& applied, In* rows, const Limits& limits);
+
+// The call is [advance, number, is a dry run]. Every later transaction gets a higher number.
+CallResult run_advance(uint64_t head, std::string_view tool_call, Clocks now,
+                       uint32_t cluster_level);
 
 }  // namespace raftcs::tables

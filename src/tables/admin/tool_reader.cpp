@@ -116,6 +116,8 @@ CallResult ToolReader::answer(std::string_view payload, SessionNum session, Mono
     status = {RAFTCS_ERR_BUSY, std::string(kImportingText)};
   else if (verb == "check")
     return check_rows(tree, &in, {});
+  else if (verb == "identify")
+    return identify_rows(tree, &in, {});
   else if (verb == "get")
     status = read_row(tree, &in, &reply);
   else if (verb == "timers")

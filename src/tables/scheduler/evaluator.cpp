@@ -566,6 +566,8 @@ CallResult Evaluator::tool_result(const Item& item, const Conditions& conditions
     return tool_refusal({RAFTCS_ERR_BUSY, std::string(kImportingText)});
   if (is_timer_command(verb)) return run_timer_command(tree, call, conditions.cluster_level);
   if (is_index_command(verb)) return run_index_command(tree, call);
+  if (verb == "advance")
+    return run_advance(tables_->head, call, conditions.clocks, conditions.cluster_level);
   if (verb == "drop")
     return run_drop(tree, call,
                     {.code = code_ != nullptr ? &code_->definition : nullptr,

@@ -353,6 +353,26 @@ class Import(SqlCommand):
                                    ('DROP TABLE t;\n', (), 'is SQL')):
             self.assertIn(why, self.refusal('import', *options, '-', 't', stdin=text, code=2))
 
+    def test_exact_csv(self) -> None:
+        text = "a,b,c,d\nann ,'-' is a dash, 1,X'00'\n ,x,2,X'01'\n"
+        notes = self.run_sql('import', '-', 'repaired', stdin=text)[1]
+        self.assertRegex(notes, 'line 2: column b .*--exact')
+        self.sql('import', '-', 't', '--exact', stdin=text)
+        self.assertEqual(self.rows('select * from t'),
+                         [('ann ', "'-' is a dash", ' 1', "X'00'"), (' ', 'x', '2', "X'01'")])
+
+    def test_a_repair_merges_no_rows(self) -> None:
+        for rule, first, second in (('primary key (k) on conflict replace', 'ann', 'ann '),
+                                    ('unique (n, k) on conflict ignore', "'=a", '=a')):
+            self.sql(f'drop table if exists t; create table t(k text, n int, {rule})')
+            text = f'n,,K\n1,,{first}\n1,,{second}\n'
+            self.assertRegex(self.refusal('import', '-', 't', stdin=text, code=2),
+                             'line 3 would have the same k as line 2.*--exact')
+            self.sql('import', '-', 't', '--exact', stdin=text)
+            self.assertEqual(self.rows('select k from t order by rowid'), [(first,), (second,)])
+        self.sql('import', '-', 't', stdin='k,n\nb,1\nb ,2\nc,\nc ,\n')
+        self.assertEqual(self.rows('select count(*) from t'), [(6,)])
+
     def test_values_of_all_types_come_back(self) -> None:
         self.sql("create table t(i int, r real, t text, b blob); create table old as select * from "
                  "t; insert into t values (-9223372036854775808, 1e999, quote(x'00'), x''), (null, "

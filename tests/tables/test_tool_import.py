@@ -114,6 +114,7 @@ class Import(unittest.TestCase):
         self.repeat(ROWS, 0, '--key-fields', 'name,m')
         self.repeat(ROWS, 0, *options, '--decimal-comma')
         self.repeat(ROWS, 0, *options, '--duration-unit', 's')
+        self.repeat(ROWS, 0, *options, '--exact')
         self.repeat(1, 0, *options)
 
     def test_rows_that_change_after_the_check_are_not_stored(self):

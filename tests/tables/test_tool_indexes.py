@@ -94,8 +94,9 @@ class Indexes(unittest.TestCase):
         self.assertRegex(self.store(2, (5, 'eve', 1), (6, 'bob', 1)),
                          "line 2: .*'by_name'.* 4 and 6.*Nothing was imported")
         many = [(10 + i, f'p{i}', i) for i in range(2500)]
-        self.assertRegex(self.store(1, *many, (9, 'p0', 0)),
-                         'line 2501: .* 9 and 10.*The 2000 rows before line 2001 are imported')
+        self.assertRegex(self.store(2, *many, (9, 'p0', 0)),
+                         'line 2501: .* line 1;.*Nothing was imported')
+        self.store(0, *many[:2000])
         self.assertEqual(len(self.keys('by_age', '--reverse')), 2004)
 
         export = self.file.with_name('export')

@@ -119,7 +119,8 @@ TEST(Csv, BlocksMayEndAnywhere) {
     const std::string whole = utf8_of(bytes, "", &note);
     for (size_t size = 3; size <= bytes.size(); ++size) {
       const EncodedText text = in_blocks(bytes, size);
-      const CsvStream next = stream_csv([&] { return text.open(); }, csv_separator(whole), nullptr);
+      const CsvStream next =
+          stream_csv([&] { return text.open(); }, csv_separator(whole), {}, nullptr);
       std::vector<CsvRow> rows;
       for (CsvRow row; next(row);) rows.push_back(row);
       EXPECT_EQ(text_of(rows), read(whole)) << size;

@@ -18,10 +18,14 @@ std::string_view without_blanks(std::string_view text) {
 
 class CsvReader {
  public:
-  CsvReader(std::string_view text, char separator, bool has_quoting = true)
-      : text_(text), separator_(separator), has_quoting_(has_quoting) {}
-  CsvReader(TextPieces pieces, char separator, bool has_quoting = true)
-      : text_(std::move(pieces)), separator_(separator), has_quoting_(has_quoting) {}
+  CsvReader(std::string_view text, char separator, const CsvOptions& options,
+            bool has_quoting = true)
+      : text_(text), separator_(separator), trims_(!options.is_exact), has_quoting_(has_quoting) {}
+  CsvReader(TextPieces pieces, char separator, const CsvOptions& options, bool has_quoting = true)
+      : text_(std::move(pieces)),
+        separator_(separator),
+        trims_(!options.is_exact),
+        has_quoting_(has_quoting) {}
 
   // The first line with a cell that begins with a quote and does not end with one, or 0.
   size_t stray_quote_line() const { return stray_quote_line_; }
@@ -33,14 +37,13 @@ class CsvReader {
     row.line = line_;
     row.cells.clear();
     row.are_quoted.clear();
-    row.trimmed.clear();
+    row.originals.clear();
     while (true) {
       const size_t begin = at_;
       std::optional<std::string> quoted = has_quoting_ ? quoted_cell() : std::nullopt;
       row.are_quoted.push_back(quoted.has_value());
-      row.cells.push_back(quoted ? std::move(quoted) : plain_cell());
-      if (!row.are_quoted.back() && at_ > begin && (text_[begin] == ' ' || text_[at_ - 1] == ' '))
-        row.trimmed.push_back(row.cells.size() - 1);
+      row.cells.push_back(quoted ? std::move(quoted) : plain_cell(begin));
+      if (trims_ && !row.are_quoted.back()) trim_last_cell(row);
       if (!text_.has(at_) || text_[at_] != separator_) break;
       ++at_;
     }
@@ -53,16 +56,20 @@ class CsvReader {
     return !text_.has(at_) || text_[at_] == separator_ || text_[at_] == '\n' || text_[at_] == '\r';
   }
 
-  std::optional<std::string> plain_cell() {
-    const size_t begin = at_;
+  std::optional<std::string> plain_cell(size_t begin) {
     while (!is_at_end_of_cell()) ++at_;
-    const std::string_view found = without_blanks(text_.substr(begin, at_ - begin));
-    if (found.empty()) return std::nullopt;
-    return std::string(found);
+    if (at_ == begin) return std::nullopt;
+    return std::string(text_.substr(begin, at_ - begin));
+  }
+
+  static void trim_last_cell(CsvRow& row) {
+    const std::optional<std::string>& cell = row.cells.back();
+    if (cell && (cell->starts_with(' ') || cell->ends_with(' ')))
+      row.repair(row.cells.size() - 1, std::string(without_blanks(*cell)));
   }
 
   void skip_blanks() {
-    while (text_.has(at_) && text_[at_] == ' ' && separator_ != ' ') ++at_;
+    while (trims_ && text_.has(at_) && text_[at_] == ' ' && separator_ != ' ') ++at_;
   }
 
   // Returns nullopt if the cell is not enclosed in quotes.
@@ -105,6 +112,7 @@ class CsvReader {
 
   TextWindow text_;
   char separator_;
+  bool trims_;
   bool has_quoting_;
   size_t stray_quote_line_ = 0;
   size_t at_ = 0;
@@ -122,7 +130,7 @@ std::string_view separator_line(std::string_view text) {
 // Returns the number of cells in each of the first rows.
 std::vector<size_t> cell_counts(std::string_view text, char separator) {
   constexpr size_t kRowsLookedAt = 20;
-  CsvReader reader(text, separator);
+  CsvReader reader(text, separator, {});
   std::vector<size_t> counts;
   try {
     for (CsvRow row; counts.size() < kRowsLookedAt && reader.next(row);)
@@ -194,6 +202,31 @@ bool CsvRow::is_empty() const {
                       [](const auto& cell) { return cell.has_value(); });
 }
 
+bool CsvRow::is_repaired(size_t column) const {
+  return column < originals.size() && !originals[column].empty();
+}
+
+std::string_view CsvRow::as_written(size_t column) const {
+  if (is_repaired(column)) return originals[column];
+  const std::optional<std::string>& cell = cells[column];
+  return cell ? *cell : std::string_view();
+}
+
+void CsvRow::repair(size_t column, std::string text) {
+  originals.resize(cells.size());
+  if (!is_repaired(column)) originals[column] = cells[column].value_or("");
+  cells[column] = text.empty() ? std::nullopt : std::optional(std::move(text));
+}
+
+void CsvRow::erase(size_t column) {
+  const auto erase_in = [column](auto& list) {
+    if (column < list.size()) list.erase(list.begin() + static_cast<std::ptrdiff_t>(column));
+  };
+  erase_in(cells);
+  erase_in(are_quoted);
+  erase_in(originals);
+}
+
 char named_separator(std::string_view name) {
   constexpr std::pair<std::string_view, char> kNamed[] = {{"\\t", '\t'},  {"tab", '\t'},
                                                           {"comma", ','}, {"semicolon", ';'},
@@ -229,8 +262,9 @@ std::vector<CsvRow> read_csv(std::string_view text, char separator, const CsvOpt
   text.remove_prefix(said.size());
   const size_t lines_before = said.empty() ? 0 : 1;
   size_t stray = 0;
-  std::vector<CsvRow> rows = all_rows(CsvReader(text, separator), &stray);
-  if (stray != 0 && separator == '\t') rows = all_rows(CsvReader(text, separator, false), nullptr);
+  std::vector<CsvRow> rows = all_rows(CsvReader(text, separator, options), &stray);
+  if (stray != 0 && separator == '\t')
+    rows = all_rows(CsvReader(text, separator, options, false), nullptr);
   if (stray != 0) add_note(notes, stray_quote_note(stray + lines_before, separator));
   for (CsvRow& row : rows) row.line += lines_before;
 
@@ -245,17 +279,18 @@ std::vector<CsvRow> read_csv(std::string_view text, char separator, const CsvOpt
   return rows;
 }
 
-CsvStream stream_csv(const std::function<TextPieces()>& open, char separator, CsvNotes* notes) {
+CsvStream stream_csv(const std::function<TextPieces()>& open, char separator,
+                     const CsvOptions& options, CsvNotes* notes) {
   // A stray quote anywhere decides how all lines of a tab-separated file are read.
   CsvRow skipped;
   size_t stray = 0;
   if (separator == '\t' || notes != nullptr) {
-    CsvReader scout(open(), separator);
+    CsvReader scout(open(), separator, options);
     while (stray == 0 && scout.next(skipped)) stray = scout.stray_quote_line();
   }
   if (stray != 0) add_note(notes, stray_quote_note(stray, separator));
   const auto reader =
-      std::make_shared<CsvReader>(open(), separator, stray == 0 || separator != '\t');
+      std::make_shared<CsvReader>(open(), separator, options, stray == 0 || separator != '\t');
   if (!separator_line(TextWindow(open()).substr(0, 8)).empty()) reader->next(skipped);
   return [reader](CsvRow& row) {
     while (reader->next(row))

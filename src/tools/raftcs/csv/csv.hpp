@@ -14,11 +14,17 @@ namespace tools {
 
 struct CsvRow {
   size_t line = 1;  // the line on which the row starts
-  // Surrounding blanks are trimmed unless they are quoted. An empty, unquoted cell is nullopt.
+  // An empty, unquoted cell is nullopt.
   std::vector<std::optional<std::string>> cells;
   std::vector<bool> are_quoted;  // for each cell
-  std::vector<size_t> trimmed;   // the cells that have lost blanks
+  // What each repaired cell was in the file. It is empty or missing for the other cells.
+  std::vector<std::string> originals;
+
   bool is_empty() const;
+  bool is_repaired(size_t column) const;
+  std::string_view as_written(size_t column) const;  // without its double quotes
+  void repair(size_t column, std::string text);
+  void erase(size_t column);
 };
 
 struct CsvOptions {
@@ -28,6 +34,7 @@ struct CsvOptions {
   bool keeps_empty_rows = false;     // keep lines that contain only separators
   bool has_semicolons = false;       // such files often write 1200 as 1.200
   bool has_tabs = false;             // such files may have escapes instead of quotes
+  bool is_exact = false;  // text keeps unquoted blanks, and the apostrophe before a formula
 };
 using CsvNotes = std::vector<std::string>;  // guesses that the user should check
 
@@ -47,6 +54,7 @@ std::vector<CsvRow> read_csv(std::string_view text, char separator, const CsvOpt
 // Reads the next row that has a value. Returns false at the end, and throws like read_csv.
 using CsvStream = std::function<bool(CsvRow&)>;
 // Like read_csv, with one row in memory. Each call of `open` starts the text again.
-CsvStream stream_csv(const std::function<TextPieces()>& open, char separator, CsvNotes* notes);
+CsvStream stream_csv(const std::function<TextPieces()>& open, char separator,
+                     const CsvOptions& options, CsvNotes* notes);
 
 }  // namespace tools

@@ -100,15 +100,21 @@ std::optional<std::string> blob_at(const CsvRow& row, size_t column) {
   return cell && !row.are_quoted[column] ? blob_of_literal(*cell) : std::nullopt;
 }
 
+// Removes the apostrophe that stops a spreadsheet from evaluating a cell as a formula.
+void unescape_formulas(CsvRow& row) {
+  for (size_t i = 0; i < row.cells.size(); ++i) {
+    const auto& cell = row.cells[i];
+    if (cell && cell->starts_with('\'') && looks_like_formula(*cell))
+      row.repair(i, cell->substr(1));
+  }
+}
+
 }  // namespace
 
 CsvTable::CsvTable(std::vector<CsvRow> rows, const CsvOptions& options)
     : options_(options), rows_(std::move(rows)) {
   if (rows_.empty()) throw Failure(kUsage, "the input has no rows");
-  for (CsvRow& row : rows_)
-    for (auto& cell : row.cells)
-      // Remove the apostrophe that stops a spreadsheet from evaluating the cell as a formula.
-      if (cell && cell->starts_with('\'') && looks_like_formula(*cell)) cell->erase(0, 1);
+  if (!options_.is_exact) std::ranges::for_each(rows_, unescape_formulas);
   if (options_.has_header) {
     take_names(rows_.front());
     rows_.erase(rows_.begin());
@@ -161,11 +167,7 @@ void CsvTable::take_names(const CsvRow& header) {
                                    " has a value for. The first line must be the names of the "
                                    "columns, without a title above");
     columns_.erase(columns_.begin() + static_cast<std::ptrdiff_t>(i));
-    for (CsvRow& row : rows_) {
-      if (i >= row.cells.size()) continue;
-      row.cells.erase(row.cells.begin() + static_cast<std::ptrdiff_t>(i));
-      row.are_quoted.erase(row.are_quoted.begin() + static_cast<std::ptrdiff_t>(i));
-    }
+    for (CsvRow& row : rows_) row.erase(i);
   }
 }
 
@@ -253,6 +255,8 @@ std::string CsvTable::type_of(size_t column) {
   for (const CsvRow& row : rows_) {
     const auto& cell = row.cells[column];
     const std::string_view text = cell ? trimmed(*cell) : "";
+    if (options_.is_exact && (text != row.as_written(column) || blob_at(row, column)))
+      return "TEXT";
     if (text.empty()) continue;
     ++values;
     if (blob_at(row, column)) ++blobs;
@@ -297,6 +301,45 @@ void CsvTable::choose_types() {
   for (size_t i = 0; i < columns_.size(); ++i) {
     columns_[i].type = type_of(i);
     if (has_numbers(columns_[i].type)) read_numbers(i);
+    note_repairs(i);
+  }
+}
+
+void CsvTable::note_repairs(size_t column) {
+  const auto is_repaired = [column](const CsvRow& row) { return row.is_repaired(column); };
+  const auto first = std::ranges::find_if(rows_, is_repaired);
+  if (first == rows_.end()) return;
+  has_repairs_ = true;
+  if (has_numbers(columns_[column].type)) return;
+  const auto more = std::count_if(first + 1, rows_.end(), is_repaired);
+  notes_.push_back("line " + std::to_string(first->line) +
+                   (more > 0 ? " (and " + std::to_string(more) + " more)" : "") + ": column " +
+                   terminal_text(columns_[column].name) +
+                   " has lost the blanks around a value, or the apostrophe before a formula; "
+                   "--exact keeps them");
+}
+
+void CsvTable::check_unique(const std::vector<std::string>& names) const {
+  std::vector<size_t> positions;
+  for (const std::string& name : names) {
+    const auto found = std::ranges::find(columns_, name, &TableColumn::name);
+    if (found == columns_.end()) return;  // only the database knows its values
+    positions.push_back(static_cast<size_t>(found - columns_.begin()));
+  }
+  std::unordered_map<std::string, const CsvRow*> seen;
+  for (const CsvRow& row : rows_) {
+    if (std::ranges::any_of(positions, [&](size_t i) { return !row.cells[i]; })) continue;
+    std::string key;
+    for (const size_t i : positions) put_text(key, row.cells[i].value_or(""));
+    const CsvRow& first = *seen.try_emplace(std::move(key), &row).first->second;
+    for (const size_t i : positions)
+      if (first.as_written(i) != row.as_written(i))
+        refuse_line(
+            row.line,
+            " would have the same " + terminal_text(columns_[i].name) + " as line " +
+                std::to_string(first.line) +
+                ", although they are written differently. Give --exact to keep "
+                "the blanks and apostrophes of text, or correct one of them. Nothing was imported");
   }
 }
 
@@ -360,6 +403,7 @@ void CsvTable::fit(const std::vector<TableColumn>& columns) {
                                 ". The first line must be names of its columns; without such a "
                                 "line, give --no-header");
     columns_[i] = *found;
+    note_repairs(i);
     const auto is_number = [i](const CsvRow& row) { return is_decimal(row.cells[i].value_or("")); };
     if (found->type.empty() && std::any_of(rows_.begin(), rows_.end(), is_number))
       notes_.push_back("column " + terminal_text(found->name) +
@@ -379,9 +423,11 @@ std::string CsvTable::packed(const CsvRow& row) const {
   put_array(out, row.cells.size());
   for (size_t i = 0; i < row.cells.size(); ++i) {
     const auto& cell = row.cells[i];
+    const bool may_be_blob =
+        !options_.is_exact || strcasestr(columns_[i].type.c_str(), "BLOB") != nullptr;
     if (!cell)
       put_nil(out);
-    else if (const auto blob = blob_at(row, i))
+    else if (const auto blob = may_be_blob ? blob_at(row, i) : std::nullopt)
       put_blob(out, *blob);
     else if (numeric_kind(*cell) == Numeric::kReal && has_numbers(columns_[i].type))
       put_real(out, real_of(*cell));  // SQLite's own conversion may miss the last bit

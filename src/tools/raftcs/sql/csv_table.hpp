@@ -26,6 +26,9 @@ class CsvTable {
   void choose_types();
   // Maps the rows to an existing table. Rejects unknown column names, and text in numeric columns.
   void fit(const std::vector<TableColumn>& columns);
+  bool has_repairs() const { return has_repairs_; }
+  // Rejects two rows that are equal in these columns only after a repair. Call it after fit().
+  void check_unique(const std::vector<std::string>& names) const;
 
   const std::vector<TableColumn>& columns() const { return columns_; }
   const std::vector<CsvRow>& rows() const { return rows_; }
@@ -36,6 +39,7 @@ class CsvTable {
  private:
   void take_names(const CsvRow& header);
   void make_even();
+  void note_repairs(size_t column);
   std::string type_of(size_t column);
   bool has_codes(size_t column);
   bool may_have_thousands(size_t column);
@@ -46,6 +50,7 @@ class CsvTable {
   std::vector<TableColumn> columns_;
   std::vector<CsvRow> rows_;
   std::vector<std::string> notes_;
+  bool has_repairs_ = false;
   bool has_bare_number_ = false;  // in any column
   std::string comma_number_;      // a value of any column that may have a decimal comma
 };

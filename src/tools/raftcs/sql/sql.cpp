@@ -90,6 +90,8 @@ void add_import(CLI::App& sql, Context& context, const std::shared_ptr<SqlOption
       ->type_name("NAME");
   command->add_option("--separator", import.separator, "override the detected separator")
       ->type_name("CHARACTER");
+  command->add_flag("--exact", import.csv.is_exact,
+                    "keep the blanks and apostrophes of text in CSV");
   command->add_flag("--decimal-comma", import.csv.has_decimal_comma, "1.234,5 is a number");
   command->add_flag("--thousands-comma", import.csv.has_thousands_comma, "1,234.5 is a number")
       ->excludes("--decimal-comma");

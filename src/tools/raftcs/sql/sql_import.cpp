@@ -7,6 +7,7 @@
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
+#include <map>
 #include <memory>
 #include <sstream>
 #include <utility>
@@ -226,6 +227,18 @@ std::vector<TableColumn> columns_of(SqlService& service, const std::string& tabl
   return columns;
 }
 
+// A table may resolve a conflict by dropping a row, and otherwise the import would stop half way.
+void refuse_merged_rows(SqlService& service, const std::string& table, const CsvTable& csv) {
+  std::map<std::string, std::vector<std::string>> constraints;
+  for (const Json& row :
+       service.rows_of("select i.name, coalesce(c.name, '') from pragma_index_list(?) i, "
+                       "pragma_index_info(i.name) c where i.\"unique\" and not i.partial "
+                       "union all select '', name from pragma_table_info(?) where pk",
+                       {table, table}))
+    constraints[row.at(0).get<std::string>()].push_back(row.at(1).get<std::string>());
+  for (const auto& [name, columns] : constraints) csv.check_unique(columns);
+}
+
 std::string definition(const std::string& table, const std::vector<TableColumn>& columns) {
   std::string out;
   for (const TableColumn& column : columns)
@@ -242,6 +255,7 @@ void import_csv(const Context& context, SqlService& service, const std::string& 
   else
     csv.fit(existing);
   for (const std::string& note : csv.notes()) print_import_note(note);
+  if (!existing.empty() && csv.has_repairs()) refuse_merged_rows(service, table, csv);
   std::string names, marks;
   for (const TableColumn& column : csv.columns()) {
     names += (names.empty() ? "" : ",") + quoted_name(column.name);

@@ -101,17 +101,17 @@ struct CellReader {
 
   Json free_text() const {
     if (cell.was_trimmed)
-      input.warn(path, cell.text, "was read without the blanks around it. Double quotes keep them");
+      input.warn(path, cell.text, "was read without the blanks around it. --exact keeps them");
     if (is_null_word())
       input.warn(path, cell.text, "was taken as text. For an absent value, leave the cell empty");
     else if (options.has_tabs && !cell.is_quoted && type.kind == Kind::string &&
              cell.text.find('\\') != std::string_view::npos)
       input.warn(path, cell.text,
                  "was taken with its backslash. If that is an escape, export the data as CSV");
-    if (!cell.text.starts_with('\'') || !looks_like_formula(cell.text)) return cell.text;
-    input.warn(
-        path, cell.text,
-        "was read without its apostrophe, which escapes a formula. To keep it, write it twice");
+    if (options.is_exact || !cell.text.starts_with('\'') || !looks_like_formula(cell.text))
+      return cell.text;
+    input.warn(path, cell.text,
+               "was read without its apostrophe, which escapes a formula. --exact keeps it");
     return cell.text.substr(1);
   }
 };

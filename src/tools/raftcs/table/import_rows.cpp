@@ -51,6 +51,7 @@ void ImportRows::add_options_to_digest() {
   for (const std::string& name : format.key_fields) add_to_digest("\nkey " + name);
   for (const std::string& name : format.ignored_fields) add_to_digest("\nignore " + name);
   if (format.csv.has_decimal_comma) add_to_digest("\ndecimal comma");
+  if (format.csv.is_exact) add_to_digest("\nexact");
   if (nanoseconds_in(format.duration_unit) > 1) add_to_digest("\nunit " + format.duration_unit);
 }
 
@@ -67,9 +68,9 @@ void ImportRows::advance(size_t count) {
   if (position_ < size_) packed(0);  // so that place() knows the line
 }
 
-const std::string& ImportRows::packed(size_t ahead) {
+const ImportRows::Row& ImportRows::at(size_t ahead) {
   while (ahead_.size() <= ahead) ahead_.push_back(read_row());
-  return ahead_[ahead].packed;
+  return ahead_[ahead];
 }
 
 std::string ImportRows::place(size_t ahead) const {
@@ -82,7 +83,7 @@ ImportRows::Row ImportRows::read_row() {
   const size_t line = reader_->line();
   input_.set_line(line);
   try {
-    return {.line = line, .packed = pack(reader_->record(input_))};
+    return pack(reader_->record(input_));
   } catch (const BadJson& bad) {
     throw Failure(kUsage, "line " + std::to_string(line) + " " + bad.what());
   } catch (const std::runtime_error& wrong) {
@@ -90,7 +91,7 @@ ImportRows::Row ImportRows::read_row() {
   }
 }
 
-std::string ImportRows::pack(Json record) {
+ImportRows::Row ImportRows::pack(Json record) {
   const std::string& only = transfer_.table;
   const bool names_table = record.contains("table") && record["table"].is_string();
   if (!record.contains("key") || !record.contains("row") || record.size() != (names_table ? 3 : 2))
@@ -107,8 +108,12 @@ std::string ImportRows::pack(Json record) {
   append_count(row, false, 3);
   put_text(row, name);
   row += encode_value(table.key, record["key"], "key");
+  const size_t key_end = row.size();
   row += encode_value(table.row, record["row"], "row");
-  return row;
+  return {.line = reader_->line(),
+          .packed = std::move(row),
+          .key_end = key_end,
+          .written_key = reader_->written_key()};
 }
 
 }  // namespace tools

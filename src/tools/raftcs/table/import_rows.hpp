@@ -15,6 +15,13 @@ namespace tools {
 // Failure(kUsage), which names its line.
 class ImportRows {
  public:
+  struct Row {
+    size_t line = 0;
+    std::string packed{};       // [table, key, row] as MessagePack
+    size_t key_end = 0;         // in `packed`
+    std::string written_key{};  // see RecordReader
+  };
+
   // Reads through the file for the size and the digest. Call rewind() before each pass.
   ImportRows(const TableTransfer& transfer, TableListing listing);
   ImportRows(const ImportRows&) = delete;
@@ -29,20 +36,16 @@ class ImportRows {
   void rewind();
   size_t position() const { return position_; }
   void advance(size_t count);
-  // Returns [table, key, row] as MessagePack. Requires position() + ahead < size().
-  const std::string& packed(size_t ahead);
+  // Both require position() + ahead < size().
+  const Row& at(size_t ahead);
+  const std::string& packed(size_t ahead) { return at(ahead).packed; }
   std::string place(size_t ahead) const;  // such as "line 7"
 
  private:
-  struct Row {
-    size_t line;
-    std::string packed;
-  };
-
   void add_to_digest(std::string_view text);
   void add_options_to_digest();
   Row read_row();
-  std::string pack(Json record);
+  Row pack(Json record);
 
   const TableTransfer& transfer_;
   const TableListing listing_;

@@ -64,7 +64,7 @@ class CsvRecordReader : public RecordReader {
                                                     : named_separator(format.separator);
     options_.has_semicolons = separator == ';';
     options_.has_tabs = separator == '\t';
-    read_row_ = stream_csv([&text] { return text.open(); }, separator, notes);
+    read_row_ = stream_csv([&text] { return text.open(); }, separator, options_, notes);
     if (!read_row_(header_)) return;
     try {
       layout_ = std::make_unique<FlatLayout>(table, format, column_names());
@@ -88,10 +88,16 @@ class CsvRecordReader : public RecordReader {
     return layout_->record([&](size_t column, const ValueType& type) {
       const CsvCell cell{.text = text_at(row_, column),
                          .is_quoted = row_.are_quoted[column],
-                         .was_trimmed = std::ranges::count(row_.trimmed, column) != 0,
+                         .was_trimmed = row_.is_repaired(column),
                          .is_row_quoted = is_row_quoted};
       return value_of_cell(type, cell, "column " + layout_->names()[column], options_, input);
     });
+  }
+
+  std::string written_key() const override {
+    std::string key;
+    for (const size_t column : layout_->key_columns()) put_text(key, row_.as_written(column));
+    return key;
   }
 
  private:

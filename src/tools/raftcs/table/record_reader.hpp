@@ -21,6 +21,8 @@ class RecordReader {
   virtual std::string digest_text() const = 0;  // identifies the record
   // Returns {"key": ..., "row": ...} for a flat row. Throws BadJson or WrongArguments.
   virtual Json record(ValueInput& input) = 0;
+  // The cells of the key as the file has them. It is empty for JSON. Call it after record().
+  virtual std::string written_key() const { return {}; }
 };
 
 // Detects the format. The reader refers to the first three arguments. `notes` may be null.

@@ -242,6 +242,9 @@ void add_import_format(CLI::App& command, ImportFormat& format) {
   command.add_option("--separator", format.separator, "separator of CSV; default: detected")
       ->type_name("CHARACTER")
       ->needs(key);
+  command
+      .add_flag("--exact", format.csv.is_exact, "keep the blanks and apostrophes of text in CSV")
+      ->needs(key);
   command.add_flag("--decimal-comma", format.csv.has_decimal_comma, "1.234,5 is a number in CSV")
       ->needs(key);
   command
@@ -291,6 +294,8 @@ void add_table_commands(CLI::App& app, Context& context) {
       ->add_flag("--skip-deleted", transfer->skips_deleted,
                  "resume although rows of the interrupted run were deleted")
       ->excludes("--restart");
+  add_number(import, "--advance-index", transfer->used_index,
+             "continue ctx.index above this number, which the export prints");
   add_import_format(*import, transfer->format);
   add_table_drop_command(table, context);
   add_table_quota_command(table, context);

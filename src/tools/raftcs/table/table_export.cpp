@@ -74,7 +74,7 @@ class ResumableExport {
         partial_(transfer.file + ".partial"),
         notes_(transfer.file + ".progress") {}
 
-  uint64_t run() {
+  ExportPlace run() {
     constexpr int kAttemptsMax = 3;
     std::optional<ExportPlace> place = transfer_.restart ? std::nullopt : saved_place();
     if (place)
@@ -95,7 +95,7 @@ class ResumableExport {
   }
 
  private:
-  uint64_t finish(ExportPlace* place) {
+  ExportPlace finish(ExportPlace* place) {
     if (place->bytes == 0) std::filesystem::remove(notes_);  // they describe other bytes
     const ExportFile file(partial_, O_CREAT | O_APPEND | O_NOFOLLOW);
     file.truncate(place->bytes);
@@ -108,7 +108,7 @@ class ResumableExport {
     std::filesystem::rename(partial_, transfer_.file);
     std::filesystem::remove(notes_);
     client_.release(place->holder);
-    return place->rows;
+    return *place;
   }
 
   void save(const ExportPlace& place) const {
@@ -150,7 +150,7 @@ class ResumableExport {
   const std::string partial_, notes_;
 };
 
-uint64_t export_to_stream(TableClient& client, const TableTransfer& transfer) {
+ExportPlace export_to_stream(TableClient& client, const TableTransfer& transfer) {
   std::optional<ExportFile> file;
   if (!transfer.file.empty()) file.emplace(transfer.file, O_CREAT | O_TRUNC);
   ExportPlace place = begin_export(client, transfer);
@@ -163,7 +163,7 @@ uint64_t export_to_stream(TableClient& client, const TableTransfer& transfer) {
                                            ". The export is incomplete; one to a file can resume");
   }
   client.release(place.holder);
-  return place.rows;
+  return place;
 }
 
 }  // namespace
@@ -172,10 +172,15 @@ int export_tables(const Context& context, const TableTransfer& transfer) {
   TableClient client(context, transfer.service);
   catch_interrupts(true);
   const bool is_stream = is_export_stream(transfer.file);
-  const uint64_t rows =
+  const ExportPlace end =
       is_stream ? export_to_stream(client, transfer) : ResumableExport(client, transfer).run();
-  if (context.json() && !is_stream) print_json({{"rows", rows}});
-  std::fprintf(stderr, "exported %s rows\n", std::to_string(rows).c_str());
+  const Json& index = end.listing.at("state");
+  if (context.json() && !is_stream) print_json({{"rows", end.rows}, {"ctx_index", index}});
+  std::fprintf(
+      stderr,
+      "raftcs: if these rows hold values of ctx.index, import them with --advance-index %s\n",
+      index.dump().c_str());
+  std::fprintf(stderr, "exported %s rows\n", std::to_string(end.rows).c_str());
   return kDone;
 }
 

@@ -10,8 +10,10 @@
 #include <functional>
 #include <memory>
 
+#include "common/msgpack.hpp"
 #include "common/packing.hpp"
 #include "raftcs/table/import_rows.hpp"
+#include "raftcs/table/row_repeats.hpp"
 #include "raftcs/table/table_client.hpp"
 #include "raftcs/table/table_transfer.hpp"
 
@@ -26,7 +28,7 @@ struct ImportDuplicate : Failure {
 // Gives the rows from the position up to `end` to `send`, in batches. It returns false if it has
 // moved the position itself.
 void send_row_batches(ImportRows& rows, size_t end, const char* label,
-                      const std::function<bool(const std::string& batch)>& send) {
+                      const std::function<bool(const std::string& batch, size_t count)>& send) {
   constexpr size_t kImportBatchBytes = 128 << 10;  // the leader's event loop works on each
   RowProgress progress(label, end);
   for (size_t count_max = 1000; rows.position() < end; progress.update(rows.position())) {
@@ -37,7 +39,7 @@ void send_row_batches(ImportRows& rows, size_t end, const char* label,
       items += rows.packed(count++);
     append_count(batch, false, count);
     try {
-      if (send(batch + items)) rows.advance(count);
+      if (send(batch + items, count)) rows.advance(count);
     } catch (const TableRefusal& refusal) {
       if (refusal.status == RAFTCS_ERR_ALREADY_EXISTS)
         throw ImportDuplicate(rows.place(refusal.number) + ": " + refusal.what());
@@ -48,26 +50,100 @@ void send_row_batches(ImportRows& rows, size_t end, const char* label,
   }
 }
 
-std::unique_ptr<ImportRows> checked_rows(TableClient& client, const TableTransfer& transfer) {
+void print_import_warning(const std::string& warning) {
+  if (!warning.empty()) std::fprintf(stderr, "raftcs: warning: %s\n", warning.c_str());
+}
+
+// The leader checks each batch. It also hashes the keys and unique values, because only it knows
+// their stored form.
+class ImportCheck {
+ public:
+  ImportCheck(TableClient& client, ImportRows& rows) : client_(client), rows_(rows) {}
+
+  void run() {
+    RowRepeats::Findings found;
+    try {
+      rows_.rewind();
+      send_row_batches(rows_, rows_.size(), "checking",
+                       [this](const std::string& batch, size_t count) {
+                         add_batch(identify(batch, count));
+                         return true;
+                       });
+      found = repeats_.compare();
+    } catch (const ImportDuplicate& duplicate) {
+      found.refusal = duplicate.what();  // a warning may name the repair that has caused it
+    }
+    for (const std::string& warning : rows_.warnings()) print_import_warning(warning);
+    print_import_warning(found.warning);
+    if (!found.refusal.empty()) throw Failure(kUsage, found.refusal);
+  }
+
+ private:
+  static uint64_t hash_of(const std::string& text) { return std::hash<std::string>()(text); }
+
+  Json identify(const std::string& batch, size_t count) {
+    try {
+      if (!has_earlier_leader_) return client_.query("identify", {batch});
+    } catch (const TableRefusal& refusal) {
+      // The hashes below cannot be compared with those of a leader.
+      if (refusal.status != RAFTCS_ERR_MALFORMED || rows_.position() > 0) throw;
+      has_earlier_leader_ = true;
+      print_import_warning(
+          "the leader runs an earlier release, so the check may miss repeated unique values, and "
+          "equal keys such as the decimals 1.0 and 1.00");
+    }
+    client_.query("check", {batch});
+    Json identities = Json::array();
+    for (size_t i = 0; i < count; ++i) {
+      const std::string key = rows_.packed(i).substr(0, rows_.at(i).key_end);
+      identities.push_back(Json::array({hash_of(key), hash_of("." + key)}));
+    }
+    return identities;
+  }
+
+  void add_batch(const Json& identities) {
+    for (size_t i = 0; i < identities.size(); ++i) {
+      const Json& identity = identities[i];
+      const auto hash_at = [&identity](size_t at) {
+        return RowRepeats::Hash{identity.at(at).get<uint64_t>(),
+                                identity.at(at + 1).get<uint64_t>()};
+      };
+      const ImportRows::Row& row = rows_.at(i);
+      repeats_.add_row(row.line, hash_at(0), hash_of(row.written_key));
+      for (size_t at = 2; at < identity.size(); at += 3)
+        repeats_.add_unique_value(identity[at].get<std::string>(), hash_at(at + 1));
+    }
+    repeats_.end_batch();
+  }
+
+  TableClient& client_;
+  ImportRows& rows_;
+  RowRepeats repeats_;
+  bool has_earlier_leader_ = false;
+};
+
+// Does everything that precedes the first stored row.
+std::unique_ptr<ImportRows> prepare_import(TableClient& client, const TableTransfer& transfer) {
   const TableListing listing = client.list();
   if (!transfer.table.empty()) listing.at(transfer.table);
   if (transfer.format.key_fields.empty())
-    std::fputs(
-        "raftcs: this imports only rows, and no schema or timers. Values of ctx.index, ctx.session "
-        "and ctx.now_ms from another service may occur again. To move a service, use 'raftcs "
+    std::fprintf(
+        stderr,
+        "raftcs: this imports only rows, and no schema or timers. Values of ctx.session and "
+        "ctx.now_ms from another service may occur again.%s To move a service, use 'raftcs "
         "service export' and 'import'\n",
-        stderr);
+        transfer.used_index
+            ? ""
+            : " So may those of ctx.index, and new rows then overwrite imported ones: give "
+              "--advance-index with the number that the export printed.");
   try {
     auto rows = std::make_unique<ImportRows>(transfer, listing);
     for (const std::string& note : rows->notes())
       std::fprintf(stderr, "raftcs: %s\n", note.c_str());
-    rows->rewind();
-    send_row_batches(*rows, rows->size(), "checking", [&](const std::string& batch) {
-      client.query("check", {batch});
-      return true;
-    });
-    for (const std::string& warning : rows->warnings())
-      std::fprintf(stderr, "raftcs: warning: %s\n", warning.c_str());
+    ImportCheck(client, *rows).run();
+    if (transfer.used_index)
+      client.command("advance",
+                     {packed_number(*transfer.used_index), msgpack_of_json(transfer.is_dry_run)});
     return rows;
   } catch (const Failure& failure) {
     throw Failure(failure.exit_code(), std::string(failure.what()) + ". Nothing was imported");
@@ -89,7 +165,7 @@ struct ImportConflict : Failure {
 void check_stored_rows(TableClient& client, ImportRows& rows, size_t end) {
   uint64_t missing = 0;
   bool is_known = true;
-  send_row_batches(rows, end, "comparing", [&](const std::string& batch) {
+  send_row_batches(rows, end, "comparing", [&](const std::string& batch, size_t /*count*/) {
     const Json count = client.query("check", {batch});
     if (count.is_null())
       is_known = false;
@@ -112,7 +188,7 @@ void check_stored_rows(TableClient& client, ImportRows& rows, size_t end) {
 ImportCounts store_rows(TableClient& client, ImportRows& rows, const TableTransfer& transfer) {
   const std::string id = packed_number(rows.digest());
   ImportCounts counts;
-  const auto send = [&](const std::string& batch) {
+  const auto send = [&](const std::string& batch, size_t /*count*/) {
     const size_t next = rows.position();
     try {
       counts.replaced += client.command("import", {id, packed_number(next), batch}).get<uint64_t>();
@@ -189,7 +265,7 @@ void forget_finished_import(TableClient& client, const ImportRows& rows) {
 
 int import_tables(const Context& context, const TableTransfer& transfer) {
   TableClient client(context, transfer.service);
-  const std::unique_ptr<ImportRows> checked = checked_rows(client, transfer);
+  const std::unique_ptr<ImportRows> checked = prepare_import(client, transfer);
   ImportRows& rows = *checked;
   if (transfer.is_dry_run) {
     if (context.json())

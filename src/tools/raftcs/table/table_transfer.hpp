@@ -1,6 +1,7 @@
 // table_transfer.hpp: `raftcs table export` and `import` (docs/operate/tables.md).
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -24,6 +25,7 @@ struct TableTransfer {
   std::string table;  // empty: all
   std::string file;   // empty: standard input or output
   ImportFormat format;
+  std::optional<uint64_t> used_index;  // later values of ctx.index are to be above this one
   bool is_dry_run = false;
   bool skips_deleted = false;  // resumes although rows of the interrupted run are gone
   bool restart = false;        // ignores the progress of an interrupted run

@@ -149,7 +149,7 @@ constexpr Setting kSettings[] = {
      nullptr},
     {"plugins.query_workers", Type::integer, "4", "1..64", "",
      "Maximum number of query workers of each table service. All but the first start only when "
-     "slow queries delay others.",
+     "queries keep waiting.",
      nullptr},
     {"plugins.build_id", Type::text, "", "", "",
      "Identifies the code of embedded table services, such as by a commit hash. With it, "

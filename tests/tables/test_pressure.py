@@ -159,6 +159,19 @@ class Pressure(unittest.TestCase):
             second.submit(*calls[1])
         self.assertEqual(self.trace(), ['new'])
 
+    def test_the_share_of_timers_does_not_shrink_with_more_clients(self):
+        cluster = self.start()
+        clients = [self.client(cluster) for _ in range(12)]
+        clients[0].service('busy').set_timers(12)
+        self.await_trace('timer')
+        for client in clients:
+            self.send(cluster, client, *[['work', 'command', 0.05]] * 20)
+        self.open()
+        support.wait_until(lambda: self.trace().count('timer') == 12, 'the timers')
+        # Commands first make up for the time for which the first timer was blocked.
+        between = ' '.join(self.trace()).split('timer')[2:-1]
+        self.assertLess(sum(each.count('command') for each in between), 60)
+
     def test_no_command_is_admitted_behind_a_takeover(self):
         cluster = self.start()
         port = int(cluster.client[1].rsplit(':', 1)[1])

@@ -66,8 +66,8 @@ void Evaluator::follow_tables() {
   }
   const bool holds = are_timers_paused(tree) || import_.stage != store::ImportStage::done;
   if (std::exchange(holds_timers_, holds) == holds || !holds) return;
-  for (size_t left = waiting_.size(kTimerFlow); left > 0; --left) tasks_.timer_done();
-  if (waiting_.size(kTimerFlow) > 0) waiting_.take_flow(kTimerFlow);
+  for (size_t left = waiting_.tasks.size(kTimerFlow); left > 0; --left) tasks_.timer_done();
+  if (waiting_.tasks.size(kTimerFlow) > 0) waiting_.tasks.take_flow(kTimerFlow);
 }
 
 void Evaluator::check_invariants() const {
@@ -100,11 +100,12 @@ void Evaluator::unpin() {
 
 void Evaluator::submit(Request request) {
   const FlowId flow = request.command.session.value;
-  waiting_.push({.flow = flow, .request = std::move(request)});
+  waiting_.commands.push({.flow = flow, .request = std::move(request)});
 }
 
 void Evaluator::session_ended(SessionNum session) {
-  if (waiting_.size(session.value) > 0 && !RCS_MUTANT("T9")) waiting_.take_flow(session.value);
+  if (waiting_.commands.size(session.value) > 0 && !RCS_MUTANT("T9"))
+    waiting_.commands.take_flow(session.value);
   refused_up_to_.erase(session);
   full_sessions_.erase(session);
   failed_starts_.erase(aliases_.in_service(session));
@@ -276,7 +277,7 @@ std::vector<Request> Evaluator::take_unanswered() {
   end_batch(0);
   for (; !proposed_.empty(); proposed_.pop_back()) put_back(std::move(proposed_.back()));
   std::vector<Request> requests;
-  for (Item& item : waiting_.take_while([](const Item& each) { return !each.is_task(); }))
+  for (Item& item : waiting_.commands.take_while([](const Item&) { return true; }))
     requests.push_back(std::move(item.request));
   return requests;
 }
@@ -425,7 +426,7 @@ void Evaluator::queue_tasks(const Conditions& conditions) {
     for (const std::string& key : keys) {
       Item item{.flow = flow};
       item.request.command.payload = Bytes::copy(key);
-      waiting_.push(std::move(item));
+      waiting_.tasks.push(std::move(item));
     }
   };
   queue(kHookFlow, tasks_.take_hooks());
@@ -440,8 +441,9 @@ void Evaluator::queue_tasks(const Conditions& conditions) {
 
 // A failure has no writes, so it needs no worker. The log still answers duplicates as such.
 void Evaluator::fail_waiting(const std::string& reason) {
-  const auto is_method = [](const Item& item) { return !item.is_task() && !item.is_tool(); };
-  for (Item& item : waiting_.take_while(is_method)) propose(std::move(item), failed_call(reason));
+  const auto is_method = [](const Item& item) { return !item.is_tool(); };
+  for (Item& item : waiting_.commands.take_while(is_method))
+    propose(std::move(item), failed_call(reason));
 }
 
 // After a failed start, only a client's call causes another attempt before its time.
@@ -449,8 +451,7 @@ bool Evaluator::can_run_methods(const Conditions& conditions) const {
   if (code_ == nullptr) return false;
   if (conditions.worker != WorkerState::Phase::failed)
     return conditions.worker == WorkerState::Phase::idle;
-  return !batch_.empty() || waiting_.size() > waiting_.size(kTimerFlow) + waiting_.size(kHookFlow) +
-                                                  waiting_.size(kAwaitedHookFlow);
+  return !batch_.empty() || waiting_.commands.size() > 0;
 }
 
 void Evaluator::choose_batch(const Conditions& conditions) {

@@ -22,7 +22,7 @@
 #include "tables/deploy/deployment_writes.hpp"
 #include "tables/rows/index_catalog.hpp"
 #include "tables/rows/quota.hpp"
-#include "tables/scheduler/fair_queue.hpp"
+#include "tables/scheduler/command_queue.hpp"
 #include "tables/scheduler/step_pacer.hpp"
 #include "tables/scheduler/task_feed.hpp"
 #include "tables/worker/worker_state.hpp"
@@ -183,7 +183,7 @@ class Evaluator {
   std::string why_no_code_;
 
   Phase phase_ = Phase::draining;
-  FairQueue<Item> waiting_;
+  CommandQueue<Item> waiting_;
   std::vector<Item> batch_;
   BatchStage stage_ = BatchStage::none;
   Mono running_since_;

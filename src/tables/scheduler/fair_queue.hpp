@@ -23,6 +23,8 @@ namespace raftcs::tables {
 
 using FlowId = uint64_t;
 
+constexpr DurationNs kCallMinNs = 1000;
+
 // What to do with the call that is next.
 enum class Pick : uint8_t {
   take,
@@ -35,10 +37,16 @@ enum class Pick : uint8_t {
 template <class Item>
 class FairQueue {
  public:
+  explicit FairQueue(DurationNs batch_ns = kBatchSliceNs) : batch_ns_(batch_ns) {}
+
   size_t size() const { return size_; }
   size_t size(FlowId id) const {
     const auto flow = flows_.find(id);
     return flow == flows_.end() ? 0 : flow->second.items.size();
+  }
+  DurationNs expected_call_ns(FlowId id) const {
+    const auto flow = flows_.find(id);
+    return flow == flows_.end() ? kCallMinNs : flow->second.call_ns;
   }
 
   void push(Item&& item) { admit_to(item.flow).items.push_back(std::move(item)); }
@@ -62,7 +70,7 @@ class FairQueue {
     return taken;
   }
 
-  // Removes and returns the next calls, for about one time slice. Results return by the batch, so
+  // Removes and returns the next calls, for about `batch_ns`. Results return by the batch, so
   // a call that is expected to be slow does not join quick ones.
   template <class Choose>
   std::vector<Item> take_batch(size_t calls_max, const Choose& choose) {
@@ -82,7 +90,7 @@ class FairQueue {
         continue;
       }
       expected_ns += flow.call_ns;
-      const bool must_be_first = pick == Pick::take_alone || expected_ns > kBatchSliceNs;
+      const bool must_be_first = pick == Pick::take_alone || expected_ns > batch_ns_;
       if (pick == Pick::stop || (must_be_first && !batch.empty())) break;
       bytes += flow.items.front().payload_bytes();
       batch.push_back(pop(flow));
@@ -120,7 +128,6 @@ class FairQueue {
   }
 
  private:
-  static constexpr DurationNs kCallMinNs = 1000;
   static constexpr size_t kIdleFlowsKept = 256;
 
   struct Flow {
@@ -186,6 +193,7 @@ class FairQueue {
     sweep_at_ = 2 * flows_.size() + kIdleFlowsKept;
   }
 
+  DurationNs batch_ns_;
   std::unordered_map<FlowId, Flow> flows_;
   std::vector<Flow*> listed_;  // includes every flow that has calls, in the order of arrival
   std::vector<Rank> ranks_;    // a heap, which keeps its memory between batches

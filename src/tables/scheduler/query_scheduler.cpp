@@ -15,6 +15,7 @@ namespace {
 using WorkerPhase = WorkerState::Phase;
 
 constexpr DurationNs kExtraWorkerIdleNs = 60 * kNsPerSecond;
+constexpr DurationNs kReservationNs = kNsPerSecond;
 
 }  // namespace
 
@@ -61,6 +62,8 @@ std::vector<QueryScheduler::Answer> QueryScheduler::job_done(WorkerId worker, Ba
     for (size_t i = first; i < std::min(done.results.size(), first + items.size()); ++i)
       answer(std::move(done.results[i]));
     waiting_.charge(std::span(items).first(answers.size()), now - ran.charged_until);
+    if (!ran.slow_call && now - ran.charged_until < std::ssize(answers) * kQuickQueryNs)
+      reserved_until_ = now + kReservationNs;
   } else if (done.loss == BatchResult::Loss::no_start) {
     while (worker == kFirstQueryWorker && answers.size() < items.size())
       answer(failed_call(done.reason));
@@ -103,10 +106,11 @@ QueryScheduler::Effects QueryScheduler::step(const Conditions& conditions) {
   const std::shared_ptr<Code> none;
   const bool is_concurrent =
       workers_max_ > 1 && conditions.code != nullptr && conditions.code->allows_concurrent_queries;
-  if (is_concurrent && slots_.size() < workers_max_ && slots_.back().running.slow_call &&
+  if (is_concurrent && slots_.size() < workers_max_ && is_overloaded(slots_.back()) &&
       !RCS_MUTANT("T8-queries"))
     slots_.emplace_back();
   WorkerId worker = kFirstQueryWorker;
+  bool is_changing = false;
   for (Slot& slot : slots_) {
     const bool is_first = worker == kFirstQueryWorker;
     const bool is_wanted = is_first || (is_concurrent && wants_worker(slot, conditions));
@@ -114,6 +118,7 @@ QueryScheduler::Effects QueryScheduler::step(const Conditions& conditions) {
     if (slot.state.change_to(code, conditions.now))
       effects.jobs.push_back({.worker = worker, .code = code});
     const WorkerPhase phase = slot.state.phase();
+    is_changing = is_changing || phase == WorkerPhase::changing;
     if (waiting_.size() > 0 &&
         (phase == WorkerPhase::idle || (is_first && phase == WorkerPhase::failed)))
       start_batch(worker, conditions, &effects);
@@ -124,7 +129,17 @@ QueryScheduler::Effects QueryScheduler::step(const Conditions& conditions) {
     next_ = std::min(next_, is_concurrent ? deadline_of(slot) : slot.state.retry_at());
     ++worker;
   }
+  if (is_changing)
+    backlog_ = {};  // The new worker may be enough.
+  else
+    backlog_.observe(waiting_.size() > 0, conditions.now);
   return effects;
+}
+
+bool QueryScheduler::is_overloaded(const Slot& slot) const {
+  const WorkerPhase phase = slot.state.phase();
+  return slot.running.slow_call ||
+         (backlog_.is_lasting() && (phase == WorkerPhase::idle || phase == WorkerPhase::busy));
 }
 
 // For any worker but the first.
@@ -132,9 +147,8 @@ bool QueryScheduler::wants_worker(const Slot& slot, const Conditions& conditions
   const WorkerPhase phase = slot.state.phase();
   if (phase != WorkerPhase::stopped && conditions.now < deadline_of(slot)) return true;
   if (waiting_.size() == 0) return false;
-  return std::all_of(slots_.begin(), slots_.end(), [&slot](const Slot& other) {
-    return &other == &slot || other.running.slow_call ||
-           other.state.phase() == WorkerPhase::stopped;
+  return std::all_of(slots_.begin(), slots_.end(), [&](const Slot& other) {
+    return &other == &slot || is_overloaded(other) || other.state.phase() == WorkerPhase::stopped;
   });
 }
 
@@ -144,21 +158,24 @@ Mono QueryScheduler::deadline_of(const Slot& slot) const {
   return std::min(slot.state.retry_at(), slot.running.probe_at);
 }
 
-// The last free worker is for the flows that have none.
-bool QueryScheduler::must_leave_last_worker(FlowId flow) const {
+// The last free worker is for the flows that have none, and only for quick ones while those call.
+bool QueryScheduler::must_leave_last_worker(FlowId flow, Mono now) const {
   const auto runs_flow = [flow](const Slot& slot) {
     return !slot.running.items.empty() && slot.running.items.front().flow == flow;
   };
   const auto is_busy = [](const Slot& slot) { return !slot.running.items.empty(); };
   const auto busy = static_cast<size_t>(std::count_if(slots_.begin(), slots_.end(), is_busy));
-  return busy + 1 == workers_max_ && std::any_of(slots_.begin(), slots_.end(), runs_flow);
+  if (busy + 1 != workers_max_) return false;
+  if (now < reserved_until_ && waiting_.expected_call_ns(flow) > kQuickQueryNs) return true;
+  return std::any_of(slots_.begin(), slots_.end(), runs_flow);
 }
 
 void QueryScheduler::start_batch(WorkerId worker, const Conditions& conditions, Effects* effects) {
   for (const Item& item : waiting_.take_while([this](const Item& i) { return !has_caller_(i.id); }))
     effects->dropped.push_back(item.id);
-  std::vector<Item> items = waiting_.take_batch(kBatchCallsMax, [this](const Item& item) {
-    if (slots_.size() > 1 && must_leave_last_worker(item.flow)) return Pick::skip_flow;
+  std::vector<Item> items = waiting_.take_batch(kBatchCallsMax, [&](const Item& item) {
+    if (slots_.size() > 1 && must_leave_last_worker(item.flow, conditions.now))
+      return Pick::skip_flow;
     return item.crashes != 0 ? Pick::take_alone : Pick::take;
   });
   if (items.empty()) return;

@@ -1,8 +1,9 @@
 // query_scheduler.hpp: runs the queries of one table service on this member's query workers.
 //
-// The first worker always runs. Another one starts when queries wait and every worker is in a slow
-// call, and stops when it has been idle for a while. A worker returns a batch's results together,
-// so the other calls of a slow call's batch are taken back and run elsewhere.
+// The first worker always runs. Another one starts when queries keep waiting, or at once when they
+// wait and every worker is in a long call. It stops when it has been idle for a while. A worker
+// returns a batch's results together, so batches are short, and the other calls of a long call's
+// batch are taken back and run elsewhere.
 //
 // No I/O, clock or thread.
 #pragma once
@@ -12,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "tables/scheduler/backlog_meter.hpp"
 #include "tables/scheduler/fair_queue.hpp"
 #include "tables/worker/worker_state.hpp"
 
@@ -77,14 +79,17 @@ class QueryScheduler {
   Slot& slot_of(WorkerId worker) { return slots_.at(worker - kFirstQueryWorker); }
   void put_back(std::vector<Item>* items, size_t kept);
   void start_batch(WorkerId worker, const Conditions& conditions, Effects* effects);
-  bool must_leave_last_worker(FlowId flow) const;
+  bool must_leave_last_worker(FlowId flow, Mono now) const;
+  bool is_overloaded(const Slot& slot) const;
   bool wants_worker(const Slot& slot, const Conditions& conditions) const;
   Mono deadline_of(const Slot& slot) const;
 
   const Limits limits_;
   const size_t workers_max_;
   const HasCaller has_caller_;
-  FairQueue<Item> waiting_;
+  FairQueue<Item> waiting_{kQuickQueryNs};
+  BacklogMeter backlog_;
+  Mono reserved_until_;  // slow flows leave the last worker to quick ones until then
   std::vector<Slot> slots_;
   Mono next_ = Mono::never();
 };

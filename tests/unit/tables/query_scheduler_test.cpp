@@ -112,4 +112,84 @@ TEST_F(QuerySchedulerTest, AFurtherWorkerThatDoesNotStartFailsNoQuery) {
   EXPECT_EQ(answered_, std::set<QueryId>{2});
 }
 
+// Each client repeats a query that takes a fixed time. A worker needs 200 ms to start.
+class QueryLoadTest : public testing::Test {
+ protected:
+  void add_clients(size_t count, int64_t us) {
+    for (size_t i = 0; i < count; ++i) {
+      ready_.push_back(costs_ns_.size());
+      costs_ns_.push_back(us * 1000);
+    }
+  }
+
+  // Afterwards `answers_` has those of the last second.
+  void run_seconds(int seconds) {
+    for (; seconds > 0; --seconds) {
+      answers_.assign(costs_ns_.size(), 0);
+      for (const Mono end = now_ + kNsPerSecond; now_ < end; now_ = now_ + kNsPerMs / 4) step();
+    }
+  }
+
+  void step() {
+    for (const QueryId id : std::exchange(ready_, {}))
+      scheduler_.add(id, id, {.session = SessionNum(id)});
+    for (auto& [worker, job] : jobs_) {
+      if (job.ends_at > now_) continue;
+      for (const auto& answer : scheduler_.job_done(worker, std::exchange(job, {}).result, now_)) {
+        ++answers_[answer.id];
+        ready_.push_back(answer.id);
+      }
+    }
+    for (const BatchJob& job : scheduler_.step({now_, code_, tables_, {}, {}}).jobs) {
+      DurationNs elapsed_ns = job.batch.calls.empty() ? 200 * kNsPerMs : 0;
+      for (const Call& call : job.batch.calls) {
+        if (elapsed_ns >= kBatchSliceNs) break;
+        elapsed_ns += costs_ns_[call.session.value];
+        jobs_[job.worker].result.results.emplace_back();
+      }
+      jobs_[job.worker].ends_at = now_ + elapsed_ns;
+    }
+  }
+
+  struct Job {
+    Mono ends_at = Mono::never();
+    BatchResult result{};
+  };
+  std::shared_ptr<Code> code_ = std::make_shared<UnusedCode>();
+  Pinned tables_ = store::Store::create().value()->pin();
+  QueryScheduler scheduler_{{}, 4, [](QueryId) { return true; }};
+  Mono now_;
+  std::map<WorkerId, Job> jobs_;
+  std::vector<DurationNs> costs_ns_;
+  std::vector<QueryId> ready_;
+  std::vector<int> answers_;
+};
+
+TEST_F(QueryLoadTest, ALongQueueUsesAllWorkers) {
+  add_clients(16, 15'000);
+  run_seconds(3);
+  for (const int answers : answers_) EXPECT_GE(answers, 15);
+}
+
+TEST_F(QueryLoadTest, AQuickQueryDoesNotWaitForOneSlowClient) {
+  add_clients(1, 50);
+  add_clients(1, 13'000);
+  run_seconds(2);
+  EXPECT_GE(answers_[0], 1900);
+  EXPECT_EQ(jobs_.size(), 2u);
+}
+
+TEST_F(QueryLoadTest, QuickQueriesDoNotWaitForManySlowClients) {
+  add_clients(8, 50);
+  add_clients(8, 13'000);
+  run_seconds(3);
+  for (size_t i = 0; i < answers_.size(); ++i) EXPECT_GE(answers_[i], i < 8 ? 1000 : 25) << i;
+}
+
+TEST_F(QueryLoadTest, QuickQueriesNeedOneWorker) {
+  add_clients(32, 20);
+  run_seconds(2);
+  EXPECT_EQ(jobs_.size(), 1u);
+}
+
 }  // namespace raftcs::tables::TEST_FILE

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # build-earlier.sh: builds the earlier releases from git history, for the mixed-release tests.
 #
+#   build-earlier.sh [COMMIT...]     by default all that common.sh lists
 #   RAFTCS_EARLIER_BUILD=$(scripts/build-earlier.sh) tests/process/test_mixed_release.py
 #
 # Prints the directories of the unoptimised, cached builds, separated by colons. Exits with 77 if
@@ -45,5 +46,6 @@ build_release() (
   mv -T "$work/out" "$out" || [ -d "$out" ]  # a concurrent run may have finished first
 )
 
-for each in "${earlier_releases[@]}"; do build_release "$each"; done
-earlier_builds
+[ $# -gt 0 ] || set -- "${earlier_releases[@]}"
+for each in "$@"; do build_release "$each"; done
+earlier_builds "$@"

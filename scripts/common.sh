@@ -5,15 +5,15 @@
 # Survives a new clone. The files depend on the system's libraries, so each system has a directory.
 cache=${XDG_CACHE_HOME:-~/.cache}/raftcs/$(. /etc/os-release 2>/dev/null || true
   echo "${ID:-linux}-${VERSION_ID:-rolling}-$(uname -m)")
-earlier_releases=(64bdd57 eb4dfb2a 4376bf4c)
+earlier_releases=(64bdd57 eb4dfb2a 4376bf4c 27b97d5a)  # oldest first
 # The compiler and the header libraries of the packages, from conda-forge.
 package_toolchain=(gxx_linux-64=16 sysroot_linux-64=2.28 libboost-headers=1.91 spdlog=1.10 cli11
   msgpack-cxx nlohmann_json tomlplusplus openssl mpfr gmp)
 
-# earlier_builds: prints those that are built, oldest first, as a list for RAFTCS_EARLIER_BUILD.
+# earlier_builds RELEASE...: prints those that are built, as a list for RAFTCS_EARLIER_BUILD.
 earlier_builds() {
   local release list=
-  for release in "${earlier_releases[@]}"; do
+  for release in "$@"; do
     [ ! -d "$cache/release-$release" ] || list+=${list:+:}$cache/release-$release
   done
   echo "$list"

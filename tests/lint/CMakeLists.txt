@@ -9,7 +9,3 @@ set_tests_properties(lint_cpp PROPERTIES ENVIRONMENT "${RAFTCS_HUGE_PAGES}")
 add_test(NAME lint_receipts
   COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/test_receipts.py)
 set_tests_properties(lint_receipts PROPERTIES LABELS lint)
-add_test(NAME lint_current_compiler
-  COMMAND ${PROJECT_SOURCE_DIR}/scripts/check-compiler.sh ${PROJECT_BINARY_DIR})
-set_tests_properties(lint_current_compiler PROPERTIES TIMEOUT 900 LABELS lint COST 150
-  SKIP_RETURN_CODE 77 ENVIRONMENT "${RAFTCS_HUGE_PAGES}")

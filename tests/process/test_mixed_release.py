@@ -14,7 +14,6 @@ import members
 import support
 
 HERE = pathlib.Path(__file__).resolve().parent
-HIGHEST_LEVELS = {'0.3': 5, '0.4': 6, '0.5': 7}  # by release
 ROUNDS_PER_STEP = 5
 # A replica that repairs itself leaves no trace in the final state, only in the server's log.
 DIVERGED = re.compile('diverged|otherwise than')
@@ -186,14 +185,14 @@ class MixedRelease(unittest.TestCase):
         self.install(1, 'earlier')
         with cluster:
             cluster.must('kv', 'put', 'key', 'value')
-            release = self.status(1)['version'].rsplit('.', 1)[0]
+            release, level = support.release_of(self.builds['earlier'])
             self.assertEqual(cluster.servers[1].stop(), 0)
             self.install(1, 'current')
             shutil.copy(pathlib.Path(support.BUILD, 'tests/tables/tables_tally.so'),
                         pathlib.Path(cluster.folder, 'plugins-1'))
             cluster.servers[1].start()
             create = ('service', 'create', 'tally', 'org.example.tally')
-            if HIGHEST_LEVELS[release] < 7:
+            if level < 7:
                 self.assertIn('needs level 7', cluster.cli(*create).stderr)
                 cluster.must('level', 'raise')
             cluster.must(*create)
@@ -226,7 +225,7 @@ class MixedRelease(unittest.TestCase):
             server.arguments[len(support.WITH_US)] = str(program)
             server.start()
             cluster.must('member', 'add', 2, cluster.peer[2], cluster.client[2])
-            highest = HIGHEST_LEVELS[cluster.status(2)['version'].rsplit('.', 1)[0]]
+            _, highest = support.release_of(self.builds['earlier'])
             if cluster.status(1)['level'] > highest:
                 refused = cluster.cli('member', 'promote', 2, '--wait')
                 self.assertIn(f'feature level {highest}', refused.stderr)

@@ -1,0 +1,64 @@
+#!/usr/bin/env bash
+# release-check.sh: the checks that are too slow for CI. A release must pass them and .ci/run.
+#
+#   release-check.sh [STAGE...]     by default all, which takes many hours
+#
+#   slow        the tests with the label "release"
+#   releases    mixed clusters, clients and plugins of every earlier release
+#   compiler    each source changed since the last release, compiled alone by the newest g++
+#   mutants     shows that the tests find each known bug
+#   soak        40,000 simulator seeds; an interrupted run of the same commit continues
+#   volume      large data with default settings
+#   sql-suites  Django's and CPython's own SQL tests
+#   packages    builds the self-contained packages, and runs them in a minimal root
+#   platforms   other processors, C libraries, runtimes and systems; run "packages" first
+#   bare        the README's commands in a minimal Debian 12
+#
+# Each stage builds what it needs. test-platforms.sh lists what the last three need installed.
+set -uo pipefail
+cd "$(dirname "$0")/.." || exit
+. scripts/common.sh
+
+all_stages=(slow releases compiler mutants soak volume sql-suites packages platforms bare)
+
+build() { scripts/test.sh --stage full-deps,full-build; }
+
+run_stage() {
+  case $1 in
+    slow) build && scripts/test.sh --stage release-test ;;
+    releases)
+      local builds
+      build && builds=$(scripts/build-earlier.sh) &&
+        RAFTCS_EARLIER_BUILD=$builds scripts/test.sh --stage earlier-test ;;
+    compiler) build && scripts/check-compiler.sh build/release --seconds inf ;;
+    mutants) scripts/deps.sh test && scripts/mutants.sh ;;
+    soak)
+      # The number of seeds ends it, not the time.
+      build && scripts/soak.sh build/release/tests/sim/raftcs-sim \
+        "build/soak-$(git rev-parse --short HEAD)" --minutes 100000 --processes 2 ;;
+    volume) build && scripts/volume.sh ;;
+    sql-suites) build && scripts/sql-suites.sh ;;
+    packages) scripts/deps.sh full && scripts/test-platforms.sh build packages ;;
+    platforms) scripts/test-platforms.sh aarch64 musl git runtimes rollout trixie ;;
+    bare) scripts/test-bare.sh ;;
+  esac
+}
+
+[ $# -gt 0 ] || set -- "${all_stages[@]}"
+for stage; do
+  printf '%s\n' "${all_stages[@]}" | grep -qxFe "$stage" && continue
+  sed -n '2,/^set /s/^# \?//p' scripts/release-check.sh >&2
+  [ "$stage" = --help ] && exit 0
+  exit 2
+done
+
+results=()
+failed=0
+for stage; do
+  echo "== $stage"
+  begin=$SECONDS result=passed
+  run_stage "$stage" || { result=FAILED; failed=$((failed + 1)); }
+  results+=("$(printf '%5d s  %s %s' $((SECONDS - begin)) "$stage" $result)")
+done
+printf '%s\n' '== release check' "${results[@]}" "stages: $(($# - failed)) passed, $failed failed"
+[ $failed -eq 0 ]

@@ -51,15 +51,14 @@ set(RAFTCS_STATIC_LIBRARIES ${ZMQ_LINK_LIBRARIES} ${TOML_LINK_LIBRARIES}
   stdc++ m pthread ${CMAKE_DL_LIBS})
 function(rcs_static target from)
   set(object ${PROJECT_BINARY_DIR}/${target}.o)
+  set(localize ${PROJECT_SOURCE_DIR}/cmake/RaftcsLocalize.cmake)
   list(TRANSFORM ARGN REPLACE "(.+)" "$<TARGET_FILE:\\1>" OUTPUT_VARIABLE archives)
   add_custom_command(OUTPUT ${object}
     COMMAND ${CMAKE_CXX_COMPILER} -r -nostdlib -o ${object} $<TARGET_OBJECTS:${from}>
       -Wl,--force-group-allocation -Wl,--start-group ${archives} -Wl,--end-group
-    # Weaken the symbols first, because objcopy does not localize GCC's unique symbols.
-    COMMAND ${CMAKE_OBJCOPY} --wildcard --weaken-symbol=_Z* ${object}
-    COMMAND ${CMAKE_OBJCOPY} --wildcard --keep-global-symbol=raftcs_*
-      $<$<NOT:$<CONFIG:Debug>>:--strip-unneeded> ${object}
-    DEPENDS ${from} $<TARGET_OBJECTS:${from}> ${ARGN}
+    COMMAND ${CMAKE_COMMAND} -DOBJECT=${object} -DNM=${CMAKE_NM} -DOBJCOPY=${CMAKE_OBJCOPY}
+      -DOBJCOPY_FLAGS=$<$<NOT:$<CONFIG:Debug>>:--strip-unneeded> -P ${localize}
+    DEPENDS ${from} $<TARGET_OBJECTS:${from}> ${ARGN} ${localize}
     COMMENT "Joining the objects of ${target}" COMMAND_EXPAND_LISTS VERBATIM)
   set_source_files_properties(${object} PROPERTIES EXTERNAL_OBJECT ON GENERATED ON)
   add_library(${target} STATIC ${object})

@@ -1,4 +1,6 @@
 /* Settings through the C API, and the rules of versioned structs. */
+#define _POSIX_C_SOURCE 200809L
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "support.h"
@@ -22,6 +24,16 @@ static void errors_have_sentences(void **state) {
     OK(raftcs_config_get(config, "raft.heartbeat_ms", &value));
     assert_string_equal(value, "20");
     assert_int_equal(raftcs_config_load_file(config, "/nonexistent.toml", NULL), RAFTCS_ERR_IO);
+    char path[] = "/tmp/raftcs-config-XXXXXX";
+    FILE *file = fdopen(mkstemp(path), "w");
+    assert_non_null(file);
+    fputs("[raft]\nheartbeat_ms = 30\n", file);
+    fclose(file);
+    const raftcs_status_t loaded = raftcs_config_load_file(config, path, NULL);
+    remove(path);
+    OK(loaded);
+    OK(raftcs_config_get(config, "raft.heartbeat_ms", &value));
+    assert_string_equal(value, "30");
     raftcs_config_destroy(config);
 }
 

@@ -5,6 +5,7 @@
 #include <raftcs_queue.hpp>
 
 int main() {
+  raftcs::Config().load("/dev/null");  // calls toml++, which a static link must not drop
   raftcs::PumpThread pump;
   raftcs::Client client(raftcs::Config{{"client.endpoints", "tcp://127.0.0.1:1"}}, pump);
   const raftcs::Jobs jobs(client);

@@ -273,6 +273,7 @@ enum raftcs_consistency {
  * in a service for limits.name_keep_ms of the servers, a day, and gives it to each who submits the
  * name again, from any session, process or machine. So a program that has not heard how
  * "order-4711-pay" ended asks again, and keeps no token. Another command under the name is MISUSE.
+ * An outcome describes one attempt: after MISUSE or NOT_APPLIED, an earlier one may have run.
  * Commands that are a MessagePack array are compared by their values, with texts as bytes, so they
  * may come from programs in different languages; others byte by byte. Who has another name in
  * security.allow has names of commands of its own. */

@@ -179,7 +179,10 @@ RAFTCS_API int32_t raftcs_call_app_code(const raftcs_call_t* call);
 /* Returns a raftcs_outcome. APPLIED: the service has answered, with a result or a refusal.
  * NOT_APPLIED: the command had no effect and never will. UNKNOWN: it may take effect, at most once;
  * invoke it again only with the same idempotency key. NONE: there is no reply or error yet. An
- * error in reading the result does not change the outcome. */
+ * error in reading the result does not change the outcome.
+ *
+ * It describes the last invocation only. With an idempotency key, NOT_APPLIED says nothing about
+ * earlier attempts, which may have run. */
 RAFTCS_API int32_t raftcs_call_outcome(const raftcs_call_t* call);
 
 /* Returns 1 if the call had no effect and may succeed unchanged, as raftcs_event_is_retriable. */

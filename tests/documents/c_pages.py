@@ -1,5 +1,7 @@
 """c_pages.py: the pages on C, built as strict C99 from an installed prefix with pkg-config."""
 import os
+import signal
+import subprocess
 import sys
 from pathlib import Path
 
@@ -21,11 +23,38 @@ int main(void) {
   raftcs_client_t* client = connect_for_long("127.0.0.1:7001");
   raftcs_call_t* call = raftcs_call_prepare(client, "bank", "open");
   raftcs_set_str(raftcs_call_arguments(call), "name", "cy");
-  const int has_failed = invoke_once(call, "open cy") || invoke_once(call, "open cy");
+  int has_failed = 0;
+  for (int i = 0; i < 2; ++i)
+    has_failed |= invoke_once(call, "open cy") != RAFTCS_OUTCOME_APPLIED ||
+                  raftcs_call_status(call) != RAFTCS_OK;
   print_statement(client, "ann");
   raftcs_call_destroy(call);
   raftcs_disconnect(client);
   return has_failed;
+}
+'''
+# For each line of input, prints what the loop reports, and the outcome of its last attempt.
+PAYMENT = '''#include <raftcs_call.h>
+#include <stdio.h>
+%s
+static const char* name_of(int outcome) {
+  if (outcome == RAFTCS_OUTCOME_APPLIED) return "applied";
+  return outcome == RAFTCS_OUTCOME_UNKNOWN ? "unknown" : "not_applied";
+}
+int main(int argc, char** argv) {
+  raftcs_client_t* client = connect_for_long(argv[argc - 1]);
+  raftcs_call_t* call = raftcs_call_prepare(client, "bank", "transfer");
+  raftcs_set_str(raftcs_call_arguments(call), "source", "ann");
+  raftcs_set_str(raftcs_call_arguments(call), "target", "bob");
+  raftcs_set_int(raftcs_call_arguments(call), "cents", 250);
+  puts("ready");
+  while (fflush(stdout) == 0 && getchar() != EOF) {
+    const char* reported = name_of(invoke_once(call, "order-17"));
+    printf("%%s %%s\\n", reported, name_of(raftcs_call_outcome(call)));
+  }
+  raftcs_call_destroy(call);
+  raftcs_disconnect(client);
+  return 0;
 }
 '''
 
@@ -64,6 +93,40 @@ class CPages(Page):
         self.write('bank.c', blocks(SERVICE, 'A bank', 'c')[0])
         source = blocks('docs/extend/testing-services.md', 'In C', 'c')[0]
         self.assertEqual(self.shell(self.client('unit', source)), '')
+
+    def test_the_retry_loop_never_denies_a_payment_to_a_paused_node(self) -> None:
+        self.write('bank.c', blocks(SERVICE, 'A bank', 'c')[0])
+        # An attempt must outlast the 2 s of silence after which a client drops its connection.
+        loop = blocks(GUIDE, 'Errors and retries', 'c')[0].replace('5000', '2500')
+        self.write('pay.c', PAYMENT % (loop + blocks(GUIDE, 'Settings', 'c')[0]))
+        flags = '$(pkg-config --cflags --libs raftcs)'
+        self.shell(f'mkdir plugins; cc -std=c99 -shared -fPIC -o plugins/bank.so bank.c {flags}\n'
+                   f'cc -std=c99 -o pay pay.c {flags}')
+        endpoint = self.start(f'{self.folder}/plugins')
+        bank = f'raftcs -e {endpoint} invoke bank'
+        self.shell(f'{bank} open ann 1000; {bank} open bob')
+        payer = self.enterContext(subprocess.Popen(
+            [f'{self.folder}/pay', endpoint], env=self.tools, text=True, stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE))
+
+        def pay() -> list[str]:
+            print(file=payer.stdin, flush=True)
+            return payer.stdout.readline().split()
+
+        self.assertEqual(payer.stdout.readline(), 'ready\n')
+        node = self.cluster.node(1).process
+        node.send_signal(signal.SIGSTOP)
+        try:
+            os.waitpid(node.pid, os.WUNTRACED)
+            last_attempt = 'unknown'
+            while last_attempt == 'unknown':  # until the client has given the connection up
+                reported, last_attempt = pay()
+                self.assertEqual(reported, 'unknown')
+        finally:
+            node.send_signal(signal.SIGCONT)
+        while (reported := pay()[0]) != 'applied':
+            self.assertEqual(reported, 'unknown')
+        self.assertEqual(self.shell(f'{bank} statement ann'), '[{"target":"bob","cents":250}]\n')
 
     def test_the_clients_call_the_bank(self):
         further = ('#include <stdio.h>\n#include <stdlib.h>\n' +

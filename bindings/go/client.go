@@ -165,6 +165,7 @@ func Dial(endpoints ...string) (*Client, error) {
 
 // Open creates a client and starts to connect. Calls wait until the session is open.
 func Open(options Options) (*Client, error) {
+	options.Settings = withAbsoluteKeyPaths(options.Settings)
 	var config *C.raftcs_config_t
 	if err := refusal(C.raftcs_config_create(&config), ""); err != nil {
 		return nil, err

@@ -18,6 +18,7 @@
 const net = require('node:net');
 const native = require('./library.js');
 const { RaftcsError, located } = require('./errors.js');
+const { withAbsoluteKeyPaths } = require('./key_paths.js');
 const { proxyOf, syncProxyOf } = require('./service_proxy.js');
 const { onAbort } = require('./signals.js');
 
@@ -47,7 +48,7 @@ function settingsOf(settings) {
   const isEndpoints = typeof settings === 'string' || Array.isArray(settings);
   const given = { ...(isEndpoints ? { 'client.endpoints': settings } : settings) };
   given['client.endpoints'] ??= process.env.RAFTCS_ENDPOINTS || undefined;
-  return given;
+  return withAbsoluteKeyPaths(given);
 }
 
 function pairsOf(settings) {

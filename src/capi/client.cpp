@@ -10,6 +10,7 @@
 #include "capi/guard.hpp"
 #include "capi/lock_claim.hpp"
 #include "client/token.hpp"
+#include "config/paths.hpp"
 #include "rsm/hash.hpp"
 #include "sys/clock.hpp"
 #include "tables/types/user_name.hpp"
@@ -159,7 +160,8 @@ raftcs_status_t make_admin(raftcs_client_t* client, const char* endpoint, uint64
 
 Status create(const raftcs_config& config, raftcs_queue_t* queue, uint64_t tag,
               raftcs_client_t** out_client) {
-  const config::Config& values = config.values;
+  config::Config values = config.values;
+  RCS_TRY(config::make_client_paths_absolute(&values));
   RCS_ASSIGN(options, session_options(values));
   ClientLimits limits;
   limits.outstanding_max = static_cast<uint64_t>(values.integer("client.request.outstanding_max"));

@@ -23,6 +23,7 @@
 #include "capi/queue.hpp"
 #include "capi/server_peers.hpp"
 #include "capi/server_program.hpp"
+#include "config/paths.hpp"
 #include "plugin/descriptor.hpp"
 #include "server/lanes/worker.hpp"
 #include "server/start/bootstrap.hpp"
@@ -32,6 +33,13 @@ namespace raftcs::capi {
 namespace {
 
 constexpr int64_t kLogLinesUntakenMax = 1'000;
+
+Status make_server_paths_absolute(server::Options* options) {
+  for (std::string* path : {&options->data_dir, &options->plugins_dir, &options->restore,
+                            &options->security.key, &options->security.allow})
+    RCS_TRY(config::make_absolute(path));
+  return config::make_key_list_absolute(&options->security.server_keys);
+}
 
 }  // namespace
 
@@ -343,6 +351,9 @@ class ServerCore final : public server::Observer {
   }
 
   Status make(std::unique_ptr<server::Server>* server, server::Info* info) {
+    // Not earlier, because a daemon may change its directory between create and start.
+    RCS_TRY(make_server_paths_absolute(&options_));
+    RCS_TRY(config::make_client_paths_absolute(&settings_));
     RCS_ASSIGN(started, server::Server::start(options_, types_, this));
     *server = std::move(started);
     *info = (*server)->info();
@@ -398,8 +409,8 @@ class ServerCore final : public server::Observer {
     if (queue_) queue_->push(std::move(event));
   }
 
-  const config::Config settings_;
-  const server::Options options_;
+  config::Config settings_;  // only a start changes these two, and only their paths
+  server::Options options_;
   const std::shared_ptr<Queue> queue_;
   const uint64_t tag_;
   const bool is_witness_;

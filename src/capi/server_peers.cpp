@@ -8,6 +8,7 @@
 #include "capi/error.hpp"
 #include "capi/guard.hpp"
 #include "capi/queue.hpp"
+#include "config/paths.hpp"
 #include "net/context.hpp"
 #include "server/lanes/worker.hpp"
 #include "server/members/self_join.hpp"
@@ -49,6 +50,7 @@ Result<config::Config> local_client_settings(config::Config settings,
     if (key != security.to_peers->own.public_key) keys += "," + key.text();
   RCS_TRY(settings.set("security.server_keys", keys));
   RCS_TRY(settings.set("security.stage", options.security.allows_keyless ? "prepare" : "done"));
+  RCS_TRY(config::make_client_paths_absolute(&settings));
   return settings;
 }
 

@@ -11,6 +11,7 @@
 #include "capi/config.hpp"
 #include "capi/error.hpp"
 #include "capi/guard.hpp"
+#include "config/paths.hpp"
 #include "sys/descriptors.hpp"
 
 namespace raftcs::capi {
@@ -34,6 +35,7 @@ class TestCluster {
     }
     const char* parent = std::getenv("TMPDIR");
     std::string path = std::string(parent && *parent ? parent : "/tmp") + "/raftcs-test-XXXXXX";
+    RCS_TRY(config::make_absolute(&path));
     if (::mkdtemp(path.data()) == nullptr) return failed("create a directory in TMPDIR");
     directory_ = std::move(path);
     return {};

@@ -387,6 +387,9 @@ std::string settings_page() {
       "A setting is given by `raftcs_config_set`, by `--set NAME=VALUE` of the programs, or in a "
       "TOML file, where a\ntable `[client.request]` with the key `timeout_ms` is the setting "
       "`client.request.timeout_ms`. Sizes may end in\n`KiB`, `MiB` or `GiB`.\n\n"
+      "A relative path is resolved once, against the working directory: when a server starts, or "
+      "a client is\ncreated. If that directory has a comma in its path, the files of "
+      "`security.server_keys` stay relative.\n\n"
       "| name | type | default | range | unit | meaning |\n"
       "|---|---|---|---|---|---|\n";
   for (const Setting& s : kSettings) {

@@ -23,14 +23,25 @@ constexpr DurationNs kReportedStopNs = 15 * kNsPerSecond;
 
 bool is_program(const fs::path& path) { return ::access(path.c_str(), X_OK) == 0; }
 
+const fs::path& library_folder() {
+  // Never destroyed, because a node may still run during exit.
+  static const auto* const folder = [] {
+    Dl_info library{};
+    if (::dladdr(reinterpret_cast<const void*>(&find_host), &library) == 0) return new fs::path;
+    std::error_code error;
+    return new fs::path(fs::canonical(library.dli_fname, error).parent_path());
+  }();
+  return *folder;
+}
+
+// The library may have been loaded by a relative path, which a chdir would invalidate.
+[[gnu::constructor]] void note_library_folder() { library_folder(); }
+
 }  // namespace
 
 Result<std::string> find_host() {
-  std::error_code ec;
   std::vector<fs::path> folders{fs::path(plugin::executable_path()).parent_path()};
-  Dl_info library{};
-  if (::dladdr(reinterpret_cast<const void*>(&find_host), &library) != 0) {
-    const fs::path folder = fs::canonical(library.dli_fname, ec).parent_path();
+  if (const fs::path& folder = library_folder(); !folder.empty()) {
     folders.push_back(folder / "bin");
     folders.push_back(folder.parent_path() / "bin");
   }

@@ -19,12 +19,13 @@ const std::string kPairScheme = "ipc://", kStreamSuffix = "-stream";
 constexpr size_t kFolderBytesMax = 64;  // so that the whole socket path fits in sun_path
 constexpr size_t kFreeBlocksMin = 64;   // and as many inodes
 
-// Empty: there is no writable directory with free space.
+// Empty: there is no writable directory with free space. A relative TMPDIR is skipped, because it
+// would not survive a chdir.
 std::string private_folder() {
   const char* const parents[] = {std::getenv("TMPDIR"), "/tmp", "/dev/shm"};
   for (const char* parent : parents) {
     struct statvfs space {};
-    if (parent == nullptr || std::strlen(parent) > kFolderBytesMax ||
+    if (parent == nullptr || parent[0] != '/' || std::strlen(parent) > kFolderBytesMax ||
         ::statvfs(parent, &space) != 0)
       continue;
     // A total of 0 means no limit.

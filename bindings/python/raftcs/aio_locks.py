@@ -14,6 +14,7 @@ from typing import Any, List, Optional, Set, Type, TypeVar, Union
 
 from . import _ffi, errors, msgpack
 from ._base import Source, bytes_of
+from ._key_paths import with_absolute_key_paths
 from ._kv_recipe import Recipe
 from ._library import api
 from .aio import AsyncClient
@@ -44,7 +45,7 @@ class AsyncLock:
         self.name = bytes_of(name)
         self.service = service
         self.fence = 0  # 0: not held
-        self._config = config
+        self._config = with_absolute_key_paths(config)
         self._timeout = timeout
         self._client: Optional[AsyncClient] = None
         self._losses = 0  # how many sessions the client had lost when the lock was granted

@@ -19,6 +19,7 @@ from weakref import WeakKeyDictionary
 
 from ._base import Source
 from ._events import Reply
+from ._key_paths import with_absolute_key_paths
 from ._sql_clients import Shared, name_of, with_renewal
 from ._sql_cursor import ATTEMPTS, BaseConnection, BaseCursor, checked_level, pause_s
 from ._sql_errors import Conflict
@@ -129,6 +130,8 @@ class AsyncConnection(BaseConnection):
                  stale: bool = False, autocommit: int = LEGACY_TRANSACTION_CONTROL) -> None:
         super().__init__(service, timeout, detect_types, isolation_level, lock_timeout, stale=stale,
                          autocommit=autocommit)
+        if not isinstance(config, AsyncClient):
+            config = with_absolute_key_paths(config)
         self._config = config
         self._turn = asyncio.Lock()
         self._is_borrowed = not isinstance(config, AsyncClient)

@@ -18,6 +18,7 @@ from typing import Any, List, Optional, Tuple, Type, TypeVar, Union
 from . import _ffi, errors, msgpack
 from ._base import Source, bytes_of
 from ._events import Reply, deadline
+from ._key_paths import with_absolute_key_paths
 from ._kv_recipe import Recipe
 from ._kv_refusals import MALFORMED, OK, KvError, ServiceTooOld
 from .client import Client
@@ -63,7 +64,7 @@ class Lock:
         self.name = bytes_of(name)
         self.service = service
         self.fence = 0  # 0: not held
-        self._config = config
+        self._config = with_absolute_key_paths(config)
         self._timeout = timeout
         self._client: Optional[Client] = None
         self._losses = 0  # how many sessions the client had lost when the lock was granted

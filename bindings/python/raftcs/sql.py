@@ -22,6 +22,7 @@ from typing import (Any, Callable, Iterable, Iterator, List, Optional, Type, Typ
 
 from ._base import Source
 from ._events import Reply
+from ._key_paths import with_absolute_key_paths
 from ._sql_clients import clients
 from ._sql_cursor import ATTEMPTS, BaseConnection, BaseCursor, checked_level, pause_s
 from ._sql_errors import Conflict, OutcomeUnknown, ServiceError
@@ -152,6 +153,8 @@ class Connection(BaseConnection):
                  cached_statements: int = 0) -> None:
         super().__init__(service, timeout, detect_types, isolation_level, lock_timeout, late_errors,
                          stale, autocommit)
+        if not isinstance(config, Client):
+            config = with_absolute_key_paths(config)
         self._config = config
         self._thread = threading.get_ident() if check_same_thread else None
         # One statement at a time. Its parameters may come from another cursor.

@@ -1,6 +1,7 @@
 //! A session with a cluster.
 
 use crate::error::{check, text_of};
+use crate::key_paths::absolute_key_list;
 use crate::shared::{Operation, Shared};
 use crate::slot::Kept;
 use crate::{sys, Call, Error, Reply, Request, Result};
@@ -49,6 +50,8 @@ impl Options {
         for (name, value) in &mut own.settings {
             if name == "client.expiry" && value == "renew_any" {
                 *value = "renew".to_owned(); // a subscriber must notice a restore
+            } else if name == "security.key" || name == "security.server_keys" {
+                *value = absolute_key_list(value);
             }
         }
         own

@@ -14,6 +14,7 @@ mod call;
 mod client;
 mod error;
 pub mod index;
+mod key_paths;
 mod kv;
 pub mod kv_code;
 #[allow(dead_code)]

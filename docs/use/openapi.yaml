@@ -4,7 +4,8 @@ info:
   version: '1'
   description: >-
     A raftcs cluster over HTTP. Each outcome has its own status: 2xx done, 4xx refused, 503 not
-    applied (retry), 504 unknown (it may have happened, at most once).
+    applied (retry), 504 unknown (it may have happened, at most once). With an Idempotency-Key, a
+    4xx or 500 can have the outcome `unknown` too.
 servers:
   - url: http://localhost:7080
 security:
@@ -538,7 +539,9 @@ components:
       description: The body, or the result, is too large.
       content: *problem
     OtherRequest:
-      description: The Idempotency-Key belongs to another request. Nothing has changed.
+      description: >-
+        An earlier request holds the Idempotency-Key and may have run, so the outcome is `unknown`.
+        Resend that request unchanged, or check its effect before you use a new key.
       content: *problem
     MethodFailed:
       description: >-

@@ -68,7 +68,7 @@ constexpr StatusRow kStatusRows[] = {
     {RAFTCS_ERR_EVICTED, "EVICTED", kNo, kUnknown,
      "No reply is available: it was discarded, or the service has stalled. Runs at most once."},
     {RAFTCS_ERR_MISUSE, "MISUSE", kNo, kNotApplied,
-     "A request id or idempotency key was reused with another payload."},
+     "An earlier, different command holds this request id or idempotency key, and may have run."},
     {RAFTCS_ERR_SESSION_TAKEN, "SESSION_TAKEN", kFatal, kUnknown,
      "Another client continued this session."},
     {RAFTCS_ERR_SESSION_REJECTED, "SESSION_REJECTED", kFatal, kNotApplied,

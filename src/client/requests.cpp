@@ -8,6 +8,7 @@
 
 #include "client/core.hpp"
 #include "wire/command_name.hpp"
+#include "wire/key_mismatch.hpp"
 
 namespace raftcs::client {
 namespace {
@@ -170,6 +171,8 @@ void Core::on_request_error(Session& s, const wire::RequestError& m, Mono now) {
   Event& e =
       fail_command(s, c->op_id, c->tag, kNone, id, is_unaware ? RAFTCS_ERR_UNSUPPORTED : m.status,
                    is_unaware ? kNoNamesText : m.text);
+  if (m.status == RAFTCS_ERR_MISUSE && c->service.find(wire::kNameMark) != std::string::npos)
+    e.text = wire::kKeyMismatchText;
   const bool is_gone = m.status == RAFTCS_ERR_EVICTED;  // its reply was evicted (CMD-10)
   // The log has recorded this failure under the request id, so no earlier attempt can be applied.
   if ((m.status == RAFTCS_ERR_PLUGIN_FAILED || m.status == RAFTCS_ERR_ALREADY_EXISTS) &&

@@ -160,6 +160,9 @@ class GatewayTest(unittest.TestCase):
         if status >= 400:
             self.assertEqual(answer.json()['status'], status)
             self.assertTrue(answer.json()['detail'])
+        if status == 422:
+            self.assertEqual(answer.json()['outcome'], 'unknown')
+            self.assertIn('may have run', answer.json()['detail'])
 
     def test_the_description_is_served(self):
         with open(DESCRIPTION, 'rb') as file:

@@ -16,6 +16,7 @@
 #include "tables/admin/tool_calls.hpp"
 #include "tables/scheduler/evaluator.hpp"
 #include "wire/command_name.hpp"
+#include "wire/key_mismatch.hpp"
 
 namespace raftcs::server {
 namespace {
@@ -515,7 +516,7 @@ void Requests::answer_replies(std::vector<rsm::Reply>& replies) {
         continue;  // see report_in_doubt
       case rsm::ReplyKind::name_misuse:
         error.status = RAFTCS_ERR_MISUSE;
-        error.text = "this idempotency key was used for another command";
+        error.text = wire::kKeyMismatchText;
         break;
       case rsm::ReplyKind::too_many_names:
         error.status = RAFTCS_ERR_RESOURCE_LIMIT;

@@ -112,6 +112,9 @@ Answer failure(const Reply& reply, Repetition repetition) {
     return problem(504, sentence + "." + advice_of(repetition), "unknown");
   // The log reports a duplicate in a unique index only if the idempotency key is unused.
   if (reply.status == RAFTCS_ERR_ALREADY_EXISTS) return problem(409, sentence, "not_applied");
+  // The command that holds the key may be this same request, spelled differently.
+  if (repetition == Repetition::named && reply.status == RAFTCS_ERR_MISUSE)
+    return problem(status_of_refusal(reply.status), sentence, "unknown");
   const bool is_late = reply.status == RAFTCS_ERR_TIMED_OUT || reply.status == RAFTCS_ERR_CLOSED ||
                        reply.status == RAFTCS_ERR_CANCELLED || has_lost_session(reply.status);
   if (repetition == Repetition::named && may_hide_earlier_attempt(reply.status))

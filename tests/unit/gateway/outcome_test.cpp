@@ -25,7 +25,7 @@ TEST(Outcomes, EachOutcomeMapsToItsOwnHttpStatus) {
   EXPECT_EQ(answer(RAFTCS_ERR_TIMED_OUT, Outcome::kUnknown, Repetition::named), "504 unknown");
   EXPECT_EQ(answer(RAFTCS_ERR_TIMED_OUT, Outcome::kUnknown, Repetition::harmless),
             "503 not_applied");
-  EXPECT_EQ(answer(RAFTCS_ERR_MISUSE, Outcome::kNotApplied, Repetition::named), "422 refused");
+  EXPECT_EQ(answer(RAFTCS_ERR_MISUSE, Outcome::kNotApplied, Repetition::named), "422 unknown");
   EXPECT_EQ(answer(RAFTCS_ERR_NOT_FOUND, Outcome::kNotApplied, doubled), "404 refused");
   EXPECT_EQ(answer(RAFTCS_ERR_TOO_LARGE, Outcome::kNotApplied, doubled), "413 refused");
   EXPECT_EQ(answer(RAFTCS_ERR_PERMISSION_DENIED, Outcome::kNotApplied, doubled), "403 refused");

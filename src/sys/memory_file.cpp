@@ -16,6 +16,7 @@ namespace raftcs::sys {
 namespace {
 
 constexpr int kFixedSizeSeals = F_SEAL_GROW | F_SEAL_SHRINK | F_SEAL_SEAL;
+constexpr unsigned kMemfdExec = 0x10;  // MFD_EXEC, which older headers lack
 
 }  // namespace
 
@@ -36,6 +37,12 @@ int create_memory_file(const char* name, uint64_t bytes) {
   ::close(fd);
   errno = error;
   return -1;
+}
+
+// Kernels before 6.3 do not know the flag, and vm.memfd_noexec=2 forbids it.
+int create_code_file(const char* name) {
+  const int fd = ::memfd_create(name, MFD_CLOEXEC | MFD_ALLOW_SEALING | kMemfdExec);
+  return fd >= 0 ? fd : ::memfd_create(name, MFD_CLOEXEC | MFD_ALLOW_SEALING);
 }
 
 int reopen_read_only(int fd) {

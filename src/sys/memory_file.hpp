@@ -14,6 +14,9 @@ uint64_t file_size_limit_bytes();
 // A sparse file that changes only through mappings: write(), pwrite() and ftruncate() fail.
 int create_memory_file(const char* name, uint64_t bytes);
 
+// An empty file for code, which allows sealing. It is executable unless vm.memfd_noexec is 2.
+int create_code_file(const char* name);
+
 // Another descriptor of a memory file, which cannot be mapped for writing. It needs /proc.
 int reopen_read_only(int fd);
 

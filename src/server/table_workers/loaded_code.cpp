@@ -2,7 +2,6 @@
 #include "server/table_workers/loaded_code.hpp"
 
 #include <fcntl.h>
-#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -35,6 +34,16 @@ Status code_io_error(const char* what) {
   return {RAFTCS_ERR_PLUGIN_LOAD, what + std::generic_category().message(errno)};
 }
 
+Status code_copy_error() {
+  const int error = errno;
+  return {RAFTCS_ERR_RESOURCE_LIMIT,
+          "it cannot be copied to a memfd: " + std::generic_category().message(error) +
+              sys::open_files_hint(error)};
+}
+
+constexpr const char* kNoExecutableCopyText =
+    "this machine does not run a program from a copy in memory; set vm.memfd_noexec to 0 or 1";
+
 Result<std::string> read_code(const sys::Descriptor& file) {
   constexpr off_t kCodeBytesMax = 1 << 30;
   struct stat status {};
@@ -63,12 +72,7 @@ class FileCode final : public LoadedCode {
  public:
   FileCode(const WorkerSetup& setup, const std::string& path, uint64_t memory_bytes,
            bool prefers_copy)
-      : setup_(setup),
-        path_(path),
-        memory_bytes_(memory_bytes),
-        prefers_copy_(prefers_copy),
-        copy_(::memfd_create(path.substr(path.rfind('/') + 1).c_str(),
-                             MFD_CLOEXEC | MFD_ALLOW_SEALING)) {}
+      : setup_(setup), path_(path), memory_bytes_(memory_bytes), prefers_copy_(prefers_copy) {}
 
   Status load_file() {
     stamp_ = stamp_of(path_);
@@ -81,13 +85,19 @@ class FileCode final : public LoadedCode {
   }
 
   Status load_bytes(std::string_view bytes) {
+    copy_.reset(sys::create_code_file(file().c_str()));
+    if (copy_.get() < 0) return code_copy_error();
     for (std::string_view rest = bytes; !rest.empty();) {
       const ssize_t n = ::write(copy_.get(), rest.data(), rest.size());
-      if (n < 0) return code_io_error("it cannot be copied: ");
+      if (n < 0) return code_copy_error();
       rest.remove_prefix(static_cast<size_t>(n));
     }
-    if (::fchmod(copy_.get(), S_IRWXU) != 0 || !sys::seal_contents(copy_.get()))
-      return code_io_error("it cannot be copied: ");
+    // The loader refuses a world-writable file.
+    const bool is_executable = ::fchmod(copy_.get(), S_IRWXU) == 0;
+    if (!is_executable && ::fchmod(copy_.get(), S_IRUSR | S_IWUSR) != 0) return code_copy_error();
+    // A library is only mapped, which needs no permission to execute.
+    can_run_copy_ = is_executable || !path_.ends_with(".run");
+    if (!sys::seal_contents(copy_.get())) return code_copy_error();
     RCS_ASSIGN(host, isolated::find_host());
     host_ = std::move(host);
     RCS_TRY(load(file()));
@@ -114,6 +124,11 @@ class FileCode final : public LoadedCode {
                                     "unprotected. Embed that file, or move it elsewhere");
       return false;
     }
+    if (!can_run_copy_) {
+      definition.warnings.push_back(std::string("its deployments are unprotected, because ") +
+                                    kNoExecutableCopyText);
+      return false;
+    }
     const auto trial = spawn_from(copy_);
     return trial && (*trial)->await_hello([this] { return !is_replaced(); }).is_ok();
   }
@@ -125,7 +140,13 @@ class FileCode final : public LoadedCode {
            (!now || !stamp_ || now->mark != stamp_->mark || digest_of_file(path_) != digest);
   }
   Result<std::unique_ptr<StartingWorker>> spawn() override {
-    return spawn_from(prefers_copy_ || is_replaced() ? copy_ : *file_);
+    if (!prefers_copy_ && !is_replaced()) return spawn_from(*file_);
+    if (can_run_copy_) return spawn_from(copy_);
+    if (file_ != nullptr) {  // a rename leaves the open file intact
+      RCS_ASSIGN(bytes, read_code(*file_));
+      if (sha256_hex(bytes) == digest) return spawn_from(*file_);
+    }
+    return Status(RAFTCS_ERR_RESOURCE_LIMIT, kNoExecutableCopyText);
   }
   Result<std::unique_ptr<StartingWorker>> spawn_from(const sys::Descriptor& source) {
     return LinkedWorker::start(setup_,
@@ -138,7 +159,8 @@ class FileCode final : public LoadedCode {
   const std::string path_;
   const uint64_t memory_bytes_;
   const bool prefers_copy_;
-  const sys::Descriptor copy_;
+  sys::Descriptor copy_{-1};
+  bool can_run_copy_ = false;
   std::unique_ptr<sys::Descriptor> file_;  // null if the code came from the data directory
   std::optional<FileStamp> stamp_;
   std::string host_;

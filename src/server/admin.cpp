@@ -7,6 +7,7 @@
 #include "server/core/admin_json.hpp"
 #include "server/core/library_record.hpp"
 #include "server/core/memory_advice.hpp"
+#include "server/core/resource_limit.hpp"
 #include "server/node_impl.hpp"
 #include "server/server.hpp"
 #include "server/services/engines.hpp"
@@ -45,6 +46,7 @@ json refusals_json(const Admission& admission, const Counters& counters, uint64_
 json trouble_json(const TroubleKind& kind, const Status& why) {
   json one{{"kind", kind.name}, {"level", static_cast<int>(kind.severity)}, {"text", why.text()}};
   if (is_out_of_memory(why)) one["out_of_memory"] = true;
+  if (is_resource_limit(why)) one["resource_limit"] = true;
   return one;
 }
 

@@ -20,6 +20,7 @@
 #include "sys/fork.hpp"
 #include "sys/process_tree.hpp"
 #include "sys/signals.hpp"
+#include "sys/thread_error.hpp"
 
 namespace raftcs::sys {
 namespace {
@@ -30,8 +31,8 @@ constexpr uint64_t kGrowthBytesPerMs = 2 << 20;
 constexpr uint64_t kLookMinMs = 10, kLookMaxMs = 250;
 
 Status failed(const std::string& what, int error) {
-  return {RAFTCS_ERR_RESOURCE_LIMIT,
-          what + ": " + std::generic_category().message(error) + open_files_hint(error)};
+  const std::string advice = error == EAGAIN ? kThreadLimitAdvice : open_files_hint(error);
+  return {RAFTCS_ERR_RESOURCE_LIMIT, what + ": " + std::generic_category().message(error) + advice};
 }
 
 std::optional<int> reap_child(pid_t child) {

@@ -6,9 +6,12 @@
 
 namespace raftcs::sys {
 
+// Processes count against the same limit.
+constexpr const char* kThreadLimitAdvice =
+    "; raise the node's limit of threads (TasksMax, pids.max or ulimit -u)";
+
 inline std::string no_thread_text(const std::system_error& error) {
-  return "cannot start a thread: " + error.code().message() +
-         "; raise the node's limit of threads (TasksMax, pids.max or ulimit -u)";
+  return "cannot start a thread: " + error.code().message() + kThreadLimitAdvice;
 }
 
 }  // namespace raftcs::sys

@@ -51,6 +51,7 @@ class AnyService:
             name = f'with_{threads}'
             cluster.must('service', 'create', name, self.type)
             self.await_fault(2, name, code)
+            self.assertRegex(cluster.fault(2, name)['text'], 'limit of threads.*node keeps trying')
             cluster.must('service', 'create', 'dropped', self.type)
             self.await_fault(2, 'dropped')
             cluster.servers[2].says('cannot start a thread')
@@ -125,6 +126,9 @@ class TableService(AnyService, unittest.TestCase):
         self.limit(1).touch()
         self.cluster.must('service', 'create', 'new', self.type)
         self.await_fault(1, 'new')
+        advice = self.cluster.cli('explain').stdout
+        self.assertRegex(' '.join(advice.split()), 'limit of threads.*this machine, not the code')
+        self.assertNotRegex(advice, 'corrected code|PLUGINS_DIRECTORY')
         self.cluster.must('kv', 'put', 'key', 'value')
         self.await_recovery(1, 'new')
 

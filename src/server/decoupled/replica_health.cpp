@@ -4,6 +4,7 @@
 
 #include "server/core/digest_schedule.hpp"
 #include "server/core/memory_advice.hpp"
+#include "server/core/resource_limit.hpp"
 #include "server/decoupled/service_replica.hpp"
 
 namespace raftcs::server {
@@ -161,8 +162,8 @@ ServiceFault ServiceReplica::divergence() const {
 
 std::string ServiceReplica::advice(const ServiceFault& found) const {
   if (found.code == FaultCode::files_in_transfer || found.code == FaultCode::disk_error) return {};
-  if (found.code == FaultCode::plugin_unavailable &&
-      found.status.code() == RAFTCS_ERR_RESOURCE_LIMIT)
+  if ((found.code == FaultCode::plugin_unavailable || found.code == FaultCode::call_failed) &&
+      is_resource_limit(found.status))
     return ". The node keeps trying";
   if (found.code == FaultCode::checkpoint_failed)
     return ". Its backlog grows until commands are refused. Remove the cause, or install a "

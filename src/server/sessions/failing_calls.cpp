@@ -27,9 +27,9 @@ Status failing_calls_warning(const std::vector<std::string>& methods) {
   std::string text = "the last " + std::to_string(kFailuresForWarning) + " calls have failed for ";
   for (size_t i = 0; i < listed; ++i) text += (i == 0 ? "" : ", ") + methods[i];
   if (listed < methods.size()) text += " and " + std::to_string(methods.size() - listed) + " more";
-  return {
-      RAFTCS_ERR_PLUGIN_FAILED,
-      text + ". The callers' errors give the reason. Deploy corrected code, or the previous code"};
+  return {RAFTCS_ERR_PLUGIN_FAILED, text +
+                                        ". The callers' errors give the reason. If it lies in the "
+                                        "code, correct that or roll it back"};
 }
 
 }  // namespace

@@ -16,6 +16,12 @@ ServiceFault code_fault(FaultCode code, const std::string& text) {
   return {code, {RAFTCS_ERR_PLUGIN_FAILED, text}};
 }
 
+// The status tells `raftcs explain` whether the machine has kept the file from loading.
+ServiceFault load_fault(FaultCode code, const Status& load, const std::string& text) {
+  if (load.code() != RAFTCS_ERR_RESOURCE_LIMIT) return code_fault(code, text);
+  return {code, {load.code(), text}};
+}
+
 std::string code_name(const std::string& label, const std::string& digest) {
   return label + " [" + tables::short_digest(digest) + "]";
 }
@@ -211,7 +217,12 @@ std::string MemberCode::held_text(const std::string& name) const {
 }
 
 std::string MemberCode::remedy(const std::string& name) const {
-  if (file_.code == nullptr || index_refusal(*file_.code).empty()) return ". Deploy corrected code";
+  if (file_.status.code() == RAFTCS_ERR_RESOURCE_LIMIT)
+    return ". The cause is this machine, not the code; the node keeps trying";
+  // A process that exits early may have a bug, or lack an interpreter, a module or a thread.
+  if (file_.code == nullptr)
+    return ". Remove that cause, in the plugin or on this machine; the node keeps trying";
+  if (index_refusal(*file_.code).empty()) return ". Deploy corrected code";
   return ". Repair that, and then run: raftcs deployment retry " + name;
 }
 
@@ -230,7 +241,7 @@ ServiceFault MemberCode::why_no_commands(const std::string& name) const {
     std::string text = "has no code that it can run" + on_node + ": " + report_.reason;
     if (!copy_.failure.is_ok() && copy_.failure.code() != RAFTCS_ERR_NOT_FOUND)
       text += "; " + copy_.failure.text();
-    return code_fault(FaultCode::plugin_unavailable, text + remedy(name));
+    return load_fault(FaultCode::plugin_unavailable, file_.status, text + remedy(name));
   }
   const bool is_old = tables::is_superseded(applied_->tree(), report_.digest);
   std::string text = (running_ ? "runs no commands" : "runs no commands or queries") + on_node +
@@ -250,7 +261,7 @@ std::optional<ServiceFault> MemberCode::warning(const std::string& name) const {
   if (!report_.reason.empty() && file_.code && judge(*file_.code).verdict == Verdict::held)
     return code_fault(FaultCode::deployment_held, keeps + held_text(name));
   if (!report_.reason.empty())
-    return code_fault(FaultCode::deployment_refused,
+    return load_fault(FaultCode::deployment_refused, file_.status,
                       keeps + "the new code was refused: " + report_.reason + remedy(name));
   if (const auto* failed =
           indexes_.find(tables::StoredIndex::Owner::active, tables::StoredIndex::State::failed))

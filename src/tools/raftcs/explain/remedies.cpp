@@ -102,7 +102,8 @@ std::vector<NodeFault> faults_of(const NodeAnswer& node) {
                           .text = field_or<std::string>(each, "text", ""),
                           .code = field_or<std::string>(each, "code", ""),
                           .is_out_of_memory = field_or(each, "out_of_memory", false),
-                          .service = field_or<std::string>(each, "service", "")});
+                          .service = field_or<std::string>(each, "service", ""),
+                          .is_resource_limit = field_or(each, "resource_limit", false)});
     for (NodeFault& fault : troubles) fault.is_of_index = is_caused_by_index(node, fault);
     std::reverse(troubles.begin(), troubles.end());
     std::stable_sort(troubles.begin(), troubles.end(),
@@ -140,6 +141,8 @@ void suggest_for(Explanation& explanation, const NodeFault& trouble, const Clust
   if (trouble.code == "stalled") return;
   if (trouble.is_out_of_memory)
     return suggest(explanation, kAddMemory, "member " + std::to_string(member));
+  // Other code would not help. The fault's text names the limit.
+  if (trouble.is_resource_limit && !trouble.service.empty()) return;
   if (trouble.is_of_index)
     return suggest(explanation, command_at(view, "deployment retry " + trouble.service +
                                                      "  # after the repair"));

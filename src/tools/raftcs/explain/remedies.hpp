@@ -17,6 +17,7 @@ struct NodeFault {
   bool is_out_of_memory = false;
   std::string service{};  // that has the fault, if any
   bool is_of_index = false;
+  bool is_resource_limit = false;
 };
 // Returns the node's faults, most severe first.
 std::vector<NodeFault> faults_of(const NodeAnswer& node);

@@ -8,6 +8,7 @@ default_stages=(deps build test)
 full_stages=(full-deps full-build earlier-build full-test)
 sanitizer_stages=(asan-build asan-test tsan-build tsan-test tsan-capi-test)
 all_stages=("${default_stages[@]}" "${full_stages[@]}" "${sanitizer_stages[@]}")
+release_stages=(release-test earlier-test)  # for release-check.sh
 
 usage() {
   cat <<EOF
@@ -38,10 +39,11 @@ while [ $# -gt 0 ]; do
 done
 ctest_arguments=("$@")
 for stage in "${stages[@]}"; do
-  [[ " ${all_stages[*]} " == *" $stage "* ]] || { usage >&2; exit 2; }
+  [[ " ${all_stages[*]} ${release_stages[*]} " == *" $stage "* ]] || { usage >&2; exit 2; }
 done
 
 jobs=${RAFTCS_JOBS:-$(nproc)}
+suites=$((3 * jobs))  # at once, because tests of processes mostly wait
 reports=$PWD/build/reports
 export PATH=$PATH:$cache/bin RAFTCS_TEST_CACHE=$cache
 # Short stacks of allocations, and memory that is used again after 64 MiB, save a sixth of the time.
@@ -116,18 +118,20 @@ run_tests() {
     --output-junit "$reports/$stage.xml" "${@:2}" "${ctest_arguments[@]}"
 }
 
-# Tests of processes mostly wait, so their stages run one more test than there are cores.
 run_stage() {
   case $stage in
     deps) scripts/deps.sh test ;;
     build) configure_release && compile build/release -k 0 default_tier ;;
-    test) needs build && run_tests release -j $((jobs + 1)) -LE '^full$' ;;
+    test) needs build && run_tests release -j $suites -LE '^full$' ;;
     full-deps) scripts/deps.sh full ;;
     full-build) build_full ;;
-    earlier-build) scripts/build-earlier.sh || [ $? -eq 77 ] ;;  # its tests report the skip
+    earlier-build)  # without git history, its tests report the skip
+      scripts/build-earlier.sh "${earlier_releases[-1]}" || [ $? -eq 77 ] ;;
     full-test)
-      export RAFTCS_EARLIER_BUILD=${RAFTCS_EARLIER_BUILD:-$(earlier_builds)}
-      needs build && build_ahead && run_tests release -j $((jobs + 1)) -L '^full$' ;;
+      export RAFTCS_EARLIER_BUILD=${RAFTCS_EARLIER_BUILD:-$(earlier_builds "${earlier_releases[-1]}")}
+      needs build && build_ahead && run_tests release -j $suites -L '^full$' -LE '^release$' ;;
+    release-test) run_tests release -j $((jobs + 1)) -L '^release$' -LE '^earlier$' ;;
+    earlier-test) run_tests release -j $((jobs + 1)) -L '^earlier$' ;;
     asan-build) wait; build_asan ;;
     asan-test)
       needs asan-build &&
@@ -146,6 +150,7 @@ for stage in "${stages[@]}"; do
   begin=$SECONDS
   run_stage
   echo "$? $((SECONDS - begin))" >"$reports/$stage.status"
+  echo "== $stage took $((SECONDS - begin)) s"
   reported_stages+=("$stage")
 done
 exec python3 tests/runner/summary.py "$reports" "${reported_stages[@]}"

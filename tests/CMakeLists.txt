@@ -138,4 +138,9 @@ rcs_default_tier(
     bindings.python.cluster bindings.python.sql documents_readme documents_plugin_guide tidy_text
     typed_cluster_cpp tables_methods tables_c
   TARGETS typed_driver typed_probe typed_seats typed_checked tables_c
-  EXCEPT sim_seeds sim_regress sim_replicas raftcs-bench)
+  EXCEPT sim_seeds sim_regress sim_replicas raftcs-bench
+  # These use builds of earlier releases. CI has only the latest one.
+  EARLIER process_late_member process_mixed_release process_numbers tables_mixed_release
+    tables_program_library tables_python_04 tables_quota_earlier
+  # Only scripts/release-check.sh runs these. They need an older release, or are slow and rarely fail.
+  RELEASE tables_python_04 tables_quota_earlier)

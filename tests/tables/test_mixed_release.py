@@ -15,6 +15,7 @@ from table_cluster import BUILD, BUILT, TableCluster, program, support
 from raftcs.msgpack import pack, unpack
 
 RELEASES = [Path(each) for each in support.EARLIER_BUILDS if Path(each, 'bank.so').exists()]
+LEVELS = {release: support.release_of(release)[1] for release in RELEASES}
 BANKS = ('bank', 'pybank')
 NODES = (1, 2, 3)
 CENTS = 1_000_000
@@ -155,28 +156,39 @@ class MixedRelease(unittest.TestCase):
 
     def upgrade(self):
         level = self.status(self.cluster.leader())['level']
+        self.assertEqual(level, LEVELS[self.release])
         self.restart(1, BUILD)
         self.replace_leader(1, BUILD)  # only the earlier release can take over
         self.restart(2, BUILD)
-        # The earlier release stores this key, so all members must.
+        # All members must store this key, or none.
         self.client.submit('bank', pack(['unknown']), name='key')
-        with self.assertRaisesRegex(Exception, 'used for another command'):
-            self.client.submit('bank', pack(['other']), name='key')
+        if level < 8:
+            with self.assertRaisesRegex(Exception, 'used for another command'):
+                self.client.submit('bank', pack(['other']), name='key')
+        else:
+            self.assertEqual(self.client.submit('bank', pack(['other']), name='key').data,
+                             b'no such method')
         self.replace_leader(3, self.release)  # only the current release can take over
         self.cluster.cli('level', 'raise')
         self.restart(2, self.release)
         self.assertEqual(self.status(2)['level'], level)
         self.restart(2, BUILD)
         self.restart(3, BUILD)
-        self.assertNotIn('takes_names', call(self.client.query, 'bank', '$methods')[1])
+        description = call(self.client.query, 'bank', '$methods')[1]
+        self.assertEqual('takes_names' in description, level >= 8)
         export = Path(self.cluster.folder, 'export')
         # The earlier release would halt at these, or ignore them.
         self.cluster.must('service', 'export', 'pybank', export)
-        for words in (('service', 'import', 'moved', export), ('timer', 'pause', 'bank')):
-            self.assertIn('raftcs level raise', self.cluster.cli(*words).stderr)
+        advance = 'table', 'import', 'bank', '/dev/null', '--advance-index', 1_000_000
+        for needed, words in ((8, ('service', 'import', 'moved', export)),
+                              (8, ('timer', 'pause', 'bank')), (9, advance)):
+            if level < needed:
+                self.assertIn('raftcs level raise', self.cluster.cli(*words).stderr)
         self.cluster.must('level', 'raise')
+        self.cluster.must(*advance)
         self.replace_leader(3, BUILD)
         self.assertGreater(self.status(3)['level'], level)
+        self.assertGreater(self.acknowledged['bank'][-1]['id'], advance[-1])
         self.assertTrue(call(self.client.query, 'bank', '$methods')[1]['takes_names'])
         # A call that was prepared under newer code can meet either bank after a rollback.
         for bank in BANKS:
@@ -185,17 +197,21 @@ class MixedRelease(unittest.TestCase):
                                           pack(0) + pack('c'))
             self.assertEqual(open_by(['cents', 'name']).app_code, 0)
             self.assertEqual(call(self.client.query, bank, 'account', 'c')['cents'], 0)
-        with self.assertRaisesRegex(Exception, "there is no argument 'euros'"):
-            open_by(['euros', 'name'])
+        if level < 8:
+            with self.assertRaisesRegex(Exception, "there is no argument 'euros'"):
+                open_by(['euros', 'name'])
+        else:
+            self.assertIn(b"there is no argument 'euros'", open_by(['euros', 'name']).data)
         self.cluster.must('service', 'import', 'moved', export)
         call(self.client.submit, 'moved', 'remind', 1)
         self.assertEqual(unpack(next(iter(self.client.server_requests(60))).data),
                          ['total', 2 * CENTS])
         self.cluster.must('service', 'drop', 'moved', '--yes')
-        self.deploy_a_moved_argument()
+        if level < 8:
+            self.deploy_a_moved_argument()
 
     def deploy_a_moved_argument(self):
-        """The raised level has adopted the code. A service of the earlier release only warns."""
+        """The raised level has adopted the code. A service of release 0.5 only warns."""
         cluster = self.cluster
         moved = python_bank(self.release).replace(
             b'name: str, cents: int', b'cents: int, name: str')
@@ -209,7 +225,7 @@ class MixedRelease(unittest.TestCase):
 
 
 class PlainC(unittest.TestCase):
-    def test_an_earlier_release_refuses_a_plugin_with_handles(self):
+    def test_an_earlier_release_runs_or_refuses_a_plugin_with_handles(self):
         for release in RELEASES:
             with self.subTest(release.name), TableCluster(1, SETTINGS) as cluster:
                 shutil.copy(release / 'plugins-out/kv.so', cluster.folder_of(1))
@@ -217,7 +233,11 @@ class PlainC(unittest.TestCase):
                 server = cluster.servers[1] = cluster.server(1)
                 server.arguments[len(support.WITH_US)] = str(release / 'bin/raftcs-server')
                 server.start()
-                server.says('bank.so is refused', 'needs minor version')
+                if LEVELS[release] < 8:
+                    server.says('bank.so is refused', 'needs minor version')
+                else:
+                    cluster.in_cluster = {1}
+                    self.assertEqual(call(cluster.connect().query, 'bank', 'total'), 0)
 
 
 class NamedKeys(unittest.TestCase):

@@ -40,7 +40,7 @@ NEWS = '''
             return self.texts.get(0, '')
 
         def on_session_start(self, ctx: raftcs.Context) -> None:
-            if ctx.caller == 'operator':
+            if ctx.caller in ('operator', 'bystander'):
                 ctx.push(ctx.session, 'news', 'welcome')
 '''
 WAIT_S = 30
@@ -64,6 +64,8 @@ def read_until(events: Events, text: str) -> None:
 
 
 class Scene(unittest.TestCase):
+    session_timeout_ms = 120_000
+
     def start(self, roles: dict[str, str], nodes: int = 1, plugins: tuple[str, ...] = ()) -> None:
         self.cluster = self.enterContext(TableCluster(nodes))
         self.files = files = Path(self.cluster.folder)
@@ -97,8 +99,8 @@ class Scene(unittest.TestCase):
             wait_until(lambda: server.text().count('keys were reloaded') > count, 'the reload')
 
     def settings(self, key: str) -> dict[str, Any]:
-        """No session expires during a test."""
-        return {'client.endpoints': self.cluster.endpoints(), 'client.session_timeout_ms': 120_000,
+        return {'client.endpoints': self.cluster.endpoints(),
+                'client.session_timeout_ms': self.session_timeout_ms,
                 'security.key': f'{self.files}/{key}.key',
                 'security.server_keys': f'{self.files}/node.pub'}
 
@@ -182,15 +184,35 @@ class Keys(Scene):
     def test_locks_and_ephemeral_keys_are_released(self) -> None:
         revoked = REVOKED | {'reader': 'reader read'}
         self.start(dict.fromkeys(revoked | KEPT, 'read,write'))
+        self.session_timeout_ms = 10_000
         for key in revoked | KEPT:
             self.follow(key, 'held', 'lock', key, '--', *support.WITH_US, 'sh', '-c',
                         'echo held; exec sleep 100')
             kv.Kv(self.connect(key)).put(f'here/{key}', '', bound=True)
         self.reload(revoked | {'kept': 'kept write:kv'})
         store = kv.Kv(self.root)
-        store.put('after', 'the ends of the sessions')
+        wait_until(lambda: all(not store.holder(key) and store.get(f'here/{key}') is None
+                               for key in revoked), 'the ends of the sessions')
         self.assertEqual([key for key in revoked | KEPT if store.holder(key)], ['kept'])
         self.assertEqual([key for key, _ in store.scan('here/', prefix=True)], [b'here/kept'])
+
+    def test_a_holder_that_misses_the_notice_has_its_timeout_to_stop(self) -> None:
+        self.start({'ann': 'read,write'})
+        holder, store = self.connect('ann'), kv.Kv(self.root)
+        kv.Kv(holder).put('here', 'held', bound=True)
+        token = holder.export_session()
+        holder.close(keep_session=True)
+        self.reload({'ann': 'ann read'})
+        self.assert_ended([self.connect('ann', token)])
+        store.put('after', 'the reload')
+        self.assertEqual(store.get('here'), b'held')
+
+    def test_a_greeting_neither_reaches_nor_ends_a_key_of_other_services(self) -> None:
+        self.start({'bystander': 'read:kv'})
+        client = self.connect('bystander').wait_connected(WAIT_S)
+        self.connect('root').service('news').subscribe()  # its start hook follows the greeting
+        kv.Kv(client).watch('a')
+        self.assertIn(b'public', next_push(client))
 
     def test_workers_get_no_more_jobs(self) -> None:
         self.start(dict.fromkeys(REVOKED | KEPT, 'read,write'), plugins=('queue.so',))
@@ -228,6 +250,7 @@ class Keys(Scene):
     def test_a_new_leader_ends_the_sessions_of_the_old_one(self) -> None:
         self.start({'narrowed': 'read', 'kept': 'read', 'reader': 'read,write'}, nodes=3)
         narrowed, kept = self.subscribe('narrowed'), self.subscribe('kept')
+        self.session_timeout_ms = 10_000
         holder = self.connect('reader')
         kv.Kv(holder).put('here', '', bound=True)
         self.cluster.servers.pop(self.cluster.leader()).kill()
@@ -236,7 +259,7 @@ class Keys(Scene):
         self.publish('secret')
         self.assert_ended([*narrowed, holder])
         self.assert_delivered(kept)
-        self.assertIsNone(kv.Kv(self.root).get('here'))
+        wait_until(lambda: kv.Kv(self.root).get('here') is None, 'the end of the session')
 
     def test_a_session_survives_the_rotation_of_its_key(self) -> None:
         self.start({'old': 'read', 'new': 'read'})

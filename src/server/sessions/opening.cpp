@@ -58,6 +58,11 @@ void Opening::reject_taken(Connection& c, wire::Channel channel, uint64_t nonce,
 
 // A session belongs to the name of the key that opened it: a token alone, stolen, is not enough.
 bool Opening::is_owner(Connection& c, wire::Channel channel, uint64_t nonce, const Session& s) {
+  if (s.is_revoked) {
+    clients_.reject(c, channel, nonce, wire::RejectReason::session_expired,
+                    "the session has ended, because its key has lost a permission");
+    return false;
+  }
   const std::string& name = node_.access.name_of(c.key);
   if (name.empty() || s.key_name.empty() || name == s.key_name) return true;
   clients_.reject(
@@ -295,6 +300,7 @@ void Opening::taken(const rsm::TakenOver& taken, Mono now) {
   if (conn == nullptr) return;
   if (waiting.holder != s.holder)
     return reject_taken(*conn, waiting.by.channel, waiting.by.nonce, s.holder);
+  if (!is_owner(*conn, waiting.by.channel, waiting.by.nonce, s)) return;
   bind(*conn, waiting.by, s, waiting.received_push, now);
   clients_.send(*conn, wire::SessionContinued{waiting.by.channel, waiting.by.nonce, s.timeout_ms,
                                               s.highest_request});

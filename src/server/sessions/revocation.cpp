@@ -1,6 +1,7 @@
 // revocation.cpp: see revocation.hpp.
 #include "server/sessions/revocation.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace raftcs::server {
@@ -69,6 +70,18 @@ bool Revocation::admit_push(Session& s, const CurveKey& key, ServiceNum service)
   return false;
 }
 
+bool Revocation::is_bystander(SessionNum session, ServiceNum service) const {
+  const Access::List& list = node_.access.list();
+  const Session* s = list != nullptr ? sessions_.find(session) : nullptr;
+  if (s == nullptr || s->opened_here_in != node_.view.term || s->uses.contains(service))
+    return false;
+  const auto sender = senders_.find(service);
+  const Connection* connection = s->bound ? clients_.find(s->conn) : nullptr;
+  const auto listed = connection != nullptr ? list->find(connection->key) : list->end();
+  return sender != senders_.end() && listed != list->end() &&
+         !may_receive_pushes(listed->second, sender->second.name, sender->second.has_tables);
+}
+
 void Revocation::access_changed(const Access::List& before) {
   if (before == nullptr || node_.access.list() == nullptr || !node_.leads()) return;
   const SessionGrants old_grants(*before), new_grants(*node_.access.list());
@@ -76,7 +89,7 @@ void Revocation::access_changed(const Access::List& before) {
     const Connection* connection = s.bound ? clients_.find(s.conn) : nullptr;
     const config::Grant* had = old_grants.find(s, connection);
     const config::Grant* has = new_grants.find(s, connection);
-    if (had == nullptr) return;
+    if (had == nullptr || s.is_revoked) return;
     if (has == nullptr || has->name != had->name) return end(s, "was removed or renamed");
     if (const std::string lost = lost_permission(s, *had, *has); !lost.empty())
       end(s, "may no longer " + lost);
@@ -106,12 +119,16 @@ std::string Revocation::lost_permission(const Session& s, const config::Grant& b
   return {};
 }
 
-// The client is notified first, because a removed key is about to lose its connection. If the
-// proposal is lost, the abandoned session expires.
+// A session that has written may hold a lock, and its client may miss the notice. So it is left to
+// expire, which gives the holder as much time to stop as a partition does.
 void Revocation::end(Session& s, const std::string& reason) {
   sessions_.drop_binding(s, wire::CloseReason::closed);
-  if (s.pushes.ack_due) proposals_.add(rsm::Acknowledge{s.num, s.pushes.ack_to});
-  proposals_.add(rsm::CloseSession{s.num});
+  s.is_revoked = true;
+  const auto has_written = [](const auto& use) { return use.second.has_written; };
+  if (s.opened_here_in == node_.view.term && std::ranges::none_of(s.uses, has_written)) {
+    if (s.pushes.ack_due) proposals_.add(rsm::Acknowledge{s.num, s.pushes.ack_to});
+    proposals_.add(rsm::CloseSession{s.num});
+  }
   std::string line = logged_.tell(s.key_name,
                                   single_line("ended session " + to_string(s.num) + ": its key '" +
                                               s.key_name + "' " + reason + "; see security.allow"),

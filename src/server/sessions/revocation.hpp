@@ -2,7 +2,7 @@
 //
 // A command can leave something behind that lasts as long as its session, such as a lock or a
 // subscription. Only the service knows what, and pushes are numbered without gaps, so the whole
-// session has to end. The log gets an ordinary CloseSession.
+// session has to end. The log gets an ordinary close or expiry.
 //
 // Invariant: no push is sent to a key that may not use the service which made it.
 //
@@ -27,6 +27,8 @@ class Revocation {
 
   // Returns false if it has ended the session instead.
   bool admit_push(Session& s, const CurveKey& key, ServiceNum service);
+  // The session has never used the service, and a push from it would end the session.
+  bool is_bystander(SessionNum session, ServiceNum service) const;
   void access_changed(const Access::List& before);
 
  private:

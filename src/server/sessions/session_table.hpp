@@ -36,6 +36,7 @@ struct Session {
   };
   std::map<ServiceNum, Use> uses;  // its commands and pushes on this node, if keys are required
   Term opened_here_in;             // `uses` is complete while this term lasts
+  bool is_revoked = false;         // it cannot be bound again, and so expires
 
   bool bound = false;
   net::ConnId conn = 0;

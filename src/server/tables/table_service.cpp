@@ -290,6 +290,10 @@ bool TableService::is_open(SessionNum session) const {
   return sessions_.table.find(session) != nullptr;
 }
 
+bool TableService::is_bystander(SessionNum session, ServiceNum service) const {
+  return sessions_.revocation.is_bystander(session, service);
+}
+
 bool TableService::has_unacknowledged_pushes(SessionNum session) const {
   const Session* found = sessions_.table.find(session);
   return found != nullptr && found->pushes.acked < found->pushes.last;

@@ -71,6 +71,7 @@ class TableService final : private tables::SessionView {
  private:
   bool is_open(SessionNum session) const override;
   bool has_unacknowledged_pushes(SessionNum session) const override;
+  bool is_bystander(SessionNum session, ServiceNum service) const override;
 
   void code_changed();
   void log_deployment();

@@ -214,6 +214,11 @@ void Evaluator::propose(Item&& item, CallResult&& result) {
   made.writes = std::move(result.writes);
   made.pushes = std::move(result.pushes);
   for (rsm::Answers::Push& push : made.pushes) push.session = aliases_.in_cluster(push.session);
+  // Hooks see every session. Once such a push had a number, it would end its session.
+  if (!made.pushes.empty())
+    std::erase_if(made.pushes, [this](const rsm::Answers::Push& push) {
+      return sessions_.is_bystander(push.session, service_);
+    });
   if (!item.is_task()) {
     made.set_command(item.request.command);
     if (made.command.name != nullptr)

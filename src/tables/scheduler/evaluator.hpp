@@ -47,6 +47,8 @@ class SessionView {
   virtual ~SessionView() = default;
   virtual bool is_open(SessionNum session) const = 0;
   virtual bool has_unacknowledged_pushes(SessionNum session) const = 0;
+  // It has never called the service, and its key may not use it.
+  virtual bool is_bystander(SessionNum /*session*/, ServiceNum /*service*/) const { return false; }
 };
 
 class Evaluator {

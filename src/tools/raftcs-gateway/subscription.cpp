@@ -88,7 +88,9 @@ void Subscription::on_reply(const Reply& reply) {
     const bool is_denied =
         reply.status == RAFTCS_ERR_PERMISSION_DENIED || reply.status == RAFTCS_ERR_SESSION_REJECTED;
     if (has_begun_ && !is_denied) return start_session_later();
-    return refuse(failure(reply, Repetition::harmless));
+    Reply refusal = reply;
+    if (is_denied) refusal.status = RAFTCS_ERR_PERMISSION_DENIED;
+    return refuse(failure(refusal, Repetition::harmless));
   }
   if (auto refused = stream_.answered(reply)) return refuse(std::move(*refused));
   has_begun_ = true;

@@ -16,6 +16,7 @@ using WorkerPhase = WorkerState::Phase;
 
 constexpr DurationNs kExtraWorkerIdleNs = 60 * kNsPerSecond;
 constexpr DurationNs kReservationNs = kNsPerSecond;
+constexpr int kSimilarFactor = 4;
 
 }  // namespace
 
@@ -129,6 +130,9 @@ QueryScheduler::Effects QueryScheduler::step(const Conditions& conditions) {
     next_ = std::min(next_, is_concurrent ? deadline_of(slot) : slot.state.retry_at());
     ++worker;
   }
+  if (slots_.size() > 1 && waiting_.size() > 0 && conditions.now < reserved_until_)
+    next_ =
+        std::min(next_, conditions.now + kBatchSliceNs);  // The last worker may then be allowed.
   if (is_changing)
     backlog_ = {};  // The new worker may be enough.
   else
@@ -166,7 +170,14 @@ bool QueryScheduler::must_leave_last_worker(FlowId flow, Mono now) const {
   const auto is_busy = [](const Slot& slot) { return !slot.running.items.empty(); };
   const auto busy = static_cast<size_t>(std::count_if(slots_.begin(), slots_.end(), is_busy));
   if (busy + 1 != workers_max_) return false;
-  if (now < reserved_until_ && waiting_.expected_call_ns(flow) > kQuickQueryNs) return true;
+  // A flow does not wait for calls that take much longer than its own.
+  const DurationNs call_ns = waiting_.expected_call_ns(flow);
+  const auto ends_soon = [&](const Slot& slot) {
+    return is_busy(slot) && std::max(waiting_.expected_call_ns(slot.running.items.front().flow),
+                                     now - slot.state.since()) < kSimilarFactor * call_ns;
+  };
+  if (now < reserved_until_ && call_ns > kQuickQueryNs && std::ranges::any_of(slots_, ends_soon))
+    return true;
   return std::any_of(slots_.begin(), slots_.end(), runs_flow);
 }
 

@@ -186,6 +186,14 @@ TEST_F(QueryLoadTest, QuickQueriesDoNotWaitForManySlowClients) {
   for (size_t i = 0; i < answers_.size(); ++i) EXPECT_GE(answers_[i], i < 8 ? 1000 : 25) << i;
 }
 
+TEST_F(QueryLoadTest, AModerateQueryDoesNotWaitForVerySlowOnes) {
+  add_clients(1, 5000);
+  add_clients(1, 50);
+  add_clients(3, 1'500'000);
+  run_seconds(8);
+  EXPECT_GE(answers_[0], 100);
+}
+
 TEST_F(QueryLoadTest, QuickQueriesNeedOneWorker) {
   add_clients(32, 20);
   run_seconds(2);

@@ -27,7 +27,7 @@ func absoluteKeyList(list string) string {
 	items := strings.Split(list, ",")
 	for i, item := range items {
 		name := strings.TrimSpace(item)
-		if _, err := os.Stat(name); err == nil && !strings.HasPrefix(name, "/") {
+		if _, err := os.Stat(directory + "/" + name); err == nil && name != "" && !strings.HasPrefix(name, "/") {
 			items[i] = directory + "/" + name
 		}
 	}

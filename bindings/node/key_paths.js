@@ -7,7 +7,7 @@ const fs = require('node:fs');
 function absolute(item) {
   const name = item.trim();
   if (name.startsWith('/') || !fs.existsSync(name) || process.cwd().includes(',')) return item;
-  return `${process.cwd()}/${name}`;
+  return fs.existsSync(process.cwd()) ? `${process.cwd()}/${name}` : item;
 }
 
 function withAbsoluteKeyPaths(settings) {

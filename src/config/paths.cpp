@@ -15,6 +15,8 @@ Status make_absolute(std::string* path) {
   if (error)
     return {RAFTCS_ERR_IO, *path + ": cannot find the working directory: " + error.message() +
                                ". Use an absolute path"};
+  // As after sudo in a private home directory, only the relative path leads there.
+  if (::access(absolute.c_str(), X_OK) != 0) return {};
   for (const std::filesystem::path& part : std::filesystem::path(*path))
     if (part != ".") absolute /= part;
   *path = absolute.string();

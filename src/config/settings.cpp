@@ -389,7 +389,9 @@ std::string settings_page() {
       "`client.request.timeout_ms`. Sizes may end in\n`KiB`, `MiB` or `GiB`.\n\n"
       "A relative path is resolved once, against the working directory: when a server starts, or "
       "a client is\ncreated. If that directory has a comma in its path, the files of "
-      "`security.server_keys` stay relative.\n\n"
+      "`security.server_keys` stay relative.\n"
+      "All paths do if the process may not search its parents; then do not change the "
+      "directory.\n\n"
       "| name | type | default | range | unit | meaning |\n"
       "|---|---|---|---|---|---|\n";
   for (const Setting& s : kSettings) {

@@ -66,6 +66,17 @@ with raftcs.Server({SETTINGS | {'server.auto_services': False, 'plugins.in_node'
         subprocess.run([sys.executable, '-c', script], check=True, timeout=120,
                        env={**os.environ, 'RAFTCS_LIBRARY': 'build/libraftcs.so', 'PATH': ''})
 
+    def test_a_directory_below_a_closed_one_works(self) -> None:
+        os.chdir('elsewhere')
+        support.plugins_only('plugins')
+        self.addCleanup(self.home.chmod, 0o700)
+        self.home.chmod(0)
+        script = f'''import raftcs.kv
+with raftcs.Server({SETTINGS}) as node:
+    assert raftcs.kv.Kv(node.client()).incr('n') == 1'''
+        unprivileged = ['setpriv', '--bounding-set=-all', '--inh-caps=-all'] * (os.geteuid() == 0)
+        subprocess.run([*unprivileged, sys.executable, '-c', script], check=True, timeout=120)
+
     def start_with_keys(self) -> raftcs.Server:
         self.assertEqual(support.cli('keygen', 'node').returncode, 0)
         Path('allow').write_text(f'{Path("node.pub").read_text().strip()} node peer,admin,write\n')

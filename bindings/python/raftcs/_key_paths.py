@@ -15,7 +15,7 @@ def _absolute(item: str) -> str:
     name = item.strip()
     if os.path.isabs(name) or not os.path.exists(name) or "," in os.getcwd():
         return item
-    return os.path.join(os.getcwd(), name)
+    return os.path.join(os.getcwd(), name) if os.path.exists(os.getcwd()) else item
 
 
 def with_absolute_key_paths(source: Source) -> Source:

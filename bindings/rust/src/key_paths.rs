@@ -11,7 +11,7 @@ pub(crate) fn absolute_key_list(list: &str) -> String {
 /// An item that is no file is a key. A list cannot hold a path with a comma.
 fn absolute(name: &str) -> Option<String> {
     let path = env::current_dir().ok()?.join(name).into_os_string().into_string().ok()?;
-    Some(path).filter(|path| Path::new(name).exists() && !path.contains(','))
+    Some(path).filter(|path| !name.is_empty() && Path::new(path).exists() && !path.contains(','))
 }
 
 #[test]

@@ -46,9 +46,10 @@ compile_jobs() {
     END { print (fit < 1 ? 1 : fit < most ? fit : most) }' /proc/meminfo
 }
 
-# compile DIRECTORY NINJA_ARGUMENT...: ccache skips the preprocessor, and compilers get huge pages.
+# compile DIRECTORY NINJA_ARGUMENT...: checkouts share their objects, and compilers get huge pages.
 compile() {
-  CCACHE_DEPEND=1 GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.top_pad=16777216 \
+  CCACHE_BASEDIR=$PWD CCACHE_NOHASHDIR=1 \
+    GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.top_pad=16777216 \
     NINJA_STATUS='[%f/%t, %es] ' ninja -j "${RAFTCS_JOBS:-$(compile_jobs)}" -C "$@"
 }
 

@@ -36,7 +36,7 @@ function(rcs_gtest name)
   # Several files in one compilation: each begins with `namespace ...::TEST_FILE`, which is another
   # one for each there, so that they may use the same names.
   set_target_properties(${name} PROPERTIES UNITY_BUILD ${RAFTCS_UNITY}
-    UNITY_BUILD_UNIQUE_ID TEST_FILE UNITY_BUILD_BATCH_SIZE 16)
+    UNITY_BUILD_UNIQUE_ID TEST_FILE UNITY_BUILD_BATCH_SIZE 40)
   set(shared ${sources})
   list(FILTER shared EXCLUDE REGEX "_test\\.cpp$")
   set_source_files_properties(${shared} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

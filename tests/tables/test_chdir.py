@@ -68,11 +68,11 @@ with raftcs.Server({SETTINGS | {'server.auto_services': False, 'plugins.in_node'
 
     def test_a_directory_below_a_closed_one_works(self) -> None:
         os.chdir('elsewhere')
-        support.plugins_only('plugins')
+        plugins = support.plugins_only(self.enterContext(tempfile.TemporaryDirectory()))
         self.addCleanup(self.home.chmod, 0o700)
         self.home.chmod(0)
         script = f'''import raftcs.kv
-with raftcs.Server({SETTINGS}) as node:
+with raftcs.Server({SETTINGS | {'server.plugins': plugins}}) as node:
     assert raftcs.kv.Kv(node.client()).incr('n') == 1'''
         unprivileged = ['setpriv', '--bounding-set=-all', '--inh-caps=-all'] * (os.geteuid() == 0)
         subprocess.run([*unprivileged, sys.executable, '-c', script], check=True, timeout=120)

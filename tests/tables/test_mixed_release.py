@@ -3,6 +3,7 @@
 Two banks of that release are never rebuilt: a plugin compiled with its headers, and a Python
 program on its library. Each acknowledged transfer is stored once, and timers fire.
 """
+import json
 import shutil
 import sys
 import threading
@@ -188,7 +189,8 @@ class MixedRelease(unittest.TestCase):
         self.cluster.must(*advance)
         self.replace_leader(3, BUILD)
         self.assertGreater(self.status(3)['level'], level)
-        self.assertGreater(self.acknowledged['bank'][-1]['id'], advance[-1])
+        exported = self.cluster.must('-o', 'json', 'table', 'export', 'bank', f'{export}.jsonl')
+        self.assertGreater(json.loads(exported.stdout)['ctx_index'], advance[-1])
         self.assertTrue(call(self.client.query, 'bank', '$methods')[1]['takes_names'])
         # A call that was prepared under newer code can meet either bank after a rollback.
         for bank in BANKS:

@@ -134,7 +134,7 @@ std::unique_ptr<ImportRows> prepare_import(TableClient& client, const TableTrans
         "service export' and 'import'\n",
         transfer.used_index
             ? ""
-            : " So may those of ctx.index, and new rows then overwrite imported ones: give "
+            : " So may those of ctx.index, and new rows then overwrite those of the file: give "
               "--advance-index with the number that the export printed.");
   try {
     auto rows = std::make_unique<ImportRows>(transfer, listing);

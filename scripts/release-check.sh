@@ -4,6 +4,7 @@
 #   release-check.sh [STAGE...]     by default all, which takes many hours
 #
 #   slow        the tests with the label "release"
+#   sanitizers  ASan and UBSan also on plugins, services in C and the longest unit tests
 #   releases    mixed clusters, clients and plugins of every earlier release
 #   compiler    each source changed since the last release, compiled alone by the newest g++
 #   mutants     shows that the tests find each known bug
@@ -19,13 +20,14 @@ set -uo pipefail
 cd "$(dirname "$0")/.." || exit
 . scripts/common.sh
 
-all_stages=(slow releases compiler mutants soak volume sql-suites packages platforms bare)
+all_stages=(slow sanitizers releases compiler mutants soak volume sql-suites packages platforms bare)
 
 build() { scripts/test.sh --stage full-deps,full-build; }
 
 run_stage() {
   case $1 in
     slow) build && scripts/test.sh --stage release-test ;;
+    sanitizers) build && scripts/test.sh --stage asan-all ;;
     releases)
       local builds
       build && builds=$(scripts/build-earlier.sh) &&

@@ -8,7 +8,7 @@ default_stages=(deps build test)
 full_stages=(full-deps full-build earlier-build full-test)
 sanitizer_stages=(asan-build asan-test tsan-build tsan-test tsan-capi-test)
 all_stages=("${default_stages[@]}" "${full_stages[@]}" "${sanitizer_stages[@]}")
-release_stages=(release-test earlier-test)  # for release-check.sh
+release_stages=(release-test earlier-test asan-all)  # for release-check.sh
 
 usage() {
   cat <<EOF
@@ -43,7 +43,7 @@ for stage in "${stages[@]}"; do
 done
 
 jobs=${RAFTCS_JOBS:-$(nproc)}
-suites=$((3 * jobs))  # at once, because tests of processes mostly wait
+suites=$((2 * jobs))  # at once: tests of processes often wait, but more of them miss deadlines
 reports=$PWD/build/reports
 export PATH=$PATH:$cache/bin RAFTCS_TEST_CACHE=$cache
 # Short stacks of allocations, and memory that is used again after 64 MiB, save a sixth of the time.
@@ -55,17 +55,27 @@ export TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1:suppressions=$PWD/te
 # Each is a target and a ctest label. The rest can be run by hand:
 # cmake --build --preset asan && ctest --test-dir build/asan.
 asan_suites=(
-  unit_{base,raft,rsm,table_store,tables,storage,sys,server,client,state_files,isolated,plugin,sql}
+  unit_{base,raft,rsm,table_store,tables,storage,sys,server,client,state_files}
   paper scenario
   replay_{{client,server,peer}_frame,config_entry,core_step,ops,segment,session_table,snapshot_file}
-  replay_table_{declaration,value,tool,reply} tables_c tables_c_sanitized
+  replay_table_{declaration,value,tool,reply}
+)
+asan_release_suites=(unit_{isolated,plugin,sql} tables_c tables_c_sanitized)
+
+# These repeat paths that shorter tests cover, for minutes under ASan. The default tier runs them,
+# and so does asan-all.
+asan_long_tests=(
+  FailedTransfersAreRetriedWithBackoff TheMaximumNumberOfSessionsCanCloseAtOnce
+  EveryCrashOfEachWorkload RandomLogsAgree SurvivesAPowerCutAfter WhatMayFollowHasIntersecting
+  OneFlippedByteIsNeverSilent
 )
 
-# These repeat paths that shorter tests cover, for minutes under ASan. The default tier runs them.
-asan_long_tests='FailedTransfersAreRetriedWithBackoff|TheMaximumNumberOfSessionsCanCloseAtOnce'
+any_of() { local IFS='|'; echo "($*)"; }
 
 configure_release() {
   local has_clang=ON
+  # Hundreds of test processes import the binding, and would each compile it for half a second.
+  python3 -m compileall -qq bindings/python/raftcs
   command -v clang++ >/dev/null || has_clang=OFF
   configure release build/release -DRAFTCS_TESTS=ON -DRAFTCS_TESTS_BY_CLANG=$has_clang
 }
@@ -88,7 +98,7 @@ build_full() {
 # This tree also has the known bugs of tests/mutants, which only mutants_smoke switches on.
 build_asan() {
   configure asan build/asan -DRAFTCS_TOOLS=ON -DRAFTCS_MUTANTS=ON &&
-    compile build/asan -k 0 "${asan_suites[@]}"
+    compile build/asan -k 0 "${asan_suites[@]}" "$@"
 }
 
 build_tsan() {
@@ -135,8 +145,11 @@ run_stage() {
     asan-build) wait; build_asan ;;
     asan-test)
       needs asan-build &&
-        run_tests asan -j "$jobs" -E "$asan_long_tests" \
-          -L "^($(IFS='|'; echo "${asan_suites[*]}")|mutants_smoke)$" ;;
+        run_tests asan -j "$jobs" -E "$(any_of "${asan_long_tests[@]}")" \
+          -L "^$(any_of "${asan_suites[@]}" mutants_smoke)$" ;;
+    asan-all)
+      build_asan "${asan_release_suites[@]}" &&
+        run_tests asan -j "$jobs" -L "^$(any_of "${asan_suites[@]}" "${asan_release_suites[@]}")$" ;;
     tsan-build) build_tsan ;;
     tsan-test) needs tsan-build && run_tests tsan -j $((jobs + 1)) -L '^unit_net$' ;;
     tsan-capi-test) needs tsan-build && run_tests tsan -R '^capi_(client|server)_test$' ;;

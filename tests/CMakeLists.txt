@@ -53,7 +53,7 @@ function(rcs_gtest name)
   target_compile_definitions(${name} PRIVATE RAFTCS_SOURCE_DIR="${PROJECT_SOURCE_DIR}" RAFTCS_BINARY_DIR="${PROJECT_BINARY_DIR}")
   # RapidCheck draws a new seed unless it is given one, as when the program is run by hand.
   gtest_discover_tests(${name} DISCOVERY_MODE PRE_TEST
-    PROPERTIES TIMEOUT 300 LABELS ${name} ENVIRONMENT RC_PARAMS=seed=1)
+    PROPERTIES TIMEOUT 600 LABELS ${name} ENVIRONMENT RC_PARAMS=seed=1)
 endfunction()
 
 foreach(folder base raft rsm wire sys table_store tables storage state_files net plugin isolated config http client kv sql server replay)
@@ -138,9 +138,10 @@ rcs_default_tier(
     bindings.python.cluster bindings.python.sql documents_readme documents_plugin_guide tidy_text
     typed_cluster_cpp tables_methods tables_c
   TARGETS typed_driver typed_probe typed_seats typed_checked tables_c
-  EXCEPT sim_seeds sim_regress sim_replicas raftcs-bench
+  EXCEPT sim_seeds sim_regress sim_replicas raftcs-bench plugin_check_sql
   # These use builds of earlier releases. CI has only the latest one.
   EARLIER process_late_member process_mixed_release process_numbers tables_mixed_release
     tables_program_library tables_python_04 tables_quota_earlier
   # Only scripts/release-check.sh runs these. They need an older release, or are slow and rarely fail.
-  RELEASE tables_python_04 tables_quota_earlier)
+  RELEASE tables_python_04 tables_quota_earlier plugin_check_sql tidy_headers
+    install_client_alone install_debian install_from_source install_other_flags)

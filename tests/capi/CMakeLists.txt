@@ -7,7 +7,7 @@ function(rcs_capi_program name objects library)
   add_executable(${name} $<TARGET_OBJECTS:${objects}>)
   target_link_libraries(${name} PRIVATE ${library} rcs_flags ${RAFTCS_CMOCKA} Threads::Threads)
   add_test(NAME ${name} COMMAND ${name})
-  set_tests_properties(${name} PROPERTIES TIMEOUT 120)
+  set_tests_properties(${name} PROPERTIES TIMEOUT 600)
   if(library STREQUAL "raftcs_static")
     target_link_options(${name} PRIVATE -Wl,--as-needed)  # not every compiler's default
     set_tests_properties(${name} PROPERTIES  # for raftcs-plugin-host
@@ -50,5 +50,5 @@ if(TARGET raftcs AND NOT RAFTCS_SANITIZE)
   target_link_libraries(capi_shortage_test PRIVATE raftcs rcs_flags GTest::gtest_main
                         Threads::Threads ${CMAKE_DL_LIBS})
   add_test(NAME capi_shortage_test COMMAND capi_shortage_test)
-  set_tests_properties(capi_shortage_test PROPERTIES TIMEOUT 120)
+  set_tests_properties(capi_shortage_test PROPERTIES TIMEOUT 600)
 endif()

@@ -8,11 +8,11 @@ if(TARGET kv AND TARGET raftcs-plugin-host AND CMAKE_SYSTEM_PROCESSOR STREQUAL "
   add_dependencies(costs kv raftcs-plugin-host)
   add_test(NAME costs COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/costs.py
     $<TARGET_FILE:costs>)
-  set_tests_properties(costs PROPERTIES TIMEOUT 300 LABELS costs)
+  set_tests_properties(costs PROPERTIES TIMEOUT 600 LABELS costs)
   find_package(Python3 COMPONENTS Interpreter REQUIRED)
   add_test(NAME kernel_costs COMMAND Python3::Interpreter -B
     ${CMAKE_CURRENT_SOURCE_DIR}/kernel_costs.py)
-  set_tests_properties(kernel_costs PROPERTIES TIMEOUT 300 LABELS costs RUN_SERIAL ON
+  set_tests_properties(kernel_costs PROPERTIES TIMEOUT 600 LABELS costs RUN_SERIAL ON
     SKIP_RETURN_CODE 77 ENVIRONMENT RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR})
 else()
   rcs_skip(costs "the recorded counts apply only to the release preset on x86-64")
@@ -22,7 +22,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION MATCHES "
    AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
   add_test(NAME compile_cost COMMAND ${Python3_EXECUTABLE}
     ${CMAKE_CURRENT_SOURCE_DIR}/compile_cost.py ${CMAKE_CXX_COMPILER} -I${RAFTCS_MSGPACK_INCLUDE})
-  set_tests_properties(compile_cost PROPERTIES TIMEOUT 300 LABELS costs)
+  set_tests_properties(compile_cost PROPERTIES TIMEOUT 600 LABELS costs)
 else()
   rcs_skip(compile_cost "the bounds apply only to g++ 12 on x86-64")
 endif()

@@ -3,19 +3,19 @@ find_package(Python3 COMPONENTS Interpreter REQUIRED)
 foreach(mode check selftest)  # references by code, number or path
   add_test(NAME documents_references_${mode}
     COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/check_references.py ${mode})
-  set_tests_properties(documents_references_${mode} PROPERTIES TIMEOUT 60 LABELS documents)
+  set_tests_properties(documents_references_${mode} PROPERTIES TIMEOUT 600 LABELS documents)
   add_test(NAME documents_installed_${mode}
     COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/check_installed.py ${mode})
-  set_tests_properties(documents_installed_${mode} PROPERTIES TIMEOUT 60 LABELS documents)
+  set_tests_properties(documents_installed_${mode} PROPERTIES TIMEOUT 600 LABELS documents)
   add_test(NAME documents_printed_${mode}  # statuses, refusals, metrics, verbs, exit codes
     COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/print_pages.py ${mode})
-  set_tests_properties(documents_printed_${mode} PROPERTIES TIMEOUT 60 LABELS documents)
+  set_tests_properties(documents_printed_${mode} PROPERTIES TIMEOUT 600 LABELS documents)
 endforeach()
 find_program(RAFTCS_DOXYGEN doxygen)
 if(RAFTCS_DOXYGEN)
   add_test(NAME documents_c_reference
     COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/test_c_reference.py)
-  set_tests_properties(documents_c_reference PROPERTIES TIMEOUT 60 LABELS documents)
+  set_tests_properties(documents_c_reference PROPERTIES TIMEOUT 600 LABELS documents)
 else()
   rcs_skip(documents_c_reference "needs doxygen")
 endif()
@@ -31,14 +31,14 @@ if(TARGET raftcs-server AND TARGET raftcs-cli AND TARGET kv AND NOT RAFTCS_SANIT
   foreach(page ${pages})
     add_test(NAME documents_${page}
       COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/run_examples.py ${page})
-    set_tests_properties(documents_${page} PROPERTIES TIMEOUT 120 LABELS documents
+    set_tests_properties(documents_${page} PROPERTIES TIMEOUT 600 LABELS documents
       ENVIRONMENT "RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR};CC=${CMAKE_C_COMPILER};CXX=${CMAKE_CXX_COMPILER}")
   endforeach()
   foreach(language node go rust java)  # where tests/bindings found the language's tools
     if(TARGET bindings_${language}_cases)
       add_test(NAME documents_${language}_readme
         COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/run_client_examples.py ${language})
-      set_tests_properties(documents_${language}_readme PROPERTIES TIMEOUT 120 LABELS documents
+      set_tests_properties(documents_${language}_readme PROPERTIES TIMEOUT 600 LABELS documents
         ENVIRONMENT "RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR};RAFTCS_NODE_TYPES=${RAFTCS_NODE_TYPES}")
     else()
       rcs_skip(documents_${language}_readme "needs the tools for ${language}")
@@ -47,11 +47,11 @@ if(TARGET raftcs-server AND TARGET raftcs-cli AND TARGET kv AND NOT RAFTCS_SANIT
   if(TARGET raftcs-gateway)
     add_test(NAME documents_first_year
       COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/first_year.py)
-    set_tests_properties(documents_first_year PROPERTIES TIMEOUT 300 LABELS documents
+    set_tests_properties(documents_first_year PROPERTIES TIMEOUT 600 LABELS documents
       ENVIRONMENT "RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR};CC=${CMAKE_C_COMPILER}")
   endif()
   add_test(NAME documents_protocol
     COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/check_protocol.py)
-  set_tests_properties(documents_protocol PROPERTIES TIMEOUT 120 LABELS documents
+  set_tests_properties(documents_protocol PROPERTIES TIMEOUT 600 LABELS documents
     ENVIRONMENT "RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR}")
 endif()

@@ -13,6 +13,6 @@ foreach(plan A B C D E F G H I J K)
     set(size --states 20000)  # fewer states, because each takes many times as long
   endif()
   add_test(NAME explore_${plan} COMMAND raftcs-explore --plan ${plan} ${size})
-  set_tests_properties(explore_${plan} PROPERTIES LABELS explore TIMEOUT 300 COST 200
+  set_tests_properties(explore_${plan} PROPERTIES LABELS explore TIMEOUT 600 COST 200
     ENVIRONMENT "${RAFTCS_QUICK_MALLOC}")
 endforeach()

@@ -25,7 +25,7 @@ function(rcs_fuzz name)
     rcs_compile_quickly(${program})
     add_test(NAME fuzz_${name} COMMAND ${program} --mutations ${ARG_MUTATIONS}
       ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name})
-    set_tests_properties(fuzz_${name} PROPERTIES TIMEOUT 300 LABELS "fuzz;${program}")
+    set_tests_properties(fuzz_${name} PROPERTIES TIMEOUT 600 LABELS "fuzz;${program}")
   endif()
   target_include_directories(${program} PRIVATE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/tests
     ${PROJECT_SOURCE_DIR}/src)

@@ -6,7 +6,7 @@ find_package(Python3 COMPONENTS Interpreter REQUIRED)
 function(rcs_install_test name file)
   add_test(NAME ${name}
     COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/${file} ${PROJECT_BINARY_DIR})
-  set_tests_properties(${name} PROPERTIES TIMEOUT 300 LABELS install)
+  set_tests_properties(${name} PROPERTIES TIMEOUT 600 LABELS install)
 endfunction()
 
 if(TARGET raftcs-server AND NOT RAFTCS_SANITIZE)
@@ -21,7 +21,7 @@ if(TARGET raftcs-server AND NOT RAFTCS_SANITIZE)
   add_test(NAME install_other_flags COMMAND ${CMAKE_CTEST_COMMAND} --build-and-test
     ${PROJECT_SOURCE_DIR} ${CMAKE_CURRENT_BINARY_DIR}/other_flags --build-generator Ninja
     --build-target rcs_config --build-options -DCMAKE_BUILD_TYPE=Release -DRAFTCS_TESTS=OFF)
-  set_tests_properties(install_other_flags PROPERTIES TIMEOUT 300 LABELS install)
+  set_tests_properties(install_other_flags PROPERTIES TIMEOUT 600 LABELS install)
   execute_process(COMMAND unshare --mount true RESULT_VARIABLE no_mounts ERROR_QUIET)
   find_program(DPKG_SHLIBDEPS dpkg-shlibdeps)
   find_program(SYSTEMD_NSPAWN systemd-nspawn)

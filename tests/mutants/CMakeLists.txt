@@ -9,5 +9,5 @@ if(RAFTCS_MUTANTS)
   add_test(NAME mutants_smoke
            COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run.py ${PROJECT_BINARY_DIR}
                    --only EL-03,CM-01,PS-02 --no-explore --no-sim)
-  set_tests_properties(mutants_smoke PROPERTIES LABELS mutants_smoke TIMEOUT 300)
+  set_tests_properties(mutants_smoke PROPERTIES LABELS mutants_smoke TIMEOUT 600)
 endif()

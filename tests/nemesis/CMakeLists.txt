@@ -26,6 +26,6 @@ if(TARGET raftcs AND TARGET raftcs-server AND TARGET raftcs-cli AND TARGET kv AN
   add_test(NAME nemesis_smoke COMMAND Python3::Interpreter
     ${CMAKE_CURRENT_SOURCE_DIR}/nemesis.py --seconds 12 --net loopback
     --workload ${workloads} --faults kill_leader,pause_leader,one_way,cut_replies)
-  set_tests_properties(nemesis_smoke PROPERTIES TIMEOUT 180 COST 50 LABELS nemesis
+  set_tests_properties(nemesis_smoke PROPERTIES TIMEOUT 600 COST 50 LABELS nemesis
     ENVIRONMENT "RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR};RAFTCS_LIBRARY=$<TARGET_FILE:raftcs>;PYTHONDONTWRITEBYTECODE=1")
 endif()

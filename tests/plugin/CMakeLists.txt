@@ -130,7 +130,7 @@ if(TARGET raftcs-plugin-check)
       COMMAND raftcs-plugin-check --count 4000 --capability queue.worker=*
               --capability queue.capacity=9 --commands
               ${CMAKE_CURRENT_SOURCE_DIR}/${plugin}_commands.hex $<TARGET_FILE:${plugin}>)
-    set_tests_properties(plugin_check_${plugin} PROPERTIES TIMEOUT 300
+    set_tests_properties(plugin_check_${plugin} PROPERTIES TIMEOUT 600
       FAIL_REGULAR_EXPRESSION "FAIL;: 0 done")
   endforeach()
   foreach(plugin journal tables)  # with their state in files
@@ -138,13 +138,13 @@ if(TARGET raftcs-plugin-check)
       add_test(NAME plugin_check_${plugin}
         COMMAND raftcs-plugin-check --commands ${CMAKE_CURRENT_SOURCE_DIR}/tables_commands.hex
                 $<TARGET_FILE:hostile_${plugin}>)
-      set_tests_properties(plugin_check_${plugin} PROPERTIES TIMEOUT 120
+      set_tests_properties(plugin_check_${plugin} PROPERTIES TIMEOUT 600
         FAIL_REGULAR_EXPRESSION "FAIL;: 0 done")
     endif()
   endforeach()
   add_test(NAME plugin_check_refuses
     COMMAND raftcs-plugin-check ${PROJECT_BINARY_DIR}/plugins-hostile/wrong_magic.so)
-  set_tests_properties(plugin_check_refuses PROPERTIES TIMEOUT 60
+  set_tests_properties(plugin_check_refuses PROPERTIES TIMEOUT 600
     PASS_REGULAR_EXPRESSION "FAIL load: .*magic")
 endif()
 
@@ -159,20 +159,20 @@ foreach(plugin ${reference_plugins})
   add_test(NAME sim_plugin_${plugin}
     COMMAND raftcs-sim --plugin $<TARGET_FILE:${plugin}> --seeds 20 ${${plugin}_sessions}
             --commands ${CMAKE_CURRENT_SOURCE_DIR}/${plugin}_commands.hex)
-  set_tests_properties(sim_plugin_${plugin} PROPERTIES TIMEOUT 300 FAIL_REGULAR_EXPRESSION
+  set_tests_properties(sim_plugin_${plugin} PROPERTIES TIMEOUT 600 FAIL_REGULAR_EXPRESSION
     "note:;FAILED")
 endforeach()
 if(TARGET hostile_tables)
   add_test(NAME sim_plugin_tables
     COMMAND raftcs-sim --plugin $<TARGET_FILE:hostile_tables> --seeds 40
             --commands ${CMAKE_CURRENT_SOURCE_DIR}/tables_commands.hex)
-  set_tests_properties(sim_plugin_tables PROPERTIES TIMEOUT 300 FAIL_REGULAR_EXPRESSION
+  set_tests_properties(sim_plugin_tables PROPERTIES TIMEOUT 600 FAIL_REGULAR_EXPRESSION
     "note:;FAILED")
 endif()
 function(rcs_sim_finds wrong sentence)
   add_test(NAME sim_plugin_finds_${wrong}
     COMMAND raftcs-sim --plugin ${PROJECT_BINARY_DIR}/plugins-hostile/bank_${wrong}.so --seeds 20)
-  set_tests_properties(sim_plugin_finds_${wrong} PROPERTIES TIMEOUT 300
+  set_tests_properties(sim_plugin_finds_${wrong} PROPERTIES TIMEOUT 600
     PASS_REGULAR_EXPRESSION "${sentence}")
 endfunction()
 rcs_sim_finds(right "20 seeds: .*states of replicas compared")

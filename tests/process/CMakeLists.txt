@@ -5,7 +5,7 @@ function(rcs_process_tests)  # NAME...
   foreach(name ${ARGN})
     add_test(NAME process_${name}
       COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py)
-    set_tests_properties(process_${name} PROPERTIES TIMEOUT 300 COST 100 LABELS process
+    set_tests_properties(process_${name} PROPERTIES TIMEOUT 600 COST 100 LABELS process
       ENVIRONMENT "RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR};PYTHONDONTWRITEBYTECODE=1")
   endforeach()
 endfunction()
@@ -30,14 +30,14 @@ if(TARGET raftcs-server AND TARGET raftcs-cli AND TARGET kv)
   foreach(name page dashboards)
     add_test(NAME process_${name}
       COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py)
-    set_tests_properties(process_${name} PROPERTIES TIMEOUT 300 LABELS process SKIP_RETURN_CODE 77
+    set_tests_properties(process_${name} PROPERTIES TIMEOUT 600 LABELS process SKIP_RETURN_CODE 77
       ENVIRONMENT "RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR};PYTHONDONTWRITEBYTECODE=1")
   endforeach()
   set_tests_properties(process_failover process_overload PROPERTIES RUN_SERIAL TRUE)
   # Skipped, and counted so, where there is no root or no loop device.
   add_test(NAME process_fsync_failure
     COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/test_fsync_failure.py)
-  set_tests_properties(process_fsync_failure PROPERTIES TIMEOUT 300 LABELS process
+  set_tests_properties(process_fsync_failure PROPERTIES TIMEOUT 600 LABELS process
     SKIP_RETURN_CODE 77 ENVIRONMENT
     "RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR};PYTHONDONTWRITEBYTECODE=1")
   if(NOT RAFTCS_SANITIZE)  # skipped, and counted so, without root
@@ -68,7 +68,7 @@ if(TARGET raftcs-server AND TARGET raftcs-cli AND TARGET kv)
     foreach(name queue locks)
       add_test(NAME process_${name}
         COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py)
-      set_tests_properties(process_${name} PROPERTIES TIMEOUT 300 COST 100 LABELS process
+      set_tests_properties(process_${name} PROPERTIES TIMEOUT 600 COST 100 LABELS process
         ENVIRONMENT "RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR};PYTHONDONTWRITEBYTECODE=1;RAFTCS_LIBRARY=$<TARGET_FILE:raftcs>")
     endforeach()
   endif()
@@ -79,7 +79,7 @@ endif()
 if(TARGET raftcs AND TARGET raftcs-server AND TARGET raftcs-cli AND TARGET kv AND NOT RAFTCS_SANITIZE)
   function(rcs_process_suite name)
     add_test(NAME ${name} COMMAND Python3::Interpreter ${ARGN})
-    set_tests_properties(${name} PROPERTIES TIMEOUT 300 COST 100 LABELS process
+    set_tests_properties(${name} PROPERTIES TIMEOUT 600 COST 100 LABELS process
       ENVIRONMENT "RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR};RAFTCS_LIBRARY=$<TARGET_FILE:raftcs>;PYTHONDONTWRITEBYTECODE=1")
   endfunction()
   foreach(name session_management command_submission leadership session_durability

@@ -48,9 +48,9 @@ def plugins_only(folder, names=('kv.so',)):
     return folder
 
 
-# ctest ends a test after 300 s: just before, a test that stands says where.
+# ctest ends a test after 600 s: just before, a test that stands says where.
 if 'CTEST_INTERACTIVE_DEBUG_MODE' in os.environ:
-    faulthandler.dump_traceback_later(290)
+    faulthandler.dump_traceback_later(590)
 
 
 class Server:

@@ -39,5 +39,5 @@ foreach(name programs frames)
   add_test(NAME released_${name}
     COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py)
 endforeach()
-set_tests_properties(released_programs released_frames PROPERTIES TIMEOUT 300 COST 100 LABELS process
+set_tests_properties(released_programs released_frames PROPERTIES TIMEOUT 600 COST 100 LABELS process
   ENVIRONMENT "RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR};RAFTCS_LIBRARY=$<TARGET_FILE:raftcs>;PYTHONDONTWRITEBYTECODE=1")

@@ -10,6 +10,7 @@ import summary
 
 SOURCE = pathlib.Path(__file__).resolve().parents[2]
 COPIED = ('.ci/run', 'CMakePresets.json', 'cmake/RaftcsTiers.cmake', 'scripts/test.sh',
+          'scripts/release-check.sh',
           'scripts/common.sh', 'scripts/build-earlier.sh', 'tests/runner/summary.py')
 PROJECT = '''cmake_minimum_required(VERSION 3.22)
 project(tiny NONE)
@@ -17,10 +18,11 @@ enable_testing()
 include(cmake/RaftcsTiers.cmake)
 add_test(NAME unit COMMAND true)
 add_subdirectory(slow)
-rcs_default_tier(TESTS smoke)
+rcs_default_tier(TESTS smoke RELEASE rare)
 '''
 SLOW = '''add_test(NAME smoke COMMAND true)
 add_test(NAME slow COMMAND true)
+add_test(NAME rare COMMAND test ! -e ${PROJECT_SOURCE_DIR}/broken)
 '''
 CASES = '''import unittest
 class Cases(unittest.TestCase):
@@ -69,6 +71,20 @@ class Runner(unittest.TestCase):
         for name in ('unit', 'smoke', 'slow'):
             self.assertEqual(output.count(f': {name} ...'), 1)
         self.assertIn("[asan-test] not run, because the stage 'asan-build'", output)
+
+    def test_the_release_check_runs_what_ci_leaves_out(self) -> None:
+        def run(*stages: str) -> tuple[int, str]:
+            done = subprocess.run(['scripts/release-check.sh', *stages], cwd=self.root, text=True,
+                                  capture_output=True, check=False)
+            return done.returncode, done.stdout
+        status, output = run('slow')
+        self.assertEqual((status, output.count(': rare ...'), output.count('Passed')), (0, 1, 1))
+        self.append('broken', '')
+        self.append('scripts/mutants.sh', '#!/bin/sh\n')
+        status, output = run('slow', 'mutants')
+        self.assertEqual(status, 1)
+        self.assertRegex(output, r'\d s  slow FAILED\n +\d+ s  mutants passed')
+        self.assertEqual(run('slow', 'misspelled'), (2, ''))
 
     def test_a_broken_language_does_not_stop_other_tests(self) -> None:
         self.append('slow/CMakeLists.txt', 'add_custom_target(bindings_rust_cases ALL false)\n'

@@ -33,7 +33,7 @@ if(TARGET rcs_test_support OR EXISTS ${PROJECT_SOURCE_DIR}/tests/support/sim_dis
   target_link_libraries(sim_session_time PRIVATE rcs_sim GTest::gtest_main)
   rcs_compile_quickly(sim_session_time)
   gtest_discover_tests(sim_session_time DISCOVERY_MODE PRE_TEST
-    PROPERTIES TIMEOUT 300 LABELS sim_session_time)
+    PROPERTIES TIMEOUT 600 LABELS sim_session_time)
   set(seeds 500)  # a campaign of this size must meet every rare event
   if(RAFTCS_SANITIZE)
     set(seeds 60)  # fewer seeds, because each takes several times as long

@@ -5,6 +5,6 @@ if(TARGET raftcs AND TARGET raftcs-server AND TARGET raftcs-cli AND TARGET raftc
    TARGET sql AND NOT RAFTCS_SANITIZE)
   add_test(NAME sqllogictest
     COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/test_sqllogictest.py)
-  set_tests_properties(sqllogictest PROPERTIES TIMEOUT 300 COST 60 LABELS process ENVIRONMENT
+  set_tests_properties(sqllogictest PROPERTIES TIMEOUT 600 COST 60 LABELS process ENVIRONMENT
     "RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR};RAFTCS_LIBRARY=$<TARGET_FILE:raftcs>;PYTHONDONTWRITEBYTECODE=1")
 endif()

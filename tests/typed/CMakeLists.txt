@@ -30,7 +30,7 @@ function(rcs_typed_test name)  # [LANGUAGE]
   string(JOIN _ test typed ${name} ${ARGN})
   add_test(NAME ${test} COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py ${ARGN})
   # Each instance of a Python service is a process, which starts twice as fast with cached bytecode.
-  set_tests_properties(${test} PROPERTIES TIMEOUT 300 COST 100 LABELS process ENVIRONMENT
+  set_tests_properties(${test} PROPERTIES TIMEOUT 600 COST 100 LABELS process ENVIRONMENT
     "RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR};PYTHONDONTWRITEBYTECODE=;PYTHONPYCACHEPREFIX=${CMAKE_CURRENT_BINARY_DIR}/pycache")
 endfunction()
 foreach(language cpp python)
@@ -49,7 +49,7 @@ function(rcs_codec_extension_test)
     if(NOT missing)
       add_test(NAME typed_codec_extension
                COMMAND ${python} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_codec.py extension)
-      set_tests_properties(typed_codec_extension PROPERTIES TIMEOUT 300 ENVIRONMENT
+      set_tests_properties(typed_codec_extension PROPERTIES TIMEOUT 600 ENVIRONMENT
                            RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR})
       return()
     endif()

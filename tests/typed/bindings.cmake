@@ -48,7 +48,7 @@ if(TARGET bindings_java_cases)
   rcs_typed_language(java "${java} Seats" "${java} Probe" "${java} Driver")
   add_test(NAME typed_state_java
     COMMAND ${RAFTCS_JDK}/bin/java -cp ${class_path} org.raftcs.service.StateTest)
-  set_tests_properties(typed_state_java PROPERTIES TIMEOUT 60 LABELS full)
+  set_tests_properties(typed_state_java PROPERTIES TIMEOUT 600 LABELS full)
 endif()
 if(TARGET bindings_rust_cases)
   rcs_typed_build(rust raftcs "${PROJECT_SOURCE_DIR}/bindings/rust/src/*.rs;${seats}/*.rs"

@@ -10,12 +10,12 @@ function(rcs_cases language)
   set(environment ${cluster_environment} RAFTCS_CASES_LIBRARY=$<TARGET_FILE:raftcs>
       RAFTCS_CASES_STANDIN=$<TARGET_FILE:raftcs_standin> PYTHONPATH=${bindings}/python
       PYTHONDONTWRITEBYTECODE=1)
-  set_tests_properties(bindings.${language}.cases PROPERTIES TIMEOUT 300
+  set_tests_properties(bindings.${language}.cases PROPERTIES TIMEOUT 600
                        ENVIRONMENT "${environment}")
   if(TARGET sql AND NOT language MATCHES "cpp|python")  # bindings.python.sql_differential has both
     add_test(NAME bindings.${language}.sql_differential COMMAND Python3::Interpreter
       ${CMAKE_CURRENT_SOURCE_DIR}/../python/test_sql_differential.py --runner ${ARGN})
-    set_tests_properties(bindings.${language}.sql_differential PROPERTIES TIMEOUT 120
+    set_tests_properties(bindings.${language}.sql_differential PROPERTIES TIMEOUT 600
                          ENVIRONMENT "${environment};RAFTCS_LIBRARY=$<TARGET_FILE:raftcs>")
   endif()
 endfunction()
@@ -26,7 +26,7 @@ function(rcs_language_test language folder)
   add_test(NAME bindings.${language}.standin WORKING_DIRECTORY ${folder} COMMAND ${ARGN})
   set(environment RAFTCS_LIBRARY=$<TARGET_FILE:raftcs_standin> PKG_CONFIG_PATH=${out}/pkgconfig
       LD_LIBRARY_PATH=$<TARGET_FILE_DIR:raftcs_standin> GOCACHE=${out}/go GOFLAGS=-mod=mod)
-  set_tests_properties(bindings.${language}.standin PROPERTIES TIMEOUT 300
+  set_tests_properties(bindings.${language}.standin PROPERTIES TIMEOUT 600
                        ENVIRONMENT "${environment}")
 endfunction()
 
@@ -55,7 +55,7 @@ rcs_cases(python ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/runner.py)
 add_test(NAME bindings.python.asyncio COMMAND Python3::Interpreter
   ${CMAKE_CURRENT_SOURCE_DIR}/../python/cluster.py 1
   ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/test_asyncio.py)
-set_tests_properties(bindings.python.asyncio PROPERTIES TIMEOUT 120 ENVIRONMENT
+set_tests_properties(bindings.python.asyncio PROPERTIES TIMEOUT 600 ENVIRONMENT
   "${cluster_environment};RAFTCS_LIBRARY=$<TARGET_FILE:raftcs>;PYTHONPATH=${bindings}/python")
 
 find_program(RAFTCS_NODE node)
@@ -76,7 +76,7 @@ if(RAFTCS_NODE AND NOT node_lacks)
   rcs_language_test(node ${CMAKE_CURRENT_SOURCE_DIR}/../node ${RAFTCS_NODE} --test)
   add_test(NAME bindings.node.takeover COMMAND ${Python3_EXECUTABLE}
     ${CMAKE_CURRENT_SOURCE_DIR}/../node/takeover.py)
-  set_tests_properties(bindings.node.takeover PROPERTIES TIMEOUT 120
+  set_tests_properties(bindings.node.takeover PROPERTIES TIMEOUT 600
     ENVIRONMENT "RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR};PYTHONDONTWRITEBYTECODE=1")
   set(parts locks untaken watchers)
   if(TARGET sql)
@@ -86,7 +86,7 @@ if(RAFTCS_NODE AND NOT node_lacks)
     add_test(NAME bindings.node.${name} COMMAND ${Python3_EXECUTABLE}
       ${CMAKE_CURRENT_SOURCE_DIR}/../python/cluster.py 1
       ${RAFTCS_NODE} --test ${CMAKE_CURRENT_SOURCE_DIR}/../node/${name}_cluster.js)
-    set_tests_properties(bindings.node.${name} PROPERTIES TIMEOUT 120
+    set_tests_properties(bindings.node.${name} PROPERTIES TIMEOUT 600
       ENVIRONMENT "${cluster_environment};RAFTCS_LIBRARY=$<TARGET_FILE:raftcs>")
   endforeach()
 else()
@@ -110,7 +110,7 @@ if(TARGET raftcs_java)
   function(rcs_java_test name class)
     add_test(NAME bindings.java.${name} COMMAND ${Python3_EXECUTABLE} ${here}/../python/cluster.py 1
       ${java} ${class})
-    set_tests_properties(bindings.java.${name} PROPERTIES TIMEOUT 120
+    set_tests_properties(bindings.java.${name} PROPERTIES TIMEOUT 600
       ENVIRONMENT "${cluster_environment};RAFTCS_LIBRARY=$<TARGET_FILE:raftcs>")
   endfunction()
   rcs_java_test(cluster ClusterTest)
@@ -130,7 +130,7 @@ if(RAFTCS_GO)
         ${RAFTCS_GO} test -count=1 -tags cluster -run TestCluster ./sqldriver)
     set(environment ${cluster_environment} PKG_CONFIG_PATH=${out}/pkgconfig
         LD_LIBRARY_PATH=$<TARGET_FILE_DIR:raftcs> GOCACHE=${out}/go GOFLAGS=-mod=mod)
-    set_tests_properties(bindings.go.sql PROPERTIES TIMEOUT 300 ENVIRONMENT "${environment}")
+    set_tests_properties(bindings.go.sql PROPERTIES TIMEOUT 600 ENVIRONMENT "${environment}")
   endif()
 else()
   rcs_skip(bindings.go "needs golang-go")

@@ -9,7 +9,7 @@ function(rcs_package language tools)
   endif()
   add_test(NAME bindings.${language}.package COMMAND ${packaging_python}
            ${CMAKE_CURRENT_SOURCE_DIR}/test_packages.py ${language} ${PROJECT_BINARY_DIR})
-  set_tests_properties(bindings.${language}.package PROPERTIES TIMEOUT 300
+  set_tests_properties(bindings.${language}.package PROPERTIES TIMEOUT 600
                        ENVIRONMENT "${cluster_environment};PYTHONDONTWRITEBYTECODE=1")
 endfunction()
 

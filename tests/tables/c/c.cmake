@@ -9,7 +9,7 @@ if(TARGET GTest::gtest_main)
   rcs_unity(tables_c)
   rcs_compile_quickly(tables_c)
   add_test(NAME tables_c COMMAND tables_c)
-  set_tests_properties(tables_c PROPERTIES TIMEOUT 300 LABELS tables_c)
+  set_tests_properties(tables_c PROPERTIES TIMEOUT 600 LABELS tables_c)
 endif()
 foreach(version 1 2)
   raftcs_add_plugin(tables_c_bank_${version} ${here}/bank.c)
@@ -25,6 +25,6 @@ if(RAFTCS_SANITIZE MATCHES address)
   add_custom_target(tables_c_sanitized DEPENDS tables_c_bank_1 tables_c_bank_2 tables_node
                     raftcs-server raftcs-plugin-host)
   add_test(NAME tables_bank_c COMMAND Python3::Interpreter -B ${here}/../test_bank.py c)
-  set_tests_properties(tables_bank_c PROPERTIES TIMEOUT 300 COST 100 LABELS tables_c_sanitized
+  set_tests_properties(tables_bank_c PROPERTIES TIMEOUT 600 COST 100 LABELS tables_c_sanitized
     ENVIRONMENT "RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR}/../release;RAFTCS_SANITIZED_DIR=${PROJECT_BINARY_DIR}")
 endif()

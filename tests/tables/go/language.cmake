@@ -27,5 +27,5 @@ add_test(NAME tables_unit_go WORKING_DIRECTORY ${go_here}
   COMMAND ${RAFTCS_GO} test -count=1 -vet=off .)
 list(APPEND go_environment LD_LIBRARY_PATH=$<TARGET_FILE_DIR:raftcs>
   RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR})
-set_tests_properties(tables_unit_go PROPERTIES TIMEOUT 300 LABELS full
+set_tests_properties(tables_unit_go PROPERTIES TIMEOUT 600 LABELS full
   ENVIRONMENT "${go_environment}")

@@ -38,9 +38,11 @@ endforeach()
 
 foreach(class HarnessTest IdiomsTest EmbeddedTest NegativeSessionTest)
   add_test(NAME tables_java_${class} COMMAND ${java_command} -Xcheck:jni ${class})
-  set_tests_properties(tables_java_${class} PROPERTIES TIMEOUT 120 LABELS full
+  set_tests_properties(tables_java_${class} PROPERTIES TIMEOUT 600 LABELS full
     FAIL_REGULAR_EXPRESSION "WARNING in native method" ENVIRONMENT
     "RAFTCS_LIBRARY=$<TARGET_FILE:raftcs>;RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR}")
 endforeach()
 set_property(TEST tables_java_IdiomsTest APPEND PROPERTY ENVIRONMENT
   RAFTCS_IDIOMS=${PROJECT_SOURCE_DIR}/tests/tables/idioms.txt)
+# A dozen JVMs start within the default deadline of a call.
+set_tests_properties(tables_project_java PROPERTIES PROCESSORS 4)

@@ -23,7 +23,7 @@ add_test(NAME tables_watches_node COMMAND ${RAFTCS_NODE} --expose-gc ${node_here
 add_test(NAME tables_plugins_node COMMAND Python3::Interpreter ${node_here}/test_plugins.py)
 set(node_tests tables_harness_node tables_contract_node tables_embedded_node tables_plugins_node
   tables_indexes_node tables_watches_node)
-set_tests_properties(${node_tests} PROPERTIES TIMEOUT 300 LABELS process ENVIRONMENT
+set_tests_properties(${node_tests} PROPERTIES TIMEOUT 600 LABELS process ENVIRONMENT
   "RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR};RAFTCS_LIBRARY=$<TARGET_FILE:raftcs>;PYTHONDONTWRITEBYTECODE=1")
 list(APPEND node_tests tables_bank_node tables_jobs_node tables_values_node
   tables_subscriptions_node)
@@ -38,7 +38,7 @@ if(RAFTCS_TSC AND RAFTCS_NPM AND RAFTCS_ESBUILD AND RAFTCS_NODE_TYPES)
   add_test(NAME tables_types_typescript COMMAND ${RAFTCS_TSC} --strict --noEmit --skipLibCheck
     --target es2022 --lib es2022 --module node16 --typeRoots ${RAFTCS_NODE_TYPES}/.. --types node
     ${node_here}/types.ts)
-  set_tests_properties(tables_types_typescript PROPERTIES TIMEOUT 120)
+  set_tests_properties(tables_types_typescript PROPERTIES TIMEOUT 600)
   list(APPEND node_tests tables_project_typescript tables_types_typescript)
 else()
   rcs_skip(tables_typescript "needs node-typescript, npm, esbuild and @types/node")

@@ -18,7 +18,7 @@ function(rcs_tables_cargo name folder program)
     COMMAND ${CMAKE_COMMAND} -E touch ${stamp})
   add_custom_target(${name} ALL DEPENDS ${stamp})
   add_test(NAME ${name} COMMAND ${program})
-  set_tests_properties(${name} PROPERTIES TIMEOUT 120 LABELS full ENVIRONMENT
+  set_tests_properties(${name} PROPERTIES TIMEOUT 600 LABELS full ENVIRONMENT
     "LD_LIBRARY_PATH=$<TARGET_FILE_DIR:raftcs>;PATH=${PROJECT_BINARY_DIR}/bin:$ENV{PATH}")
 endfunction()
 

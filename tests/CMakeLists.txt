@@ -144,4 +144,5 @@ rcs_default_tier(
     tables_program_library tables_python_04 tables_quota_earlier
   # Only scripts/release-check.sh runs these. They need an older release, or are slow and rarely fail.
   RELEASE tables_python_04 tables_quota_earlier plugin_check_sql tidy_headers
-    install_client_alone install_debian install_from_source install_other_flags)
+    install_client_alone install_debian install_from_source install_other_flags
+    bindings.go.package bindings.node.package bindings.python.package bindings.rust.package)

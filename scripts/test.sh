@@ -67,7 +67,7 @@ asan_release_suites=(unit_{isolated,plugin,sql} tables_c tables_c_sanitized)
 asan_long_tests=(
   FailedTransfersAreRetriedWithBackoff TheMaximumNumberOfSessionsCanCloseAtOnce
   EveryCrashOfEachWorkload RandomLogsAgree SurvivesAPowerCutAfter WhatMayFollowHasIntersecting
-  OneFlippedByteIsNeverSilent
+  OneFlippedByteIsNeverSilent AreFetchedWhileCommandsContinue ABackupIsConsistentWhile
 )
 
 any_of() { local IFS='|'; echo "($*)"; }

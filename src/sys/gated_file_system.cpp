@@ -1,10 +1,18 @@
 // gated_file_system.cpp: see gated_file_system.hpp.
 #include "sys/gated_file_system.hpp"
 
+#include <sys/stat.h>
+
 #include <utility>
 
 namespace raftcs::sys {
 namespace {
+
+std::pair<dev_t, ino_t> working_directory_id() {
+  struct stat info {};
+  if (::stat(".", &info) != 0) return {};
+  return {info.st_dev, info.st_ino};
+}
 
 class GatedFile final : public File {
  public:
@@ -57,28 +65,37 @@ class GatedFileSystem final : public FileSystem {
 
   Result<std::unique_ptr<File>> open(const std::string& path, OpenMode mode) override {
     if (mode == OpenMode::create) RCS_TRY(checks_->status());
+    RCS_TRY(check_base(path));
     RCS_ASSIGN(file, files_->open(path, mode));
     return std::unique_ptr<File>(std::make_unique<GatedFile>(std::move(file), checks_));
   }
   Status make_directories(const std::string& path) override {
     RCS_TRY(checks_->status());
+    RCS_TRY(check_base(path));
     return files_->make_directories(path);
   }
   Status rename(const std::string& from, const std::string& to) override {
     RCS_TRY(checks_->status());
+    RCS_TRY(check_base(to));
     return files_->rename(from, to);
   }
   Status remove(const std::string& path) override {
     RCS_TRY(checks_->status());
+    RCS_TRY(check_base(path));
     return files_->remove(path);
   }
   Status sync_directory(const std::string& path) override {
     RCS_TRY(checks_->status());
+    RCS_TRY(check_base(path));
     return files_->sync_directory(path);
   }
 
-  Result<bool> exists(const std::string& path) override { return files_->exists(path); }
+  Result<bool> exists(const std::string& path) override {
+    RCS_TRY(check_base(path));
+    return files_->exists(path);
+  }
   Result<std::vector<std::string>> list(const std::string& directory) override {
+    RCS_TRY(check_base(directory));
     return files_->list(directory);
   }
   Result<uint64_t> free_bytes(const std::string& path) override { return files_->free_bytes(path); }
@@ -91,6 +108,15 @@ class GatedFileSystem final : public FileSystem {
   }
 
  private:
+  // A path stays relative if the process may not search the parents of its directory.
+  Status check_base(const std::string& path) const {
+    if (path.starts_with('/') || working_directory_id() == working_directory_) return {};
+    return {RAFTCS_ERR_IO, "cannot use '" + path +
+                               "': the program has left its working directory, which no absolute "
+                               "path reaches. Restart it there, and do not change the directory"};
+  }
+
+  const std::pair<dev_t, ino_t> working_directory_ = working_directory_id();
   const std::shared_ptr<FileSystem> files_;
   const std::shared_ptr<const CheckSink> checks_;
 };

@@ -66,14 +66,25 @@ with raftcs.Server({SETTINGS | {'server.auto_services': False, 'plugins.in_node'
         subprocess.run([sys.executable, '-c', script], check=True, timeout=120,
                        env={**os.environ, 'RAFTCS_LIBRARY': 'build/libraftcs.so', 'PATH': ''})
 
-    def test_a_directory_below_a_closed_one_works(self) -> None:
+    def test_a_directory_below_a_closed_one_works_and_is_never_exchanged(self) -> None:
         os.chdir('elsewhere')
         plugins = support.plugins_only(self.enterContext(tempfile.TemporaryDirectory()))
         self.addCleanup(self.home.chmod, 0o700)
         self.home.chmod(0)
-        script = f'''import raftcs.kv
+        script = f'''import os, shutil, raftcs.kv
 with raftcs.Server({SETTINGS | {'server.plugins': plugins}}) as node:
-    assert raftcs.kv.Kv(node.client()).incr('n') == 1'''
+    client = node.client()
+    assert raftcs.kv.Kv(client).incr('n') == 1
+    shutil.copytree('data', 'other/data')
+    before = list(os.walk('other'))
+    os.chdir('other')
+    try:
+        client.admin('snapshot')
+    except raftcs.Error as error:
+        assert 'has left its working directory' in str(error), error
+    client.close(keep_session=True)
+os.chdir('..')
+assert list(os.walk('other')) == before'''
         unprivileged = ['setpriv', '--bounding-set=-all', '--inh-caps=-all'] * (os.geteuid() == 0)
         subprocess.run([*unprivileged, sys.executable, '-c', script], check=True, timeout=120)
 

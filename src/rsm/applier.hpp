@@ -123,6 +123,7 @@ class Applier {
   Status on(const Presence& op, uint64_t* outcome);
   Status set_connected(SessionNum num, bool connected, uint64_t* outcome);
   Status on(const TakeOver& op, uint64_t* outcome);
+  Status on(const NoteWriter& op, uint64_t* outcome);
   Status on(const Command&, uint64_t*) { return Status::ok(); }  // goes to commands()
   Status end_session(SessionNum num, int32_t reason);
 

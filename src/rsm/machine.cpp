@@ -90,6 +90,7 @@ void ApplyOutput::clear() {
   presence.clear();
   ticks = 0;
   takeovers.clear();
+  writers.clear();
   versions_raised.clear();
   levels_raised.clear();
   services_dropped.clear();

@@ -20,6 +20,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -258,6 +259,7 @@ struct ApplyOutput {
   std::vector<PresenceChanged> presence;
   uint64_t ticks = 0;  // Tick operations seen
   std::vector<TakenOver> takeovers;
+  std::vector<NoteWriter> writers;
   std::vector<VersionRaised> versions_raised;
   std::vector<LevelRaised> levels_raised;
   std::vector<ServiceDropped> services_dropped;
@@ -292,6 +294,7 @@ struct SessionInfo {
   PushId acked_push;          // everything up to here is acknowledged
   uint64_t replies_cached = 0;
   Capabilities capabilities;
+  std::set<std::string> writes_to{};  // see NoteWriter
 };
 struct SilentSession {
   SessionNum num;

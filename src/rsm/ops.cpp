@@ -31,6 +31,7 @@
 //  26 SetQuota        mode(u8) fixed_bytes
 //  27 SetMemoryLimit  member bytes
 //  28 CreateService   name type apply_version id head next_session, of an imported table service
+//  29 NoteWriter      session service_name
 //
 //  In the work of a service apart only:
 // 200 MeetSessions    are_all(u8) count (session connected(u8) pushes count (name value)*)*
@@ -76,6 +77,7 @@ enum class Kind : uint8_t {  // stored: do not renumber
   set_quota = 26,
   set_memory_limit = 27,
   create_imported = 28,
+  note_writer = 29,
   meet_sessions = 200,
   part_session = 201,
   take_pushes = 202,
@@ -208,6 +210,11 @@ Kind body_of(const TakeOver& op, ByteWriter* out) {
   out->varint(op.session.value);
   out->varint(op.holder.value);
   return Kind::take_over;
+}
+Kind body_of(const NoteWriter& op, ByteWriter* out) {
+  out->varint(op.session.value);
+  out->text(op.service);
+  return Kind::note_writer;
 }
 Kind body_of(const RaiseLevel& op, ByteWriter* out) {
   out->varint(op.level);
@@ -500,6 +507,9 @@ bool decode(Kind kind, Bytes body, Op* op) {
       *op = TakeOver{session, HolderId(in.varint())};
       break;
     }
+    case Kind::note_writer:
+      *op = NoteWriter{SessionNum(in.varint()), in.text()};
+      break;
     case Kind::raise_level:
       *op = RaiseLevel{get_u32(&in, &ok)};
       break;

@@ -116,6 +116,12 @@ struct TakeOver {
   SessionNum session;
   HolderId holder;
 };
+// Precedes a session's first write to a service, if keys are required. Every later leader can then
+// tell whether the session may hold something that its key no longer allows.
+struct NoteWriter {
+  SessionNum session;
+  std::string service;
+};
 
 // The leader's cluster time has reached the earliest timer of some service. Which timers run is
 // decided by the entry's time (decision 0018); without one that is due it has no effect.
@@ -152,6 +158,7 @@ constexpr uint32_t kLevelImports = 8;      // of whole table services
 constexpr uint32_t kLevelPausedTimers = 8;
 constexpr uint32_t kLevelIndexes = 8;
 constexpr uint32_t kLevelHeadFloor = 9;  // store::kHeadFloorKey
+constexpr uint32_t kLevelPermissions = 9;  // NoteWriter
 constexpr uint32_t kLevelMax = 9;
 
 // The codes with which a table service refuses a call before any method runs.
@@ -267,7 +274,7 @@ using Op = std::variant<CreateSession, CloseSession, Command, Acknowledge, Touch
                         CreateService, RaiseVersion, Tick, Presence, TakeOver, RaiseLevel,
                         DropService, RenameService, Answers, MeetSessions, PartSession, TakePushes,
                         LeapNumbers, SetReplyMode, ChangeEngine, Transaction, SetQuota,
-                        SetMemoryLimit>;
+                        SetMemoryLimit, NoteWriter>;
 
 // Appends operations to one payload. `command` takes the payload as a slice: this is the
 // one copy a command's bytes make on a leader.

@@ -177,4 +177,12 @@ Status Applier::on(const TakeOver& op, uint64_t* outcome) {
   return Status::ok();
 }
 
+Status Applier::on(const NoteWriter& op, uint64_t* outcome) {
+  Session* session = s_.sessions.find(op.session);
+  if (session == nullptr || s_.level < kLevelPermissions) return Status::ok();
+  if (session->writes_to.insert(op.service).second) out_->writers.push_back(op);
+  *outcome = session->writes_to.size();
+  return Status::ok();
+}
+
 }  // namespace raftcs::rsm

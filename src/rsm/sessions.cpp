@@ -63,6 +63,7 @@ SessionInfo Session::info() const {
   i.acked_push = acked_push;
   i.replies_cached = replies.count();
   i.capabilities = capabilities;
+  i.writes_to = writes_to;
   return i;
 }
 

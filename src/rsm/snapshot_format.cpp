@@ -293,6 +293,9 @@ void encode(const Session& session, uint32_t version, ByteWriter* out) {
   if (version < 8) return;
   out->varint(session.refused.first.value);
   out->varint(session.refused.last.value);
+  if (version < 9) return;
+  out->varint(session.writes_to.size());
+  for (const std::string& service : session.writes_to) out->text(service);
 }
 
 std::unique_ptr<Session> decode_session(ChunkReader* in, const SnapshotHead& head) {
@@ -328,6 +331,8 @@ std::unique_ptr<Session> decode_session(ChunkReader* in, const SnapshotHead& hea
   if (in->ok()) get_replies(in, head, &session->replies);
   if (in->ok()) get_pushes(in, head, session.get());
   if (in->version() >= 8) session->refused = get_refused(in);
+  for (uint64_t n = in->version() >= 9 ? in->varint() : 0; n > 0 && in->ok(); --n)
+    session->writes_to.insert(in->blob().str());
   if (in->ok() && session->num >= head.next_session) in->fail("a session's number is invalid");
   return in->ok() ? std::move(session) : nullptr;
 }

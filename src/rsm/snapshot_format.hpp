@@ -28,9 +28,9 @@ constexpr uint32_t kSnapshotMagic = 0x4D534352;  // "RCSM"
 // 2: sessions have a holder and are connected or not. 3: there is a level, and numbers of services
 // may lack. 4: commands have names. 5: as 4, for members that know no level 4. 6: decoupled
 // services list their writers. 7: their backlogs have the digests of the logged replies. 8: the
-// head has the quota of tables, and sessions have their refused ids. Lower levels are written as 2
-// to 7, which the releases before read.
-constexpr uint32_t kSnapshotVersion = 8;
+// head has the quota of tables, and sessions have their refused ids. 9: sessions list the services
+// that they write to. Lower levels are written as 2 to 8, which the releases before read.
+constexpr uint32_t kSnapshotVersion = 9;
 constexpr uint32_t kSnapshotVersionMin = 1;
 constexpr size_t kSnapshotChunk = 64 * 1024;
 
@@ -108,6 +108,7 @@ struct SnapshotHead {
   TableQuota table_quota{};  // from format 8 on
 
   uint32_t version() const {
+    if (level >= kLevelPermissions) return 9;
     if (level >= kLevelQuota) return 8;
     if (level >= kLevelDigests) return 7;
     if (level >= kLevelWriters) return 6;

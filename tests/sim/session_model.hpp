@@ -135,6 +135,7 @@ class SessionModel {
   void on(const rsm::TakeOver& op);
   void on(const rsm::SetQuota&) {}  // only the leader enforces the quota
   void on(const rsm::SetMemoryLimit&) {}
+  void on(const rsm::NoteWriter&) {}
   // `done` is the command's transaction, if it has one.
   void answer(const rsm::Command& op, const rsm::Transaction* done);
   rsm::Reply decide(Session& s, const rsm::Command& op, const rsm::Transaction* done);

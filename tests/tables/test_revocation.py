@@ -196,6 +196,20 @@ class Keys(Scene):
         self.assertEqual([key for key in revoked | KEPT if store.holder(key)], ['kept'])
         self.assertEqual([key for key, _ in store.scan('here/', prefix=True)], [b'here/kept'])
 
+    def test_a_key_that_is_narrowed_by_a_restart_loses_what_it_holds(self) -> None:
+        self.start(dict.fromkeys(('early', 'late', 'kept'), 'read,write'))
+        self.session_timeout_ms = 10_000
+        for key in 'kept', 'early', 'late':
+            if key == 'late':  # only the log knows this one
+                self.cluster.must('snapshot')
+            kv.Kv(self.connect(key)).put(f'here/{key}', '', bound=True)
+        self.edit({'early': 'early read', 'late': 'late write:news', 'kept': 'kept write:kv'})
+        self.cluster.servers[1].kill()
+        self.cluster.servers[1].start()
+        store = kv.Kv(self.root)
+        wait_until(lambda: [key for key, _ in store.scan('here/', prefix=True)] == [b'here/kept'],
+                   'the ends of the sessions')
+
     def test_a_holder_that_misses_the_notice_has_its_timeout_to_stop(self) -> None:
         self.start({'ann': 'read,write'})
         holder, store = self.connect('ann'), kv.Kv(self.root)

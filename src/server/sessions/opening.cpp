@@ -57,8 +57,8 @@ void Opening::reject_taken(Connection& c, wire::Channel channel, uint64_t nonce,
 }
 
 // A session belongs to the name of the key that opened it: a token alone, stolen, is not enough.
-bool Opening::is_owner(Connection& c, wire::Channel channel, uint64_t nonce, const Session& s) {
-  if (s.is_revoked) {
+bool Opening::is_owner(Connection& c, wire::Channel channel, uint64_t nonce, Session& s) {
+  if (!revocation_.admit_binding(s, c.key)) {
     clients_.reject(c, channel, nonce, wire::RejectReason::session_expired,
                     "the session has ended, because its key has lost a permission");
     return false;

@@ -16,7 +16,7 @@ class Opening {
  public:
   Opening(NodeState& node, Clients& clients, const LeadershipTransfer& transfer,
           SessionTable& sessions, Proposals& proposals, Admission& admission, Pushes& pushes,
-          Liveness& liveness)
+          Liveness& liveness, Revocation& revocation)
       : node_(node),
         clients_(clients),
         transfer_(transfer),
@@ -24,7 +24,8 @@ class Opening {
         proposals_(proposals),
         admission_(admission),
         pushes_(pushes),
-        liveness_(liveness) {}
+        liveness_(liveness),
+        revocation_(revocation) {}
 
   void create(Connection& c, wire::CreateSession&& m, Mono now);
   void continue_session(Connection& c, const wire::ContinueSession& m, Mono now);
@@ -75,7 +76,7 @@ class Opening {
   void go_on(Connection& c, const wire::ContinueSession& m, bool sure, Mono now);
   void ask_first(Connection& c, const wire::ContinueSession& m);
   void take_over(Connection& c, const wire::ContinueSession& m, Session& s);
-  bool is_owner(Connection& c, wire::Channel channel, uint64_t nonce, const Session& s);
+  bool is_owner(Connection& c, wire::Channel channel, uint64_t nonce, Session& s);
   void reject_taken(Connection& c, wire::Channel channel, uint64_t nonce, HolderId holder);
   void refuse_takeover(Session& s, wire::RejectReason reason, const char* text);
   void refuse(Continues&& continues);
@@ -88,6 +89,7 @@ class Opening {
   Admission& admission_;
   Pushes& pushes_;
   Liveness& liveness_;
+  Revocation& revocation_;
   std::unordered_map<Uuid, Asked> creates_;  // by proof
   Mono creates_progress_at_;  // when the last create was applied, or the first proposed
   std::unordered_map<SessionNum, Takeover> takeovers_;

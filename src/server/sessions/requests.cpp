@@ -185,10 +185,9 @@ void Requests::command(Connection& c, Session& s, const wire::Request& m,
   s.pending.add(m.id, {num, now, MethodName(method_of(m.payload.view()))});
   s.last_command = now;
   if (node_.access.list() != nullptr && num && !tables::is_tool_call(m.payload.view())) {
-    Session::Use& use = s.uses[num];
-    use.has_written = use.has_written ||
-                      !subscribes(service->second, method_of(m.payload.view())).value_or(false);
-    use.has_vouched = use.has_vouched || !user.empty();
+    const bool is_write = !subscribes(service->second, method_of(m.payload.view())).value_or(false);
+    revocation_.admitted(s, service->second,
+                         {.has_written = is_write, .has_vouched = !user.empty()});
   }
   if (RCS_MUTANT("T10")) s.last_logged = now;
   if (waits_for) {  // it may reach the log much later, so it is no sign of life there

@@ -14,6 +14,7 @@
 #include "server/sessions/admission.hpp"
 #include "server/sessions/call_meter.hpp"
 #include "server/sessions/proposals.hpp"
+#include "server/sessions/revocation.hpp"
 #include "server/sessions/session_table.hpp"
 
 namespace raftcs::server {
@@ -25,7 +26,7 @@ class Requests {
   // `log_at_start` is the last log index at startup, committed or not.
   Requests(NodeState& node, Clients& clients, const LeadershipTransfer& transfer,
            SessionTable& sessions, Proposals& proposals, Admission& admission,
-           const Opening& opening, Index log_at_start)
+           const Opening& opening, Revocation& revocation, Index log_at_start)
       : questions(node.options.election_timeout_ns / kQuestionsPerTimeout),
         meter(node),
         node_(node),
@@ -35,6 +36,7 @@ class Requests {
         proposals_(proposals),
         admission_(admission),
         opening_(opening),
+        revocation_(revocation),
         log_at_start_(log_at_start) {}
 
   // `name` is the command's idempotency key, or null. `user` is empty unless the client vouches.
@@ -117,6 +119,7 @@ class Requests {
   Proposals& proposals_;
   Admission& admission_;
   const Opening& opening_;
+  Revocation& revocation_;
   const Index log_at_start_;
   std::vector<QueryItem> reads_;                       // for the next round
   uint64_t next_ticket_ = 0;                           // for the next round; 0: none

@@ -53,6 +53,26 @@ void Revocation::applied(const rsm::ApplyOutput& output) {
     senders_[each.num].name = each.name;
 }
 
+void Revocation::admitted(Session& s, const rsm::ServiceInfo& service, Session::Use how) {
+  Session::Use& use = s.uses[service.num];
+  use.has_written = use.has_written || how.has_written;
+  use.has_vouched = use.has_vouched || how.has_vouched;
+  if (how.has_written && node_.cluster_level >= rsm::kLevelPermissions &&
+      std::exchange(use.noted_in, node_.view.term) != node_.view.term &&
+      !s.writes_to.contains(service.name))
+    proposals_.add(rsm::NoteWriter{.session = s.num, .service = service.name});
+}
+
+// The list may have changed while this node was down or did not lead.
+bool Revocation::admit_binding(Session& s, const CurveKey& key) {
+  if (node_.access.name_of(key) != s.key_name) return !s.is_revoked;
+  for (const std::string& service : s.writes_to)
+    if (!s.is_revoked && node_.services.contains(service) &&
+        !node_.access.has(key, config::Role::write, service))
+      end(s, "may no longer write to service '" + service + "'");
+  return !s.is_revoked;
+}
+
 // A service that was dropped before the snapshot has no name, so it takes a role for all services.
 bool Revocation::admit_push(Session& s, const CurveKey& key, ServiceNum service) {
   const Access::List& list = node_.access.list();

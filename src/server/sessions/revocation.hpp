@@ -25,7 +25,11 @@ class Revocation {
   void restored(const Restored& restored);
   void applied(const rsm::ApplyOutput& output);  // before its pushes are delivered
 
-  // Returns false if it has ended the session instead.
+  // Call before a command is proposed or run.
+  void admitted(Session& s, const rsm::ServiceInfo& service, Session::Use how);
+
+  // Both return false if the session has been ended instead.
+  bool admit_binding(Session& s, const CurveKey& key);
   bool admit_push(Session& s, const CurveKey& key, ServiceNum service);
   // The session has never used the service, and a push from it would end the session.
   bool is_bystander(SessionNum session, ServiceNum service) const;

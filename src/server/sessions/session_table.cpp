@@ -62,6 +62,7 @@ void SessionTable::restore(const std::vector<rsm::SessionInfo>& sessions) {
     s.pushes.last = info.last_push;
     s.connected = info.connected;
     s.holder = info.holder;
+    s.writes_to = info.writes_to;
     s.key_name = key_name_in(info.capabilities);
   }
 }

@@ -32,8 +32,9 @@ Sessions::Sessions(NodeState& node, Clients& clients, const LeadershipTransfer& 
       pushes(node, clients, table, proposals, revocation),
       liveness(node, table, proposals, now),
       timers(node, clients, table, proposals),
-      opening(node, clients, transfer, table, proposals, admission, pushes, liveness),
-      requests(node, clients, transfer, table, proposals, admission, opening, log_at_start),
+      opening(node, clients, transfer, table, proposals, admission, pushes, liveness, revocation),
+      requests(node, clients, transfer, table, proposals, admission, opening, revocation,
+               log_at_start),
       node_(node) {}
 
 void Sessions::tick(Mono now) {
@@ -85,6 +86,8 @@ void Sessions::applied(ApplyDone& done, Mono now) {
   proposals.applied(now);
   revocation.applied(done.output);
   for (const auto& started : done.output.sessions_started) opening.started(started, now);
+  for (const auto& writer : done.output.writers)
+    if (Session* s = table.find(writer.session)) s->writes_to.insert(writer.service);
   for (const auto& taken : done.output.takeovers) opening.taken(taken, now);
   requests.answer_replies(done.output.replies);
   for (auto& push : done.output.pushes) pushes.deliver(push);

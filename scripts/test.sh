@@ -68,6 +68,8 @@ asan_long_tests=(
   FailedTransfersAreRetriedWithBackoff TheMaximumNumberOfSessionsCanCloseAtOnce
   EveryCrashOfEachWorkload RandomLogsAgree SurvivesAPowerCutAfter WhatMayFollowHasIntersecting
   OneFlippedByteIsNeverSilent AreFetchedWhileCommandsContinue ABackupIsConsistentWhile
+  SnapshotCompactRecycle KeepsDrainingCausesFewElections OneThatIsHoursAway RandomHistoriesMatch
+  DoesNotMoveLeadershipToAndFro AnAbandonedBackupExpires SurvivesAPowerCutAtAnyMoment
 )
 
 any_of() { local IFS='|'; echo "($*)"; }

@@ -145,4 +145,7 @@ rcs_default_tier(
   # Only scripts/release-check.sh runs these. They need an older release, or are slow and rarely fail.
   RELEASE tables_python_04 tables_quota_earlier plugin_check_sql tidy_headers
     install_client_alone install_debian install_from_source install_other_flags
-    bindings.go.package bindings.node.package bindings.python.package bindings.rust.package)
+    bindings.go.package bindings.node.package bindings.python.package bindings.rust.package
+    bindings.go.standin bindings.rust.standin bindings.python.sql_sqlalchemy sim_plugin_sql
+    documents_first_year documents_go_readme documents_rust_readme process_sql_comparison
+    process_sql_large process_sql_row_ids sqllogictest)

@@ -80,7 +80,7 @@ with raftcs.Server({SETTINGS | {'server.plugins': plugins}}) as node:
     os.chdir('other')
     try:
         client.admin('snapshot')
-    except raftcs.Error as error:
+    except raftcs.errors.IoOutcomeUnknown as error:
         assert 'has left its working directory' in str(error), error
     client.close(keep_session=True)
 os.chdir('..')

@@ -32,6 +32,10 @@ constexpr size_t kReceiveBufferBytes = 8192;
 // 65 s. What is noticed as late as that is a line whose other end is up and forwards nothing.
 constexpr int kHeartbeatIntervalMs = 1000;
 constexpr int kHeartbeatTimeoutMs = 60'000;
+// libzmq cancels a timer in time linear in the number of earlier ones, so heartbeats cost the square
+// of the number of connections. TCP probes those of clients, which need one only for a hung process.
+constexpr int kClientHeartbeatIntervalMs = 300'000;
+constexpr int kKeepAliveIntervalS = 1;
 // TCP gives a line up on which nothing was acknowledged for so long, in the kernel of the other
 // side; with the heartbeats there always is something to acknowledge. So lines to machines that are
 // gone, or cut, end soon, and the next connection does not wait for the repetitions of the last.
@@ -68,11 +72,11 @@ std::string zmq_error_text() {
   return zmq_strerror(error) + sys::open_files_hint(error);
 }
 
-Result<std::shared_ptr<Context>> Context::get() {
+Result<std::shared_ptr<Context>> Context::get(Users users) {
   static std::mutex mutex;
-  static std::weak_ptr<Context> shared;
-  static pid_t owner = 0;
+  static std::array<std::pair<std::weak_ptr<Context>, pid_t>, 2> all;
   std::lock_guard lock(mutex);
+  auto& [shared, owner] = all[static_cast<size_t>(users)];
   if (owner != sys::process_id()) shared.reset();  // a forked child makes its own
   if (auto existing = shared.lock()) return existing;
 
@@ -101,13 +105,14 @@ Result<std::shared_ptr<Context>> Context::get() {
   }
   if (handle == nullptr)
     return {RAFTCS_ERR_RESOURCE_LIMIT, "cannot create a ZeroMQ context: " + zmq_error_text()};
-  std::shared_ptr<Context> context(new Context(handle));
+  std::shared_ptr<Context> context(new Context(handle, users));
   shared = context;
   owner = sys::process_id();
   return context;
 }
 
-Context::Context(void* handle) : handle_(handle), owner_(sys::process_id()) {}
+Context::Context(void* handle, Users users)
+    : handle_(handle), users_(users), owner_(sys::process_id()) {}
 
 bool Context::is_of_this_process() const { return owner_ == sys::process_id(); }
 
@@ -132,8 +137,8 @@ Result<Authenticator*> Context::authenticator() {
   return authenticator_.get();
 }
 
-Result<Socket> Socket::open(int type) {
-  auto context = Context::get();
+Result<Socket> Socket::open(int type, Users users) {
+  auto context = Context::get(users);
   if (!context) return context.status();
   void* handle = zmq_socket((*context)->handle(), type);
   if (handle == nullptr)
@@ -155,7 +160,7 @@ void Socket::close() {
 
 Status Socket::watch_connections(int events) {
   const std::string address = "inproc://raftcs-monitor-" + std::to_string(context_->next_number());
-  RCS_ASSIGN(monitor, open(ZMQ_PAIR));
+  RCS_ASSIGN(monitor, open(ZMQ_PAIR, context_->users()));
   RCS_TRY(monitor.set(ZMQ_LINGER, 0));
   RCS_TRY(monitor.set(ZMQ_RCVHWM, 0));  // a reader that is late blocks nobody either
   monitor_ = std::make_unique<Socket>(std::move(monitor));
@@ -301,9 +306,16 @@ Status set_common_options(Socket& socket, uint64_t frame_bytes_max, int linger_m
   RCS_TRY(socket.set(ZMQ_RCVHWM, kQueueFramesMax));
   RCS_TRY(socket.set64(ZMQ_MAXMSGSIZE, static_cast<int64_t>(frame_bytes_max)));
   RCS_TRY(socket.set(ZMQ_HANDSHAKE_IVL, kHandshakeMs));
-  RCS_TRY(socket.set(ZMQ_HEARTBEAT_IVL, kHeartbeatIntervalMs));
   RCS_TRY(socket.set(ZMQ_HEARTBEAT_TIMEOUT, kHeartbeatTimeoutMs));
-  RCS_TRY(socket.set(ZMQ_HEARTBEAT_TTL, kHeartbeatTimeoutMs));
+  if (socket.context().users() == Users::peers) {
+    RCS_TRY(socket.set(ZMQ_HEARTBEAT_IVL, kHeartbeatIntervalMs));
+    RCS_TRY(socket.set(ZMQ_HEARTBEAT_TTL, kHeartbeatTimeoutMs));
+  } else {
+    RCS_TRY(socket.set(ZMQ_HEARTBEAT_IVL, kClientHeartbeatIntervalMs));
+    RCS_TRY(socket.set(ZMQ_TCP_KEEPALIVE, 1));
+    RCS_TRY(socket.set(ZMQ_TCP_KEEPALIVE_IDLE, kKeepAliveIntervalS));
+    RCS_TRY(socket.set(ZMQ_TCP_KEEPALIVE_INTVL, kKeepAliveIntervalS));
+  }
   RCS_TRY(socket.set(ZMQ_TCP_MAXRT, kDeadLineMs));
   return socket.set(ZMQ_IPV6, 1);
 }

@@ -24,21 +24,26 @@ namespace raftcs::net {
 class Authenticator;  // authenticator.hpp
 struct KeyPair;       // credentials.hpp
 
-// The shared context; made with its first user, ended with its last. Its I/O thread blocks
+// Peers have a context of their own, so that no number of clients or handshakes delays Raft.
+enum class Users : uint8_t { clients, peers };
+
+// A shared context; made with its first user, ended with its last. Its I/O thread blocks
 // signals like every thread of the library.
 class Context {
  public:
-  static Result<std::shared_ptr<Context>> get();
+  static Result<std::shared_ptr<Context>> get(Users users = Users::clients);
   ~Context();
   void* handle() const { return handle_; }
+  Users users() const { return users_; }
   bool is_of_this_process() const;               // not so in a forked child
   uint64_t next_number() { return ++numbers_; }  // for names that only the process sees
   Result<Authenticator*> authenticator();        // made with its first user
   LocalRoutes& local_routes() { return local_routes_; }
 
  private:
-  explicit Context(void* handle);
+  Context(void* handle, Users users);
   void* handle_;
+  const Users users_;
   const int owner_;  // the process
   std::atomic<uint64_t> numbers_{0};
   std::mutex authenticator_mutex_;
@@ -65,7 +70,8 @@ class Socket {
     return *this;
   }
   ~Socket() { close(); }
-  static Result<Socket> open(int type);
+  static Result<Socket> open(int type, Users users = Users::clients);
+  Context& context() const { return *context_; }
 
   void* handle() const { return handle_; }
   void close();

@@ -17,7 +17,7 @@ constexpr DurationNs kResolveAgainNs = 5 * kNsPerSecond;
 constexpr int kPeerConnectTimeoutMs = 1000;
 
 Result<Socket> make_socket(uint64_t frame_bytes_max) {
-  RCS_ASSIGN(socket, Socket::open(ZMQ_DEALER));
+  RCS_ASSIGN(socket, Socket::open(ZMQ_DEALER, Users::peers));
   RCS_TRY(set_common_options(socket, frame_bytes_max, 0));
   RCS_TRY(set_single_connection(socket, kPeerConnectTimeoutMs));
   RCS_TRY(socket.set(ZMQ_IMMEDIATE, 1));

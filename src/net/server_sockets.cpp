@@ -36,7 +36,7 @@ class ZmqServerSockets final : public ServerSockets {
     RCS_TRY(set_common_options(clients, frame_bytes_max_, kClientLingerMs));
     RCS_TRY(clients.set(ZMQ_ROUTER_MANDATORY, 1));
     RCS_TRY(clients.set(ZMQ_BACKLOG, 1024));
-    RCS_ASSIGN(peers, Socket::open(ZMQ_ROUTER));
+    RCS_ASSIGN(peers, Socket::open(ZMQ_ROUTER, Users::peers));
     const wire::Limits of_peers = wire::peer_limits({.frame_bytes_max = frame_bytes_max_});
     RCS_TRY(set_common_options(peers, of_peers.frame_bytes_max, 0));
     if (options.keys) RCS_TRY(ask_for_keys(*options.keys, &clients, &peers));
@@ -183,12 +183,12 @@ class ZmqServerSockets final : public ServerSockets {
   }
 
   Status ask_for_keys(const ServerKeys& keys, Socket* clients, Socket* peers) {
-    RCS_ASSIGN(context, Context::get());
-    RCS_ASSIGN(authenticator, context->authenticator());
+    RCS_ASSIGN(of_clients, clients->context().authenticator());
+    RCS_ASSIGN(of_peers, peers->context().authenticator());
     allowed_clients_->set(keys.clients);
     allowed_peers_->set(keys.peers);
-    RCS_TRY(clients->ask_for_keys(keys.own, authenticator->add_domain(allowed_clients_)));
-    RCS_TRY(peers->ask_for_keys(keys.own, authenticator->add_domain(allowed_peers_)));
+    RCS_TRY(clients->ask_for_keys(keys.own, of_clients->add_domain(allowed_clients_)));
+    RCS_TRY(peers->ask_for_keys(keys.own, of_peers->add_domain(allowed_peers_)));
     keys_ = keys;
     return Status::ok();
   }

@@ -25,10 +25,19 @@ tables::LiveQueries& TableWatches::live() {
   return live_;
 }
 
-// A request without an index is linearizable, so it must not get the result of an earlier run. If
-// it only repeats a request that has timed out, that run may be the one which it is waiting for.
 void TableWatches::add(QueryItem&& item, tables::Call call) {
   requests_.settle(item);
+  arrival_bytes_ += kWatchAnswerHeadBytes + item.payload.size();
+  arrivals_.emplace_back(std::move(item), std::move(call));
+  while (arrival_bytes_ > node_.options.bounds.watch_bytes_max / 4) take_arrival();
+}
+
+// A request without an index is linearizable, so it must not get the result of an earlier run. If
+// it only repeats a request that has timed out, that run may be the one which it is waiting for.
+void TableWatches::take_arrival() {
+  auto [item, call] = std::move(arrivals_.front());
+  arrivals_.pop_front();
+  arrival_bytes_ -= kWatchAnswerHeadBytes + item.payload.size();
   if (const auto before = by_watch_.find({item.conn, item.watch.id}); before != by_watch_.end())
     if (const auto replaced = take(before->second); replaced && !item.min_index)
       item.min_index = replaced->min_index;
@@ -58,6 +67,8 @@ std::optional<QueryItem> TableWatches::take(WaiterId id) {
 }
 
 std::vector<tables::LiveQueries::Run> TableWatches::step() {
+  for (int64_t left = tables::kWatchWorkPerStep; left > 0 && !arrivals_.empty(); --left)
+    take_arrival();
   std::vector<tables::LiveQueries::Run> runs = live().step();
   for (tables::LiveQueries::Answer& answer : live_.take_answers())
     unsent_.push_back(std::move(answer));
@@ -121,6 +132,9 @@ void TableWatches::refuse_for_lack_of_room(const QueryItem& item) {
 }
 
 void TableWatches::refuse_all(const Status& why) {
+  for (; !arrivals_.empty(); arrivals_.pop_front())
+    requests_.refuse(arrivals_.front().first, why.code(), 0, why.text());
+  arrival_bytes_ = 0;
   while (!waiting_.empty())
     if (const std::optional<QueryItem> item = take(waiting_.begin()->first))
       requests_.refuse(*item, why.code(), 0, why.text());

@@ -24,14 +24,15 @@ class TableWatches {
   std::vector<tables::LiveQueries::Run> step();
   void refuse_all(const Status& why);
 
-  bool is_idle() const { return waiting_.empty() && live_.empty(); }
+  bool is_idle() const { return waiting_.empty() && arrivals_.empty() && live_.empty(); }
   bool has_waiters(tables::LiveQueries::CallId call) const { return live_.has_waiters(call); }
-  Mono next() const { return unsent_.empty() ? live_.next() : node_.now; }
+  Mono next() const { return unsent_.empty() && arrivals_.empty() ? live_.next() : node_.now; }
   tables::LiveQueries::Counts counts() const { return live_.counts(); }
 
  private:
   using WaiterId = tables::LiveQueries::WaiterId;
 
+  void take_arrival();
   std::optional<QueryItem> take(WaiterId id);
   void send(const tables::LiveQueries::Answer& answer, const std::string& service);
   Status check_permission(const Connection& connection, const QueryItem& item,
@@ -43,6 +44,9 @@ class TableWatches {
   Requests& requests_;
   const ServiceNum service_;
   tables::LiveQueries live_;
+  // After a failover all watchers return at once, so they are taken over several steps.
+  std::deque<std::pair<QueryItem, tables::Call>> arrivals_;
+  uint64_t arrival_bytes_ = 0;
   std::map<WaiterId, QueryItem> waiting_;
   std::map<std::pair<net::ConnId, uint64_t>, WaiterId> by_watch_;
   WaiterId last_waiter_ = 0;

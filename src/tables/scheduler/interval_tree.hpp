@@ -32,9 +32,10 @@ class IntervalTree {
   void erase(std::string_view low, Owner owner) { erase_below(&root_, low, owner); }
   size_t size() const { return size_; }
 
+  // Also empties these ranges, so that each is found once. That is much cheaper than erasing them.
   template <class Visit>
-  void for_each_containing(std::string_view key, const Visit& visit) const {
-    visit_below(root_.get(), key, visit);
+  void take_containing(std::string_view key, const Visit& visit) {
+    take_below(root_.get(), key, visit);
   }
 
  private:
@@ -95,12 +96,19 @@ class IntervalTree {
   }
 
   template <class Visit>
-  static void visit_below(const Node* node, std::string_view key, const Visit& visit) {
-    for (; node != nullptr && key < node->highest; node = node->right.get()) {
-      visit_below(node->left.get(), key, visit);
-      if (key < node->low) return;
-      if (key < node->high) visit(node->owner);
+  static bool take_below(Node* node, std::string_view key, const Visit& visit) {
+    if (node == nullptr || key >= node->highest) return false;
+    bool has_changed = take_below(node->left.get(), key, visit);
+    if (key >= node->low) {
+      if (key < node->high) {
+        visit(node->owner);
+        node->high = {};
+        has_changed = true;
+      }
+      has_changed = take_below(node->right.get(), key, visit) || has_changed;
     }
+    if (has_changed) node->update();
+    return has_changed;
   }
 
   Subtree root_;

@@ -12,6 +12,8 @@ namespace {
 
 constexpr size_t kWatchRunsPerStep = 1024;  // a deployment outdates all calls at once
 constexpr uint64_t kWrittenKeyBytesMax = 8 << 20;
+constexpr int64_t kWrittenKeyBytesPerWork = 256;
+constexpr uint64_t kEndedBytesMax = 32 << 20;  // beyond this, results are not postponed
 // A waiter that is answered soon comes back, and should find its call.
 constexpr DurationNs kUnusedCallKeptNs = 3 * kNsPerSecond;
 // A client does not say that it has closed a watch. So one that waits for a run must ask again.
@@ -46,14 +48,16 @@ uint64_t digest_of(const CallResult& result) {
 LiveQueries::Counts LiveQueries::counts() const {
   return {.waiters = waiters_.size(),
           .calls = calls_.size(),
-          .ranges = ranges_.size(),
+          .ranges = current_ranges_,
           .bytes = bytes_,
           .runs = runs_,
           .widened_runs = widened_runs_};
 }
 
 Mono LiveQueries::next() const {
-  if (!queued_.empty() || !answers_.empty()) return now_;
+  if (!queued_.empty() || !answers_.empty() || !ended_.empty() || !offer_.waiters.empty() ||
+      !outdated_reads_.empty())
+    return now_;
   if (calls_.empty()) return Mono::never();
   return by_due_time_.empty() ? sweep_at_ : std::min(sweep_at_, by_due_time_.begin()->first);
 }
@@ -143,7 +147,9 @@ void LiveQueries::answer(Answer made) {
 // Requires: it is not in the queue, and has no run in flight.
 void LiveQueries::outdate(CallId id) {
   WatchedCall& call = calls_.at(id);
-  for (const ReadSet::Range& range : call.reads.ranges()) ranges_.erase(range.low, id);
+  owners_.erase(call.owner);
+  current_ranges_ -= call.reads.ranges().size();
+  if (!call.reads.ranges().empty()) outdated_reads_.emplace_back(call.owner, std::move(call.reads));
   call.reads = {};
   call.result.reply = {};
   bytes_ -= std::exchange(call.result_bytes, 0);
@@ -151,12 +157,19 @@ void LiveQueries::outdate(CallId id) {
   if (call.state == State::queued) queued_.push_back(id);
 }
 
+void LiveQueries::erase_outdated_reads() {
+  const auto& [owner, reads] = outdated_reads_.front();
+  for (const ReadSet::Range& range : reads.ranges()) ranges_.erase(range.low, owner);
+  credit_ -= std::ssize(reads.ranges());
+  outdated_reads_.pop_front();
+}
+
 void LiveQueries::wrote(std::string keys) {
-  std::vector<CallId> hit;
-  store::for_each_listed_key(keys, [&](std::string_view key) {
-    hit.clear();
-    ranges_.for_each_containing(key, [&hit](CallId id) { hit.push_back(id); });
-    for (const CallId id : hit) outdate(id);
+  store::for_each_listed_key(keys, [this](std::string_view key) {
+    ranges_.take_containing(key, [this](IntervalTree::Owner owner) {
+      if (const auto current = owners_.find(owner); current != owners_.end())
+        outdate(current->second);
+    });
     return true;
   });
   if (running_ == 0) return;
@@ -175,18 +188,21 @@ void LiveQueries::outdate_all() {
   }
 }
 
-bool LiveQueries::has_changed_since(Index read_at, const ReadSet& reads) const {
+bool LiveQueries::has_changed_since(Index read_at, const ReadSet& reads) {
   if (RCS_MUTANT("T22")) return false;
   const auto is_unread = [&reads](std::string_view key) { return !reads.contains(key); };
-  for (auto each = written_.rbegin(); each != written_.rend() && each->applied > read_at; ++each)
+  for (auto each = written_.rbegin(); each != written_.rend() && each->applied > read_at; ++each) {
+    credit_ -= std::ssize(each->keys) / kWrittenKeyBytesPerWork;
     if (!store::for_each_listed_key(each->keys, is_unread)) return true;
+  }
   return read_at < written_after_;
 }
 
 // --- runs ---------------------------------------------------------------------------------------
 
 std::vector<LiveQueries::Run> LiveQueries::step() {
-  while (!by_due_time_.empty() && by_due_time_.begin()->first <= now_) {
+  for (int64_t left = kWatchWorkPerStep;
+       left > 0 && !by_due_time_.empty() && by_due_time_.begin()->first <= now_; --left) {
     const WaiterId id = by_due_time_.begin()->second;
     const Waiting& waiting = waiters_.at(id);
     answer({.kind = waiting.is_confirmed ? Answer::Kind::unchanged : Answer::Kind::undecided,
@@ -194,6 +210,9 @@ std::vector<LiveQueries::Run> LiveQueries::step() {
             .index = waiting.waiter.min_index});
   }
   if (now_ >= sweep_at_) sweep();
+  work_off();
+  while (credit_ > 0 && !outdated_reads_.empty()) erase_outdated_reads();
+  credit_ = kWatchWorkPerStep;
   std::vector<Run> runs;
   for (; !queued_.empty() && runs.size() < kWatchRunsPerStep; queued_.pop_front()) {
     WatchedCall& call = calls_.at(queued_.front());
@@ -244,10 +263,36 @@ void LiveQueries::lost_worker(CallId id, CallResult failure) {
 }
 
 void LiveQueries::ran(CallId id, CallResult result, Index read_at) {
+  ended_.push_back({.id = id, .result = std::move(result), .read_at = read_at});
+  ended_bytes_ += ended_.back().bytes();
+  work_off();
+}
+
+// A result reaches all of its waiters before the next one is taken, so none gets an older one
+// later.
+void LiveQueries::work_off() {
+  for (; credit_ > 0 || ended_bytes_ > kEndedBytesMax; --credit_) {
+    if (!offer_.waiters.empty()) {
+      const WaiterId waiter = offer_.waiters.back();
+      offer_.waiters.pop_back();
+      if (waiters_.contains(waiter)) offer(waiter, offer_.result, offer_.digest, offer_.index);
+      continue;
+    }
+    offer_ = {};
+    if (ended_.empty()) return;
+    Ended ended = std::move(ended_.front());
+    ended_.pop_front();
+    ended_bytes_ -= ended.bytes();
+    take_result(ended.id, std::move(ended.result), ended.read_at);
+  }
+}
+
+void LiveQueries::take_result(CallId id, CallResult result, Index read_at) {
   WatchedCall& call = calls_.at(id);
   ReadSet reads = ReadSet::decode(std::exchange(result.reads, {}));
   const bool is_current = !has_changed_since(read_at, reads);
   ++runs_;
+  credit_ -= std::ssize(reads.ranges());
   end_run(call);
   if (call.state == State::overtaken) return outdate(id);
   follow_sharing(call, result.depends_on_caller);
@@ -255,8 +300,10 @@ void LiveQueries::ran(CallId id, CallResult result, Index read_at) {
   result.note = {};
   result.reply = Bytes::copy(result.reply.view());  // it is part of a whole batch
   call.digest = digest_of(result);
-  for (const WaiterId waiter : std::vector(call.waiters.begin(), call.waiters.end()))
-    offer(waiter, result, call.digest, is_current ? applied_ : read_at);
+  offer_ = {.result = result,
+            .digest = call.digest,
+            .index = is_current ? applied_ : read_at,
+            .waiters = {call.waiters.rbegin(), call.waiters.rend()}};
   if (is_current)
     keep(id, std::move(result), std::move(reads));
   else
@@ -268,6 +315,8 @@ void LiveQueries::keep(CallId id, CallResult result, ReadSet reads) {
   WatchedCall& call = calls_.at(id);
   const uint64_t range_bytes = reads.key_bytes() + kWatchedRangeBytes * reads.ranges().size();
   if (bytes_ + range_bytes > bytes_max_) {
+    for (const WaiterId waiter : std::exchange(offer_.waiters, {}))
+      offer(waiter, result, call.digest, applied_);
     while (!call.waiters.empty())
       answer({.kind = Answer::Kind::no_room, .waiter = *call.waiters.begin()});
     return outdate(id);
@@ -281,13 +330,19 @@ void LiveQueries::keep(CallId id, CallResult result, ReadSet reads) {
   call.ran_at = now_;
   call.result = std::move(result);
   call.reads = std::move(reads);
-  for (const ReadSet::Range& range : call.reads.ranges()) ranges_.insert(range.low, range.high, id);
+  owners_.emplace(call.owner = runs_, id);
+  current_ranges_ += call.reads.ranges().size();
+  const size_t ranges_before = ranges_.size();
+  for (const ReadSet::Range& range : call.reads.ranges())
+    ranges_.insert(range.low, range.high, call.owner);
+  // Outdated ranges do not count against the limit, so they must make room.
+  while (ranges_.size() > ranges_before && !outdated_reads_.empty()) erase_outdated_reads();
 }
 
 // Forgets unused calls, and retries failed ones: a failure need not depend on the rows.
 void LiveQueries::sweep() {
-  sweep_at_ = now_ + kUnusedCallKeptNs;
-  for (auto next = calls_.begin(); next != calls_.end();) {
+  auto next = calls_.lower_bound(sweep_from_);
+  for (int64_t left = kWatchWorkPerStep; left > 0 && next != calls_.end(); --left) {
     const auto at = next++;
     const WatchedCall& call = at->second;
     if (call.state == State::current && call.result.has_failed) outdate(at->first);
@@ -298,7 +353,9 @@ void LiveQueries::sweep() {
     by_key_.erase(call.key);
     calls_.erase(at);
   }
-  RCS_CHECK(!calls_.empty() || (bytes_ == 0 && ranges_.size() == 0 && waiters_.empty()));
+  sweep_from_ = next == calls_.end() ? 0 : next->first;
+  if (next == calls_.end()) sweep_at_ = now_ + kUnusedCallKeptNs;
+  RCS_CHECK(!calls_.empty() || (bytes_ == 0 && current_ranges_ == 0 && waiters_.empty()));
 }
 
 }  // namespace raftcs::tables

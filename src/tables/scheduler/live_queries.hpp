@@ -7,6 +7,7 @@
 //      └────────────────────────────────────────────────────────────────────────────────────┘
 //
 // Each waiter is answered once, unless it is removed. See docs/internals/live-queries.md.
+// One write can affect every call, so long work is spread over several steps.
 // No I/O, clock or thread.
 #pragma once
 
@@ -22,6 +23,8 @@
 #include "tables/types/read_set.hpp"
 
 namespace raftcs::tables {
+
+constexpr int64_t kWatchWorkPerStep = 2048;  // a few milliseconds
 
 uint64_t digest_of(const CallResult& result);  // never 0 or 1, which mean "none"
 
@@ -59,7 +62,7 @@ class LiveQueries {
 
   explicit LiveQueries(uint64_t bytes_max) : bytes_max_(bytes_max) {}
 
-  bool empty() const { return calls_.empty(); }
+  bool empty() const { return calls_.empty() && outdated_reads_.empty(); }
   Counts counts() const;
   Mono next() const;
 
@@ -97,6 +100,7 @@ class LiveQueries {
     uint64_t digest = 0;
     bool has_reply = false;
     ReadSet reads{};
+    IntervalTree::Owner owner = 0;  // of those ranges
     uint64_t result_bytes = 0;
   };
   struct Waiting {
@@ -104,6 +108,19 @@ class LiveQueries {
     CallId call = 0;
     Mono due_at{};
     bool is_confirmed = false;  // a run has found its result unchanged
+  };
+  struct Ended {
+    CallId id = 0;
+    CallResult result{};
+    Index read_at{};
+
+    uint64_t bytes() const { return result.reply.size() + result.reads.size(); }
+  };
+  struct Offer {
+    CallResult result{};
+    uint64_t digest = 0;
+    Index index{};
+    std::vector<WaiterId> waiters{};  // those that have yet to get it, the next one last
   };
   struct Written {
     Index applied;
@@ -119,8 +136,11 @@ class LiveQueries {
   void end_run(const WatchedCall& call);
   void keep(CallId id, CallResult result, ReadSet reads);
   void follow_sharing(WatchedCall& call, bool depends_on_caller);
-  bool has_changed_since(Index read_at, const ReadSet& reads) const;
+  bool has_changed_since(Index read_at, const ReadSet& reads);
   void sweep();
+  void work_off();
+  void take_result(CallId id, CallResult result, Index read_at);
+  void erase_outdated_reads();
 
   const uint64_t bytes_max_;
   Index applied_;
@@ -131,8 +151,18 @@ class LiveQueries {
   CallId last_call_ = 0;
   std::deque<CallId> queued_;
   size_t running_ = 0;
-  IntervalTree ranges_;  // of the current calls
+  IntervalTree ranges_;  // of the current calls, and of `outdated_reads_`
+  std::unordered_map<IntervalTree::Owner, CallId> owners_;  // the current calls
+  uint64_t current_ranges_ = 0;
   Mono sweep_at_;
+  CallId sweep_from_ = 0;
+
+  // Postponed work, and how many more ranges or waiters this step may handle.
+  Offer offer_;
+  std::deque<Ended> ended_;
+  uint64_t ended_bytes_ = 0;
+  std::deque<std::pair<IntervalTree::Owner, ReadSet>> outdated_reads_;
+  int64_t credit_ = kWatchWorkPerStep;
 
   std::unordered_map<WaiterId, Waiting> waiters_;
   std::set<std::pair<Mono, WaiterId>> by_due_time_;

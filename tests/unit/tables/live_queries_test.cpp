@@ -185,10 +185,11 @@ TEST(IntervalTrees, FindWhatASearchOfAllRangesFinds) {
     }
     const std::string key = std::to_string(random.between(100, 220));
     std::multiset<uint64_t> found, expected;
-    tree.for_each_containing(key, [&found](uint64_t each) { found.insert(each); });
+    tree.take_containing(key, [&found](uint64_t each) { found.insert(each); });
     for (const auto& [each, range] : ranges)
       if (range.low <= key && key < range.high) expected.insert(each);
     ASSERT_EQ(found, expected);
+    for (const uint64_t each : found) ranges.at(each).high.clear();
   }
 }
 

@@ -6,6 +6,7 @@
 #   scripts/bench.sh tables DIR [--rounds N] [--seconds S] [--rows N]    table services, beside kv
 #   scripts/bench.sh transactions DIR [ROUNDS]    table services, beside stored procedures
 #   scripts/bench.sh indexes DIR [--only MEASURE...]    indexes and live queries; see its --help
+#   scripts/bench.sh spike DIR                    more calls than a service can run; see its --help
 #   scripts/bench.sh scan                         a scan in Python, beside sqlite3
 #   scripts/bench.sh embedded DIR [--rounds N] [--syncs]    beside Raft libraries; see its --help
 #
@@ -37,6 +38,11 @@ elif [ "${1-}" = indexes ]; then
   program=indexes/run.py
   targets=(bench_indexes)
   packages=(python3)  # etcd.sh installs etcd, which only one measure needs
+elif [ "${1-}" = spike ]; then
+  shift
+  program=spike/run.py
+  targets=(bench_spike raftcs-gateway)
+  packages=(python3)
 elif [ "${1-}" = scan ]; then
   shift
   program=table_scan.py

@@ -147,6 +147,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }} is overloaded and refuses requests."
+      - alert: RaftcsCallsShed
+        expr: max by (job) (raftcs_trouble{kind="overload"}) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: Calls in {{ $labels.job }} fail because they cannot start in time.
       - alert: RaftcsLeaderChanges
         expr: max by (job) (increase(raftcs_leader_changes_total[1h])) > 6
         labels: {severity: warning}

@@ -28,6 +28,7 @@ class QueryCall {
   wire::Consistency consistency = wire::Consistency::linearizable;
   uint64_t max_age_ms = 0;
   Index min_index = {};
+  Mono submitted_at, sent_at;
   Mono retry_at;  // waiting: of the next round over the members; sent: when it is overdue
   DurationNs backoff_ns = 0;
 };

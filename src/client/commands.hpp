@@ -23,6 +23,7 @@
 #include <deque>
 #include <utility>
 
+#include "base/deadline.hpp"
 #include "client/engine.hpp"
 #include "client/pending.hpp"
 #include "client/token.hpp"
@@ -62,7 +63,8 @@ class Commands {
 
   // --- sending
   // `Out` has: bool takes(const Bytes& payload), send(uint64_t id, RequestId lowest,
-  // const Command&), and refuse(const Command&) for a command that it does not take. `on_link` is
+  // const Command&, const wire::RequestHints&), refuse(const Command&) for a command that it does
+  // not take, and bool gives_up(const Command&), which completes one that is too late. `on_link` is
   // the number of replies that the link awaits, including this session's.
   template <class Out>
   void flush(uint64_t server_window, uint32_t on_link, Mono now, Out&& out);
@@ -170,6 +172,8 @@ class Commands {
   bool flush_ring(CommandRing& ring, uint32_t window, uint64_t span, Mono now, Out& out);
   template <class Out>
   void send(uint64_t id, Command& c, Mono now, Out& out);
+  template <class Out>
+  bool gives_up(const Command& c, Out& out);
 
   Window window_;
   Pending pending_;
@@ -177,6 +181,7 @@ class Commands {
   bool is_bound_ = false;
   uint64_t cursor_ = 0;  // no command with a lower id needs to be sent
   uint32_t inflight_ = 0;
+  uint64_t given_up_ = 0;  // not yet reported to the server
   Mono answered_at_;
   uint64_t timed_id_ = 0;  // command whose answer is timed; 0: none
   Mono timed_at_;
@@ -212,6 +217,10 @@ void Commands::flush_all(uint32_t window, uint64_t span, Mono now, Out& out) {
       queue.pop_front();
       continue;
     }
+    if (gives_up(queue.front(), out)) {
+      queue.pop_front();
+      continue;
+    }
     const uint64_t id = pending_.number();
     send(id, sent.slot(id), now, out);
     cursor_ = id + 1;
@@ -236,15 +245,31 @@ bool Commands::flush_ring(CommandRing& ring, uint32_t window, uint64_t span, Mon
       cursor_ = id;
       return false;
     }
-    send(id, *c, now, out);
+    if (gives_up(*c, out))
+      end(ring, id, false);
+    else
+      send(id, *c, now, out);
   }
   cursor_ = std::max(cursor_, ring.end());
   return true;
 }
 
+// A command that may have been applied needs its answer, and the last one delays no other.
+template <class Out>
+bool Commands::gives_up(const Command& c, Out& out) {
+  if (c.unsettled != 0 || c.submitted_at == out.now) return false;
+  if (pending_.queue.size() + (pending_.sent.end() - pending_.sent.unanswered()) < 2) return false;
+  if (!out.gives_up(c)) return false;
+  ++given_up_;
+  return true;
+}
+
 template <class Out>
 void Commands::send(uint64_t id, Command& c, Mono now, Out& out) {
-  out.send(id, pending_.lowest(), c);
+  out.send(id, pending_.lowest(), c,
+           {.remaining_ms = Deadline{now, c.deadline}.remaining_ms(now),
+            .skipped = window_.is_refused() ? pending_.ring_of(id).ended_before(id) : 0,
+            .given_up = std::exchange(given_up_, 0)});
   c.epoch = epoch_;
   // The count saturates. It then stays at the maximum or one below, because each rejection
   // subtracts one and the next attempt adds one.

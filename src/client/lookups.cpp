@@ -5,6 +5,8 @@
 #include <tuple>
 #include <utility>
 
+#include "wire/call_user.hpp"
+
 namespace raftcs::client {
 
 using Stage = PendingCall::Stage;
@@ -35,6 +37,7 @@ void Queries::add(Session& s, Engine::Call&& call, Mono now) {
   c.op_id = call.op_id;
   c.tag = call.tag;
   c.deadline = call.deadline;
+  c.query.submitted_at = now;
   c.query.consistency = call.consistency;
   c.query.max_age_ms = call.max_age_ms;
   c.query.min_index = call.min_index;
@@ -69,6 +72,8 @@ void Queries::send_ready(Session& s, Mono now) {
       s.queries.ready[kept++] = correlation;
     else if (link->too_large(c.payload))  // a frame over what a server reads gets no answer at all
       end(s, slot, RAFTCS_ERR_TOO_LARGE, kNotApplied, link->too_large_text(c.payload));
+    else if (RefusedQueries* refused = refused_like(s, c))
+      refused->waiting[c.op_id] = correlation;
     else
       send_query(s, *link, slot, now);
   }
@@ -78,6 +83,53 @@ void Queries::send_ready(Session& s, Mono now) {
   // Somebody may be near soon, whether a server is found for the session or not.
   if (kept > 0 && (needs_members || s.nearby.is_used()))
     s.queries.look_at = std::min(s.queries.look_at, now + pause_ns);
+}
+
+static std::string_view service_of(const PendingCall& c) {
+  return std::string_view(c.service).substr(0, c.service.find(wire::kUserMark));
+}
+
+RefusedQueries* Queries::refused_like(Session& s, const PendingCall& c) {
+  if (s.queries.refused.empty() || c.watch) return nullptr;
+  const auto found = s.queries.refused.find(service_of(c));
+  return found == s.queries.refused.end() ? nullptr : &found->second;
+}
+
+void Queries::wait_for_room(Session& s, uint32_t slot, uint64_t retry_after_ms, Mono now) {
+  PendingCall& c = calls_.at(slot);
+  RefusedQueries& refused = s.queries.refused[std::string(service_of(c))];
+  refused.waiting[c.op_id] = calls_.correlation(slot);
+  no_longer_sent(s, c);
+  c.stage = Stage::waiting;
+  s.hold(&refused.probe_at, retry_after_ms, random_, now);
+  out_.mark(s);
+}
+
+void Queries::send_refused(Session& s, Mono now) {
+  for (auto& [service, refused] : s.queries.refused) {
+    refused.probe_if_due(now);
+    release(s, refused, now);
+    if (!refused.waiting.empty()) s.queries.look_at = std::min(s.queries.look_at, refused.probe_at);
+  }
+  std::erase_if(s.queries.refused, [](const auto& each) { return each.second.waiting.empty(); });
+}
+
+void Queries::release(Session& s, RefusedQueries& refused, Mono now) {
+  for (auto& waiting = refused.waiting; !waiting.empty(); waiting.erase(waiting.begin())) {
+    const uint32_t slot = calls_.find(waiting.begin()->second);
+    if (slot == 0 || calls_.at(slot).stage != Stage::waiting) continue;
+    const PendingCall& c = calls_.at(slot);
+    const Deadline deadline{c.query.submitted_at, c.deadline};
+    if (waiting.size() > 1 && s.is_too_late(deadline, refused.latency_ns, now)) {
+      Event& e = end(s, slot, RAFTCS_ERR_BUSY, kNotApplied, std::string(kTooLateText));
+      mark_too_late(&e, deadline.at, now);
+      continue;
+    }
+    Link* const link = refused.room == 0 ? nullptr : link_for(s, c, nearest_.nearest(s, now), now);
+    if (link == nullptr) return;
+    --refused.room;
+    send_query(s, *link, slot, now);
+  }
 }
 
 // Null: the query waits.
@@ -139,12 +191,14 @@ void Queries::send_query(Session& s, Link& link, uint32_t slot, Mono now) {
   m.min_index = c.query.min_index;
   if (c.watch) c.watch->complete(&m, s.handle, link.welcome.cluster, now);
   const auto wait_ns = static_cast<DurationNs>(m.watch.wait_ms) * kNsPerMs;
+  if (!c.watch) m.watch.wait_ms = Deadline{now, c.deadline}.remaining_ms(now);
   if (m.min_index) m.cluster = s.who.cluster;
   if (!m.has_bounds()) m.consistency = c.query.consistency;
   out_.send(link, std::move(m));
   c.stage = Stage::sent;
   c.link = link.id;
   c.query.is_outside = is_outside;
+  c.query.sent_at = now;
   out_.expect(link, now);
   if (is_outside) {
     ++s.queries.outside;
@@ -163,6 +217,7 @@ void Queries::send_query(Session& s, Link& link, uint32_t slot, Mono now) {
 
 void Queries::ready_all(Session& s) {
   s.queries.ready.clear();
+  s.queries.refused.clear();
   for (uint32_t slot = s.calls.first; slot != 0; slot = calls_.at(slot).after) {
     const PendingCall& c = calls_.at(slot);
     if (!c.admin && c.stage == Stage::waiting) s.queries.ready.push_back(calls_.correlation(slot));
@@ -286,6 +341,11 @@ Queries::SessionNews Queries::on_response(Link& link, wire::QueryResponse& m, Mo
     ask_again(s, slot);
     return {};
   }
+  const bool has_no_other_member = !c.query.is_outside || !s.options.reads_from.empty();
+  if (m.status == RAFTCS_ERR_BUSY && m.retry_after_ms != 0 && !c.watch && has_no_other_member) {
+    wait_for_room(s, slot, m.retry_after_ms, now);
+    return {};
+  }
   switch (m.status) {
     case RAFTCS_ERR_NOT_LEADER:
       // So it serves nobody here.
@@ -325,10 +385,16 @@ Queries::SessionNews Queries::on_response(Link& link, wire::QueryResponse& m, Mo
   std::string why;  // a server says it in the place of the result
   if (!ok) why = m.result.size() <= kReasonBytesMax ? m.result.str() : std::string();
   if (!ok && why.empty()) why = "the query was refused";
+  if (RefusedQueries* refused = refused_like(s, c)) {
+    refused->answered(now - c.query.sent_at);
+    out_.mark(s);
+  }
+  const Mono deadline = c.deadline;
   const std::shared_ptr<Watch> watch = c.watch;
   Event& e =
       end(s, slot, m.status, ok ? kApplied : kNotApplied, std::move(why), std::move(m.result));
   if (watch && m.digest != 0) watch->delivered(m);  // only now, since memory may have run out
+  if (m.retry_after_ms == wire::kNeverAgain) mark_too_late(&e, deadline, now);
   e.app_code = m.app_code;
   e.index = m.index.value;
   if (is_served) {

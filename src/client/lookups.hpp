@@ -32,6 +32,7 @@ class Queries {
   void add(Session& s, Engine::Call&& call, Mono now);
   void flush(Session& s, Mono now) {
     if (!s.queries.ready.empty()) send_ready(s, now);
+    if (!s.queries.refused.empty()) send_refused(s, now);
   }
   [[nodiscard]] SessionNews on_response(Link& link, wire::QueryResponse& m, Mono now);
   Event& end(Session& s, uint32_t slot, raftcs_status_t status, int32_t outcome, std::string text,
@@ -57,6 +58,10 @@ class Queries {
  private:
   static bool goes_without_session(const Session& s, const PendingCall& c);
   void send_ready(Session& s, Mono now);
+  static RefusedQueries* refused_like(Session& s, const PendingCall& c);  // null: none waits
+  void wait_for_room(Session& s, uint32_t slot, uint64_t retry_after_ms, Mono now);
+  void send_refused(Session& s, Mono now);
+  void release(Session& s, RefusedQueries& refused, Mono now);
   void send_query(Session& s, Link& link, uint32_t slot, Mono now);
   void no_longer_sent(Session& s, const PendingCall& c);
   void ask_again(Session& s, uint32_t slot);  // resends a query

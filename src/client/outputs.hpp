@@ -12,6 +12,13 @@
 
 namespace raftcs::client {
 
+// Turns the event into that of a call that was shed. A retry with its deadline would fail again.
+inline void mark_too_late(Event* event, Mono deadline, Mono now) {
+  event->status = RAFTCS_ERR_BUSY;
+  event->retry_after_ms = static_cast<int32_t>(
+      std::min<uint64_t>(Deadline{now, deadline}.remaining_ms(now) + 1, INT32_MAX));
+}
+
 class Outputs {
  public:
   Outputs(Links& links, Timers& timers) : links_(links), timers_(timers) {}

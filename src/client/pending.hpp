@@ -47,7 +47,7 @@ struct Command {
   uint32_t epoch = 0;     // binding it was last sent in; 0: must be sent
   uint64_t op_id = 0;
   uint64_t tag = 0;  // reserved: the digest
-  Mono deadline;
+  Mono submitted_at, deadline;
   std::string service;
   Bytes payload;
 };
@@ -80,6 +80,13 @@ class CommandRing {
   // Requires: base() <= id < end(). May be an empty or reserved slot.
   Command& slot(uint64_t id) { return slots_[id & mask_]; }
   const Command& slot(uint64_t id) const { return slots_[id & mask_]; }
+
+  // How many ids directly before this one have ended, as far as the ring still has them.
+  uint64_t ended_before(uint64_t id) const {
+    uint64_t first = id;
+    while (first > base_ && slot(first - 1).slot == Command::Slot::empty) --first;
+    return id - first;
+  }
 
   // Requires: reserved.
   void claim(uint64_t id, Command&& command) {

@@ -78,6 +78,7 @@ void Core::submit(Session& s, Engine::Call&& call, Mono now) {
   c.slot = Command::Slot::live;
   c.op_id = call.op_id;
   c.tag = call.tag;
+  c.submitted_at = now;
   c.deadline = call.deadline;
   c.service = std::move(call.service);
   c.payload = std::move(call.payload);
@@ -102,13 +103,21 @@ struct Core::CommandsOut {
   Mono now;
 
   bool takes(const Bytes& payload) const { return !s.link->too_large(payload); }
-  void send(uint64_t id, uint64_t lowest, const Command& c) const {
+  void send(uint64_t id, uint64_t lowest, const Command& c, const wire::RequestHints& hints) const {
     s.link->frames.add_request(s.channel, RequestId(id), RequestId(lowest), c.service,
-                               c.payload.data(), c.payload.size());
+                               c.payload.data(), c.payload.size(), hints);
     core.out_.touch(*s.link);
     core.out_.expect(*s.link, now);
     if (c.resend) ++s.counters.resent;
     s.contact.sent(now);
+  }
+  bool gives_up(const Command& c) const {
+    if (!s.is_too_late({c.submitted_at, c.deadline}, s.counters.latency_us * 1'000, now))
+      return false;
+    mark_too_late(&core.fail_command(s, c.op_id, c.tag, kNotApplied, 0, RAFTCS_ERR_BUSY,
+                                     std::string(kTooLateText)),
+                  c.deadline, now);
+    return true;
   }
   void refuse(const Command& c) const {
     core.fail_command(s, c.op_id, c.tag, kNotApplied, 0, RAFTCS_ERR_TOO_LARGE,
@@ -175,9 +184,10 @@ void Core::on_request_error(Session& s, const wire::RequestError& m, Mono now) {
     e.text = wire::kKeyMismatchText;
   const bool is_gone = m.status == RAFTCS_ERR_EVICTED;  // its reply was evicted (CMD-10)
   // The log has recorded this failure under the request id, so no earlier attempt can be applied.
-  if ((m.status == RAFTCS_ERR_PLUGIN_FAILED || m.status == RAFTCS_ERR_ALREADY_EXISTS) &&
-      m.retry_after_ms == wire::kNeverAgain)
-    s.commands.settle(id);
+  if (m.retry_after_ms == wire::kNeverAgain) s.commands.settle(id);
+  if (m.retry_after_ms == wire::kNeverAgain && m.status == RAFTCS_ERR_TIMED_OUT)
+    mark_too_late(&e, c->deadline, now);
+  e.index = m.index.value;
   e.outcome = s.commands.refused(id, is_gone, now);
   if (e.outcome == kNotApplied) e.life = 0, e.request = 0;
   s.link->answered();

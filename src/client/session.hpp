@@ -27,6 +27,7 @@
 #include "client/identity.hpp"
 #include "client/links.hpp"
 #include "client/pushes.hpp"
+#include "client/refused_queries.hpp"
 #include "client/search.hpp"
 
 namespace raftcs::client {
@@ -46,8 +47,9 @@ class SessionQueries {
 
  private:
   friend class Queries;
-  std::vector<uint64_t> ready;      // correlation ids to send; may be stale
-  uint32_t inflight = 0;            // sent and not answered
+  std::vector<uint64_t> ready;  // correlation ids to send; may be stale
+  std::map<std::string, RefusedQueries, std::less<>> refused;  // by service, while some wait
+  uint32_t inflight = 0;                                       // sent and not answered
   Mono answered_at;                 // the last reply, or when `inflight` rose from 0
   Mono held_until = Mono::never();  // after BUSY
   uint32_t outside = 0;             // sent outside of the session and not answered
@@ -161,6 +163,12 @@ struct Session {
     if (!pushes.wants_dropped() || closing) return Mono::never();
     const bool soon = progressed && pushes.is_half_free();
     return bound_since + (soon ? search.shortest_pause() : search.longest_pause());
+  }
+  // For a call that waits here. It must reach the server with enough time for the queue there.
+  // Time without a connection is no sign of overload.
+  bool is_too_late(Deadline deadline, DurationNs latency_ns, Mono now) const {
+    deadline.since = std::max(deadline.since, bound_since);
+    return now < deadline.at && deadline.is_too_late(now, std::max(latency_ns, kReplyMarginNs / 2));
   }
   bool bound() const { return phase == Phase::bound; }
   bool searching() const {

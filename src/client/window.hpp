@@ -22,6 +22,7 @@ class Window {
  public:
   explicit Window(uint32_t most) : most_(most) {}
 
+  bool is_refused() const { return is_refused_; }
   uint64_t most() const { return most_; }
   // `others` is the number of replies that the link's other users await.
   uint32_t allowed(uint32_t others) const {

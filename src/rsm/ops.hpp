@@ -159,12 +159,14 @@ constexpr uint32_t kLevelPausedTimers = 8;
 constexpr uint32_t kLevelIndexes = 8;
 constexpr uint32_t kLevelHeadFloor = 9;  // store::kHeadFloorKey
 constexpr uint32_t kLevelPermissions = 9;  // NoteWriter
+constexpr uint32_t kLevelDeadlines = 9;    // every member sheds late calls
 constexpr uint32_t kLevelMax = 9;
 
 // The codes with which a table service refuses a call before any method runs.
 constexpr int32_t kNoSuchMethod = 1'000'001, kWrongArguments = 1'000'002;
 // The code of a failed transaction that would have violated a unique index.
 constexpr int32_t kFailedAsDuplicate = 1;
+constexpr int32_t kFailedAsLate = 2;  // it has not run, because its deadline was near
 // Members tell the levels that they know as the versions of this type.
 constexpr const char* kLevelType = "raftcs.level";
 

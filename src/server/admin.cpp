@@ -34,6 +34,7 @@ json refusals_json(const Admission& admission, const Counters& counters, uint64_
   return {{"commands", of(admission.command_counts())},
           {"queries", of(admission.query_counts())},
           {"sessions", of(admission.session_counts())},
+          {"late", counters.calls_shed},
           {"sessions_limit", counters.sessions_limit},
           {"too_large", counters.too_large},
           {"no_space", counters.no_space},

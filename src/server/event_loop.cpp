@@ -210,7 +210,8 @@ void RealServer::hand_over(bool lane_is_busy) {
 // Requires: turn_mutex_. Returns true if local readers must be woken. That is done without the
 // lock, because a reader often preempts this thread, and then needs the lock for its next read.
 bool RealServer::turn(std::vector<net::ServerInput>* inputs) {
-  Mono now = sys::mono_now();
+  const Mono begun = sys::mono_now();
+  Mono now = begun;
   node_->read_clock(sys::boot_now());
   take_outbox(now);
   sockets_->take_local(inputs);
@@ -242,8 +243,15 @@ bool RealServer::turn(std::vector<net::ServerInput>* inputs) {
     post_apply(std::move(jobs), is_awaited);
     if (has_applied) now = sys::mono_now();
   }
-  if (monitor_ && now >= monitor_->next()) monitor_->publish(node_->facts(now));
+  if (monitor_ && now >= monitor_->next()) monitor_->publish(collect_facts(now));
+  iterations_.add(sys::mono_now() - begun, now);
   return wakes_readers;
+}
+
+Facts RealServer::collect_facts(Mono now) {
+  Facts facts = node_->facts(now);
+  facts.longest_iteration_ns = iterations_.value_ns();
+  return facts;
 }
 
 // Saves waking the apply thread, and copying pages. Returns true if the node has new effects.

@@ -220,8 +220,11 @@ void Node::Impl::apply_done(ApplyDone&& done, Mono now) {
   }
   state_hash_ = done.state_hash;
   services_.replicas.early().drop_sent(&done.output.replies);
+  TimeBudget& budget = sessions_.requests.inline_budget;
+  const uint64_t calls_before = budget.calls();
   sessions_.applied(done, now);
   services_.applied(done, now);
+  budget.ran(calls_before - budget.calls(), done.took_ns - done.snapshot_pause_ns);
   code_changes_.applied(done);
   for (const HashFound& found : done.hashes) upkeep_.comparison.hash_found(found, now);
   if (done.silent_found) sessions_.liveness.found_silent(done.silent, now);
@@ -257,6 +260,12 @@ void Node::Impl::read_beside(std::vector<QueryDone>&& done, Mono now) {
 void Node::Impl::service_done(ServiceNum service, ServiceDone&& done, Mono now) {
   if (node_.finished) return;
   node_.set_now(Owner<Node>(), now);
+  auto& budgets = sessions_.requests.decoupled_budgets;
+  if (const auto budget = budgets.find(service); budget != budgets.end()) {
+    uint64_t commands = 0;
+    for (const rsm::Answers& each : done.answers) commands += each.replies.size();
+    budget->second.ran(commands, done.took_ns);
+  }
   services_.executed(service, std::move(done), now);
   members_.second_choice.look(now);
 }

@@ -17,6 +17,7 @@
 #include <thread>
 
 #include "net/server_sockets.hpp"
+#include "server/core/recent_maximum.hpp"
 #include "server/core/repeated_logs.hpp"
 #include "server/lanes/apply_lane.hpp"
 #include "server/lanes/log_lane.hpp"
@@ -97,6 +98,7 @@ class RealServer final : public Server {
   void start_service_lanes();
   void run_core();
   Mono next_deadline() const;
+  Facts collect_facts(Mono now);
   [[nodiscard]] bool turn(std::vector<net::ServerInput>* inputs);
   void hand_over(bool lane_is_busy);
   void log_peer_error(Mono now);
@@ -147,6 +149,7 @@ class RealServer final : public Server {
   std::map<uint64_t, std::function<void(AdminResult)>> admin_calls_;
   uint64_t admin_token_ = 0;
   bool finished_ = false;
+  RecentMaximum iterations_;
 
   uint64_t foreign_frames_ = 0;  // the count at the last iteration; only the first are logged
   std::string peer_trouble_;     // the last peer connection error

@@ -45,7 +45,7 @@ void RealServer::metrics(std::function<void(AdminResult)> done) {
   Surroundings around = measure_surroundings(*fs_, options_.data_dir);
   admin("member_status", "{}", [this, around, reply = std::move(done)](AdminResult result) mutable {
     if (!result.status.is_ok()) return reply(std::move(result));
-    const Facts facts = node_->facts(sys::mono_now());
+    const Facts facts = collect_facts(sys::mono_now());
     around.is_live = is_live(Phase::running, facts, facts.at).good;
     around.is_ready = is_ready(Phase::running, facts, facts.at).good;
     reply({Status::ok(), text_of({{"text", prometheus_text(facts, around)}})});

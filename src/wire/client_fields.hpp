@@ -91,6 +91,25 @@ struct Fields<Request> {
     io.text("service", m.service);
     io.payload("payload", m.payload);
   }
+  static constexpr uint32_t kMore = 1;
+  template <class M>
+  static bool has_more(const M& m) {
+    return m.hints.remaining_ms != 0 || has_last(m);
+  }
+  template <class Io, class M>
+  static void walk_more(Io& io, M& m) {
+    io.u64("remaining_ms", m.hints.remaining_ms);
+  }
+  static constexpr uint32_t kLast = 2;
+  template <class M>
+  static bool has_last(const M& m) {
+    return m.hints.skipped != 0 || m.hints.given_up != 0;
+  }
+  template <class Io, class M>
+  static void walk_last(Io& io, M& m) {
+    io.u64("skipped", m.hints.skipped);
+    io.u64("given_up", m.hints.given_up);
+  }
 };
 
 template <>

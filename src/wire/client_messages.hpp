@@ -132,12 +132,19 @@ struct KeepAlive {
   uint64_t timestamp = 0;  // opaque, echoed
   bool operator==(const KeepAlive&) const = default;
 };
+struct RequestHints {
+  uint64_t remaining_ms = 0;  // until the client stops waiting; 0: it has no deadline
+  uint64_t skipped = 0;       // it will not send this many ids directly before this one again
+  uint64_t given_up = 0;      // commands that have become too late since its previous request
+  bool operator==(const RequestHints&) const = default;
+};
 struct Request {
   Channel channel = 0;
   RequestId id;
   RequestId lowest_pending;
   std::string service;
   Bytes payload;
+  RequestHints hints = {};
   bool operator==(const Request&) const = default;
 };
 // The member answers when the result has another digest, or else after `wait_ms` without a result.
@@ -160,7 +167,7 @@ struct Query {
   uint64_t max_age_ms = 0;
   Index min_index = {};
   Uuid cluster = {};  // of min_index; zero: it is not said
-  WatchStep watch = {};  // without an id, it is an ordinary query
+  WatchStep watch = {};  // without an id, an ordinary query whose client waits for `wait_ms`
   bool has_bounds() const { return max_age_ms != 0 || min_index; }
   bool operator==(const Query&) const = default;
 };
@@ -263,6 +270,7 @@ struct RequestError {
   raftcs_status_t status = 0;
   uint64_t retry_after_ms = 0;
   std::string text;
+  Index index = {};  // of the entry that has found its idempotency key unused; 0: not said
   bool operator==(const RequestError&) const = default;
 };
 struct Push {

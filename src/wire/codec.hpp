@@ -62,7 +62,8 @@ class FrameBuilder {
   void add(const ServerMessage& message);
   // Without building a variant, for the hot path.
   void add_request(Channel channel, RequestId id, RequestId lowest_pending,
-                   std::string_view service, const void* payload, size_t size);
+                   std::string_view service, const void* payload, size_t size,
+                   const RequestHints& hints = {});
   void add_response(Channel channel, RequestId id, int32_t app_code, const void* result,
                     size_t size, Index index);
   bool empty() const;

@@ -100,6 +100,7 @@ struct RequestParts {
   RequestId lowest_pending;
   std::string_view service;
   std::string_view payload;
+  const RequestHints& hints;
 };
 struct ResponseParts {
   Channel channel;
@@ -135,8 +136,9 @@ void FrameBuilder::add(const ServerMessage& message) {
 }
 
 void FrameBuilder::add_request(Channel channel, RequestId id, RequestId lowest_pending,
-                               std::string_view service, const void* payload, size_t size) {
-  impl_->add(RequestParts{channel, id, lowest_pending, service, view_of(payload, size)});
+                               std::string_view service, const void* payload, size_t size,
+                               const RequestHints& hints) {
+  impl_->add(RequestParts{channel, id, lowest_pending, service, view_of(payload, size), hints});
 }
 
 void FrameBuilder::add_response(Channel channel, RequestId id, int32_t app_code,

@@ -7,7 +7,10 @@ if(TARGET raftcs AND NOT RAFTCS_SANITIZE)
   raftcs_add_plugin(bench_tables tables.cpp)
   target_link_libraries(bench_tables PRIVATE rcs_flags)
 
-  # Only `scripts/bench.sh indexes` builds these.
+  # Only scripts/bench.sh builds these.
+  add_executable(bench_spike EXCLUDE_FROM_ALL spike/load.cpp)
+  target_include_directories(bench_spike PRIVATE ${PROJECT_SOURCE_DIR}/bindings/cpp)
+  target_link_libraries(bench_spike PRIVATE raftcs rcs_flags Threads::Threads)
   add_executable(bench_indexes EXCLUDE_FROM_ALL indexes/load.cpp)
   target_include_directories(bench_indexes PRIVATE ${PROJECT_SOURCE_DIR}/bindings/cpp)
   target_link_libraries(bench_indexes PRIVATE raftcs rcs_flags Threads::Threads)

@@ -50,6 +50,8 @@ tests:
         values: '0x2 1x2 2x14'
       - series: 'raftcs_trouble{job="raftcs", instance="1", kind="failing_calls"}'
         values: '1x10 0x10'
+      - series: 'raftcs_trouble{job="raftcs", instance="1", kind="overload"}'
+        values: '1x10 0x10'
       - series: 'raftcs_trouble{job="raftcs", instance="1", kind="low_memory"}'
         values: '1x20'
       - series: 'raftcs_trouble{job="raftcs", instance="1", kind="table_quota"}'
@@ -60,6 +62,12 @@ tests:
       - {eval_time: 2m, alertname: RaftcsCodeDiffers}
       - {eval_time: 17m, alertname: RaftcsCallsFail}
       - {eval_time: 17m, alertname: RaftcsMethodBroken}
+      - {eval_time: 17m, alertname: RaftcsCallsShed}
+      - eval_time: 9m
+        alertname: RaftcsCallsShed
+        exp_alerts:
+          - exp_labels: {severity: warning, job: raftcs}
+            exp_annotations: {summary: Calls in raftcs fail because they cannot start in time.}
       - eval_time: 9m
         alertname: RaftcsCallsFail
         exp_alerts:

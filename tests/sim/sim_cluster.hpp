@@ -26,7 +26,7 @@ namespace raftcs::sim {
 
 // What overloads a table service after healing (sim_table_pressure.cpp).
 enum class Pressure : uint8_t {
-  none, commands, queries, timers, hooks, arguments, waiting, replies, keys, pushes
+  none, commands, queries, timers, hooks, arguments, waiting, replies, keys, pushes, spike
 };
 constexpr uint32_t kTinyReplyBytes = 300, kTinyInflightBytes = 5000;
 

@@ -364,6 +364,8 @@ void draw_tables(Profile* p) {
   p->imports = p->tables > 1 && r.chance(0.3);
   if (p->imports) p->pressure = 0;  // its scripts need both services open
   p->indexes = r.chance(p->code_changes ? 0.8 : 0.4);
+  if (p->pressure != 0 && !p->tiny_limits && r.chance(0.15))
+    p->pressure = static_cast<uint32_t>(Pressure::spike);
 }
 
 // Few faults of other kinds, so that services get enough work for checkpoints and merges.

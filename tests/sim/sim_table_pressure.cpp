@@ -47,6 +47,9 @@ class TablePressure {
       case Pressure::pushes:
         full_window();
         break;
+      case Pressure::spike:
+        spike();
+        break;
     }
     close(quick_);
     await("the end of the overload", [this] {
@@ -145,6 +148,50 @@ class TablePressure {
     await("a timer", [this] { return cluster_.tables_.unfinished().empty(); });
   }
 
+  // T26. Calls arrive at a fixed rate, whatever becomes of earlier ones.
+  void spike() {
+    constexpr Target kTargets[] = {Target::command, Target::keyed_command, Target::query};
+    const Target target = kTargets[world_.random.below(std::size(kTargets))];
+    const DurationNs timeout_ns = 4 * round_trip_ns(), call_ns = timeout_ns / 8;
+    const DurationNs workers = target == Target::query ? server::Options().query_workers_max : 1;
+    const uint32_t crowd = connect(4);
+    const auto offer = [&](DurationNs percent, DurationNs time_ns) {
+      const size_t first = cluster_.records_.size();
+      for (const Mono until = cluster_.now_ + time_ns;
+           cluster_.report_.ok && cluster_.now_ < until;) {
+        submit(crowd, cluster_.records_.size() % 4, target,
+               {.cost_ms = static_cast<uint32_t>(call_ns / kNsPerMs)}, timeout_ns);
+        pass(call_ns * 100 / (percent * workers));
+      }
+      return std::pair(first, cluster_.records_.size());
+    };
+    const auto count = [this](std::pair<size_t, size_t> calls, const auto& is_wanted) {
+      return std::ranges::count_if(
+          std::span(cluster_.records_).subspan(calls.first, calls.second - calls.first), is_wanted);
+    };
+    const DurationNs percent = world_.random.chance(0.5) ? 200 : 1000;
+    offer(percent, timeout_ns);
+    const auto during = offer(percent, 3 * timeout_ns);
+    offer(40, 2 * timeout_ns);
+    const auto after = offer(40, timeout_ns);
+    await_replies(crowd);
+    cluster_.hit("the goodput of a spike was measured");
+    const auto is_applied = [](const OpRecord& r) { return r.outcome == RAFTCS_OUTCOME_APPLIED; };
+    const DurationNs goodput =
+        100 * count(during, is_applied) * call_ns / (3 * timeout_ns * workers);
+    if (goodput < 80) judge("the goodput was " + std::to_string(goodput) + " %");
+    if (count(during, [](const OpRecord& r) { return r.outcome == RAFTCS_OUTCOME_UNKNOWN; }) > 0)
+      judge("the outcome of a command was unknown");
+    if (count(after, std::not_fn(is_applied)) > 0) judge("a call failed after the spike");
+
+    // Only the oracles for safety judge this part.
+    offer(percent, timeout_ns);
+    if (SimNode* leader = cluster_.serving_leader()) cluster_.ask(*leader, "transfer", "{}");
+    offer(percent, timeout_ns);
+    await_replies(crowd);
+    close(crowd);
+  }
+
   // --- bounds (T8) ---
 
   // Each delay is at most twice its mean. A relayed call has six hops, and may wait for two earlier
@@ -240,7 +287,8 @@ class TablePressure {
     await_replies(client);
   }
 
-  void submit(uint32_t client, size_t session, Target target, const ChainCall& call) {
+  void submit(uint32_t client, size_t session, Target target, const ChainCall& call,
+              DurationNs timeout_ns = 0) {
     WorkSession& s = cluster_.clients_[client].sessions[session];
     OpRecord r;
     r.op = {.who = s.who, .what = s.next};
@@ -249,6 +297,7 @@ class TablePressure {
     r.begun = cluster_.now_;
     if (target != Target::ledger) cluster_.tables_.prepare(&r, service_, call);
     client::Engine::Call made = cluster_.call_of(s, r);
+    if (timeout_ns > 0) made.deadline = cluster_.time_of(client) + timeout_ns;
     s.last = ++s.next;
     s.open[made.op_id] = cluster_.records_.size();
     cluster_.records_.push_back(r);

@@ -111,6 +111,8 @@ void SimTables::replied(const OpRecord& r, const client::Event& e) {
     cluster_.hit("a table command exceeded the quota");
   if (e.text.ends_with(tables::kTooManyHooksText))
     cluster_.hit("a table service refused a new session");
+  if (e.status == RAFTCS_ERR_BUSY && e.index != 0 && !r.is_query && !is_healed_)
+    cluster_.hit("a table command was shed during faults");
   if (e.status == RAFTCS_ERR_ALREADY_EXISTS) cluster_.hit("a unique index refused a command");
   if (e.status == RAFTCS_ERR_MISUSE) cluster_.fail("a table command was taken for misuse");
   if (e.status != RAFTCS_OK || tables::is_tool_call(r.payload.view())) return;

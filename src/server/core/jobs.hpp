@@ -14,6 +14,7 @@
 #include <variant>
 #include <vector>
 
+#include "base/deadline.hpp"
 #include "state_files/home.hpp"
 #include "net/server_sockets.hpp"
 #include "plugin/library.hpp"
@@ -78,6 +79,7 @@ struct QueryItem {
   ServiceNum budget{};        // whose admission budget pays for it; 0: the shared one
   Bytes user{};               // for whom the client vouches; empty: the caller
   wire::WatchStep watch{};
+  Mono deadline = Mono::never();
 };
 struct ApplyEntries {
   std::vector<raft::Entry> entries;
@@ -164,6 +166,11 @@ struct QueryDone {
   QueryItem item;
   rsm::QueryResult result;
   Index applied;  // when it ran
+  bool is_shed = false;
+
+  static QueryDone too_late(QueryItem&& query) {
+    return {std::move(query), {{RAFTCS_ERR_TIMED_OUT, std::string(kTooLateText)}, 0, {}}, {}, true};
+  }
 };
 struct ReadBeside {  // a query that runs beside the lane
   QueryItem item;

@@ -26,6 +26,7 @@ namespace raftcs::server {
 // Health conditions in ascending order of severity. `health` reports the most severe one.
 enum class Trouble : uint8_t {
   leaderless,        // there has been no leader for a long time
+  overload,          // calls keep failing because they cannot start in time
   slow_service,      // an inline service delays the others on the apply thread
   slow_disk,         // the disk is much slower than those of other members
   other_cluster,     // this cluster or another one lists an address of the other
@@ -51,7 +52,7 @@ enum class Trouble : uint8_t {
   halted,            // the apply thread has halted at an entry
   failed,            // storage has failed; this is permanent
 };
-constexpr size_t kTroubles = 25;
+constexpr size_t kTroubles = 26;
 
 constexpr uint64_t kRetrySoonMs = 20;  // during an election or the leader's first apply
 // A member repeats a status report at the first interval while the condition lasts. The receiver
@@ -63,6 +64,7 @@ struct Counters {
   uint64_t requests = 0, queries = 0, replies = 0, pushes = 0;
   uint64_t malformed_client = 0, malformed_peer = 0, foreign_peer = 0;
   uint64_t too_large = 0, no_space = 0, sessions_limit = 0, admin_busy = 0, connections_refused = 0;
+  uint64_t calls_shed = 0;    // here, or by clients that have reported it
   uint64_t keys_refused = 0;  // at connection time; Access counts denied requests
   uint64_t sessions_expired = 0, entries_applied = 0, entries_read = 0, dropped_frames = 0;
   uint64_t pushes_dropped = 0, push_resets = 0, ticks = 0;

@@ -100,9 +100,12 @@ void ServiceThreads::run(ServiceNum service, Threads& threads, std::vector<Servi
     ServiceDone done;
     const Mono begun = sys::mono_now();
     threads.report_at = begun + env_.report_ns;
+    for (ServiceJob& job : *jobs)
+      if (auto* queries = std::get_if<ApplyQueries>(&job))
+        std::erase_if(queries->items, [&](QueryItem& item) { return shed(threads, item, begun); });
     threads.executor->run(jobs, &done);
     done.took_ns = sys::mono_now() - begun;
-    if (!done.queries.empty()) queries_ns += done.took_ns;
+    if (!done.queries.empty()) queries_ns += threads.query_run_ns = done.took_ns;
     threads.defers_queries = queries_ns >= kQueriesTurnNs && !jobs->empty();
     std::vector<ReadBeside> reads = std::exchange(done.reads_beside, {});
     env_.outbox.leave([&](Handed& o) { o.services.emplace_back(service, std::move(done)); });
@@ -123,10 +126,20 @@ void ServiceThreads::write(std::vector<WriteCheckpoint>* jobs) {
   }
 }
 
-void ServiceThreads::run_queries(ServiceNum service, const Threads& threads,
+// Returns true if it has answered the query.
+bool ServiceThreads::shed(const Threads& threads, QueryItem& item, Mono now) {
+  if (!Deadline{item.since, item.deadline}.is_too_late(now, threads.query_run_ns)) return false;
+  env_.outbox.post(
+      [&](Handed& o) { o.read_beside.push_back(QueryDone::too_late(std::move(item))); });
+  return true;
+}
+
+void ServiceThreads::run_queries(ServiceNum service, Threads& threads,
                                  std::vector<ReadBeside>&& jobs, const std::atomic<bool>& is_over) {
   const DurationNs timeout_ns = env_.options.query_timeout_ns;
-  const Mono until = sys::mono_now() + timeout_ns;
+  const Mono begun = sys::mono_now(), until = begun + timeout_ns;
+  std::erase_if(jobs, [&](ReadBeside& job) { return shed(threads, job.item, begun); });
+  if (jobs.empty()) return;
   const rsm::Patience patience{timeout_ns,
                                [&] { return env_.ends || is_over || sys::mono_now() >= until; },
                                [this] { env_.outbox.wake(); }};
@@ -143,6 +156,7 @@ void ServiceThreads::run_queries(ServiceNum service, const Threads& threads,
     QueryDone done{std::move(item), std::move(*result), threads.executor->begun()};
     env_.outbox.leave([&](Handed& o) { o.read_beside.push_back(std::move(done)); });
   });
+  threads.query_run_ns = sys::mono_now() - begun;
   env_.outbox.wake();
 }
 

@@ -45,9 +45,10 @@ class ServiceThreads {
   void stop();
 
  private:
-  struct Threads {                // the threads are destroyed before the executor
-    Mono report_at;               // [worker]
-    bool defers_queries = false;  // [worker]
+  struct Threads {                            // the threads are destroyed before the executor
+    std::atomic<DurationNs> query_run_ns{0};  // of the latest queries that ran together
+    Mono report_at;                           // [worker]
+    bool defers_queries = false;              // [worker]
     std::unique_ptr<ServiceExecutor> executor;
     std::unique_ptr<QueryThreads> queries;
     std::unique_ptr<Worker<WriteCheckpoint>> checkpoints;
@@ -58,7 +59,8 @@ class ServiceThreads {
   void refuse(ServiceNum service, Threads& threads, ServiceJob&& job, const Status& why);
   void run(ServiceNum service, Threads& threads, std::vector<ServiceJob>* jobs);
   void write(std::vector<WriteCheckpoint>* jobs);
-  void run_queries(ServiceNum service, const Threads& threads, std::vector<ReadBeside>&& jobs,
+  bool shed(const Threads& threads, QueryItem& item, Mono now);
+  void run_queries(ServiceNum service, Threads& threads, std::vector<ReadBeside>&& jobs,
                    const std::atomic<bool>& is_over);
 
   const Environment env_;

@@ -7,29 +7,30 @@ namespace raftcs::server {
 
 const TroubleKind& kind_of(Trouble trouble) {
   static constexpr TroubleKind kKinds[kTroubles] = {
-      {"leaderless", Severity::critical},  {"slow_service", Severity::warning},
-      {"slow_disk", Severity::warning},    {"other_cluster", Severity::warning},
-      {"standing", Severity::critical},    {"no_newcomers", Severity::warning},
-      {"nameless", Severity::warning},     {"contradicted", Severity::critical},
-      {"lost_end", Severity::warning},     {"failing_calls", Severity::warning},
-      {"plugin_file", Severity::warning},  {"table_service", Severity::warning},
-      {"table_quota", Severity::warning},  {"idempotency_keys", Severity::warning},
-      {"low_memory", Severity::warning},   {"changed_code", Severity::warning},
-      {"service", Severity::critical},     {"no_snapshot", Severity::warning},
-      {"no_space", Severity::critical},    {"damaged", Severity::warning},
-      {"quarantined", Severity::critical}, {"diverged", Severity::critical},
-      {"stalled", Severity::critical},     {"halted", Severity::critical},
-      {"failed", Severity::critical},
+      {"leaderless", Severity::critical},      {"overload", Severity::warning},
+      {"slow_service", Severity::warning},     {"slow_disk", Severity::warning},
+      {"other_cluster", Severity::warning},    {"standing", Severity::critical},
+      {"no_newcomers", Severity::warning},     {"nameless", Severity::warning},
+      {"contradicted", Severity::critical},    {"lost_end", Severity::warning},
+      {"failing_calls", Severity::warning},    {"plugin_file", Severity::warning},
+      {"table_service", Severity::warning},    {"table_quota", Severity::warning},
+      {"idempotency_keys", Severity::warning}, {"low_memory", Severity::warning},
+      {"changed_code", Severity::warning},     {"service", Severity::critical},
+      {"no_snapshot", Severity::warning},      {"no_space", Severity::critical},
+      {"damaged", Severity::warning},          {"quarantined", Severity::critical},
+      {"diverged", Severity::critical},        {"stalled", Severity::critical},
+      {"halted", Severity::critical},          {"failed", Severity::critical},
   };
   return kKinds[static_cast<size_t>(trouble)];
 }
 
 std::string public_text(const NodeState& node, Trouble trouble) {
   constexpr Trouble kWithoutPluginText[] = {
-      Trouble::leaderless,    Trouble::slow_disk, Trouble::other_cluster, Trouble::standing,
-      Trouble::no_newcomers,  Trouble::nameless,  Trouble::contradicted,  Trouble::lost_end,
-      Trouble::no_space,      Trouble::diverged,  Trouble::table_quota,   Trouble::idempotency_keys,
-      Trouble::failing_calls, Trouble::low_memory};
+      Trouble::leaderless,    Trouble::slow_disk,    Trouble::other_cluster,
+      Trouble::standing,      Trouble::no_newcomers, Trouble::nameless,
+      Trouble::contradicted,  Trouble::lost_end,     Trouble::no_space,
+      Trouble::diverged,      Trouble::table_quota,  Trouble::idempotency_keys,
+      Trouble::failing_calls, Trouble::low_memory,   Trouble::overload};
   if (std::ranges::count(kWithoutPluginText, trouble) > 0) return node.why(trouble).text();
   const std::string what = trouble == Trouble::service
                                ? "a service is unhealthy on this node"

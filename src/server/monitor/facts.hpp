@@ -62,6 +62,7 @@ struct Facts : MembersFacts, SessionFacts {
   uint64_t permission_refused = 0;  // requests whose key lacked the permission
   rsm::NamesInfo names;             // retained idempotency keys
   Timings timings;
+  DurationNs longest_iteration_ns = 0;
   QuotaFacts table_quota;
   std::optional<sys::MemoryUsage> memory;
 

@@ -271,6 +271,9 @@ void write_log(Writer& w, const Facts& f, const Surroundings& around) {
   w.counter("raftcs_entries_read_total", "Log entries read from the disk for members and backups.",
             f.counters.entries_read);
   w.counter("raftcs_timer_entries_total", "Log entries proposed for timers.", f.counters.ticks);
+  w.gauge("raftcs_longest_iteration_seconds",
+          "Longest iteration of the event loop in the last one to two minutes.",
+          static_cast<double>(f.longest_iteration_ns) / kNsPerSecond);
   w.histogram("raftcs_log_write_duration_seconds", "Time to write and sync a batch of log entries.",
               f.timings.log_writes);
   w.histogram("raftcs_apply_duration_seconds", "Time to apply a batch of committed entries.",
@@ -352,6 +355,9 @@ void write_outcomes(Writer& w, const char* name, const char* help,
 
 void write_clients(Writer& w, const Facts& f) {
   const Counters& c = f.counters;
+  w.counter("raftcs_calls_shed_total",
+            "Calls that failed without running, because they could not start in time.",
+            c.calls_shed);
   w.gauge("raftcs_sessions", "Client sessions of the cluster.", f.sessions);
   w.gauge("raftcs_connections", "Connections of clients to this member.", f.connections);
   w.gauge("raftcs_relayed_connections", "Client connections that this member relays to the leader.",

@@ -31,6 +31,8 @@ const char* verdict_name(Verdict verdict) {
       return "rate";
     case Verdict::window:
       return "window";
+    case Verdict::delay:
+      return "delay";
   }
   return "";
 }
@@ -190,6 +192,7 @@ Decision Admission::command(Asker who, uint32_t open, uint64_t bytes, Mono now,
 
 Decision Admission::behind(Verdict verdict, uint64_t bytes, Mono now) {
   ++command_counts_[static_cast<size_t>(verdict)];
+  if (verdict == Verdict::delay) return {verdict, kRetryMinMs};
   if (verdict != Verdict::rate) commands_.refused(bytes + kCostPerOperation, now);
   return {verdict, commands_.retry_after_ms()};
 }
@@ -207,6 +210,7 @@ void Admission::release(Asker who, uint64_t Load::*part, size_t& active, uint64_
   const bool had = mine > 0;
   mine -= std::min(mine, cost);
   if (had && mine == 0) --active;
+  if (had && cost > 0 && part == &Load::queries) --it->second.query_count;
   if (loads_.size() > kLoadsKept && now - swept_ >= kNsPerSecond) sweep(now);
 }
 
@@ -264,6 +268,7 @@ Decision Admission::query(Asker who, uint64_t bytes, Mono now, ServiceNum servic
   }
   if (load.queries == 0) ++queries_active_;
   load.queries += cost;
+  ++load.query_count;
   queries_.accepted(cost);
   return d;
 }
@@ -275,6 +280,16 @@ void Admission::answered(Asker who, uint64_t bytes, Mono since, Mono now, Servic
   else
     queries_.done(cost, since, now);
   release(who, &Load::queries, queries_active_, service ? 0 : cost, now);
+}
+
+uint64_t Admission::queries_of(Asker who) const {
+  const auto load = loads_.find(who);
+  return load == loads_.end() ? 0 : load->second.query_count;
+}
+
+Decision Admission::query_is_delayed() {
+  ++query_counts_[static_cast<size_t>(Verdict::delay)];
+  return {Verdict::delay, kRetryMinMs};
 }
 
 Decision Admission::session(size_t pending, Mono now) {

@@ -30,8 +30,8 @@
 namespace raftcs::server {
 
 // Why something was let in or not. Counted per class; the names are in status.
-enum class Verdict : uint8_t { accepted, full, share, rate, window };
-constexpr size_t kVerdicts = 5;
+enum class Verdict : uint8_t { accepted, full, share, rate, window, delay };
+constexpr size_t kVerdicts = 6;
 const char* verdict_name(Verdict verdict);
 
 struct Decision {
@@ -134,6 +134,9 @@ class Admission {
     query_counts_[static_cast<size_t>(Verdict::accepted)] += count;
   }
 
+  uint64_t queries_of(Asker who) const;  // in flight in the shared budget
+  Decision query_is_delayed();           // counts a refusal by a TimeBudget
+
   Decision session(size_t pending, Mono now);
   void forget(Asker who);  // the session has ended
 
@@ -152,6 +155,7 @@ class Admission {
  private:
   struct Load {
     uint64_t commands = 0, queries = 0;  // cost in flight
+    uint64_t query_count = 0;
     RateLimit command_rate, query_rate;
   };
   void release(Asker who, uint64_t Load::*part, size_t& active, uint64_t cost, Mono now);

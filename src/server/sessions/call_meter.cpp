@@ -60,6 +60,7 @@ bool CallMeter::deserves_row(const Service& service) const {
 void CallMeter::flush() {
   const uint64_t count = std::exchange(count_, 0);
   if (count == 0) return;
+  if (ending_.is_shed) return were_late(call_.service, count);
   const DurationNs took = node_.now - call_.since;
   (ending_.is_query ? node_.timings.queries : node_.timings.commands).add(took, count);
   Service* service = find_service();
@@ -100,6 +101,16 @@ void CallMeter::update_health(const std::function<std::string(ServiceNum)>& code
   };
   node_.set_warning(Trouble::failing_calls, failing_.review(find, node_.now),
                     "the warning about failing calls has cleared");
+  std::string names;
+  for (const ServiceNum service : overload_.review(node_.now))
+    if (const rsm::ServiceInfo* info = info_of(service))
+      names += (names.empty() ? "'" : ", '") + info->name + "'";
+  const Status warning(
+      RAFTCS_ERR_BUSY,
+      "overloaded for more than 10 s: service " + names +
+          ". Calls fail because they cannot start in time. Send fewer, or make the methods faster");
+  node_.set_warning(Trouble::overload, names.empty() ? Status() : warning,
+                    "the overload has ended");
 }
 
 void CallMeter::log_slow(const std::string& method, Row* row, uint64_t count) {

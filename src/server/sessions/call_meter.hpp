@@ -13,6 +13,7 @@
 #include "server/core/node_state.hpp"
 #include "server/core/usage_facts.hpp"
 #include "server/sessions/failing_calls.hpp"
+#include "server/sessions/overload.hpp"
 #include "server/sessions/pending_calls.hpp"
 
 namespace raftcs::server {
@@ -23,6 +24,7 @@ struct CallEnding {
   int32_t app_code = 0;
   bool has_run = false;            // the service's code has replied, or has failed
   bool has_other_warning = false;  // the cause is a full quota or an import, not the code
+  bool is_shed = false;
   bool operator==(const CallEnding&) const = default;
 
   static CallEnding replied(bool query, int32_t code) {
@@ -44,12 +46,17 @@ class CallMeter {
     count_ += times;
   }
   void flush();
+  // Notes a sign of overload. `count` calls are known to have failed for it.
+  void were_late(ServiceNum service, uint64_t count) {
+    node_.counters.calls_shed += count;
+    overload_.call_was_late(service, node_.now);
+  }
 
   std::vector<MethodFacts> facts(ServiceNum service) const;
 
-  // Sets or clears the warning about failing calls. `code_of` identifies a service's running code.
+  // Sets or clears the warnings about calls. `code_of` identifies a service's running code.
   void update_health(const std::function<std::string(ServiceNum)>& code_of);
-  Mono next() const { return failing_.next(); }
+  Mono next() const { return std::min(failing_.next(), overload_.next()); }
 
  private:
   struct Row {
@@ -73,6 +80,7 @@ class CallMeter {
   std::map<ServiceNum, Service> services_;
   size_t named_rows_ = 0;  // of all services
   FailingCalls failing_;
+  Overload overload_;
   AdmittedCall call_;
   CallEnding ending_;
   uint64_t count_ = 0;

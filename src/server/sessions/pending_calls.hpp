@@ -12,6 +12,7 @@
 
 #include "base/strong_id.hpp"
 #include "base/time.hpp"
+#include "server/sessions/time_budget.hpp"
 
 namespace raftcs::server {
 
@@ -55,6 +56,7 @@ struct AdmittedCall {
   ServiceNum service{};
   Mono since{};
   MethodName method{};
+  TimeBudget* budget = nullptr;  // counts the command while it is pending
   bool operator==(const AdmittedCall&) const = default;
 };
 
@@ -67,6 +69,7 @@ class PendingCalls {
     const bool is_listed = at != items_.end() && at->id == id;
     if (is_listed && at->is_open) return;
     ++open_;
+    if (call.budget != nullptr) ++call.budget->commands;
     if (is_listed)
       *at = {id, call};
     else
@@ -79,6 +82,7 @@ class PendingCalls {
     if (at == items_.end() || at->id != id || !at->is_open) return nullptr;
     at->is_open = false;
     --open_;
+    if (at->call.budget != nullptr) --at->call.budget->commands;
     while (first_ < items_.size() && !items_[first_].is_open) ++first_;
     return &at->call;
   }
@@ -87,6 +91,13 @@ class PendingCalls {
   void for_each(const Visit& visit) const {
     for (const Item& item : items_)
       if (item.is_open) visit(item.call);
+  }
+
+  void clear() {
+    for_each([](const AdmittedCall& call) {
+      if (call.budget != nullptr) --call.budget->commands;
+    });
+    *this = {};
   }
 
  private:

@@ -34,6 +34,12 @@ class RequestOrder {
       refused_->erase(refused_->begin());
     return refused_->begin()->first >= id;
   }
+  // The client will not resend the `count` ids before this one.
+  void skipped(RequestId id, uint64_t count) {
+    if (refused_ == nullptr) return;
+    const RequestId first(id.value - std::min(count, id.value));
+    refused_->erase(refused_->lower_bound(first), refused_->lower_bound(id));
+  }
   void refused(RequestId id) {
     if (refused_ == nullptr) refused_ = std::make_unique<std::map<RequestId, uint64_t>>();
     if (refused_->size() >= kRefusedMax) refused_->clear();

@@ -45,6 +45,8 @@ const char* busy_text(Verdict verdict) {
       return "the session sends more than limits.commands_per_second";
     case Verdict::window:
       return "the session has limits.requests_per_session requests in flight";
+    case Verdict::delay:
+      return "the service is overloaded: the call would wait too long for earlier ones";
     case Verdict::full:
     case Verdict::accepted:
       break;
@@ -73,11 +75,16 @@ bool has_other_warning(std::string_view failure) {
          failure.ends_with(tables::kTooManyHooksText);
 }
 
+bool is_shed(const rsm::Reply& reply) {
+  return reply.kind == rsm::ReplyKind::failed && reply.app_code == rsm::kFailedAsLate;
+}
+
 CallEnding ending_of(const rsm::Reply& reply) {
   if (reply.kind == rsm::ReplyKind::applied || reply.kind == rsm::ReplyKind::duplicate)
     return CallEnding::replied(false, reply.app_code);
   if (reply.kind == rsm::ReplyKind::failed && reply.app_code == rsm::kFailedAsDuplicate)
     return {.outcome = CallOutcome::refused, .has_run = true};
+  if (is_shed(reply)) return {.is_shed = true};
   return {.has_run = reply.kind == rsm::ReplyKind::failed,
           .has_other_warning = has_other_warning(reply.data.view())};
 }
@@ -138,6 +145,7 @@ void Requests::command(Connection& c, Session& s, const wire::Request& m,
     refuse_for_now(c, s, {m.channel, m.id, RAFTCS_ERR_NO_SPACE, 0, kNoSpaceText},
                    Verdict::accepted);
   };
+  s.order.skipped(m.id, m.hints.skipped);
   const bool is_next = s.order.lets(m.id, m.lowest_pending);
   auto service = node_.services.find(m.service);
   if (service == node_.services.end() && node_.is_creating_service(m.service))
@@ -151,6 +159,7 @@ void Requests::command(Connection& c, Session& s, const wire::Request& m,
     if (const Status knows = check_name(*name); !knows.is_ok())
       return refuse(knows.code(), 0, knows.text());
   const ServiceNum num = service == node_.services.end() ? ServiceNum() : service->second.num;
+  if (m.hints.given_up > 0) meter.were_late(num, m.hints.given_up);
   if (num && service->second.tables && user.empty() && !tables::is_tool_call(m.payload.view()))
     if (const Status allowed = node_.access.to_omit_user(c.key); !allowed.is_ok())
       return refuse(allowed.code(), 0, allowed.text());
@@ -177,12 +186,19 @@ void Requests::command(Connection& c, Session& s, const wire::Request& m,
   if (!has_space) return no_space();
   ServiceNum waits_for = s.waits_for;
   if (!waits_for && num && service->second.tables) waits_for = num;
+  const Deadline deadline = Deadline::after(is_new ? m.hints.remaining_ms : 0, now);
+  TimeBudget* budget = nullptr;
+  if (num && !waits_for) {
+    budget = service->second.apart ? &decoupled_budgets[num] : &inline_budget;
+    if (!budget->admits(deadline, s.inflight, node_.options.queue_delay_ns))
+      return not_now(delayed(admission_.behind(Verdict::delay, 0, now), num, deadline));
+  }
   const Decision admitted =
       admission_.command(Admission::asker(s.num), s.inflight, m.payload.size(), now, waits_for);
-  if (!admitted.accepted()) return not_now(admitted);
+  if (!admitted.accepted()) return not_now(delayed(admitted, num, deadline));
   s.order.accepted(m.id);
   ++s.inflight;
-  s.pending.add(m.id, {num, now, MethodName(method_of(m.payload.view()))});
+  s.pending.add(m.id, {num, now, MethodName(method_of(m.payload.view())), budget});
   s.last_command = now;
   if (node_.access.list() != nullptr && num && !tables::is_tool_call(m.payload.view())) {
     const bool is_write = !subscribes(service->second, method_of(m.payload.view())).value_or(false);
@@ -194,7 +210,13 @@ void Requests::command(Connection& c, Session& s, const wire::Request& m,
     const bool may_be_known = !is_new || m.id <= s.highest_evaluated;
     if (m.id > std::max(s.highest_request, s.highest_evaluated) + 1) s.last_after_gap = m.id;
     s.highest_evaluated = std::max(s.highest_evaluated, m.id);
-    return to_tables(s, {s.num, m.id, m.lowest_pending, num, m.payload, name}, user, may_be_known);
+    const bool may_shed = !may_be_known && !tables::is_tool_call(m.payload.view());
+    return to_tables(s, {.command = {s.num, m.id, m.lowest_pending, num, m.payload, name},
+                         .caller = Bytes::copy(s.key_name),
+                         .since = now,
+                         .may_be_known = may_be_known,
+                         .user = user,
+                         .deadline = may_shed ? deadline.at : Mono::never()});
   }
   s.last_logged = now;
   if (name == nullptr)
@@ -249,6 +271,7 @@ void Requests::query(Connection& c, const wire::Query& m, const Bytes& user, Mon
   item.user = user;
   item.min_index = m.min_index;
   item.watch = m.watch;
+  if (m.watch.id == 0) item.deadline = Deadline::after(m.watch.wait_ms, now).at;
   if (auto it = c.channels.find(m.channel); it != c.channels.end()) item.session = it->second->num;
   if (!m.cluster.is_zero() && m.cluster != node_.identity.cluster)
     return refuse(item, RAFTCS_ERR_WRONG_CLUSTER, 0,
@@ -282,7 +305,8 @@ void Requests::query(Connection& c, const wire::Query& m, const Bytes& user, Mon
   }
   if (service != node_.services.end() && (service->second.tables || service->second.apart))
     item.budget = service->second.num;
-  const Decision admitted = admission_.query(asker_of(item), m.payload.size(), now, item.budget);
+  const Decision admitted =
+      admit(item, service != node_.services.end() ? service->second.num : ServiceNum(), now);
   if (!admitted.accepted()) return refuse(item, RAFTCS_ERR_BUSY, admitted.retry_after_ms);
   item.since = now;
   if (asks_leader) return ask_leader(std::move(item), m.service, now);
@@ -291,6 +315,27 @@ void Requests::query(Connection& c, const wire::Query& m, const Bytes& user, Mon
     node_.out.apply.push_back(ApplyQueries{{std::move(item)}});
   else
     reads_.push_back(std::move(item));
+}
+
+// Services with a queue of their own shed their late queries there.
+Decision Requests::admit(const QueryItem& item, ServiceNum service, Mono now) {
+  const Deadline deadline{now, item.deadline};
+  const DurationNs target_ns = node_.options.queue_delay_ns;
+  if (!item.budget && !inline_budget.is_nearly_idle(target_ns) &&
+      !inline_budget.admits(deadline, admission_.queries_of(asker_of(item)), target_ns))
+    return delayed(admission_.query_is_delayed(), service, deadline);
+  const Decision decision = admission_.query(asker_of(item), item.payload.size(), now, item.budget);
+  if (!decision.accepted()) return delayed(decision, service, deadline);
+  if (!item.budget) ++inline_budget.queries;
+  return decision;
+}
+
+// The server cannot see whether a call that it refuses shortly before its deadline then fails.
+Decision Requests::delayed(Decision refusal, ServiceNum service, Deadline deadline) {
+  if (refusal.verdict != Verdict::rate && deadline.is_set() &&
+      deadline.at - deadline.since < 4 * kReplyMarginNs)
+    meter.were_late(service, 0);
+  return refusal;
 }
 
 bool Requests::is_fresh_enough(const wire::Query& m) const {
@@ -515,7 +560,10 @@ void Requests::answer_replies(std::vector<rsm::Reply>& replies) {
         error.status = r.app_code == rsm::kFailedAsDuplicate ? RAFTCS_ERR_ALREADY_EXISTS
                                                              : RAFTCS_ERR_PLUGIN_FAILED;
         error.retry_after_ms = wire::kNeverAgain;
-        error.text = r.data.str();
+        error.text = is_shed(r) ? kTooLateText : r.data.view();
+        if (!is_shed(r)) break;
+        error.status = RAFTCS_ERR_TIMED_OUT;  // BUSY would ask for this id again
+        error.index = r.index;
         break;
       case rsm::ReplyKind::in_doubt:
         continue;  // see report_in_doubt
@@ -554,8 +602,10 @@ void Requests::send_doubts() {
 // A command whose client has given up counts as failed. It may be the slowest of all.
 void Requests::session_ended(SessionNum session) {
   doubts_.erase(doubts_.lower_bound({session, {}}), doubts_.lower_bound({session.next(), {}}));
-  if (const Session* s = sessions_.find(session))
+  if (Session* s = sessions_.find(session)) {
     s->pending.for_each([this](const AdmittedCall& call) { meter.ended(call, {}); });
+    s->pending.clear();
+  }
   meter.flush();
 }
 
@@ -563,9 +613,10 @@ void Requests::session_ended(SessionNum session) {
 void Requests::lost_leadership() {
   doubts_.clear();
   sessions_.for_each([](Session& s) {
-    s.pending = {};
+    s.pending.clear();
     s.highest_evaluated = s.last_after_gap = {};  // the log now tells which of them have run
   });
+  decoupled_budgets.clear();
 }
 
 void Requests::answer_queries(std::vector<QueryDone>& queries) {
@@ -588,7 +639,7 @@ void Requests::answer_queries(std::vector<QueryDone>& queries) {
       q.result.status = clients_.too_large("the result", q.result.data.size());
     if (code != RAFTCS_ERR_BUSY)  // the client sends that one again
       meter.ended({q.item.service, q.item.since, MethodName(method_of(q.item.payload.view()))},
-                  ending_of(q.result));
+                  q.is_shed ? CallEnding{.is_query = true, .is_shed = true} : ending_of(q.result));
     Connection* conn = clients_.find(q.item.conn);
     if (conn == nullptr) continue;
     wire::QueryResponse m;
@@ -598,12 +649,14 @@ void Requests::answer_queries(std::vector<QueryDone>& queries) {
     m.app_code = q.result.app_code;
     m.result = q.result.status.is_ok() ? q.result.data : Bytes::copy(q.result.status.text());
     m.index = q.applied;
+    if (q.is_shed) m.retry_after_ms = wire::kNeverAgain;
     clients_.send(*conn, m);
   }
   meter.flush();
 }
 
 void Requests::settle(const QueryItem& item) {
+  if (!item.budget && inline_budget.queries > 0) --inline_budget.queries;
   admission_.answered(asker_of(item), item.payload.size(), item.since, node_.now, item.budget);
 }
 

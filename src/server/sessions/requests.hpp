@@ -17,6 +17,10 @@
 #include "server/sessions/revocation.hpp"
 #include "server/sessions/session_table.hpp"
 
+namespace raftcs::tables {
+struct Request;
+}  // namespace raftcs::tables
+
 namespace raftcs::server {
 
 class Opening;
@@ -44,7 +48,7 @@ class Requests {
                const std::shared_ptr<const rsm::CommandName>& name, const Bytes& user, Mono now);
   void query(Connection& c, const wire::Query& m, const Bytes& user, Mono now);
   // Takes the commands to table services, and those that must wait for such commands.
-  std::function<void(Session&, rsm::Command&&, const Bytes& user, bool may_be_known)> to_tables;
+  std::function<void(Session&, tables::Request&&)> to_tables;
   std::function<bool(ServiceNum)> is_importing;
   // Does the service's code declare the method as a subscription? nullopt: it is still loading.
   std::function<std::optional<bool>(const rsm::ServiceInfo&, std::string_view method)> subscribes;
@@ -89,6 +93,8 @@ class Requests {
   ReadRequests questions;
   Freshness freshness;  // bounds the staleness of the locally applied state
   CallMeter meter;
+  TimeBudget inline_budget;                            // of all services on the shared apply thread
+  std::map<ServiceNum, TimeBudget> decoupled_budgets;  // pending calls point into this
 
  private:
   static constexpr int kQuestionsPerTimeout = 4;  // read index retries per election timeout
@@ -98,6 +104,8 @@ class Requests {
     uint64_t ticket = 0;
   };
   void refuse_for_now(Connection& c, Session& s, const wire::RequestError& error, Verdict why);
+  Decision admit(const QueryItem& item, ServiceNum service, Mono now);
+  Decision delayed(Decision refusal, ServiceNum service, Deadline deadline);
   bool is_fresh_enough(const wire::Query& m) const;
   void ask_leader(QueryItem&& item, const std::string& service, Mono now);
   bool knows_services() const;

@@ -53,6 +53,7 @@ void SessionTable::erase(Session& s) {
 }
 
 void SessionTable::restore(const std::vector<rsm::SessionInfo>& sessions) {
+  for_each([](Session& s) { s.pending.clear(); });
   sessions_.clear();
   by_id_.clear();
   by_proof_.clear();

@@ -48,7 +48,7 @@ void TableQueries::add(QueryItem&& item, const store::SessionAliases& aliases) {
       .is_watched = item.watch.id != 0};
   if (call.is_watched) return watches_.add(std::move(item), std::move(call));
   scheduler_.add(++last_id_, query_flow_of(rsm::mix(item.session.value, item.conn), item.payload),
-                 std::move(call));
+                 std::move(call), {.since = item.since, .at = item.deadline});
   items_.emplace(last_id_, std::move(item));
 }
 
@@ -123,6 +123,11 @@ void TableQueries::step(const std::shared_ptr<tables::Code>& code, const tables:
     add_table_job(&node_.out.tables, service_, ProbeWorker{worker});
   if (!effects.dropped.empty())
     refuse(effects.dropped, {RAFTCS_ERR_BUSY, "the query's session ended while it was waiting"});
+  if (effects.late.empty()) return;
+  std::vector<QueryDone> answers;
+  answers.reserve(effects.late.size());
+  for (const tables::QueryId id : effects.late) answers.push_back(QueryDone::too_late(take(id)));
+  sessions_.requests.answer_queries(answers);
 }
 
 void TableQueries::refuse_waiting(const Status& why) {

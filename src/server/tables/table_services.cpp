@@ -24,9 +24,8 @@ TableServices::TableServices(NodeState& node, Clients& clients, Sessions& sessio
       clock_(node, sessions.proposals),
       leadership_(node),
       audit_(node, clients.audit) {
-  sessions_.requests.to_tables = [this](Session& session, rsm::Command&& call, const Bytes& user,
-                                        bool may_be_known) {
-    command(session, std::move(call), user, may_be_known);
+  sessions_.requests.to_tables = [this](Session& session, tables::Request&& request) {
+    command(session, std::move(request));
   };
   sessions_.requests.is_importing = [this](ServiceNum num) {
     const TableService* service = find(num);
@@ -242,16 +241,11 @@ void TableServices::lost_leadership() {
 
 // --- commands -----------------------------------------------------------------------------------
 
-void TableServices::command(Session& session, rsm::Command&& call, const Bytes& user,
-                            bool may_be_known) {
+void TableServices::command(Session& session, tables::Request&& request) {
   SessionOrder& order = orders_[session.num];
   RCS_CHECK(order.service == session.waits_for);
-  if (!order.service) order.service = session.waits_for = call.service;
-  order.held.push_back({.command = std::move(call),
-                        .caller = Bytes::copy(session.key_name),
-                        .since = node_.now,
-                        .may_be_known = may_be_known,
-                        .user = user});
+  if (!order.service) order.service = session.waits_for = request.command.service;
+  order.held.push_back(std::move(request));
   release(session);
 }
 

@@ -71,7 +71,7 @@ class TableServices {
   void wake_all();
   std::optional<Mono> idle_until(ServiceNum service) const;
   void set_tables(ServiceNum service, tables::Pinned applied);
-  void command(Session& session, rsm::Command&& command, const Bytes& user, bool may_be_known);
+  void command(Session& session, tables::Request&& request);
   void release(Session& session);
   void settle(const SessionOrder& order, const tables::Request& request);
   void session_ended(SessionNum session);

@@ -24,6 +24,7 @@ namespace {
 
 constexpr uint64_t kProposedBytesMax = 32 << 20;  // also bounds the worker's overlay
 constexpr size_t kWindowFirst = 16;
+constexpr DurationNs kShedPauseMaxNs = kReplyMarginNs / 4;
 constexpr DurationNs kFullForNs = 250 * kNsPerMs;  // then a push to the session is tried again
 // Cluster time can stand still, and the time of day can jump.
 constexpr int64_t kTimerWaitMaxMs = 1000;
@@ -139,12 +140,17 @@ void Evaluator::batch_done(BatchResult&& done, Mono now) {
   RCS_CHECK(stage_ == BatchStage::running && done.results.size() <= batch_.size() &&
             done.culprit.value_or(0) < batch_.size());
   if (done.loss != BatchResult::Loss::none) return worker_lost(done, now);
-  if (!RCS_MUTANT("T8"))
+  if (batch_.front().is_shed)
+    checks_deadlines_after_ = now + std::min(4 * (now - deadlines_checked_at_), kShedPauseMaxNs);
+  else if (!RCS_MUTANT("T8"))
     waiting_.charge(std::span(batch_).first(done.results.size()), now - running_since_);
   if (phase_ == Phase::broken) return end_batch(0);
   effects_.proposals.reserve(effects_.proposals.size() + done.results.size());
   size_t count = 0;
   for (CallResult& result : done.results) {
+    if (batch_[count].is_shed && batch_[count].runs())
+      result = {
+          .has_failed = true, .app_code = rsm::kFailedAsLate, .reply = Bytes::copy("too late")};
     if (result.awaits_index && indexes_.next_to_build() != nullptr) {
       batch_[count].awaited_catalog = catalog_version_;
       break;
@@ -196,6 +202,7 @@ void Evaluator::put_back(Item&& item) {
   if (item.flow == kNodeFlow) return;  // step() finds it again
   if (!item.is_task() && !sessions_.is_open(item.session())) return;
   item.result = rsm::Transaction::Result::replied;
+  item.is_shed = false;
   waiting_.put_back(std::move(item));
 }
 
@@ -206,7 +213,7 @@ void Evaluator::propose(Item&& item, CallResult&& result) {
   quota_.proposed(result);
   if (result.has_failed) item.result = rsm::Transaction::Result::failed;
   const bool is_refused_task = item.is_task() && item.app_code != 0;
-  if (result.is_logged())
+  if (result.is_logged() && !item.is_shed)
     (is_refused_task ? effects_.refusals : effects_.log).push_back(result.log_text());
   rsm::Transaction& made = effects_.proposals.emplace_back();
   made.service = service_;
@@ -221,6 +228,8 @@ void Evaluator::propose(Item&& item, CallResult&& result) {
     });
   if (!item.is_task()) {
     made.set_command(item.request.command);
+    // The lookup has found its key unused. Below level 9, even a failure would take a key's place.
+    if (item.is_shed && item.runs()) made.command.name = nullptr;
     if (made.command.name != nullptr)
       if (auto key = key_in_first_order(tables_->tree(), item.request.command))
         made.command.name = std::move(key);
@@ -469,6 +478,7 @@ void Evaluator::choose_batch(const Conditions& conditions) {
   // Once a session has had any effect, its end hook must run, and there is no room to keep that.
   const bool is_closed = exceeds_hook_limit(owed_hooks_.failing + owed_hooks_.waiting);
   const bool is_importing = import_.stage != store::ImportStage::done;
+  const bool may_shed = has_worker && !push_retry_ && !is_importing;
   const auto is_refused = [&](const Item& item) {
     if (is_importing) return !item.is_task() && !item.is_tool();
     return is_closed && is_from_unseen_session(item);
@@ -478,7 +488,8 @@ void Evaluator::choose_batch(const Conditions& conditions) {
     if (running_alone.contains(item.session())) return Pick::skip_flow;
     if (item.awaited_catalog == catalog_version_) return Pick::skip_flow;
     if (item.is_tool()) return proposed_.empty() ? Pick::take_alone : Pick::stop;
-    if (!has_worker) return Pick::skip_flow;
+    if (!has_worker || (may_shed && item.request.deadline <= deadlines_checked_at_))
+      return Pick::skip_flow;
     if (is_refused(item)) return Pick::take;
     if (item.flow == kHookFlow && item.is_start_hook() && exceeds_hook_limit(owed_hooks_.failing))
       return Pick::skip_flow;
@@ -488,7 +499,8 @@ void Evaluator::choose_batch(const Conditions& conditions) {
     return item.crashes != 0 ? Pick::take_alone : Pick::take;
   };
   const size_t calls_max = std::min(window_ - proposed_.size(), kBatchCallsMax);
-  batch_ = waiting_.take_batch(calls_max, choose);
+  if (!may_shed || !choose_late_calls(calls_max, conditions.now))
+    batch_ = waiting_.take_batch(calls_max, choose);
   if (batch_.empty() && push_retry_) {  // that call cannot run now, and must not stop the others
     push_retry_.reset();
     batch_ = waiting_.take_batch(calls_max, choose);
@@ -501,6 +513,16 @@ void Evaluator::choose_batch(const Conditions& conditions) {
     start_lookup();
   else
     start_batch(conditions);
+}
+
+// They fail through the log, which answers a duplicate as such, and keeps a resent one from running
+// out of order. They get a batch of their own, so that their callers wait for no method.
+bool Evaluator::choose_late_calls(size_t calls_max, Mono now) {
+  // More calls become late during each such batch. Most of the time must be left for the others.
+  if (now > checks_deadlines_after_) deadlines_checked_at_ = now;
+  batch_ = waiting_.commands.take_late(deadlines_checked_at_, calls_max);
+  for (Item& item : batch_) item.is_shed = true;
+  return !batch_.empty();
 }
 
 bool Evaluator::needs_lookup(const Item& item) const {
@@ -549,11 +571,12 @@ void Evaluator::start_batch(const Conditions& conditions) {
     batch.full_sessions.push_back(aliases_.in_service(session));
   batch.calls.reserve(batch_.size());
   for (const Item& item : batch_) {
-    const Call::Kind kind = item.runs() ? Call::Kind::command : Call::Kind::duplicate;
+    const Call::Kind kind =
+        item.runs() && !item.is_shed ? Call::Kind::command : Call::Kind::duplicate;
     batch.calls.push_back({.kind = item.is_task() ? Call::Kind::task : kind,
                            .session = aliases_.in_service(item.session()),
                            .caller = item.request.caller,
-                           .payload = item.request.command.payload,
+                           .payload = item.is_shed ? Bytes() : item.request.command.payload,
                            .failure = item.failure,
                            .fingerprint = fingerprint_of(item.request.command),
                            .user = item.request.user});

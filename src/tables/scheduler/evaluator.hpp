@@ -35,6 +35,7 @@ struct Request {
   Mono since{};
   bool may_be_known = false;  // it may have been sent before
   Bytes user{};               // empty: the caller
+  Mono deadline = Mono::never();
 };
 
 constexpr std::string_view kTooManyHooksText =
@@ -118,9 +119,11 @@ class Evaluator {
     uint64_t proposed_bytes = 0;
     int32_t app_code = 0;          // as proposed
     uint64_t awaited_catalog = 0;  // it needs an index that this version of `indexes_` is building
+    bool is_shed = false;          // it passes through the worker without running, and then fails
 
     SessionNum session() const { return request.command.session; }
     size_t payload_bytes() const { return request.command.payload.size(); }
+    Deadline deadline() const { return {.since = request.since, .at = request.deadline}; }
     bool runs() const { return result != rsm::Transaction::Result::not_run; }
     bool is_task() const { return !session(); }
     bool is_start_hook() const {
@@ -158,6 +161,7 @@ class Evaluator {
   void queue_tasks(const Conditions& conditions);
   void fail_waiting(const std::string& reason);
   void choose_batch(const Conditions& conditions);
+  bool choose_late_calls(size_t calls_max, Mono now);
   bool can_run_methods(const Conditions& conditions) const;
   bool needs_lookup(const Item& item) const;
   void start_lookup();
@@ -189,6 +193,7 @@ class Evaluator {
   std::vector<Item> batch_;
   BatchStage stage_ = BatchStage::none;
   Mono running_since_;
+  Mono deadlines_checked_at_, checks_deadlines_after_;
   std::deque<Item> proposed_;
   size_t undecided_ = 0;  // the transactions that the log has yet to report
   uint64_t proposed_bytes_ = 0;

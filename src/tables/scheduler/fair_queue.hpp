@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "base/check.hpp"
+#include "base/deadline.hpp"
 #include "tables/types/batch.hpp"
 
 namespace raftcs::tables {
@@ -67,6 +68,21 @@ class FairQueue {
     std::vector<Item> taken;
     for (Flow* flow : listed_)
       while (!flow->items.empty() && is_wanted(flow->items.front())) taken.push_back(pop(*flow));
+    return taken;
+  }
+
+  // Removes and returns the first calls of each flow, as long as their `deadline()` is too near.
+  // The only waiting call delays no other, so it has all of its time.
+  std::vector<Item> take_late(Mono now, size_t calls_max) {
+    std::vector<Item> taken;
+    for (Flow* flow : listed_) {
+      while (!flow->items.empty() && taken.size() < calls_max) {
+        const Deadline deadline = flow->items.front().deadline();
+        const bool is_alone = size_ == 1 && taken.empty();
+        if (is_alone ? now < deadline.at : !deadline.is_too_late(now, flow->call_ns)) break;
+        taken.push_back(pop(*flow));
+      }
+    }
     return taken;
   }
 

@@ -25,10 +25,10 @@ QueryScheduler::QueryScheduler(const Limits& limits, size_t workers_max, HasCall
 
 // --- events -------------------------------------------------------------------------------------
 
-void QueryScheduler::add(QueryId id, FlowId flow, Call call) {
+void QueryScheduler::add(QueryId id, FlowId flow, Call call, Deadline deadline) {
   call.kind = Call::Kind::query;
   call.fingerprint = rsm::hash64(0, call.payload.data(), call.payload.size());
-  waiting_.push({.flow = flow, .id = id, .call = std::move(call)});
+  waiting_.push({.flow = flow, .id = id, .call = std::move(call), .due = deadline});
 }
 
 std::vector<QueryId> QueryScheduler::take_waiting() {
@@ -184,6 +184,8 @@ bool QueryScheduler::must_leave_last_worker(FlowId flow, Mono now) const {
 void QueryScheduler::start_batch(WorkerId worker, const Conditions& conditions, Effects* effects) {
   for (const Item& item : waiting_.take_while([this](const Item& i) { return !has_caller_(i.id); }))
     effects->dropped.push_back(item.id);
+  for (const Item& item : waiting_.take_late(conditions.now, SIZE_MAX))
+    effects->late.push_back(item.id);
   std::vector<Item> items = waiting_.take_batch(kBatchCallsMax, [&](const Item& item) {
     if (slots_.size() > 1 && must_leave_last_worker(item.flow, conditions.now))
       return Pick::skip_flow;

@@ -41,12 +41,13 @@ class QueryScheduler {
     std::vector<BatchJob> jobs;
     std::vector<WorkerId> probes;  // which call are these running? See probed()
     std::vector<QueryId> dropped;  // their callers are gone
+    std::vector<QueryId> late;     // they could not finish before their deadlines
   };
   using HasCaller = std::function<bool(QueryId)>;
 
   QueryScheduler(const Limits& limits, size_t workers_max, HasCaller has_caller);
 
-  void add(QueryId id, FlowId flow, Call call);
+  void add(QueryId id, FlowId flow, Call call, Deadline deadline = {});
   std::vector<Answer> job_done(WorkerId worker, BatchResult&& done, Mono now);
   void probed(WorkerId worker, std::optional<size_t> running_call, Mono now);
   std::vector<QueryId> take_waiting();
@@ -60,7 +61,9 @@ class QueryScheduler {
     FlowId flow = 0;
     QueryId id = 0;
     Call call{};
+    Deadline due{};
     uint8_t crashes = 0;
+    Deadline deadline() const { return due; }
     size_t payload_bytes() const { return call.payload.size(); }
   };
   struct Running {

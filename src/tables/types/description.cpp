@@ -94,11 +94,15 @@ std::string describe(const Definition& definition, std::string_view type_id,
   std::string reply;
   Out out(&reply);
   const bool takes_names = cluster_level >= rsm::kLevelArgumentNames;
-  out.array(2).text("raftcs.methods/1").map(size_t{3} + !definition.doc.empty() + takes_names);
+  const bool sheds = cluster_level >= rsm::kLevelDeadlines;
+  out.array(2)
+      .text("raftcs.methods/1")
+      .map(size_t{3} + !definition.doc.empty() + takes_names + sheds);
   out.text("type").text(type_id).text("version").natural(1).text("methods").array(methods.size());
   for (const Method* method : methods) describe_method(*method, &out);
   if (!definition.doc.empty()) out.text("doc").text(definition.doc);
   if (takes_names) out.text("takes_names").boolean(true);
+  if (sheds) out.text("sheds_late_calls").boolean(true);
   return reply;
 }
 

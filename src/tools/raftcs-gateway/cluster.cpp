@@ -65,16 +65,21 @@ void Cluster::ask(std::string service, Message message, std::string name, Done d
   const auto request = std::make_shared<Request>(
       Request{std::move(service), std::move(message), std::move(name), std::move(done),
               std::min(deadline, Clock::now() + timeout_)});
-  if (queue == queues_.end()) return send(request);
+  if (queue == queues_.end() || !queue->second.needs_window) return send(request);
   queue->second.waiting.push_back(request);
   send_waiting(queue->second);
 }
 
-void Cluster::isolate(const std::string& service) {
-  if (queues_.contains(service) || queues_.size() >= kIsolatedServicesMax) return;
+void Cluster::isolate(const std::string& service, bool sheds_late_calls) {
+  if (const auto known = queues_.find(service); known != queues_.end()) {
+    known->second.needs_window = !sheds_late_calls;
+    return;
+  }
+  if (queues_.size() >= kIsolatedServicesMax) return;
   try {
     ServiceQueue queue{.client = raftcs::Client(config_, pump_),
-                       .window = CommandWindow(timeout_ / 10)};
+                       .window = CommandWindow(timeout_ / 10),
+                       .needs_window = !sheds_late_calls};
     queue.client.open();
     queues_.emplace(service, std::move(queue));
   } catch (const raftcs::Error& error) {

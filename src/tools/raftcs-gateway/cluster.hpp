@@ -40,8 +40,9 @@ class Cluster {
            Clock::time_point deadline = Clock::time_point::max());
 
   // Gives the commands of this table service a session of their own. In a shared one, commands
-  // for other services would wait behind them.
-  void isolate(const std::string& service);
+  // for other services would wait behind them. Unless the service sheds late calls itself, the
+  // gateway does.
+  void isolate(const std::string& service, bool sheds_late_calls);
 
   // Opens its session at the first use. Throws raftcs::Error.
   WatchClient& watch_client() {
@@ -75,6 +76,7 @@ class Cluster {
   struct ServiceQueue {
     raftcs::Client client;
     CommandWindow window;
+    bool needs_window = true;
     std::deque<RequestPointer> waiting{};
   };
 

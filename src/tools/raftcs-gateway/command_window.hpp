@@ -1,7 +1,8 @@
 // command_window.hpp: how many commands the gateway has in flight to one table service.
 //
-// A command that was sent runs even after its request has timed out. So the service gets only what
-// it can finish soon, and the rest waits in the gateway, where it can still be refused.
+// Up to release 0.6, a command that was sent runs even after its request has timed out. So the
+// service gets only what it can finish soon, and the rest waits in the gateway, where it can still
+// be refused.
 #pragma once
 
 #include <algorithm>

@@ -174,7 +174,7 @@ void Gateway::run(const Accepted& request, std::string_view body, Done done) {
     case Action::methods:
     case Action::openapi:
     case Action::invoke:
-      return run_method_call(cluster_, request, body, std::move(done));
+      return run_method_call(cluster_, descriptions_, request, body, std::move(done));
     default:
       return run_kv(request, body, std::move(done));
   }

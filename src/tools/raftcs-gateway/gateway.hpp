@@ -14,6 +14,7 @@
 
 #include "raftcs-gateway/cluster.hpp"
 #include "raftcs-gateway/connection_limiter.hpp"
+#include "raftcs-gateway/descriptions.hpp"
 #include "raftcs-gateway/message.hpp"
 #include "raftcs-gateway/routing.hpp"
 #include "raftcs-gateway/subscription.hpp"
@@ -72,6 +73,7 @@ class Gateway {
   void run_sql(const Accepted& request, std::string_view body, Done done);
 
   Cluster& cluster_;
+  Descriptions descriptions_{cluster_};
   std::optional<Tokens> tokens_;
   const std::vector<std::string> names_;
   const bool vouches_;

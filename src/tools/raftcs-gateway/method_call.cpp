@@ -3,7 +3,6 @@
 
 #include <functional>
 #include <memory>
-#include <optional>
 #include <string>
 #include <utility>
 
@@ -31,9 +30,14 @@ class MethodCall : public std::enable_shared_from_this<MethodCall> {
   MethodCall(Cluster& cluster, Accepted request, std::string_view body, Gateway::Done done)
       : cluster_(cluster), request_(std::move(request)), body_(body), done_(std::move(done)) {}
 
-  void begin() {
-    send({.payload = std::string(tools::kDescribeQuery), .is_query = true},
-         &MethodCall::on_description);
+  void begin(Descriptions& descriptions) {
+    Message query;
+    query.bounds = request_.route.bounds;
+    query.user = request_.user;
+    descriptions.fetch(request_.route.service,
+                       {.query = std::move(query),
+                        .deadline = deadline_,
+                        .done = std::bind_front(&MethodCall::on_description, shared_from_this())});
   }
 
  private:
@@ -55,9 +59,9 @@ class MethodCall : public std::enable_shared_from_this<MethodCall> {
     return description_->methods.empty() || description_->methods.front().applies_defaults;
   }
 
-  void on_description(const Reply& reply) {
+  void on_description(const Reply& reply, const Descriptions::Description& description) {
     if (reply.status != RAFTCS_OK) return fail_unsent(reply);
-    description_ = tools::parse_description(reply.app_code, reply.data);
+    description_ = description;
     if (!description_)
       return done_(
           problem(404, "The service does not describe its methods. Use /v1/call or /v1/query."));
@@ -97,7 +101,8 @@ class MethodCall : public std::enable_shared_from_this<MethodCall> {
     } catch (const tools::WrongArguments& wrong) {
       return refuse_mismatch(400, wrong.what(), tools::kWrongArguments);
     }
-    if (!method_->is_query && is_table_service()) cluster_.isolate(route.service);
+    if (!method_->is_query && is_table_service())
+      cluster_.isolate(route.service, description_->document.contains("sheds_late_calls"));
     repetition_ = repetition_of(message, request_.command_name);
     send(std::move(message), &MethodCall::on_result);
   }
@@ -143,7 +148,7 @@ class MethodCall : public std::enable_shared_from_this<MethodCall> {
   std::string body_;
   const Gateway::Done done_;
   const Cluster::Clock::time_point deadline_ = Cluster::Clock::now() + cluster_.timeout();
-  std::optional<tools::ServiceDescription> description_;
+  Descriptions::Description description_;
   const tools::ServiceMethod* method_ = nullptr;
   Repetition repetition_ = Repetition::harmless;
   Answer refusal_;  // the response if the idempotency key is unused
@@ -163,9 +168,9 @@ std::string no_such_method_text(const std::string& service) {
   return "No such method. GET /v1/services/" + service + " lists them.";
 }
 
-void run_method_call(Cluster& cluster, const Accepted& request, std::string_view body,
-                     Gateway::Done done) {
-  std::make_shared<MethodCall>(cluster, request, body, std::move(done))->begin();
+void run_method_call(Cluster& cluster, Descriptions& descriptions, const Accepted& request,
+                     std::string_view body, Gateway::Done done) {
+  std::make_shared<MethodCall>(cluster, request, body, std::move(done))->begin(descriptions);
 }
 
 }  // namespace gateway

@@ -8,8 +8,8 @@
 namespace gateway {
 
 // Queries the description each time, because a service can be upgraded or replaced.
-void run_method_call(Cluster& cluster, const Accepted& request, std::string_view body,
-                     Gateway::Done done);
+void run_method_call(Cluster& cluster, Descriptions& descriptions, const Accepted& request,
+                     std::string_view body, Gateway::Done done);
 
 // Requires: the reply has an app code.
 Answer method_refusal(const Reply& reply, Repetition repetition);

@@ -122,8 +122,9 @@ Answer failure(const Reply& reply, Repetition repetition) {
   if (!is_late && raftcs_status_is_retriable(reply.status) == 0)
     return problem(status_of_refusal(reply.status), sentence);
   // This attempt was not applied, but an earlier one with the same idempotency key may have been.
+  // Only a refusal with an index comes from the log, which has looked for the key.
   Answer answer =
-      repetition == Repetition::named
+      repetition == Repetition::named && reply.index == 0
           ? problem(504, sentence + "." + advice_of(repetition), "unknown")
           : problem(503, sentence + ". The request was not applied: send it again.", "not_applied");
   const int64_t pause_s = (reply.retry_after_ms + kMsPerSecond - 1) / kMsPerSecond;

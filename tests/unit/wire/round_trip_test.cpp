@@ -93,6 +93,8 @@ M any_message() {
   Fields<M>::walk(filler, m);
   if constexpr (requires { Fields<M>::kMore; })
     if (any<bool>()) Fields<M>::walk_more(filler, m);
+  if constexpr (requires { Fields<M>::kLast; })
+    if (any<bool>()) Fields<M>::walk_last(filler, m);
   if constexpr (requires { m.lowest_pending; })
     m.lowest_pending = std::min(m.lowest_pending, m.id);
   return m;

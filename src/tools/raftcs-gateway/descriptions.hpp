@@ -1,0 +1,42 @@
+// descriptions.hpp: fetches the descriptions of services for many requests at a time.
+//
+// A request gets the answer to a query that was sent after it arrived, so it sees every earlier
+// deployment. Each service has one such query in flight, however many requests wait.
+//
+// Threads: the one that runs the loop.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "common/methods.hpp"
+#include "raftcs-gateway/cluster.hpp"
+
+namespace gateway {
+
+class Descriptions {
+ public:
+  using Description = std::shared_ptr<const tools::ServiceDescription>;  // null: it is not typed
+  struct Request {
+    Message query;  // only its user and its bounds count
+    Cluster::Clock::time_point deadline;
+    std::function<void(const Reply&, const Description&)> done;
+  };
+
+  explicit Descriptions(Cluster& cluster) : cluster_(cluster) {}
+  void fetch(const std::string& service, Request request);
+
+ private:
+  void ask(const std::string& service);
+  void answered(const std::string& service, size_t askers, const Reply& reply);
+  Description parse(const Reply& reply);
+
+  Cluster& cluster_;
+  std::map<std::string, std::deque<Request>> waiting_;      // by service; none is empty
+  std::map<std::string, Description, std::less<>> parsed_;  // by reply
+};
+
+}  // namespace gateway

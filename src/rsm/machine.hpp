@@ -294,7 +294,7 @@ struct SessionInfo {
   PushId acked_push;          // everything up to here is acknowledged
   uint64_t replies_cached = 0;
   Capabilities capabilities;
-  std::set<std::string> writes_to{};  // see NoteWriter
+  std::map<ServiceNum, std::string> writes_to{};  // see NoteWriter
 };
 struct SilentSession {
   SessionNum num;

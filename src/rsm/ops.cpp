@@ -31,7 +31,7 @@
 //  26 SetQuota        mode(u8) fixed_bytes
 //  27 SetMemoryLimit  member bytes
 //  28 CreateService   name type apply_version id head next_session, of an imported table service
-//  29 NoteWriter      session service_name
+//  29 NoteWriter      session service name
 //
 //  In the work of a service apart only:
 // 200 MeetSessions    are_all(u8) count (session connected(u8) pushes count (name value)*)*
@@ -213,7 +213,8 @@ Kind body_of(const TakeOver& op, ByteWriter* out) {
 }
 Kind body_of(const NoteWriter& op, ByteWriter* out) {
   out->varint(op.session.value);
-  out->text(op.service);
+  out->varint(op.service.value);
+  out->text(op.name);
   return Kind::note_writer;
 }
 Kind body_of(const RaiseLevel& op, ByteWriter* out) {
@@ -508,7 +509,7 @@ bool decode(Kind kind, Bytes body, Op* op) {
       break;
     }
     case Kind::note_writer:
-      *op = NoteWriter{SessionNum(in.varint()), in.text()};
+      *op = NoteWriter{SessionNum(in.varint()), ServiceNum(in.varint()), in.text()};
       break;
     case Kind::raise_level:
       *op = RaiseLevel{get_u32(&in, &ok)};

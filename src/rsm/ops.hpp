@@ -120,7 +120,8 @@ struct TakeOver {
 // tell whether the session may hold something that its key no longer allows.
 struct NoteWriter {
   SessionNum session;
-  std::string service;
+  ServiceNum service;
+  std::string name;  // of the service at that time
 };
 
 // The leader's cluster time has reached the earliest timer of some service. Which timers run is

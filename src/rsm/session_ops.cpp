@@ -180,7 +180,7 @@ Status Applier::on(const TakeOver& op, uint64_t* outcome) {
 Status Applier::on(const NoteWriter& op, uint64_t* outcome) {
   Session* session = s_.sessions.find(op.session);
   if (session == nullptr || s_.level < kLevelPermissions) return Status::ok();
-  if (session->writes_to.insert(op.service).second) out_->writers.push_back(op);
+  if (session->writes_to.emplace(op.service, op.name).second) out_->writers.push_back(op);
   *outcome = session->writes_to.size();
   return Status::ok();
 }

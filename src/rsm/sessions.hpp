@@ -49,7 +49,7 @@ struct Session {
   // The highest request when the holder last changed. A lower one that has no reply was refused or
   // given up, and a process that resumes the session must not run it out of order (X11).
   RequestId overtaken_below{};
-  std::set<std::string> writes_to{};  // see NoteWriter
+  std::map<ServiceNum, std::string> writes_to{};  // see NoteWriter
 
   PushId last_push() const { return acked_push + pushes.size(); }
   bool silent_at(LogTime now) const;

@@ -295,7 +295,10 @@ void encode(const Session& session, uint32_t version, ByteWriter* out) {
   out->varint(session.refused.last.value);
   if (version < 9) return;
   out->varint(session.writes_to.size());
-  for (const std::string& service : session.writes_to) out->text(service);
+  for (const auto& [service, name] : session.writes_to) {
+    out->varint(service.value);
+    out->text(name);
+  }
 }
 
 std::unique_ptr<Session> decode_session(ChunkReader* in, const SnapshotHead& head) {
@@ -332,7 +335,7 @@ std::unique_ptr<Session> decode_session(ChunkReader* in, const SnapshotHead& hea
   if (in->ok()) get_pushes(in, head, session.get());
   if (in->version() >= 8) session->refused = get_refused(in);
   for (uint64_t n = in->version() >= 9 ? in->varint() : 0; n > 0 && in->ok(); --n)
-    session->writes_to.insert(in->blob().str());
+    session->writes_to.insert({ServiceNum(in->varint()), in->blob().str()});
   if (in->ok() && session->num >= head.next_session) in->fail("a session's number is invalid");
   return in->ok() ? std::move(session) : nullptr;
 }

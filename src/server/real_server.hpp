@@ -66,6 +66,9 @@ class RealServer final : public Server {
   }
   std::shared_ptr<LocalQueries> local_queries() const override { return board_; }
   Status reload() override {
+    // This fails if a path has stayed relative, and the working directory has changed.
+    for (const std::string* path : {&options_.security.key, &options_.security.allow})
+      if (!path->empty() && !path->starts_with('/')) RCS_TRY(fs_->exists(*path).status());
     RCS_ASSIGN(security, read_security(options_));
     warn_of(security);
     outbox_.post([&](Handed& o) { o.security = std::move(security); });

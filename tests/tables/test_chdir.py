@@ -88,6 +88,21 @@ assert list(os.walk('other')) == before'''
         unprivileged = ['setpriv', '--bounding-set=-all', '--inh-caps=-all'] * (os.geteuid() == 0)
         subprocess.run([*unprivileged, sys.executable, '-c', script], check=True, timeout=120)
 
+    def test_keys_below_a_closed_directory_are_never_exchanged(self) -> None:
+        os.chdir('elsewhere')
+        self.assertEqual(support.cli('keygen', 'node').returncode, 0)
+        Path('allow').write_text(f'{Path("node.pub").read_text().strip()} node peer,admin\n')
+        shutil.copytree('.', 'other')
+        self.addCleanup(self.home.chmod, 0o700)
+        self.home.chmod(0)
+        settings = SETTINGS | KEYS | {'security.allow': 'allow', 'server.plugins': ''}
+        script = f'''import os, unittest, raftcs
+with raftcs.Server({settings}) as node:
+    os.chdir('other')
+    unittest.TestCase().assertRaisesRegex(Exception, 'has left its working', node.reload)'''
+        unprivileged = ['setpriv', '--bounding-set=-all', '--inh-caps=-all'] * (os.geteuid() == 0)
+        subprocess.run([*unprivileged, sys.executable, '-c', script], check=True, timeout=120)
+
     def start_with_keys(self) -> raftcs.Server:
         self.assertEqual(support.cli('keygen', 'node').returncode, 0)
         Path('allow').write_text(f'{Path("node.pub").read_text().strip()} node peer,admin,write\n')

@@ -204,9 +204,10 @@ class Keys(Scene):
                 self.cluster.must('snapshot')
             kv.Kv(self.connect(key)).put(f'here/{key}', '', bound=True)
         self.edit({'early': 'early read', 'late': 'late write:news', 'kept': 'kept write:kv'})
+        self.cluster.must('service', 'rename', 'kv', 'vault')
         self.cluster.servers[1].kill()
         self.cluster.servers[1].start()
-        store = kv.Kv(self.root)
+        store = kv.Kv(self.root, 'vault')
         wait_until(lambda: [key for key, _ in store.scan('here/', prefix=True)] == [b'here/kept'],
                    'the ends of the sessions')
 

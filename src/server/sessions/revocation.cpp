@@ -59,17 +59,21 @@ void Revocation::admitted(Session& s, const rsm::ServiceInfo& service, Session::
   use.has_vouched = use.has_vouched || how.has_vouched;
   if (how.has_written && node_.cluster_level >= rsm::kLevelPermissions &&
       std::exchange(use.noted_in, node_.view.term) != node_.view.term &&
-      !s.writes_to.contains(service.name))
-    proposals_.add(rsm::NoteWriter{.session = s.num, .service = service.name});
+      !s.writes_to.contains(service.num))
+    proposals_.add(rsm::NoteWriter{.session = s.num, .service = service.num, .name = service.name});
 }
 
 // The list may have changed while this node was down or did not lead.
 bool Revocation::admit_binding(Session& s, const CurveKey& key) {
   if (node_.access.name_of(key) != s.key_name) return !s.is_revoked;
-  for (const std::string& service : s.writes_to)
-    if (!s.is_revoked && node_.services.contains(service) &&
-        !node_.access.has(key, config::Role::write, service))
-      end(s, "may no longer write to service '" + service + "'");
+  for (const auto& [num, former_name] : s.writes_to) {
+    const auto service = node_.services.find(senders_[num].name);
+    if (s.is_revoked || service == node_.services.end() || service->second.num != num) continue;
+    // A rename alone revokes nothing.
+    if (!node_.access.has(key, config::Role::write, service->first) &&
+        !node_.access.has(key, config::Role::write, former_name))
+      end(s, "may no longer write to service '" + service->first + "'");
+  }
   return !s.is_revoked;
 }
 

@@ -35,10 +35,10 @@ struct Session {
     bool has_vouched = false;
     Term noted_in{};  // when this node has proposed an rsm::NoteWriter
   };
-  std::map<ServiceNum, Use> uses;   // its commands and pushes on this node, if keys are required
-  Term opened_here_in;              // `uses` is complete while this term lasts
-  std::set<std::string> writes_to;  // services, as the log has noted them
-  bool is_revoked = false;          // it cannot be bound again, and so expires
+  std::map<ServiceNum, Use> uses;  // its commands and pushes on this node, if keys are required
+  Term opened_here_in;             // `uses` is complete while this term lasts
+  std::map<ServiceNum, std::string> writes_to;  // services, as the log has noted them
+  bool is_revoked = false;                      // it cannot be bound again, and so expires
 
   bool bound = false;
   net::ConnId conn = 0;

@@ -87,7 +87,7 @@ void Sessions::applied(ApplyDone& done, Mono now) {
   revocation.applied(done.output);
   for (const auto& started : done.output.sessions_started) opening.started(started, now);
   for (const auto& writer : done.output.writers)
-    if (Session* s = table.find(writer.session)) s->writes_to.insert(writer.service);
+    if (Session* s = table.find(writer.session)) s->writes_to.emplace(writer.service, writer.name);
   for (const auto& taken : done.output.takeovers) opening.taken(taken, now);
   requests.answer_replies(done.output.replies);
   for (auto& push : done.output.pushes) pushes.deliver(push);

@@ -29,7 +29,7 @@ std::vector<Op> all_kinds() {
           RaiseLevel{2},
           SetQuota{{QuotaMode::fixed, 1 << 30}},
           SetMemoryLimit{NodeId(2), 1 << 20},
-          NoteWriter{SessionNum(3), "kv"},
+          NoteWriter{SessionNum(3), ServiceNum(1), "kv"},
           DropService{ServiceNum(300)},
           RenameService{ServiceNum(2), "other"},
           CreateService{"alone", "org.test.scribe", 1, true},

@@ -168,6 +168,7 @@ constexpr int32_t kNoSuchMethod = 1'000'001, kWrongArguments = 1'000'002;
 // The code of a failed transaction that would have violated a unique index.
 constexpr int32_t kFailedAsDuplicate = 1;
 constexpr int32_t kFailedAsLate = 2;  // it has not run, because its deadline was near
+constexpr int32_t kFailedAsLateCopy = 3;  // likewise, while another with its idempotency key waits
 // Members tell the levels that they know as the versions of this type.
 constexpr const char* kLevelType = "raftcs.level";
 

@@ -84,6 +84,49 @@ class Overload(unittest.TestCase):
             patient.work(0, 0)
             self.assertFalse(shed.intersection(patient.done()), name)
 
+    def test_a_backlog_with_time_to_spare_delays_no_other_service(self):
+        plain = self.service('plain')
+        for _ in range(3):
+            plain.work(0, 100)
+        list(self.pool.map(plain.work, range(20), [100] * 20))
+        self.assertEqual(self.cluster.status(1)['counters']['refused']['commands']['delay'], 0)
+
+    def test_one_slow_command_sheds_no_quick_ones(self):
+        tables, gate = self.service('tables', 12_000), Path(self.cluster.folder, 'gate')
+        self.pool.submit(tables.hold, str(gate))
+        support.wait_until(gate.exists, 'the slow command')
+        quick = self.pool.map(tables.work, range(3), [0] * 3)
+        time.sleep(6.5)
+        gate.unlink()
+        self.assertEqual(list(quick), [0, 1, 2])
+
+    def test_a_method_that_overruns_is_not_taken_for_overload(self):
+        self.cluster.install(1, 'brief.run', program(SERVICE.replace('60_000', '3000') % (
+            'brief', 'rows = raftcs.Table(int, int)')))
+        self.cluster.must('service', 'create', 'brief', 'org.test.brief')
+        self.assertRaises(errors.TimedOut, self.service('brief', 2000).work, 1, 60_000)
+        support.wait_until(lambda: "method 'work' failed" in self.cluster.servers[1].text(),
+                           'the warning')
+
+    def test_a_shed_retry_is_unknown_while_its_first_attempt_waits(self):
+        tables, gate = self.service('tables'), Path(self.cluster.folder, 'gate')
+        gateways = [self.enterContext(Gateway(self.cluster.endpoints(), '--timeout', timeout_ms))
+                    for timeout_ms in (60_000, 6000)]
+
+        def post(gateway, ms, **key):
+            return gateway.ask('POST', '/v1/services/tables/work', f'{{"number": 1, "ms": {ms}}}',
+                               Content_Type='application/json', **key).status
+
+        for _ in range(2):  # so its next call is expected to be slow, and is shed after 3 s
+            post(gateways[1], 1400)
+        self.pool.submit(tables.hold, str(gate))
+        support.wait_until(gate.exists, 'the slow command')
+        attempts = [self.pool.submit(post, each, 0, Idempotency_Key='k') for each in gateways]
+        time.sleep(4)
+        gate.unlink()
+        self.assertEqual(attempts[0].result(), 200)
+        self.assertNotEqual(attempts[1].result(), 503)
+
     def test_queries_are_shed(self):
         for name in 'tables', 'plain':
             self.flood(self.service(name, 3000).look, 300)

@@ -105,7 +105,10 @@ void ServiceThreads::run(ServiceNum service, Threads& threads, std::vector<Servi
         std::erase_if(queries->items, [&](QueryItem& item) { return shed(threads, item, begun); });
     threads.executor->run(jobs, &done);
     done.took_ns = sys::mono_now() - begun;
-    if (!done.queries.empty()) queries_ns += threads.query_run_ns = done.took_ns;
+    if (!done.queries.empty()) {
+      queries_ns += done.took_ns;
+      threads.queries_ran(done.took_ns);
+    }
     threads.defers_queries = queries_ns >= kQueriesTurnNs && !jobs->empty();
     std::vector<ReadBeside> reads = std::exchange(done.reads_beside, {});
     env_.outbox.leave([&](Handed& o) { o.services.emplace_back(service, std::move(done)); });
@@ -156,7 +159,7 @@ void ServiceThreads::run_queries(ServiceNum service, Threads& threads,
     QueryDone done{std::move(item), std::move(*result), threads.executor->begun()};
     env_.outbox.leave([&](Handed& o) { o.read_beside.push_back(std::move(done)); });
   });
-  threads.query_run_ns = sys::mono_now() - begun;
+  threads.queries_ran(sys::mono_now() - begun);
   env_.outbox.wake();
 }
 

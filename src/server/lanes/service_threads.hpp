@@ -45,10 +45,14 @@ class ServiceThreads {
   void stop();
 
  private:
-  struct Threads {                            // the threads are destroyed before the executor
-    std::atomic<DurationNs> query_run_ns{0};  // of the latest queries that ran together
-    Mono report_at;                           // [worker]
-    bool defers_queries = false;              // [worker]
+  struct Threads {  // the threads are destroyed before the executor
+    // A single slow run says nothing about the next.
+    void queries_ran(DurationNs took_ns) {
+      query_run_ns = std::min(latest_run_ns.exchange(took_ns), took_ns);
+    }
+    std::atomic<DurationNs> query_run_ns{0}, latest_run_ns{0};
+    Mono report_at;               // [worker]
+    bool defers_queries = false;  // [worker]
     std::unique_ptr<ServiceExecutor> executor;
     std::unique_ptr<QueryThreads> queries;
     std::unique_ptr<Worker<WriteCheckpoint>> checkpoints;

@@ -76,7 +76,8 @@ bool has_other_warning(std::string_view failure) {
 }
 
 bool is_shed(const rsm::Reply& reply) {
-  return reply.kind == rsm::ReplyKind::failed && reply.app_code == rsm::kFailedAsLate;
+  return reply.kind == rsm::ReplyKind::failed &&
+         (reply.app_code == rsm::kFailedAsLate || reply.app_code == rsm::kFailedAsLateCopy);
 }
 
 CallEnding ending_of(const rsm::Reply& reply) {
@@ -563,7 +564,7 @@ void Requests::answer_replies(std::vector<rsm::Reply>& replies) {
         error.text = is_shed(r) ? kTooLateText : r.data.view();
         if (!is_shed(r)) break;
         error.status = RAFTCS_ERR_TIMED_OUT;  // BUSY would ask for this id again
-        error.index = r.index;
+        if (r.app_code == rsm::kFailedAsLate) error.index = r.index;
         break;
       case rsm::ReplyKind::in_doubt:
         continue;  // see report_in_doubt

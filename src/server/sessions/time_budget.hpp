@@ -31,12 +31,14 @@ class TimeBudget {
   DurationNs wait_ns() const { return static_cast<DurationNs>(calls()) * call_ns_; }
   bool is_nearly_idle(DurationNs target_ns) const { return wait_ns() <= target_ns / kSmallShares; }
 
-  // A session with little in flight may pass the target, so that greedy ones cannot shut it out.
+  // A call needs twice its wait, or a tenth more if that is long. Sessions with little in flight
+  // need less to spare, so that greedy ones cannot shut them out.
   bool admits(Deadline deadline, uint64_t own_calls, DurationNs target_ns) const {
     if (is_nearly_idle(target_ns) || target_ns == 0 || !deadline.is_set()) return true;
-    if (deadline.at - deadline.since < 2 * wait_ns()) return false;
-    return wait_ns() < target_ns ||
-           static_cast<DurationNs>(own_calls) * call_ns_ < target_ns / kSmallShares;
+    const DurationNs ends_in_ns = wait_ns() + call_ns_;
+    const DurationNs spare_ns = std::clamp(2 * target_ns, ends_in_ns / 10, ends_in_ns);
+    const bool is_modest = static_cast<DurationNs>(own_calls) * call_ns_ < target_ns / kSmallShares;
+    return deadline.at - deadline.since >= ends_in_ns + spare_ns / (is_modest ? kSmallShares : 1);
   }
 
  private:

@@ -150,7 +150,7 @@ void Evaluator::batch_done(BatchResult&& done, Mono now) {
   for (CallResult& result : done.results) {
     if (batch_[count].is_shed && batch_[count].runs())
       result = {
-          .has_failed = true, .app_code = rsm::kFailedAsLate, .reply = Bytes::copy("too late")};
+          .has_failed = true, .app_code = batch_[count].app_code, .reply = Bytes::copy("too late")};
     if (result.awaits_index && indexes_.next_to_build() != nullptr) {
       batch_[count].awaited_catalog = catalog_version_;
       break;
@@ -180,6 +180,7 @@ void Evaluator::worker_lost(const BatchResult& lost, Mono now) {
     // Without a culprit the first call is blamed, so that a worker cannot be restarted for ever.
     Item& culprit = batch_[lost.culprit.value_or(0)];
     if (phase_ != Phase::broken) culprit.failure = failure_after(lost, &culprit.crashes);
+    culprit.request.deadline = Mono::never();  // its failure must be reported
     waiting_.charge({&culprit, 1}, now - running_since_ + kWorkerRestartNs);
     window_ = 1;
   }
@@ -521,7 +522,19 @@ bool Evaluator::choose_late_calls(size_t calls_max, Mono now) {
   // More calls become late during each such batch. Most of the time must be left for the others.
   if (now > checks_deadlines_after_) deadlines_checked_at_ = now;
   batch_ = waiting_.commands.take_late(deadlines_checked_at_, calls_max);
-  for (Item& item : batch_) item.is_shed = true;
+  std::multimap<std::string_view, Item*> keyed;
+  for (Item& item : batch_) {
+    item.is_shed = true;
+    item.app_code = rsm::kFailedAsLate;
+    if (const auto& key = item.request.command.name) keyed.emplace(key->name.view(), &item);
+  }
+  if (!keyed.empty())
+    waiting_.commands.for_each([&keyed](const Item& other) {
+      if (other.request.command.name == nullptr) return;
+      for (auto [at, end] = keyed.equal_range(other.request.command.name->name.view()); at != end;
+           ++at)
+        at->second->app_code = rsm::kFailedAsLateCopy;
+    });
   return !batch_.empty();
 }
 

@@ -50,6 +50,11 @@ class FairQueue {
     return flow == flows_.end() ? kCallMinNs : flow->second.call_ns;
   }
 
+  template <class Visit>
+  void for_each(const Visit& visit) const {
+    for (const Flow* flow : listed_) std::ranges::for_each(flow->items, visit);
+  }
+
   void push(Item&& item) { admit_to(item.flow).items.push_back(std::move(item)); }
   // Undoes take_batch() for one call. Put the last one back first.
   void put_back(Item&& item) { admit_to(item.flow).items.push_front(std::move(item)); }
@@ -79,7 +84,7 @@ class FairQueue {
       while (!flow->items.empty() && taken.size() < calls_max) {
         const Deadline deadline = flow->items.front().deadline();
         const bool is_alone = size_ == 1 && taken.empty();
-        if (is_alone ? now < deadline.at : !deadline.is_too_late(now, flow->call_ns)) break;
+        if (is_alone ? now < deadline.at : !deadline.is_too_late(now, flow->usual_ns)) break;
         taken.push_back(pop(*flow));
       }
     }
@@ -137,6 +142,7 @@ class FairQueue {
       latest_start_ns = std::max(latest_start_ns, flow->start_ns);
       flow->start_ns += charge_for(cost_ns);
       charged_ns += charge_for(cost_ns);
+      flow->usual_ns = std::min(cost_ns / calls, flow->call_ns);
       flow->call_ns = std::max(cost_ns / calls, flow->call_ns / 2);
     }
     // It advances at least by one flow's share, so newcomers cannot starve a slow flow.
@@ -148,9 +154,10 @@ class FairQueue {
 
   struct Flow {
     std::deque<Item> items;
-    DurationNs start_ns = 0;          // of its next call, in virtual time
-    DurationNs call_ns = kCallMinNs;  // what that call is expected to take
-    int64_t uncharged_calls = 0;      // zero outside of charge()
+    DurationNs start_ns = 0;           // of its next call, in virtual time
+    DurationNs call_ns = kCallMinNs;   // what that call is expected to take
+    DurationNs usual_ns = kCallMinNs;  // the same, but ignoring a single slow call
+    int64_t uncharged_calls = 0;       // zero outside of charge()
     bool is_listed = false;
   };
   struct Rank {  // the greatest goes first

@@ -39,7 +39,7 @@ class Cluster {
   void ask(std::string service, Message message, std::string name, Done done,
            Clock::time_point deadline = Clock::time_point::max());
 
-  // Gives the commands of this table service a session of their own. In a shared one, commands
+  // Gives the commands of this service a session of their own. In a shared one, commands
   // for other services would wait behind them. Unless the service sheds late calls itself, the
   // gateway does.
   void isolate(const std::string& service, bool sheds_late_calls);

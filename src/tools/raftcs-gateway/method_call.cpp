@@ -101,8 +101,9 @@ class MethodCall : public std::enable_shared_from_this<MethodCall> {
     } catch (const tools::WrongArguments& wrong) {
       return refuse_mismatch(400, wrong.what(), tools::kWrongArguments);
     }
-    if (!method_->is_query && is_table_service())
-      cluster_.isolate(route.service, description_->document.contains("sheds_late_calls"));
+    if (!method_->is_query)
+      cluster_.isolate(route.service,
+                       !is_table_service() || description_->document.contains("sheds_late_calls"));
     repetition_ = repetition_of(message, request_.command_name);
     send(std::move(message), &MethodCall::on_result);
   }

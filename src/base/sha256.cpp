@@ -55,7 +55,7 @@ std::string_view add_sha256_blocks(std::string_view bytes, Sha256State* state) {
 
 }  // namespace
 
-std::string sha256_hex(std::string_view bytes) {
+std::array<uint8_t, 32> sha256(std::string_view bytes) {
   Sha256State state = kSha256Start;
   std::string tail(add_sha256_blocks(bytes, &state));
   const uint64_t bits = uint64_t{8} * bytes.size();
@@ -63,9 +63,16 @@ std::string sha256_hex(std::string_view bytes) {
   while ((tail.size() + sizeof bits) % kSha256BlockBytes != 0) tail += '\0';
   for (int shift = 56; shift >= 0; shift -= 8) tail += static_cast<char>(bits >> shift);
   add_sha256_blocks(tail, &state);
+  std::array<uint8_t, 32> digest{};
+  for (size_t i = 0; i < digest.size(); ++i)
+    digest[i] = static_cast<uint8_t>(state[i / 4] >> (24 - 8 * (i % 4)));
+  return digest;
+}
+
+std::string sha256_hex(std::string_view bytes) {
   std::string digits;
-  for (const uint32_t word : state)
-    for (int shift = 28; shift >= 0; shift -= 4) digits += "0123456789abcdef"[word >> shift & 15];
+  for (const uint8_t byte : sha256(bytes))
+    for (const int shift : {4, 0}) digits += "0123456789abcdef"[byte >> shift & 15];
   return digits;
 }
 

@@ -188,6 +188,7 @@ void Core::on_request_error(Session& s, const wire::RequestError& m, Mono now) {
   if (m.retry_after_ms == wire::kNeverAgain && m.status == RAFTCS_ERR_TIMED_OUT)
     mark_too_late(&e, c->deadline, now);
   e.index = m.index.value;
+  e.app_code = m.app_code;
   e.outcome = s.commands.refused(id, is_gone, now);
   if (e.outcome == kNotApplied) e.life = 0, e.request = 0;
   s.link->answered();

@@ -261,8 +261,8 @@ constexpr Setting kSettings[] = {
     {"limits.sessions_per_second", Type::integer, "0", "0..10000000", "",
      "Rate limit for new sessions at each server. 0: no limit.", nullptr},
     {"limits.name_keep_ms", Type::duration_ms, "86400000", "1000..31622400000", "ms",
-     "Retention of idempotency keys and their replies; the leader's setting applies. New keys are "
-     "refused beyond 1,000,000 keys or 512 MiB.",
+     "Retention of idempotency keys and their replies; the leader's setting applies. 'raftcs "
+     "service keys' overrides it for a service.",
      nullptr},
     {"limits.uncommitted_bytes", Type::bytes, "67108864", "65536..68719476736", "bytes",
      "Maximum size of the leader's uncommitted log entries.", nullptr},

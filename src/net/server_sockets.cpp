@@ -87,6 +87,7 @@ class ZmqServerSockets final : public ServerSockets {
     return {moving.begin(), moving.end()};
   }
 
+  UnreadBytes& unread() override { return unread_; }
   bool send_client(ConnId id, const Bytes& frame) override {
     if (id >= kLocalConnMin) return local_->send(id, frame);
     const auto conn = static_cast<uint32_t>(id);

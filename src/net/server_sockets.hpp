@@ -25,6 +25,7 @@
 #include "net/credentials.hpp"
 #include "net/listener.hpp"
 #include "net/local_link.hpp"
+#include "net/unread_bytes.hpp"
 
 namespace raftcs::net {
 
@@ -83,6 +84,7 @@ class ServerSockets {
   virtual std::vector<UnconnectedPeer> unconnected_peers() const = 0;
   // Clients that have sent a part of a long frame since the last call, and no whole one.
   virtual std::vector<ConnId> take_moving_clients() = 0;
+  virtual UnreadBytes& unread() = 0;  // by clients
   virtual bool send_client(ConnId conn, const Bytes& frame) = 0;  // false: gone or not reading
   // Appends what has arrived, waiting until `deadline` at most when there is nothing. While it
   // waits it lets go of `lock`, and whoever takes that may use the sockets, but for poll().

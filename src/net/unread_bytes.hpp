@@ -20,13 +20,21 @@ namespace raftcs::net {
 
 class UnreadBytes {
  public:
+  static constexpr uint64_t kAllBytesMax = uint64_t{1} << 30;
+
+  uint64_t bytes() const { return *of_all_; }
+  void set_limit(uint64_t bytes_max) { all_bytes_max_ = std::min(bytes_max, kAllBytesMax); }
+
   // Returns the frame, which is counted until libzmq frees it. Returns nullopt if the connection
   // has too many bytes queued.
   std::optional<Bytes> count(uint32_t conn, const Bytes& frame) {
     std::weak_ptr<Total>& place = totals_[conn];
     std::shared_ptr<Total> total = place.lock();
     if (total == nullptr) place = total = std::make_shared<Total>(0);
-    if (*total >= (*of_all_ < kScarceBytes ? kUnreadBytesMax : kScarceUnreadBytesMax))
+    const uint64_t all = *of_all_;
+    if (*total >= (all < all_bytes_max_ / 2 ? kUnreadBytesMax
+                   : all < all_bytes_max_   ? kScarceUnreadBytesMax
+                                            : kFullUnreadBytesMax))
       return std::nullopt;
     *total += frame.size();
     *of_all_ += frame.size();
@@ -38,8 +46,8 @@ class UnreadBytes {
  private:
   // More than the largest replies that a client requests at once.
   static constexpr uint64_t kUnreadBytesMax = 256 << 20;
-  // Beyond this much for all connections, only those that keep up get more.
-  static constexpr uint64_t kScarceBytes = 512 << 20, kScarceUnreadBytesMax = 4 << 20;
+  // Beyond half of the limit for all connections, only those that keep up get more.
+  static constexpr uint64_t kScarceUnreadBytesMax = 4 << 20, kFullUnreadBytesMax = 64 << 10;
   static constexpr size_t kTrackedMin = 1000;
 
   using Total = std::atomic<uint64_t>;
@@ -64,6 +72,7 @@ class UnreadBytes {
   // Absent or expired: nothing is queued.
   std::unordered_map<uint32_t, std::weak_ptr<Total>> totals_;
   const std::shared_ptr<Total> of_all_ = std::make_shared<Total>(0);
+  uint64_t all_bytes_max_ = kAllBytesMax;
   size_t tracked_ = kTrackedMin;
 };
 

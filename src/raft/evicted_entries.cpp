@@ -4,8 +4,8 @@
 // once is a command's dominant cost. So only the latest payloads stay in memory, plus those about
 // to be sent to a peer or a log reader.
 //
-// Invariant: only applied, locally durable entries are evicted. They are committed, hence the same
-// in every term, and a local snapshot can replace them if the disk loses them.
+// Invariant: only committed, locally durable entries are evicted, so they are the same in every
+// term. Once they are applied, a local snapshot can replace them if the disk loses them.
 #include <algorithm>
 #include <utility>
 
@@ -16,7 +16,7 @@ namespace raftcs::raft {
 
 void Node::Impl::release_payloads() {
   if (log_.memory_bytes() <= options_.memory_bytes) return;
-  Index to = std::min(applied_, durable_);
+  Index to = std::min(std::max(applied_, releasable_), durable_);
   // Keep entries even for a peer that is served from disk, or it would never reach those in memory.
   const auto keep_from = [&](Index next) {
     if (log_.bytes_from(next) <= options_.reader_bytes) to = std::min(to, next.prev());

@@ -51,7 +51,8 @@ void check_log(const Node::Impl& n) {
     if (i > n.commit_) uncommitted += e.payload.size();
   }
   RCS_CHECK(bytes == n.log_.memory_bytes());
-  RCS_CHECK(n.log_.released() <= std::max(n.log_.base().index, std::min(n.applied_, n.durable_)));
+  const Index releasable = std::max(n.applied_, n.releasable_);
+  RCS_CHECK(n.log_.released() <= std::max(n.log_.base().index, std::min(releasable, n.durable_)));
   if (const Leader* lead = n.leading()) RCS_CHECK(lead->uncommitted_bytes == uncommitted);
 }
 

@@ -76,6 +76,13 @@ void LogView::release(Index to, uint64_t kept_bytes) {
   }
 }
 
+void LogView::note_released(uint64_t bytes) {
+  RCS_CHECK(released_.next() == last());
+  sums_.back() += bytes - memory_bytes_;
+  memory_bytes_ = 0;
+  ++released_;
+}
+
 uint64_t LogView::sum_to(Index index) const {
   index = std::min(index, last());
   return index <= base_.index ? base_sum_ : sums_[static_cast<size_t>(index - base_.index - 1)];
@@ -93,6 +100,12 @@ std::vector<Entry> LogView::slice(Index from, Index to) const {
   if (from <= base_.index || from > to) return {};
   RCS_CHECK(from > released_);
   if (from <= released_) return {};
+  return slice_as_held(from, to);
+}
+
+std::vector<Entry> LogView::slice_as_held(Index from, Index to) const {
+  to = std::min(to, last());
+  if (from <= base_.index || from > to) return {};
   const auto begin = entries_.begin() + static_cast<std::ptrdiff_t>(from - base_.index - 1);
   return {begin, begin + static_cast<std::ptrdiff_t>(to - from + 1)};
 }

@@ -77,9 +77,12 @@ class LogView {
   void reset(const LogPosition& base);
   // The oldest payloads go, at most up to `to`, while more than so many bytes are in memory.
   void release(Index to, uint64_t kept_bytes);
+  // The last entry came without its payload of this size. Requires: all others are released.
+  void note_released(uint64_t bytes);
 
   // All entries of [from, to] that are here. Requires: none of them is released.
   std::vector<Entry> slice(Index from, Index to) const;
+  std::vector<Entry> slice_as_held(Index from, Index to) const;  // released ones too
   // The first of them that fit into one message: at least one, however large.
   std::vector<Entry> slice_for_message(Index from, Index to, uint64_t bytes_max,
                                        uint32_t entries_max) const;

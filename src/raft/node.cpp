@@ -50,7 +50,9 @@ Node::Impl::Impl(const Options& options, BootImage image, Mono now)
       RCS_CHECK(!"boot entries follow each other and the snapshot");
       break;
     }
+    const uint64_t place = e.index - log_.first();
     append_entry(std::move(e));
+    if (place < image.evicted_bytes.size()) log_.note_released(image.evicted_bytes[place]);
   }
   // A log never holds a term its node has not seen; an image that says otherwise lost its
   // hard state, and then the higher term at least prevents going back (S3).
@@ -59,6 +61,8 @@ Node::Impl::Impl(const Options& options, BootImage image, Mono now)
   handed_out_ = applied_ = snapshot_.index;
   commit_ = std::max(snapshot_.index, std::min(image.commit, log_.last()));
   if (RCS_MUTANT("CM-04")) commit_ = snapshot_.index;
+  releasable_ = log_.released();
+  commit_ = std::max(commit_, releasable_);
   durable_ = log_.last();
   first_unwritten_ = log_.last().next();
   membership_changed();
@@ -219,7 +223,7 @@ Effects Node::Impl::take_effects() {
   take_write(&out);
   out.restore = std::exchange(restore_, std::nullopt);
   if (handed_out_ < commit_) {
-    out.apply = log_.slice(handed_out_.next(), commit_);
+    out.apply = log_.slice_as_held(handed_out_.next(), commit_);
     if (RCS_MUTANT("CM-09") && out.apply.size() > options_.append_entries_max)
       out.apply.resize(options_.append_entries_max);
     handed_out_ = commit_;
@@ -365,6 +369,12 @@ void Node::hard_state_persisted(uint64_t write_seq) {
 void Node::applied(Index index) {
   impl_->applied_ = std::max(impl_->applied_, std::min(index, impl_->handed_out_));
 }
+
+void Node::allow_release(Index index) {
+  impl_->releasable_ = std::max(impl_->releasable_, std::min(index, impl_->handed_out_));
+}
+
+uint64_t Node::log_bytes_after(Index index) const { return impl_->log_.bytes_from(index.next()); }
 
 void Node::snapshot_taken(const SnapshotMeta& meta, Mono now) {
   InvariantGuard guard(*impl_);

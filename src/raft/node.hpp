@@ -68,6 +68,8 @@ struct BootImage {
   std::optional<SnapshotMeta> snapshot;
   std::vector<Entry> entries;
   Index commit{};  // known to be committed when it was written; more may be
+  // The payload sizes of the first entries, which are committed. Only configurations have theirs.
+  std::vector<uint32_t> evicted_bytes{};
 };
 
 struct Outgoing {
@@ -111,7 +113,7 @@ struct Effects {
 
   // 3. To the state machine, in this order: restore (if any), then apply.
   std::optional<SnapshotMeta> restore;
-  std::vector<Entry> apply;             // newly committed, contiguous
+  std::vector<Entry> apply;             // newly committed, contiguous; see last_released()
 
   // 4. Reads asked with read_index(): each token ends exactly once here (RD-04).
   std::vector<ReadReady> reads_ready;
@@ -270,6 +272,9 @@ class Node {
   NodeId contradicted_by() const;  // as in status()
   Index last_index() const;
   uint64_t log_bytes() const;      // of the payloads since the first entry
+  uint64_t log_bytes_after(Index index) const;
+  // Committed entries up to here may be released before they are applied.
+  void allow_release(Index index);
   uint64_t log_memory_bytes() const;  // of those that are in memory
   // Of the released entries from `from` on, the last that fits into so many bytes; one always does.
   // Index(): `from` is not among them.

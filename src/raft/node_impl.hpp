@@ -145,6 +145,7 @@ struct Node::Impl {
   Index commit_;
   Index handed_out_;          // given to the state machine
   Index applied_;
+  Index releasable_;  // although not applied
 
   // Writing. Entries at and above first_unwritten_ were not yet given to the driver.
   Index first_unwritten_;

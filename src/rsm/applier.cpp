@@ -31,7 +31,7 @@ Status Applier::apply(const raft::Entry& entry, ApplyOutput* out) {
   now_ = std::max(s_.time, entry.time);  // a fault of a leader must not turn time back
   out_ = out;
   if (resume_at_ == 0) reply_bytes_before_ = s_.reply_bytes;
-  if (!s_.names.empty()) s_.names.expire(now_);
+  s_.names.expire(now_);
   if (RCS_MUTANT("PS-11")) s_.applied = index_;
   if (entry.type == raft::EntryType::ops) {
     RCS_TRY(apply_ops(entry));

@@ -141,7 +141,9 @@ class Applier {
   [[gnu::noinline]] Status meet_caller(Service& service, const Session& session);
 
   // quota_ops.cpp
-  void introduce_quota();
+  void introduce_quota(uint32_t level);
+  Status on(const SetMemoryBudget& op, uint64_t* outcome);
+  Status on(const SetKeyRetention& op, uint64_t* outcome);  // idempotent_commands.cpp
   Status on(const SetQuota& op, uint64_t* outcome);
   Status on(const SetMemoryLimit& op, uint64_t* outcome);
 

@@ -112,7 +112,7 @@ Status Applier::command(const CommandView& op, Session* session) {
 }
 
 bool Applier::has_room(const ReplyCache& replies, RequestId id) const {
-  const bool all_are_full = reply_bytes_before_ >= s_.limits.all_reply_bytes_max &&
+  const bool all_are_full = reply_bytes_before_ >= s_.all_reply_bytes_max() &&
                             s_.level >= kLevelServices && id != replies.floor();
   return !all_are_full && id - replies.floor() < s_.limits.replies_max &&
          replies.has_room(id, s_.limits.reply_bytes_max);

@@ -47,7 +47,7 @@ class SessionForecast {
   bool has_room(const State& state, RequestId id) const {
     if (id == floor_) return true;
     return id - floor_ < state.limits.replies_max && bytes_ < state.limits.reply_bytes_max &&
-           state.reply_bytes < state.limits.all_reply_bytes_max;
+           state.reply_bytes < state.all_reply_bytes_max();
   }
 
   ReplyCache& replies_;
@@ -62,10 +62,9 @@ bool admits_key(const State& state, const Command& command,
                 std::unordered_set<std::string>* admitted) {
   std::string key = Applier::stored_key(command.service, *command.name);
   const Service* service = state.service(command.service);
-  if (service != nullptr && find_imported_key(*service, key, state.time)) return false;
-  const bool is_full = state.names.count() + admitted->size() >= state.limits.names_max ||
-                       state.names.bytes() >= state.limits.name_bytes_max;
-  return !is_full && state.names.find(key) == 0 && admitted->insert(std::move(key)).second;
+  if (service != nullptr && find_stored_key(state, *service, key, state.time)) return false;
+  return state.has_room_for_key(command.service, admitted->size()) && state.names.find(key) == 0 &&
+         admitted->insert(std::move(key)).second;
 }
 
 }  // namespace

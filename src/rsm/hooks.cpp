@@ -90,7 +90,7 @@ raftcs_status_t Applier::push(Service* service, SessionNum to, const void* data,
   if (session->pushes.size() >= limits.pushes_max ||
       session->push_bytes + len > limits.push_bytes_max)
     return RAFTCS_ERR_BUSY;
-  if (s_.level >= kLevelServices && service->push_bytes + len > limits.service_push_bytes_max)
+  if (s_.level >= kLevelServices && len > s_.push_room_bytes(*service, session->push_bytes))
     return RAFTCS_ERR_BUSY;
   store_push(*service, *session, Bytes::copy(data, len));
   return RAFTCS_OK;
@@ -109,7 +109,7 @@ Applier::PushRoom Applier::push_room(const raftcs_sink_t* sink, uint64_t session
   const auto left = [](uint64_t limit, uint64_t taken) { return limit - std::min(limit, taken); };
   const uint64_t bytes =
       std::min({uint64_t{kAnswerBytesMax}, left(state.limits.push_bytes_max, used.bytes),
-                left(state.limits.service_push_bytes_max, call->service->push_bytes)});
+                state.push_room_bytes(*call->service, used.bytes) / 2});
   return {bytes == 0 ? 0 : left(state.limits.pushes_max, used.pushes), bytes};
 }
 
@@ -117,11 +117,14 @@ void Applier::store_push(Service& service, Session& to, Bytes payload) {
   out_->pushes.push_back({to.num, to.last_push().next(), payload, now_, service.num});
   to.push_bytes += payload.size();
   service.push_bytes += payload.size();
+  s_.push_bytes += payload.size();
   to.pushes.push_back({service.num, now_, std::move(payload)});
 }
 
 // They are delivered, or will never be.
 void Applier::forget_pushes(const Session& session, PushId up_to) {
+  for (size_t i = 0; i < session.pushes.size() && session.acked_push + i < up_to; ++i)
+    s_.push_bytes -= session.pushes[i].payload.size();
   for (size_t i = 0; i < session.pushes.size() && session.acked_push + i < up_to; ++i)
     if (Service* from = s_.service(session.pushes[i].service))
       from->push_bytes -= session.pushes[i].payload.size();

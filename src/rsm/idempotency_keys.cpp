@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "rsm/moved_keys.hpp"
+
 namespace raftcs::rsm {
 namespace {
 
@@ -15,12 +17,39 @@ uint64_t bytes_of(const NamedReply& named) {
 
 }  // namespace
 
+void Names::use_store(const std::function<bool(ServiceNum)>& exists) {
+  by_key_ = {};
+  bytes_ = 0;
+  while (first_ != next_) {
+    NamedReply named = at(first_);
+    if (named.state == NamedReply::State::answered) {
+      if (const auto [service, key] = split_key(*named.key); exists(service))
+        store.add(service, 0,
+                  {hash_of_key(key), named.until, named.same, named.index, named.app_code,
+                   named.data.view()});
+    } else if (named.state != NamedReply::State::gone) {
+      named.until = LogTime{std::max<DurationNs>(named.until - now_, 0)};
+      add_open(first_, std::move(named));
+    }
+    if (++first_ % kNamesBlock == 0) blocks_.pop_front();
+  }
+  blocks_.clear();
+  uses_store_ = true;
+}
+
+void Names::add_open(uint64_t num, NamedReply&& named) {
+  bytes_ += bytes_of(named);
+  by_key_.emplace(*named.key, num);
+  open_.emplace(num, std::move(named));
+}
+
 uint64_t Names::find(std::string_view key) const {
   const auto found = by_key_.find(key);
   return found == by_key_.end() ? 0 : found->second;
 }
 
 const NamedReply& Names::at(uint64_t num) const {
+  if (uses_store_) return open_.at(num);
   return (*blocks_[num / kNamesBlock - first_ / kNamesBlock].names)[num % kNamesBlock];
 }
 
@@ -36,11 +65,17 @@ NamesBlock& Names::to_change(Block& block) {
 }
 
 NamedReply& Names::change(uint64_t num) {
+  if (uses_store_) return open_.at(num);
   return to_change(blocks_[num / kNamesBlock - first_ / kNamesBlock])[num % kNamesBlock];
 }
 
 void Names::add(NamedReply&& named) {
   const uint64_t num = next_;
+  if (uses_store_) {
+    first_ = ++next_;
+    named.until = LogTime{named.until - now_};
+    return add_open(num, std::move(named));
+  }
   if (blocks_.empty() || num % kNamesBlock == 0) {
     blocks_.push_back({std::make_shared<NamesBlock>(num % kNamesBlock), views_});
     blocks_.back().names->reserve(kNamesBlock);
@@ -65,6 +100,12 @@ uint64_t Names::begin(std::string&& key, uint64_t same, LogTime until) {
 
 void Names::answer(uint64_t num, int32_t app_code, Index index, const Bytes& data) {
   NamedReply& named = change(num);
+  if (uses_store_) {
+    const auto [service, key] = split_key(*named.key);
+    const auto keep_ms = static_cast<uint64_t>(std::max<int64_t>(named.until.ns / kNsPerMs, 1));
+    store.add(service, keep_ms, {hash_of_key(key), now_, named.same, index, app_code, data.view()});
+    return forget(num);
+  }
   named.state = NamedReply::State::answered;
   named.app_code = app_code;
   named.index = index;
@@ -77,6 +118,7 @@ void Names::forget(uint64_t num) {
   bytes_ -= bytes_of(named);
   by_key_.erase(*named.key);
   named = {};
+  open_.erase(num);
 }
 
 void Names::wait(uint64_t num, Index index) {
@@ -96,7 +138,7 @@ std::vector<Apart::Command> Names::take_others(uint64_t num) {
   return taken.empty() ? std::vector<Apart::Command>() : std::move(taken.mapped());
 }
 
-void Names::expire(LogTime now) {
+void Names::expire_blocks(LogTime now) {
   while (first_ != next_) {
     const NamedReply& oldest = at(first_);
     if (oldest.state != NamedReply::State::gone) {
@@ -116,17 +158,18 @@ void Names::keep_no_longer_than(LogTime until) {
 }
 
 bool Names::can_advance_quickly(LogTime now, uint64_t added) const {
+  if (uses_store_) return store.can_expire_quickly(now);
   if (count() <= kNamesBlock) return true;
   const bool may_rehash = by_key_.size() + added >= by_key_.bucket_count();
   return !may_rehash && (at(first_).until > now || at(first_ + kNamesBlock).until > now);
 }
 
 uint64_t Names::used_percent(uint64_t count_max, uint64_t bytes_max) const {
-  return empty() ? 0 : std::max(100 * count() / count_max, 100 * bytes_ / bytes_max);
+  return empty() ? 0 : std::max(100 * count() / count_max, 100 * bytes() / bytes_max);
 }
 
 NamesView Names::view() const {
-  NamesView view{first_, next_, {}, others_};
+  NamesView view{first_, next_, {}, others_, open_, store.view()};
   for (const Block& block : blocks_) view.blocks.push_back(block.names);
   ++views_;
   return view;

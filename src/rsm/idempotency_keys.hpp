@@ -4,9 +4,13 @@
 // the key returns that reply. Records are ordered by age and evicted oldest first.
 //
 // Blocks of records are shared with snapshots, so a concurrent snapshot needs no full copy.
+//
+// From kLevelKeyStore on, a key is here only until its command has a reply. It then moves to the
+// KeyStore, and a key that stays unused leaves nothing behind.
 #pragma once
 
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -17,6 +21,7 @@
 #include "base/bytes.hpp"
 #include "base/time.hpp"
 #include "rsm/decoupled_state.hpp"
+#include "rsm/key_store.hpp"
 
 namespace raftcs::rsm {
 
@@ -30,7 +35,7 @@ struct NamedReply {
   State state = State::gone;
   int32_t app_code = 0;
   uint64_t same = 0;  // fingerprint that a command reusing the key must match
-  LogTime until;      // the key may expire from then on
+  LogTime until;      // the key may expire from then on; if it is open, its retention after time 0
   Index index;        // the entry that ran the command
   std::shared_ptr<const std::string> key;
   Bytes data;
@@ -44,6 +49,8 @@ struct NamesView {
   uint64_t first = 1, next = 1;
   std::vector<std::shared_ptr<const NamesBlock>> blocks;
   std::map<uint64_t, std::vector<Apart::Command>> others;
+  std::map<uint64_t, NamedReply> open{};
+  KeyStoreView stored{};
 
   const NamedReply& at(uint64_t num) const {
     return (*blocks[num / kNamesBlock - first / kNamesBlock])[num % kNamesBlock];
@@ -52,9 +59,13 @@ struct NamesView {
 
 class Names {
  public:
-  bool empty() const { return first_ == next_; }
-  uint64_t count() const { return next_ - first_; }
-  uint64_t bytes() const { return bytes_; }
+  KeyStore store;
+  // Moves the answered keys there, except those of dropped services.
+  void use_store(const std::function<bool(ServiceNum)>& exists);
+
+  bool empty() const { return count() == 0; }
+  uint64_t count() const { return next_ - first_ + open_.size() + store.count(); }
+  uint64_t bytes() const { return bytes_ + store.bytes(); }
   uint64_t used_percent(uint64_t count_max, uint64_t bytes_max) const;
 
   // Returns the key's record number, or 0 if the key is unknown.
@@ -71,7 +82,11 @@ class Names {
   const std::vector<Apart::Command>& others(uint64_t num) const;
   std::vector<Apart::Command> take_others(uint64_t num);
 
-  void expire(LogTime now);
+  void expire(LogTime now) {
+    now_ = now;
+    store.expire(now);
+    if (first_ != next_) expire_blocks(now);
+  }
   void keep_no_longer_than(LogTime until);
   // True if neither expire() nor adding so many keys visits more than a block of records.
   bool can_advance_quickly(LogTime now, uint64_t added) const;
@@ -80,6 +95,8 @@ class Names {
   // To restore a snapshot, set the first record's number, then add the records in order.
   void set_first(uint64_t num);
   void restore(NamedReply&& named);
+  void add_open(uint64_t num, NamedReply&& named);  // requires use_store()
+  bool is_open(uint64_t num) const { return open_.contains(num); }
 
  private:
   struct Block {
@@ -89,6 +106,11 @@ class Names {
   NamedReply& change(uint64_t num);
   NamesBlock& to_change(Block& block);
   void add(NamedReply&& named);
+  void expire_blocks(LogTime now);
+
+  bool uses_store_ = false;  // then there are no blocks, and first_ equals next_
+  std::map<uint64_t, NamedReply> open_;
+  LogTime now_;
 
   uint64_t first_ = 1, next_ = 1;  // the records are numbered [first_, next_)
   uint64_t bytes_ = 0;

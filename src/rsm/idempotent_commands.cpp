@@ -8,14 +8,6 @@
 #include "rsm/moved_keys.hpp"
 
 namespace raftcs::rsm {
-namespace {
-
-LogTime later(LogTime now, uint64_t ms) {
-  const uint64_t left = static_cast<uint64_t>(INT64_MAX - now.ns) / kNsPerMs;
-  return now + static_cast<DurationNs>(std::min(ms, left)) * kNsPerMs;
-}
-
-}  // namespace
 
 // The owner is length-prefixed, so that the keys of different owners cannot collide.
 std::string Applier::stored_key(ServiceNum service, const CommandName& name) {
@@ -37,24 +29,27 @@ Result<bool> Applier::knows(const CommandView& op, Session* session, uint64_t* n
   }
   const uint64_t same =
       op.name->same != 0 ? op.name->same : hash64(0, op.payload.data(), op.payload.size());
-  std::optional<NamedReply> imported;
-  if (num == 0) imported = find_imported_key(*s_.service(op.service), key, now_);
-  if (imported) {
-    imported->index = index_;  // the first one is of another log
+  std::optional<NamedReply> stored;
+  if (num == 0) stored = find_stored_key(s_, *s_.service(op.service), key, now_);
+  if (stored) {
+    if (!stored->index) stored->index = index_;  // an imported key is from another log
   } else if (num == 0) {
     const Apart* apart = s_.service(op.service)->apart.get();
     if (apart != nullptr && apart->stands) return false;  // rejected without using the key
-    if (s_.level >= kLevelKeyRetention &&
+    if (s_.level >= kLevelKeyRetention && s_.level < kLevelKeyStore &&
         s_.names.used_percent(s_.limits.names_max, s_.limits.name_bytes_max) >= kKeysScarcePercent)
-      s_.names.keep_no_longer_than(later(now_, op.name->keep_ms));
-    if (s_.names.count() >= s_.limits.names_max || s_.names.bytes() >= s_.limits.name_bytes_max) {
+      s_.names.keep_no_longer_than(time_after(now_, op.name->keep_ms));
+    // Near the limit, the replies of the running commands must count.
+    if (s_.level >= kLevelKeyStore && !s_.has_room_for_key(op.service, kNamesBlock))
+      RCS_TRY(flush());
+    if (!s_.has_room_for_key(op.service)) {
       refuse_for_ever(op, session, ReplyKind::too_many_names);
       return true;
     }
-    *name = s_.names.begin(std::move(key), same, later(now_, op.name->keep_ms));
+    *name = s_.names.begin(std::move(key), same, time_after(now_, op.name->keep_ms));
     return false;
   }
-  const NamedReply& known = imported ? *imported : s_.names.at(num);
+  const NamedReply& known = stored ? *stored : s_.names.at(num);
   if (known.same != same) {
     refuse_for_ever(op, session, ReplyKind::name_misuse);
   } else if (known.state == NamedReply::State::waiting) {
@@ -105,6 +100,15 @@ void Applier::wait_for(uint64_t name, const CommandView& op, Session* session) {
     add_reply(op, ReplyKind::duplicate, 0, {}, entry);
   else if (service.apart != nullptr && service.apart->stands)
     add_reply(op, ReplyKind::in_doubt, 0, {}, entry);
+}
+
+Status Applier::on(const SetKeyRetention& op, uint64_t* outcome) {
+  if (s_.level < kLevelKeyStore) return Status::ok();
+  const uint64_t count = s_.names.count();
+  if (s_.service(op.service) != nullptr) s_.names.store.set_retention(op.service, op.keep_ms, now_);
+  *outcome = count - s_.names.count();
+  out_->retentions_set.push_back({op, *outcome});
+  return Status::ok();
 }
 
 // Stores the key's reply or frees the key. Returns the duplicates that wait for it.

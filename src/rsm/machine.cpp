@@ -102,6 +102,7 @@ void ApplyOutput::clear() {
   refusals_in_vain.clear();
   transactions.clear();
   quota_changes.clear();
+  retentions_set.clear();
 }
 
 Machine::Machine(TypeSource& types, const Limits& limits, bool alone)
@@ -325,8 +326,16 @@ NamesView Machine::idempotency_keys() const { return impl_->state.names.view(); 
 
 NamesInfo Machine::names() const {
   const State& s = impl_->state;
-  return {s.names.count(), s.names.bytes(),
-          s.names.used_percent(s.limits.names_max, s.limits.name_bytes_max)};
+  const uint64_t count = s.names.count(), bytes = s.names.bytes();
+  if (const uint64_t budget = s.table_quota.budget.key_bytes; budget != 0)
+    return {count, bytes, 100 * bytes / budget, budget, s.names.store.usage(s.time)};
+  const uint64_t by_count = count == 0 ? UINT64_MAX : bytes * s.limits.names_max / count;
+  return {count, bytes, s.names.used_percent(s.limits.names_max, s.limits.name_bytes_max),
+          std::min(by_count, s.limits.name_bytes_max), s.names.store.usage(s.time)};
+}
+
+SessionBytes Machine::session_bytes() const {
+  return {impl_->state.reply_bytes, impl_->state.push_bytes};
 }
 
 Result<uint64_t> Machine::state_bytes(ServiceNum num, uint64_t bytes_max) const {

@@ -30,6 +30,7 @@
 #include "raftcs_plugin.h"
 #include "rsm/concurrent_queries.hpp"
 #include "rsm/call_record.hpp"
+#include "rsm/key_usage.hpp"
 #include "rsm/legacy.hpp"
 #include "rsm/ops.hpp"
 
@@ -271,6 +272,7 @@ struct ApplyOutput {
   std::vector<ServiceNum> refusals_in_vain;  // their entry was not the next to be answered
   std::vector<TransactionEnded> transactions;
   std::vector<TableQuota> quota_changes;  // the state after each
+  std::vector<std::pair<SetKeyRetention, uint64_t>> retentions_set;  // with the keys that ended
   void clear();
 };
 
@@ -305,8 +307,13 @@ struct NamesView;  // idempotency_keys.hpp
 struct NamesInfo {
   uint64_t count = 0, bytes = 0;  // of commands with a name, and their replies
   uint64_t used_percent = 0;      // of the nearer limit
+  uint64_t bytes_max = 0;         // a limit of their number counts by their mean size
+  std::vector<KeyUsage> services{};  // from kLevelKeyStore on
 };
-// From here on, a shorter retention also applies to stored keys. Logs depend on this number.
+struct SessionBytes {
+  uint64_t replies = 0, pushes = 0;
+};
+// At level 8, from here on, a shorter retention also applies to stored keys. Logs depend on this.
 constexpr uint64_t kKeysScarcePercent = 80;
 struct ServiceInfo {
   ServiceNum num;
@@ -458,6 +465,7 @@ class Machine {
   uint64_t services_made() const;  // ever, those that were dropped too
   uint32_t level() const;         // of operations (ops.hpp)
   NamesInfo names() const;
+  SessionBytes session_bytes() const;
   NamesView idempotency_keys() const;
   const TableQuota& table_quota() const;
   // For tools that run the services apart themselves, on `work`: each of their commands has a reply

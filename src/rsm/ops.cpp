@@ -32,6 +32,8 @@
 //  27 SetMemoryLimit  member bytes
 //  28 CreateService   name type apply_version id head next_session, of an imported table service
 //  29 NoteWriter      session service name
+//  30 SetMemoryBudget key_bytes reply_bytes push_bytes
+//  31 SetKeyRetention service keep_ms
 //
 //  In the work of a service apart only:
 // 200 MeetSessions    are_all(u8) count (session connected(u8) pushes count (name value)*)*
@@ -78,6 +80,8 @@ enum class Kind : uint8_t {  // stored: do not renumber
   set_memory_limit = 27,
   create_imported = 28,
   note_writer = 29,
+  set_memory_budget = 30,
+  set_key_retention = 31,
   meet_sessions = 200,
   part_session = 201,
   take_pushes = 202,
@@ -289,6 +293,17 @@ Kind body_of(const SetMemoryLimit& op, ByteWriter* out) {
   out->varint(op.bytes);
   return Kind::set_memory_limit;
 }
+Kind body_of(const SetMemoryBudget& op, ByteWriter* out) {
+  out->varint(op.budget.key_bytes);
+  out->varint(op.budget.reply_bytes);
+  out->varint(op.budget.push_bytes);
+  return Kind::set_memory_budget;
+}
+Kind body_of(const SetKeyRetention& op, ByteWriter* out) {
+  out->varint(op.service.value);
+  out->varint(op.keep_ms);
+  return Kind::set_key_retention;
+}
 Kind body_of(const MeetSessions& op, ByteWriter* out) {
   out->u8(op.are_all ? 1 : 0);
   out->varint(op.sessions.size());
@@ -460,6 +475,12 @@ bool decode(Kind kind, Bytes body, Op* op) {
     }
     case Kind::set_memory_limit:
       *op = SetMemoryLimit{NodeId(in.varint()), in.varint()};
+      break;
+    case Kind::set_memory_budget:
+      *op = SetMemoryBudget{{in.varint(), in.varint(), in.varint()}};
+      break;
+    case Kind::set_key_retention:
+      *op = SetKeyRetention{ServiceNum(in.varint()), in.varint()};
       break;
     case Kind::create_imported:
       *op = CreateService{.name = in.text(),

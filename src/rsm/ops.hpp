@@ -161,10 +161,13 @@ constexpr uint32_t kLevelIndexes = 8;
 constexpr uint32_t kLevelHeadFloor = 9;  // store::kHeadFloorKey
 constexpr uint32_t kLevelPermissions = 9;  // NoteWriter
 constexpr uint32_t kLevelDeadlines = 9;    // every member sheds late calls
+constexpr uint32_t kLevelKeyStore = 9;     // key_store.hpp, and the MemoryBudget
 constexpr uint32_t kLevelMax = 9;
 
 // The codes with which a table service refuses a call before any method runs.
 constexpr int32_t kNoSuchMethod = 1'000'001, kWrongArguments = 1'000'002;
+// Tells a client that a table command has failed at the memory quota, and not in its method.
+constexpr int32_t kOverQuota = 1'000'004;
 // The code of a failed transaction that would have violated a unique index.
 constexpr int32_t kFailedAsDuplicate = 1;
 constexpr int32_t kFailedAsLate = 2;  // it has not run, because its deadline was near
@@ -251,6 +254,16 @@ struct SetMemoryLimit {
   uint64_t bytes = 0;  // 0: the member was removed
 };
 
+// Both require kLevelKeyStore.
+struct SetMemoryBudget {
+  MemoryBudget budget{};
+};
+struct SetKeyRetention {
+  ServiceNum service{};
+  uint64_t keep_ms = 0;  // also of stored keys; 0: new keys get the default again
+  bool operator==(const SetKeyRetention&) const = default;
+};
+
 // Only in the work of a service apart, never in the log.
 struct MeetSessions {
   struct Met {
@@ -278,7 +291,7 @@ using Op = std::variant<CreateSession, CloseSession, Command, Acknowledge, Touch
                         CreateService, RaiseVersion, Tick, Presence, TakeOver, RaiseLevel,
                         DropService, RenameService, Answers, MeetSessions, PartSession, TakePushes,
                         LeapNumbers, SetReplyMode, ChangeEngine, Transaction, SetQuota,
-                        SetMemoryLimit, NoteWriter>;
+                        SetMemoryLimit, NoteWriter, SetMemoryBudget, SetKeyRetention>;
 
 // Appends operations to one payload. `command` takes the payload as a slice: this is the
 // one copy a command's bytes make on a leader.

@@ -3,17 +3,31 @@
 
 namespace raftcs::rsm {
 
-// The cluster has just reached kLevelQuota. An upgrade must not make the calls of existing services
+// The cluster is about to reach this level. An upgrade must not make the calls of existing services
 // fail, so only a new cluster enforces the quota.
-void Applier::introduce_quota() {
+void Applier::introduce_quota(uint32_t level) {
   if (s_.services_made != 0 && !s_.sessions.has_id(bootstrap_session_id())) return;
   s_.table_quota.setting.mode = QuotaMode::automatic;
+  s_.table_quota.is_shared = level >= kLevelKeyStore;
   out_->quota_changes.push_back(s_.table_quota);
 }
 
 Status Applier::on(const SetQuota& op, uint64_t* outcome) {
   if (s_.level < kLevelQuota) return Status::ok();
   s_.table_quota.setting = op.setting;
+  s_.table_quota.is_shared = s_.level >= kLevelKeyStore && op.setting.is_enforced();
+  out_->quota_changes.push_back(s_.table_quota);
+  *outcome = 1;
+  return Status::ok();
+}
+
+// A decoupled service decides on its pushes itself.
+Status Applier::on(const SetMemoryBudget& op, uint64_t* outcome) {
+  if (s_.level < kLevelKeyStore && !s_.alone) return Status::ok();
+  if (op.budget.push_bytes != s_.table_quota.budget.push_bytes)
+    for (const auto& service : s_.services)
+      if (service->apart != nullptr) give(*service, op);
+  s_.table_quota.budget = op.budget;
   out_->quota_changes.push_back(s_.table_quota);
   *outcome = 1;
   return Status::ok();

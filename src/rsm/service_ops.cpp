@@ -154,7 +154,9 @@ Status Applier::on(const RaiseLevel& op, uint64_t* outcome) {
                       std::to_string(op.level) +
                       ", and this release of raftcs supports levels up to " +
                       std::to_string(kLevelMax) + ": upgrade this node");
-  if (s_.level < kLevelQuota && op.level >= kLevelQuota) introduce_quota();
+  if (s_.level < kLevelQuota && op.level >= kLevelQuota) introduce_quota(op.level);
+  if (s_.level < kLevelKeyStore && op.level >= kLevelKeyStore)
+    s_.names.use_store([this](ServiceNum num) { return s_.service(num) != nullptr; });
   s_.level = std::max(s_.level, op.level);
   for (const auto& service : s_.services) track_writers(*service);
   *outcome = s_.level;
@@ -167,6 +169,7 @@ Status Applier::on(const DropService& op, uint64_t* outcome) {
   const auto at = s_.place_of(op.service);
   if (s_.level < kLevelServices || at == s_.services.end()) return Status::ok();
   refuse_open(**at);
+  s_.names.store.drop(op.service);
   s_.services.erase(at);
   s_.index_services();
   ++s_.service_changes;

@@ -92,7 +92,7 @@ class StateSnapshot final : public Snapshot {
       if (!out.add(piece)) break;
     }
     out.end_section();
-    if (head_.version() >= 4 && (!rsm::write(names_, &out) || !out.end_section()))
+    if (head_.version() >= 4 && (!rsm::write(names_, head_.level, &out) || !out.end_section()))
       return cancelled();
     for (const Part& p : parts_) {
       if (!out.ok()) break;

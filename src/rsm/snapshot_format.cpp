@@ -3,6 +3,7 @@
 #include "rsm/snapshot_format.hpp"
 
 #include "base/mutant.hpp"
+#include "rsm/key_store_format.hpp"
 
 namespace raftcs::rsm {
 namespace {
@@ -227,6 +228,11 @@ void encode(const SnapshotHead& head, ByteWriter* out) {
   out->varint(head.service_changes);
   out->varint(head.level);
   if (head.version() >= 8) put_quota(head.table_quota, out);
+  if (head.version() < 9) return;
+  const MemoryBudget& budget = head.table_quota.budget;
+  out->u8(head.table_quota.is_shared ? 1 : 0);
+  for (const uint64_t bytes : {budget.key_bytes, budget.reply_bytes, budget.push_bytes})
+    out->varint(bytes);
 }
 
 SnapshotHead decode_head(ChunkReader* in) {
@@ -249,6 +255,10 @@ SnapshotHead decode_head(ChunkReader* in) {
   h.service_changes = in->version() >= 3 ? in->varint() : 0;
   h.level = in->version() >= 3 ? get_u32(in) : 1;
   if (in->version() >= 8) h.table_quota = get_quota(in);
+  if (in->version() >= 9) {
+    h.table_quota.is_shared = in->u8() != 0;
+    h.table_quota.budget = {in->varint(), in->varint(), in->varint()};
+  }
   if (in->ok() && in->version() >= 3 && (h.level < kLevelServices || h.level > kLevelMax))
     in->fail("its level is invalid");
   if (in->ok() && (h.services > kServicesMax || h.services > h.services_made ||
@@ -359,7 +369,7 @@ void encode(const SnapshotService& service, uint32_t version, ByteWriter* out) {
 }
 
 // The first number, how many, and each; then who else waits for a service apart.
-bool write(const NamesView& names, ChunkWriter* out) {
+bool write(const NamesView& names, uint32_t level, ChunkWriter* out) {
   ByteWriter piece;
   piece.varint(names.first);
   piece.varint(names.next - names.first);
@@ -376,6 +386,10 @@ bool write(const NamesView& names, ChunkWriter* out) {
       piece.blob(named.data);
     }
     if (!out->add(piece)) return false;
+    piece.clear();
+  }
+  if (level >= kLevelKeyStore) {
+    if (!out->add(piece) || !write_key_store(names, out)) return false;
     piece.clear();
   }
   piece.varint(names.others.size());
@@ -411,9 +425,11 @@ Names decode_names(ChunkReader* in, const SnapshotHead& head) {
     }
     if (in->ok()) names.restore(std::move(named));
   }
+  if (head.level >= kLevelKeyStore && count != 0) in->fail("its idempotency keys are not hashed");
+  if (head.level >= kLevelKeyStore && in->ok()) read_key_store(in, head, first, &names);
   for (uint64_t n = in->varint(); n > 0 && in->ok(); --n) {
     const uint64_t num = in->varint();
-    if (num < first || num - first >= count)
+    if ((num < first || num - first >= count) && !names.is_open(num))
       in->fail("a request waits for an unknown idempotency key");
     for (uint64_t i = in->varint(); i > 0 && in->ok(); --i) names.add_other(num, get_command(in));
   }

@@ -29,7 +29,8 @@ constexpr uint32_t kSnapshotMagic = 0x4D534352;  // "RCSM"
 // may lack. 4: commands have names. 5: as 4, for members that know no level 4. 6: decoupled
 // services list their writers. 7: their backlogs have the digests of the logged replies. 8: the
 // head has the quota of tables, and sessions have their refused ids. 9: sessions list the services
-// that they write to. Lower levels are written as 2 to 8, which the releases before read.
+// that they write to, the head has the memory budget, and idempotency keys are hashed.
+// Lower levels are written as 2 to 8, which the releases before read.
 constexpr uint32_t kSnapshotVersion = 9;
 constexpr uint32_t kSnapshotVersionMin = 1;
 constexpr size_t kSnapshotChunk = 64 * 1024;
@@ -108,7 +109,8 @@ struct SnapshotHead {
   TableQuota table_quota{};  // from format 8 on
 
   uint32_t version() const {
-    if (level >= kLevelPermissions) return 9;
+    // The checkpoint of a decoupled service has a low level, but may have a budget.
+    if (level >= kLevelKeyStore || table_quota.budget != MemoryBudget()) return 9;
     if (level >= kLevelQuota) return 8;
     if (level >= kLevelDigests) return 7;
     if (level >= kLevelWriters) return 6;
@@ -153,7 +155,7 @@ std::unique_ptr<Apart> decode_apart(ChunkReader* in, const SnapshotHead& head, S
 std::unique_ptr<Apart> decode_before_base(ChunkReader* in, const SnapshotHead& head);
 SnapshotHead decode_head(ChunkReader* in);
 // From format 4 on.
-bool write(const NamesView& names, ChunkWriter* out);
+bool write(const NamesView& names, uint32_t level, ChunkWriter* out);
 Names decode_names(ChunkReader* in, const SnapshotHead& head);
 // nullptr after a failure.
 std::unique_ptr<Session> decode_session(ChunkReader* in, const SnapshotHead& head);

@@ -33,6 +33,7 @@ struct State {
   uint64_t pushes_hash = 0;  // over pushes, in order; apart, so that grouping does not show
   uint64_t pushes_dropped = 0;
   uint64_t reply_bytes = 0;  // in the caches of all sessions
+  uint64_t push_bytes = 0;   // undelivered, to all sessions
   Names names;
   TableQuota table_quota;
 
@@ -41,6 +42,27 @@ struct State {
   std::set<ServiceNum> changed_tables;    // since they were last pinned
   std::set<ServiceNum> untrimmed_tables;  // Store::trim() may have work
   std::vector<Service*> without_tables;   // in the order of `services`
+
+  // `more` keys are about to be added before that one.
+  bool has_room_for_key(ServiceNum num, uint64_t more = 0) const {
+    constexpr uint64_t kSmallKeyBytes = 52;
+    const uint64_t bytes_max = table_quota.budget.key_bytes;
+    if (bytes_max == 0)
+      return names.count() + more < limits.names_max && names.bytes() < limits.name_bytes_max;
+    return names.bytes() + more * kSmallKeyBytes + names.store.bytes_of(num) / kKeyBytesPerFreeByte <
+           bytes_max;
+  }
+  uint64_t all_reply_bytes_max() const {
+    const uint64_t bytes_max = table_quota.budget.reply_bytes;
+    return bytes_max != 0 ? bytes_max : limits.all_reply_bytes_max;
+  }
+  // What the service may still push to a session that has so many bytes. Under a budget they count
+  // twice, so that a session which does not read leaves room for the others.
+  uint64_t push_room_bytes(const Service& from, uint64_t session_bytes) const {
+    const uint64_t budget = table_quota.budget.push_bytes;
+    const uint64_t bytes_max = budget != 0 ? budget : limits.service_push_bytes_max;
+    return bytes_max - std::min(bytes_max, from.push_bytes + (budget != 0 ? session_bytes : 0));
+  }
 
   // Call after each change of `services`.
   void index_services() {
@@ -57,6 +79,7 @@ struct State {
   void count_bytes() {
     sessions.for_each([this](const Session& session) {
       reply_bytes += session.replies.bytes();
+      push_bytes += session.push_bytes;
       for (size_t i = 0; i < session.pushes.size(); ++i)
         if (Service* from = service(session.pushes[i].service))
           from->push_bytes += session.pushes[i].payload.size();

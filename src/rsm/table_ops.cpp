@@ -87,7 +87,7 @@ std::vector<SessionNum> Applier::full_sessions(const Service& service,
     const Session* session = s_.sessions.find(num);
     if (session != nullptr && (session->pushes.size() + room.pushes > limits.pushes_max ||
                                session->push_bytes + room.bytes > limits.push_bytes_max ||
-                               service.push_bytes + bytes > limits.service_push_bytes_max))
+                               bytes > s_.push_room_bytes(service, session->push_bytes)))
       full.push_back(num);
   }
   return full;

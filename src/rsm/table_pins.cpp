@@ -14,7 +14,9 @@ constexpr uint64_t kQuickBytesPerRow = 1024;  // bounds values, replies and push
 bool are_keys_quick(const State& state, LogTime now, uint64_t commands) {
   const Limits& limits = state.limits;
   return state.names.can_advance_quickly(now, commands) &&
-         state.names.used_percent(limits.names_max, limits.name_bytes_max) + 1 < kKeysScarcePercent;
+         (state.level >= kLevelKeyStore ||
+          state.names.used_percent(limits.names_max, limits.name_bytes_max) + 1 <
+              kKeysScarcePercent);
 }
 
 }  // namespace

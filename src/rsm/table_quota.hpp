@@ -25,15 +25,27 @@ struct QuotaSetting {
   bool is_valid() const {
     return mode <= QuotaMode::off && (mode == QuotaMode::fixed) == (fixed_bytes != 0);
   }
+  bool is_enforced() const { return mode == QuotaMode::automatic || mode == QuotaMode::fixed; }
   bool operator==(const QuotaSetting&) const = default;
 };
 
 // The bytes of memory that each member may use, as it last reported. Witnesses hold no tables.
 using MemoryLimits = std::map<NodeId, uint64_t>;
 
+// These bounds decide results, so the leader logs them. 0: the fixed limit applies instead.
+struct MemoryBudget {
+  uint64_t key_bytes = 0;
+  uint64_t reply_bytes = 0;  // cached for all sessions
+  uint64_t push_bytes = 0;   // undelivered, of each service
+
+  bool operator==(const MemoryBudget&) const = default;
+};
+
 struct TableQuota {
   QuotaSetting setting{};
   MemoryLimits limits{};
+  bool is_shared = false;  // with idempotency keys; the other bounds then follow the memory too
+  MemoryBudget budget{};
 
   bool operator==(const TableQuota&) const = default;
 };

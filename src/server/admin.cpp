@@ -218,6 +218,10 @@ void Node::Impl::admin(const AdminOrigin& asker, const std::string& name,
        [](Impl& n, auto& from, auto& with, Mono) {
          n.services_.changes.set_reply_mode(from, with);
        }},
+      {"service_keys", Needs::leader, true,
+       [](Impl& n, auto& from, auto& with, Mono) { n.services_.keys.show(from, with); }},
+      {"service_keys_set", Needs::leader, false,
+       [](Impl& n, auto& from, auto& with, Mono) { n.services_.keys.set(from, with); }},
       {"service_status", Needs::data, true,
        [](Impl& n, auto& from, auto& with, Mono) { n.services_.statuses.ask(from, with); }},
       {"engine_replicas", Needs::data, true,

@@ -334,6 +334,7 @@ void RealServer::carry_out(NodeEffects&& e) {
   if (observer_ != nullptr)
     for (const auto& state : e.states) observer_->state_changed(state);
   Info now_info = node_->info();
+  sockets_->unread().set_limit(now_info.unsent_bytes_max);
   {
     std::lock_guard lock(info_mutex_);
     now_info.client_address = std::move(info_.client_address);

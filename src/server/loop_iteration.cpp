@@ -67,7 +67,12 @@ NodeEffects Node::Impl::take_effects(Mono now) {
     node_.log_line(RAFTCS_LOG_WARNING, std::move(refusal));
   const bool has_all = node_.identity.witness || node_.applied >= node_.raft.commit_index();
   caught_up_ = caught_up_ || (node_.view.leader && has_all);
-  node_.out.awaits_applied = node_.leads() || !caught_up_ || !sessions_.requests.questions.empty();
+  feed_.step();
+  for (const ApplyJob& job : node_.out.apply)
+    if (const auto* batch = std::get_if<ApplyEntries>(&job))
+      code_changes_.committed(batch->entries);
+  node_.out.awaits_applied =
+      node_.leads() || !caught_up_ || !sessions_.requests.questions.empty() || feed_.holds_jobs();
   if (stop_if_check_failed()) return take_effects(now);  // collects the notices to clients
   return std::exchange(node_.out, {});
 }
@@ -125,7 +130,6 @@ void Node::Impl::carry_out(raft::Effects&& e) {
   if (!e.apply.empty()) {
     upkeep_.handed_to_apply_thread(e.apply, node_.now);
     services_.replicas.early().committed(e.apply);
-    code_changes_.committed(e.apply);
     out.apply.push_back(ApplyEntries{std::move(e.apply)});
     if (const Status backlog = upkeep_.check_backlog(); !backlog.is_ok()) fail(backlog);
   }

@@ -5,7 +5,6 @@
 
 #include "base/earliest.hpp"
 #include "server/node_impl.hpp"
-#include "server/upkeep/key_usage.hpp"
 #include "wire/peer_limits.hpp"
 
 namespace raftcs::server {
@@ -167,6 +166,10 @@ void Node::Impl::peer_contact(const wire::PeerEnvelope& e, const wire::PeerConta
 void Node::Impl::log_was_read(const LogWasRead& done, Mono now) {
   const storage::EntriesRead& read = done.read;
   node_.counters.entries_read += read.entries.size();
+  if (ApplyFeed::is_own(done.asked)) {
+    if (const Status status = feed_.was_read(done); !status.is_ok()) fail(status);
+    return;
+  }
   if (done.asked.token != 0)
     upkeep_.backups.log_was_read(done, now);
   else if (read.status.is_ok())
@@ -219,6 +222,7 @@ void Node::Impl::apply_done(ApplyDone&& done, Mono now) {
     if (was_restoring && !node_.is_restoring()) members_.eligibility.update();
   }
   state_hash_ = done.state_hash;
+  node_.edit(Owner<Node>()).names = std::move(done.names);
   services_.replicas.early().drop_sent(&done.output.replies);
   TimeBudget& budget = sessions_.requests.inline_budget;
   const uint64_t calls_before = budget.calls();
@@ -240,8 +244,6 @@ void Node::Impl::apply_done(ApplyDone&& done, Mono now) {
   if (upkeep_.stalls.progressed(done.halted, now))
     end_what_waits_for_lane(node_.why(Trouble::halted));
   node_.counters.pushes_dropped = done.pushes_dropped;
-  node_.edit(Owner<Node>()).names = done.names;
-  check_key_usage(node_);
   services_.want_timers(now);
   members_.second_choice.look(now);
   maybe_snapshot(now);
@@ -383,7 +385,7 @@ Mono Node::Impl::next_deadline() const {
   const Mono at = earliest(idle_sweep_at_, operations_at_, sessions_.next(), members_.next(),
                            services_.next(), files_scrubbing_.next(), relays_.next(),
                            upkeep_.next(), read_indexes_.next(), checkpoints_.next(),
-                           sessions_.requests.meter.next());
+                           sessions_.requests.meter.next(), feed_.next());
   return node_.can_take_part() ? std::min(at, node_.raft.next_deadline()) : at;
 }
 
@@ -483,6 +485,7 @@ Info Node::info() const {
   info.applied = node.applied;
   info.leads = node.serving();
   info.health = node.health;
+  info.unsent_bytes_max = node.local_share_bytes;
   return info;
 }
 

@@ -23,6 +23,7 @@
 #include "server/sending.hpp"
 #include "server/services/service_manager.hpp"
 #include "server/sessions/sessions.hpp"
+#include "server/upkeep/apply_feed.hpp"
 #include "server/upkeep/checkpoints.hpp"
 #include "server/upkeep/code_changes.hpp"
 #include "server/upkeep/files_scrubbing.hpp"
@@ -89,6 +90,7 @@ struct Node::Impl {
   ServiceManager services_;
   Checkpoints checkpoints_;
   CodeChanges code_changes_{node_};
+  ApplyFeed feed_{node_};
   FilesScrubbing files_scrubbing_;
   ReadIndexes read_indexes_;
   Gateway gateway_;

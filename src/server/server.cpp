@@ -171,6 +171,7 @@ Status RealServer::start(const std::vector<plugin::EmbeddedType>& types) {
   environment.wall_offset_ns = sys::wall_offset_ns;
   environment.process_stats = sys::process_stats;
   environment.memory_limit_bytes = [] { return sys::memory_limit_bytes("raftcs-tables"); };
+  environment.unsent_bytes = [this] { return sockets_->unread().bytes(); };
   environment.memory_usage = [] { return sys::memory_usage(); };
   environment.free_address_space_bytes = sys::free_address_space_bytes;
   if (runs_services_) RCS_TRY(watch_calls(&environment, &image));

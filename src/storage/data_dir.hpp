@@ -38,6 +38,7 @@ struct Options {
   bool direct_io = true;              // the log is written past the kernel's cache
   // Opens a log whose files have lost their end, but are good as far as they go: see shortened().
   bool accept_shortened = false;
+  uint64_t image_bytes_max = UINT64_MAX;  // beyond this, committed payloads stay on the disk
   Bounds bounds;  // no settings
 };
 

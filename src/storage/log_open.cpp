@@ -30,7 +30,8 @@ Status LogFiles::open(const std::optional<raft::SnapshotMeta>& snapshot,
                       std::vector<std::string>* notes, raft::BootImage* image) {
   RCS_TRY(reread_segments());
   bool needs_reset = false;
-  auto recovered = recover_log(fs_, directory_, incarnation_, snapshot, &needs_reset);
+  auto recovered =
+      recover_log(fs_, directory_, incarnation_, snapshot, &needs_reset, options_.image_bytes_max);
   if (instead_of && (!recovered || needs_reset || !holds(*recovered, instead_of->meta)))
     return instead_of->status;
   RCS_TRY(recovered.status());
@@ -58,6 +59,7 @@ Status LogFiles::open(const std::optional<raft::SnapshotMeta>& snapshot,
   image->hard_state = hard_state_;
   image->snapshot = snapshot;
   image->entries = std::move(state.entries);
+  image->evicted_bytes = std::move(state.evicted_bytes);
   image->commit = state.commit;
   return Status::ok();
 }

@@ -59,7 +59,7 @@ Status LogReplay::begin_segment(const SegmentScan& scan) {
   } else {
     for (const SegmentInfo& left : state_.segments) state_.obsolete.push_back(left.number);
     state_.segments.clear();
-    state_.entries.clear();
+    keep_entries(0);
     state_.places.clear();
     state_.base = scan.start.last;
     state_.base_term = scan.start.last_term;
@@ -80,6 +80,7 @@ Status LogReplay::apply(const SegmentScan& scan, const ScannedRecord& record) {
         return corrupt(scan.number, record.offset, "the term goes back to " + std::to_string(h.b));
       state_.hard_state = {Term(h.b), NodeId(h.c)};
       state_.commit = std::max(state_.commit, Index(h.a));
+      if (read_bytes_ > bytes_max_) evict_committed();
       return Status::ok();
     }
     case RecordKind::reset:
@@ -110,6 +111,7 @@ Status LogReplay::apply_entry(const SegmentScan& scan, const ScannedRecord& reco
   entry.time = LogTime{static_cast<int64_t>(h.c)};
   entry.type = static_cast<raft::EntryType>(h.detail);
   entry.payload = Bytes::copy(record.payload.data(), record.payload.size());
+  read_bytes_ += entry.payload.size();
   state_.entries.push_back(std::move(entry));
   state_.places.add(Index(h.a),
                     {scan.number, record.offset, record.offset + record_bytes(h.length)});
@@ -117,14 +119,29 @@ Status LogReplay::apply_entry(const SegmentScan& scan, const ScannedRecord& reco
   return Status::ok();
 }
 
+// A log can be much larger than the memory. The node reads these payloads again as it applies them.
+void LogReplay::evict_committed() {
+  for (size_t i = state_.evicted_bytes.size(); i < state_.entries.size(); ++i) {
+    raft::Entry& entry = state_.entries[i];
+    if (entry.index > state_.commit) return;
+    state_.evicted_bytes.push_back(static_cast<uint32_t>(entry.payload.size()));
+    if (entry.type != raft::EntryType::config) entry.payload = {};
+  }
+}
+
+void LogReplay::keep_entries(size_t count) {
+  state_.entries.resize(count);
+  state_.evicted_bytes.resize(std::min(count, state_.evicted_bytes.size()));
+}
+
 void LogReplay::truncate(Index from) {
   if (from > state_.last()) return;
   state_.places.forget_from(from);
   if (from > state_.base) {
-    state_.entries.resize(static_cast<size_t>(from - state_.base.next()));
+    keep_entries(static_cast<size_t>(from - state_.base.next()));
   } else {
     // The entries below were in a segment that has been compacted away.
-    state_.entries.clear();
+    keep_entries(0);
     state_.base = from.prev();
     state_.base_term = Term(0);
   }
@@ -132,7 +149,7 @@ void LogReplay::truncate(Index from) {
 }
 
 void LogReplay::reset(Index index, Term term) {
-  state_.entries.clear();
+  keep_entries(0);
   state_.places.clear();
   state_.base = index;
   state_.base_term = term;
@@ -196,6 +213,8 @@ Result<LogState> LogReplay::finish(const std::optional<raft::SnapshotMeta>& snap
     } else {
       const auto drop = static_cast<ptrdiff_t>(covered - state_.base);
       state_.entries.erase(state_.entries.begin(), state_.entries.begin() + drop);
+      std::vector<uint32_t>& evicted = state_.evicted_bytes;
+      evicted.erase(evicted.begin(), evicted.begin() + std::min(drop, std::ssize(evicted)));
       state_.base = covered;
       state_.base_term = snapshot->term;
     }
@@ -205,9 +224,10 @@ Result<LogState> LogReplay::finish(const std::optional<raft::SnapshotMeta>& snap
 
 Result<LogState> recover_log(sys::FileSystem& fs, const std::string& directory,
                              const Uuid& incarnation,
-                             const std::optional<raft::SnapshotMeta>& snapshot, bool* needs_reset) {
+                             const std::optional<raft::SnapshotMeta>& snapshot, bool* needs_reset,
+                             uint64_t bytes_max) {
   RCS_ASSIGN(names, fs.list(directory));
-  LogReplay replay(directory);
+  LogReplay replay(directory, bytes_max);
   for (const std::string& name : names) {
     uint64_t number = 0;
     if (!parse_segment_name(name, &number)) continue;

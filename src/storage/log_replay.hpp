@@ -45,6 +45,7 @@ struct LogState {
   Index base;      // the index before the first entry
   Term base_term;  // 0: unknown
   std::vector<raft::Entry> entries;
+  std::vector<uint32_t> evicted_bytes;  // as in raft::BootImage
   EntryPlaces places;  // of these, and perhaps of earlier ones
   uint64_t end = 0;  // of the last begun segment
   uint32_t end_checksum = 0;
@@ -60,7 +61,8 @@ struct LogState {
 
 class LogReplay {
  public:
-  explicit LogReplay(std::string directory) : directory_(std::move(directory)) {}
+  explicit LogReplay(std::string directory, uint64_t bytes_max = UINT64_MAX)
+      : directory_(std::move(directory)), bytes_max_(bytes_max) {}
 
   uint32_t session() const { return state_.session; }
   bool is_behind_end() const { return !state_.prepared.empty(); }
@@ -79,6 +81,8 @@ class LogReplay {
   Status begin_segment(const SegmentScan& scan);
   Status apply(const SegmentScan& scan, const ScannedRecord& record);
   Status apply_entry(const SegmentScan& scan, const ScannedRecord& record);
+  void evict_committed();
+  void keep_entries(size_t count);
   void truncate(Index from);
   void reset(Index index, Term term);
   LostEnd compare_with_extent() const;
@@ -86,12 +90,15 @@ class LogReplay {
   Status corrupt(uint64_t number, uint64_t offset, const std::string& what) const;
 
   std::string directory_;
+  const uint64_t bytes_max_;
+  uint64_t read_bytes_ = 0;
   LogState state_;
 };
 
 // Reads and replays all segments of a directory.
 Result<LogState> recover_log(sys::FileSystem& fs, const std::string& directory,
                              const Uuid& incarnation,
-                             const std::optional<raft::SnapshotMeta>& snapshot, bool* needs_reset);
+                             const std::optional<raft::SnapshotMeta>& snapshot, bool* needs_reset,
+                             uint64_t bytes_max);
 
 }  // namespace raftcs::storage

@@ -4,6 +4,7 @@
 // end with the service, and take no room from the keys of other services.
 #pragma once
 
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -14,6 +15,12 @@ namespace raftcs::store {
 
 // The service's time in ms at which all of them have expired.
 constexpr std::string_view kImportedKeysEndKey("\0\0keys_end", 10);
+
+// Begins the name of a key that is known only by its hash. No owner has this length.
+constexpr std::string_view kHashedKeyMark = "\xff\xff\xff\xff";
+inline std::string hashed_key_name(std::span<const uint8_t> hash) {
+  return std::string(kHashedKeyMark).append(hash.begin(), hash.end());
+}
 
 struct ImportedKey {
   std::string_view name;  // its owner as a string with a length, and then the key

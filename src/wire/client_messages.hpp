@@ -271,6 +271,7 @@ struct RequestError {
   uint64_t retry_after_ms = 0;
   std::string text;
   Index index = {};  // of the entry that has found its idempotency key unused; 0: not said
+  int32_t app_code = 0;  // tells the causes of one status apart
   bool operator==(const RequestError&) const = default;
 };
 struct Push {

@@ -157,11 +157,12 @@ struct Fields<RequestError> {
     io.u64("retry_after_ms", m.retry_after_ms);
     io.sentence("text", m.text);
   }
-  static constexpr uint32_t kMore = 1;
-  static bool has_more(const RequestError& m) { return static_cast<bool>(m.index); }
+  static constexpr uint32_t kMore = 2;
+  static bool has_more(const RequestError& m) { return m.index || m.app_code != 0; }
   template <class Io, class M>
   static void walk_more(Io& io, M& m) {
     io.id_or_zero("index", m.index);
+    io.i32("app_code", m.app_code);
   }
 };
 

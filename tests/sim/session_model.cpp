@@ -192,6 +192,7 @@ void SessionModel::on(const rsm::DropService& op) {
   if (level_ < rsm::kLevelServices) broken_ = "an operation came before its level";
   Service* s = service(op.service);
   if (s == nullptr) return;
+  std::erase_if(names_, [&op](const auto& named) { return named.first.first == op.service.value; });
   for (const Service::Open& open : std::exchange(s->open, {}))
     for (rsm::Reply reply : open.replies) {
       s->said[{reply.session, reply.id}] = reply.data.str();  // an early reply may have left
@@ -371,11 +372,26 @@ rsm::Reply SessionModel::decide(Session& s, const rsm::Command& op, const rsm::T
   return reply;
 }
 
+bool SessionModel::has_room_for_name(ServiceNum num) const {
+  if (level_ < rsm::kLevelKeyStore) return name_places_.size() < limits_.names_max;
+  if (key_bytes_max_ == 0) return names_.size() < limits_.names_max;
+  uint64_t all = 0, own = 0;
+  for (const auto& [key, named] : names_) {
+    ByteWriter rest;
+    rest.varint(named.reply.index.value);
+    rest.varint(static_cast<uint32_t>(named.reply.app_code));
+    rest.blob(named.reply.data);
+    all += 48 + rest.size();
+    if (key.first == num.value) own += 48 + rest.size();
+  }
+  return all + own / 16 < key_bytes_max_;
+}
+
 // The commands of spares have no names here.
 bool SessionModel::knows_name(const rsm::Command& op, rsm::Reply* reply) {
   if (level_ < rsm::kLevelNames) broken_ = "a command had a name before its level";
   const auto known = names_.find({op.service.value, op.name->name.str()});
-  if (known == names_.end() && name_places_.size() < limits_.names_max) return false;
+  if (known == names_.end() && has_room_for_name(op.service)) return false;
   if (known == names_.end()) {
     reply->kind = rsm::ReplyKind::too_many_names;
   } else if (known->second.payload != op.payload.str()) {

@@ -136,6 +136,9 @@ class SessionModel {
   void on(const rsm::SetQuota&) {}  // only the leader enforces the quota
   void on(const rsm::SetMemoryLimit&) {}
   void on(const rsm::NoteWriter&) {}
+  void on(const rsm::SetMemoryBudget& op) { key_bytes_max_ = op.budget.key_bytes; }
+  void on(const rsm::SetKeyRetention&) { broken_ = "a retention was set that nobody asked for"; }
+  bool has_room_for_name(ServiceNum service) const;
   // `done` is the command's transaction, if it has one.
   void answer(const rsm::Command& op, const rsm::Transaction* done);
   rsm::Reply decide(Session& s, const rsm::Command& op, const rsm::Transaction* done);
@@ -210,7 +213,8 @@ class SessionModel {
   std::map<std::pair<uint64_t, std::string>, Named> names_;  // by service and name
   // When each place for a name becomes free, oldest first. A command that fails leaves its name
   // unused, but its place is free only after all earlier ones.
-  std::deque<LogTime> name_places_;
+  std::deque<LogTime> name_places_;  // below kLevelKeyStore
+  uint64_t key_bytes_max_ = 0;
   uint32_t level_ = 1;
   const rsm::ApplyOutput* truth_ = nullptr;
   std::set<std::pair<uint64_t, uint64_t>> ran_;

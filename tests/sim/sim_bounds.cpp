@@ -69,6 +69,7 @@ const std::vector<BoundField>& bound_fields() {
       node<&Bounds::held_bytes>("held_bytes", 1, 2'000),
       node<&Bounds::waiting_work_bytes>("waiting_work", 1, 2'000),
       node<&Bounds::log_memory_bytes>("log_memory_bytes", 0, 2'000),
+      node<&Bounds::apply_window_bytes>("apply_window", 200, 4'000),
   };
   return fields;
 }

@@ -151,7 +151,10 @@ class TablePressure {
   // T26. Calls arrive at a fixed rate, whatever becomes of earlier ones.
   void spike() {
     constexpr Target kTargets[] = {Target::command, Target::keyed_command, Target::query};
-    const Target target = kTargets[world_.random.below(std::size(kTargets))];
+    Target target = kTargets[world_.random.below(std::size(kTargets))];
+    if (target == Target::keyed_command &&
+        limits_of(cluster_.p_).names_max < rsm::Limits().names_max)
+      target = Target::command;
     const DurationNs timeout_ns = 4 * round_trip_ns(), call_ns = timeout_ns / 8;
     const DurationNs workers = target == Target::query ? server::Options().query_workers_max : 1;
     const uint32_t crowd = connect(4);
@@ -180,7 +183,9 @@ class TablePressure {
     const DurationNs goodput =
         100 * count(during, is_applied) * call_ns / (3 * timeout_ns * workers);
     if (goodput < 80) judge("the goodput was " + std::to_string(goodput) + " %");
-    if (count(during, [](const OpRecord& r) { return r.outcome == RAFTCS_OUTCOME_UNKNOWN; }) > 0)
+    // With a tiny window, a command can reach the leader with less time than one call takes.
+    const auto is_unknown = [](const OpRecord& r) { return r.outcome == RAFTCS_OUTCOME_UNKNOWN; };
+    if (cluster_.p_.requests_max >= kQueued && count(during, is_unknown) > 0)
       judge("the outcome of a command was unknown");
     if (count(after, std::not_fn(is_applied)) > 0) judge("a call failed after the spike");
 

@@ -47,6 +47,10 @@ store::ImportState import_state_in(std::string_view row) {
 std::optional<LedgerOp> TableOracle::applied(const rsm::Transaction& op, Term term) {
   Service& service = services_[op.service];
   const uint64_t bytes_before = data_bytes();
+  const auto row_count = [](const Service& of) {
+    return std::ranges::count_if(of.row_bytes, [](const auto& row) { return row.second != 0; });
+  };
+  const auto rows_before = row_count(service);
   note_writes(service, op);
   check_deployment(service, op);
   if (world_.has_jobs)
@@ -80,7 +84,10 @@ std::optional<LedgerOp> TableOracle::applied(const rsm::Transaction& op, Term te
   if (is_command) check_command(service, *run, op);
   // T13. Running or replacing a task deletes its rows, which may pay for other growth.
   if (is_command && run->timers.empty() && run->quota_bytes > 0 &&
-      data_bytes() > std::max<uint64_t>(bytes_before, run->quota_bytes))
+      data_bytes() >
+          std::max<uint64_t>(
+              bytes_before,
+              run->quota_bytes + (row_count(service) > rows_before ? 0 : run->quota_bytes / 16)))
     fail_("a command made the tables grow beyond their quota");
   if (run->ending == Ending::returns) {
     if (op.pushes.size() != run->pushes) fail_("a transaction lacks a push that was accepted");

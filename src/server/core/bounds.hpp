@@ -19,6 +19,7 @@ struct Bounds {
   uint64_t trailing_bytes = 16 << 20;      // log bytes retained before a snapshot's index
   uint64_t held_bytes = 512 << 20;         // log bytes retained for a snapshot's receiver
   uint64_t log_memory_bytes = 1 << 20;     // applied entries in memory; older ones are on disk
+  uint64_t apply_window_bytes = 16 << 20;  // unapplied entries that the apply thread holds
   uint64_t snapshot_chunk_bytes = 256 << 10;
   uint64_t usual_snapshot_bytes = 64 << 20;  // beyond it, default snapshot intervals grow
   // While so many of our entries are not committed, further commands gather in the batch (unless it

@@ -62,6 +62,7 @@ struct NodeEnvironment {
   // What this node may still map under `ulimit -v`; nullopt if that is unknown. May be empty.
   std::function<std::optional<uint64_t>()> free_address_space_bytes;
   std::function<std::optional<sys::MemoryUsage>()> memory_usage;  // may be empty
+  std::function<uint64_t()> unsent_bytes;                         // to all clients; may be empty
 };
 
 struct NodeEffects {

@@ -16,6 +16,7 @@ struct Info {
   Index commit, applied;
   bool leads = false;
   Status health;
+  uint64_t unsent_bytes_max = UINT64_MAX;
   std::string client_address;  // bound
   std::string peer_address;
 };

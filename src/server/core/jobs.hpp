@@ -272,6 +272,7 @@ struct ApplyDone {
   DurationNs took_ns = 0;
   uint64_t pushes_dropped = 0;  // since index 1: to sessions that were not there
   rsm::NamesInfo names;
+  rsm::SessionBytes session_bytes;
 };
 
 // --- snapshot lane --------------------------------------------------------------------

@@ -24,6 +24,7 @@ class Contacts;
 class LeadershipTransfer;
 class Levels;
 class Liveness;
+class MemoryQuota;
 class Node;
 class ServiceChanges;
 class ServiceReplica;
@@ -104,6 +105,12 @@ struct FieldsOf<Services> {
 };
 
 template <>
+struct FieldsOf<MemoryQuota> {
+  // What the watches of a service may take on this member, and likewise its send queues.
+  uint64_t local_share_bytes = UINT64_MAX;
+};
+
+template <>
 struct FieldsOf<Levels> {
   uint32_t cluster_level = 1;  // of the operations that the log may hold (rsm/ops.hpp)
 };
@@ -146,6 +153,7 @@ struct NodeFields : FieldsOf<Node>,
                     FieldsOf<ServiceChanges>,
                     FieldsOf<Services>,
                     FieldsOf<Levels>,
+                    FieldsOf<MemoryQuota>,
                     FieldsOf<ServiceReplica>,
                     FieldsOf<Checkpoints>,
                     FieldsOf<Snapshots>,

@@ -203,6 +203,7 @@ struct NodeState {
   const ServiceNameSet& first_services = fields_.first_services;
   const ServiceNameSet& initial_decoupled = fields_.initial_decoupled;
   const Mono& initial_decoupled_deadline = fields_.initial_decoupled_deadline;
+  const uint64_t& local_share_bytes = fields_.local_share_bytes;
   const uint32_t& cluster_level = fields_.cluster_level;
   const std::map<ServiceNum, FilesState>& state_files = fields_.state_files;
   const DigestsByService& digests = fields_.digests;

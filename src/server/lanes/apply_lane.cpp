@@ -128,6 +128,7 @@ void ApplyLane::describe_state(ApplyDone* out) const {
   out->wants_presence = machine_.wants_presence();
   out->pushes_dropped = machine_.pushes_dropped();
   out->names = machine_.names();
+  out->session_bytes = machine_.session_bytes();
 }
 
 std::vector<ServiceNum> ApplyLane::quick_writers(const ApplyEntries& job, bool is_awaited) const {

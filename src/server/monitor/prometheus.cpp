@@ -387,8 +387,7 @@ void write_clients(Writer& w, const Facts& f) {
   w.counter("raftcs_server_requests_dropped_total",
             "Pushes dropped because their session did not exist.", c.pushes_dropped);
   w.gauge("raftcs_names", "Idempotency keys retained.", f.names.count);
-  w.gauge("raftcs_name_bytes",
-          "Size of the idempotency keys and their replies, plus 256 bytes each.", f.names.bytes);
+  w.gauge("raftcs_name_bytes", "Memory of the idempotency keys and their replies.", f.names.bytes);
   w.counter("raftcs_sessions_expired_total", "Sessions that timed out.", c.sessions_expired);
   w.family("raftcs_inflight_bytes", "gauge",
            "Size of the requests in flight, plus 256 bytes each.");

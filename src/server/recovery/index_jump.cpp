@@ -76,7 +76,11 @@ Status bring_up(storage::DataDir& dir, const raft::BootImage& image, rsm::Machin
   }
   rsm::ApplyOutput out;
   for (const raft::Entry& entry : image.entries) {
-    RCS_TRY(machine->apply(entry, &out));
+    storage::EntriesRead evicted;
+    if (entry.index - image.entries.front().index < image.evicted_bytes.size())
+      evicted = dir.read(entry.index, entry.index);
+    RCS_TRY(evicted.status);
+    RCS_TRY(machine->apply(evicted.entries.empty() ? entry : evicted.entries.front(), &out));
     out.clear();
   }
   return Status::ok();
@@ -189,6 +193,7 @@ Status leap_if_marked(sys::FileSystem& fs, const std::string& directory, storage
   RCS_TRY(snapshot.status().with_context("writing the initial snapshot of the new cluster"));
   image->snapshot = *snapshot;
   image->entries.clear();
+  image->evicted_bytes.clear();
   image->commit = {};
   for (const rsm::ServiceInfo& s : *unaware) engines.changed.erase(s.num);  // an older plugin
   // An empty record, so that the old version can still take over if the rebuild fails.

@@ -29,6 +29,12 @@ bool is_about_equal(uint64_t a, uint64_t b) {
   return std::max(a, b) - std::min(a, b) <= std::min(a, b) / 32;
 }
 
+// For cached replies, and for the pushes of a service. The largest one of each must fit.
+uint64_t share_of_memory(uint64_t limit_bytes) {
+  constexpr uint64_t kShares = 32;
+  return std::max(limit_bytes / kShares, rsm::kAnswerBytesMax);
+}
+
 uint64_t warning_percent(const QuotaFacts& facts, uint64_t warned_percent) {
   if (!facts.quota_bytes || facts.used_bytes == 0) return 0;
   const uint64_t percent = facts.used_bytes * 100 / std::max<uint64_t>(*facts.quota_bytes, 1);
@@ -80,8 +86,13 @@ void MemoryQuota::restored(const rsm::TableQuota& quota) {
   update_size();
 }
 
-void MemoryQuota::applied(const rsm::ApplyOutput& output) {
-  facts_.used_bytes = services_.data_bytes();
+void MemoryQuota::applied(const rsm::ApplyOutput& output, rsm::SessionBytes of_sessions) {
+  of_sessions_ = of_sessions;
+  const rsm::TableQuota& latest =
+      output.quota_changes.empty() ? replicated_ : output.quota_changes.back();
+  const uint64_t key_bytes = latest.is_shared ? node_.names.bytes : 0;
+  services_.set_key_bytes(key_bytes);
+  facts_.used_bytes = services_.data_bytes() + key_bytes;
   for (const rsm::TableQuota& quota : output.quota_changes) {
     replicated_ = quota;
     update_size();
@@ -91,12 +102,12 @@ void MemoryQuota::applied(const rsm::ApplyOutput& output) {
   }
   if (warning_percent(facts_, warned_percent_) != warned_percent_) update_health();
   const bool is_polling = poll_at_ != Mono::never();
-  if (!services_.empty() && (!is_polling || !output.levels_raised.empty())) tick();
+  if (needs_limits() && (!is_polling || !output.levels_raised.empty())) tick();
 }
 
 void MemoryQuota::members_changed() {
   update_size();
-  if (!services_.empty()) poll_at_ = node_.now;
+  if (needs_limits()) poll_at_ = node_.now;
 }
 
 void MemoryQuota::set(const AdminOrigin& origin, const nlohmann::json& args) {
@@ -126,7 +137,7 @@ wire::TypeOffer MemoryQuota::offer() {
 
 void MemoryQuota::tick() {
   poll_at_ = Mono::never();
-  if (services_.empty() || !node_.can_take_part()) return;
+  if (!needs_limits() || !node_.can_take_part()) return;
   poll_at_ = node_.now + kMemoryPollNs;
   read_own_limit();
   update_size();
@@ -213,7 +224,50 @@ void MemoryQuota::update_size() {
     facts_.quota_bytes = facts_.automatic_bytes;
   facts_.is_enforced = facts_.quota_bytes && mode != rsm::QuotaMode::warn;
   services_.set_quota(facts_.is_enforced ? facts_.quota_bytes.value_or(0) : tables::kNoQuota);
+  update_budget();
   update_health();
+}
+
+void MemoryQuota::update_budget() {
+  const std::optional<uint64_t> smallest = limit_of(facts_.smallest_member);
+  rsm::MemoryBudget budget;
+  if (replicated_.is_shared && facts_.quota_bytes)
+    budget.key_bytes = *facts_.quota_bytes / 2 + *facts_.quota_bytes % 2;
+  if (replicated_.is_shared && smallest)
+    budget.reply_bytes = budget.push_bytes = share_of_memory(*smallest);
+  node_.edit(Owner<MemoryQuota>()).local_share_bytes =
+      replicated_.is_shared && own_limit_bytes_ != 0 ? 2 * share_of_memory(own_limit_bytes_)
+                                                     : UINT64_MAX;
+  if (!node_.serving() || node_.cluster_level < rsm::kLevelKeyStore) return;
+  const bool has_proposed = proposed_budget_.first == node_.view.term;
+  if (budget == (has_proposed ? proposed_budget_.second : replicated_.budget)) return;
+  proposed_budget_ = {node_.view.term, budget};
+  proposals_.add(rsm::SetMemoryBudget{budget});
+}
+
+nlohmann::json MemoryQuota::parts_json() const {
+  const auto part = [](uint64_t used_bytes, uint64_t limit_bytes) {
+    return nlohmann::json{{"used_bytes", used_bytes}, {"limit_bytes", limit_bytes}};
+  };
+  uint64_t watch_bytes = 0;
+  for (const auto& [name, info] : node_.services)
+    if (const TableService* service = services_.find(info.num))
+      watch_bytes += service->watch_facts().bytes;
+  const bool has_proposed = node_.serving() && proposed_budget_.first == node_.view.term;
+  const rsm::MemoryBudget& budget = has_proposed ? proposed_budget_.second : replicated_.budget;
+  const rsm::Limits fixed;
+  const auto& unsent_bytes = node_.environment.unsent_bytes;
+  return {
+      {"keys",
+       part(node_.names.bytes, budget.key_bytes != 0 ? budget.key_bytes : fixed.name_bytes_max)},
+      {"replies", part(of_sessions_.replies,
+                       budget.reply_bytes != 0 ? budget.reply_bytes : fixed.all_reply_bytes_max)},
+      {"pushes", part(of_sessions_.pushes,
+                      budget.push_bytes != 0 ? budget.push_bytes : fixed.service_push_bytes_max)},
+      {"watches", part(watch_bytes, std::min(node_.options.bounds.watch_bytes_max,
+                                             node_.local_share_bytes / 2))},
+      {"send_queues", part(unsent_bytes ? unsent_bytes() : 0,
+                           std::min(node_.local_share_bytes, net::UnreadBytes::kAllBytesMax))}};
 }
 
 // The text omits the present size, because each new text is logged and published.
@@ -256,6 +310,8 @@ nlohmann::json MemoryQuota::to_json() const {
           {"used_bytes", facts_.used_bytes},
           {"quota_bytes", or_null(facts_.quota_bytes)},
           {"auto_bytes", or_null(facts_.automatic_bytes)},
+          {"shared", replicated_.is_shared},
+          {"parts", parts_json()},
           {"members", std::move(members)}};
 }
 

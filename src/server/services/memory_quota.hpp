@@ -1,7 +1,7 @@
 // memory_quota.hpp: the size of the quota for all tables, its health warning and its admin verbs.
 //
-// While there are table services, the leader polls the members for their memory limits and records
-// changes in the log. tables/rows/quota.hpp enforces the resulting size.
+// While there are table services or keys share the quota, the leader polls the members for their
+// memory limits and records changes in the log. tables/rows/quota.hpp enforces the resulting size.
 //
 // Threads: none.
 #pragma once
@@ -28,8 +28,8 @@ class MemoryQuota {
               TableServices& services);
 
   void restored(const rsm::TableQuota& quota);
-  void applied(const rsm::ApplyOutput& output);  // after the table services have seen it
-  void members_changed();                        // also when this node begins to serve
+  void applied(const rsm::ApplyOutput& output, rsm::SessionBytes of_sessions);  // after the tables
+  void members_changed();  // also when this node begins to serve
   void tick();
   Mono next() const { return poll_at_; }
 
@@ -45,7 +45,12 @@ class MemoryQuota {
   std::optional<uint64_t> limit_of(NodeId member) const;
   void record_limit(NodeId member, uint64_t bytes);
   Status check_voter_limit(uint64_t bytes) const;
+  bool needs_limits() const {
+    return !services_.empty() || (replicated_.is_shared && own_limit_bytes_ != 0);
+  }
   void update_size();
+  void update_budget();
+  nlohmann::json parts_json() const;
   void update_health();
   std::string warning() const;
 
@@ -59,8 +64,10 @@ class MemoryQuota {
   rsm::TableQuota replicated_;
   uint64_t own_limit_bytes_ = 0;  // 0: unknown
   QuotaFacts facts_;
+  rsm::SessionBytes of_sessions_;
+  std::pair<Term, rsm::MemoryBudget> proposed_budget_;
   uint64_t warned_percent_ = 0;   // the threshold that the warning names; 0: there is none
-  Mono poll_at_ = Mono::never();  // never while there is no table service
+  Mono poll_at_ = Mono::never();  // never unless needs_limits()
 };
 
 }  // namespace raftcs::server

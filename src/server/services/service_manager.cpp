@@ -23,6 +23,7 @@ ServiceManager::ServiceManager(NodeState& node, Clients& clients, Sessions& sess
       table_services(node, clients, sessions),
       deployments(node, clients, table_services),
       quota(node, clients, sessions.proposals, offers, table_services),
+      keys(node, clients, sessions.proposals),
       plugin_advice(node, catalog, table_services),
       node_(node),
       sessions_(sessions) {
@@ -67,7 +68,8 @@ void ServiceManager::applied(ApplyDone& done, Mono now) {
   for (const auto& measured : done.measured) changes.measured(measured);
   replicas.applied(done);
   table_services.applied(done);
-  quota.applied(output);
+  quota.applied(output, done.session_bytes);
+  keys.applied(output);
   transfers.backlog_changed(now);
   if (done.snapshot) replicas.snapshot_begins(done.snapshot_bases);
   if (output.ticks > 0) sessions_.timers.ticked();

@@ -7,6 +7,7 @@
 #include "server/decoupled/replicas.hpp"
 #include "server/services/changes.hpp"
 #include "server/services/deployments.hpp"
+#include "server/services/key_retention.hpp"
 #include "server/services/leaders_plugins.hpp"
 #include "server/services/levels.hpp"
 #include "server/services/lists.hpp"
@@ -51,6 +52,7 @@ class ServiceManager {
   TableServices table_services;
   Deployments deployments;
   MemoryQuota quota;
+  KeyRetention keys;
   PluginAdvice plugin_advice;
 
  private:

@@ -562,6 +562,8 @@ void Requests::answer_replies(std::vector<rsm::Reply>& replies) {
                                                              : RAFTCS_ERR_PLUGIN_FAILED;
         error.retry_after_ms = wire::kNeverAgain;
         error.text = is_shed(r) ? kTooLateText : r.data.view();
+        // Released workers, and so the log, give this cause only as text.
+        if (error.text.ends_with(tables::kOverQuotaReason)) error.app_code = rsm::kOverQuota;
         if (!is_shed(r)) break;
         error.status = RAFTCS_ERR_TIMED_OUT;  // BUSY would ask for this id again
         if (r.app_code == rsm::kFailedAsLate) error.index = r.index;
@@ -575,8 +577,10 @@ void Requests::answer_replies(std::vector<rsm::Reply>& replies) {
       case rsm::ReplyKind::too_many_names:
         error.status = RAFTCS_ERR_RESOURCE_LIMIT;
         error.retry_after_ms = wire::kNeverAgain;
+        error.index = r.index;
         error.text =
-            "the limit of idempotency keys is reached: the oldest expire after limits.name_keep_ms";
+            "the limit of idempotency keys is reached, so the command has not run. 'raftcs status' "
+            "shows how to shorten their retention";
         break;
       case rsm::ReplyKind::too_many_replies:
         error.status = RAFTCS_ERR_RESOURCE_LIMIT;

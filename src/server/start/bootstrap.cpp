@@ -162,6 +162,7 @@ Result<std::unique_ptr<storage::DataDir>> make_and_open(sys::FileSystem& fs, con
   storage_options.direct_io = options.direct_io;
   storage_options.reserve_bytes = options.disk_reserve_bytes;
   storage_options.accept_shortened = accept_shortened;
+  storage_options.image_bytes_max = options.bounds.apply_window_bytes;
   storage_options.bounds = options.storage_bounds;
   return storage::DataDir::open(fs, options.data_dir, storage_options, notes);
 }

@@ -36,6 +36,7 @@ class TableServices {
   const auto& awake() const { return schedule_.awake(); }
   uint64_t name_changes() const { return name_changes_; }  // renames, drops and restores
   void set_quota(uint64_t bytes) { quota_bytes_ = bytes; }
+  void set_key_bytes(uint64_t bytes) { ledger_.set_key_bytes(bytes); }
 
   void unpin(ServiceNum service);  // applied() must follow at once, with new tables
   void applied(ApplyDone& done);   // after NodeState::services is up to date

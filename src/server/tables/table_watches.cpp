@@ -9,6 +9,7 @@ namespace {
 
 // One result can go to every watcher, and each gets a copy.
 constexpr uint64_t kWatchBytesPerStep = 1 << 20, kWatchAnswerHeadBytes = 512;
+constexpr uint64_t kWatcherBytes = 1024;
 
 }  // namespace
 
@@ -20,7 +21,18 @@ TableWatches::TableWatches(NodeState& node, Clients& clients, Sessions& sessions
       service_(service),
       live_(node.options.bounds.watch_bytes_max) {}
 
+// Half of the member's share is for the calls, and half for those who wait.
+uint64_t TableWatches::bytes_max() const {
+  return std::min(node_.options.bounds.watch_bytes_max, node_.local_share_bytes / 2);
+}
+
+uint64_t TableWatches::watchers_max() const {
+  return std::min<uint64_t>(node_.options.bounds.watchers_max,
+                            node_.local_share_bytes / 2 / kWatcherBytes);
+}
+
 tables::LiveQueries& TableWatches::live() {
+  live_.set_limit(bytes_max());
   live_.set_position(node_.applied, node_.now);
   return live_;
 }
@@ -29,7 +41,7 @@ void TableWatches::add(QueryItem&& item, tables::Call call) {
   requests_.settle(item);
   arrival_bytes_ += kWatchAnswerHeadBytes + item.payload.size();
   arrivals_.emplace_back(std::move(item), std::move(call));
-  while (arrival_bytes_ > node_.options.bounds.watch_bytes_max / 4) take_arrival();
+  while (arrival_bytes_ > bytes_max() / 4) take_arrival();
 }
 
 // A request without an index is linearizable, so it must not get the result of an earlier run. If
@@ -42,7 +54,7 @@ void TableWatches::take_arrival() {
     if (const auto replaced = take(before->second); replaced && !item.min_index)
       item.min_index = replaced->min_index;
   if (!item.min_index) item.min_index = node_.applied;
-  if (waiting_.size() >= node_.options.bounds.watchers_max) return refuse_for_lack_of_room(item);
+  if (waiting_.size() >= watchers_max()) return refuse_for_lack_of_room(item);
   const auto wait_ms = static_cast<DurationNs>(std::min(item.watch.wait_ms, wire::kWatchWaitMaxMs));
   live().add(++last_waiter_,
              {.call = std::move(call),
@@ -123,11 +135,10 @@ void TableWatches::send(const tables::LiveQueries::Answer& answer, const std::st
 }
 
 void TableWatches::refuse_for_lack_of_room(const QueryItem& item) {
-  const Bounds& bounds = node_.options.bounds;
   requests_.refuse(
       item, RAFTCS_ERR_RESOURCE_LIMIT, 0,
-      "this member has reached its limit for the service: " + std::to_string(bounds.watchers_max) +
-          " watchers, or " + std::to_string(bounds.watch_bytes_max >> 20) +
+      "this member has reached its limit for the service: " + std::to_string(watchers_max()) +
+          " watchers, or " + std::to_string(bytes_max() >> 20) +
           " MiB for their calls. Close some watches, or spread them over the members");
 }
 

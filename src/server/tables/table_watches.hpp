@@ -32,6 +32,8 @@ class TableWatches {
  private:
   using WaiterId = tables::LiveQueries::WaiterId;
 
+  uint64_t bytes_max() const;
+  uint64_t watchers_max() const;
   void take_arrival();
   std::optional<QueryItem> take(WaiterId id);
   void send(const tables::LiveQueries::Answer& answer, const std::string& service);

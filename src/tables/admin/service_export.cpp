@@ -67,10 +67,13 @@ void append_exported_timer(const store::Row& row, std::string* stream) {
 
 void append_exported_key(const store::ImportedKey& key, int64_t now_ms, std::string* stream) {
   if (key.until_ms <= now_ms) return;
-  append_export_record(stream, ExportRecord::idempotency_key, [&](Out& out) {
-    out.bytes(key.name).integer(key.until_ms).natural(key.fingerprint);
-    out.integer(key.app_code).bytes(key.reply);
-  });
+  // An earlier release would never find a hashed key, so it must refuse the record.
+  const bool is_hashed = key.name.starts_with(store::kHashedKeyMark);
+  append_export_record(stream, is_hashed ? ExportRecord::hashed_key : ExportRecord::idempotency_key,
+                       [&](Out& out) {
+                         out.bytes(key.name).integer(key.until_ms).natural(key.fingerprint);
+                         out.integer(key.app_code).bytes(key.reply);
+                       });
 }
 
 void append_exported_row(const Table& table, const store::Row& row, std::string* stream) {
@@ -107,7 +110,31 @@ ServiceExport::ServiceExport(const store::Tree& tree, const SessionKeys& open, i
                          [&](Out& out) { out.natural(session.first.value).text(session.second); });
 }
 
+// The position counts the bytes of the service's queues, one after the other.
+void ServiceExport::read_hashed_keys(uint64_t position, ExportPage* page) const {
+  uint64_t passed = 0;
+  for (const auto& [lifetime, records] : keys_.stored.at(service_).queues) {
+    const uint64_t size = records.end - records.begin;
+    uint64_t at = records.begin + std::min(position - std::min(position, passed), size);
+    while (at < records.end) {
+      if (page->bytes.size() >= kExportPageBytes)
+        return store::append_number(&page->next_key.emplace(kKeysPosition),
+                                    passed + at - records.begin);
+      const rsm::KeyRecord known = records.read(&at);
+      append_exported_key(
+          {.name = store::hashed_key_name(known.hash),
+           .until_ms = lifetime.end_of(known.time).ns / kNsPerMs + 1 + clock_offset_ms_,
+           .fingerprint = known.fingerprint,
+           .app_code = known.app_code,
+           .reply = known.reply},
+          now_ms_, &page->bytes);
+    }
+    passed += size;
+  }
+}
+
 void ServiceExport::read_keys(uint64_t first, ExportPage* page) const {
+  if (keys_.stored.contains(service_)) return read_hashed_keys(first, page);
   first = std::max(first, keys_.first);
   for (uint64_t num = first; num < keys_.next; ++num) {
     if (num - first == kExportPageKeys || page->bytes.size() >= kExportPageBytes) {

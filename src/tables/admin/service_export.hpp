@@ -23,7 +23,8 @@ enum class ExportRecord : uint8_t {  // stored: do not renumber
   superseded = 6,
   methods = 7,
   idempotency_key = 8,
-  argument_order = 9
+  argument_order = 9,
+  hashed_key = 10
 };
 constexpr size_t kExportRecordHeadBytes = 4;
 
@@ -50,6 +51,7 @@ class ServiceExport {
   Result<ExportPage> read(const store::Tree& tree, uint64_t offset, std::string_view key) const;
 
  private:
+  void read_hashed_keys(uint64_t position, ExportPage* page) const;
   void read_keys(uint64_t first, ExportPage* page) const;
 
   std::string prologue_;

@@ -110,6 +110,12 @@ class LoadStep {
         return put_code_fact(std::string(kInterfaceKey), in);
       case ExportRecord::argument_order:
         return put_argument_order(in);
+      case ExportRecord::hashed_key:
+        if (conditions_.cluster_level < rsm::kLevelKeyStore)
+          return {RAFTCS_ERR_BAD_STATE,
+                  "the export's idempotency keys need feature level 9. Run 'raftcs level raise', "
+                  "and repeat the import"};
+        [[fallthrough]];
       case ExportRecord::idempotency_key:
         return put_idempotency_key(in);
       case ExportRecord::session:

@@ -24,6 +24,7 @@ struct LoadConditions {
   std::span<const std::string> deployed_digests{};  // active in the protected services of its type
   Limits limits{};
   int64_t cluster_ms = 0;
+  uint32_t cluster_level = rsm::kLevelMax;
 };
 
 // The call is [load, id of the export, offset, bytes]. The reply is the next offset that is wanted,

@@ -71,6 +71,13 @@ uint64_t growth_bytes_of(const Bytes& writes, const store::Tree& applied) {
   return tables.growth_bytes();
 }
 
+bool adds_table_rows(const Bytes& writes, const store::Tree& applied) {
+  Overlay tables;
+  tables.rebase(applied, 0);
+  repeat_writes(writes, &tables);
+  return tables.adds_table_rows();
+}
+
 void omit_further_reason(Overlay* tables, const std::string& key) {
   const std::string low = store::key_in(store::Space::failures);
   if (tables->first(low, key) || tables->first(key + '\0', after_prefix(low)))

@@ -162,6 +162,10 @@ bool Overlay::visit_range(std::string_view low, std::string_view high, bool is_r
 void Overlay::replace(std::string_view key, Value before, Value value) {
   net_bytes_ += data_bytes_of(key, value) - data_bytes_of(key, before);
   net_exempt_bytes_ += exempt_bytes_of(key, value) - exempt_bytes_of(key, before);
+  if (value.has_value() != before.has_value() &&
+      store::number_in(key.substr(0, store::kSpaceBytes)) >=
+          static_cast<uint16_t>(store::Space::first_table))
+    net_table_rows_ += value ? 1 : -1;
   if (value && !before) gaps_.row_added(key);
   if (const Changes::Position own = running_ == changes_.end() ? 0 : changes_.newest(key);
       own >= running_) {
@@ -183,14 +187,14 @@ uint64_t Overlay::growth_bytes() const {
 [[gnu::flatten]] void Overlay::commit(ByteWriter* writes) {
   for (; running_ < changes_.end(); ++running_)
     store::append_write(writes, changes_.at(running_).key, value_at(running_));
-  net_bytes_ = net_exempt_bytes_ = 0;
+  net_bytes_ = net_exempt_bytes_ = net_table_rows_ = 0;
   written_bytes_ = 0;
 }
 
 void Overlay::roll_back() {
   gaps_.clear();
   while (changes_.end() > running_) changes_.pop_back();
-  net_bytes_ = net_exempt_bytes_ = 0;
+  net_bytes_ = net_exempt_bytes_ = net_table_rows_ = 0;
   written_bytes_ = 0;
 }
 

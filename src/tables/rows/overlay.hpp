@@ -45,6 +45,7 @@ class Overlay {
   // What the running transaction adds to store::Version::data_bytes(); 0 if the data shrinks.
   // Hooks and failures are recorded even beyond the quota, so deleting them pays for nothing.
   uint64_t growth_bytes() const;
+  bool adds_table_rows() const { return net_table_rows_ > 0; }  // more than it deletes
   uint64_t written_bytes() const { return written_bytes_; }
   void commit(ByteWriter* writes);  // appends them as in table_store/layout.hpp
   void roll_back();
@@ -64,7 +65,7 @@ class Overlay {
   // From here on, `changes_` has one change for each key that the running transaction has written.
   Changes::Position running_ = changes_.end();
   uint64_t written_bytes_ = 0;
-  int64_t net_bytes_ = 0;
+  int64_t net_bytes_ = 0, net_table_rows_ = 0;
   int64_t net_exempt_bytes_ = 0;  // the part of `net_bytes_` that records hooks and failures
   mutable Gaps gaps_;
   mutable std::optional<ReadSet> reads_;

@@ -19,7 +19,7 @@ constexpr uint64_t kMemoryPerDataByte = 5;
 constexpr uint64_t kReservedBytesMax = 4 << 20;
 constexpr uint64_t kRoomPerReservedByte = 4;
 
-constexpr uint64_t kQuotaPerHeadroomByte = 16;
+constexpr uint64_t kQuotaPerUpdateByte = 16, kQuotaPerHeadroomByte = 8;
 
 }  // namespace
 
@@ -29,11 +29,14 @@ uint64_t automatic_quota_bytes(uint64_t memory_limit_bytes) {
 }
 
 uint64_t QuotaLedger::room_bytes() const {
-  return quota_bytes_ - std::min(quota_bytes_, held_bytes_);
+  return quota_bytes_ - std::min(quota_bytes_, held_bytes_ + key_bytes_);
 }
 
 uint64_t QuotaLedger::headroom_bytes() const {
-  const uint64_t extra_bytes = std::max(headroom_bytes_min_, quota_bytes_ / kQuotaPerHeadroomByte);
+  return room_beyond(std::max(headroom_bytes_min_, quota_bytes_ / kQuotaPerHeadroomByte));
+}
+
+uint64_t QuotaLedger::room_beyond(uint64_t extra_bytes) const {
   const uint64_t limit_bytes = quota_bytes_ + std::min(extra_bytes, kNoQuota - quota_bytes_);
   return limit_bytes - std::min(limit_bytes, held_bytes_);
 }
@@ -65,6 +68,11 @@ void QuotaAccount::end_batch() { set_part(&reserved_bytes_, 0); }
 
 bool QuotaAccount::admits(const CallResult& result) const {
   return result.has_failed || result.growth_bytes <= reserved_bytes_ + ledger_.room_bytes();
+}
+
+bool QuotaAccount::admits_update(const CallResult& result) const {
+  return result.growth_bytes <=
+         reserved_bytes_ + ledger_.room_beyond(ledger_.quota_bytes_ / kQuotaPerUpdateByte);
 }
 
 bool QuotaAccount::admits_start_hook(const CallResult& result) const {

@@ -20,16 +20,21 @@ class QuotaLedger {
   explicit QuotaLedger(uint64_t headroom_bytes_min = 1 << 20)
       : headroom_bytes_min_(headroom_bytes_min) {}
   void set_quota(uint64_t bytes) { quota_bytes_ = bytes; }  // kNoQuota: nothing is refused
+  // Idempotency keys take from the room, but not from what lies beyond it. Users cannot delete
+  // them, so they must not keep a full service from recovering.
+  void set_key_bytes(uint64_t bytes) { key_bytes_ = bytes; }
 
  private:
   friend class QuotaAccount;
 
   uint64_t room_bytes() const;
+  uint64_t room_beyond(uint64_t extra_bytes) const;
   uint64_t headroom_bytes() const;  // the room, and what start hooks may add beyond it
 
   const uint64_t headroom_bytes_min_;
   uint64_t quota_bytes_ = kNoQuota;
   uint64_t held_bytes_ = 0;  // by all accounts
+  uint64_t key_bytes_ = 0;
   uint64_t accounts_ = 0;
 };
 
@@ -47,7 +52,9 @@ class QuotaAccount {
 
   // Whether the result may be proposed now. A failure always may, so that a task can be retried.
   bool admits(const CallResult& result) const;
-  // Start hooks get a little more room, so that a new client can still connect and delete rows.
+  // For a call that adds no table row, such as one that claims a job in order to finish it.
+  bool admits_update(const CallResult& result) const;
+  // Start hooks get still more room, so that a new client can still connect and delete rows.
   bool admits_start_hook(const CallResult& result) const;
   bool is_beyond_headroom() const { return ledger_.headroom_bytes() == 0; }
   void proposed(const CallResult& result);

@@ -170,7 +170,10 @@ void Evaluator::batch_done(BatchResult&& done, Mono now) {
 std::string_view Evaluator::refusal_of(const Item& item, const CallResult& result) const {
   // The reason for a failure is short, whatever the limit.
   if (!can_be_applied(result, result.has_failed ? Limits() : limits_)) return kUnappliableText;
-  const bool fits = item.is_start_hook() ? quota_.admits_start_hook(result) : quota_.admits(result);
+  if (quota_.admits(result)) return {};
+  const bool fits = item.is_start_hook() ? quota_.admits_start_hook(result)
+                                         : !item.is_tool() && quota_.admits_update(result) &&
+                                               !adds_table_rows(result.writes, tables_->tree());
   return fits ? std::string_view() : kOverQuotaReason;
 }
 
@@ -618,7 +621,8 @@ CallResult Evaluator::tool_result(const Item& item, const Conditions& conditions
   const LoadConditions loading{.code = conditions.loaded_code,
                                .deployed_digests = conditions.deployed_digests,
                                .limits = limits_,
-                               .cluster_ms = conditions.clocks.cluster_ms};
+                               .cluster_ms = conditions.clocks.cluster_ms,
+                               .cluster_level = conditions.cluster_level};
   CallResult result =
       verb == "load" ? run_load(tree, call, loading) : run_tool_command(tree, call, limits_);
   result.growth_bytes = growth_bytes_of(result.writes, tree);

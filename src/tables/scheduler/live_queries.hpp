@@ -61,6 +61,7 @@ class LiveQueries {
   };
 
   explicit LiveQueries(uint64_t bytes_max) : bytes_max_(bytes_max) {}
+  void set_limit(uint64_t bytes_max) { bytes_max_ = bytes_max; }
 
   bool empty() const { return calls_.empty() && outdated_reads_.empty(); }
   Counts counts() const;
@@ -142,7 +143,7 @@ class LiveQueries {
   void take_result(CallId id, CallResult result, Index read_at);
   void erase_outdated_reads();
 
-  const uint64_t bytes_max_;
+  uint64_t bytes_max_;
   Index applied_;
   Mono now_;
 

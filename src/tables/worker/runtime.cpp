@@ -188,9 +188,9 @@ CallResult Runtime::invoke(const Batch& batch, const Method& method, uint64_t nu
   buffers_.writer.indexes.begin(tables_, allowance_.room_bytes);
   CallResult result = MethodRun(definition_, method, batch, tables_, buffers_, deadline_)
                           .run(txn, service_.methods[txn.method].run);
-  // Start hooks have some room beyond the quota, so the evaluator decides on them.
-  const bool fits =
-      tables_.growth_bytes() <= allowance_.room_bytes || method.kind == Method::Kind::session_start;
+  // Start hooks and updates have some room beyond the quota, so the evaluator decides on them.
+  const bool fits = tables_.growth_bytes() <= allowance_.room_bytes ||
+                    method.kind == Method::Kind::session_start || !tables_.adds_table_rows();
   if (!result.has_failed && result.app_code == 0 && !fits) result = failed_call(kOverQuotaReason);
   if (result.has_failed || (result.app_code != 0 && !RCS_MUTANT("T2"))) tables_.roll_back();
   return result;

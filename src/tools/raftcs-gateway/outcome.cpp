@@ -73,6 +73,8 @@ bool may_hide_earlier_attempt(raftcs_status_t status) {
 
 bool may_repeat(const Reply& reply, Repetition repetition) {
   if (reply.status == RAFTCS_OK || reply.status == RAFTCS_ERR_TIMED_OUT) return false;
+  if (repetition != Repetition::harmless && reply.index != 0)
+    return false;  // the log has refused it
   if (raftcs_status_is_retriable(reply.status) == 0 && !has_lost_session(reply.status))
     return false;
   return repetition != Repetition::doubled || reply.outcome == raftcs::Outcome::kNotApplied;
@@ -112,6 +114,11 @@ Answer failure(const Reply& reply, Repetition repetition) {
     return problem(504, sentence + "." + advice_of(repetition), "unknown");
   // The log reports a duplicate in a unique index only if the idempotency key is unused.
   if (reply.status == RAFTCS_ERR_ALREADY_EXISTS) return problem(409, sentence, "not_applied");
+  if (reply.status == RAFTCS_ERR_PLUGIN_FAILED && reply.app_code != 0) {  // at the quota
+    Json json = document(500, sentence, "refused");
+    json["code"] = reply.app_code;
+    return answer_of(500, json);
+  }
   // The command that holds the key may be this same request, spelled differently.
   if (repetition == Repetition::named && reply.status == RAFTCS_ERR_MISUSE)
     return problem(status_of_refusal(reply.status), sentence, "unknown");

@@ -125,6 +125,80 @@ TEST(Names, NearTheLimitAShorterRetentionAlsoFreesStoredKeys) {
     }
 }
 
+TEST(Names, KeysOfLowerLevelsStillAnswerAndExpire) {
+  NamesRig rig;
+  EXPECT_EQ(rig.told(named(cmd(1, 1, "a"), "old", 0, 100)), "4:a");
+  rig.apply({CreateService{"apart", "org.test.scribe", 1, true}});
+  rig.apply({named(cmd(3, 1, "w", 1, 2), "waits")});
+  const Index waiting_at = rig.machine.applied();
+  rig.apply({RaiseLevel{kLevelKeyStore}});
+  rig.apply({named(cmd(3, 2, "w", 1, 2), "waits")});
+  rig.restart();
+  rig.apply({Answers{ServiceNum(2), waiting_at, 0, true, false, {{0, Bytes::copy("r")}}, {}}});
+  EXPECT_EQ(rig.out.replies.size(), 2u);
+  EXPECT_EQ(rig.told(named(cmd(3, 3, "w", 1, 2), "waits")), "r");
+  EXPECT_EQ(rig.told(named(cmd(2, 1, "a"), "old")), "4:a");
+  EXPECT_EQ(rig.told(named(cmd(2, 2, "b"), "old")), kMisuse);
+  EXPECT_FALSE(rig.machine.table_quota().is_shared);
+  rig.now_ms = 100;
+  EXPECT_EQ(rig.told(named(cmd(2, 3, "b"), "old")), "5:b");
+}
+
+TEST(Names, ARetentionAppliesToStoredKeysAndNoKeyWaitsForAnOlderOne) {
+  NamesRig rig;
+  rig.apply({RaiseLevel{kLevelKeyStore}});
+  rig.told(named(cmd(1, 1, "a"), std::string(36, 'k')));
+  EXPECT_LE(rig.machine.names().bytes, 80u);
+  rig.told(named(cmd(1, 2, "a"), "short", 0, 10));
+  rig.now_ms = 50;
+  EXPECT_EQ(rig.told(named(cmd(1, 3, "a"), "new")), "6:a");
+  EXPECT_EQ(rig.machine.names().count, 2u);
+  rig.apply({SetKeyRetention{ServiceNum(1), 50}});
+  EXPECT_EQ(rig.out.retentions_set.at(0).second, 1u);
+  rig.restart();
+  EXPECT_EQ(rig.told(named(cmd(1, 4, "a"), "new")), "6:a");
+  rig.told(named(cmd(1, 5, "a"), "later"));
+  rig.now_ms = 100;
+  rig.apply({});
+  EXPECT_EQ(rig.machine.names().bytes, 0u);
+}
+
+TEST(Names, TheLargestServiceIsRefusedFirstAndADropFreesItsKeys) {
+  NamesRig rig;
+  rig.apply({RaiseLevel{kLevelKeyStore}, SetMemoryBudget{{.key_bytes = 10'000}},
+             CreateService{"small", "org.test.scribe"}});
+  uint64_t id = 1;
+  while (rig.told(named(cmd(1, id, "a"), std::to_string(id))) != kTooMany) ASSERT_LT(++id, 200u);
+  EXPECT_GT(rig.machine.names().bytes, 9000u);
+  rig.restart();
+  EXPECT_EQ(rig.told(named(cmd(2, 1, "a"), "1")), "4:a");
+  EXPECT_EQ(rig.told(named(cmd(2, 2, "a"), "new")), kTooMany);
+  EXPECT_EQ(rig.one(named(cmd(2, 3, "a", 1, 2), "new")).kind, ReplyKind::applied);
+  rig.apply({DropService{ServiceNum(1)}});
+  EXPECT_EQ(rig.machine.names().count, 1u);
+}
+
+TEST(KeyQueues, FindExactlyWhatTheyHoldWhileTheyGrowAndShrink) {
+  KeyQueue queue;
+  uint64_t first = 0, next = 0;
+  const auto hash = [](uint64_t n) { return hash_of_key(std::to_string(n)); };
+  const auto reply = [](uint64_t n) { return std::string(n % 997 == 0 ? 70'000 : n % 9, 'r'); };
+  for (const auto& [added, removed] : {std::pair(5000, 100), {10, 4900}, {50, 60}, {2000, 1}}) {
+    const KeyRecords before = queue.copy();
+    uint64_t copied = first;
+    for (int i = 0; i < added; ++i, ++next)
+      queue.push_back({.hash = hash(next), .fingerprint = next, .reply = reply(next)});
+    for (int i = 0; i < removed; ++i, ++first) queue.pop_front();
+    for (uint64_t at = before.begin; at < before.end;)
+      ASSERT_EQ(before.read(&at).fingerprint, copied++);
+    for (uint64_t n = 0; n <= next; ++n) {
+      const std::optional<KeyRecord> found = queue.find(hash(n));
+      ASSERT_EQ(found.has_value(), n >= first && n < next);
+      ASSERT_TRUE(!found || (found->fingerprint == n && found->reply == reply(n)));
+    }
+  }
+}
+
 // kNamesBlock
 TEST(Names, ASnapshotHasWhatWasKnownWhenItBegan) {
   NamesRig rig;

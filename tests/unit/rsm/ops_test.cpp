@@ -29,6 +29,8 @@ std::vector<Op> all_kinds() {
           RaiseLevel{2},
           SetQuota{{QuotaMode::fixed, 1 << 30}},
           SetMemoryLimit{NodeId(2), 1 << 20},
+          SetMemoryBudget{{1, 2, 3}},
+          SetKeyRetention{ServiceNum(2), 1000},
           NoteWriter{SessionNum(3), ServiceNum(1), "kv"},
           DropService{ServiceNum(300)},
           RenameService{ServiceNum(2), "other"},

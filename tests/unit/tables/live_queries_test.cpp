@@ -71,6 +71,19 @@ TEST_F(Watched, EqualCallsRunOnceForEachChange) {
   EXPECT_TRUE(live_.empty());
 }
 
+TEST_F(Watched, AResultForManyWaitersTakesSeveralSteps) {
+  constexpr size_t kWaiters = 3 * kWatchWorkPerStep;
+  for (size_t id = 1; id <= kWaiters; ++id) watch(id);
+  run_all(result_of("x"));
+  size_t answered = 0;
+  for (; live_.next() <= now_; live_.step()) {
+    const size_t now_answered = live_.take_answers().size();
+    EXPECT_LE(now_answered, size_t{kWatchWorkPerStep});
+    answered += now_answered;
+  }
+  EXPECT_EQ(answered, kWaiters);
+}
+
 TEST_F(Watched, AWriteDuringARunCausesAnother) {
   watch(1);
   const LiveQueries::CallId run = live_.step().at(0).id;

@@ -56,8 +56,7 @@ constexpr Remedy kRemedies[] = {
     {"failing_calls", kDeploy, nullptr},
     {"low_memory", kAddMemory, nullptr},
     {"table_quota", nullptr, "table quota"},
-    {"idempotency_keys", "systemctl restart raftcs-server  # with a lower limits.name_keep_ms",
-     nullptr},
+    {"idempotency_keys", nullptr, "table quota"},
     {"slow_disk", "iostat -x 1 5", nullptr},
     {"standing", nullptr, "member replace N N", kOtherDisk},
 };

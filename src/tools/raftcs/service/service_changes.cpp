@@ -4,6 +4,7 @@
 #include <cstdio>
 
 #include "raftcs/context.hpp"
+#include "raftcs/service/service_keys.hpp"
 
 namespace tools {
 namespace {
@@ -122,6 +123,7 @@ void add_service_change_commands(CLI::App& service, Context& context) {
     context.action = [&context, from, to] { return rename_service(context, *from, *to); };
   });
   add_set_command(service, context);
+  add_service_keys_command(service, context);
   add_service_transfer_commands(service, context);
 }
 

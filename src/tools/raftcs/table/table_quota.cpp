@@ -50,6 +50,14 @@ std::string describe_quota(const Json& quota) {
     text += "\nmemory limit of member " + cell_of(member.at("id"));
     text += ": " + quota_size_text(member.at("limit_bytes"));
   }
+  const Json parts = quota.value("parts", Json::object());
+  for (const auto& [name, part] : parts.items())
+    text += "\n" + name + ": " + quota_size_text(part.at("used_bytes")) + " of " +
+            quota_size_text(part.at("limit_bytes"));
+  if (!quota.value("shared", true))
+    text +=
+        "\nthese have fixed limits, and there is room for 1,000,000 keys. To derive them from the "
+        "memory, set the quota to auto or a size, at feature level 9";
   return text + "\n";
 }
 

@@ -12,6 +12,7 @@
 #include "server/core/unused_plugins.hpp"
 #include "server/sessions/opening.hpp"
 #include "server/sessions/pending_bootstrap.hpp"
+#include "server/sessions/service_budgets.hpp"
 #include "tables/admin/service_import.hpp"
 #include "tables/admin/tool_calls.hpp"
 #include "tables/scheduler/evaluator.hpp"
@@ -310,6 +311,10 @@ void Requests::query(Connection& c, const wire::Query& m, const Bytes& user, Mon
       admit(item, service != node_.services.end() ? service->second.num : ServiceNum(), now);
   if (!admitted.accepted()) return refuse(item, RAFTCS_ERR_BUSY, admitted.retry_after_ms);
   item.since = now;
+  // A decoupled service has one queue for all sessions, so the greedy ones must be shed first.
+  if (item.budget && service->second.apart && item.deadline != Mono::never() &&
+      admission_.service_queries().is_modest(item.budget, asker_of(item)))
+    item.deadline = item.deadline + kReplyMarginNs / 2;
   if (asks_leader) return ask_leader(std::move(item), m.service, now);
   item.service = service->second.num;
   if (does)

@@ -19,15 +19,18 @@ ServiceBudgets::Budget& ServiceBudgets::of(ServiceNum service) {
 Decision ServiceBudgets::check(ServiceNum service, Asker who, uint64_t cost, Mono now) {
   Budget& budget = of(service);
   const auto mine = budget.costs.find(who);
-  const bool is_newcomer = mine == budget.costs.end();
-  // A few large calls can overfill the budget for seconds. A small one must still reach the queue,
-  // where it gets its share of the time.
-  const bool is_small = cost <= budget.meter.budget() / 16 / (budget.costs.size() + 1);
-  if (is_newcomer && is_small) return {};
-  const Decision decision =
-      Admission::check(budget.meter, is_newcomer ? 0 : mine->second, budget.costs.size(), cost);
+  const uint64_t own_cost = mine == budget.costs.end() ? 0 : mine->second;
+  // A few large calls can overfill the budget for seconds. A session with little in flight must
+  // still reach the queue, where it gets its share of the time.
+  if (own_cost + cost <= budget.meter.budget() / 16 / (budget.costs.size() + 1)) return {};
+  const Decision decision = Admission::check(budget.meter, own_cost, budget.costs.size(), cost);
   if (!decision.accepted()) budget.meter.refused(cost, now);
   return decision;
+}
+
+bool ServiceBudgets::is_modest(ServiceNum service, Asker who) const {
+  const Budget& budget = budgets_.at(service);
+  return 2 * budget.costs.at(who) * budget.costs.size() < budget.meter.used();
 }
 
 void ServiceBudgets::add(ServiceNum service, Asker who, uint64_t cost) {

@@ -19,6 +19,8 @@ class ServiceBudgets {
   explicit ServiceBudgets(const Meter::Limits& limits) : limits_(limits) {}
 
   Decision check(ServiceNum service, Asker who, uint64_t cost, Mono now);
+  // It has less than half of the mean in flight. Requires: it has something.
+  bool is_modest(ServiceNum service, Asker who) const;
   void add(ServiceNum service, Asker who, uint64_t cost);
   void done(ServiceNum service, Asker who, uint64_t cost, Mono since, Mono now);
   uint64_t cancel(ServiceNum service, Asker who);  // all of its calls; returns their cost

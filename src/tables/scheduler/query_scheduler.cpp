@@ -8,6 +8,7 @@
 #include "base/mutant.hpp"
 #include "rsm/hash.hpp"
 #include "tables/types/batch.hpp"
+#include "tables/types/description_reader.hpp"
 
 namespace raftcs::tables {
 namespace {
@@ -63,7 +64,12 @@ std::vector<QueryScheduler::Answer> QueryScheduler::job_done(WorkerId worker, Ba
     for (size_t i = first; i < std::min(done.results.size(), first + items.size()); ++i)
       answer(std::move(done.results[i]));
     waiting_.charge(std::span(items).first(answers.size()), now - ran.charged_until);
-    if (!ran.slow_call && now - ran.charged_until < std::ssize(answers) * kQuickQueryNs)
+    // The gateway asks for the description before slow queries too.
+    const auto is_method = [](const Item& item) {
+      return item.call.payload.view() != kDescribeQuery;
+    };
+    if (!ran.slow_call && std::ranges::any_of(items, is_method) &&
+        now - ran.charged_until < std::ssize(answers) * kQuickQueryNs)
       reserved_until_ = now + kReservationNs;
   } else if (done.loss == BatchResult::Loss::no_start) {
     while (worker == kFirstQueryWorker && answers.size() < items.size())

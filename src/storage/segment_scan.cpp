@@ -5,6 +5,7 @@
 #include <cstring>
 
 #include "base/mutant.hpp"
+#include "sys/scratch_memory.hpp"
 
 namespace raftcs::storage {
 namespace {
@@ -137,7 +138,7 @@ Result<Bytes> read_up_to(uint64_t most, sys::File& file, uint64_t* size_out) {
   RCS_ASSIGN(all, file.size());
   const uint64_t size = std::min(all, most);
   const auto padded = static_cast<size_t>(align_up(size, kSectorBytes));
-  auto block = std::make_shared<uint8_t[]>(padded + 1);
+  auto block = sys::allocate_scratch(padded + 1);
   RCS_ASSIGN(got, file.read_at(0, block.get(), static_cast<size_t>(size)));
   *size_out = got;
   const uint8_t* data = block.get();

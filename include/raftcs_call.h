@@ -89,7 +89,7 @@ RAFTCS_API void raftcs_call_destroy(raftcs_call_t* call);
  * Returns raftcs_call_status, which is OK only if the method has returned a result:
  *
  * APPLY_REJECTED    the method refused the call: see raftcs_call_app_code and raftcs_call_text.
- * PLUGIN_FAILED     the method failed. The text has the reason.
+ * PLUGIN_FAILED     the method failed, or the memory quota is reached. The text has the reason.
  * ALREADY_EXISTS    the command is not applied, because of a duplicate in a unique index.
  * INVALID_ARGUMENT  an argument or an option is wrong. Nothing was sent.
  * NOT_FOUND         an argument without a default is not set, or the service is gone.
@@ -173,7 +173,10 @@ RAFTCS_API raftcs_status_t raftcs_call_status(const raftcs_call_t* call);
  * own text. It is never NULL. */
 RAFTCS_API const char* raftcs_call_text(const raftcs_call_t* call);
 
-/* Returns the code with which the method refused the call, or 0. */
+/* With PLUGIN_FAILED: the command does not fit the memory quota, and is not applied. */
+#define RAFTCS_CALL_OVER_QUOTA 1000004
+
+/* Returns the code with which the method refused the call, RAFTCS_CALL_OVER_QUOTA, or 0. */
 RAFTCS_API int32_t raftcs_call_app_code(const raftcs_call_t* call);
 
 /* Returns a raftcs_outcome. APPLIED: the service has answered, with a result or a refusal.

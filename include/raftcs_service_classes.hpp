@@ -45,6 +45,7 @@ class Refused : public std::runtime_error {
   static constexpr int32_t kNoSuchMethod = 1'000'001;
   static constexpr int32_t kWrongArguments = 1'000'002;
   static constexpr int32_t kBadResult = 1'000'003;  // the command has taken effect
+  static constexpr int32_t kOverQuota = 1'000'004;  // not a refusal: see Error::app_code
 
   Refused(int32_t app_code, const std::string& text) : std::runtime_error(text), code_(app_code) {}
   int32_t code() const noexcept { return code_; }

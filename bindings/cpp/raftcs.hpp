@@ -59,11 +59,12 @@ enum class Outcome : int32_t {
 class Error : public std::runtime_error {
  public:
   Error(raftcs_status_t status, const std::string& text, Outcome outcome,
-        Milliseconds retry_after = Milliseconds{0})
+        Milliseconds retry_after = Milliseconds{0}, int32_t app_code = 0)
       : std::runtime_error(std::string(raftcs_status_name(status)) + ": " + text),
         status_(status),
         outcome_(outcome),
-        retry_after_(retry_after) {}
+        retry_after_(retry_after),
+        app_code_(app_code) {}
   explicit Error(raftcs_status_t status)
       : Error(status, raftcs_status_text(status),
               static_cast<Outcome>(raftcs_status_outcome(status))) {}
@@ -77,6 +78,8 @@ class Error : public std::runtime_error {
   }
   // With BUSY a hint, else 0.
   Milliseconds retry_after() const noexcept { return retry_after_; }
+  // Refused::kOverQuota if the status is PLUGIN_FAILED because of the memory quota.
+  int32_t app_code() const noexcept { return app_code_; }
   // May the command have happened?
   bool may_have_happened() const noexcept { return outcome_ == Outcome::kUnknown; }
   // May the same call succeed later without any change? Says nothing about what the first one did.
@@ -89,6 +92,7 @@ class Error : public std::runtime_error {
   raftcs_status_t status_;
   Outcome outcome_;
   Milliseconds retry_after_;
+  int32_t app_code_;
 };
 
 namespace detail {
@@ -223,7 +227,9 @@ class Event {
   bool safe_to_retry() const noexcept { return raftcs_event_is_retriable(handle_.get()) != 0; }
   // Throws the Error of an operation that did not end well.
   const Event& check() const {
-    if (!ok()) throw Error(status(), info_.text, outcome(), Milliseconds{info_.retry_after_ms});
+    if (!ok())
+      throw Error(status(), info_.text, outcome(), Milliseconds{info_.retry_after_ms},
+                  kind() == RAFTCS_EVENT_REPLY ? app_code() : 0);
     return *this;
   }
   const raftcs_event_t* handle() const noexcept { return handle_.get(); }

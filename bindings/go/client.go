@@ -610,6 +610,7 @@ func resultOf(event *C.raftcs_event_info_t) result {
 		Outcome:    Outcome(event.outcome),
 		Text:       C.GoString(event.text),
 		RetryAfter: time.Duration(event.retry_after_ms) * time.Millisecond,
+		AppCode:    int(event.app_code),
 	}}
 }
 

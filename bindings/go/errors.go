@@ -49,7 +49,7 @@ type Error struct {
 	Outcome    Outcome
 	Text       string        // the message
 	RetryAfter time.Duration // with Busy, a suggested delay; otherwise 0
-	AppCode    int           // with ApplyRejected the state machine's code
+	AppCode    int           // with ApplyRejected the state machine's code; see service.OverQuota
 }
 
 func (e *Error) Error() string { return e.Status.String() + ": " + e.Text }

@@ -564,6 +564,8 @@ export class Refused extends Error {
   static readonly WRONG_ARGUMENTS: number;
   /** Not a refusal: the `appCode` of a RaftcsError MALFORMED. A command was applied. */
   static readonly BAD_RESULT: number;
+  /** Not a refusal: the `appCode` of a RaftcsError PLUGIN_FAILED at the memory quota. */
+  static readonly OVER_QUOTA: number;
   /** A method's own codes are 1 to 999,999. */
   constructor(code: number, message: string);
   readonly code: number;

@@ -13,6 +13,7 @@ class Refused extends Error {
   static NO_SUCH_METHOD = 1000001;
   static WRONG_ARGUMENTS = 1000002;
   static BAD_RESULT = 1000003;
+  static OVER_QUOTA = 1000004;
 
   constructor(code, message) {
     super(message);

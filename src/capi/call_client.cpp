@@ -135,9 +135,10 @@ raftcs_status_t open_session(const raftcs_config& config, raftcs_client_t* clien
 }  // namespace
 
 Reply Reply::from_event(const raftcs_event_t& event) {
+  const bool has_code = event.status == RAFTCS_OK || event.status == RAFTCS_ERR_PLUGIN_FAILED;
   return {.status = Status(event.status, event.text),
           .outcome = event.outcome,
-          .app_code = event.status == RAFTCS_OK ? event.app_code : 0,
+          .app_code = has_code ? event.app_code : 0,
           .is_retriable = raftcs_event_is_retriable(&event) != 0,
           .index = event.index,
           .data = event.data};

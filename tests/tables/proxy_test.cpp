@@ -107,6 +107,15 @@ void callbacks_get_refusals_and_failures(Node& node) {
   CHECK(error.status() == RAFTCS_ERR_MALFORMED && error.outcome() == raftcs::Outcome::kApplied);
 }
 
+void the_quota_has_a_code(Node& node) {
+  node.client.admin_event("table_quota_set", R"({"mode": "fixed", "bytes": 1})").check();
+  const auto failed = node.reply_of<&Tally::add>(node.tally, "no room", 1);
+  const raftcs::Error error = thrown<raftcs::Error>([&] { failed.get(); }).value();
+  CHECK(error.status() == RAFTCS_ERR_PLUGIN_FAILED);
+  CHECK(error.app_code() == raftcs::Refused::kOverQuota);
+  node.client.admin_event("table_quota_set", R"({"mode": "auto"})").check();
+}
+
 void callbacks_have_the_options_of_the_proxy(Node& node) {
   const auto once = node.tally.with({.timeout = kPatience, .name = "once"});
   for (int i = 0; i < 2; ++i) CHECK(node.reply_of<&Tally::add>(once, "c", 5).get() == 5);
@@ -236,6 +245,7 @@ int main() {
     Node node(data);
     callbacks_get_results_in_order(node);
     callbacks_get_refusals_and_failures(node);
+    the_quota_has_a_code(node);
     callbacks_have_the_options_of_the_proxy(node);
     a_callback_may_be_move_only_and_start_a_call(node);
     an_exception_of_a_callback_leaves_the_pump_and_loses_no_reply(node);

@@ -104,7 +104,8 @@ def fits(service, key, size):
     try:
         service.put(key, size)
     except raftcs.errors.PluginFailed as failure:
-        if 'raftcs table quota' not in str(failure):
+        if (failure.app_code != raftcs.Refused.OVER_QUOTA
+                or 'raftcs table quota' not in str(failure)):
             raise
         return False
     return True

@@ -73,6 +73,7 @@ const (
 	NoSuchMethod   = 1000001
 	WrongArguments = 1000002
 	BadResult      = 1000003 // not a refusal: the AppCode of a *raftcs.Error, see Method.Call
+	OverQuota      = 1000004 // not a refusal: the AppCode of PluginFailed at the memory quota
 )
 
 // Refuse returns a *Refused.

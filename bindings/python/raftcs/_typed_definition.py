@@ -30,6 +30,7 @@ class Refused(errors.ApplyRejected):
     NO_SUCH_METHOD = 1_000_001
     WRONG_ARGUMENTS = 1_000_002
     BAD_RESULT = 1_000_003  # not a refusal: the app_code of an errors.Malformed
+    OVER_QUOTA = 1_000_004  # not a refusal: the app_code of an errors.PluginFailed
 
     def __init__(self, code: int, text: str = "") -> None:
         super().__init__(text or f"code {code}", app_code=code)

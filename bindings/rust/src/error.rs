@@ -60,7 +60,7 @@ pub struct Error {
     pub text: String,
     /// With BUSY, a suggested delay before a retry; otherwise zero.
     pub retry_after: Duration,
-    /// With APPLY_REJECTED the state machine's code.
+    /// With APPLY_REJECTED the state machine's code. With PLUGIN_FAILED, 0 or `OVER_QUOTA`.
     pub app_code: i32,
 }
 

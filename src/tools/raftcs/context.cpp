@@ -43,6 +43,12 @@ std::string read_in() {
   return all;
 }
 
+void expect_reply(const Context& context, const raftcs::Event& reply, const std::string& what) {
+  if (context.json() && reply.status() == RAFTCS_ERR_PLUGIN_FAILED && reply.app_code() != 0)
+    print_json({{"app_code", reply.app_code()}, {"error", describe(reply.status(), reply.text())}});
+  expect_ok(reply, what);
+}
+
 void put_bytes(Json& document, const std::string& name, std::string_view bytes) {
   if (is_utf8(bytes)) {
     document[name] = std::string(bytes);

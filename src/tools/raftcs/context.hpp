@@ -110,6 +110,8 @@ bool is_wanted(const std::string& question);
 
 // One document on stdout, with a line feed.
 void print_json(const Json& document, After after = After::kAsking);
+// As expect_ok. With -o json, a failure that has a code also prints a document.
+void expect_reply(const Context& context, const raftcs::Event& reply, const std::string& what);
 // `name`: the bytes as text when they are UTF-8, else `name_hex`.
 void put_bytes(Json& document, const std::string& name, std::string_view bytes);
 // A JSON document out of a reply; Failure when the server sent something else.

@@ -59,6 +59,21 @@ func TestALateCallIsAbandoned(t *testing.T) {
 	}
 }
 
+func TestTheQuotaHasACode(t *testing.T) {
+	s := &service.TableService{ID: "org.test.full"}
+	rows := service.NewTable[int, int](s, "rows")
+	put := service.TableCommand(s, "put", func(tx tx, _ none) (none, error) {
+		rows.Put(tx, rows.Len(tx), 1)
+		return none{}, nil
+	})
+	node := startNode(t, nil, s)
+	must(put.Call(ctx, node.Client(), none{}))
+	must(0, node.Admin("table_quota_set", map[string]any{"mode": "fixed", "bytes": 1}, new(any)))
+	_, err := put.Call(ctx, node.Client(), none{})
+	failed(t, err, "memory quota")
+	equal(t, err.(*raftcs.Error).AppCode, service.OverQuota)
+}
+
 func TestReloadAdmitsANewKey(t *testing.T) {
 	folder := t.TempDir() + "/"
 	line := func(name, roles string) string {

@@ -75,6 +75,18 @@ final class EmbeddedTest {
         // Stale, because a late read index would send the query to a worker.
         CallOptions stale = CallOptions.DEFAULTS.withStaleReads();
         Local service = Services.proxy(client, Local.class, "local", stale);
+        Tests.test("the quota has a code", () -> {
+            Local full = Services.proxy(client, Local.class);
+            full.thread();
+            client.admin("table_quota_set", "{\"mode\": \"fixed\", \"bytes\": 1}").join();
+            try {
+                full.put();
+                Tests.isTrue(false, "the command fails");
+            } catch (RaftcsException error) {
+                Tests.equal(Refused.OVER_QUOTA, error.appCode());
+            }
+            client.admin("table_quota_set", "{\"mode\": \"auto\"}").join();
+        });
         Tests.test("queries run on their callers, several at once", () -> {
             Services.proxy(client, Local.class).put();
             Callable<Boolean> read = () -> service.meet() == Thread.currentThread().getId();

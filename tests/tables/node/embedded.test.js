@@ -145,7 +145,7 @@ test('a call that hangs, exits or awaits fails alone', async () => {
       });
       keys = query({ result: ['list', 'str'] }, () => [...this.rows.keys()]);
     }`);
-  await withNode('hangs', [file], async (client) => {
+  await withNode('hangs', [file], async (client, server) => {
     const hangs = client.service('hangs');
     await assert.rejects(hangs.put('exit'),
       { code: 'PLUGIN_FAILED', message: /thread has exited/ });
@@ -154,6 +154,8 @@ test('a call that hangs, exits or awaits fails alone', async () => {
     await assert.rejects(hangs.put('reject'), { code: 'PLUGIN_FAILED', message: /no key 'none'/ });
     await hangs.put('fine');
     assert.deepEqual(await hangs.keys(), ['fine']);
+    await server.admin('table_quota_set', { mode: 'fixed', bytes: 1 });
+    await assert.rejects(hangs.put('full'), { code: 'PLUGIN_FAILED', appCode: Refused.OVER_QUOTA });
   });
 });
 

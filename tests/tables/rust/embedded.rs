@@ -15,6 +15,7 @@ crate::tests![
     a_push_to_an_unknown_session_succeeds_in_both_kinds,
     a_slow_call_is_abandoned,
     keys_are_reloaded,
+    the_quota_has_a_code,
     blocking_queries_run_on_their_callers,
 ];
 
@@ -56,6 +57,17 @@ fn a_slow_call_is_abandoned() -> Result<()> {
     assert_eq!(words.add("a".into()).wait()?, 1);
     drop(held);
     assert_eq!(words.add("a".into()).wait()?, 1);
+    Ok(())
+}
+
+fn the_quota_has_a_code() -> Result<()> {
+    let cluster = TestCluster::new(1, ServerOptions::default().with::<Words>())?;
+    let words = WordsClient::new(cluster.node(0).client());
+    words.add("a".into()).wait()?;
+    cluster.node(0).admin("table_quota_set", r#"{"mode": "fixed", "bytes": 1}"#)?;
+    let error = words.add("b".into()).wait().unwrap_err();
+    assert_eq!(error.status, raftcs::status::ERR_PLUGIN_FAILED);
+    assert_eq!(error.app_code, raftcs::service::OVER_QUOTA);
     Ok(())
 }
 

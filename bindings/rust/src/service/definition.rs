@@ -11,6 +11,9 @@ pub const WRONG_ARGUMENTS: i32 = 1_000_002;
 /// [`app_code`](crate::Error::app_code) of a method that ran, but whose result could not be sent.
 /// This is not a refusal: the status is `ERR_MALFORMED`, and a command was applied.
 pub const BAD_RESULT: i32 = 1_000_003;
+/// [`app_code`](crate::Error::app_code) of a command that does not fit the memory quota. Its status
+/// is `ERR_PLUGIN_FAILED`, and it is not applied.
+pub const OVER_QUOTA: i32 = 1_000_004;
 
 /// Refuses a call with a code from 1 to 999,999 and a sentence. The caller gets an
 /// [`Error`](crate::Error) with this `app_code` and `text`. Only a table service rolls back.

@@ -24,7 +24,7 @@ pub use data::declare_record;
 pub use data::{Bytes, Data, Fields, Kind};
 pub use definition::{default_service, Answer, Method, Methods, Refused, Service};
 pub use definition::{SessionHook, SnapshotHooks, TimerHook};
-pub use definition::{BAD_RESULT, NO_SUCH_METHOD, WRONG_ARGUMENTS};
+pub use definition::{BAD_RESULT, NO_SUCH_METHOD, OVER_QUOTA, WRONG_ARGUMENTS};
 pub use program::{serve, Servable, ServiceType};
 pub use server::{Leadership, Server, ServerOptions, TestCluster};
 pub use wire::{Purpose, Writer};

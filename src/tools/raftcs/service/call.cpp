@@ -54,7 +54,7 @@ int run_call(const Context& context, const CallOptions& call) {
   call.query ? session.open_for(call.fresh) : session.open();
   raftcs::Event reply = call.query ? session.query(call.service, payload, call.fresh)
                            : session.submit(call.service, payload, call.name);
-  expect_ok(reply, "call " + call.service);
+  expect_reply(context, reply, "call " + call.service);
   const After after = call.query ? After::kAsking : After::kDoing;
   const auto result = call.json ? json_of_msgpack(reply.data(), BytesAs::object) : std::nullopt;
   if (context.json()) {

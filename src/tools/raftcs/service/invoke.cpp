@@ -202,7 +202,7 @@ int invoke_method(const Context& context, const Invocation& call) {
   }
   const raftcs::Event reply = method->is_query ? session.query(call.service, payload, call.fresh)
                                                : session.submit(call.service, payload, call.name);
-  expect_ok(reply, "invoke " + call.method);
+  expect_reply(context, reply, "invoke " + call.method);
   return print_method_reply(context, *method, reply);
 }
 

@@ -52,6 +52,6 @@ record Event(
     }
 
     RaftcsException exception() {
-        return RaftcsException.of(status, outcome, text, retryAfterMs);
+        return RaftcsException.of(status, outcome, text, retryAfterMs, isReply() ? appCode : 0);
     }
 }

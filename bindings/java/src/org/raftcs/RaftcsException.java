@@ -20,24 +20,32 @@ public class RaftcsException extends CompletionException {
     private final String sentence;
     private final Outcome outcome;
     private final long retryAfterMs;
+    private final int appCode;
 
     RaftcsException(Status status, Outcome outcome, String sentence, long retryAfterMs) {
+        this(status, outcome, sentence, retryAfterMs, 0);
+    }
+
+    RaftcsException(
+            Status status, Outcome outcome, String sentence, long retryAfterMs, int appCode) {
         super(status.name() + ": " + (sentence.isEmpty() ? status.text() : sentence));
         this.status = status.code();
         this.sentence = sentence.isEmpty() ? status.text() : sentence;
         this.outcome = outcome;
         this.retryAfterMs = retryAfterMs;
+        this.appCode = appCode;
     }
 
     /** The exception for a status; an {@link OutcomeUnknownException} if that is its outcome. */
     public static RaftcsException of(Status status, Outcome outcome, String sentence) {
-        return of(status, outcome, sentence, 0);
+        return of(status, outcome, sentence, 0, 0);
     }
 
-    static RaftcsException of(Status status, Outcome outcome, String sentence, long retryAfterMs) {
+    static RaftcsException of(
+            Status status, Outcome outcome, String sentence, long retryAfterMs, int appCode) {
         return outcome == Outcome.UNKNOWN
                 ? new OutcomeUnknownException(status, sentence, retryAfterMs)
-                : new RaftcsException(status, outcome, sentence, retryAfterMs);
+                : new RaftcsException(status, outcome, sentence, retryAfterMs, appCode);
     }
 
     /** Returns the error of a call that the library did not accept. */
@@ -54,13 +62,18 @@ public class RaftcsException extends CompletionException {
     /** Turns an unknown outcome into NOT_APPLIED, for an attempt that leaves no effect behind. */
     RaftcsException withoutEffect() {
         return outcome == Outcome.UNKNOWN
-                ? of(status(), Outcome.NOT_APPLIED, sentence, retryAfterMs)
+                ? of(status(), Outcome.NOT_APPLIED, sentence, retryAfterMs, appCode)
                 : this;
     }
 
     /** The reason for the failure. */
     public Status status() {
         return Status.of(status);
+    }
+
+    /** {@code Refused.OVER_QUOTA} at the memory quota, a {@link RefusedException}'s code, or 0. */
+    public int appCode() {
+        return appCode;
     }
 
     /** The message without the name of the status. */

@@ -6,11 +6,8 @@ import java.util.Map;
 public final class RefusedException extends RaftcsException {
     private static final long serialVersionUID = 1;
 
-    private final int code;
-
     RefusedException(int code, String sentence) {
-        super(Status.APPLY_REJECTED, Outcome.APPLIED, sentence, 0);
-        this.code = code;
+        super(Status.APPLY_REJECTED, Outcome.APPLIED, sentence, 0, code);
     }
 
     static RefusedException of(int code, Map<Integer, String> sentences) {
@@ -18,11 +15,11 @@ public final class RefusedException extends RaftcsException {
     }
 
     static boolean is(Throwable error, int code) {
-        return error instanceof RefusedException refusal && refusal.code == code;
+        return error instanceof RefusedException refusal && refusal.code() == code;
     }
 
     /** The number that the state machine gives its refusal; for kv see {@link KvCode}. */
     public int code() {
-        return code;
+        return appCode();
     }
 }

@@ -14,6 +14,9 @@ public final class Refused extends RuntimeException {
     /** The code of a reply whose result could not be sent. It is not thrown as a refusal. */
     public static final int BAD_RESULT = 1_000_003;
 
+    /** Not a refusal: the {@code appCode()} of a PLUGIN_FAILED at the memory quota. */
+    public static final int OVER_QUOTA = 1_000_004;
+
     private static final long serialVersionUID = 1;
 
     private final int code;

@@ -119,7 +119,7 @@ void write_services(Writer& w, const Facts& f, const Surroundings& around) {
   w.family("raftcs_table_bytes", "gauge",
            "Size of the keys and rows in each table of a table service.");
   each_table(&TableFacts::bytes);
-  w.gauge("raftcs_table_quota_used_bytes", "Data of all table services that counts for the quota.",
+  w.gauge("raftcs_table_quota_used_bytes", "Table data and idempotency keys under the quota.",
           f.table_quota.used_bytes);
   w.family("raftcs_table_quota_bytes", "gauge",
            "Memory quota of all table services together. Absent if the quota is off.");

@@ -11,7 +11,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from table_cluster import BUILD, BUILT, TableCluster, program, support
+from table_cluster import BUILD, BUILT, TableCluster, program, raftcs, support
 
 from raftcs.msgpack import pack, unpack
 
@@ -67,6 +67,34 @@ class MixedRelease(unittest.TestCase):
         for bank in BANKS:
             for name in 'ab':
                 call(self.client.submit, bank, 'open', name, CENTS)
+        self.keyed = {}
+        self.check_keys()
+
+    def check_keys(self):
+        """Adds an idempotency key to each bank, and retries all of them."""
+        name = f'account-{len(self.keyed)}'
+        for bank in BANKS:
+            self.keyed[bank, name] = self.client.submit(bank, pack(['open', name, 0]), name=name)
+        for (bank, name), first in self.keyed.items():
+            again = self.client.submit(bank, pack(['open', name, 0]), name=name)
+            self.assertEqual((again.app_code, again.data, again.index),
+                             (0, first.data, first.index))
+            with self.assertRaises(raftcs.errors.Misuse):
+                self.client.submit(bank, pack(['open', name, 1]), name=name)
+
+    def share_the_quota(self):
+        """The fixed limits stay until an admin sets the quota."""
+        quota = self.client.admin('table_quota')
+        self.assertFalse(quota['shared'])
+        limits = [quota['parts'][part]['limit_bytes'] for part in ('keys', 'replies', 'pushes')]
+        self.assertEqual(limits, [512 << 20, 4 << 30, 4 << 30])
+        quota = json.loads(self.cluster.must('-o', 'json', 'table', 'quota', 'auto').stdout)
+        self.assertTrue(quota['shared'])
+        self.assertEqual(quota['parts']['keys']['limit_bytes'], (quota['quota_bytes'] + 1) // 2)
+        self.verify()
+        self.cluster.must('service', 'keys', 'bank', '--keep', '1s')
+        support.wait_until(lambda: self.client.admin('service_keys', {'name': 'bank'})['keys'] == 0,
+                           'the expiry of the keys of both releases')
 
     def connect(self, node=None):
         return self.cluster.connect(node, **{'client.session_timeout_ms': 60_000})
@@ -144,6 +172,7 @@ class MixedRelease(unittest.TestCase):
 
     def verify(self):
         """Each member reads its own rows with its own workers, and all have one state hash."""
+        self.check_keys()
         with self.is_quiet:
             self.cluster.must('status', '--converged', timeout_ms=60_000)
             for node in NODES:
@@ -182,7 +211,8 @@ class MixedRelease(unittest.TestCase):
         self.cluster.must('service', 'export', 'pybank', export)
         advance = 'table', 'import', 'bank', '/dev/null', '--advance-index', 1_000_000
         for needed, words in ((8, ('service', 'import', 'moved', export)),
-                              (8, ('timer', 'pause', 'bank')), (9, advance)):
+                              (8, ('timer', 'pause', 'bank')), (9, advance),
+                              (9, ('service', 'keys', 'bank', '--keep', '1h'))):
             if level < needed:
                 self.assertIn('raftcs level raise', self.cluster.cli(*words).stderr)
         self.cluster.must('level', 'raise')
@@ -209,6 +239,7 @@ class MixedRelease(unittest.TestCase):
         self.assertEqual(unpack(next(iter(self.client.server_requests(60))).data),
                          ['total', 2 * CENTS])
         self.cluster.must('service', 'drop', 'moved', '--yes')
+        self.share_the_quota()
         if level < 8:
             self.deploy_a_moved_argument()
 

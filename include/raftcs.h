@@ -152,9 +152,9 @@ enum raftcs_event_kind {
     RAFTCS_EVENT_ADMIN_REPLY = 3,     /* an admin call ended; data is JSON */
     RAFTCS_EVENT_SERVER_REQUEST = 4,  /* the server asks something; op_id is its number */
     RAFTCS_EVENT_CLIENT_STATE = 5,    /* app_code is the raftcs_client_state; see there */
-    RAFTCS_EVENT_SESSION_LOST = 6,    /* expired, taken over or refused: status says which. With
-                                         client.expiry = renew a CONNECTED with the new session
-                                         follows an expired one; else all ends until open */
+    RAFTCS_EVENT_SESSION_LOST = 6,    /* expired, taken over or refused: status says which. If
+                                         client.expiry renews it, a CONNECTED with the new session
+                                         follows; else all ends until open */
     RAFTCS_EVENT_TOPOLOGY = 7,        /* leader or members changed; data is JSON */
     RAFTCS_EVENT_SERVER_STATE = 8,    /* a server's role, leader or health changed; data is JSON */
     RAFTCS_EVENT_LOG = 9,             /* data is a line for people; app_code a raftcs_log_level */
@@ -279,7 +279,7 @@ enum raftcs_consistency {
  * security.allow has names of commands of its own. */
 typedef struct raftcs_call_options {
     uint32_t struct_size;
-    uint32_t flags;        /* 0, RAFTCS_CALL_ON_CALLER or RAFTCS_CALL_BLOCKING */
+    uint32_t flags;        /* 0, or a RAFTCS_CALL_ flag below */
     int64_t timeout_ms;    /* 0: the setting client.request.timeout_ms; -1: none */
     int32_t consistency;   /* queries: raftcs_consistency */
     int32_t reserved;      /* 0 */
@@ -309,6 +309,9 @@ typedef struct raftcs_call_options {
 /* For a command with a declaration: its caller waits for the reply, so commands that are submitted
  * meanwhile are concurrent, and may take effect first. raftcs_client_submit_wait implies it. */
 #define RAFTCS_CALL_BLOCKING 2u
+/* For a watch: also deliver an equal result, after a write to what the query has read. It may then
+ * repeat a result without a write too. Servers before release 0.7 answer UNSUPPORTED. */
+#define RAFTCS_CALL_REPEAT 4u
 
 /* Checks the settings (client.endpoints is needed) and makes the object; connects nothing. `tag`
  * marks the events that belong to no operation. Without a queue (NULL) only the *_wait functions
@@ -406,6 +409,9 @@ typedef struct raftcs_client_info_s {
 
 RAFTCS_API raftcs_status_t raftcs_client_info(raftcs_client_t *client,
                                               raftcs_client_info_t *out_info);
+/* Returns 1 if a new client with the same settings can take this one's place: client.expiry would
+ * renew its session, or it has had no command, push or token. It also works after a fork. */
+RAFTCS_API int32_t raftcs_client_is_replaceable(const raftcs_client_t *client);
 /* The session as bytes to keep: id, secret, next request id, delivery position, and the commands
  * whose events were not taken yet, each with its id and a digest of its payload. A process that
  * resumes with it and submits the same commands again in the same order collects the first replies.

@@ -27,6 +27,17 @@ RAFTCS_API raftcs_status_t raftcs_harness_open(const raftcs_sm_type_t* type,
 /* Does nothing while the harness is running a method. */
 RAFTCS_API void raftcs_harness_close(raftcs_harness_t* harness);
 
+/* Sets the time of day, in milliseconds since 1970, so that a new harness starts at the clock of
+ * the test's language. It runs no timer. INVALID_ARGUMENT: the time is negative or after 2096. */
+RAFTCS_API raftcs_status_t raftcs_harness_set_time(raftcs_harness_t* harness, int64_t wall_ms,
+                                                   raftcs_error_t** out_error);
+
+/* Gives only the next raftcs_harness_call or raftcs_harness_watch_next the `declaration` and the
+ * `flags` of raftcs_call_options_t. The declaration may be NULL. The flags are 0 or, for all steps
+ * of a watch, RAFTCS_CALL_REPEAT. */
+RAFTCS_API raftcs_status_t raftcs_harness_set_call_options(raftcs_harness_t* harness,
+                                                           const char* declaration, uint32_t flags);
+
 /* Replaces the code and keeps the tables and timers. VERSION_MISMATCH: the new code does not fit
  * the tables, or their rows collide in a new unique index, and the old code stays. */
 RAFTCS_API raftcs_status_t raftcs_harness_deploy(raftcs_harness_t* harness,

@@ -19,7 +19,8 @@ extern "C" {
  * the client is destroyed.
  *
  * `options` may be NULL. Its consistency is that of the first result. Its timeout is how long the
- * cluster may fail to answer before the watch reports UNREACHABLE. */
+ * cluster may fail to answer before the watch reports UNREACHABLE. Its flags may be
+ * RAFTCS_CALL_REPEAT. */
 RAFTCS_API raftcs_status_t raftcs_client_watch(raftcs_client_t* client, const char* service,
                                                const void* query, size_t len,
                                                const raftcs_call_options_t* options,

@@ -7,6 +7,7 @@
 #   scripts/bench.sh transactions DIR [ROUNDS]    table services, beside stored procedures
 #   scripts/bench.sh indexes DIR [--only MEASURE...]    indexes and live queries; see its --help
 #   scripts/bench.sh spike DIR                    more calls than a service can run; see its --help
+#   scripts/bench.sh loop DIR [--only CASE...]    the longest iteration of the event loop
 #   scripts/bench.sh day DIR [--minutes 60] [--rate N] [--plot FILE]    a soak test of a shop
 #   scripts/bench.sh scan                         a scan in Python, beside sqlite3
 #   scripts/bench.sh embedded DIR [--rounds N] [--syncs]    beside Raft libraries; see its --help
@@ -43,6 +44,11 @@ elif [ "${1-}" = spike ]; then
   shift
   program=spike/run.py
   targets=(bench_spike raftcs-gateway)
+  packages=(python3)
+elif [ "${1-}" = loop ]; then
+  shift
+  program=event_loop.py
+  targets=()
   packages=(python3)
 elif [ "${1-}" = day ]; then
   shift

@@ -172,6 +172,9 @@ Status create(const raftcs_config& config, raftcs_queue_t* queue, uint64_t tag,
   RCS_ASSIGN(runtime, client::Runtime::acquire(&ClientCore::deliver));
   handle->runtime = std::move(runtime);
   handle->settings = values;
+  handle->use = options.use = std::make_shared<client::SessionUse>();
+  if (options.renew_if_harmless) handle->replaceable_up_to = client::SessionUse::Level::commands;
+  if (options.renew_on_expiry) handle->replaceable_up_to = client::SessionUse::Level::relied_on;
   handle->core = std::make_shared<ClientCore>(queue ? queue->queue : nullptr, tag, limits,
                                               values.text("client.push.ack") == "auto",
                                               LocalReader::find(options));
@@ -208,7 +211,8 @@ raftcs_client_info_t public_info(const client::SessionInfo& i) {
 
 raftcs_status_t check_query(ClientCore& core, const char* service, const void* query, size_t len,
                             const raftcs_call_options_t* options, Call* out, Declared* declared) {
-  return check_call(core, Call::Kind::query, service, 0, query, len, options, 0, out, declared);
+  return check_call(core, Call::Kind::query, service, 0, query, len, options, RAFTCS_CALL_REPEAT,
+                    out, declared);
 }
 
 raftcs_status_t copy_settings(const raftcs_client_t* client, raftcs_config_t** out_config) {
@@ -347,6 +351,10 @@ raftcs_status_t raftcs_client_info(raftcs_client_t* client, raftcs_client_info_t
     auto info = raftcs::capi::public_info(client->core->info(*client->runtime));
     return raftcs::capi::write_struct(info, raftcs::capi::kClientInfoFirst, out_info);
   });
+}
+
+int32_t raftcs_client_is_replaceable(const raftcs_client_t* client) {
+  return raftcs::capi::is_handle(client) && client->use->level() <= client->replaceable_up_to;
 }
 
 raftcs_status_t raftcs_client_export_session(raftcs_client_t* client, void* out, size_t cap,

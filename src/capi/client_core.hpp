@@ -171,4 +171,6 @@ struct raftcs_client : raftcs::capi::Handle<0x746e696c63736372> {  // "rcsclint"
   std::shared_ptr<raftcs::client::Runtime> runtime;
   std::shared_ptr<raftcs::capi::ClientCore> core;
   raftcs::config::Config settings;  // that it was made with
+  std::shared_ptr<raftcs::client::SessionUse> use;
+  raftcs::client::SessionUse::Level replaceable_up_to = raftcs::client::SessionUse::Level::none;
 };

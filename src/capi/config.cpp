@@ -111,6 +111,8 @@ Result<client::SessionOptions> session_options(const config::Config& v) {
   Uuid::parse(v.text("client.cluster_id"), &o.cluster);
   o.name = v.text("client.name");
   RCS_ASSIGN(capabilities, config::parse_pairs(v.text("client.capabilities")));
+  const bool has_capabilities =
+      v.text("client.capabilities") != config::Config().text("client.capabilities");
   o.capabilities = std::move(capabilities);
   name_session(o.name, &o.capabilities);
   o.session_timeout_ms = u64(v, "client.session_timeout_ms");
@@ -125,7 +127,9 @@ Result<client::SessionOptions> session_options(const config::Config& v) {
   o.reads_from = config::full_address(v.text("client.reads_from"));
   // Automatic means: when the caller takes the event (client.cpp), so the engine is told.
   o.manual_ack = true;
-  o.renew_on_expiry = v.text("client.expiry") != "report";
+  o.renew_on_expiry = v.text("client.expiry").starts_with("renew");
+  // A service may give work to a session with capabilities, which its program no longer expects.
+  o.renew_if_harmless = v.text("client.expiry") == "auto" && !has_capabilities;
   o.renew_on_new_cluster = v.text("client.expiry") == "renew_any";
   return o;
 }

@@ -5,9 +5,11 @@
 
 #include "base/sha256.hpp"
 #include "capi/call.hpp"
+#include "capi/declared_calls.hpp"
 #include "capi/error.hpp"
 #include "capi/guard.hpp"
 #include "capi/plugin_files.hpp"
+#include "client/watch.hpp"
 #include "raftcs_harness.h"
 #include "server/table_workers/loaded_code.hpp"
 #include "sys/clock.hpp"
@@ -16,7 +18,15 @@ struct raftcs_harness : raftcs::capi::Handle<0x736e726168736372> {  // "rcsharns
   explicit raftcs_harness(std::unique_ptr<raftcs::store::Store> tables)
       : service(std::move(tables), raftcs::sys::wall_now_ns() / raftcs::kNsPerMs) {}
 
+  struct CallOptions {
+    std::string declaration;
+    bool repeats = false;
+  };
+
   raftcs::tables::Harness service;
+  CallOptions next_call;
+  raftcs::capi::DeclaredCalls declared{UINT32_MAX};
+  uint64_t calls = 0;
   raftcs::Bytes lent;  // the latest reply or push
   std::atomic<bool> is_in_use{false};
   // Prepared calls may outlive the harness.
@@ -54,6 +64,64 @@ raftcs::Status deploy_type(raftcs::tables::Harness& service, const raftcs_sm_typ
   return service.deploy(std::move(code));
 }
 
+// One call or step of a watch, adapted to the deployed code as a client adapts it.
+class HarnessCall final : public raftcs::capi::DeclaredCalls::Sender {
+ public:
+  using Call = raftcs::capi::DeclaredCalls::Call;
+
+  HarnessCall(raftcs_harness& harness, uint64_t* watch_state)
+      : harness_(harness), options_(std::exchange(harness.next_call, {})), watch_state_(watch_state) {}
+
+  // Lends the reply.
+  raftcs::Status run(Call::Kind kind, raftcs::Bytes payload, int32_t* out_app_code) {
+    request_.kind = kind;
+    request_.op_id = ++harness_.calls;
+    request_.payload = std::move(payload);
+    if (watch_state_ != nullptr) request_.watch = std::make_shared<raftcs::client::Watch>(0, 0);
+    const char* text = raftcs::capi::DeclaredCalls::if_adaptable(options_.declaration.c_str());
+    harness_.declared.begin(&request_, {.text = text, .is_blocking = true});
+    raftcs::client::Event reply = answer();
+    while (!harness_.declared.finish(&reply, *this)) reply = answer();
+    if (reply.status != RAFTCS_OK) return {reply.status, reply.text};
+    harness_.lent = std::move(reply.data);
+    *out_app_code = reply.app_code;
+    return raftcs::Status::ok();
+  }
+
+ private:
+  bool send(const Call& further) override {
+    request_ = further;
+    watch_state_ = nullptr;
+    return true;
+  }
+  void discard(const raftcs::client::Event&) override {}
+
+  raftcs::client::Event answer() {
+    using Kind = raftcs::tables::Call::Kind;
+    const bool is_query = request_.kind == Call::Kind::query;
+    auto result =
+        watch_state_ != nullptr
+            ? harness_.service.watch_next(request_.payload, watch_state_, options_.repeats)
+            : harness_.service.call(is_query ? Kind::query : Kind::command, request_.payload);
+    raftcs::client::Event reply;
+    reply.kind = is_query ? raftcs::client::EventKind::query_reply : raftcs::client::EventKind::reply;
+    reply.op_id = request_.op_id;
+    if (result) {
+      reply.app_code = result->app_code;
+      reply.data = std::move(result->reply);
+    } else {
+      reply.status = result.status().code();
+      reply.text = result.status().text();
+    }
+    return reply;
+  }
+
+  raftcs_harness& harness_;
+  const raftcs_harness::CallOptions options_;
+  uint64_t* watch_state_;
+  Call request_;
+};
+
 class HarnessTarget final : public raftcs::capi::CallTarget {
  public:
   using Reply = raftcs::capi::Reply;
@@ -74,6 +142,7 @@ class HarnessTarget final : public raftcs::capi::CallTarget {
   raftcs::Status watch(const Request& request) override {
     RCS_TRY(check_options(request));
     watched_ = request.payload;
+    watch_flags_ = request.options != nullptr ? request.options->flags & RAFTCS_CALL_REPEAT : 0;
     watch_state_ = 0;
     is_watching_ = true;
     return raftcs::Status::ok();
@@ -81,6 +150,8 @@ class HarnessTarget final : public raftcs::capi::CallTarget {
 
   Reply next(int64_t) override {
     if (!is_watching_) return Reply::not_sent(raftcs::capi::watch_has_ended());
+    if (const auto harness = harness_.lock())
+      raftcs_harness_set_call_options(*harness, nullptr, watch_flags_);
     return run(raftcs_harness_watch_next, &watch_state_, watched_);
   }
 
@@ -115,6 +186,7 @@ class HarnessTarget final : public raftcs::capi::CallTarget {
 
   const std::weak_ptr<raftcs_harness*> harness_;
   std::string watched_;
+  uint32_t watch_flags_ = 0;
   uint64_t watch_state_ = 0;
   std::atomic<bool> is_watching_{false};
 };
@@ -154,6 +226,20 @@ raftcs_status_t raftcs_harness_deploy(raftcs_harness_t* harness, const raftcs_sm
                       [&](auto& service) { return deploy_type(service, *type); });
 }
 
+raftcs_status_t raftcs_harness_set_time(raftcs_harness_t* harness, int64_t wall_ms,
+                                        raftcs_error_t** out_error) {
+  return with_harness(harness, out_error, [&](auto& service) { return service.set_time(wall_ms); });
+}
+
+raftcs_status_t raftcs_harness_set_call_options(raftcs_harness_t* harness, const char* declaration,
+                                                uint32_t flags) {
+  if ((flags & ~RAFTCS_CALL_REPEAT) != 0) return RAFTCS_ERR_UNSUPPORTED;
+  return with_harness(harness, nullptr, [&](auto&) {
+    harness->next_call = {declaration != nullptr ? declaration : "", flags != 0};
+    return raftcs::Status::ok();
+  });
+}
+
 raftcs_status_t raftcs_harness_use_session(raftcs_harness_t* harness, uint64_t session,
                                            const char* caller, raftcs_error_t** out_error) {
   return with_harness(harness, out_error, [&](auto& service) -> raftcs::Status {
@@ -180,12 +266,10 @@ raftcs_status_t raftcs_harness_call(raftcs_harness_t* harness, uint32_t is_query
                                     size_t call_len, int32_t* out_app_code, const void** out_reply,
                                     size_t* out_reply_len, raftcs_error_t** out_error) {
   if (!call || !out_app_code || !out_reply || !out_reply_len) return RAFTCS_ERR_INVALID_ARGUMENT;
-  return with_harness(harness, out_error, [&](raftcs::tables::Harness& service) -> raftcs::Status {
-    using Kind = raftcs::tables::Call::Kind;
-    RCS_ASSIGN(result, service.call(is_query != 0 ? Kind::query : Kind::command,
-                                    raftcs::Bytes::copy(call, call_len)));
-    harness->lent = std::move(result.reply);
-    *out_app_code = result.app_code;
+  return with_harness(harness, out_error, [&](raftcs::tables::Harness&) -> raftcs::Status {
+    using Kind = HarnessCall::Call::Kind;
+    RCS_TRY(HarnessCall(*harness, nullptr).run(is_query != 0 ? Kind::query : Kind::submit,
+                                    raftcs::Bytes::copy(call, call_len), out_app_code));
     *out_reply = harness->lent.data();
     *out_reply_len = harness->lent.size();
     return raftcs::Status::ok();
@@ -198,10 +282,9 @@ raftcs_status_t raftcs_harness_watch_next(raftcs_harness_t* harness, uint64_t* s
                                           raftcs_error_t** out_error) {
   if (!state || !call || !out_app_code || !out_reply || !out_reply_len)
     return RAFTCS_ERR_INVALID_ARGUMENT;
-  return with_harness(harness, out_error, [&](raftcs::tables::Harness& service) -> raftcs::Status {
-    RCS_ASSIGN(result, service.watch_next(raftcs::Bytes::copy(call, call_len), state));
-    harness->lent = std::move(result.reply);
-    *out_app_code = result.app_code;
+  return with_harness(harness, out_error, [&](raftcs::tables::Harness&) -> raftcs::Status {
+    RCS_TRY(HarnessCall(*harness, state).run(HarnessCall::Call::Kind::query,
+                                    raftcs::Bytes::copy(call, call_len), out_app_code));
     *out_reply = harness->lent.data();
     *out_reply_len = harness->lent.size();
     return raftcs::Status::ok();

@@ -50,6 +50,7 @@ raftcs_status_t raftcs_client_watch(raftcs_client_t* client, const char* service
       return bad;
     watch.call.payload = raftcs::Bytes::copy(query, len);
     if (declared.text != nullptr) watch.declaration = declared.text;
+    watch.repeats = options != nullptr && (options->flags & RAFTCS_CALL_REPEAT) != 0;
     *out_watch = client->core->add_watch(std::move(watch), capi::watch_patience_ns(options));
     return RAFTCS_OK;
   });

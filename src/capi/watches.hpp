@@ -17,11 +17,12 @@ class Watches {
   struct Open {
     client::Engine::Call call;  // each step is a copy
     std::string declaration;
+    bool repeats = false;
     uint64_t op_id = 0;  // 0: it is not waiting
   };
 
   uint64_t add(Open watch, DurationNs patience_ns) {
-    watch.call.watch = std::make_shared<client::Watch>(++last_, patience_ns);
+    watch.call.watch = std::make_shared<client::Watch>(++last_, patience_ns, watch.repeats);
     open_.emplace(last_, std::move(watch));
     return last_;
   }

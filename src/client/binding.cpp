@@ -5,6 +5,7 @@ namespace raftcs::client {
 
 void Core::on_push(Session& s, wire::Push& m) {
   if (!s.bound() || s.closing) return;
+  s.rely_on();
   Event& e = out_.emit(s, EventKind::push);  // before it counts as received
   if (s.pushes.take(m.id.value)) {
     s.progressed = true;

@@ -41,6 +41,7 @@ Status Core::resume(Session& s, const Bytes& bytes, Mono now) {
     return Status(RAFTCS_ERR_WRONG_CLUSTER, "the token belongs to another cluster");
   }
   s.commands.resume(token);
+  s.rely_on();
   s.who.id = token.session;
   s.who.proof = token.proof;
   s.who.holder = successor_of(token.holder, random_.next());
@@ -64,6 +65,7 @@ Result<Bytes> Core::export_session(Session& s) {
   token.received_push = s.pushes.to_resume_from();
   token.timeout_ms = s.contact.timeout_ms;
   RCS_TRY(s.commands.tell(&token));
+  s.rely_on();
   return encode_token(token);
 }
 

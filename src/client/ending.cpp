@@ -7,6 +7,13 @@
 #include "client/core.hpp"
 
 namespace raftcs::client {
+namespace {
+
+bool is_renewal_harmless(const SessionOptions& options) {
+  return options.renew_if_harmless && options.use->level() != SessionUse::Level::relied_on;
+}
+
+}  // namespace
 
 void Core::end_all_commands(Session& s, raftcs_status_t status, const std::string& text,
                             bool keep_unapplied) {
@@ -18,7 +25,10 @@ void Core::end_all_commands(Session& s, raftcs_status_t status, const std::strin
 }
 
 void Core::expired(Session& s, Fate fate, Mono now) {
-  lose(s, RAFTCS_ERR_SESSION_EXPIRED, "the session has expired or was closed", fate, now);
+  std::string text = "the session has expired or was closed";
+  if (s.options.renew_if_harmless && !is_renewal_harmless(s.options))
+    text += ". Open the client again, or set client.expiry = renew";
+  lose(s, RAFTCS_ERR_SESSION_EXPIRED, text, fate, now);
 }
 
 // If memory runs out before the event, the session searches again, and is told the same.
@@ -29,9 +39,11 @@ void Core::lose(Session& s, raftcs_status_t status, const std::string& text, Fat
   }
   const bool moves = s.options.renew_on_new_cluster && s.options.cluster.is_zero() &&
                      status == RAFTCS_ERR_WRONG_CLUSTER;
-  const bool renew = moves || (s.options.renew_on_expiry && status == RAFTCS_ERR_SESSION_EXPIRED);
+  const bool has_expired = status == RAFTCS_ERR_SESSION_EXPIRED;
+  const bool keeps_unsent = moves || (s.options.renew_on_expiry && has_expired);
+  const bool renew = keeps_unsent || (has_expired && is_renewal_harmless(s.options));
   detach(s, fate, now);
-  end_all_commands(s, status, text, renew);
+  end_all_commands(s, status, text, keeps_unsent);
   if (!renew) end_calls(s, status, text.c_str(), false);
   if (!renew) queries_.session_lost(s, now);
   out_.emit(s, EventKind::session_lost, status, text);

@@ -39,6 +39,7 @@
 #include "base/time.hpp"
 #include "base/uuid.hpp"
 #include "client/watch.hpp"
+#include "client/session_use.hpp"
 #include "net/credentials.hpp"
 #include "wire/client_messages.hpp"
 
@@ -63,6 +64,8 @@ struct SessionOptions {
   bool manual_ack = false;             // of server-started requests
   bool renew_on_expiry = false;        // open a new session instead of staying lost
   bool renew_on_new_cluster = false;   // the same after WRONG_CLUSTER, unless `cluster` is set
+  bool renew_if_harmless = false;      // after an expiry, unless `use` says that it is relied on
+  std::shared_ptr<SessionUse> use;     // null: only the engine needs it
   uint32_t unacked_pushes_max = 10'000;  // manual mode: undelivered + unacknowledged
 };
 

@@ -59,7 +59,9 @@ bool Core::admit(Session& s, EventKind kind, const Engine::Call& call) {
     text = "too many operations are outstanding";
   } else if (s.phase == Phase::lost && kind != EventKind::admin_reply && !call.watch) {
     status = s.lost_status;
-    text = "the session is lost";
+    text = status == RAFTCS_ERR_SESSION_EXPIRED
+               ? "the session is lost. Open the client again, or set client.expiry = renew"
+               : "the session is lost";
   }
   if (status == RAFTCS_OK) return true;
   Event& e = out_.emit(s, kind, status, text);
@@ -74,6 +76,7 @@ bool Core::admit(Session& s, EventKind kind, const Engine::Call& call) {
 
 void Core::submit(Session& s, Engine::Call&& call, Mono now) {
   if (!admit(s, EventKind::reply, call)) return;
+  s.options.use->raise_to(SessionUse::Level::commands);
   Command c;
   c.slot = Command::Slot::live;
   c.op_id = call.op_id;
@@ -135,6 +138,7 @@ void Core::flush_commands(Session& s, Mono now) {
 void Core::on_response(Session& s, wire::Response& m, Mono now) {
   if (!s.bound()) return;
   s.contact.heard(now);
+  if (!m.may_renew) s.rely_on();
   const Command* c = s.commands.on_wire(m.id.value);
   if (c == nullptr) {  // abandoned, already answered, or not sent on this binding
     ++s.counters.late_replies;

@@ -85,6 +85,7 @@ struct Session {
     pause.configure(o.backoff_min_ns, o.backoff_max_ns);
     commands.set_patience(contact.timeout_ns());
     who.cluster = o.cluster;
+    if (options.use == nullptr) options.use = std::make_shared<SessionUse>();
   }
 
   SessionHandle handle;
@@ -170,6 +171,7 @@ struct Session {
     deadline.since = std::max(deadline.since, bound_since);
     return now < deadline.at && deadline.is_too_late(now, std::max(latency_ns, kReplyMarginNs / 2));
   }
+  void rely_on() const { options.use->raise_to(SessionUse::Level::relied_on); }
   bool bound() const { return phase == Phase::bound; }
   bool searching() const {
     return phase == Phase::waiting || phase == Phase::linking || phase == Phase::asking;

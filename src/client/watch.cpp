@@ -61,7 +61,8 @@ void Watch::complete(wire::Query* query, uint32_t session, const Uuid& cluster, 
   query->watch = {
       .id = uint64_t{session} << 32 | (number_ & UINT32_MAX),
       .digest = digest_,
-      .wait_ms = static_cast<uint64_t>(std::max<DurationNs>(due_at_ - now, 0) / kNsPerMs)};
+      .wait_ms = static_cast<uint64_t>(std::max<DurationNs>(due_at_ - now, 0) / kNsPerMs),
+      .repeats = repeats_};
   if (!index_) return;
   query->min_index = RCS_MUTANT("T24") ? Index(1) : index_;
   query->max_age_ms = kWatchAgeMaxMs;

@@ -300,9 +300,10 @@ constexpr Setting kSettings[] = {
     {"client.push.ack", Type::text, "auto", "auto|manual", "",
      "Acknowledge pushes when taken from the queue (auto), or with raftcs_client_ack (manual).",
      nullptr},
-    {"client.expiry", Type::text, "report", "report|renew|renew_any", "",
+    {"client.expiry", Type::text, "auto", "auto|report|renew|renew_any", "",
      "Action on session loss: only report it (report), or also open a new session (renew). "
-     "renew_any also accepts a new cluster id, as after a restore.",
+     "auto renews a session that nothing relies on. renew_any also accepts a new cluster id, as "
+     "after a restore.",
      nullptr},
     {"client.reads", Type::text, "leader", "leader|nearest", "",
      "Send queries to the leader, or to the member with the shortest round-trip time. Both are "

@@ -32,8 +32,8 @@ constexpr size_t kReceiveBufferBytes = 8192;
 // 65 s. What is noticed as late as that is a line whose other end is up and forwards nothing.
 constexpr int kHeartbeatIntervalMs = 1000;
 constexpr int kHeartbeatTimeoutMs = 60'000;
-// libzmq cancels a timer in time linear in the number of earlier ones, so heartbeats cost the square
-// of the number of connections. TCP probes those of clients, which need one only for a hung process.
+// libzmq cancels a timer in linear time, so heartbeats cost the square of the number of
+// connections. TCP probes those of clients, which need a heartbeat only for a hung process.
 constexpr int kClientHeartbeatIntervalMs = 300'000;
 constexpr int kKeepAliveIntervalS = 1;
 // TCP gives a line up on which nothing was acknowledged for so long, in the kernel of the other

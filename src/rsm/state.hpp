@@ -49,8 +49,8 @@ struct State {
     const uint64_t bytes_max = table_quota.budget.key_bytes;
     if (bytes_max == 0)
       return names.count() + more < limits.names_max && names.bytes() < limits.name_bytes_max;
-    return names.bytes() + more * kSmallKeyBytes + names.store.bytes_of(num) / kKeyBytesPerFreeByte <
-           bytes_max;
+    const uint64_t kept_free_bytes = names.store.bytes_of(num) / kKeyBytesPerFreeByte;
+    return names.bytes() + more * kSmallKeyBytes + kept_free_bytes < bytes_max;
   }
   uint64_t all_reply_bytes_max() const {
     const uint64_t bytes_max = table_quota.budget.reply_bytes;

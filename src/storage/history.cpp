@@ -63,7 +63,7 @@ History::History(sys::FileSystem& fs, const std::string& directory, uint64_t ent
 }
 
 History::Past History::compare(const Moment& now) {
-  if (now.index > last_known_) known_ = {};
+  if (now.index > last_known_) known_ = std::vector<Moment>();
   if (!known_.empty()) {
     const Moment& then = known_[place_of(now.index)];
     if (then.index == now.index && then.term == now.term) {
@@ -72,7 +72,7 @@ History::Past History::compare(const Moment& now) {
       return then.hash != now.hash || other_state ? Past::changed : Past::same;
     }
     // The entry was replaced by one of another term, so the records after it are invalid too.
-    if (then.index == now.index) known_ = {};
+    if (then.index == now.index) known_ = std::vector<Moment>();
   }
   if (file_) fresh_.push_back(now);
   return Past::unknown;

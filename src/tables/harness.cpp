@@ -111,7 +111,7 @@ Status Harness::end_session(SessionNum session) {
   return ended ? run_hook(session, ended.mapped(), store::TaskKind::session_end) : Status::ok();
 }
 
-Result<CallResult> Harness::call(Call::Kind kind, Bytes payload) {
+Result<CallResult> Harness::call(Call::Kind kind, Bytes payload, bool is_watched) {
   if (kind == Call::Kind::query && is_tool_call(payload.view())) {
     ToolReader reader;
     reader.set_tables(tables_->pin());
@@ -124,20 +124,40 @@ Result<CallResult> Harness::call(Call::Kind kind, Bytes payload) {
               .session = session_,
               .caller = Bytes::copy(caller_),
               .payload = std::move(payload),
-              .user = Bytes::copy(user_)});
+              .user = Bytes::copy(user_),
+ .is_watched = is_watched});
 }
 
 // The state has the low bits of the number of changes and of the result's digest. So
 // as on a node, the passing of time alone causes no run.
-Result<CallResult> Harness::watch_next(Bytes payload, uint64_t* state) {
+Result<CallResult> Harness::watch_next(Bytes payload, uint64_t* state, bool repeats) {
+  if (repeats && !last_writes_) last_writes_.emplace();
   const Status unchanged(RAFTCS_ERR_TIMED_OUT, "the watch has no new result");
   const uint64_t moment = (tables_->head() + deployments_) << kWatchDigestBits;
   if (*state != 0 && (*state & ~kWatchDigestMask) == moment) return unchanged;
-  Result<CallResult> result = call(Call::Kind::query, std::move(payload));
-  const uint64_t digest =
-      digest_of(result ? *result : failed_call(result.status().text())) & kWatchDigestMask;
+  Result<CallResult> result = call(Call::Kind::query, std::move(payload), repeats);
+  uint64_t digest = digest_of(result ? *result : failed_call(result.status().text()));
+  if (repeats && result) digest += last_write_to(result->reads);
+  digest &= kWatchDigestMask;
   if ((std::exchange(*state, moment | digest) & kWatchDigestMask) == digest) return unchanged;
   return result;
+}
+
+uint64_t Harness::last_write_to(const Bytes& reads) const {
+  uint64_t last = 0;
+  const ReadSet read = ReadSet::decode(reads);
+  for (const ReadSet::Range& range : read.ranges())
+    for (auto each = last_writes_->lower_bound(range.low);
+         each != last_writes_->end() && each->first < range.high; ++each)
+      last = std::max(last, each->second);
+  return last;
+}
+
+Status Harness::set_time(int64_t wall_ms) {
+  if (wall_ms < 0 || wall_ms > kHarnessTimeMaxMs)
+    return {RAFTCS_ERR_INVALID_ARGUMENT, "the clock of a harness must be between 1970 and 2096"};
+  now_.wall_ms = wall_ms;
+  return Status::ok();
 }
 
 Status Harness::advance(int64_t ms) {
@@ -193,6 +213,7 @@ Status Harness::settle_start_hook() {
 Status Harness::apply(const Bytes& writes) {
   Status stored;
   store::for_each_write(writes, [&](std::string_view key, Overlay::Value row) {
+    if (last_writes_) (*last_writes_)[std::string(key)] = tables_->head() + 1;
     return (stored = row ? tables_->put(key, *row) : tables_->erase(key)).is_ok();
   });
   return stored;

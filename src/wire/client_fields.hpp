@@ -144,6 +144,12 @@ struct Fields<Query> {
     io.u64("digest", m.watch.digest);
     io.u64("wait_ms", m.watch.wait_ms);
   }
+  static constexpr uint32_t kExtra = 1;
+  static bool has_extra(const Query& m) { return m.watch.repeats; }
+  template <class Io, class M>
+  static void walk_extra(Io& io, M& m) {
+    io.flag("repeats", m.watch.repeats);
+  }
 };
 
 template <>

@@ -152,6 +152,7 @@ struct WatchStep {
   uint64_t id = 0;  // a later step with this id on the same connection replaces this one
   uint64_t digest = 0;
   uint64_t wait_ms = 0;
+  bool repeats = false;  // a write to what the query has read gives its result another digest
   bool operator==(const WatchStep&) const = default;
 };
 constexpr uint64_t kNoWatchResult = 1;  // no result has this digest, or 0
@@ -247,6 +248,7 @@ struct Response {
   int32_t app_code = 0;
   Bytes result;
   Index index;
+  bool may_renew = false;  // the service is a table service without session hooks
   bool operator==(const Response&) const = default;
 };
 struct QueryResponse {
@@ -259,6 +261,7 @@ struct QueryResponse {
   LeaderHint leader;           // with NOT_LEADER
   uint64_t retry_after_ms = 0; // with BUSY, NO_LEADER
   uint64_t digest = 0;         // of a watched result or failure
+  bool repeats = false;        // confirms that of the watch
   bool operator==(const QueryResponse&) const = default;
 };
 // In retry_after_ms of a RequestError: this request is refused however often it comes.

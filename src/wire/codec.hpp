@@ -65,7 +65,7 @@ class FrameBuilder {
                    std::string_view service, const void* payload, size_t size,
                    const RequestHints& hints = {});
   void add_response(Channel channel, RequestId id, int32_t app_code, const void* result,
-                    size_t size, Index index);
+                    size_t size, Index index, bool may_renew = false);
   bool empty() const;
   std::vector<Bytes> take();
 

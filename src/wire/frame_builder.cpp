@@ -55,11 +55,15 @@ struct FrameBuilder::Impl {
       uint32_t count = Fields<M>::kCount + (has_more ? Fields<M>::kMore : 0);
       if constexpr (requires { Fields<M>::kLast; })
         if (Fields<M>::has_last(message)) count += Fields<M>::kLast;
+      if constexpr (requires { Fields<M>::kExtra; })
+        if (Fields<M>::has_extra(message)) count += Fields<M>::kExtra;
       writer.begin(count);
       Fields<M>::walk(writer, message);
       if (has_more) Fields<M>::walk_more(writer, message);
       if constexpr (requires { Fields<M>::kLast; })
         if (Fields<M>::has_last(message)) Fields<M>::walk_last(writer, message);
+      if constexpr (requires { Fields<M>::kExtra; })
+        if (Fields<M>::has_extra(message)) Fields<M>::walk_extra(writer, message);
     } else {
       writer.begin(Fields<M>::kCount);
       Fields<M>::walk(writer, message);
@@ -108,6 +112,7 @@ struct ResponseParts {
   int32_t app_code;
   std::string_view result;
   Index index;
+  bool may_renew;
 };
 
 std::string_view view_of(const void* data, size_t size) {
@@ -142,8 +147,8 @@ void FrameBuilder::add_request(Channel channel, RequestId id, RequestId lowest_p
 }
 
 void FrameBuilder::add_response(Channel channel, RequestId id, int32_t app_code,
-                                const void* result, size_t size, Index index) {
-  impl_->add(ResponseParts{channel, id, app_code, view_of(result, size), index});
+                                const void* result, size_t size, Index index, bool may_renew) {
+  impl_->add(ResponseParts{channel, id, app_code, view_of(result, size), index, may_renew});
 }
 
 bool FrameBuilder::empty() const { return impl_->count_ == 0 && impl_->done_.empty(); }

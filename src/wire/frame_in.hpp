@@ -63,6 +63,11 @@ void read_items(MsgpackIn& in, const Limits& limits, std::vector<Variant>* out) 
         Fields<M>::walk_last(reader, message);
         known += Fields<M>::kLast;
       }
+    if constexpr (requires { Fields<M>::kExtra; })
+      if (fields >= Fields<M>::kCount + Fields<M>::kMore + Fields<M>::kLast + Fields<M>::kExtra) {
+        Fields<M>::walk_extra(reader, message);
+        known += Fields<M>::kExtra;
+      }
     reader.end(Fields<M>::kName, fields, known);
   }
 }

@@ -118,6 +118,15 @@ struct Fields<Response> {
     io.payload("result", m.result);
     io.id_or_zero("index", m.index);
   }
+  static constexpr uint32_t kMore = 1;
+  template <class M>
+  static bool has_more(const M& m) {
+    return m.may_renew;
+  }
+  template <class Io, class M>
+  static void walk_more(Io& io, M& m) {
+    io.flag("may_renew", m.may_renew);
+  }
 };
 
 template <>
@@ -137,10 +146,16 @@ struct Fields<QueryResponse> {
     io.u64("retry_after_ms", m.retry_after_ms);
   }
   static constexpr uint32_t kMore = 1;
-  static bool has_more(const QueryResponse& m) { return m.digest != 0; }
+  static bool has_more(const QueryResponse& m) { return m.digest != 0 || m.repeats; }
   template <class Io, class M>
   static void walk_more(Io& io, M& m) {
     io.u64("digest", m.digest);
+  }
+  static constexpr uint32_t kLast = 1;
+  static bool has_last(const QueryResponse& m) { return m.repeats; }
+  template <class Io, class M>
+  static void walk_last(Io& io, M& m) {
+    io.flag("repeats", m.repeats);
   }
 };
 

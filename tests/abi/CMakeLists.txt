@@ -33,7 +33,7 @@ if(Python3_FOUND AND TARGET raftcs)
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/exported_names.py
             ${PROJECT_SOURCE_DIR}/include/raftcs.h ${PROJECT_SOURCE_DIR}/include/raftcs_sql.h
             ${PROJECT_SOURCE_DIR}/include/raftcs_kv_recipes.h
-            ${PROJECT_SOURCE_DIR}/include/raftcs_harness.h
+            ${PROJECT_SOURCE_DIR}/include/raftcs_harness.h ${PROJECT_SOURCE_DIR}/include/raftcs_worker.h
             ${PROJECT_SOURCE_DIR}/include/raftcs_value.h ${PROJECT_SOURCE_DIR}/include/raftcs_call.h
             ${PROJECT_SOURCE_DIR}/include/raftcs_method.h ${PROJECT_SOURCE_DIR}/include/raftcs_watch.h
             ${PROJECT_SOURCE_DIR}/src/capi/raftcs.map $<TARGET_FILE:raftcs>)

@@ -38,6 +38,7 @@ enum class FaultCode : uint8_t {
   index_failed,     // the active code declares it
   code_superseded,  // this member lacks the active code, and has older code
   code_inactive,    // it lacks the active code, and has code that may become active
+  late_error,       // its code has failed outside of a call
 };
 constexpr const char* kFaultCodeNames[] = {
     "call_failed",        "process_crashed",  "process_killed",
@@ -47,7 +48,8 @@ constexpr const char* kFaultCodeNames[] = {
     "deployment_refused", "timer_failing",    "deployment_held",
     "deployment_pending", "duplicate_plugin", "code_not_kept",
     "import_unfinished",  "timers_paused",    "timers_late",
-    "index_failed",       "code_superseded",  "code_inactive"};
+    "index_failed",       "code_superseded",  "code_inactive",
+    "late_error"};
 
 inline const char* text_of(ReplicaPhase phase) {
   return kReplicaPhaseNames[static_cast<size_t>(phase)];

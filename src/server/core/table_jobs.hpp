@@ -71,9 +71,10 @@ struct WorkerProbed {
   tables::WorkerId worker = 0;
   std::optional<size_t> running_call{};  // its place in the batch
 };
+struct LateError {};  // code in a worker has failed outside of a call
 struct TableDone {
   ServiceNum service;
-  std::variant<CodeEvent, TablesRan, WorkerProbed> what;
+  std::variant<CodeEvent, TablesRan, WorkerProbed, LateError> what;
 };
 
 }  // namespace raftcs::server

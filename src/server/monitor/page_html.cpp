@@ -102,6 +102,7 @@ const causes = { call_failed: 'a call failed', process_crashed: 'its process kee
   timers_paused: 'its timers are paused', timers_late: 'its timers are late',
   import_unfinished: 'its import is not complete', index_failed: 'an index cannot be built',
   duplicate_plugin: 'two files offer it', code_not_kept: 'its code cannot be copied to the disk',
+  late_error: 'its code has failed outside of a call',
   code_superseded: 'its code is superseded', code_inactive: 'its code is not the active one' };
 const failedIndex = v => (v.indexes || [])
   .find(i => i.state === 'failed' && i.declared_by === 'pending');

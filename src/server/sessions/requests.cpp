@@ -511,6 +511,8 @@ void Requests::refuse_here(std::vector<WaitingRead>&& reads) {
 
 void Requests::answer_replies(std::vector<rsm::Reply>& replies) {
   Session* found = nullptr;  // the replies of a session usually follow each other
+  ServiceNum checked;
+  bool may_renew = false;  // with that service
   for (rsm::Reply& r : replies) {
     if (found == nullptr || found->num != r.session) found = sessions_.find(r.session);
     if (found == nullptr || r.cause == rsm::RefusalCause::no_payload) continue;
@@ -522,8 +524,14 @@ void Requests::answer_replies(std::vector<rsm::Reply>& replies) {
       doubts_.emplace(r.session, r.id);
     else if (!doubts_.empty())
       doubts_.erase({r.session, r.id});
-    if (r.kind != rsm::ReplyKind::in_doubt)
-      if (const AdmittedCall* call = s.pending.take(r.id)) meter.ended(*call, ending_of(r));
+    const bool has_reply = r.kind == rsm::ReplyKind::applied || r.kind == rsm::ReplyKind::duplicate;
+    const AdmittedCall* call = r.kind == rsm::ReplyKind::in_doubt ? nullptr : s.pending.take(r.id);
+    if (call != nullptr) meter.ended(*call, ending_of(r));
+    if (call != nullptr && has_reply && s.may_renew) {
+      if (std::exchange(checked, call->service) != call->service)
+        may_renew = ignores_sessions(checked);
+      s.may_renew = may_renew;
+    }
     if (!s.bound) continue;
     Connection* conn = clients_.find(s.conn);
     if (conn == nullptr) continue;
@@ -531,8 +539,9 @@ void Requests::answer_replies(std::vector<rsm::Reply>& replies) {
     if (s.inflight > 0) --s.inflight;
     ++node_.counters.replies;
     clients_.mark_dirty(c);
-    if (r.kind == rsm::ReplyKind::applied || r.kind == rsm::ReplyKind::duplicate) {
-      c.out.add_response(s.channel, r.id, r.app_code, r.data.data(), r.data.size(), r.index);
+    if (has_reply) {
+      c.out.add_response(s.channel, r.id, r.app_code, r.data.data(), r.data.size(), r.index,
+                         s.may_renew);
       continue;
     }
     wire::RequestError error{s.channel, r.id, RAFTCS_OK, 0, {}};

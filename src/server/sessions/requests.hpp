@@ -50,6 +50,7 @@ class Requests {
   // Takes the commands to table services, and those that must wait for such commands.
   std::function<void(Session&, tables::Request&&)> to_tables;
   std::function<bool(ServiceNum)> is_importing;
+  std::function<bool(ServiceNum)> ignores_sessions;  // a table service without session hooks
   // Does the service's code declare the method as a subscription? nullopt: it is still loading.
   std::function<std::optional<bool>(const rsm::ServiceInfo&, std::string_view method)> subscribes;
   // As `subscribes`, for a command. If that is not known yet, tells the client to send it again.

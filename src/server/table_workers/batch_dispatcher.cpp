@@ -22,7 +22,7 @@ void BatchDispatcher::post(ServiceNum service, WorkerDriver& driver, RunTables&&
   if (loan == nullptr) {
     const bool was_running = end_loan(driver).has_value();
     RCS_CHECK(!was_running);
-    return driver.post(std::move(run));
+    return hand_over(service, driver, std::move(run));
   }
   RCS_CHECK(loan->process == process && !loan->running);
   loan->running = std::move(run);
@@ -37,7 +37,25 @@ std::optional<size_t> BatchDispatcher::current_call(WorkerDriver& driver) const 
 
 void BatchDispatcher::close(WorkerDriver& driver) {
   end_loan(driver);
+  away_.erase(&driver);
   driver.close();
+}
+
+void BatchDispatcher::hand_over(ServiceNum service, WorkerDriver& driver, RunTables&& run) {
+  if (run.job.code != nullptr && !run.job.code->is_embedded)
+    away_[&driver] = {service, run.job.code.get()};
+  driver.post(std::move(run));
+}
+
+void BatchDispatcher::take_back_idle() {
+  std::erase_if(away_, [this](const auto& each) {
+    WorkerDriver& driver = *each.first;
+    const bool was_busy = driver.is_busy();
+    LinkedWorker* process = driver.idle_process(each.second.code);
+    if (process != nullptr && borrow(each.second.service, driver, *process) == nullptr)
+      end_loan(driver);
+    return process != nullptr || !was_busy;
+  });
 }
 
 // Returns null if the descriptors cannot be watched. end_loan() must follow then.
@@ -68,9 +86,10 @@ std::optional<RunTables> BatchDispatcher::end_loan(WorkerDriver& driver) {
   return std::move(loan.running);
 }
 
-// The next batch finds what an idle process has done meanwhile.
+// If an idle process has ended, the next batch finds that.
 void BatchDispatcher::give_back(WorkerDriver& driver) {
-  if (std::optional<RunTables> run = end_loan(driver)) driver.post(std::move(*run));
+  const ServiceNum service = loans_.at(&driver).service;
+  if (std::optional<RunTables> run = end_loan(driver)) hand_over(service, driver, std::move(*run));
 }
 
 Mono BatchDispatcher::next_deadline() const {
@@ -80,6 +99,7 @@ Mono BatchDispatcher::next_deadline() const {
 std::vector<TableDone> BatchDispatcher::collect(bool may_be_readable) {
   constexpr int kEventsMax = 64;
   std::vector<TableDone> done;
+  take_back_idle();
   if (loans_.empty()) return done;
   epoll_event events[kEventsMax];
   const int count = may_be_readable ? std::max(0, ::epoll_wait(fd(), events, kEventsMax, 0)) : 0;
@@ -87,7 +107,10 @@ std::vector<TableDone> BatchDispatcher::collect(bool may_be_readable) {
   // A call's output is logged before its reply, so the sockets come last.
   for (const epoll_event& event : ready) {
     const auto found = by_fd_.find(int{event.data.fd});
-    if (found != by_fd_.end() && found->first != loans_.at(found->second).process->socket_fd())
+    if (found == by_fd_.end()) continue;
+    const Loan& loan = loans_.at(found->second);
+    if (found->first == loan.process->socket_fd()) continue;
+    if (loan.running || found->first != loan.process->output_fd() || !loan.process->read_output())
       give_back(*found->second);
   }
   for (const epoll_event& event : ready)

@@ -7,6 +7,8 @@
 //          ▲                              │           │
 //          └────────── anything else ─────┴───────────┘
 //
+// The loop also reads what an idle process writes, so it takes each one back after such a job.
+//
 // Threads: the one that runs the event loop.
 #pragma once
 
@@ -42,6 +44,13 @@ class BatchDispatcher {
     Mono deadline{};  // of that batch
   };
 
+  struct Away {
+    ServiceNum service;
+    const tables::Code* code = nullptr;  // only for comparison
+  };
+
+  void hand_over(ServiceNum service, WorkerDriver& driver, RunTables&& run);
+  void take_back_idle();
   Loan* borrow(ServiceNum service, WorkerDriver& driver, LinkedWorker& process);
   std::optional<RunTables> end_loan(WorkerDriver& driver);  // returns the running batch
   void give_back(WorkerDriver& driver);
@@ -49,6 +58,7 @@ class BatchDispatcher {
 
   const sys::Descriptor epoll_;  // without it, every batch goes to a thread
   std::map<WorkerDriver*, Loan> loans_;
+  std::map<WorkerDriver*, Away> away_;  // processes whose drivers have a job
   std::map<int, WorkerDriver*> by_fd_;
   std::set<std::pair<Mono, WorkerDriver*>> deadlines_;  // of the running batches
 };

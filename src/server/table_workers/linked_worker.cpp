@@ -52,8 +52,12 @@ Result<std::unique_ptr<StartingWorker>> LinkedWorker::start(
   return std::unique_ptr<StartingWorker>(std::move(worker));
 }
 
-void LinkedWorker::read_output() {
+bool LinkedWorker::read_output() {
   has_output_ = has_output_ && isolated::read_output(process_->output_fd(), &output_);
+  const uint64_t late_errors = progress_->late_errors;
+  if (std::exchange(late_errors_, late_errors) != late_errors && setup_.report_late_error)
+    setup_.report_late_error();
+  return has_output_;
 }
 
 bool LinkedWorker::wait(short events, Mono until) {

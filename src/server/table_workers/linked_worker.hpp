@@ -20,6 +20,7 @@ struct WorkerSetup {  // shared by all workers of a service
   std::shared_ptr<const std::atomic<bool>> is_cancelled;  // the service or the server stops
   std::function<void(const std::string& line)> log_output;
   std::shared_ptr<sys::ChildWatcher> watcher;
+  std::function<void()> report_late_error{};  // may be empty
 };
 
 class LinkedWorker final : public StartingWorker {
@@ -41,6 +42,8 @@ class LinkedWorker final : public StartingWorker {
   Mono deadline() const { return exchange_.deadline; }
   int socket_fd() const { return link_.fd(); }
   std::vector<int> other_fds() const;
+  int output_fd() const { return process_->output_fd(); }
+  bool read_output();  // false at its end
 
  private:
   struct Exchange {  // of one batch and its results
@@ -58,7 +61,6 @@ class LinkedWorker final : public StartingWorker {
   LinkedWorker(const WorkerSetup& setup, int socket);
   tables::BatchResult exchange(const tables::Batch& batch, const tables::Pinned& applied);
   bool wait(short events, Mono until);
-  void read_output();
   std::string how_it_ended();
 
   const WorkerSetup setup_;
@@ -73,6 +75,7 @@ class LinkedWorker final : public StartingWorker {
 
   std::unique_ptr<sys::ChildProcess> process_;
   bool has_output_ = true;
+  uint64_t late_errors_ = 0;  // as last reported
   isolated::ProgramOutput output_{setup_.log_output};
 };
 

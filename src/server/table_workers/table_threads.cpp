@@ -62,11 +62,14 @@ class TableThreads::Service {
     const auto report = [&environment, num, is_cancelled = is_cancelled_](CodeEvent&& event) {
       if (!*is_cancelled) environment.report({num, std::move(event)});
     };
+    const auto report_late_error = [&environment, num, is_cancelled = is_cancelled_] {
+      if (!*is_cancelled) environment.report_later({num, LateError{}});
+    };
     const WorkerSetup setup{.type = type,
                             .start_timeout_ns = environment.options.isolated.timeout_ns,
                             .is_cancelled = is_cancelled_,
                             .log_output = log_output,
-                            .watcher = owner.children_};
+                            .watcher = owner.children_, .report_late_error = report_late_error};
     watcher_ = std::make_shared<CodeWatcher>(
         environment, num, setup, environment.options.data_dir + "/" + note_prefix, report);
     owner_.loaders_.post(watcher_,

@@ -38,6 +38,11 @@ class WorkerDriver::State : public std::enable_shared_from_this<State> {
     return dynamic_cast<LinkedWorker*>(slot_.worker());
   }
 
+  bool is_busy() {
+    const std::lock_guard lock(mutex_);
+    return activity_ == Activity::awake;
+  }
+
   std::optional<size_t> current_call() {
     const std::lock_guard lock(mutex_);
     return running_ != nullptr ? running_->current_call() : std::nullopt;
@@ -271,6 +276,7 @@ LinkedWorker* WorkerDriver::idle_process(const tables::Code* code) const {
   return state_->idle_process(code);
 }
 std::optional<size_t> WorkerDriver::current_call() const { return state_->current_call(); }
+bool WorkerDriver::is_busy() const { return state_->is_busy(); }
 void WorkerDriver::close() { state_->close(); }
 bool WorkerDriver::is_closed() const { return state_->is_closed(); }
 

@@ -41,6 +41,7 @@ class WorkerDriver {
   LinkedWorker* idle_process(const tables::Code* code) const;
   std::optional<size_t> current_call() const;  // see tables::Worker
   void close();                                // drops the waiting jobs, and stops the worker
+  bool is_busy() const;
   bool is_closed() const;
 
  private:

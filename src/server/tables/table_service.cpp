@@ -15,6 +15,7 @@ namespace {
 constexpr DurationNs kTransferPatienceNs = kReportLifetimeNs + 2 * kNsPerSecond;
 constexpr DurationNs kPendingWarningNs = 5 * kNsPerSecond;  // most deployments are done sooner
 constexpr int64_t kLateTimerMs = 5000;
+constexpr DurationNs kLateErrorWarningNs = 300 * kNsPerSecond;
 
 // One frame must hold a full append, followed by an entry with a full batch and a transaction.
 tables::Limits table_limits(const Options& o) {
@@ -127,6 +128,7 @@ void TableService::code_changed() {
     code_ = member_code_.running();
     start_failure_.clear();
     failures_ = {};
+    late_error_until_ = {};
     outdate_watches();
   }
   is_superseded_ = code_ != nullptr && !report.can_run_commands &&
@@ -214,7 +216,21 @@ std::optional<ServiceFault> TableService::find_fault() const {
                "its timers are over 5 s late. Make its timers or commands faster, or cancel "
                "timers; see: raftcs timer list " +
                    name());
+  if (node_.now < late_error_until_)
+    return own(FaultCode::late_error,
+               "its code has failed outside of a call, for example by using a table in a callback. "
+               "This node's log has the error. Deploy corrected code");
   return std::nullopt;
+}
+
+void TableService::note_late_error() {
+  late_error_until_ = node_.now + kLateErrorWarningNs;
+  publish_health();
+}
+
+bool TableService::has_session_hooks() const {
+  if (code_ != nullptr && !is_superseded_) return code_->definition.has_hooks();
+  return tables_ == nullptr || tables_->tree().get(store::kHooksKey).has_value();
 }
 
 // A timer that is set for a past time is late for a moment, so only lasting lateness counts.
@@ -237,7 +253,7 @@ Mono TableService::pending_warning_at() const {
 
 void TableService::publish_health() {
   health_at_ = Mono::never();
-  for (const Mono at : {critical_at(), pending_warning_at(), late_warning_at_})
+  for (const Mono at : {critical_at(), pending_warning_at(), late_warning_at_, late_error_until_})
     if (at > node_.now) health_at_ = std::min(health_at_, at);
   std::optional<ServiceFault> fault = find_fault();
   if (fault) fault->status = {fault->status.code(), label() + fault->status.text()};

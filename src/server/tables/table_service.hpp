@@ -44,6 +44,7 @@ class TableService final : private tables::SessionView {
   bool is_idle() const;  // without an event, it needs no step before next()
 
   void log_failure(const std::string& text);
+  void note_late_error();
 
   const tables::Pinned& applied() const { return tables_; }
   const tables::Code* code() const { return code_.get(); }
@@ -59,6 +60,7 @@ class TableService final : private tables::SessionView {
   const store::SessionAliases& aliases() const { return aliases_; }
   bool is_importing() const { return import_.stage != store::ImportStage::done; }
   const tables::Limits& limits() const { return limits_; }
+  bool has_session_hooks() const;
   bool has_timers() const { return has_timers_; }
   uint64_t bytes() const { return tables_->bytes; }
   uint64_t data_bytes() const { return data_bytes_; }
@@ -110,6 +112,7 @@ class TableService final : private tables::SessionView {
   // Since when this member cannot run commands, and since when it loads or awaits a majority.
   Mono without_code_since_ = Mono::never(), pending_since_ = Mono::never();
   Mono late_warning_at_ = Mono::never();  // unless the timers catch up before
+  Mono late_error_until_;  // the end of that warning
   Mono health_at_ = Mono::never();        // when the passing of time changes its health
 
   tables::WorkerState command_worker_;  // it also runs on followers, ready for a failover

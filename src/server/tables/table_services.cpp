@@ -27,6 +27,10 @@ TableServices::TableServices(NodeState& node, Clients& clients, Sessions& sessio
   sessions_.requests.to_tables = [this](Session& session, tables::Request&& request) {
     command(session, std::move(request));
   };
+  sessions_.requests.ignores_sessions = [this](ServiceNum num) {
+    const TableService* service = find(num);
+    return service != nullptr && !service->has_session_hooks();
+  };
   sessions_.requests.is_importing = [this](ServiceNum num) {
     const TableService* service = find(num);
     return service != nullptr && service->is_importing();
@@ -202,6 +206,8 @@ void TableServices::done(TableDone&& done) {
     service->code_event(std::move(*event));
   else if (const auto* probed = std::get_if<WorkerProbed>(&done.what))
     service->queries().probed(*probed);
+  else if (std::holds_alternative<LateError>(done.what))
+    service->note_late_error();
   else
     service->ran(std::move(std::get<TablesRan>(done.what)));
 }

@@ -60,7 +60,8 @@ void TableWatches::take_arrival() {
              {.call = std::move(call),
               .digest = item.watch.digest == wire::kNoWatchResult ? 0 : item.watch.digest,
               .min_index = item.min_index,
-              .until = node_.now + wait_ms * kNsPerMs});
+              .until = node_.now + wait_ms * kNsPerMs,
+ .repeats = item.watch.repeats});
   item.payload = {};
   by_watch_[{item.conn, item.watch.id}] = last_waiter_;
   waiting_.emplace(last_waiter_, std::move(item));
@@ -121,6 +122,7 @@ void TableWatches::send(const tables::LiveQueries::Answer& answer, const std::st
   response.app_code = answer.result.app_code;
   response.result = answer.result.reply;
   response.index = answer.index;
+  response.repeats = item->watch.repeats;
   response.digest = answer.kind == Kind::result ? answer.digest : item->watch.digest;
   if (answer.kind == Kind::undecided) {
     response.status = RAFTCS_ERR_BUSY;

@@ -110,8 +110,8 @@ void LiveQueries::join(WaiterId id) {
   call.waiters.insert(id);
   const uint64_t known = waiting.waiter.digest;
   const bool is_recent = known != 0 || now_ - call.ran_at <= kFirstResultAgeMaxNs;
-  if (call.state == State::current && is_recent && (call.has_reply || call.digest == known))
-    offer(id, call.result, call.digest, applied_);
+  if (call.state == State::current && is_recent && (call.has_reply || call.digests.seen_by(waiting.waiter) == known))
+    offer(id, call.result, call.digests, applied_);
   else if (call.state == State::current || call.state == State::outdated)
     outdate(waiting.call);
 }
@@ -126,9 +126,10 @@ void LiveQueries::remove(WaiterId id) {
   }
 }
 
-void LiveQueries::offer(WaiterId id, const CallResult& result, uint64_t digest, Index index) {
+void LiveQueries::offer(WaiterId id, const CallResult& result, Digests digests, Index index) {
   const Waiter& waiter = waiters_.at(id).waiter;
   if (index < waiter.min_index) return;
+  const uint64_t digest = digests.seen_by(waiter);
   if (result.awaits_index ? waiter.digest == 0 : digest == waiter.digest) {
     waiters_.at(id).is_confirmed = true;
     set_due_time(id, waiter.until);
@@ -275,7 +276,7 @@ void LiveQueries::work_off() {
     if (!offer_.waiters.empty()) {
       const WaiterId waiter = offer_.waiters.back();
       offer_.waiters.pop_back();
-      if (waiters_.contains(waiter)) offer(waiter, offer_.result, offer_.digest, offer_.index);
+      if (waiters_.contains(waiter)) offer(waiter, offer_.result, offer_.digests, offer_.index);
       continue;
     }
     offer_ = {};
@@ -299,9 +300,12 @@ void LiveQueries::take_result(CallId id, CallResult result, Index read_at) {
   if (call.is_split) return outdate(id);
   result.note = {};
   result.reply = Bytes::copy(result.reply.view());  // it is part of a whole batch
-  call.digest = digest_of(result);
+  const uint64_t digest = digest_of(result);
+  // A failed call runs again without a write, so it is not repeated.
+  call.digests = {.of_result = digest,
+                  .of_run = result.has_failed ? digest : rsm::mix(digest, read_at.value) | 2};
   offer_ = {.result = result,
-            .digest = call.digest,
+            .digests = call.digests,
             .index = is_current ? applied_ : read_at,
             .waiters = {call.waiters.rbegin(), call.waiters.rend()}};
   if (is_current)
@@ -316,7 +320,7 @@ void LiveQueries::keep(CallId id, CallResult result, ReadSet reads) {
   const uint64_t range_bytes = reads.key_bytes() + kWatchedRangeBytes * reads.ranges().size();
   if (bytes_ + range_bytes > bytes_max_) {
     for (const WaiterId waiter : std::exchange(offer_.waiters, {}))
-      offer(waiter, result, call.digest, applied_);
+      offer(waiter, result, call.digests, applied_);
     while (!call.waiters.empty())
       answer({.kind = Answer::Kind::no_room, .waiter = *call.waiters.begin()});
     return outdate(id);

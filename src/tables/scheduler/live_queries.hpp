@@ -38,6 +38,7 @@ class LiveQueries {
     uint64_t digest = 0;  // of the result that it has; 0: none
     Index min_index{};    // at most the applied index
     Mono until{};         // then it learns that its result is unchanged
+    bool repeats = false;  // it also gets an equal result, from a run at another index
   };
   struct Answer {
     enum class Kind : uint8_t {
@@ -88,6 +89,11 @@ class LiveQueries {
     overtaken,  // it is running, but outdate_all() has made its result useless
     current
   };
+  struct Digests {
+    uint64_t of_result = 0, of_run = 0;
+
+    uint64_t seen_by(const Waiter& waiter) const { return waiter.repeats ? of_run : of_result; }
+  };
   struct WatchedCall {
     std::string key;
     State state = State::outdated;
@@ -98,7 +104,7 @@ class LiveQueries {
     Call ran_as{};
     // Only while it is current. The reply is missing if there was no room for it.
     CallResult result{};
-    uint64_t digest = 0;
+    Digests digests{};
     bool has_reply = false;
     ReadSet reads{};
     IntervalTree::Owner owner = 0;  // of those ranges
@@ -119,7 +125,7 @@ class LiveQueries {
   };
   struct Offer {
     CallResult result{};
-    uint64_t digest = 0;
+    Digests digests{};
     Index index{};
     std::vector<WaiterId> waiters{};  // those that have yet to get it, the next one last
   };
@@ -130,7 +136,7 @@ class LiveQueries {
 
   WatchedCall* find(const std::string& key);
   void join(WaiterId id);
-  void offer(WaiterId id, const CallResult& result, uint64_t digest, Index index);
+  void offer(WaiterId id, const CallResult& result, Digests digests, Index index);
   void set_due_time(WaiterId id, Mono at);
   void answer(Answer made);
   void outdate(CallId id);

@@ -3,31 +3,12 @@
 
 #include <fcntl.h>
 
-#include "base/check_sink.hpp"
 #include "sys/clock.hpp"
 
 namespace raftcs::tables {
 namespace {
 
 Status link_closed() { return {RAFTCS_ERR_CLOSED, "the node has closed the worker's connection"}; }
-
-Status serve_batches(WorkerLink& link, Runtime& runtime, Progress& progress) {
-  // A failed check ends the worker before it sends results.
-  const auto checks = std::make_shared<CheckSink>();
-  const CheckScope scope(checks.get());
-  std::shared_ptr<store::Memory> memory;
-  for (Bytes message; link.receive(&message);) {
-    if (const int fd = link.take_descriptor(); fd >= 0) memory = store::Memory::open_read_only(fd);
-    Batch batch;
-    if (!decode(Bytes::borrow(message.data(), message.size()), &batch) || memory == nullptr)
-      return {RAFTCS_ERR_MALFORMED, "the worker has received a malformed batch"};
-    RCS_TRY(memory->map_segments(batch.segments));
-    const Bytes results = encode(run_batch(runtime, batch, {*memory, batch.root}, progress));
-    RCS_TRY(checks->status());
-    if (!link.send(results)) break;
-  }
-  return link_closed();
-}
 
 }  // namespace
 
@@ -54,12 +35,12 @@ std::vector<CallResult> run_batch(Runtime& runtime, const Batch& batch, const st
   return results;
 }
 
-Status serve(WorkerLink& link, std::span<const raftcs_sm_type_t* const> types,
+Status BatchServer::greet(std::span<const raftcs_sm_type_t* const> types,
              const std::string& version) {
-  ::fcntl(link.fd(), F_SETFD, FD_CLOEXEC);  // a method may start other programs
+  ::fcntl(link_.fd(), F_SETFD, FD_CLOEXEC);  // a method may start other programs
   Bytes type_id;
-  if (!link.receive(&type_id)) return link_closed();
-  sys::Descriptor page(link.take_descriptor());
+  if (!link_.receive(&type_id)) return link_closed();
+  sys::Descriptor page(link_.take_descriptor());
   RCS_ASSIGN(progress, map_progress(page.get()));
   page.reset(-1);
   const raftcs_table_service_t* service = nullptr;
@@ -70,11 +51,33 @@ Status serve(WorkerLink& link, std::span<const raftcs_sm_type_t* const> types,
           ? make_hello(*service, version)
           : Hello{kWorkerProtocol, "it has no table service of type '" + type_id.str() + "'"};
   if (service == nullptr || !hello.error.empty()) {
-    link.send(encode(hello));
+    link_.send(encode(hello));
     return {RAFTCS_ERR_PLUGIN_ABI, hello.error};
   }
-  Runtime runtime(type_id.str(), *service);
-  return link.send(encode(hello)) ? serve_batches(link, runtime, *progress) : link_closed();
+  progress_ = std::move(progress);
+  runtime_.emplace(type_id.str(), *service);
+  return link_.send(encode(hello)) ? Status::ok() : link_closed();
+}
+
+Status BatchServer::serve_batch() {
+  const CheckScope scope(checks_.get());
+  Bytes message;
+  if (!link_.receive(&message)) return link_closed();
+  if (const int fd = link_.take_descriptor(); fd >= 0) memory_ = store::Memory::open_read_only(fd);
+  Batch batch;
+  if (!decode(Bytes::borrow(message.data(), message.size()), &batch) || memory_ == nullptr)
+    return {RAFTCS_ERR_MALFORMED, "the worker has received a malformed batch"};
+  RCS_TRY(memory_->map_segments(batch.segments));
+  const Bytes results = encode(run_batch(*runtime_, batch, {*memory_, batch.root}, *progress_));
+  RCS_TRY(checks_->status());
+  return link_.send(results) ? Status::ok() : link_closed();
+}
+
+Status serve(WorkerLink& link, std::span<const raftcs_sm_type_t* const> types,
+             const std::string& version) {
+  BatchServer server(link);
+  RCS_TRY(server.greet(types, version));
+  for (;;) RCS_TRY(server.serve_batch());
 }
 
 }  // namespace raftcs::tables

@@ -23,6 +23,12 @@ struct Control {
   alignas(cmsghdr) char bytes[CMSG_SPACE(sizeof(int))] = {};
 };
 
+// The event loop of a worker may have made its socket non-blocking.
+bool await_socket(int fd, short events) {
+  pollfd ready{fd, events, 0};
+  return ::poll(&ready, 1, -1) >= 0 || errno == EINTR;
+}
+
 }  // namespace
 
 bool WorkerLink::send(const Bytes& message, int descriptor, const Wait& wait) {
@@ -47,7 +53,7 @@ bool WorkerLink::send(const Bytes& message, int descriptor, const Wait& wait) {
     const ssize_t n = ::sendmsg(fd(), &header, MSG_NOSIGNAL | (wait ? MSG_DONTWAIT : 0));
     if (n >= 0)
       done += static_cast<size_t>(n);
-    else if (errno != EINTR && (errno != EAGAIN || !wait || !wait(POLLOUT)))
+    else if (errno != EINTR && (errno != EAGAIN || !(wait ? wait(POLLOUT) : await_socket(fd(), POLLOUT))))
       return false;
   }
   sent_bytes_ = 0;
@@ -75,7 +81,7 @@ bool WorkerLink::receive(Bytes* message, const Wait& wait) {
     header.msg_control = control.bytes;
     header.msg_controllen = sizeof control.bytes;
     const ssize_t n = ::recvmsg(fd(), &header, MSG_CMSG_CLOEXEC | (wait ? MSG_DONTWAIT : 0));
-    if (n < 0 && (errno == EINTR || errno == EAGAIN)) continue;
+    if (n < 0 && (errno == EINTR || (errno == EAGAIN && (wait || await_socket(fd(), POLLIN))))) continue;
     if (n <= 0) return false;
     if (const cmsghdr* rights = CMSG_FIRSTHDR(&header)) {
       int descriptor = -1;

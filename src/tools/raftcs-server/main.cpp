@@ -162,6 +162,8 @@ class Daemon {
     health_ = health;
     if (health_ == RAFTCS_OK) {
       tools::log_line(RAFTCS_LOG_INFO, "health is good again");
+    } else if (health_ == RAFTCS_ERR_BUSY) {
+      tools::log_line(RAFTCS_LOG_WARNING, "health is bad: " + tools::describe(health_));
     } else if (health_ == RAFTCS_ERR_PLUGIN_FAILED) {  // also a warning, such as a held deployment
       tools::log_line(RAFTCS_LOG_ERROR, "health is bad: PLUGIN_FAILED: a service has a fault or a "
                                         "warning; see 'raftcs status'");

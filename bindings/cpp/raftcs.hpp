@@ -413,6 +413,7 @@ struct CallOptions {
   Milliseconds max_age{0};
   uint64_t min_index = 0;
   std::string user{};  // for whom a gateway makes the call; needs a key with the role `vouch`
+  bool repeat = false;  // watches: also give an equal result, after a write to what was read
 };
 
 // A durable session with a cluster. submit and query come as callback, future and blocking

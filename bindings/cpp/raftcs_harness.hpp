@@ -103,7 +103,10 @@ class Harness {
   explicit Harness(std::shared_ptr<raftcs_harness_t> shared) : handle_(std::move(shared)) {}
 
   template <auto kFunction, class Function, class Mode>
-  auto invoke(Function* function, Mode mode, const std::string& payload) {
+  auto invoke(Function* function, Mode mode, const std::string& payload, uint32_t flags = 0) {
+    // It fails only if the call does, which gives the reason.
+    (void)raftcs_harness_set_call_options(handle_.get(),
+                                          Proxy<T>::template declaration<kFunction>(), flags);
     int32_t code = 0;
     const void* data = nullptr;
     size_t size = 0;
@@ -147,8 +150,11 @@ class Harness<T>::Watch {
  public:
   // As LiveQuery::next, but it throws RAFTCS_ERR_TIMED_OUT at once if nothing has changed.
   typename detail::typed::ShapeOf<kFunction>::Result next() {
-    return harness_.template invoke<kFunction>(raftcs_harness_watch_next, &state_, payload_);
+    return harness_.template invoke<kFunction>(raftcs_harness_watch_next, &state_, payload_,
+                                               flags_);
   }
+  // As CallOptions::repeat. Call it before the first step.
+  void repeat() { flags_ = RAFTCS_CALL_REPEAT; }
 
  private:
   friend Harness;
@@ -159,6 +165,7 @@ class Harness<T>::Watch {
 
   Harness harness_;
   std::string payload_;
+  uint32_t flags_ = 0;
   uint64_t state_ = 0;
 };
 

@@ -177,6 +177,7 @@ class Proxy {
     static_assert(Shape<kFunction>::kIsQuery, "a command cannot be watched; watch a query");
     raftcs_call_options_t raw = Client::raw_options(options_);
     raw.declaration = declaration<kFunction>();
+    if (options_.repeat) raw.flags = RAFTCS_CALL_REPEAT;
     return {*client_, service_,
             detail::typed::encode_call<T, kFunction>(std::forward<Values>(arguments)...), raw};
   }
@@ -219,6 +220,8 @@ class Proxy {
     return id.substr(id.rfind('.') + 1);
   }
 
+  template <class>
+  friend class Harness;
   // It lets the library adapt calls to another version of a table service.
   template <auto kFunction>
   static const char* declaration() {

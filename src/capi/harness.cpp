@@ -70,7 +70,9 @@ class HarnessCall final : public raftcs::capi::DeclaredCalls::Sender {
   using Call = raftcs::capi::DeclaredCalls::Call;
 
   HarnessCall(raftcs_harness& harness, uint64_t* watch_state)
-      : harness_(harness), options_(std::exchange(harness.next_call, {})), watch_state_(watch_state) {}
+      : harness_(harness),
+        options_(std::exchange(harness.next_call, {})),
+        watch_state_(watch_state) {}
 
   // Lends the reply.
   raftcs::Status run(Call::Kind kind, raftcs::Bytes payload, int32_t* out_app_code) {
@@ -104,7 +106,8 @@ class HarnessCall final : public raftcs::capi::DeclaredCalls::Sender {
             ? harness_.service.watch_next(request_.payload, watch_state_, options_.repeats)
             : harness_.service.call(is_query ? Kind::query : Kind::command, request_.payload);
     raftcs::client::Event reply;
-    reply.kind = is_query ? raftcs::client::EventKind::query_reply : raftcs::client::EventKind::reply;
+    reply.kind =
+        is_query ? raftcs::client::EventKind::query_reply : raftcs::client::EventKind::reply;
     reply.op_id = request_.op_id;
     if (result) {
       reply.app_code = result->app_code;
@@ -132,7 +135,8 @@ class HarnessTarget final : public raftcs::capi::CallTarget {
   Reply invoke(const Request& request) override {
     if (const raftcs::Status valid = check_options(request); !valid.is_ok())
       return Reply::not_sent(valid);
-    return run(raftcs_harness_call, request.is_query ? 1u : 0u, request.payload);
+    return run(raftcs_harness_call, request.is_query ? 1u : 0u, request.payload,
+               request.declaration, 0);
   }
 
   raftcs::Status submit(const Request&, uint64_t, uint64_t*) override {
@@ -142,6 +146,7 @@ class HarnessTarget final : public raftcs::capi::CallTarget {
   raftcs::Status watch(const Request& request) override {
     RCS_TRY(check_options(request));
     watched_ = request.payload;
+    watch_declaration_ = request.declaration != nullptr ? request.declaration : "";
     watch_flags_ = request.options != nullptr ? request.options->flags & RAFTCS_CALL_REPEAT : 0;
     watch_state_ = 0;
     is_watching_ = true;
@@ -150,9 +155,8 @@ class HarnessTarget final : public raftcs::capi::CallTarget {
 
   Reply next(int64_t) override {
     if (!is_watching_) return Reply::not_sent(raftcs::capi::watch_has_ended());
-    if (const auto harness = harness_.lock())
-      raftcs_harness_set_call_options(*harness, nullptr, watch_flags_);
-    return run(raftcs_harness_watch_next, &watch_state_, watched_);
+    return run(raftcs_harness_watch_next, &watch_state_, watched_, watch_declaration_.c_str(),
+               watch_flags_);
   }
 
   raftcs::Status submit_next(uint64_t, int64_t, uint64_t*) override {
@@ -169,9 +173,12 @@ class HarnessTarget final : public raftcs::capi::CallTarget {
 
   // The two functions that run a method differ only in their second parameter.
   template <class Function, class Second>
-  Reply run(Function function, Second second, std::string_view payload) {
+  Reply run(Function function, Second second, std::string_view payload, const char* declaration,
+            uint32_t flags) {
     const std::shared_ptr<raftcs_harness*> harness = harness_.lock();
     if (!harness) return Reply::not_sent({RAFTCS_ERR_CLOSED, "the harness is closed"});
+    raftcs_harness_set_call_options(*harness, declaration,
+                                    flags);  // it fails only as the call does
     Reply reply{.outcome = RAFTCS_OUTCOME_APPLIED};
     const void* data = nullptr;
     size_t len = 0;
@@ -185,7 +192,7 @@ class HarnessTarget final : public raftcs::capi::CallTarget {
   }
 
   const std::weak_ptr<raftcs_harness*> harness_;
-  std::string watched_;
+  std::string watched_, watch_declaration_;
   uint32_t watch_flags_ = 0;
   uint64_t watch_state_ = 0;
   std::atomic<bool> is_watching_{false};
@@ -268,8 +275,9 @@ raftcs_status_t raftcs_harness_call(raftcs_harness_t* harness, uint32_t is_query
   if (!call || !out_app_code || !out_reply || !out_reply_len) return RAFTCS_ERR_INVALID_ARGUMENT;
   return with_harness(harness, out_error, [&](raftcs::tables::Harness&) -> raftcs::Status {
     using Kind = HarnessCall::Call::Kind;
-    RCS_TRY(HarnessCall(*harness, nullptr).run(is_query != 0 ? Kind::query : Kind::submit,
-                                    raftcs::Bytes::copy(call, call_len), out_app_code));
+    RCS_TRY(HarnessCall(*harness, nullptr)
+                .run(is_query != 0 ? Kind::query : Kind::submit,
+                     raftcs::Bytes::copy(call, call_len), out_app_code));
     *out_reply = harness->lent.data();
     *out_reply_len = harness->lent.size();
     return raftcs::Status::ok();
@@ -283,8 +291,9 @@ raftcs_status_t raftcs_harness_watch_next(raftcs_harness_t* harness, uint64_t* s
   if (!state || !call || !out_app_code || !out_reply || !out_reply_len)
     return RAFTCS_ERR_INVALID_ARGUMENT;
   return with_harness(harness, out_error, [&](raftcs::tables::Harness&) -> raftcs::Status {
-    RCS_TRY(HarnessCall(*harness, state).run(HarnessCall::Call::Kind::query,
-                                    raftcs::Bytes::copy(call, call_len), out_app_code));
+    RCS_TRY(HarnessCall(*harness, state)
+                .run(HarnessCall::Call::Kind::query, raftcs::Bytes::copy(call, call_len),
+                     out_app_code));
     *out_reply = harness->lent.data();
     *out_reply_len = harness->lent.size();
     return raftcs::Status::ok();

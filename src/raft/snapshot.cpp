@@ -74,7 +74,8 @@ void Node::Impl::compact() {
 // where too much would have to be held for it. A snapshot that is slower than twice its size of
 // log is on a line that could not carry the log either.
 void Node::Impl::cut_log(bool later) {
-  Index to = std::min({compaction_goal_, durable_, handed_out_});
+  // A received snapshot may cover entries that the driver has yet to read and apply.
+  Index to = std::min({compaction_goal_, durable_, applied_});
   if (const Leader* lead = leading()) {
     for (const Progress& p : lead->peers) {
       if (p.witness || !p.is_heard(now_, options_.election_timeout_ns)) continue;

@@ -137,6 +137,7 @@ void Applier::drop_pushes_from(size_t first) {
       s_.service(session->pushes[session->pushes.size() - 1].service)->push_bytes -=
           push.payload.size();
       session->push_bytes -= push.payload.size();
+      s_.push_bytes -= push.payload.size();
       session->pushes.pop_back();
     }
     out_->pushes.pop_back();

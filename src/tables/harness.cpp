@@ -125,7 +125,7 @@ Result<CallResult> Harness::call(Call::Kind kind, Bytes payload, bool is_watched
               .caller = Bytes::copy(caller_),
               .payload = std::move(payload),
               .user = Bytes::copy(user_),
- .is_watched = is_watched});
+              .is_watched = is_watched});
 }
 
 // The state has the low bits of the number of changes and of the result's digest. So
@@ -240,7 +240,7 @@ CallResult Harness::run_method(const Batch& batch) {
 Result<CallResult> Harness::run(Call call) {
   Batch batch{0, 0, tables_->head(), tables_->head() + 1, now_};
   const bool is_query = call.kind == Call::Kind::query;
-  batch.cluster_level = rsm::kLevelMax;
+  batch.cluster_level = kHarnessLevel;
   batch.calls.push_back(std::move(call));
   CallResult result = run_method(batch);
   RCS_TRY(apply(result.writes));

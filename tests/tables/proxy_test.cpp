@@ -30,6 +30,7 @@ struct Tally {
   }
   void touch(raftcs::Context&) {}
   int64_t get(const std::string& name) const { return totals.at(name); }
+  bool has(const std::string& name) const { return totals.contains(name); }
   Point echo(Point point) const { return point; }
 
   static constexpr std::tuple kMethods{
@@ -183,6 +184,14 @@ void a_watch_continues_after_errors(Node& node) {
   CHECK(ended == RAFTCS_ERR_CANCELLED && total.next() == 2);
 }
 
+void a_watch_can_repeat_an_equal_result(Node& node) {
+  node.tally.call<&Tally::add>("repeated", 1);
+  auto total = node.tally.with({.repeat = true}).watch<&Tally::has>("repeated");
+  CHECK(total.next());
+  node.tally.call<&Tally::add>("repeated", 1);
+  CHECK(total.next(raftcs::Milliseconds{60'000}));
+}
+
 void another_thread_ends_a_loop_over_a_watch(Node& node) {
   auto totals = node.tally.with({.min_index = node.tally.call_reply<&Tally::add>("x", 1).index()})
                     .watch<&Tally::get>("x");
@@ -253,6 +262,7 @@ int main() {
     an_export_names_a_command_until_its_result_is_taken(node);
     fields_are_matched_by_name(node);
     a_watch_continues_after_errors(node);
+    a_watch_can_repeat_an_equal_result(node);
     another_thread_ends_a_loop_over_a_watch(node);
     a_subscriber_may_throw_and_destroy_its_watch(node);
     a_subscriber_learns_that_its_client_has_closed(node);

@@ -159,6 +159,15 @@ void Replicas::tick() {
   for (auto& [service, replica] : replicas_) replica.advance();
 }
 
+bool Replicas::is_any_behind() const {
+  return std::ranges::any_of(replicas_, [this](const auto& each) {
+    const ServiceReplica& replica = each.second;
+    return replica.backlog().memory_bytes() > 2 * node_.options.bounds.apply_window_bytes &&
+           (replica.backlog().lag() > 0 || replica.checkpoints().is_in_progress()) &&
+           !replica.fault();
+  });
+}
+
 Mono Replicas::next() const {
   Mono at = Mono::never();
   for (const auto& [service, replica] : replicas_) at = std::min(at, replica.next());

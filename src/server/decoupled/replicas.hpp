@@ -31,6 +31,7 @@ class Replicas {
   void ask_at_once();
   void tick();
   Mono next() const;
+  bool is_any_behind() const;  // a healthy one has a large backlog, which it is working off
   Wishes with(Wishes others) const;
 
   // Node snapshots reference one checkpoint of each service.

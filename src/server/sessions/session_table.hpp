@@ -29,7 +29,7 @@ struct Session {
   RequestId highest_evaluated;  // of its commands that this node has passed to table services
   RequestId last_after_gap;     // the latest of those that may have passed a lower id
   PendingCalls pending;         // admitted by this leader
-  bool may_renew = true;  // see wire::Response; of all services that have answered it here
+  bool may_renew = true;        // see wire::Response; of all services that have answered it here
 
   struct Use {
     bool has_written = false;  // it has sent a command that is not a subscription

@@ -69,7 +69,8 @@ class TableThreads::Service {
                             .start_timeout_ns = environment.options.isolated.timeout_ns,
                             .is_cancelled = is_cancelled_,
                             .log_output = log_output,
-                            .watcher = owner.children_, .report_late_error = report_late_error};
+                            .watcher = owner.children_,
+                            .report_late_error = report_late_error};
     watcher_ = std::make_shared<CodeWatcher>(
         environment, num, setup, environment.options.data_dir + "/" + note_prefix, report);
     owner_.loaders_.post(watcher_,
@@ -151,6 +152,8 @@ void TableThreads::post(TableJob&& job) {
   } else {
     closing_.push_back(std::move(services_.extract(job.service).mapped()));
     closing_.back()->drop();
+    const auto closed = std::make_shared<CloseTables>(std::move(std::get<CloseTables>(job.what)));
+    reserve_.post({[closed] { closed->memory.reset(); }});
   }
 }
 

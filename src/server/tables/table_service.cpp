@@ -45,7 +45,8 @@ TableService::TableService(NodeState& node, Clients& clients, Sessions& sessions
 }
 
 std::vector<tables::Request> TableService::close() {
-  add_table_job(&node_.out.tables, service_, CloseTables{});
+  add_table_job(&node_.out.tables, service_,
+                CloseTables{tables_ != nullptr ? tables_->memory : nullptr});
   node_.set_service_fault(Owner<TableService>(), service_, std::nullopt);
   queries_.close({RAFTCS_ERR_NOT_FOUND, "the service was dropped"});
   return evaluator_ ? evaluator_->take_unanswered() : std::vector<tables::Request>();

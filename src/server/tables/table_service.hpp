@@ -112,7 +112,7 @@ class TableService final : private tables::SessionView {
   // Since when this member cannot run commands, and since when it loads or awaits a majority.
   Mono without_code_since_ = Mono::never(), pending_since_ = Mono::never();
   Mono late_warning_at_ = Mono::never();  // unless the timers catch up before
-  Mono late_error_until_;  // the end of that warning
+  Mono late_error_until_;                 // the end of that warning
   Mono health_at_ = Mono::never();        // when the passing of time changes its health
 
   tables::WorkerState command_worker_;  // it also runs on followers, ready for a failover

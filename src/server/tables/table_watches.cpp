@@ -61,7 +61,7 @@ void TableWatches::take_arrival() {
               .digest = item.watch.digest == wire::kNoWatchResult ? 0 : item.watch.digest,
               .min_index = item.min_index,
               .until = node_.now + wait_ms * kNsPerMs,
- .repeats = item.watch.repeats});
+              .repeats = item.watch.repeats});
   item.payload = {};
   by_watch_[{item.conn, item.watch.id}] = last_waiter_;
   waiting_.emplace(last_waiter_, std::move(item));

@@ -9,10 +9,15 @@ namespace {
 
 constexpr uint64_t kFeedReadsPerWindow = 4;
 constexpr DurationNs kFeedRetryNs = 100 * kNsPerMs;
+// A service may be waiting for a later entry, so reading never stops for good.
+constexpr DurationNs kFeedPauseNs = 200 * kNsPerMs;
 
 }  // namespace
 
-void ApplyFeed::step() {
+void ApplyFeed::step(bool is_service_behind) {
+  paused_until_ = is_service_behind && node_.now < paused_until_
+                      ? std::min(paused_until_, node_.now + kFeedPauseNs)
+                      : Mono::never();
   if (node_.now >= retry_at_) retry_at_ = Mono::never();
   if (held_.empty() && node_.out.apply.empty()) return;
   raft::Node& raft = node_.raft;
@@ -37,8 +42,9 @@ void ApplyFeed::step() {
 }
 
 void ApplyFeed::hold(ApplyJob&& job) {
-  // These run ahead of all entries, which may be waiting for a plugin.
-  if (std::holds_alternative<ApplyTryServices>(job) || std::holds_alternative<ApplyFindOffers>(job))
+  // These run ahead of all entries, which may be waiting for a plugin, or for memory.
+  if (std::holds_alternative<ApplyAdvance>(job) || std::holds_alternative<ApplyTryServices>(job) ||
+      std::holds_alternative<ApplyFindOffers>(job))
     return node_.out.apply.push_back(std::move(job));
   // The apply thread runs a restore before the jobs that reach it together with that.
   if (std::holds_alternative<ApplyRestore>(job)) drop_entries();
@@ -69,6 +75,7 @@ bool ApplyFeed::pass_entries(Range& range) {
   for (; range.first <= range.last && !reading_from_ && retry_at_ == Mono::never(); ++range.first) {
     if (unapplied_bytes >= window_bytes + raft.log_bytes_after(range.first.prev())) break;
     if (const Index last = raft.last_released(range.first, window_bytes / kFeedReadsPerWindow)) {
+      if (paused_until_ != Mono::never()) break;
       reading_from_ = range.first;
       node_.out.log.emplace_back().read =
           ReadLog{{NodeId(), range.first, std::min(last, range.last)}};

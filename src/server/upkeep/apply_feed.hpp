@@ -7,6 +7,7 @@
 // Threads: none.
 #pragma once
 
+#include <algorithm>
 #include <deque>
 #include <variant>
 #include <vector>
@@ -20,11 +21,12 @@ class ApplyFeed {
   explicit ApplyFeed(NodeState& node) : node_(node) {}
 
   // Call at the end of an iteration. Leaves in its effects only the jobs whose turn has come.
-  void step();
+  // Decoupled services keep their entries in memory, so reading slows down while one is behind.
+  void step(bool is_service_behind);
   static bool is_own(const ReadLog& read) { return read.token == 0 && !read.entries.peer; }
   Status was_read(const LogWasRead& done);  // an error: the node cannot apply its log
   bool holds_jobs() const { return !held_.empty(); }
-  Mono next() const { return retry_at_; }
+  Mono next() const { return std::min(retry_at_, paused_until_); }
 
  private:
   struct Range {
@@ -40,6 +42,7 @@ class ApplyFeed {
   Index reading_from_;             // 0: no read is in flight
   std::vector<raft::Entry> read_;  // the beginning of the first range
   Mono retry_at_ = Mono::never();
+  Mono paused_until_ = Mono::never();  // never(): it is not paused
 };
 
 }  // namespace raftcs::server

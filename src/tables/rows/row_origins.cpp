@@ -126,8 +126,7 @@ Result<std::string> RowOrigins::continued_by(const Table& table, std::string_vie
   Slot& slot = slot_at(key);
   touched_.try_emplace(std::string(key), Touched{&table});
   may_have_copies_ |= has_partial_record_inside(table.row);
-  if (origin >= kFirstOrigin && origin != kOriginUnsupported)
-    return follow_origin(table, key, origin);
+  if (origin >= kFirstOrigin) return follow_origin(table, key, origin);
   const Overlay::Value replaced = rows_.get(key);
   if (slot.placement == nullptr) {
     placements_.push_back(
@@ -163,9 +162,10 @@ Result<std::string> RowOrigins::follow_origin(const Table& table, std::string_vi
   return stored;
 }
 
-Result<RowOrigins::Ending> RowOrigins::finish() {
+RowOrigins::Ending RowOrigins::finish(bool may_guess) {
   Ending ending;
-  if (!placements_.empty()) RCS_TRY(decide_placements(&ending));
+  if (!placements_.empty()) decide_placements(&ending);
+  if (!may_guess) return {std::move(ending.corrections), {}};
   if (ending.warning.empty() && may_have_copies_ && !seen_.empty()) warn_of_moved_records(&ending);
   if (ending.warning.empty() && !placements_.empty()) warn_of_copied_rows(&ending);
   if (ending.warning.empty()) warn_of_archived_rows(&ending);
@@ -173,7 +173,7 @@ Result<RowOrigins::Ending> RowOrigins::finish() {
   return ending;
 }
 
-Status RowOrigins::decide_placements(Ending* ending) {
+void RowOrigins::decide_placements(Ending* ending) {
   const Table* with_new_row = nullptr;
   const bool has_moved_a_row = std::ranges::any_of(seen_, &Seen::is_claimed);
   for (Placement& placement : placements_) {
@@ -192,10 +192,9 @@ Status RowOrigins::decide_placements(Ending* ending) {
     if (!placement.is_open || placement.replaces) continue;
     const Seen* before = placement.predecessor;
     if (before == nullptr || before->is_claimed) with_new_row = placement.table;
-    if (before != nullptr) RCS_TRY(decide_reinsertion(placement, ending));
+    if (before != nullptr) decide_reinsertion(placement, ending);
   }
   if (with_new_row != nullptr) warn_of_lost_rows(*with_new_row, ending);
-  return Status::ok();
 }
 
 // Equal rows are paired in the order in which they were read and written. A row that replaces
@@ -244,27 +243,19 @@ void RowOrigins::match_equal_rows(Ending* ending) {
   }
 }
 
-// As among the items of a list, the first field identifies a record.
-Status RowOrigins::decide_reinsertion(const Placement& placement, Ending* ending) {
+void RowOrigins::decide_reinsertion(const Placement& placement, Ending* ending) {
   Seen& before = *placement.predecessor;
   const Table& table = *placement.table;
   if (std::exchange(before.is_claimed, true)) {
     ending->corrections.push_back({&table, placement.key, {}});
-    return Status::ok();
+    return;
   }
   const std::string risk = row_at_risk(table, before.stored);
-  if (risk.empty()) return Status::ok();
-  const std::string what =
-      "it reads and deletes " + risk + ", and stores a different one under its key";
-  const std::string advice =
-      ". To keep that field, replace the row without deleting it. To drop "
-      "it, delete the row without reading or scanning it";
-  if (placement.origin != kOriginUnsupported &&
-      first_field(table.row, known_part_of(table, before.stored)) !=
-          first_field(table.row, placement.row))
-    return {RAFTCS_ERR_BAD_STATE, what + advice};
-  ending->warning = what + ", which inherits the field" + advice;
-  return Status::ok();
+  if (risk.empty()) return;
+  ending->warning = "it reads and deletes " + risk +
+                    ", and stores a different one under its key, which inherits the field. To keep "
+                    "that field, replace the row without deleting it. To drop it, delete the row "
+                    "without reading or scanning it";
 }
 
 void RowOrigins::warn_of_lost_rows(const Table& inserted_into, Ending* ending) const {

@@ -17,9 +17,6 @@
 
 namespace raftcs::tables {
 
-// As RAFTCS_ORIGIN_UNKNOWN, from code that predates origins. Its calls never fail for a doubt.
-constexpr uint64_t kOriginUnsupported = UINT64_MAX;
-
 class RowOrigins {
  public:
   explicit RowOrigins(const Overlay& rows) : rows_(rows) {}
@@ -42,7 +39,7 @@ class RowOrigins {
     std::vector<Correction> corrections;
     std::string warning;  // the values cannot tell what became of a row
   };
-  Result<Ending> finish();
+  Ending finish(bool may_guess);  // A warning is a guess, and so only for tests.
 
  private:
   // A row that the method has read. It stays the same one through changes in place.
@@ -80,9 +77,9 @@ class RowOrigins {
 
   Slot& slot_at(std::string_view key) { return slots_[std::string(key)]; }
   Result<std::string> follow_origin(const Table& table, std::string_view key, uint64_t origin);
-  Status decide_placements(Ending* ending);
+  void decide_placements(Ending* ending);
   void match_equal_rows(Ending* ending);
-  static Status decide_reinsertion(const Placement& placement, Ending* ending);
+  static void decide_reinsertion(const Placement& placement, Ending* ending);
   void warn_of_lost_rows(const Table& inserted_into, Ending* ending) const;
   void warn_of_archived_rows(Ending* ending) const;
   const Seen* converted_row(const Table& from, const Table& to) const;  // null if there is none

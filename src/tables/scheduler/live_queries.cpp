@@ -110,7 +110,8 @@ void LiveQueries::join(WaiterId id) {
   call.waiters.insert(id);
   const uint64_t known = waiting.waiter.digest;
   const bool is_recent = known != 0 || now_ - call.ran_at <= kFirstResultAgeMaxNs;
-  if (call.state == State::current && is_recent && (call.has_reply || call.digests.seen_by(waiting.waiter) == known))
+  if (call.state == State::current && is_recent &&
+      (call.has_reply || call.digests.seen_by(waiting.waiter) == known))
     offer(id, call.result, call.digests, applied_);
   else if (call.state == State::current || call.state == State::outdated)
     outdate(waiting.call);

@@ -35,9 +35,9 @@ class LiveQueries {
 
   struct Waiter {
     Call call{};
-    uint64_t digest = 0;  // of the result that it has; 0: none
-    Index min_index{};    // at most the applied index
-    Mono until{};         // then it learns that its result is unchanged
+    uint64_t digest = 0;   // of the result that it has; 0: none
+    Index min_index{};     // at most the applied index
+    Mono until{};          // then it learns that its result is unchanged
     bool repeats = false;  // it also gets an equal result, from a run at another index
   };
   struct Answer {

@@ -77,6 +77,9 @@ struct Limits {
   uint64_t step_rows = 2000;  // that one step of an index build visits. Not sent to workers
 };
 
+// Above that of any cluster. Only at this level does a call warn of what is probably a mistake.
+constexpr uint32_t kHarnessLevel = UINT32_MAX;
+
 struct Batch {
   store::Offset root = 0;  // of the applied tables
   uint64_t segments = 0, head = 0;

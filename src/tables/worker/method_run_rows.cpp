@@ -96,7 +96,7 @@ Status MethodRun::get_row(uint32_t index, const void* key, size_t key_len, raftc
 
 Status MethodRun::put(uint32_t index, const void* key, size_t key_len, const void* row,
                       size_t row_len) {
-  return put_row(index, key, key_len, row, row_len, kOriginUnsupported);
+  return put_row(index, key, key_len, row, row_len, RAFTCS_ORIGIN_UNKNOWN);
 }
 
 Status MethodRun::put_row(uint32_t index, const void* key, size_t key_len, const void* row,
@@ -136,7 +136,7 @@ Status MethodRun::count(uint32_t index, uint64_t* out_count) {
 
 // Moves the fields that the code lacks to the rows that they turn out to belong to.
 Status MethodRun::complete_moves() {
-  RCS_ASSIGN(ending, origins_->finish());
+  const RowOrigins::Ending ending = origins_->finish(batch_.cluster_level == kHarnessLevel);
   add_note(ending.warning);
   for (const RowOrigins::Correction& move : ending.corrections) {
     std::string row;
@@ -151,6 +151,7 @@ Status MethodRun::complete_moves() {
 // --- scans --------------------------------------------------------------------------------------
 
 void MethodRun::warn_of_swapped_bounds(const std::string& scanned) {
+  if (batch_.cluster_level != kHarnessLevel) return;
   add_note("a reversed scan of " + scanned +
            " is empty, because its start is above its stop. Give the lower bound first, as in a "
            "forward scan");

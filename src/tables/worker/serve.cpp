@@ -36,7 +36,7 @@ std::vector<CallResult> run_batch(Runtime& runtime, const Batch& batch, const st
 }
 
 Status BatchServer::greet(std::span<const raftcs_sm_type_t* const> types,
-             const std::string& version) {
+                          const std::string& version) {
   ::fcntl(link_.fd(), F_SETFD, FD_CLOEXEC);  // a method may start other programs
   Bytes type_id;
   if (!link_.receive(&type_id)) return link_closed();

@@ -53,7 +53,8 @@ bool WorkerLink::send(const Bytes& message, int descriptor, const Wait& wait) {
     const ssize_t n = ::sendmsg(fd(), &header, MSG_NOSIGNAL | (wait ? MSG_DONTWAIT : 0));
     if (n >= 0)
       done += static_cast<size_t>(n);
-    else if (errno != EINTR && (errno != EAGAIN || !(wait ? wait(POLLOUT) : await_socket(fd(), POLLOUT))))
+    else if (errno != EINTR &&
+             (errno != EAGAIN || !(wait ? wait(POLLOUT) : await_socket(fd(), POLLOUT))))
       return false;
   }
   sent_bytes_ = 0;
@@ -81,7 +82,8 @@ bool WorkerLink::receive(Bytes* message, const Wait& wait) {
     header.msg_control = control.bytes;
     header.msg_controllen = sizeof control.bytes;
     const ssize_t n = ::recvmsg(fd(), &header, MSG_CMSG_CLOEXEC | (wait ? MSG_DONTWAIT : 0));
-    if (n < 0 && (errno == EINTR || (errno == EAGAIN && (wait || await_socket(fd(), POLLIN))))) continue;
+    if (n < 0 && (errno == EINTR || (errno == EAGAIN && (wait || await_socket(fd(), POLLIN)))))
+      continue;
     if (n <= 0) return false;
     if (const cmsghdr* rights = CMSG_FIRSTHDR(&header)) {
       int descriptor = -1;

@@ -53,7 +53,7 @@ class WorkerLink {
 struct Progress {
   std::atomic<uint64_t> call;  // 1 + its place in the batch; 0: none
   std::atomic<uint64_t> fingerprint;
-  std::atomic<uint64_t> checksum;  // the fingerprint's complement, while a call runs
+  std::atomic<uint64_t> checksum;     // the fingerprint's complement, while a call runs
   std::atomic<uint64_t> late_errors;  // of code that has run outside of a call
 };
 bool clear_progress(int fd);  // makes an empty file ready for map_progress()

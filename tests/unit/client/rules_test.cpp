@@ -274,6 +274,26 @@ TEST(ClientRules, RenewCarriesUnsentCommandsOver) {
   EXPECT_TRUE(w.get<wire::Query>(w.link));
 }
 
+TEST(ClientRules, AHarmlessRenewalNeedsTheServersWordAndFailsPendingCommands) {
+  for (const bool may_renew : {true, false}) {
+    SessionOptions o = options_for({kA});
+    o.window_max = 1;
+    o.renew_if_harmless = true;
+    Bound w(o);
+    w.submit(w.s, 1);
+    w.give(w.link, wire::Response{w.ch, RequestId(1), 0, {}, Index(1), may_renew});
+    w.submit(w.s, 2);
+    w.submit(w.s, 3);
+    w.give(w.link, wire::SessionClosed{w.ch, CloseReason::expired, {}});
+    EXPECT_ENDED(w, 2, RAFTCS_ERR_SESSION_EXPIRED, RAFTCS_OUTCOME_UNKNOWN);
+    EXPECT_ENDED(w, 3, RAFTCS_ERR_SESSION_EXPIRED, RAFTCS_OUTCOME_NOT_APPLIED);
+    EXPECT_TRUE(w.event(EventKind::session_lost));
+    w.inbox[w.link].clear();
+    w.run(100 * kMs);
+    EXPECT_EQ(w.get<wire::CreateSession>(w.link).has_value(), may_renew);
+  }
+}
+
 TEST(ClientRules, QueryIsRetriedUntilItsDeadline) {
   Bound w;
   w.query(w.s, 1, w.now + 2 * kNsPerSecond);

@@ -84,6 +84,22 @@ TEST_F(Watched, AResultForManyWaitersTakesSeveralSteps) {
   EXPECT_EQ(answered, kWaiters);
 }
 
+TEST_F(Watched, ARepeatingWaiterLearnsOfAWriteBetweenItsSteps) {
+  const auto repeat = [this](uint64_t id, uint64_t digest) {
+    live_.add(id, {.digest = digest, .until = now_ + kNsPerSecond, .repeats = true});
+    run_all(result_of("x"));
+    return live_.take_answers();
+  };
+  const uint64_t first = repeat(1, 0).at(0).digest;
+  write("b");
+  const uint64_t second = repeat(2, first).at(0).digest;
+  write("a");
+  EXPECT_TRUE(repeat(3, second).empty());
+  write("c");
+  run_all(result_of("x"));
+  EXPECT_EQ(answers(), "3x");
+}
+
 TEST_F(Watched, AWriteDuringARunCausesAnother) {
   watch(1);
   const LiveQueries::CallId run = live_.step().at(0).id;

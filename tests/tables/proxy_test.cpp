@@ -35,7 +35,8 @@ struct Tally {
 
   static constexpr std::tuple kMethods{
       Method<&Tally::add>("add", "name", "n"), Method<&Tally::touch>("touch"),
-      Method<&Tally::get>("get", "name"), Method<&Tally::echo>("echo", "point")};
+      Method<&Tally::get>("get", "name"), Method<&Tally::has>("has", "name"),
+      Method<&Tally::echo>("echo", "point")};
 };
 
 struct Swapped {

@@ -1,17 +1,50 @@
-"""Idempotency keys share the memory quota, and a service that has reached it can recover."""
+"""Idempotency keys share the memory quota, and a service that has reached it can recover.
+
+With --make FILE it writes a sample, with keys and retentions in a snapshot and in the log.
+"""
 import asyncio
 import ctypes
 import json
+import sys
+import tarfile
 import unittest
 
 from budget_cluster import BudgetCluster, fill_keys, fill_table
-from table_cluster import BUILD, raftcs, support
+from table_cluster import BUILD, ROOT, raftcs, support
 
 from gateway import Gateway
 from raftcs._ffi import ERR_PLUGIN_FAILED
 
 QUOTA_BYTES = 400 << 10
 OVER_QUOTA = 1_000_004
+
+
+def make(path: str) -> None:
+    with BudgetCluster(names=()) as cluster:
+        cluster.settings = ['log.segment_bytes=65536']
+        cluster.found()
+        cluster.must('kv', 'incr', 'visits', '--name', 'first')
+        cluster.keys('kv', '--keep', '365d')
+        cluster.must('snapshot')
+        cluster.keys('kv', '--keep', '366d')
+        cluster.quota('2MiB')
+        cluster.must('kv', 'incr', 'visits', '--name', 'second')
+        cluster.servers[1].kill()
+        with tarfile.open(path, 'w:xz') as tar:
+            tar.add(cluster.data(1), 'node-1')
+
+
+class Sample(unittest.TestCase):
+    def test_the_keys_of_level_9_answer(self) -> None:
+        cluster = self.enterContext(BudgetCluster(names=()))
+        with tarfile.open(ROOT / 'tests/released/keys/level-9.tar.xz') as tar:
+            tar.extractall(cluster.folder)
+        cluster.found()
+        counts = [int(cluster.must('kv', 'incr', 'visits', '--name', key).stdout)
+                  for key in ('second', 'first', 'third')]
+        self.assertEqual(counts, [2, 1, 3])
+        self.assertEqual(cluster.keys('kv')['keep_ms'], 366 * 86_400_000)
+        self.assertEqual(cluster.quota()['parts']['keys']['limit_bytes'], 1 << 20)
 
 
 class SmallQuota(unittest.TestCase):
@@ -55,6 +88,9 @@ class Keys(SmallQuota):
             self.assertEqual(self.receipt('order'), first, source)
             self.assertEqual(cluster.keys('shop'), before, source)
             cluster.must('snapshot')
+        cluster.must('service', 'export', 'shop', f'{cluster.folder}/shop.export')
+        cluster.must('service', 'import', 'copy', f'{cluster.folder}/shop.export')
+        self.assertEqual(cluster.keys('copy')['keep_ms'], before['keep_ms'])
         self.assertTrue(cluster.keys('kv')['is_default'])
         cluster.keys('shop', '--keep', '1s')
         support.wait_until(lambda: self.receipt('order') != first, 'the expiry')
@@ -77,6 +113,7 @@ class Keys(SmallQuota):
         with self.assertRaises(raftcs.errors.ResourceLimit) as caught:
             self.receipt('new')
         self.assertEqual(caught.exception.outcome, raftcs.NOT_APPLIED)
+        self.assertIn('may already refuse', cluster.troubles(1)['idempotency_keys'])
         with Gateway(cluster.endpoints()) as gateway:
             answer = gateway.ask('POST', '/v1/services/shop/receipt', '{"size": 8}',
                                  Idempotency_Key='new')
@@ -150,4 +187,4 @@ class FullTables(SmallQuota):
 
 
 if __name__ == '__main__':
-    unittest.main()
+    make(sys.argv[2]) if sys.argv[1:2] == ['--make'] else unittest.main()

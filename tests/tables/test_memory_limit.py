@@ -1,16 +1,18 @@
 """Members stay within a real memory limit when they are full, and when they restart."""
 import os
 import re
+import shutil
 import unittest
 from contextlib import closing
 from pathlib import Path
 from typing import Any
 
 from budget_cluster import BudgetCluster, fill_keys, fill_table, until_limit
-from table_cluster import support
+from table_cluster import BUILD, support
 
 import zmtp
 from proxy import CLIENT_MAGIC, REQUEST
+from raftcs import sql
 from raftcs.msgpack import pack
 
 MIB = 1 << 20
@@ -70,6 +72,22 @@ class LongLog(Limited):
         cluster.servers[1].kill()
         cluster.servers[1].start()
         self.assertEqual(len(shop.row(0)), MIB + 768)
+        self.check_peaks('replayed')
+
+    def test_a_decoupled_service_replays_a_log_larger_than_the_memory(self) -> None:
+        self.begin(1, 512, 'snapshot.log_bytes=4GiB', 'snapshot.work_ms=86400000')
+        cluster = self.cluster
+        shutil.copy(BUILD / 'plugins-out/sql.so', cluster.folder_of(1))
+        cluster.found()
+        with closing(sql.connect(cluster.endpoints())) as database:
+            database.execute('CREATE TABLE t(a PRIMARY KEY, b)')
+            for number in range(1100):
+                database.execute('REPLACE INTO t VALUES(1, ?)', (bytes(500_000 + number),))
+                database.commit()
+        cluster.servers[1].kill()
+        cluster.servers[1].start()
+        found = cluster.must('sql', 'SELECT length(b) FROM t', timeout_ms=120_000)
+        self.assertIn('501099', found.stdout)
         self.check_peaks('replayed')
 
 

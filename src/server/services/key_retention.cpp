@@ -20,12 +20,13 @@ std::string rounded_duration(uint64_t seconds) {
 }
 
 std::string key_shortage_text(const KeyShortage& shortage, const std::string& service) {
-  const std::string when = shortage.within_hours == 0 ? "have nearly reached their limit"
-                                                      : "will reach their limit within " +
-                                                            std::to_string(shortage.within_hours) +
-                                                            " h at the present rate";
-  return "idempotency keys " + when + ", at which service '" + service +
-         "' refuses commands with a new key. Give them more room (see 'raftcs table quota'), or if "
+  const std::string when =
+      shortage.within_hours == 0
+          ? "are at or near their limit, so service '" + service + "' may already refuse"
+          : "will reach their limit within " + std::to_string(shortage.within_hours) +
+                " h at the present rate. Then service '" + service + "' refuses";
+  return "idempotency keys " + when +
+         " commands with a new key. Give them more room (see 'raftcs table quota'), or if "
          "its clients retry within that time, run: raftcs service keys " +
          service + " --keep " + rounded_duration(shortage.safe_keep_s);
 }
@@ -78,9 +79,9 @@ void KeyRetention::set(const AdminOrigin& origin, const nlohmann::json& args) {
   const rsm::SetKeyRetention change{.service = *service, .keep_ms = number_arg(args, "keep_ms")};
   const bool is_default = args.contains("keep_ms") && args["keep_ms"].is_null();
   if (!is_default && (change.keep_ms < kRetentionMinMs || change.keep_ms > kRetentionMaxMs))
-    return clients_.answer(origin, {RAFTCS_ERR_INVALID_ARGUMENT,
-                                    "the retention was not changed: 'keep_ms' must be from a "
-                                    "second to 366 days, or null for the default"});
+    return clients_.answer(origin,
+                           {RAFTCS_ERR_INVALID_ARGUMENT,
+                            "the retention was not changed: it must be from a second to 366 days"});
   if (proposed_.add(origin, change) != 0) proposals_.add_alone(change);
 }
 
@@ -103,6 +104,9 @@ void KeyRetention::update_health() {
       forecast_keys(node_.names, node_.options.name_keep_ms, kKeysFullPercent - margin);
   const bool is_scarce = shortage || (node_.cluster_level < rsm::kLevelKeyStore &&
                                       node_.names.used_percent + margin >= rsm::kKeysScarcePercent);
+  // A forecast that a burst has overtaken gives useless advice.
+  const bool is_full = shortage && shortage->within_hours == 0;
+  if (std::exchange(was_full_, is_full) != is_full && is_full) reword_at_ = {};
   if (is_scarce == had_warning && (!is_scarce || node_.now < reword_at_)) return;
   reword_at_ = node_.now + kKeysRewordNs;
   const Status warning(RAFTCS_ERR_RESOURCE_LIMIT,

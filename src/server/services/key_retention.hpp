@@ -29,6 +29,7 @@ class KeyRetention {
   Clients& clients_;
   Proposals& proposals_;
   WaitingCalls<rsm::SetKeyRetention> proposed_;
+  bool was_full_ = false;
   Mono reword_at_;  // each new text is logged, so a warning keeps its text for a while
 };
 

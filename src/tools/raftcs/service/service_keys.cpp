@@ -44,10 +44,10 @@ int run_service_keys(const Context& context, const Json& args) {
   std::string text = "keys: " + cell_of(keys.at("keys")) + "\nbytes: " + cell_of(keys.at("bytes")) +
                      "\nretention: " + keep + (is_default ? " (the default)\n" : "\n");
   if (changes && !is_default)
-    text +=
-        "removed: " + cell_of(keys.at("removed")) + "\na retry more than " + keep +
-        " after its command ran is not protected, and runs again\n"
-        "keys from an import or from before feature level 9 are never kept longer than before\n";
+    text += "removed: " + cell_of(keys.at("removed")) + "\na retry more than " + keep +
+            " after its command ran is not protected, and runs again\n"
+            "keys from before feature level 9 are not extended. Imported ones are neither counted "
+            "nor changed\n";
   if (changes && is_default) text += "stored keys keep their earlier retention\n";
   write_out(text, after);
   return kDone;

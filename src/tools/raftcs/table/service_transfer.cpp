@@ -58,6 +58,15 @@ Json pin_service(const Context& context, const std::string& service, TableClient
           {"timers", state.document.at("timers")}};
 }
 
+// A cluster below feature level 9 has no retentions.
+void add_retention(const Context& context, const std::string& service, Json* head) {
+  const raftcs::Event reply = Session(context.endpoint_list(), context.timeout_ms)
+                                  .admin({}, "service_keys", Json{{"name", service}}.dump());
+  if (reply.status() == RAFTCS_ERR_UNSUPPORTED || reply.status() == RAFTCS_ERR_BAD_STATE) return;
+  const Json keys = parse_reply(reply, "service export");
+  if (keys.at("is_default") == false) (*head)["keep_ms"] = keys.at("keep_ms");
+}
+
 // Without a file, it writes to standard output.
 Json write_service(const Context& context, const std::string& service, const ExportFile* file) {
   TableClient client(context, service);
@@ -68,6 +77,7 @@ Json write_service(const Context& context, const std::string& service, const Exp
   };
   try {
     Json head = pin_service(context, service, client, holder);
+    add_retention(context, service, &head);
     write(head.dump());
     uint64_t offset = 0;
     for (std::optional<std::string> key = ""; key;) {
@@ -141,6 +151,7 @@ class ServiceImport {
     const bool was_complete = state.at("stage") == "done";
     try {
       if (given_.pauses_timers && !was_complete) client_.command("pause_timers", {});
+      if (head_.contains("keep_ms") && !was_complete) set_retention();
       load(state.at("bytes").get<uint64_t>());
       await_opening();
     } catch (const Failure& failure) {
@@ -181,6 +192,13 @@ class ServiceImport {
                                " already exists, and an import creates its service. Import under "
                                "another name, or first run: raftcs service drop " +
                                given_.service);
+  }
+
+  void set_retention() {
+    const Json args = {{"name", given_.service}, {"keep_ms", head_.at("keep_ms")}};
+    parse_reply(Session(context_.endpoint_list(), context_.timeout_ms)
+                    .admin({}, "service_keys_set", args.dump()),
+                "service import");
   }
 
   // Code may load, and hooks may run, for longer than one answer takes. False: the time is up.

@@ -202,6 +202,9 @@ void Requests::command(Connection& c, Session& s, const wire::Request& m,
   ++s.inflight;
   s.pending.add(m.id, {num, now, MethodName(method_of(m.payload.view())), budget});
   s.last_command = now;
+  // A new session would not get the pushes that this one asks for.
+  if (s.may_renew && num && service->second.tables)
+    s.may_renew = !subscribes(service->second, method_of(m.payload.view())).value_or(false);
   if (node_.access.list() != nullptr && num && !tables::is_tool_call(m.payload.view())) {
     const bool is_write = !subscribes(service->second, method_of(m.payload.view())).value_or(false);
     revocation_.admitted(s, service->second,

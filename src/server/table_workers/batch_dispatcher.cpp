@@ -114,7 +114,8 @@ std::vector<TableDone> BatchDispatcher::collect(bool may_be_readable) {
       give_back(*found->second);
   }
   for (const epoll_event& event : ready)
-    if (const auto found = by_fd_.find(int{event.data.fd}); found != by_fd_.end())
+    if (const auto found = by_fd_.find(int{event.data.fd});
+        found != by_fd_.end() && found->first == loans_.at(found->second).process->socket_fd())
       receive(*found->second, &done);
   while (!deadlines_.empty() && next_deadline() <= sys::mono_now())
     give_back(*deadlines_.begin()->second);

@@ -83,44 +83,11 @@ class RawIndex {
   ~RawIndex() = default;
 };
 
-// A possible mistake of the method, which only the end of the call can confirm.
-struct Doubt {
-  [[gnu::noinline]] virtual ~Doubt() {}
-  virtual std::string warning() const = 0;  // empty if all is right
-
-  Doubt* older = nullptr;
-};
-
 // The copy of a temporary's row, to which the method may keep a reference.
 struct KeptCopy {
   [[gnu::noinline]] virtual ~KeptCopy() {}
 
   KeptCopy* older = nullptr;
-};
-
-// Sees what a command stores and returns. It is virtual so that only its users compile it.
-struct OutputWatch : Doubt {
-  // `table` is null for the result. `object` is the argument of put(), and `before` the earlier
-  // value of a tracked row.
-  virtual void output(const RawTable* table, std::string_view key, std::string_view bytes,
-                      const void* object, std::string_view before) = 0;
-  virtual void erased(const RawTable* table, std::string_view key) = 0;
-};
-
-// The hashes of the rows that a call has written. It is virtual so that only its users compile it.
-struct WrittenRows {
-  [[gnu::noinline]] virtual ~WrittenRows() {}
-  virtual void add(std::string_view row) = 0;
-  virtual bool contains(std::string_view row) const = 0;
-};
-template <class Hash>
-struct WrittenHashes final : WrittenRows {
-  void add(std::string_view row) override { hashes.insert(std::hash<std::string_view>()(row)); }
-  bool contains(std::string_view row) const override {
-    return hashes.contains(std::hash<std::string_view>()(row));
-  }
-
-  std::set<Hash> hashes;
 };
 
 // What the tables of a service share during one call.
@@ -144,8 +111,6 @@ class TableCall {
       handle_->call = nullptr;
       handle_->release();
     }
-    delete written_;
-    while (doubts_ != nullptr) delete std::exchange(doubts_, doubts_->older);
     while (kept_ != nullptr) delete std::exchange(kept_, kept_->older);
     for (size_t at = 0; latest_ != nullptr && at < kLatestCopies; ++at) delete latest_[at];
     delete[] latest_;
@@ -161,7 +126,6 @@ class TableCall {
     return handle_;
   }
   void own(HeldRow* row) { row->older = std::exchange(held_, row); }
-  void own(Doubt* doubt) { doubt->older = std::exchange(doubts_, doubt); }
   // A loop over a large table must not keep every row. So beyond a limit, only the latest stay.
   [[gnu::noinline]] void own(KeptCopy* copy, size_t bytes) {
     kept_bytes_ += bytes;
@@ -185,24 +149,8 @@ class TableCall {
     return source != nullptr && source->origin != 0 ? source : nullptr;
   }
 
-  // Once a copy may have changed, the call keeps a hash of each row that it writes.
-  template <class Hash = size_t>
-  void watch_writes() {
-    if (written_ == nullptr) written_ = new WrittenHashes<Hash>;
-  }
-  void written(std::string_view row) {
-    if (written_ != nullptr) written_->add(row);
-  }
-  bool has_written(std::string_view row) const {
-    return written_ != nullptr && written_->contains(row);
-  }
-  void warn_of_doubts() const {
-    if (doubts_ != nullptr) note_warnings();
-  }
-
   raftcs_txn_t* const txn;
   RowWriter keys, rows;
-  OutputWatch* watch = nullptr;
   bool has_origins = false;  // it has read a row with stored fields that the code lacks
 
  private:
@@ -217,19 +165,13 @@ class TableCall {
     kept.object = source.object;
     kept.origin = origin;
   }
-  [[gnu::cold, gnu::noinline]] void note_warnings() const {
-    for (const Doubt* doubt = doubts_; doubt != nullptr; doubt = doubt->older)
-      if (const std::string text = doubt->warning(); !text.empty()) note(text);
-  }
 
   Handle* handle_ = nullptr;
   KeptCopy* kept_ = nullptr;
   KeptCopy** latest_ = nullptr;  // null, or an array of kLatestCopies
   size_t kept_bytes_ = 0, latest_count_ = 0;
   HeldRow* held_ = nullptr;
-  Doubt* doubts_ = nullptr;
   KeyMap<Source> with_origin_;  // by the object's address; a forgotten one has the origin 0
-  WrittenRows* written_ = nullptr;
 };
 
 // The source of a copy that the method owns. The copy may outlive the call or go to another thread,
@@ -329,7 +271,6 @@ class RawTable {
   [[gnu::noinline]] HeldRow* put(std::string_view key, std::string_view row, const void* object) {
     HeldRow* const held = tracked(key);
     if (held != nullptr) prepare_write(*held);
-    if (call_->watch != nullptr) call_->watch->output(this, key, row, object, {});
     const uint64_t origin = follow(key, row, object);
     write(key, row, origin);
     if (held == nullptr) return nullptr;
@@ -339,15 +280,14 @@ class RawTable {
   }
   bool erase(std::string_view key) {
     ++version_;
-    if (call().watch != nullptr) call_->watch->erased(this, key);
     HeldRow* const held = untrack(key);
     if (held != nullptr && end_pending(*held)) return true;
     if (!moves_.empty()) moves_.erased(key);
     return remove(key);
   }
 
-  // References to the row follow it. Returns the tracked row that it replaces, if any.
-  HeldRow* rename(HeldRow& row, std::string_view to) {
+  // References to the row follow it.
+  void rename(HeldRow& row, std::string_view to) {
     ensure_origin(row);
     HeldRow* const replaced = tracked(to);
     if (replaced != nullptr) prepare_write(*replaced);
@@ -357,7 +297,6 @@ class RawTable {
     erase(row.key);
     hold(row, to, bytes, row.origin);
     add_tracked(row);
-    return replaced;
   }
 
   [[gnu::noinline]] void lend(Loan& loan, std::string_view key, const void* copy, uint64_t origin) {
@@ -412,24 +351,16 @@ class RawTable {
   std::string_view write_if_changed(HeldRow& row) {
     const std::string_view now = row.encode(call_->rows);
     if (!prepare_write(row) && now == row.stored) return now;
-    if (call_->watch != nullptr) call_->watch->output(this, row.key, now, nullptr, row.stored);
-    if (row.origin != 0) moves_.written(row.key, now, row.origin);
     write(row.key, now);
     return now;
   }
   [[gnu::noinline]] void write_back() {
     for (const auto* entry = tracked_.first(); entry != nullptr; entry = entry->following())
       if (entry->value != nullptr) write_if_changed(*entry->value);
-    if (moves_.empty() || !moves_.has_doubtful_move()) return;
-    call_->note(
-        joined({"it seems to swap or move rows of table '", name_,
-                "' by value, which does not move the stored fields that this code lacks. Use the "
-                "table's swap() or rename()"}));
   }
 
  private:
   friend class Cursor;
-  friend class SnapshotWatch;
   static constexpr uint64_t kUnknownOrigin = RAFTCS_ORIGIN_UNKNOWN, kNoOrigin = RAFTCS_ORIGIN_NONE;
 
   [[noreturn]] static void throw_detached() {
@@ -472,13 +403,11 @@ class RawTable {
     const Source* const source = call_->source_of(object);
     // The first member of a row has the row's address, but another type.
     if (source == nullptr || source->table->row_type_ != row_type_)
-      return moves_.empty() ? kUnknownOrigin : moves_.written(key, row, kUnknownOrigin);
+      return moves_.empty() ? kUnknownOrigin : moves_.written(key, row);
     if (source->table != this)
       moves_.erased(key);
     else if (source->key != key)
       moves_.moved(source->key, key);
-    else
-      moves_.written(key, row, source->origin);
     return source->origin;
   }
   [[gnu::noinline]] void write(std::string_view key, std::string_view row,
@@ -486,7 +415,6 @@ class RawTable {
     ++version_;
     raftcs_txn_t* const to = call_->txn;
     check_txn(to->put_row(to, number_, key.data(), key.size(), row.data(), row.size(), origin));
-    call_->written(row);
   }
   bool end_pending(HeldRow& row) {
     pending_count_ -= row.is_pending;

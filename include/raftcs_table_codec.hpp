@@ -219,24 +219,6 @@ class RowReader {
     if (tag < 0xa0) return tag & 0x0fU;
     return tag == 0xdc || tag == 0xde ? take<uint16_t>() : take<uint32_t>();
   }
-  // The bytes of a value of any type.
-  [[gnu::cold]] std::string_view take_value() {
-    const char* const begin = next_;
-    for (size_t remaining = 1; remaining != 0; --remaining) {
-      const auto tag = static_cast<uint8_t>(*next_);
-      if ((tag & 0xf0) == 0x80 || tag == 0xde || tag == 0xdf)
-        remaining += 2 * take_count();
-      else if ((tag & 0xf0) == 0x90 || tag == 0xdc || tag == 0xdd)
-        remaining += take_count();
-      else if (tag >= 0xc0 && tag <= 0xc3)
-        ++next_;
-      else if (tag < 0x80 || tag >= 0xe0 || (tag >= 0xcb && tag <= 0xd3))
-        take_integer();  // It also passes the 8 bytes of a float.
-      else
-        take_name();
-    }
-    return {begin, static_cast<size_t>(next_ - begin)};
-  }
 
  private:
   template <Layout kLayout, class T>

@@ -70,31 +70,21 @@ concept IsInitializedAtCompileTime = requires {
 template <class T>
 concept HasConstantDefaults = std::is_trivially_destructible_v<T> && IsInitializedAtCompileTime<T>;
 
-// What an initial value suggests about a clock in its initializer, from the least to the most.
-enum class ClockSign {
-  none,
-  later_day,  // It may be today plus some days.
-  offset,     // It may be now plus some seconds, which another sample can show.
-  now
-};
-
-[[gnu::cold]] inline ClockSign sign_of_unix_time(double time) {
+// Whether it may be now plus some seconds, which only another sample can show.
+[[gnu::cold]] inline bool unix_time_may_tick(double time) {
   constexpr double kToleranceSeconds = 120, kDay = 86'400, kYear = 366 * kDay;
   const double ahead = time - static_cast<double>(std::time(nullptr));
-  if (std::fabs(ahead) <= kToleranceSeconds) return ClockSign::now;
-  if (std::fmod(time, kDay) == 0 && ahead > 0 && ahead <= kYear) return ClockSign::later_day;
-  // Another sample takes up to a second, which a large constant should seldom cost.
+  // Another sample takes up to a second, which a date or a large constant should seldom cost.
+  if (std::fmod(time, kDay) == 0) return std::fabs(ahead) <= kToleranceSeconds;
   const bool is_whole_hours = std::fabs(std::remainder(ahead, 3600)) <= 2;
-  const bool is_near = std::fabs(ahead) <= (is_whole_hours ? 30 * kYear : kYear);
-  return is_near ? ClockSign::offset : ClockSign::none;
+  return std::fabs(ahead) <= (is_whole_hours ? 30 * kYear : kYear);
 }
 
 // A Unix time in seconds, milliseconds, microseconds or nanoseconds.
-[[gnu::cold]] inline ClockSign sign_of_number(double time) {
-  ClockSign sign = ClockSign::none;
+[[gnu::cold]] inline bool number_may_tick(double time) {
   for (const double unit : {1.0, 1e3, 1e6, 1e9})
-    sign = std::max(sign, sign_of_unix_time(time / unit));
-  return sign;
+    if (unix_time_may_tick(time / unit)) return true;
+  return false;
 }
 
 [[gnu::cold]] inline void wait_for_the_next_second() {
@@ -105,44 +95,29 @@ enum class ClockSign {
   for (int i = 0; i < 110 && std::time(nullptr) <= start.tv_sec; ++i) nanosleep(&pause, nullptr);
 }
 
-// In UTC or local time. Midnight may have passed since the text was made.
-[[gnu::cold]] inline bool starts_with_today(const char* text) {
-  for (const std::time_t time : {std::time(nullptr), std::time(nullptr) - 60}) {
-    for (const auto convert : {gmtime_r, localtime_r}) {
-      std::tm parts{};
-      char date[32];
-      std::strftime(date, sizeof date, "%F", convert(&time, &parts));
-      if (std::strncmp(text, date, std::strlen(date)) == 0) return true;
-    }
-  }
-  return false;
-}
-
-[[gnu::cold]] inline ClockSign sign_of_text(const std::string& text) {
-  if (starts_with_today(text.c_str())) return ClockSign::now;
+[[gnu::cold]] inline bool text_may_tick(const std::string& text) {
   std::tm parts{};
   const char* const rest = strptime(text.c_str(), "%Y-%m-%d", &parts);
-  if (rest == nullptr) return ClockSign::none;
-  if (*rest != '\0') strptime(rest + 1, "%H:%M:%S", &parts);
-  return sign_of_unix_time(static_cast<double>(timegm(&parts)));
+  if (rest == nullptr || *rest == '\0') return false;
+  strptime(rest + 1, "%H:%M:%S", &parts);
+  return unix_time_may_tick(static_cast<double>(timegm(&parts)));
 }
 
-// A clock with coarse ticks gives equal samples, so only its value shows what it is.
+// A clock with coarse ticks gives equal samples. This decides only whether to wait for a later one.
 template <class T>
-ClockSign clock_sign(const T& value) {
-  ClockSign sign = ClockSign::none;
+bool may_tick(const T& value) {
+  bool may = false;
   if constexpr (Formatted<T>)
-    sign = clock_sign(Format<T>::write(value));
+    may = typed::may_tick(Format<T>::write(value));
   else if constexpr (std::is_arithmetic_v<T>)
-    sign = sign_of_number(static_cast<double>(value));
+    may = number_may_tick(static_cast<double>(value));
   else if constexpr (std::is_same_v<T, std::string>)
-    sign = sign_of_text(value);
+    may = text_may_tick(value);
   else if constexpr (kIs<T, std::optional>)
-    sign = value ? clock_sign(*value) : sign;
+    may = value && typed::may_tick(*value);
   else if constexpr (Record<T>)
-    for_each_field(value,
-                   [&sign](auto, const auto& field) { sign = std::max(sign, clock_sign(field)); });
-  return sign;
+    for_each_field(value, [&may](auto, const auto& field) { may |= typed::may_tick(field); });
+  return may;
 }
 
 // Its address identifies a type.
@@ -165,11 +140,6 @@ class Declarer {
   // Appends the type to the current declaration. `place` names the value in warnings.
   template <class T>
   [[gnu::cold]] static void type(Declarer& to, [[maybe_unused]] std::string_view place) {
-    if constexpr (HasOwnOrder<T>)
-      to.warn(
-          place,
-          "the state of its comparator is not stored, so it may be read in another order. Use a "
-          "comparator without state, such as std::greater<>");
     if constexpr (Formatted<T>) {
       to.add(Format<T>::declared());
     } else if constexpr (std::is_enum_v<T>) {
@@ -263,18 +233,16 @@ class Declarer {
     Declare declare;
     std::string (*pack)(const void* value);
     bool (*is_zero)(const std::string& encoded);
-    ClockSign (*sign_of)(const void* value);
-    size_t size;
+    bool (*may_tick)(const void* value);
   };
   struct Field {
     std::string_view name;
     FieldType type{};
-    size_t offset = 0;
     std::string former_names;
     std::string_view doc;
     std::string initial;  // encoded; empty if it is invalid
     bool varies = false;
-    ClockSign sign = ClockSign::none;
+    bool may_tick = false;
   };
   // The fields of one record.
   class Fields {
@@ -329,12 +297,12 @@ class Declarer {
     return is_same_text(encoded, packed_if_valid<F>(&zero));
   }
   template <class F>
-  static ClockSign sign_of(const void* value) {
-    return clock_sign(*static_cast<const F*>(value));
+  static bool field_may_tick(const void* value) {
+    return typed::may_tick(*static_cast<const F*>(value));
   }
   template <class F>
   static constexpr FieldType field_type() {
-    return {&Declarer::type<F>, &packed_if_valid<F>, &is_zero<F>, &sign_of<F>, sizeof(F)};
+    return {&Declarer::type<F>, &packed_if_valid<F>, &is_zero<F>, &field_may_tick<F>};
   }
 
   template <class T, size_t... kAt>
@@ -354,36 +322,34 @@ class Declarer {
       if (i == kSamples - 1) await_clock(fields, &TypeTag<T>::tag);
       const T sample{};
       [[maybe_unused]] const Members members = sample.raftcs_fields();
-      add_sample(fields, &sample, {&std::get<kAt>(members)...}, i == 0);
+      add_sample(fields, {&std::get<kAt>(members)...}, i == 0);
     }
-    if constexpr (kCount > 1) judge_clocks(fields, &TypeTag<T>::tag, place);
+    if constexpr (kCount > 1) share_samples(fields, &TypeTag<T>::tag);
     if constexpr (requires { T::kRenamed; })
       for (const Renamed& each : T::kRenamed) add_former_name(fields, each, place);
     if constexpr (requires { T::kDocs; })
       for (const Doc& each : T::kDocs)
         for (Field& field : fields)
           if (field.name == each.name) field.doc = each.text;
-    if constexpr (!ListsAllMembers<T> && !AllowsUnstoredMembers<T> && !std::is_empty_v<T>) {
-      if (PlainStruct<T> || has_gap<T>(fields) || copies_padding<T>(fields))
-        warn(place, joined({"its struct seems to have a member that RAFTCS_FIELDS(",
-                            T::raftcs_field_names(),
-                            ") omits, whose value is lost. List it, or declare `static "
-                            "constexpr bool kHasUnstoredMembers = true;`"}));
+    if constexpr (PlainStruct<T> && !ListsAllMembers<T> && !AllowsUnstoredMembers<T> &&
+                  !std::is_empty_v<T>) {
+      warn(place, joined({"its struct has a member that RAFTCS_FIELDS(", T::raftcs_field_names(),
+                          ") omits, whose value is lost. List it, or declare `static "
+                          "constexpr bool kHasUnstoredMembers = true;`"}));
     }
     add_fields(fields, place, HasConstantDefaults<T>);
   }
 
-  [[gnu::cold]] static void add_sample(Fields& fields, const void* sample,
-                                       std::initializer_list<const void*> members, bool is_first) {
+  [[gnu::cold]] static void add_sample(Fields& fields, std::initializer_list<const void*> members,
+                                       bool is_first) {
     const void* const* member = members.begin();
     for (Field& field : fields) {
-      field.offset = reinterpret_cast<uintptr_t>(*member) - reinterpret_cast<uintptr_t>(sample);
       const std::string value = field.type.pack(*member);
       if (is_first) {
         assign(field.initial, value);
       } else {
-        if (!value.empty()) field.sign = field.type.sign_of(*member);
-        field.varies |= !is_same_text(value, field.initial) || field.sign == ClockSign::now;
+        if (!value.empty()) field.may_tick = field.type.may_tick(*member);
+        field.varies |= !is_same_text(value, field.initial);
       }
       ++member;
     }
@@ -392,20 +358,16 @@ class Declarer {
   [[gnu::cold]] void await_clock(const Fields& fields, const void* record) const {
     if (varying_.find(address_key(record)) != nullptr) return;
     for (const Field& field : fields)
-      if (!field.varies && field.sign == ClockSign::offset) return wait_for_the_next_second();
+      if (!field.varies && field.may_tick) return wait_for_the_next_second();
   }
-  [[gnu::cold]] void judge_clocks(Fields& fields, const void* record, std::string_view place) {
+  // Later uses of a record get what the first one has seen after its wait.
+  [[gnu::cold]] void share_samples(Fields& fields, const void* record) {
     std::string& varying = varying_[address_key(record)];
     const bool is_first_use = varying.empty();
     size_t at = 0;
     for (Field& field : fields) {
       if (is_first_use) append(varying, field.varies ? "y" : "n");
       field.varies |= varying[at++] == 'y';
-      if (!is_first_use || field.varies || field.sign != ClockSign::later_day) continue;
-      warn(joined({place, ", field '", field.name, "'"}),
-           "its default is a date within the next year. If it is computed from today, all rows "
-           "that exist when the field is added share one date. Give the field a constant default, "
-           "and set the date in commands");
     }
   }
   [[gnu::cold]] void extend_table(const char** tables, std::string_view name,
@@ -429,41 +391,6 @@ class Declarer {
     }
     warn(place, joined({"kRenamed has no effect, because there is no field '", renamed.name,
                         "'. Give the new name first, and then the former one"}));
-  }
-  // Whether T has more room between or after these fields than alignment explains.
-  template <class T>
-  static bool has_gap(const Fields& fields) {
-    const auto room_before = [&fields](size_t offset) {
-      size_t end = std::is_polymorphic_v<T> ? sizeof(void*) : 0;
-      for (const Field& field : fields)
-        if (field.offset < offset) end = std::max(end, field.offset + field.type.size);
-      return offset - std::min(offset, end);
-    };
-    // A base class can end with padding, up to the alignment of T.
-    for (const Field& field : fields)
-      if (room_before(field.offset) >= alignof(T)) return true;
-    return room_before(sizeof(T)) >= alignof(T);
-  }
-  // A small member can hide in what looks like padding. An assignment copies it, and usually does
-  // not copy real padding. Requires: no gap, so those bytes are too few for a pointer.
-  template <class T>
-  [[gnu::cold]] static bool copies_padding(const Fields& fields) {
-    for (size_t at = std::is_polymorphic_v<T> ? sizeof(void*) : 0; at < sizeof(T); ++at) {
-      bool is_listed = false;
-      for (const Field& field : fields) is_listed |= at - field.offset < field.type.size;
-      if (is_listed) continue;
-      if (alignof(T) > sizeof(void*)) return true;
-      T from{}, to{};
-      auto* const target = reinterpret_cast<volatile char*>(std::addressof(to));
-      reinterpret_cast<volatile char*>(std::addressof(from))[at] = 1;
-      target[at] = 0;
-      if constexpr (std::is_move_assignable_v<T>) to = std::move(from);
-#if __has_builtin(__builtin_clear_padding)
-      if constexpr (std::is_trivially_copyable_v<T>) __builtin_clear_padding(std::addressof(to));
-#endif
-      if (target[at] == 1) return true;
-    }
-    return false;
   }
   // An initializer that gives equal samples may still read a clock, so it runs for each argument.
   [[gnu::cold]] void add_fields(const Fields& fields, std::string_view place,

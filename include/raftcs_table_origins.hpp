@@ -30,47 +30,30 @@ class RowMoves {
     append(seen.as_read, row);
   }
   [[gnu::cold]] void erased(std::string_view key) {
-    if (Row* const seen = rows_.find(key)) seen->fate = Fate::removed;
+    if (Row* const seen = rows_.find(key)) seen->is_removed = true;
   }
   // The row of the key `from` is stored under `to`, with its origin.
   [[gnu::cold]] void moved(std::string_view from, std::string_view to) {
     Row* const replaced = rows_.find(to);
     if (replaced == nullptr) return;
-    replaced->fate = Fate::removed;
+    replaced->is_removed = true;
     if (Row* const source = rows_.find(from)) source->displaced = replaced;
   }
-  // Any other value is stored under the key. Returns its origin if it completes a swap through a
-  // variable, and otherwise `origin`.
-  [[gnu::cold]] uint64_t written(std::string_view key, std::string_view row, uint64_t origin) {
+  // A value without an origin is stored under the key. Returns its origin if it completes a swap
+  // through a variable, and otherwise 0.
+  [[gnu::cold]] uint64_t written(std::string_view key, std::string_view row) {
     Row* const seen = rows_.find(key);
-    if (seen == nullptr || seen->fate == Fate::removed) return origin;
-    if (origin == 0 && seen->displaced != nullptr && is_same_text(seen->displaced->as_read, row)) {
-      seen->fate = Fate::removed;
-      return seen->displaced->origin;
-    }
-    seen->fate = is_same_text(row, seen->as_read) ? Fate::kept : Fate::changed;
-    assign(seen->as_written, row);
-    return origin;
-  }
-  // Whether a row seems to have taken the place of another one without its origin.
-  [[gnu::cold]] bool has_doubtful_move() const {
-    KeyMap<Row> lost;  // by value
-    for (const auto* each = rows_.first(); each != nullptr; each = each->following())
-      if (each->value.fate != Fate::kept) lost[each->value.as_read];
-    for (const auto* each = rows_.first(); each != nullptr; each = each->following()) {
-      const Row& row = each->value;
-      if (row.fate == Fate::changed && (row.displaced != nullptr || lost.find(row.as_written)))
-        return true;
-    }
-    return false;
+    if (seen == nullptr || seen->is_removed || seen->displaced == nullptr) return 0;
+    if (!is_same_text(seen->displaced->as_read, row)) return 0;
+    seen->is_removed = true;
+    return seen->displaced->origin;
   }
 
  private:
-  enum class Fate { kept, changed, removed };  // removed: erased, or replaced by a moved row
   struct Row {
     uint64_t origin = 0;
-    Fate fate = Fate::kept;
-    std::string as_read, as_written;
+    bool is_removed = false;  // erased, or replaced by a moved row
+    std::string as_read;
     const Row* displaced = nullptr;  // the row whose key this one has moved to
   };
 

@@ -18,6 +18,7 @@
 #include <cxxabi.h>
 
 #include <cstdlib>
+#include <exception>
 #include <iterator>
 #include <vector>
 
@@ -152,10 +153,6 @@ class Table {
     Held& held = make_held();
     detail::typed::read_row(found, held.row);
     raw_.keep_snapshot(held, raw, found);
-    if constexpr (detail::typed::Record<Row>)
-      detail::typed::SnapshotWatch::add(held, Row::raftcs_field_names());
-    else
-      detail::typed::SnapshotWatch::add(held, {});
     return held.row;
   }
   Row& at(const Key& key) { return track(key, false).row; }
@@ -187,11 +184,7 @@ class Table {
   void rename(Key from, Key to) {
     Held& held = track(from, false);
     const std::string_view raw = raw_key(to);
-    if (held.key == raw) return;
-    if (const auto* const replaced = raw_.rename(held, raw)) {
-      raw_.call().watch_writes();
-      raw_.call().own(new detail::typed::Replaced(*replaced));
-    }
+    if (held.key != raw) raw_.rename(held, raw);
   }
 
   size_t size() const { return raw_.size(); }
@@ -449,22 +442,13 @@ class __attribute__((visibility("hidden"))) TableService {
       Declarer declarer;
       T sample{};
       const char** next_table = tables;
-      size_t known_bytes = std::is_polymorphic_v<T> ? sizeof(void*) : 0;
       for_each_table(sample, [&](std::string_view name, auto& table) {
         *next_table++ = table.declare(name, declarer);
-        known_bytes += sizeof table;
       });
       declarer.add_table_options<T>(tables);
       for_each_index(sample, [&](std::string_view name, auto& index) {
         *next_table++ = index.declare(name, name_of_table(sample, &index.table_in(sample)));
-        known_bytes += sizeof index;
       });
-      if (sizeof(T) > known_bytes && !std::is_empty_v<T> &&
-          !detail::typed::AllowsUnstoredMembers<T>)
-        declarer.warn("the class of the service",
-                      "it has a member that RAFTCS_TABLES omits, whose value is lost after each "
-                      "call. Keep state in a table, make a constant static, or declare `static "
-                      "constexpr bool kHasUnstoredMembers = true;`");
       static constexpr auto kTypes = method_types(std::make_index_sequence<kMethodCount>());
       raftcs_table_method_t* next = methods;
       for (const MethodType& type : kTypes)
@@ -529,11 +513,9 @@ class __attribute__((visibility("hidden"))) TableService {
       const auto& result =
           call_method<kFunction>(instance.service, context, static_cast<Slots&>(all).value...);
       const std::string_view bytes = call.rows.encode(result);
-      if (call.watch != nullptr) call.watch->output(nullptr, {}, bytes, nullptr, {});
       call.txn->reply(call.txn, bytes.data(), bytes.size());
     }
     instance.write_back();
-    call.warn_of_doubts();
   }
   template <auto kFunction, bool kIsQuery, class Result, class... Arguments, size_t... kAt>
   static constexpr auto invoker(detail::typed::Shape<kIsQuery, Result, Arguments...>,

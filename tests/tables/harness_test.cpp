@@ -186,14 +186,14 @@ int main(int argc, char** argv) {
     keeps_the_idioms();
     keeps_references_valid();
     treats_a_copy_as_an_optional();
-    warns_of_lost_changes();
+    drops_changes_to_copies();
     accepts_stored_changes();
     follows_copies_after_a_rollback();
     inserts_alike_around_a_scan();
     follows_a_renamed_row();
     outlives_temporaries();
-    warns_of_outdated_snapshots();
-    warns_of_doubtful_declarations();
+    keeps_the_values_of_snapshots();
+    warns_of_a_rename_without_a_field();
     fails_under_an_old_library();
     encodes_every_width();
     index_tests::run_all();

@@ -51,33 +51,37 @@ inline void treats_a_copy_as_an_optional() {
   CHECK(harness.take_messages().empty());
 }
 
-inline void warns_of_lost_changes() {
-  const auto warns = [](Body body) { return mentions(messages_of({body}), "'cents' in a copy"); };
-  CHECK(warns([](Jobs& jobs) {
-    std::vector copies{jobs.open.get(1), jobs.open.get(2)};
-    copies[1]->cents += 5;
-  }));
-  CHECK(warns([](Jobs& jobs) {
-    auto job = jobs.done.get(1);
-    if (!job) job = jobs.open.get(1);
-    job->cents += 5;
-  }));
-  CHECK(warns([](Jobs& jobs) {
-    auto job = jobs.open.get(1);
-    job->cents += 5;
-    job = jobs.open.get(2);
-  }));
-  CHECK(warns([](Jobs& jobs) {
-    auto job = jobs.open.get(1);
-    job->cents += 5;
-    jobs.open.put(1, *job);
-    job->cents += 5;
-  }));
-  CHECK(warns([](Jobs& jobs) {
-    auto job = jobs.open.get(1);
-    job->cents += 5;
-    jobs.open.at(1).steps.emplace_back("paid");
-  }));
+inline void drops_changes_to_copies() {
+  const auto total_after = [](Body body) {
+    static int64_t total = 0;
+    run_quietly({body, [](Jobs& jobs) { total = jobs.open.at(1).cents + jobs.open.at(2).cents; }});
+    return total;
+  };
+  CHECK(30 == total_after([](Jobs& jobs) {
+          std::vector copies{jobs.open.get(1), jobs.open.get(2)};
+          copies[1]->cents += 5;
+        }));
+  CHECK(30 == total_after([](Jobs& jobs) {
+          auto job = jobs.done.get(1);
+          if (!job) job = jobs.open.get(1);
+          job->cents += 5;
+        }));
+  CHECK(30 == total_after([](Jobs& jobs) {
+          auto job = jobs.open.get(1);
+          job->cents += 5;
+          job = jobs.open.get(2);
+        }));
+  CHECK(35 == total_after([](Jobs& jobs) {
+          auto job = jobs.open.get(1);
+          job->cents += 5;
+          jobs.open.put(1, *job);
+          job->cents += 5;
+        }));
+  CHECK(30 == total_after([](Jobs& jobs) {
+          auto job = jobs.open.get(1);
+          job->cents += 5;
+          jobs.open.at(1).steps.emplace_back("paid");
+        }));
 }
 
 inline std::optional<Job> credited(Jobs& jobs) {

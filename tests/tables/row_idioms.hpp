@@ -43,12 +43,13 @@ struct JobWithDueDate : Job {
   std::chrono::year_month_day due = Today().day + std::chrono::days(14);
   RAFTCS_FIELDS(name, cents, steps, due)
 };
-// As a constant, it looks like a time that is computed.
+// These constants look like times that are computed.
 inline const int64_t kFixedExpiry = std::time(nullptr) + 86'400;
+inline const int64_t kFixedStart = std::time(nullptr);
 struct JobWithLimits : Job {
-  int64_t expires = kFixedExpiry, limit = 2'000'000'000;
+  int64_t start = kFixedStart, expires = kFixedExpiry, limit = 2'000'000'000;
   std::string since = "2020-01-01", until = "9999-12-31";
-  RAFTCS_FIELDS(name, cents, steps, expires, limit, since, until)
+  RAFTCS_FIELDS(name, cents, steps, start, expires, limit, since, until)
 };
 
 inline int64_t slow_clock = 1;
@@ -114,10 +115,9 @@ struct Padded {
   bool omitted = false;
   RAFTCS_FIELDS(first, listed)
 };
-struct Derived : Stamp {
-  int64_t omitted = 0;
-};
-struct Cached : Derived {
+struct Cached {
+  int64_t listed = 0, omitted = 0;
+  RAFTCS_FIELDS(listed)
   static constexpr bool kHasUnstoredMembers = true;
 };
 template <class Name>
@@ -127,10 +127,6 @@ struct Constructed {
   int32_t cents = 0;
   RAFTCS_FIELDS(name, cents)
 };
-template <class Name>
-struct Flagged : Constructed<Name> {
-  bool is_frozen = false;
-};
 struct Misnamed {
   int64_t holder = 0;
   RAFTCS_FIELDS(holder)
@@ -139,17 +135,26 @@ struct Misnamed {
 struct Careless {
   static constexpr raftcs::ServiceInfo kService{.id = "org.test.careless"};
   raftcs::Table<int64_t, Padded> padded;
-  raftcs::Table<int64_t, Derived> derived;
-  raftcs::Table<int64_t, Cached> cached;
   raftcs::Table<int64_t, Misnamed> misnamed;
-  raftcs::Table<int64_t, std::set<int64_t, bool (*)(int64_t, int64_t)>> sorted;
+  RAFTCS_TABLES(padded, misnamed)
+  size_t size() const { return padded.size(); }
+  static constexpr std::tuple kMethods{raftcs::Method<&Careless::size>("size")};
+};
+struct ByRemainder {
+  int64_t divisor = 10;
+  bool operator()(int64_t a, int64_t b) const { return a % divisor < b % divisor; }
+};
+struct Careful {
+  static constexpr raftcs::ServiceInfo kService{.id = "org.test.careful"};
+  raftcs::Table<int64_t, Cached> cached;
+  raftcs::Table<int64_t, std::set<int64_t, ByRemainder>> sorted;
   raftcs::Table<int64_t, Constructed<std::string>> complete;
-  raftcs::Table<int64_t, Flagged<std::string>> flagged;
-  raftcs::Table<int64_t, Flagged<int64_t>> trivial;
-  int64_t last = 0;
-  RAFTCS_TABLES(padded, derived, cached, misnamed, sorted, complete, flagged, trivial)
-  int64_t next(raftcs::Context&) { return ++last; }
-  static constexpr std::tuple kMethods{raftcs::Method<&Careless::next>("next")};
+  raftcs::Table<int64_t, Constructed<int64_t>> trivial;
+  const std::map<std::string, int64_t> fees{{"wire", 3}};
+  int64_t scratch = 0;
+  RAFTCS_TABLES(cached, sorted, complete, trivial)
+  int64_t fee(raftcs::Context&) { return scratch += fees.at("wire"); }
+  static constexpr std::tuple kMethods{raftcs::Method<&Careful::fee>("fee")};
 };
 
 inline bool warns_at_load(std::string_view words) {
@@ -206,11 +211,11 @@ inline std::string after_rollback(Body body, const Job& first = kAnn) {
 inline void change_in_place() {
   run_quietly({[](Jobs& jobs) { jobs.open.at(1).steps[0] = "new"; },
                [](Jobs& jobs) { CHECK(jobs.open.at(1).steps[0] == "new"); }});
-  const Body loses_a_change = [](Jobs& jobs) {
+  const Body changes_a_copy = [](Jobs& jobs) {
     if (auto job = jobs.open.get(1)) job->cents += 5;
     jobs.open.at(2).cents -= 5;
   };
-  CHECK(mentions(messages_of({loses_a_change}), "field 'cents' in a copy"));
+  run_quietly({changes_a_copy, [](Jobs& jobs) { CHECK(jobs.open.at(1) == kAnn); }});
 }
 
 inline void read_twice() {
@@ -321,16 +326,14 @@ inline void failure_details() {
 }
 
 inline void service_state() {
-  CHECK(warns_at_load("a member that RAFTCS_TABLES omits"));
+  raftcs::Harness<Careful> harness;
+  for (int i = 0; i < 2; ++i) CHECK(harness.call<&Careful::fee>() == 3);
+  CHECK(harness.take_messages().empty());
   static_assert(!std::is_move_assignable_v<decltype(Jobs::open)>, "`open = {}` erases nothing");
 }
 
 inline void undeclared_field() {
-  CHECK(warns_at_load(
-      "table 'padded': its struct seems to have a member that RAFTCS_FIELDS(first, listed)"));
-  CHECK(warns_at_load("table 'derived'") && !warns_at_load("table 'cached'"));
-  CHECK(warns_at_load("table 'flagged'") && warns_at_load("table 'trivial'"));
-  CHECK(!warns_at_load("table 'complete'"));
+  CHECK(warns_at_load("table 'padded': its struct has a member that RAFTCS_FIELDS(first, listed)"));
 }
 
 inline void inexact_number() {
@@ -375,11 +378,13 @@ inline void computed_new_field() {
   const auto error = thrown<raftcs::Error>([] { with_two_jobs().deploy<Shelf<JobWithId>>(); });
   CHECK(error && error->status() == RAFTCS_ERR_VERSION_MISMATCH);
   CHECK(thrown<raftcs::Error>([] { with_two_jobs().deploy<Shelf<JobWithTime>>(); }).has_value());
-  CHECK(thrown<raftcs::Error>([] { with_two_jobs().deploy<Shelf<JobWithDay>>(); }).has_value());
   CHECK(thrown<raftcs::Error>([] { with_two_jobs().deploy<Shelf<JobWithExpiry>>(); }).has_value());
+  auto daily = with_two_jobs();
+  daily.deploy<Shelf<JobWithDay>>();
+  CHECK(daily.take_messages().empty());
   auto dated = with_two_jobs();
   dated.deploy<Shelf<JobWithDueDate>>();
-  CHECK(mentions(dated.take_messages(), "field 'due': its default is a date"));
+  CHECK(dated.take_messages().empty());
   auto limited = with_two_jobs();
   limited.deploy<Shelf<JobWithLimits>>();
   CHECK(limited.take_messages().empty());
@@ -440,6 +445,11 @@ inline void rollback_new_row() {
     jobs.open[1].name = "cat";
   };
   CHECK(after_rollback(replace) == "cat bobB |");
+  const Body reads_first = [](Jobs& jobs) {
+    if (jobs.open.get(1)) jobs.open.erase(1);
+    jobs.open[1].name = "cat";
+  };
+  CHECK(after_rollback(reads_first) == "catA bobB |!");
 }
 
 inline void swapped_bounds() {
@@ -498,9 +508,8 @@ inline void keeps_references_valid() {
   }});
 }
 
-inline void warns_of_doubtful_declarations() {
+inline void warns_of_a_rename_without_a_field() {
   CHECK(warns_at_load("table 'misnamed': kRenamed has no effect"));
-  CHECK(warns_at_load("table 'sorted': the state of its comparator"));
 }
 
 inline void fails_under_an_old_library() {

@@ -86,7 +86,7 @@ inline void follows_a_renamed_row() {
     jobs.open.rename(1, 2);
     replaced.cents += 1;
   };
-  CHECK(mentions(messages_of({changes_the_replaced_row}), "after rename() has replaced it"));
+  run_quietly({changes_the_replaced_row, [](Jobs& jobs) { CHECK(jobs.open.at(2) == kAnn); }});
   const Body swaps = [](Jobs& jobs) {
     Job& first = jobs.open.at(1);
     jobs.open.swap(1, 2);
@@ -155,25 +155,24 @@ struct Till : Jobs {
 
 inline const Job& snapshot_of(const Jobs& jobs) { return jobs.open.at(1); }
 
-inline void warns_of_outdated_snapshots() {
+inline void keeps_the_values_of_snapshots() {
   const Body funds = [](Jobs& jobs) { jobs.open[1].cents = 500; };
-  const auto warns = [&](Body body) {
-    return mentions(messages_of({funds, body}), "field 'cents' of table 'open', and stores or");
-  };
-  CHECK(warns([](Jobs& jobs) {
+  const Body logs_the_old_value = [](Jobs& jobs) {
     const Job& job = snapshot_of(jobs);
     jobs.open.at(1).cents -= 100;
     jobs.done[1].cents = job.cents;
     CHECK(job.cents == 500);
-  }));
-  CHECK(warns([](Jobs& jobs) {
+  };
+  const Body stores_the_old_row = [](Jobs& jobs) {
     const Job& job = snapshot_of(jobs);
     jobs.open.put(1, {.name = "ann", .cents = 7});
     jobs.open.put(3, job);
-  }));
+    CHECK(jobs.open.at(3).cents == 500);
+  };
+  run_quietly({funds, logs_the_old_value, funds, stores_the_old_row});
   raftcs::Harness<Till> till;
   run(till, funds);
-  CHECK(till.call<&Till::pay>(100) == 500 && mentions(till.take_messages(), "a const at()"));
+  CHECK(till.call<&Till::pay>(100) == 500);
   CHECK(till.call<&Till::pay>(400) == 400 && till.take_messages().empty());
   const Body transfers = [](Jobs& jobs) {
     if (snapshot_of(jobs).cents < 480) return;

@@ -96,6 +96,51 @@ inline void reports_duplicates_and_watches() {
   CHECK(found.next() == 3);
 }
 
+inline void repeats_an_equal_result_on_request() {
+  raftcs::Harness<Planner> planner;
+  run(planner, [](Planner& s) { s.tasks[1].code = 7; });
+  auto plain = planner.watch<&Planner::find>(7);
+  auto repeating = planner.watch<&Planner::find>(7);
+  repeating.repeat();
+  CHECK(plain.next() == 1 && repeating.next() == 1);
+  run(planner, [](Planner& s) { ++s.tasks.at(1).visits; });
+  CHECK(repeating.next() == 1);
+  CHECK(status_of([&] { plain.next(); }) == RAFTCS_ERR_TIMED_OUT);
+  CHECK(status_of([&] { repeating.next(); }) == RAFTCS_ERR_TIMED_OUT);
+}
+
+struct WithOwner {
+  std::string owner;
+  RAFTCS_FIELDS(owner)
+};
+struct WithHolder {
+  std::string holder;
+  RAFTCS_FIELDS(holder)
+  static constexpr raftcs::Renamed kRenamed[] = {{"holder", "owner"}};
+};
+template <class Row>
+struct Accounts {
+  static constexpr raftcs::ServiceInfo kService{.id = "org.test.accounts"};
+  raftcs::Table<int64_t, Row> accounts;
+  RAFTCS_TABLES(accounts)
+
+  void open(raftcs::Context&) { accounts.put(1, {"ann"}); }
+  Row first() const { return accounts.at(1); }
+  static constexpr std::tuple kMethods{raftcs::Method<&Accounts::open>("open"),
+                                       raftcs::Method<&Accounts::first>("first")};
+};
+
+inline void gives_an_older_handle_a_renamed_field() {
+  using Older = Accounts<WithOwner>;
+  using Newer = Accounts<WithHolder>;
+  raftcs::Harness<Older> older;
+  older.call<&Older::open>();
+  auto newer = older.deploy<Newer>();
+  CHECK(older.call<&Older::first>().owner == "ann");
+  CHECK(newer.call<&Newer::first>().holder == "ann");
+  CHECK(older.watch<&Older::first>().next().owner == "ann");
+}
+
 // One random command, on the table and on a std::map.
 struct Program {
   Planner& s;
@@ -203,6 +248,8 @@ inline void sees_a_brief_change_among_many_rows() {
 inline void run_all() {
   converts_values_to_the_types_of_fields();
   reports_duplicates_and_watches();
+  repeats_an_equal_result_on_request();
+  gives_an_older_handle_a_renamed_field();
   for (uint32_t seed = 1; seed <= 10; ++seed) behaves_like_a_sorted_map(seed);
   changes_many_rows_at_a_linear_cost();
   sees_a_brief_change_among_many_rows();

@@ -88,6 +88,7 @@ class Rig {
     body_ = body;
     Batch batch{0, 0, store->head(), store->head() + 1 + proposed_.size(), now, limits};
     batch.allowance = allowance;
+    if (is_harness && kind == Call::Kind::command) batch.cluster_level = kHarnessLevel;
     batch.calls.push_back({kind, SessionNum(7), {}, Bytes::copy(payload)});
     const auto applied = store->pin();
     CallResult result = runtime_->run(batch, applied->tree(), [](size_t) { return true; }).at(0);
@@ -135,6 +136,7 @@ class Rig {
   Clocks now{1000, 5000};
   Limits limits;
   Allowance allowance;
+  bool is_harness = true;  // Commands get the warnings that a node does not give.
 
  private:
   Body body_;

@@ -91,15 +91,18 @@ TEST(Rows, ANewDefaultInALongListCannotExhaustTheMemory) {
   EXPECT_PRED2(has, rig.call(put).reply.str(), "and the limit is");
 }
 
-TEST(Rows, AReversedScanWithSwappedBoundsWarns) {
+TEST(Rows, AReversedScanWithSwappedBoundsWarnsOnlyInAHarness) {
   Rig rig;
   ASSERT_TRUE(rig.deploy({"t: int -> int"}));
-  const CallResult result = rig.call([](raftcs_txn_t* txn) {
+  const auto scan = [](raftcs_txn_t* txn) {
     const raftcs_range_t range{sizeof range, 1, {"\5", 1}, {"\1", 1}, {}};
     txn->scan(txn, 0, &range, nullptr, 0, nullptr, nullptr);
-  });
+  };
+  const CallResult result = rig.call(scan);
   EXPECT_FALSE(result.has_failed);
   EXPECT_PRED2(has, result.log_text(), "method 'run': a reversed scan of table 't' is empty");
+  rig.is_harness = false;
+  EXPECT_FALSE(rig.call(scan).is_logged());
 }
 
 TEST(Gaps, AreKeptForSeveralRanges) {
@@ -115,10 +118,11 @@ TEST(Gaps, AreKeptForSeveralRanges) {
 }
 
 // Runs `body` under code that lacks the field x. Returns the x of rows 1 to 3, and what is logged.
-std::string after_rollback(const Rig::Body& body) {
+std::string run_older_code(const Rig::Body& body, bool is_harness) {
   const std::vector newer{"t: int -> {name: str, n: int, x: str = \"o\"}",
                           "u: int -> {x: str = \"o\", name: str, n: int}"};
   Rig rig;
+  rig.is_harness = is_harness;
   EXPECT_TRUE(rig.deploy(newer));
   rig.call([](raftcs_txn_t* txn) {
     write(txn, 1, "[ann,0,A]");
@@ -134,6 +138,13 @@ std::string after_rollback(const Rig::Body& body) {
   if (!result.is_logged()) return seen;
   EXPECT_PRED2(has, result.log_text(), "field 'x'");
   return seen + (result.has_failed ? " failed" : " warned");
+}
+
+// Returns what a harness gives. A node must store the same, and log nothing.
+std::string after_rollback(const Rig::Body& body) {
+  std::string seen = run_older_code(body, true);
+  EXPECT_EQ(run_older_code(body, false), seen.substr(0, 3));
+  return seen;
 }
 
 TEST(Rows, UnknownFieldsFollowTheOrigin) {
@@ -165,7 +176,7 @@ TEST(Rows, WithoutAnOriginTheValuesDecide) {
   EXPECT_EQ(pop_and_write(1, "[ann,1]"), "AC- warned");
   EXPECT_EQ(pop_and_write(1, "[ann,0]"), "AC-");
   EXPECT_EQ(pop_and_write(2, "[ann,0]"), "-C- warned");
-  EXPECT_EQ(pop_and_write(1, "[bo,0]"), "AC- failed");
+  EXPECT_EQ(pop_and_write(1, "[bo,0]"), "AC- warned");
   EXPECT_EQ(pop_and_write(3, "[ann,0]"), "-CA");
   EXPECT_EQ(pop_and_write(3, "[ann,1]"), "-Co warned");
   EXPECT_EQ(after_rollback([](Txn t) { write(t, 1, "[bo,0]"); }), "AC-");

@@ -200,7 +200,8 @@ const idioms = {
   },
   rollback_new_row() {
     assert.equal(afterRollback((t) => { t.delete(0); t.set(0, { name: 'x' }); }), 'x bB cC');
-    assert.throws(() => afterRollback((t) => { pop(t, 0); t.set(0, { name: 'x' }); }), /'extra'/);
+    const reinsert = (t) => { pop(t, 0); t.set(0, { name: 'x' }); };
+    warns(() => assert.equal(afterRollback(reinsert), 'xA bB cC'), /'extra'.*inherits the field/);
   },
   swapped_bounds() {
     warns(() => bank()((t) => [...t.keys({ start: 5, stop: 1, reverse: true })]), /lower bound/);

@@ -59,6 +59,9 @@ type LiveQueryOptions struct {
 	// UnreachableAfter is how late the cluster may answer before Next reports Unreachable. The
 	// default is 10 seconds.
 	UnreachableAfter time.Duration
+	// Repeat also delivers an equal result after a write to what the query has read. It may then
+	// repeat a result without a write too.
+	Repeat bool
 }
 
 // LiveQuery is the untyped form of service.Watch.
@@ -87,6 +90,9 @@ func (c *Client) WatchQuery(ctx context.Context, service string, query []byte,
 	}
 	if options.Stale {
 		native.consistency = C.RAFTCS_STALE
+	}
+	if options.Repeat {
+		native.flags = C.RAFTCS_CALL_REPEAT
 	}
 	var number C.uint64_t
 	if err := c.whileOpen(func() C.raftcs_status_t {

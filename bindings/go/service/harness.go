@@ -28,6 +28,22 @@ static raftcs_status_t watch_next(raftcs_harness_t *harness, uint64_t *state, _G
 	if (next == NULL) return RAFTCS_ERR_UNSUPPORTED;
 	return next(harness, state, _GoStringPtr(call), _GoStringLen(call), code, reply, len, error);
 }
+
+// Release 0.6 lacks these two. Its harness starts at the system's time, and adapts no call.
+static raftcs_status_t set_time(raftcs_harness_t *harness, int64_t ms, raftcs_error_t **error) {
+	__typeof__(raftcs_harness_set_time) *set = dlsym(RTLD_DEFAULT, "raftcs_harness_set_time");
+	return set != NULL ? set(harness, ms, error) : RAFTCS_OK;
+}
+
+// The declaration is empty, or ends with a NUL.
+static raftcs_status_t set_options(raftcs_harness_t *harness, _GoString_ declaration,
+                                   uint32_t repeats) {
+	__typeof__(raftcs_harness_set_call_options) *set =
+		dlsym(RTLD_DEFAULT, "raftcs_harness_set_call_options");
+	if (set == NULL) return repeats ? RAFTCS_ERR_UNSUPPORTED : RAFTCS_OK;
+	return set(harness, _GoStringLen(declaration) ? _GoStringPtr(declaration) : NULL,
+	           repeats ? RAFTCS_CALL_REPEAT : 0);
+}
 */
 import "C"
 
@@ -48,10 +64,17 @@ type Harness struct {
 	code   *offer
 }
 
-// NewHarness starts with empty tables, session 1 and a cluster time of 0.
+// NewHarness starts with empty tables, session 1 and a cluster time of 0. Its time of day starts
+// at time.Now, which testing/synctest can fake.
 func NewHarness(s *TableService) (*Harness, error) {
 	h := &Harness{}
 	if err := h.Deploy(s); err != nil {
+		return nil, err
+	}
+	if err := h.call(func(failure **C.raftcs_error_t) C.raftcs_status_t {
+		return C.set_time(h.handle, C.int64_t(time.Now().UnixMilli()), failure)
+	}); err != nil {
+		h.Close()
 		return nil, err
 	}
 	return h, nil
@@ -123,7 +146,7 @@ func (m Method[A, R]) Run(h *Harness, args A) (R, error) {
 	var reply raftcs.Reply
 	payload, err := m.encode(args)
 	if err == nil {
-		reply, err = h.send(m.declared.Kind == "query", payload)
+		reply, err = h.send(m.declared, payload)
 	}
 	return decodeReply[R](m.declared, reply, err)
 }
@@ -135,9 +158,16 @@ type lentReply struct {
 }
 
 // ask copies the reply before the harness's messages are read, which invalidates it.
-func (h *Harness) ask(run func(*lentReply, **C.raftcs_error_t) C.raftcs_status_t) (
-	reply raftcs.Reply, err error) {
+func (h *Harness) ask(m *method, repeats bool,
+	run func(*lentReply, **C.raftcs_error_t) C.raftcs_status_t) (reply raftcs.Reply, err error) {
+	declaration := ""
+	if m.table != nil {
+		declaration = m.table.forClient
+	}
 	err = h.call(func(failure **C.raftcs_error_t) C.raftcs_status_t {
+		if status := C.set_options(h.handle, declaration, flag(repeats)); status != C.RAFTCS_OK {
+			return status
+		}
 		var lent lentReply
 		status := run(&lent, failure)
 		reply = raftcs.Reply{Data: C.GoBytes(lent.data, C.int(lent.size)), AppCode: int(lent.code)}
@@ -146,15 +176,16 @@ func (h *Harness) ask(run func(*lentReply, **C.raftcs_error_t) C.raftcs_status_t
 	return reply, err
 }
 
-func (h *Harness) send(isQuery bool, payload []byte) (raftcs.Reply, error) {
-	return h.ask(func(out *lentReply, failure **C.raftcs_error_t) C.raftcs_status_t {
-		return C.raftcs_harness_call(h.handle, flag(isQuery), unsafe.Pointer(&payload[0]),
+func (h *Harness) send(m *method, payload []byte) (raftcs.Reply, error) {
+	return h.ask(m, false, func(out *lentReply, failure **C.raftcs_error_t) C.raftcs_status_t {
+		return C.raftcs_harness_call(h.handle, flag(m.Kind == "query"), unsafe.Pointer(&payload[0]),
 			C.size_t(len(payload)), &out.code, &out.data, &out.size, failure)
 	})
 }
 
-func (h *Harness) watchNext(state *uint64, payload []byte) (raftcs.Reply, error) {
-	return h.ask(func(out *lentReply, failure **C.raftcs_error_t) C.raftcs_status_t {
+func (h *Harness) watchNext(m *method, repeats bool, state *uint64,
+	payload []byte) (raftcs.Reply, error) {
+	return h.ask(m, repeats, func(out *lentReply, failure **C.raftcs_error_t) C.raftcs_status_t {
 		return C.watch_next(h.handle, (*C.uint64_t)(state), view(payload), &out.code, &out.data,
 			&out.size, failure)
 	})

@@ -3,13 +3,11 @@
 package service
 
 import (
-	"bytes"
 	"fmt"
 	"reflect"
 	"regexp"
 	"strings"
 
-	"raftcs/internal/msgpack"
 	"raftcs/internal/values"
 )
 
@@ -64,8 +62,8 @@ func (t *Table[K, V]) addIndex(name, kind string, fields []string) *untypedIndex
 // of the leading fields. A nil pointer or []any{nil} is an absent value.
 func (x *Index[K, V]) Scan(tx *Tx, fields Range) *Rows[K, V] {
 	x.source.checkOwner(tx)
-	scan := &indexScan{index: x.untypedIndex, cursor: cursor{tx: tx, table: x.source.number,
-		reverse: fields.Reverse, batchRows: batchRowsFirst}}
+	scan := cursor{tx: tx, table: x.source.number, index: x.untypedIndex,
+		reverse: fields.Reverse, batchRows: batchRowsFirst}
 	for i, bound := range []any{fields.Start, fields.Stop, fields.Prefix} {
 		if leading, isList := bound.([]any); isList {
 			scan.bounds[i] = x.encode(tx, leading)
@@ -73,7 +71,7 @@ func (x *Index[K, V]) Scan(tx *Tx, fields Range) *Rows[K, V] {
 			scan.bounds[i] = x.encode(tx, []any{bound})
 		}
 	}
-	return &Rows[K, V]{table: x.table, cursor: cursor{tx: tx}, indexed: scan}
+	return &Rows[K, V]{table: x.table, cursor: scan}
 }
 
 // Get takes all fields of the index. The row is as from Table.Get, so nil if there is none.
@@ -81,8 +79,9 @@ func (x *UniqueIndex[K, V]) Get(tx *Tx, fields ...any) (key K, row *V) {
 	x.source.checkOwner(tx)
 	value := x.encode(tx, fields)
 	tx.beforeIndexRead(x.untypedIndex, nil)
-	if found := tx.fetchUnique(x.number(), value); found.data != nil {
-		_, row = x.table.readIndexed(tx, found, &key, nil)
+	if in := tx.fetchUnique(x.number(), value).values; len(in.Rest()) > 0 {
+		encodedKey := readValue(&in, x.source.keys, reflect.ValueOf(&key).Elem())
+		row = x.table.read(tx, encodedKey, &in, nil)
 	}
 	return key, row
 }
@@ -95,54 +94,4 @@ func (x *untypedIndex) encode(tx *Tx, fields []any) []byte {
 		tx.abort(fmt.Errorf("a value of index '%s': %w", x.name, err))
 	}
 	return encoded
-}
-
-func (t *Table[K, V]) readIndexed(tx *Tx, found response, key *K, by *indexScan) ([]byte, *V) {
-	in := msgpack.NewReader(found.data)
-	encodedKey := readValue(&in, t.keys, reflect.ValueOf(key).Elem())
-	row := t.read(tx, encodedKey, &in, found.number != originUnknown, by)
-	if by != nil && tx.rerun == nil {
-		by.after, by.batch.values = encodedKey, in
-	}
-	return encodedKey, row
-}
-
-// indexScan records each row as a step of the command, unlike a table's scan. A rerun may need
-// other batches, and the library cannot continue a scan of an index from an earlier place.
-type indexScan struct {
-	cursor
-	index *untypedIndex
-	scan  uint64 // the library's number
-}
-
-func (r *Rows[K, V]) nextIndexed() bool {
-	s, tx := r.indexed, r.tx
-	tx.beforeIndexRead(s.index, s)
-	asked := request{operation: opFetch, table: s.index.number()}
-	if tx.steps != nil {
-		asked.key = fetchKey(s.bounds, s.reverse, r.after)
-	}
-	found := tx.perform(asked, nil, func() response { return s.rowsAfter(r.after) })
-	if len(found.data) == 0 {
-		return false
-	}
-	r.after, r.Row = r.table.readIndexed(tx, found, &r.Key, s)
-	return true
-}
-
-// rowsAfter returns the rest of a batch. Only a rerun has rows to skip.
-func (s *indexScan) rowsAfter(key []byte) response {
-	for {
-		if rowsMax := s.rowsToFetch(); rowsMax > 0 {
-			s.batch = batchOf(s.tx.fetchRange(s.index.number(), &s.cursor, rowsMax, &s.scan))
-		}
-		in := &s.batch.values
-		rest := in.Rest()
-		if len(rest) == 0 || bytes.Equal(s.after, key) {
-			return response{data: rest, number: s.batch.firstOrigin}
-		}
-		in.Parsed()
-		s.after = rest[:len(rest)-len(in.Rest())]
-		in.Parsed()
-	}
 }

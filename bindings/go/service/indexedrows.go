@@ -28,13 +28,13 @@ type indexedRows struct {
 	index       *untypedIndex
 	all         []indexedRow
 	positions   map[*trackedRow]int
-	scan        *indexScan
+	scan        *cursor
 	yielded     int // that scan has yielded so many of the first rows
 	comparisons int
 }
 
 // beforeIndexRead takes nil as the scan of a lookup.
-func (tx *Tx) beforeIndexRead(index *untypedIndex, scan *indexScan) {
+func (tx *Tx) beforeIndexRead(index *untypedIndex, scan *cursor) {
 	if tx.rows == nil || len(index.parts) == 0 {
 		return
 	}
@@ -114,7 +114,7 @@ func (x *indexedRows) record(row *indexedRow) {
 }
 
 // useIndexed notes that the command has got or put a row.
-func (tx *Tx) useIndexed(row *trackedRow, by *indexScan) {
+func (tx *Tx) useIndexed(row *trackedRow, by *cursor) {
 	for _, x := range tx.indexed {
 		if x.add(row) {
 			x.record(&x.all[len(x.all)-1])

@@ -29,8 +29,7 @@ type Rows[K, V any] struct {
 	Key K
 	Row *V // as from Get
 
-	table   *Table[K, V]
-	indexed *indexScan // nil for the scan of a table
+	table *Table[K, V]
 	cursor
 }
 
@@ -38,7 +37,9 @@ type Rows[K, V any] struct {
 type cursor struct {
 	tx         *Tx
 	table      int
-	bounds     [3][]byte // the start, the stop and the prefix
+	index      *untypedIndex // nil for the scan of a table
+	scan       uint64        // the library's number for the scan of an index
+	bounds     [3][]byte     // the start, the stop and the prefix
 	reverse    bool
 	after      []byte
 	batch      rowBatch
@@ -47,9 +48,8 @@ type cursor struct {
 }
 
 type rowBatch struct {
-	values      msgpack.Reader // keys and rows in turn
-	firstOrigin uint64
-	isLast      bool
+	values msgpack.Reader // keys and rows in turn
+	isLast bool
 }
 
 // Scan starts before the first row of the range:
@@ -72,8 +72,8 @@ func (t *Table[K, V]) Scan(tx *Tx, keys Range) *Rows[K, V] {
 // Next sets Key and Row, and returns false after the last row.
 func (r *Rows[K, V]) Next() bool {
 	r.tx.check()
-	if r.indexed != nil {
-		return r.nextIndexed()
+	if r.index != nil {
+		r.tx.beforeIndexRead(r.index, &r.cursor)
 	}
 	if rowsMax := r.rowsToFetch(); rowsMax > 0 {
 		r.batch = r.tx.fetch(&r.cursor, rowsMax)
@@ -83,7 +83,7 @@ func (r *Rows[K, V]) Next() bool {
 		return false
 	}
 	r.after = readValue(in, r.table.keys, reflect.ValueOf(&r.Key).Elem())
-	r.Row = r.table.read(r.tx, r.after, in, r.batch.firstOrigin != originUnknown, nil)
+	r.Row = r.table.read(r.tx, r.after, in, &r.cursor)
 	return true
 }
 

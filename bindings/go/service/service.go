@@ -105,6 +105,7 @@ type Method[A, R any] struct {
 	isStale  bool
 
 	unreachableAfter time.Duration
+	repeats          bool
 }
 
 // Command adds a method that may change the state. It panics if A or R is not supported. A program

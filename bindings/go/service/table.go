@@ -57,20 +57,19 @@ func (t *Table[K, V]) SkipUnreadable() *Table[K, V] {
 // back when the method returns.
 func (t *Table[K, V]) Get(tx *Tx, key K) *V {
 	raw := t.encodeKey(tx, key)
-	stored, origin := tx.get(t.number, raw)
+	stored, _ := tx.get(t.number, raw)
 	if stored == nil {
 		return nil
 	}
 	in := msgpack.NewReader(stored)
-	return t.read(tx, t.canonical(tx, raw), &in, origin != originUnknown, nil)
+	return t.read(tx, t.canonical(tx, raw), &in, nil)
 }
 
 // Has reports whether there is such a row, without reading it.
 func (t *Table[K, V]) Has(tx *Tx, key K) bool { return tx.has(t.number, t.encodeKey(tx, key)) }
 
-// Put adds or replaces a row. If the new row differs, an earlier pointer from Get or Scan could
-// mean either row. The method then runs again, and the call fails if its outcome depends on that,
-// except in a swap or a transfer. See also TableService.PointersFollowPut.
+// Put adds or replaces a row. An earlier pointer from Get or Scan then shows the new row, unless
+// that equals another row which the command has read: see TableService.PointersFollowPut.
 func (t *Table[K, V]) Put(tx *Tx, key K, row V) {
 	tx.store(t.untypedTable, t.encodeKey(tx, key), reflect.ValueOf(&row).Elem())
 }
@@ -107,10 +106,9 @@ func (t *Table[K, V]) Len(tx *Tx) int {
 	return tx.count(t.number)
 }
 
-// read returns the same pointer for a row throughout a command. `by` is nil unless a scan of an
-// index yields the row.
-func (t *Table[K, V]) read(tx *Tx, key []byte, in *msgpack.Reader, hasUnknownFields bool,
-	by *indexScan) *V {
+// read returns the same pointer for a row throughout a command. `by` is nil unless a scan
+// yields the row.
+func (t *Table[K, V]) read(tx *Tx, key []byte, in *msgpack.Reader, by *cursor) *V {
 	if tx.rows == nil {
 		row := new(V)
 		readValue(in, t.rows, reflect.ValueOf(row).Elem())
@@ -126,12 +124,10 @@ func (t *Table[K, V]) read(tx *Tx, key []byte, in *msgpack.Reader, hasUnknownFie
 		in.Parsed() // skips the stored row
 	}
 	if !kept.isHeld || kept.isReplaced {
-		tx.held = append(tx.held, kept)
-		kept.settleAssignments(tx)
-		kept.isHeld, kept.unusedReads = true, 0
+		kept.isHeld, kept.isReplaced, kept.unusedReads = true, false, 0
+		kept.heldAt, tx.held = len(tx.held), append(tx.held, kept)
 	}
-	kept.unusedReads, kept.hasUnknownFields = kept.unusedReads+1, hasUnknownFields
-	tx.hasUnknownFields = tx.hasUnknownFields || hasUnknownFields
+	kept.unusedReads++
 	tx.useIndexed(kept, by)
 	return kept.value.Addr().Interface().(*V)
 }

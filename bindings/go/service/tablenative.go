@@ -137,7 +137,6 @@ import (
 	"os"
 	"runtime"
 	"runtime/cgo"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -264,7 +263,6 @@ type Tx struct {
 	buffer   []byte   // for encoding rows
 	dropped  []string // for encoding rows: see Codec.Append
 	warnings string   // noted so far
-	rerun    *rerun   // nil in the run that takes effect
 	commandRows
 }
 
@@ -326,37 +324,26 @@ func flag(isSet bool) C.uint32_t {
 
 // The functions on rows require that the caller has called check.
 
-func responseOf(status C.raftcs_status_t) response { return response{isTrue: isOK(status)} }
-
 func (tx *Tx) has(table int, key []byte) bool {
-	return tx.perform(request{opHas, table, view(key)}, nil, func() response {
-		return responseOf(C.txn_get(tx.txn, C.uint32_t(table), view(key), 0).status)
-	}).isTrue
+	return isOK(C.txn_get(tx.txn, C.uint32_t(table), view(key), 0).status)
 }
 
 // get returns nil if there is no such row.
 func (tx *Tx) get(table int, key []byte) (row []byte, origin uint64) {
-	got := tx.perform(request{opGet, table, view(key)}, nil, func() response {
-		found := C.txn_get(tx.txn, C.uint32_t(table), view(key), 1)
-		if !isOK(found.status) {
-			return response{}
-		}
-		return response{data: bytesOf(found.row.value), number: uint64(found.row.origin)}
-	})
-	return got.data, got.number
+	found := C.txn_get(tx.txn, C.uint32_t(table), view(key), 1)
+	if !isOK(found.status) {
+		return nil, originUnknown
+	}
+	return bytesOf(found.row.value), uint64(found.row.origin)
 }
 
 func (tx *Tx) put(table int, key, row []byte, origin uint64) {
-	tx.perform(request{opWrite, table, view(key)}, row, func() response {
-		return responseOf(C.txn_put(tx.txn, C.uint32_t(table), view(key), view(row), C.uint64_t(origin)))
-	})
+	isOK(C.txn_put(tx.txn, C.uint32_t(table), view(key), view(row), C.uint64_t(origin)))
 	tx.writeCounts[table]++
 }
 
 func (tx *Tx) erase(table int, key []byte) bool {
-	existed := tx.perform(request{opWrite, table, view(key)}, nil, func() response {
-		return responseOf(C.txn_erase(tx.txn, C.uint32_t(table), view(key)))
-	}).isTrue
+	existed := isOK(C.txn_erase(tx.txn, C.uint32_t(table), view(key)))
 	if existed {
 		tx.writeCounts[table]++
 	}
@@ -364,60 +351,37 @@ func (tx *Tx) erase(table int, key []byte) bool {
 }
 
 func (tx *Tx) count(table int) int {
-	return int(tx.perform(request{opCount, table, ""}, nil, func() response {
-		found := C.txn_count(tx.txn, C.uint32_t(table))
-		isOK(found.status)
-		return response{number: uint64(found.count)}
-	}).number)
+	found := C.txn_count(tx.txn, C.uint32_t(table))
+	isOK(found.status)
+	return int(found.count)
 }
 
 func (tx *Tx) firstKey(table int, start []byte) []byte {
-	return tx.perform(request{opFirstKey, table, view(start)}, nil, func() response {
-		found := C.txn_first_key(tx.txn, C.uint32_t(table), view(start))
-		isOK(found.status)
-		return response{data: bytesOf(found.key)}
-	}).data
-}
-
-func fetchKey(bounds [3][]byte, reverse bool, after []byte) string {
-	key := strconv.AppendBool(make([]byte, 0, 64), reverse)
-	for _, part := range [][]byte{bounds[0], bounds[1], bounds[2], after} {
-		key = msgpack.AppendShortestText(key, view(part))
-	}
-	return view(key)
+	found := C.txn_first_key(tx.txn, C.uint32_t(table), view(start))
+	isOK(found.status)
+	return bytesOf(found.key)
 }
 
 func (tx *Tx) fetch(c *cursor, rowsMax int) rowBatch {
-	asked := request{opFetch, c.table, fetchKey(c.bounds, c.reverse, c.after)}
-	return batchOf(tx.perform(asked, nil, func() response {
-		return tx.fetchRange(c.table, c, rowsMax, new(uint64))
-	}))
-}
-
-// fetchRange reads a table or an index. Its caller records the step.
-func (tx *Tx) fetchRange(source int, c *cursor, rowsMax int, scan *uint64) response {
-	found := C.txn_fetch(tx.txn, C.uint32_t(source), view(c.bounds[0]), view(c.bounds[1]),
-		view(c.bounds[2]), flag(c.reverse), view(c.after), C.uint32_t(rowsMax), C.uint64_t(*scan))
-	*scan = uint64(found.batch.scan)
-	return fetched(found)
-}
-
-func (tx *Tx) fetchUnique(index int, value []byte) response {
-	return tx.perform(request{opGet, index, view(value)}, nil, func() response {
-		return fetched(C.txn_fetch_unique(tx.txn, C.uint32_t(index), view(value)))
-	})
-}
-
-func fetched(found C.found_t) response {
-	if !isOK(found.status) {
-		return response{isTrue: true}
+	source := c.table
+	if c.index != nil {
+		source = c.index.number()
 	}
-	return response{data: bytesOf(found.batch.values), number: uint64(found.batch.first_origin),
-		isTrue: found.batch.has_ended != 0}
+	found := C.txn_fetch(tx.txn, C.uint32_t(source), view(c.bounds[0]), view(c.bounds[1]),
+		view(c.bounds[2]), flag(c.reverse), view(c.after), C.uint32_t(rowsMax), C.uint64_t(c.scan))
+	c.scan = uint64(found.batch.scan)
+	return batchOf(found)
 }
 
-func batchOf(got response) rowBatch {
-	return rowBatch{values: msgpack.NewReader(got.data), firstOrigin: got.number, isLast: got.isTrue}
+func (tx *Tx) fetchUnique(index int, value []byte) rowBatch {
+	return batchOf(C.txn_fetch_unique(tx.txn, C.uint32_t(index), view(value)))
+}
+
+func batchOf(found C.found_t) rowBatch {
+	if !isOK(found.status) {
+		return rowBatch{isLast: true}
+	}
+	return rowBatch{msgpack.NewReader(bytesOf(found.batch.values)), found.batch.has_ended != 0}
 }
 
 // abort leaves the method. The call cannot commit, even if the method recovers from the panic.
@@ -428,26 +392,12 @@ func (tx *Tx) abort(err error) {
 
 func (tx *Tx) note(text string) { C.txn_note(tx.txn, text) }
 
-func (tx *Tx) reply(value []byte) {
-	tx.perform(request{operation: opReply}, value, func() response {
-		C.txn_reply(tx.txn, view(value))
-		return response{}
-	})
-}
+func (tx *Tx) reply(value []byte) { C.txn_reply(tx.txn, view(value)) }
 
-func (tx *Tx) refuse(r *Refused) {
-	code := msgpack.AppendInteger(nil, int64(r.Code))
-	tx.perform(request{operation: opRefuse, key: r.Text}, code, func() response {
-		C.txn_refuse(tx.txn, C.int64_t(r.Code), r.Text)
-		return response{}
-	})
-}
+func (tx *Tx) refuse(r *Refused) { C.txn_refuse(tx.txn, C.int64_t(r.Code), r.Text) }
 
 func (tx *Tx) setTimer(name string, clock C.int32_t, ms int64) {
-	txn := tx.check()
-	tx.perform(request{opTimer, 0, name}, msgpack.AppendInteger(nil, ms), func() response {
-		return responseOf(C.txn_set_timer(txn, name, clock, C.int64_t(ms)))
-	})
+	isOK(C.txn_set_timer(tx.check(), name, clock, C.int64_t(ms)))
 }
 
 // fail keeps an earlier reason.
@@ -475,12 +425,7 @@ func (tx *Tx) At(when time.Time, name string) {
 }
 
 // Cancel removes a timer, if it exists.
-func (tx *Tx) Cancel(name string) {
-	txn := tx.check()
-	tx.perform(request{opTimer, 0, name}, nil, func() response {
-		return responseOf(C.txn_cancel_timer(txn, name))
-	})
-}
+func (tx *Tx) Cancel(name string) { isOK(C.txn_cancel_timer(tx.check(), name)) }
 
 // Push sends values to a session when the command commits. It returns false and sends nothing if
 // that session has too many unacknowledged pushes.
@@ -490,7 +435,5 @@ func (tx *Tx) Push(session uint64, name string, items ...any) bool {
 	if err != nil {
 		tx.abort(err)
 	}
-	return tx.perform(request{opPush, 0, strconv.FormatUint(session, 10)}, payload, func() response {
-		return responseOf(C.txn_push(txn, C.uint64_t(session), view(payload)))
-	}).isTrue
+	return isOK(C.txn_push(txn, C.uint64_t(session), view(payload)))
 }

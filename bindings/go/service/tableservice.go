@@ -29,8 +29,9 @@ type TableService struct {
 	Doc string
 	// Timeout is the deadline of each command, query and hook: 2 seconds by default.
 	Timeout time.Duration
-	// PointersFollowPut declares that pointers from Get and Scan always mean the new row after Put,
-	// as in release 0.5. No method then runs again to check that, and a swap needs Table.Swap.
+	// PointersFollowPut makes pointers from Get and Scan always show the new row after Put, so a
+	// swap needs Table.Swap or copies. Without it, they keep the old row if the new one equals
+	// another row that the command has read, with a warning.
 	PointersFollowPut bool
 
 	OnTimer        func(tx *Tx, name string) error
@@ -148,9 +149,6 @@ func raftcsGoRunMethod(txn unsafe.Pointer) {
 	if !method.isQuery {
 		tx.watchRows()
 	}
-	if err == nil {
-		err = tx.checkPointers(method, arguments)
-	}
 	if err != nil {
 		tx.fail(err.Error())
 		tx.note(causesOf(err))
@@ -185,7 +183,7 @@ func (tx *Tx) run(method *tableMethod, arguments []byte) error {
 
 // warn notes each text once in a call.
 func (tx *Tx) warn(text string) {
-	if tx.rerun == nil && !strings.Contains(tx.warnings, text) {
+	if !strings.Contains(tx.warnings, text) {
 		tx.warnings += text
 		tx.note(text)
 	}

@@ -15,9 +15,10 @@ import (
 // Watch gives the current result of a query, and then each different one. Any goroutine may use
 // it. Concurrent calls of Next and Results take turns.
 type Watch[R any] struct {
-	method *method
-	query  *raftcs.LiveQuery
-	index  atomic.Uint64
+	method  *method
+	query   *raftcs.LiveQuery
+	index   atomic.Uint64
+	repeats bool
 
 	turn         chan struct{} // holds a token while a reader uses the fields below
 	unread, last *watchStep[R]
@@ -52,6 +53,12 @@ func (m Method[A, R]) UnreachableAfter(delay time.Duration) Method[A, R] {
 	return m
 }
 
+// Repeat returns the query with this option for Watch and WatchIn: see raftcs.LiveQueryOptions.
+func (m Method[A, R]) Repeat() Method[A, R] {
+	m.repeats = true
+	return m
+}
+
 // Watch watches a table service's query until ctx ends. Stale and the raftcs.Bounds of ctx apply
 // to the first result.
 func (m Method[A, R]) Watch(ctx context.Context, client *raftcs.Client, args A) (*Watch[R], error) {
@@ -60,11 +67,13 @@ func (m Method[A, R]) Watch(ctx context.Context, client *raftcs.Client, args A) 
 		return nil, err
 	}
 	query, err := client.WatchQuery(m.declared.declareIn(ctx), m.service, payload,
-		raftcs.LiveQueryOptions{Stale: m.isStale, UnreachableAfter: m.unreachableAfter})
+		raftcs.LiveQueryOptions{
+			Stale: m.isStale, UnreachableAfter: m.unreachableAfter, Repeat: m.repeats})
 	if err != nil {
 		return nil, err
 	}
-	return &Watch[R]{method: m.declared, query: query, turn: make(chan struct{}, 1)}, nil
+	return &Watch[R]{method: m.declared, query: query, repeats: m.repeats,
+		turn: make(chan struct{}, 1)}, nil
 }
 
 func (m Method[A, R]) encodeWatched(args A) ([]byte, error) {
@@ -162,7 +171,8 @@ func (w *Watch[R]) offerNewest(steps <-chan *watchStep[R], out chan<- WatchResul
 			if !isOpen {
 				return
 			}
-			if w.unread = next; next.repeats(w.last) { // the reader has skipped what came between
+			// A result can equal the last one if the reader has skipped what came between.
+			if w.unread = next; !w.repeats && next.equals(w.last) {
 				w.unread = nil
 			}
 		}
@@ -173,7 +183,7 @@ func (s *watchStep[R]) isInterruption() bool {
 	return errors.Is(s.Err, raftcs.TimedOut) || errors.Is(s.Err, raftcs.Cancelled)
 }
 
-func (s *watchStep[R]) repeats(last *watchStep[R]) bool {
+func (s *watchStep[R]) equals(last *watchStep[R]) bool {
 	return last != nil && last.reply != nil && s.reply != nil &&
 		s.reply.AppCode == last.reply.AppCode && bytes.Equal(s.reply.Data, last.reply.Data)
 }
@@ -183,6 +193,7 @@ type HarnessWatch[R any] struct {
 	method  *method
 	harness *Harness
 	payload []byte
+	repeats bool
 	state   uint64
 }
 
@@ -192,11 +203,11 @@ func (m Method[A, R]) WatchIn(h *Harness, args A) (*HarnessWatch[R], error) {
 	if err != nil {
 		return nil, err
 	}
-	return &HarnessWatch[R]{method: m.declared, harness: h, payload: payload}, nil
+	return &HarnessWatch[R]{method: m.declared, harness: h, payload: payload, repeats: m.repeats}, nil
 }
 
-// Next never waits. It fails with raftcs.TimedOut if the result has not changed.
+// Next never waits. It fails with raftcs.TimedOut if there is no new result.
 func (w *HarnessWatch[R]) Next() (R, error) {
-	reply, err := w.harness.watchNext(&w.state, w.payload)
+	reply, err := w.harness.watchNext(w.method, w.repeats, &w.state, w.payload)
 	return decodeReply[R](w.method, reply, err)
 }

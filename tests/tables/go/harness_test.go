@@ -255,6 +255,10 @@ func TestDeployment(t *testing.T) {
 		[]any{json.Number("9007199254740993")}})
 	olderClient := service.TableQuery[none, struct{ Text string }](first, "read", nil)
 	equal(t, must(olderClient.Run(h, none{})).Text, "kept")
+	byFormerName := service.TableQuery[none, struct{ Phrase *string }](first, "read", nil)
+	kept := "kept"
+	equal(t, must(byFormerName.Run(h, none{})).Phrase, &kept)
+	equal(t, must(must(byFormerName.WatchIn(h, none{})).Next()).Phrase, &kept)
 	h.Close()
 	equal(t, errors.Is(h.Advance(0), raftcs.Closed), true)
 }

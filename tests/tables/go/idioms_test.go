@@ -125,14 +125,9 @@ var idioms = map[string]func(t *testing.T){
 		})
 		f.holds("1:111")
 	},
-	// A pointer to a replaced row is ambiguous, so the method must copy the row.
+	// A pointer shows the new row after Put, so the method must copy the old one.
 	"keep_old_row": func(t *testing.T) {
 		f := newFixture(t, 10, 20)
-		f.fails("copy it before Put", func(tx tx) {
-			replaced := f.a.Get(tx, 1)
-			f.a.Put(tx, 1, 11)
-			f.b.Put(tx, 1, *replaced)
-		})
 		f.do(func(tx tx) {
 			replaced, deleted := *f.a.Get(tx, 1), f.a.Get(tx, 2)
 			f.a.Put(tx, 1, 11)
@@ -148,7 +143,7 @@ var idioms = map[string]func(t *testing.T){
 			f.a.Put(tx, 1, *second)
 			f.a.Put(tx, 2, *first)
 		})
-		f.logged("taken to mean that it exchanges rows")
+		f.logged("keep the old row")
 		f.fails("no such row", func(tx tx) { f.a.Swap(tx, 1, 3) })
 		f.holds("1:20 2:10")
 	},
@@ -286,7 +281,7 @@ var idioms = map[string]func(t *testing.T){
 		afterRollback(t, "2:{ann 2}", func(f *fixture[job], tx tx) {
 			f.a.Put(tx, 2, *f.a.Get(tx, 1))
 			f.a.Delete(tx, 1)
-		}).logged("Use Swap or Rename")
+		}).logged("by copying values")
 	},
 	"rollback_swap": func(t *testing.T) {
 		afterRollback(t, "1:{bob 2} 2:{ann 1}", func(f *fixture[job], tx tx) { f.a.Swap(tx, 1, 2) })
@@ -294,7 +289,7 @@ var idioms = map[string]func(t *testing.T){
 			first, second := f.a.Get(tx, 1), f.a.Get(tx, 2)
 			f.a.Put(tx, 1, *second)
 			f.a.Put(tx, 2, *first)
-		}).logged("Use Swap or Rename")
+		}).logged("Use Swap")
 	},
 	"rollback_new_row": func(t *testing.T) {
 		afterRollback(t, "1:{cy 0} 2:{bob 2}", func(f *fixture[job], tx tx) {

@@ -144,14 +144,14 @@ func TestIndexesSeeChangesBehindPointers(t *testing.T) {
 	}))
 }
 
-func TestARerunCanScanAnIndex(t *testing.T) {
+func TestPutDuringAScanOfAnIndex(t *testing.T) {
 	s, runs := secondJobs(), 0
 	run := scriptOf(t, s.TableService)
 	must(0, run(s.fill(50)))
 	must(0, run(func(tx tx) {
 		runs++
 		rows := s.byState.Scan(tx, service.Range{})
-		for id := 0; id < 20*runs && rows.Next(); id++ { // the rerun reads further
+		for id := 0; rows.Next(); id++ {
 			if equal(t, rows.Key, id); id < 10 {
 				changed := *rows.Row
 				changed.Urgent = true
@@ -159,7 +159,7 @@ func TestARerunCanScanAnIndex(t *testing.T) {
 			}
 		}
 	}))
-	equal(t, runs, 2)
+	equal(t, runs, 1)
 }
 
 func TestIndexValuesHaveTheirFormats(t *testing.T) {

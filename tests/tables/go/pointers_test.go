@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math/rand"
 	"testing"
-	"time"
 
 	"raftcs/service"
 )
@@ -21,7 +20,7 @@ func TestTransfersWithPut(t *testing.T) {
 		})
 	}
 	f.holds("1:0 2:30")
-	f.logged("taken to mean")
+	f.logged("as in a swap")
 }
 
 // Close balances make many of these look like swaps.
@@ -49,17 +48,30 @@ func TestTwoTransfersThatReadFirst(t *testing.T) {
 		}
 		f.holds(fmt.Sprintf("1:%d 2:%d 3:%d", cents[0], cents[1], cents[2]))
 	}
-	f.logged("taken to mean")
+	f.logged("as in a swap")
 }
 
-func TestArchivingAReplacedRowDoesNotChangeTheNewOne(t *testing.T) {
-	f := newFixture(t, stamped{Cents: 5, Stamp: 1})
-	f.fails("That decides a[key].stamp", func(tx tx) {
-		old := f.a.Get(tx, 1)
-		f.a.Put(tx, 1, stamped{old.Cents, 2})
-		old.Stamp = 3
-		f.b.Put(tx, 1, *old)
+func TestAnEqualRowWarns(t *testing.T) {
+	f := newFixture(t, 1, 2, 3)
+	f.do(func(tx tx) {
+		row, _ := f.a.Get(tx, 1), f.a.Get(tx, 2)
+		f.a.Put(tx, 1, *row+1)
+		equal(t, *row, 1)
 	})
+	f.logged("table 'a'", "keep the old row")
+	// Pointers follow in these swaps, because other commands that begin alike rely on that.
+	for _, prepare := range []func(tx, *int){
+		func(tx tx, _ *int) { f.a.Get(tx, 1) },
+		func(tx tx, second *int) { f.a.Put(tx, 2, *f.a.Get(tx, 2)+10); *second += 100 },
+	} {
+		f.do(func(tx tx) {
+			first, second := f.a.Get(tx, 1), f.a.Get(tx, 3)
+			prepare(tx, second)
+			f.a.Put(tx, 1, *second)
+			f.a.Put(tx, 3, *first)
+		})
+		f.logged("show the new row")
+	}
 }
 
 func TestPermutationsWithPut(t *testing.T) {
@@ -86,7 +98,7 @@ func TestPermutationsWithPut(t *testing.T) {
 		}
 		f.holds(fmt.Sprintf("1:%d 2:%d 3:%d 4:%d 5:%d", wanted...))
 	}
-	f.logged("taken to mean")
+	f.logged("as in a swap")
 }
 
 func TestChangesAfterPut(t *testing.T) {
@@ -106,81 +118,29 @@ func TestChangesAfterPut(t *testing.T) {
 		row.Marks["e"] = 1
 	})
 	f.holds("1:{abcd map[e:1]}")
-	f.logged("assigns to the new row")
 }
 
-type stamped struct {
-	Cents int
-	Stamp int64
-}
-
-func TestAnAmbiguousPointerFails(t *testing.T) {
-	f := newFixture(t, stamped{Cents: 20}, stamped{Cents: 10})
-	for part, use := range map[string]func(tx, *stamped){
-		"b[key].cents": func(tx tx, p *stamped) {
-			f.b.Put(tx, rand.Int(), stamped{p.Cents, rand.Int63()})
-		},
-		"b[key]":       func(tx tx, p *stamped) { f.b.Put(tx, p.Cents, stamped{}) },
-		"a[key].cents": func(tx tx, p *stamped) { f.a.Put(tx, 1, *p) },
-		"a[key].stamp": func(tx tx, p *stamped) { f.a.Get(tx, 1).Stamp = int64(p.Cents) },
-		"a push":       func(tx tx, p *stamped) { tx.Push(1, "paid", time.Now(), p.Cents) },
-	} {
-		for _, cents := range []int{5, 10} { // the latter looks like the start of a swap
-			f.fails("That decides "+part, func(tx tx) {
-				row, _ := f.a.Get(tx, 1), f.a.Get(tx, 2)
-				f.a.Put(tx, 1, stamped{Cents: cents})
-				use(tx, row)
-			})
-		}
-	}
-	f.fails("That decides a failure", func(tx tx) {
-		for row := f.a.Get(tx, 1); row.Cents > 0; {
-			f.a.Put(tx, 1, stamped{Cents: row.Cents - 1})
+func TestPointersShowTheNewRowInOneRun(t *testing.T) {
+	f, runs := newFixture(t, 1, 2, 3), 0
+	f.do(func(tx tx) {
+		runs++
+		for rows := f.a.Scan(tx, service.Range{}); rows.Next(); {
+			f.a.Put(tx, rows.Key, *rows.Row+1)
+			f.b.Put(tx, rows.Key, *rows.Row)
 		}
 	})
-	f.holds("1:{20 0} 2:{10 0}")
+	equal(t, runs, 1)
+	f.holds("1:2 2:3 3:4 1:2 2:3 3:4")
 }
 
 func TestAServiceCanDeclareThatPointersFollowPut(t *testing.T) {
-	type args struct{ Cents int }
-	for _, follows := range []bool{false, true} {
-		s := newScript()
-		s.PointersFollowPut = follows
-		pay := service.TableCommand(s.TableService, "pay", func(tx tx, a args) (int, error) {
-			row := s.prices.Get(tx, "1.0")
-			if s.prices.Put(tx, "1.00", *row-a.Cents); *row < 0 {
-				return 0, service.Refuse(1, "no funds")
-			}
-			return *row, nil
-		})
-		s.open(t).do(func(tx tx) { s.prices.Put(tx, "1", 10) })
-		left, err := pay.Run(s.harness, args{3})
-		_, refusal := pay.Run(s.harness, args{30})
-		if follows {
-			equal(t, []any{left, err, refusal}, []any{7, nil, service.Refuse(1, "no funds")})
-		} else {
-			failed(t, err, "That decides the result")
-			failed(t, refusal, "That decides a refusal")
-		}
-	}
-}
-
-func TestARandomMethodTakesEffectOnce(t *testing.T) {
-	f, runs := newFixture(t, stamped{}, stamped{}), 0
-	for i := 0; i < 200; i++ {
-		f.do(func(tx tx) {
-			runs++
-			for key, cents := range map[int]int{1: 1, 2: 2} {
-				f.a.Put(tx, key, stamped{f.a.Get(tx, key).Cents + cents, time.Now().UnixNano()})
-			}
-			f.b.Put(tx, runs, stamped{Cents: runs % 2})
-			f.b.Get(tx, runs).Stamp = rand.Int63n(2)
-			tx.Push(1, "done")
-		})
-		equal(t, len(f.harness.Pushes()), 1)
-	}
-	f.do(func(tx tx) { equal(t, []int{f.a.Get(tx, 2).Cents, f.b.Len(tx)}, []int{400, 200}) })
-	f.logged("a[key].stamp", "cannot be checked")
+	f := newFixture(t, 1, 2)
+	f.PointersFollowPut = true
+	f.do(func(tx tx) {
+		row := f.a.Get(tx, 1)
+		f.a.Put(tx, 1, *f.a.Get(tx, 2))
+		equal(t, *row, 2)
+	})
 }
 
 func TestAChangeAfterTheCommandWarns(t *testing.T) {

@@ -222,28 +222,18 @@ func (m *model) runCommand(tx tx) {
 	m.scan(tx, 0, modelKeys, 0)
 	equal(m.T, m.a.Len(tx), len(m.rows))
 	for _, pair := range m.held {
-		if m.PointersFollowPut {
-			equal(m.T, pair[0], pair[1])
-		}
+		equal(m.T, pair[0], pair[1])
 	}
 }
 
 func TestRandomProgramsMatchAMap(t *testing.T) {
 	for seed := int64(0); seed < 20; seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			m := &model{fixture: newFixture[[]int](t)}
+			m := &model{fixture: newFixture[[]int](t), rows: map[int]*[]int{}}
 			m.PointersFollowPut = seed%2 == 0
 			for i := int64(0); i < 15 && !t.Failed(); i++ {
-				before, serial := m.rows, m.serial
-				m.do(func(tx tx) { // a rerun must match the map too
-					m.random, m.serial = rand.New(rand.NewSource(seed*100+i)), serial
-					m.rows = map[int]*[]int{}
-					for key, row := range before {
-						copied := append([]int{}, *row...)
-						m.rows[key] = &copied
-					}
-					m.runCommand(tx)
-				})
+				m.random = rand.New(rand.NewSource(seed*100 + i))
+				m.do(m.runCommand)
 			}
 		})
 	}

@@ -30,6 +30,27 @@ func TestWatchesInAHarness(t *testing.T) {
 	equal(t, statusOf(w.Next()), raftcs.TimedOut)
 	must(s.put.Run(h, jobPut{ID: 7, Name: "a"}))
 	equal(t, must(w.Next()), 7)
+
+	repeating := must(s.find.Repeat().WatchIn(h, jobName{"a"}))
+	for due := 1; due < 4; due++ {
+		must(s.put.Run(h, jobPut{ID: 7, Name: "a", Due: due}))
+		equal(t, must(repeating.Next()), 7)
+		equal(t, statusOf(repeating.Next()), raftcs.TimedOut)
+		equal(t, statusOf(w.Next()), raftcs.TimedOut)
+	}
+}
+
+func TestAWatchRepeatsAnEqualResult(t *testing.T) {
+	s := secondJobs()
+	client := startNode(t, nil, s.TableService).Client()
+	ctx, stop := context.WithTimeout(ctx, time.Minute)
+	defer stop()
+	must(s.put.Call(ctx, client, jobPut{ID: 7, Name: "a"}))
+	results := must(s.find.Repeat().Watch(ctx, client, jobName{"a"})).Results(ctx)
+	for due := 1; due < 4; due++ {
+		equal(t, (<-results).Value, 7)
+		must(s.put.Call(ctx, client, jobPut{ID: 7, Name: "a", Due: due}))
+	}
 }
 
 func TestAnInterruptedWatchLosesNothing(t *testing.T) {

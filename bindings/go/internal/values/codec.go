@@ -4,7 +4,6 @@ package values
 
 import (
 	"reflect"
-	"strconv"
 	"unicode/utf8"
 
 	"raftcs/internal/msgpack"
@@ -114,27 +113,4 @@ func (c *Codec) Read(in *msgpack.Reader, out reflect.Value) error {
 		}
 	}
 	return in.Err()
-}
-
-// Walk visits the scalars of a parsed value and the lengths of its containers, with paths such as
-// "row.address.city". The items of a slice or map share a path. The zero Codec walks any value.
-func (c *Codec) Walk(path string, parsed any, visit func(path string, content []byte)) {
-	switch items := parsed.(type) {
-	case Pairs:
-		(&Codec{kind: reflect.Slice, item: c}).Walk(path, []any(items), visit)
-	case []any:
-		visit(path, msgpack.AppendShortest(nil, msgpack.Array, len(items)))
-		for i, item := range items {
-			switch c.kind {
-			case reflect.Struct:
-				c.fields[i].Walk(path+"."+c.fields[i].name, item, visit)
-			case reflect.Slice:
-				c.item.Walk(path, item, visit)
-			default:
-				c.Walk(path+"["+strconv.Itoa(i)+"]", item, visit)
-			}
-		}
-	default:
-		visit(path, msgpack.Append(nil, parsed))
-	}
 }

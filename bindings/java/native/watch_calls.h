@@ -1,12 +1,13 @@
 // watch_calls.h: the part of raftcs_java.c for live queries, of clients and of harnesses.
 #include "raftcs_watch.h"
 
-// Release 0.5 lacks these functions.
-#define WATCH_FUNCTIONS(X)    \
-  X(raftcs_client_watch)      \
-  X(raftcs_client_watch_next) \
-  X(raftcs_client_unwatch)    \
-  X(raftcs_harness_watch_next)
+// Release 0.5 lacks these functions, and 0.6 lacks the last one.
+#define WATCH_FUNCTIONS(X)     \
+  X(raftcs_client_watch)       \
+  X(raftcs_client_watch_next)  \
+  X(raftcs_client_unwatch)     \
+  X(raftcs_harness_watch_next) \
+  X(raftcs_harness_set_call_options)
 
 static struct {
 #define X(name) __typeof__(&name) name;
@@ -22,12 +23,14 @@ static void load_watches(void* library) {
 
 // Returns the watch's number, or a status. `declaration` may be null.
 NATIVE(jlong, watch, jlong client, jbyteArray service, jbyteArray payload, jlong timeout_ms,
-       jboolean is_stale, jlong max_age_ms, jlong min_index, jbyteArray declaration) {
+       jboolean is_stale, jlong max_age_ms, jlong min_index, jbyteArray declaration,
+       jboolean repeats) {
   if (watch_api.raftcs_client_watch == NULL) return RAFTCS_ERR_UNSUPPORTED;
   const bytes_t name = open_bytes(env, service), query = open_bytes(env, payload);
   const bytes_t method = open_bytes(env, declaration);
   const raftcs_call_options_t options = {
       .struct_size = sizeof options,
+      .flags = repeats ? RAFTCS_CALL_REPEAT : 0,
       .timeout_ms = timeout_ms,
       .consistency = is_stale ? RAFTCS_STALE : RAFTCS_LINEARIZABLE,
       .max_age_ms = max_age_ms,
@@ -56,6 +59,22 @@ NATIVE(jlong, watchNext, jlong client, jlong watch, jlong tag, jlong timeout_ms)
 
 NATIVE(jint, unwatch, jlong client, jlong watch) {
   return watch_api.raftcs_client_unwatch(HANDLE(client), (uint64_t)watch);
+}
+
+// For the harness's next call or step. An older library runs the call without adapting it.
+SERVER(void, setCallOptions, jlong harness, jbyteArray declaration, jboolean repeats) {
+  if (watch_api.raftcs_harness_set_call_options == NULL) {
+    if (repeats)
+      throw_failure(env, declaring, RAFTCS_ERR_UNSUPPORTED, RAFTCS_OUTCOME_NONE,
+                    "withRepeat needs a libraftcs after release 0.6: upgrade the library");
+    return;
+  }
+  const bytes_t method = open_bytes(env, declaration);
+  if (method.data == NULL) return;
+  const raftcs_status_t status = watch_api.raftcs_harness_set_call_options(
+      HANDLE(harness), text_of(&method), repeats ? RAFTCS_CALL_REPEAT : 0);
+  close_bytes(env, &method);
+  if (status != RAFTCS_OK) throw_failure(env, declaring, status, RAFTCS_OUTCOME_NONE, "");
 }
 
 // `numbers` holds the watch's state, which a failure changes too, and then gets the reply's code.

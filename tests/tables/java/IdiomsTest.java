@@ -163,20 +163,17 @@ final class IdiomsTest {
         }).run(c -> Tests.equal(Map.of(0, new Job("j0")), c.open));
     }
 
+    /** A field must be final. Nothing can tell whether its object is a constant or state. */
     static void service_state() {
-        class Counter {
+        class Counter extends Jobs {
             long count;
         }
-        class Code extends Jobs {
-            static final List<String> NAMES = List.of("constant");
-            static final int[] RATES = {1, 2};
-            static final AtomicLong LAST = new AtomicLong();
-            final Random random = new Random();
-            final Map<String, Long> index = new HashMap<>();
-            final long[] sum = {0};
-            final Counter counter = new Counter();
+        class Cached extends Jobs {
+            static final AtomicLong HITS = new AtomicLong();
+            final Map<String, Long> rates = new HashMap<>();
         }
-        new Rig<>(Code::new).hasWarned("'LAST'", "'index'", "'sum'", "'counter'");
+        Tests.fails(IllegalArgumentException.class, () -> new Rig<>(Counter::new));
+        new Rig<>(Cached::new).hasWarned();
     }
 
     /** A record has no fields but its components, so only a collection can hide one. */
@@ -296,7 +293,6 @@ final class IdiomsTest {
             }
         }
         JavaIdioms.testAll();
-        CompiledCode.testAll();
         RandomPrograms.testAll();
         Tests.end();
     }

@@ -4,7 +4,6 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.*;
-import java.util.function.Supplier;
 import org.raftcs.Outcome;
 import org.raftcs.RaftcsException;
 import org.raftcs.Status;
@@ -120,11 +119,6 @@ final class IndexCases {
         Tests.isTrue(why.contains("no field 'when'"), why);
     }
 
-    private static void isRefused(String reason, Supplier<Rig.Code> code) {
-        var why = Tests.fails(IllegalArgumentException.class, () -> new Rig<>(code)).getMessage();
-        Tests.isTrue(why.contains(reason), why);
-    }
-
     private static void derivedFields() throws Exception {
         record Cart(String name, List<Order> items, int size, byte[] tag, String shop, String city,
                 @Length(4) byte[] hash) {
@@ -147,53 +141,33 @@ final class IndexCases {
 
             Carts(String... fields) { byField = carts.index(fields); }
         }
-        isRefused("'byField' cannot have the field 'tag'", () -> new Carts("tag"));
-        for (String field : List.of("size", "shop", "city", "hour", "$key", "$key.0")) {
-            isRefused("cannot have the field", () -> new Carts(field));
-        }
-        var cart = new Cart("a", List.of(), 0, hash(1), "", "", hash(1));
-        new Rig<>(() -> new Carts("name", "hash")).run(c -> c.carts.set(new Slot(1), cart))
-                .run(c -> Tests.equal(1L, c.byField.scan().prefix("a").stream().count()));
+        var cart = new Cart("a", List.of(), 9, hash(256), " b", "Bombay", hash(1));
+        new Rig<>(() -> new Carts("name", "size", "tag", "shop", "city", "hash", "hour"))
+                .run(c -> c.carts.set(new Slot(25), cart))
+                .run(c -> Tests.equal(1L, c.byField.scan()
+                        .prefix("a", 0, hash(1), " b", "Mumbai", hash(1), 1).stream().count()))
+                .fails("indexed field", c -> c.carts.get(new Slot(1)).items.add(order(1, null)));
     }
 
     private static String modern(String city) { return city.replace("Bombay", "Mumbai"); }
 
-    private static void unprovenAssignments() throws Exception {
-        record Stop(String city, String name) {
-            Stop(String city, String name) {
-                this.city = modern(city);
-                this.name = Objects.requireNonNull(name, "name");
-            }
+    private static void assignedField() throws Exception {
+        record Plain(String city) {}
+        record Stop(String city) {
+            Stop { city = modern(city); }
         }
-        record Trip(long id, String city, String via, int delay, int gate, int seat, int price,
-                String shop, String alias, Stop stop, byte[] hash) {
-            Trip {
-                city = modern(city);
-                via = via.equals("Bombay") ? "Mumbai" : via;
-                if (delay == 999) { delay = 0; }
-                if (gate == 13) { gate++; }
-                if (seat == 13) { seat += 1000; }
-                price %= 100_000;
-                hash = Objects.requireNonNull(hash).clone();
-            }
-
-            public long id() { return id; }
-            public String shop() { return modern(shop); }
-            public String alias() { return alias.equals("Bombay") ? city : alias; }
-            public byte[] hash() { return hash.clone(); }
+        class Old extends Rig.Code {
+            final Table<Integer, Plain> stops = new Table<>();
         }
-        class Trips extends Rig.Code {
-            final Table<Integer, Trip> trips = new Table<>();
-            final Table.Index<Integer, Trip> byField;
-
-            Trips(String... fields) { byField = trips.index(fields); }
+        class Indexed extends Rig.Code {
+            final Table<Integer, Stop> stops = new Table<>();
+            final Table.UniqueIndex<Integer, Stop> byCity = stops.uniqueIndex("city");
         }
-        for (String field : List.of("city", "via", "delay", "gate", "seat", "price", "stop.city")) {
-            isRefused("without assigning it", () -> new Trips(field));
-        }
-        isRefused("its accessor", () -> new Trips("shop"));
-        isRefused("its accessor", () -> new Trips("alias"));
-        new Rig<>(() -> new Trips("id", "stop.name", "hash")).hasWarned();
+        new Rig<>(Old::new)
+                .run(c -> c.stops.putAll(Map.of(1, new Plain("Rome"), 2, new Plain("Bombay"))))
+                .deploy(Indexed::new)
+                .run(c -> Tests.equal(1, c.byCity.get("Rome").getKey()))
+                .fails("index 'byCity'", c -> c.stops.get(2));
     }
 
     private static void changedByReading() throws Exception {
@@ -250,7 +224,7 @@ final class IndexCases {
         Tests.test("an index's iterator allows writes", IndexCases::iterators);
         Tests.test("mistakes with indexes are explained", IndexCases::mistakes);
         Tests.test("a constructor derives an indexed field", IndexCases::derivedFields);
-        Tests.test("code may change an indexed field", IndexCases::unprovenAssignments);
+        Tests.test("a constructor assigns an indexed field", IndexCases::assignedField);
         Tests.test("a row that differs from its index is unreadable", IndexCases::changedByReading);
         Tests.test("many indexed arrays change in place", IndexCases::manyRows);
         Tests.test("random programs with indexes", IndexPrograms::testAll);

@@ -224,7 +224,12 @@ final class JavaIdioms {
             final Table<Priority, String> jobs = new Table<>();
             final Table<Bid, String> bids = new Table<>();
         }
-        new Rig<>(Code::new).hasWarned("'jobs' is ordered by the names", "not by compareTo");
+        new Rig<>(Code::new).run(c -> {
+            c.jobs.putAll(Map.of(Priority.LOW, "low", Priority.HIGH, "high"));
+            Tests.equal(List.of("high", "low"), List.copyOf(c.jobs.values()));
+            c.bids.putAll(Map.of(new Bid(1), "low", new Bid(2), "high"));
+            Tests.equal(List.of("low", "high"), List.copyOf(c.bids.values()));
+        });
         new Rig<>(Rows::new)
                 .run(c -> c.decimals.set(new BigDecimal("1.50"), new BigDecimal("1E+2")))
                 .run(c -> c.decimals.keySet().remove(new BigDecimal("1.50")))
@@ -297,7 +302,29 @@ final class JavaIdioms {
                 .hasWarned("holds this deployment: the key of table 'lines'");
     }
 
+    private static void olderClient() throws Exception {
+        interface Older {
+            @Query Versions.Older.Item first();
+        }
+        @Service("org.test.shelf")
+        interface Newer {
+            @Query Versions.Newer.Item first();
+        }
+        Optional<String> ann = Optional.of("ann");
+        class Code extends TableService implements Newer {
+            final Table<Integer, String> unused = new Table<>();
+
+            public Versions.Newer.Item first() { return new Versions.Newer.Item(ann, 7); }
+        }
+        try (Harness harness = new Harness(ServiceType.ofTables(Newer.class, Code::new))) {
+            Older older = harness.proxy(Older.class);
+            Tests.equal(ann, older.first().owner());
+            Tests.equal(ann, Services.watch(older, Older::first).next().owner());
+        }
+    }
+
     static void testAll() {
+        Tests.test("a harness adapts an older client", JavaIdioms::olderClient);
         Tests.test("reordering the fields of a key is a hazard", JavaIdioms::reorderedKey);
         Tests.test("next() returns the row that hasNext() found", JavaIdioms::promisedRow);
         Tests.test("an annotated default method is a transaction", JavaIdioms::defaultMethods);
@@ -308,7 +335,7 @@ final class JavaIdioms {
         Tests.test("a client sends a set with any comparator", JavaIdioms::incomparableArgument);
         Tests.test("a renamed table skips unreadable rows", JavaIdioms::tableOptions);
         Tests.test("stricter code reads older rows", JavaIdioms::olderRows);
-        Tests.test("keys behave as in a TreeMap, or warn", JavaIdioms::keys);
+        Tests.test("keys are ordered by their stored values", JavaIdioms::keys);
         Tests.test("using a table after the call is logged", JavaIdioms::lateWork);
     }
 }

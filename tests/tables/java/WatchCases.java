@@ -71,6 +71,16 @@ final class WatchCases {
         Tests.equal(false, watch.iterator().hasNext());
     }
 
+    private static void repeats(Gauge plain) throws Exception {
+        Gauge gauge = Services.withMinIndex(Services.withRepeat(plain), 0);
+        try (Client.Watch<Long> watch = Services.watch(gauge, g -> g.get(0L))) {
+            for (long value = 1; value < 4; value++) {
+                gauge.set(value);
+                Tests.equal(0L, watch.next(Duration.ofMinutes(1)));
+            }
+        }
+    }
+
     private static void functions(Gauge gauge) throws Exception {
         gauge.set(4);
         Tests.equal("is 8", Services.watch(gauge, g -> "is " + g.get(2L)).next());
@@ -117,6 +127,7 @@ final class WatchCases {
         Harness harness = new Harness(TYPE);
         Gauge gauge = harness.proxy(Gauge.class);
         Tests.test("a watch continues after errors", () -> results(gauge));
+        Tests.test("a watch can repeat an equal result", () -> repeats(gauge));
         Tests.test("a watch's function calls one query", () -> functions(gauge));
         Tests.test("a cancelled wait loses no result", WatchCases::lateResults);
         Tests.test("a harness never blocks, and ends its watches", () -> {
@@ -178,6 +189,7 @@ final class WatchCases {
     static void testInNode(Server node) {
         Gauge gauge = Services.proxy(node.client(), Gauge.class);
         Tests.test("a watch continues after errors", () -> results(gauge));
+        Tests.test("a watch can repeat an equal result", () -> repeats(gauge));
         Tests.test("a call returns its log index", () -> logIndexes(gauge));
         Tests.test("watches leave room for calls", () -> limits(node.clientOptions()));
         Tests.test("a watch outlives its session", () -> expiry(node));

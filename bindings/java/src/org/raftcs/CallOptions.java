@@ -7,7 +7,7 @@ import org.raftcs.internal.Native;
 public final class CallOptions {
     /** The defaults, which come from the client's settings. */
     public static final CallOptions DEFAULTS =
-            new CallOptions(0, false, 0, 0, true, null, null, null);
+            new CallOptions(0, false, 0, 0, true, null, null, null, false);
 
     private static final long FOR_EVER = -1;
 
@@ -19,6 +19,7 @@ public final class CallOptions {
     private final String name; // null: none
     private final byte[] same; // null: the whole command
     private final byte[] declaration; // for C; null: none
+    private final boolean repeats;
 
     private CallOptions(
             long timeoutMs,
@@ -28,7 +29,8 @@ public final class CallOptions {
             boolean mayWait,
             String name,
             byte[] same,
-            byte[] declaration) {
+            byte[] declaration,
+            boolean repeats) {
         this.timeoutMs = timeoutMs;
         this.isStale = isStale;
         this.maxAgeMs = maxAgeMs;
@@ -37,6 +39,7 @@ public final class CallOptions {
         this.name = name;
         this.same = same;
         this.declaration = declaration;
+        this.repeats = repeats;
     }
 
     /**
@@ -46,25 +49,26 @@ public final class CallOptions {
     public CallOptions withTimeout(Duration timeout) {
         return new CallOptions(
                 milliseconds(timeout), isStale, maxAgeMs, minIndex, mayWait, name, same,
-                declaration);
+                declaration, repeats);
     }
 
     /** Waits until the reply arrives or the client is closed. */
     public CallOptions withoutTimeout() {
         return new CallOptions(
-                FOR_EVER, isStale, maxAgeMs, minIndex, mayWait, name, same, declaration);
+                FOR_EVER, isStale, maxAgeMs, minIndex, mayWait, name, same, declaration, repeats);
     }
 
     /** Lets any server answer queries from its local state, which may lag. */
     public CallOptions withStaleReads() {
         return new CallOptions(
-                timeoutMs, true, maxAgeMs, minIndex, mayWait, name, same, declaration);
+                timeoutMs, true, maxAgeMs, minIndex, mayWait, name, same, declaration, repeats);
     }
 
     /** Allows queries that are not linearizable, if the state is no older than this. */
     public CallOptions withMaxAge(Duration age) {
         return new CallOptions(
-                timeoutMs, isStale, milliseconds(age), minIndex, mayWait, name, same, declaration);
+                timeoutMs, isStale, milliseconds(age), minIndex, mayWait, name, same, declaration,
+                repeats);
     }
 
     /**
@@ -73,7 +77,7 @@ public final class CallOptions {
      */
     public CallOptions withMinIndex(long index) {
         return new CallOptions(
-                timeoutMs, isStale, maxAgeMs, index, mayWait, name, same, declaration);
+                timeoutMs, isStale, maxAgeMs, index, mayWait, name, same, declaration, repeats);
     }
 
     /**
@@ -82,7 +86,7 @@ public final class CallOptions {
      */
     public CallOptions withoutWaiting() {
         return new CallOptions(
-                timeoutMs, isStale, maxAgeMs, minIndex, false, name, same, declaration);
+                timeoutMs, isStale, maxAgeMs, minIndex, false, name, same, declaration, repeats);
     }
 
     /**
@@ -92,7 +96,8 @@ public final class CallOptions {
      */
     public CallOptions withName(String commandName) {
         return new CallOptions(
-                timeoutMs, isStale, maxAgeMs, minIndex, mayWait, commandName, same, declaration);
+                timeoutMs, isStale, maxAgeMs, minIndex, mayWait, commandName, same, declaration,
+                repeats);
     }
 
     /**
@@ -102,7 +107,7 @@ public final class CallOptions {
     public CallOptions withSame(byte[] content) {
         return new CallOptions(
                 timeoutMs, isStale, maxAgeMs, minIndex, mayWait, name, content.clone(),
-                declaration);
+                declaration, repeats);
     }
 
     /**
@@ -111,7 +116,17 @@ public final class CallOptions {
      */
     public CallOptions withDeclaration(String method) {
         byte[] text = Native.text(method.replace('\0', ' '));
-        return new CallOptions(timeoutMs, isStale, maxAgeMs, minIndex, mayWait, name, same, text);
+        return new CallOptions(
+                timeoutMs, isStale, maxAgeMs, minIndex, mayWait, name, same, text, repeats);
+    }
+
+    /**
+     * Makes a watch also deliver an equal result after a write to what its query has read. It may
+     * then repeat a result without a write too.
+     */
+    public CallOptions withRepeat() {
+        return new CallOptions(
+                timeoutMs, isStale, maxAgeMs, minIndex, mayWait, name, same, declaration, true);
     }
 
     /** Derives the idempotency key for one of a call's commands; {@code part} starts at 1. */
@@ -131,7 +146,7 @@ public final class CallOptions {
 
     CallOptions linearizable() {
         return new CallOptions(
-                timeoutMs, false, 0, 0, mayWait, name, same, declaration);
+                timeoutMs, false, 0, 0, mayWait, name, same, declaration, repeats);
     }
 
     long timeoutMs() {
@@ -148,6 +163,10 @@ public final class CallOptions {
 
     byte[] declaration() {
         return declaration;
+    }
+
+    boolean repeats() {
+        return repeats;
     }
 
     boolean mayWait() {

@@ -28,10 +28,11 @@ final class WatchSteps implements LiveQuery.Steps {
         mayWait = with.mayWait();
         number = client.link().use(handle -> Native.watch(
                 handle, service, query, with.timeoutMs(), with.isStale(), with.maxAgeMs(),
-                with.minIndex(), with.declaration()));
+                with.minIndex(), with.declaration(), with.repeats()));
         if (number == Status.UNSUPPORTED.code()) {
-            throw RaftcsException.of(Status.UNSUPPORTED, Outcome.NOT_APPLIED,
-                    "live queries need a libraftcs after release 0.5: upgrade the library");
+            throw RaftcsException.of(Status.UNSUPPORTED, Outcome.NOT_APPLIED, with.repeats()
+                    ? "withRepeat needs a libraftcs after release 0.6: upgrade the library"
+                    : "live queries need a libraftcs after release 0.5: upgrade the library");
         } else if (number < 0) {
             throw RaftcsException.refusal(Status.of((int) number));
         }

@@ -92,7 +92,8 @@ public final class Native {
             boolean isStale,
             long maxAgeMs,
             long minIndex,
-            byte[] declaration);
+            byte[] declaration,
+            boolean repeats);
 
     public static native long watchNext(long client, long watch, long tag, long timeoutMs);
 

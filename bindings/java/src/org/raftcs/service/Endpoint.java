@@ -11,6 +11,8 @@ interface Endpoint {
 
     <R> Client.Watch<R> watch(byte[] call, long minIndex, Function<Reply, R> read);
 
+    Endpoint withRepeat();
+
     /** A service of a cluster. */
     record OfClient(Client client, String service, CallOptions options) implements Endpoint {
         @Override
@@ -23,6 +25,11 @@ interface Endpoint {
         @Override
         public <R> Client.Watch<R> watch(byte[] call, long minIndex, Function<Reply, R> read) {
             return client.watch(service, call, with(minIndex), read);
+        }
+
+        @Override
+        public Endpoint withRepeat() {
+            return new OfClient(client, service, options.withRepeat());
         }
 
         private CallOptions with(long minIndex) {

@@ -113,15 +113,32 @@ public final class Harness implements AutoCloseable {
      * fail at once with TIMED_OUT; only {@code nextAsync()} waits for a change.
      */
     public <T> T proxy(Class<T> api) {
-        return ServiceProxy.create(api, declaration -> new Calls());
+        return ServiceProxy.create(
+                api, declaration -> new Calls(Native.text(declaration.replace('\0', ' ')), false));
     }
 
     private final class Calls implements Endpoint {
+        private final byte[] declaration;
+        private final boolean repeats;
+
+        Calls(byte[] declaration, boolean repeats) {
+            this.declaration = declaration;
+            this.repeats = repeats;
+        }
+
+        @Override
+        public Endpoint withRepeat() {
+            return new Calls(declaration, true);
+        }
+
         @Override
         public Reply send(boolean isCommand, byte[] payload, long minIndex) {
             long[] appCode = new long[1];
             byte[][] data = new byte[1][];
-            LongConsumer call = h -> data[0] = ServerNative.call(h, !isCommand, payload, appCode);
+            LongConsumer call = harness -> {
+                ServerNative.setCallOptions(harness, declaration, false);
+                data[0] = ServerNative.call(harness, !isCommand, payload, appCode);
+            };
             if (isCommand) {
                 change(call);
             } else {
@@ -138,7 +155,10 @@ public final class Harness implements AutoCloseable {
 
         private Reply nextResult(byte[] payload, long[] stateAndCode) {
             byte[][] data = new byte[1][];
-            withHandle(h -> data[0] = ServerNative.watchNext(h, payload, stateAndCode));
+            withHandle(harness -> {
+                ServerNative.setCallOptions(harness, declaration, repeats);
+                data[0] = ServerNative.watchNext(harness, payload, stateAndCode);
+            });
             return new Reply(data[0], (int) stateAndCode[1], 0);
         }
     }

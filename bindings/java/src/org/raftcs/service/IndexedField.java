@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.function.UnaryOperator;
 
 /** A value in a key or row that an index covers: the members that lead to it, and its class. */
 record IndexedField(List<Shape.Member> path, Class<?> type) {
@@ -54,15 +55,20 @@ record IndexedField(List<Shape.Member> path, Class<?> type) {
         return value;
     }
 
-    /** As {@link #valueIn} for a parsed row, without running a constructor. */
-    Object storedIn(Object parsed) {
-        Object value = parsed;
-        for (Shape.Member member : path) {
-            int position = Shape.membersOf(member.field().getDeclaringClass()).indexOf(member);
-            value = value == null ? null : ((List<?>) value).get(position);
-        }
-        value = value == null ? null : Decoder.BY_POSITION.value(Shape.of(type), value);
-        return value instanceof byte[] bytes ? bytes.clone() : value;
+    /** Returns {@link #valueIn} for parsed rows, which runs no constructor. */
+    UnaryOperator<Object> storedReader() {
+        Shape shape = Shape.of(type);
+        int[] positions = path.stream()
+                .mapToInt(each -> Shape.membersOf(each.field().getDeclaringClass()).indexOf(each))
+                .toArray();
+        return parsed -> {
+            Object value = parsed;
+            for (int position : positions) {
+                value = value == null ? null : ((List<?>) value).get(position);
+            }
+            value = value == null ? null : Decoder.BY_POSITION.value(shape, value);
+            return value instanceof byte[] bytes ? bytes.clone() : value;
+        };
     }
 
     /** Whether two values are equal in an index. */

@@ -153,6 +153,8 @@ final class ServerNative {
 
     static native void advance(long harness, long ms);
 
+    static native void setCallOptions(long harness, byte[] declaration, boolean repeats);
+
     static native byte[] call(long harness, boolean isQuery, byte[] payload, long[] out);
 
     static native byte[] watchNext(long harness, byte[] payload, long[] numbers);

@@ -26,6 +26,7 @@ final class ServiceProxy<T> implements InvocationHandler {
     private final Endpoint undeclared;
     private final Set<String> offered;
     private final long minIndex;
+    private final boolean repeats;
     private final LongConsumer onLogIndex;
 
     private ServiceProxy(Class<T> api, Function<String, Endpoint> endpointFor) {
@@ -38,17 +39,20 @@ final class ServiceProxy<T> implements InvocationHandler {
         undeclared = endpointFor.apply("");
         offered = ConcurrentHashMap.newKeySet();
         minIndex = 0;
+        repeats = false;
         onLogIndex = index -> {};
     }
 
     /** A program may derive a proxy for each call, so this does not inspect the interface again. */
-    private ServiceProxy(ServiceProxy<T> base, long minIndex, LongConsumer onLogIndex) {
+    private ServiceProxy(
+            ServiceProxy<T> base, long minIndex, boolean repeats, LongConsumer onLogIndex) {
         api = base.api;
         operations = base.operations;
         endpoints = base.endpoints;
         undeclared = base.undeclared;
         offered = base.offered;
         this.minIndex = minIndex;
+        this.repeats = repeats;
         this.onLogIndex = onLogIndex;
     }
 
@@ -88,16 +92,22 @@ final class ServiceProxy<T> implements InvocationHandler {
     }
 
     T withMinIndex(long index) {
-        return newProxy(new ServiceProxy<>(this, index, onLogIndex));
+        return newProxy(new ServiceProxy<>(this, index, repeats, onLogIndex));
+    }
+
+    T withRepeat() {
+        return newProxy(new ServiceProxy<>(this, minIndex, true, onLogIndex));
     }
 
     T reportingLogIndexes(LongConsumer observer) {
-        return newProxy(new ServiceProxy<>(this, minIndex, onLogIndex.andThen(observer)));
+        return newProxy(new ServiceProxy<>(this, minIndex, repeats, onLogIndex.andThen(observer)));
     }
 
     <R> Client.Watch<R> watch(Services.Invocation<T, R> query) {
         WatchedCall<T, R> call = new WatchedCall<>(this, query);
-        return endpoints.get(call.operation()).watch(call.payload(), minIndex, call::resultOf);
+        Endpoint endpoint = endpoints.get(call.operation());
+        return (repeats ? endpoint.withRepeat() : endpoint)
+                .watch(call.payload(), minIndex, call::resultOf);
     }
 
     /** Null for a method that always runs in the client. */

@@ -102,6 +102,11 @@ public final class Services {
         return ServiceProxy.of(proxy).withMinIndex(index);
     }
 
+    /** A copy of a proxy whose watches use {@link CallOptions#withRepeat}, also in a harness. */
+    public static <T> T withRepeat(T proxy) {
+        return ServiceProxy.of(proxy).withRepeat();
+    }
+
     /** The values of a push as the fields of a record, or empty if it has another name. */
     public static <T extends Record> Optional<T> readPush(
             Request request, String name, Class<T> values) {

@@ -36,7 +36,6 @@ import java.util.TreeSet;
 import java.util.UUID;
 import java.util.function.Function;
 import java.util.function.Predicate;
-import java.util.stream.Stream;
 import org.raftcs.internal.Packer.Pairs;
 
 /** A supported Java type, taken apart. `parts` are the type arguments. */
@@ -244,15 +243,6 @@ record Shape(String kind, Class<?> raw, List<Shape> parts) {
         return test.test(this)
                 || parts.stream().anyMatch(part -> part.contains(test))
                 || raw.isRecord() && membersOf(raw).stream().anyMatch(m -> m.shape.contains(test));
-    }
-
-    /** The record classes in this type. Requires a type that is not recursive. */
-    Stream<Class<?>> records() {
-        if (!raw.isRecord()) {
-            return parts.stream().flatMap(Shape::records);
-        }
-        Stream<Class<?>> inner = membersOf(raw).stream().flatMap(m -> m.shape.records());
-        return Stream.concat(Stream.of(raw), inner);
     }
 
     boolean isSorted() {

@@ -70,7 +70,6 @@ public final class Table<K, V> extends AbstractMap<K, V> {
             "Deploy code whose key has no constructor, move the row to the corrected key, and then"
                     + " deploy this code again";
 
-    final Set<IndexedField> indexedFields = new LinkedHashSet<>(); // of the key too
     private final Set<IndexedField> indexedInRow = new LinkedHashSet<>();
     private final Set<IndexedField> indexedArrays = new LinkedHashSet<>();
     private TableService owner;
@@ -113,7 +112,6 @@ public final class Table<K, V> extends AbstractMap<K, V> {
         boolean isInKey = inRow.isEmpty();
         for (IndexedField field : isInKey ? IndexedField.find(layout.key, name, "$key") : inRow) {
             (isInKey ? keyType : rowType).addIndexed(index, name, field);
-            indexedFields.add(field);
         }
         indexedInRow.addAll(inRow);
         inRow.stream().filter(f -> f.type() == byte[].class).forEach(indexedArrays::add);

@@ -55,12 +55,10 @@ final class TableType {
         for (Class<?> c = implementation; c != TableService.class; c = c.getSuperclass()) {
             for (Field field : c.getDeclaredFields()) {
                 addField(field);
-                Warnings.checkField(field, first, warnings::add);
             }
         }
         indexDeclarations = bind(first);
         texts.addAll(indexDeclarations);
-        tables.values().forEach(table -> Warnings.checkKey(table, warnings::add));
         Warnings.checkMethods(api, implementation, operations, warnings::add);
         for (Operation operation : operations) {
             texts.add(operation.declaration);
@@ -71,16 +69,6 @@ final class TableType {
                 texts.add(HOOKS.get(hook.getName()));
                 entries.add(new Entry(hook, false, List.of(Shape.of(String.class))));
             }
-        }
-        CodeChecks checks = new CodeChecks(implementation, tables.values(), warnings::add);
-        entries.forEach(entry -> checks.checkMethod(entry.method, entry.isQuery, entry.arguments));
-        for (Table.Layout table : tables.values()) {
-            table.key().records().forEach(checks::checkStoredRecord);
-            table.row().records().forEach(checks::checkStoredRecord);
-        }
-        for (Field field : tables.keySet()) {
-            var table = (Table<?, ?>) new Shape.Member(field.getName(), null, field).get(first);
-            table.indexedFields.forEach(each -> each.path().forEach(checks::checkIndexedMember));
         }
         texts.add(warningsAt, String.join("\n", warnings.stream().distinct().toList()));
         idle.add(first);

@@ -28,6 +28,7 @@ full_packages=(
   python3-zmq python3-msgpack  # the state machine in Python
   python3-yaml python3-jsonschema curl openssl  # the gateway's description, its page and TLS
   librust-serde-dev librust-serde-derive-dev  # the feature "serde" of the Rust binding
+  librust-env-logger-dev  # a logger inside a Rust service
   python3-sqlalchemy python3-alembic python3-django python3-pytest  # run on the SQL driver
   python3-pydantic  # its models as rows of a table
   maven junit4 libsurefire-java  # the Java project of raftcs new, built offline

@@ -83,6 +83,7 @@ impl Options {
             is_blocking: false,
             max_age_ms: 0,
             min_index: 0,
+            watch_flags: 0,
             name: None,
             same: None,
         })
@@ -142,6 +143,7 @@ pub struct Client {
     timeout_ms: i64,
     is_stale: bool,
     is_blocking: bool,
+    pub(crate) watch_flags: u32,
     max_age_ms: i64,       // of queries; 0: any
     min_index: u64,        // of queries; 0: any
     name: Option<String>,  // the idempotency key of the next command
@@ -232,6 +234,12 @@ impl Client {
     /// of a reply or version of a key.
     pub fn with_min_index(&self, min_index: u64) -> Client {
         Client { min_index, ..self.clone() }
+    }
+
+    /// The same session, whose watches also deliver an equal result after a write to what
+    /// their query has read. They may then repeat a result without a write too.
+    pub fn with_repeat(&self) -> Client {
+        Client { watch_flags: crate::live::REPEAT, ..self.clone() }
     }
 
     /// Returns the same session with linearizable queries.

@@ -24,6 +24,8 @@ use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
 
 const NO_TIMEOUT: i64 = -1;
+/// `RAFTCS_CALL_REPEAT`
+pub(crate) const REPEAT: u32 = 4;
 
 extern "C" {
     fn raftcs_client_watch(
@@ -92,7 +94,24 @@ impl<R: Data> Endpoint<R> for Watching<Harness> {
     fn call(&self, _: &str, kind: &str, name: &str, arguments: &[&dyn Data]) -> Self::Output {
         check_is_query(kind, name)?;
         let query = self.0.encode(name, arguments)?;
-        Ok(HarnessWatch { harness: self.0.clone(), query, state: 0, result: PhantomData })
+        Ok(HarnessWatch {
+            harness: self.0.clone(),
+            query,
+            declaration: None,
+            state: 0,
+            result: PhantomData,
+        })
+    }
+
+    fn call_method(
+        &self,
+        service: &str,
+        method: &ClientMethod,
+        name: &str,
+        arguments: &[&dyn Data],
+    ) -> Self::Output {
+        let watch = Endpoint::<R>::call(self, service, method.kind, name, arguments)?;
+        Ok(HarnessWatch { declaration: method.declaration(), ..watch })
     }
 }
 
@@ -146,7 +165,7 @@ impl<R> Watch<R> {
                 operation.service.as_ptr(),
                 query.as_ptr(),
                 query.len(),
-                &operation.options(),
+                &sys::CallOptions { flags: client.watch_flags, ..operation.options() },
                 &mut number,
             )
         })?;
@@ -252,6 +271,7 @@ impl<R> Future for Next<'_, R> {
 pub struct HarnessWatch<R> {
     harness: Harness,
     query: Vec<u8>,
+    declaration: Option<&'static CStr>,
     state: u64,
     result: PhantomData<fn() -> R>,
 }
@@ -260,7 +280,7 @@ impl<R: Data> Iterator for HarnessWatch<R> {
     type Item = Result<R>;
 
     fn next(&mut self) -> Option<Result<R>> {
-        match self.harness.watch_next(&mut self.state, &self.query) {
+        match self.harness.watch_next(&mut self.state, &self.query, self.declaration) {
             Err(error) if error.status == sys::ERR_TIMED_OUT => None,
             reply => Some(reply.and_then(read_reply::<R, true>)),
         }

@@ -63,6 +63,7 @@ fn main() -> raftcs::Result<()> {
                 model::TESTS,
                 manual::TESTS,
                 indexes::TESTS,
+                versions::TESTS,
                 watches::TESTS,
                 embedded::TESTS,
             ]

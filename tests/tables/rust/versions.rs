@@ -1,7 +1,10 @@
 //! The clients of test_versions.py in Rust.
 
-use raftcs::tables::{Answer, Context, Table, TableService};
+use raftcs::live::Watchable;
+use raftcs::tables::{Answer, Context, Harness, Table, TableService};
 use raftcs::{status, Client, Outcome};
+
+crate::tests![a_harness_adapts_an_older_client];
 
 raftcs::data! {
     struct OlderItem { owner: Option<String> }
@@ -13,6 +16,7 @@ raftcs::table_service! {
     client OlderClient;
     command put(item: OlderItem) -> Vec<OlderItem>;
     command take() -> OlderItem;
+    shared_query echo(item: OlderItem) -> OlderItem;
 }
 
 raftcs::table_service! {
@@ -20,6 +24,7 @@ raftcs::table_service! {
     client NewerClient;
     command put(item: NewerItem, count: Option<i64>) -> Vec<NewerItem>;
     command take(count: i64 = 1) -> OlderItem;
+    shared_query echo(item: NewerItem) -> NewerItem;
 }
 
 impl TableService for Older {
@@ -31,6 +36,9 @@ impl TableService for Newer {
 }
 
 impl Older {
+    fn echo(&self, item: OlderItem) -> Answer<OlderItem> {
+        Ok(item)
+    }
     fn put(&mut self, _: &mut Context, item: OlderItem) -> Answer<Vec<OlderItem>> {
         Ok(vec![item])
     }
@@ -40,12 +48,23 @@ impl Older {
 }
 
 impl Newer {
+    fn echo(&self, item: NewerItem) -> Answer<NewerItem> {
+        Ok(item)
+    }
     fn put(&mut self, _: &mut Context, item: NewerItem, _: Option<i64>) -> Answer<Vec<NewerItem>> {
         Ok(vec![item])
     }
     fn take(&mut self, _: &mut Context, _: i64) -> Answer<OlderItem> {
         Ok(OlderItem { owner: None })
     }
+}
+
+fn a_harness_adapts_an_older_client() -> raftcs::Result<()> {
+    let older = OlderClient::new(&Harness::new::<Newer>()?);
+    let ann = || OlderItem { owner: Some("ann".into()) };
+    assert_eq!(older.put(ann())?[0].owner, ann().owner);
+    assert_eq!(older.watch().echo(ann())?.next().unwrap()?.owner, ann().owner);
+    Ok(())
 }
 
 fn answer(client: &Client, line: &str) -> raftcs::Result<String> {

@@ -11,7 +11,7 @@ use std::task::{Context, Wake, Waker};
 use std::thread;
 use std::time::Duration;
 
-crate::tests![a_harness_has_watches, a_dropped_future_loses_no_result];
+crate::tests![a_harness_has_watches, a_dropped_future_loses_no_result, an_equal_result_repeats];
 
 // A service may have a method that is named as the trait's.
 raftcs::methods! { Foreign; query find(name: String) -> i64; query watch() -> (); }
@@ -30,6 +30,24 @@ fn a_harness_has_watches() -> Result<()> {
     assert!(found.next().is_none());
     jobs.put(7, "a".into(), "ready".into(), 0, None, false)?;
     assert_eq!(found.collect::<Result<Vec<_>>>()?, [7]);
+    Ok(())
+}
+
+fn an_equal_result_repeats() -> Result<()> {
+    let cluster = TestCluster::new(1, ServerOptions::default().with::<Jobs>())?;
+    let remote = JobsClient::new(&cluster.node(0).client().with_repeat());
+    let harness = Harness::new::<Jobs>()?;
+    let local = JobsClient::new(&harness.with_repeat());
+    let mut on_node = remote.watch().find("a".into())?;
+    let mut in_harness = local.watch().find("a".into())?;
+    let mut plain = JobsClient::new(&harness).watch().find("a".into())?;
+    for due in 0..3 {
+        remote.put(7, "a".into(), "".into(), due, None, false).wait()?;
+        assert_eq!(on_node.next_timeout(Duration::from_secs(60)).unwrap()?, 7);
+        local.put(7, "a".into(), "".into(), due, None, false)?;
+        assert_eq!(in_harness.by_ref().collect::<Result<Vec<_>>>()?, [7]);
+        assert_eq!(plain.next().is_some(), due == 0);
+    }
     Ok(())
 }
 

@@ -111,10 +111,8 @@ fn new_offer<S: TableService>() -> Offer {
     traceback::record_panics();
     findings::take();
     let types = S::tables();
-    let mut warnings = findings::with(|it| it.row_warnings.clone());
-    types.iter().for_each(TableType::refuse_changing_fields);
     let methods: Vec<_> = S::methods().into_iter().chain(hooks()).collect();
-    warnings.extend(findings::take().warnings);
+    let warnings = findings::take().warnings;
     let declarations = methods.iter().map(|(text, _)| leak(text)).chain([null()]);
     let entries = declarations.map(|declaration| sys::TableMethod { declaration, run: run::<S> });
     let indexes = S::index_declarations().into_iter().map(|text| leak(&text));

@@ -8,10 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 #[derive(Default)]
 pub struct Findings {
     pub warnings: BTreeSet<String>,
-    /// Warnings that apply only if a table stores the type.
-    pub row_warnings: BTreeSet<String>,
-    /// An encoded value of each serde type that was declared.
-    pub serde_samples: Vec<Vec<u8>>,
+    /// A serde type was declared.
+    pub uses_serde: bool,
     /// Where and why a value could not be read. Each part begins with ": ".
     pub rejection: String,
     /// By serde type: a field that was read with a value, and is never serialized.

@@ -5,9 +5,11 @@ use super::client_method::ClientMethod;
 use super::definition::{sm_type, TableService};
 use super::sys;
 use crate::client::c_text;
+use crate::error::check;
 use crate::service::channel::{copy, explain, Handle};
 use crate::service::{self, read_reply, Data};
 use crate::{Call, Client, Reply, Request, Result};
+use std::ffi::CStr;
 use std::os::raw::c_void;
 use std::ptr::null;
 use std::rc::Rc;
@@ -21,7 +23,11 @@ const MESSAGES_MAX: usize = 100;
 ///
 /// It prints warnings and the details of failures with `eprintln!`, which `cargo test` captures.
 #[derive(Clone)]
-pub struct Harness(Rc<Handle>, Rc<Mutex<Vec<String>>>);
+pub struct Harness {
+    handle: Rc<Handle>,
+    messages: Rc<Mutex<Vec<String>>>,
+    watch_flags: u32,
+}
 
 impl Harness {
     /// Starts with empty tables. Call the methods with the service's client: `new(&harness)`.
@@ -29,14 +35,19 @@ impl Harness {
         let handle = Handle::new(sys::raftcs_harness_close, |out, failure| unsafe {
             sys::raftcs_harness_open(sm_type::<S>(), out, failure)
         })?;
-        let harness = Harness(Rc::new(handle), Rc::default());
+        let harness = Harness { handle: Rc::new(handle), messages: Rc::default(), watch_flags: 0 };
         harness.print_messages();
         Ok(harness)
     }
 
+    /// The same service, with watches as from [`Client::with_repeat`].
+    pub fn with_repeat(&self) -> Harness {
+        Harness { watch_flags: crate::live::REPEAT, ..self.clone() }
+    }
+
     /// Takes the last 100 messages that it has printed. Each begins with "warning: " or "error: ".
     pub fn take_messages(&self) -> Vec<String> {
-        std::mem::take(&mut self.1.lock().unwrap())
+        std::mem::take(&mut self.messages.lock().unwrap())
     }
 
     fn run(&self, function: impl FnOnce(&mut *mut c_void) -> i32) -> Result<()> {
@@ -53,15 +64,39 @@ impl Harness {
         Ok(out.bytes)
     }
 
-    pub(crate) fn watch_next(&self, state: &mut u64, query: &[u8]) -> Result<Reply> {
+    pub(crate) fn watch_next(
+        &self,
+        state: &mut u64,
+        query: &[u8],
+        declaration: Option<&CStr>,
+    ) -> Result<Reply> {
+        self.set_call_options(declaration, self.watch_flags)?;
         self.ask::<*mut u64>(sys::raftcs_harness_watch_next, state, query)
+    }
+
+    fn call_declared<R: Data>(
+        &self,
+        kind: &str,
+        name: &str,
+        arguments: &[&dyn Data],
+        declaration: Option<&CStr>,
+    ) -> Result<R> {
+        let (call, is_query) = (self.encode(name, arguments)?, kind == "query");
+        let read = if is_query { read_reply::<R, true> } else { read_reply::<R, false> };
+        self.set_call_options(declaration, 0)?;
+        read(self.ask(sys::raftcs_harness_call, is_query.into(), &call)?)
+    }
+
+    fn set_call_options(&self, declaration: Option<&CStr>, flags: u32) -> Result<()> {
+        let text = declaration.map_or_else(null, CStr::as_ptr);
+        check(unsafe { sys::raftcs_harness_set_call_options(self.handle.0, text, flags) })
     }
 
     fn ask<T>(&self, function: sys::HarnessCall<T>, how: T, call: &[u8]) -> Result<Reply> {
         let (mut app_code, mut data, mut size) = (0, null(), 0);
         let called = explain(|failure| unsafe {
             function(
-                self.0 .0,
+                self.handle.0,
                 how,
                 call.as_ptr(),
                 call.len(),
@@ -79,7 +114,9 @@ impl Harness {
     fn print_messages(&self) {
         let (mut is_failure, mut data, mut size) = (0, null(), 0);
         let next = sys::raftcs_harness_next_message;
-        while unsafe { next(self.0 .0, &mut is_failure, &mut data, &mut size) } == crate::sys::OK {
+        while unsafe { next(self.handle.0, &mut is_failure, &mut data, &mut size) }
+            == crate::sys::OK
+        {
             let level = if is_failure != 0 { "error" } else { "warning" };
             let text = unsafe { copy(data, size) };
             self.print(format!("{level}: {}", String::from_utf8_lossy(&text)));
@@ -88,7 +125,7 @@ impl Harness {
 
     fn print(&self, message: String) {
         eprintln!("{message}");
-        let mut messages = self.1.lock().unwrap();
+        let mut messages = self.messages.lock().unwrap();
         if messages.len() == MESSAGES_MAX {
             messages.remove(0);
         }
@@ -99,7 +136,7 @@ impl Harness {
     /// does not fit the tables.
     pub fn deploy<S: TableService>(&self) -> Result<()> {
         self.run(|failure| unsafe {
-            sys::raftcs_harness_deploy(self.0 .0, sm_type::<S>(), failure)
+            sys::raftcs_harness_deploy(self.handle.0, sm_type::<S>(), failure)
         })
     }
 
@@ -107,7 +144,7 @@ impl Harness {
     pub fn use_session(&self, session: u64, caller: &str) -> Result<()> {
         let caller = c_text(caller)?;
         self.run(|failure| unsafe {
-            sys::raftcs_harness_use_session(self.0 .0, session, caller.as_ptr(), failure)
+            sys::raftcs_harness_use_session(self.handle.0, session, caller.as_ptr(), failure)
         })
     }
 
@@ -115,27 +152,30 @@ impl Harness {
     pub fn use_user(&self, user: &str) -> Result<()> {
         let user = c_text(user)?;
         self.run(|failure| unsafe {
-            sys::raftcs_harness_use_user(self.0 .0, user.as_ptr(), failure)
+            sys::raftcs_harness_use_user(self.handle.0, user.as_ptr(), failure)
         })
     }
 
     /// Runs `ON_SESSION_END` for a session that has sent a command.
     pub fn end_session(&self, session: u64) -> Result<()> {
-        self.run(|failure| unsafe { sys::raftcs_harness_end_session(self.0 .0, session, failure) })
+        self.run(|failure| unsafe {
+            sys::raftcs_harness_end_session(self.handle.0, session, failure)
+        })
     }
 
     /// Advances the clock, and runs the timers that become due. Stops at a timer that fails.
     pub fn advance(&self, span: Duration) -> Result<()> {
         self.run(|failure| unsafe {
-            sys::raftcs_harness_advance(self.0 .0, whole_ms(span), failure)
+            sys::raftcs_harness_advance(self.handle.0, whole_ms(span), failure)
         })
     }
 
     /// Takes the oldest push: its session, and a request for [`read_push`](service::read_push).
     pub fn next_push(&self) -> Option<(u64, Request)> {
         let (mut session, mut data, mut size) = (0, null(), 0);
-        let status =
-            unsafe { sys::raftcs_harness_next_push(self.0 .0, &mut session, &mut data, &mut size) };
+        let status = unsafe {
+            sys::raftcs_harness_next_push(self.handle.0, &mut session, &mut data, &mut size)
+        };
         (status == crate::sys::OK).then(|| (session, Request::local(unsafe { copy(data, size) })))
     }
 }
@@ -180,8 +220,16 @@ impl<R: Data> Endpoint<R> for Harness {
     type Output = Result<R>;
 
     fn call(&self, _: &str, kind: &str, name: &str, arguments: &[&dyn Data]) -> Result<R> {
-        let (call, is_query) = (self.encode(name, arguments)?, kind == "query");
-        let read = if is_query { read_reply::<R, true> } else { read_reply::<R, false> };
-        read(self.ask(sys::raftcs_harness_call, is_query.into(), &call)?)
+        self.call_declared(kind, name, arguments, None)
+    }
+
+    fn call_method(
+        &self,
+        _: &str,
+        method: &ClientMethod,
+        name: &str,
+        arguments: &[&dyn Data],
+    ) -> Result<R> {
+        self.call_declared(method.kind, name, arguments, method.declaration())
     }
 }

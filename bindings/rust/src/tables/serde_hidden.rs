@@ -1,4 +1,5 @@
 //! Finds the fields that `#[serde(skip)]` hides, by the size of a struct and by its `Debug` text.
+//! This is a guess, so it only excuses a value that is not equal when it is read back.
 
 use std::alloc::Layout;
 

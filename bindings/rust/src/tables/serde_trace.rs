@@ -19,7 +19,7 @@ use std::alloc::Layout;
 use std::any::{type_name, TypeId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem::take;
-use std::panic::{catch_unwind, AssertUnwindSafe};
+use std::panic::catch_unwind;
 use std::sync::RwLock;
 use std::time::Duration;
 
@@ -85,9 +85,9 @@ struct Tracer {
     /// How many of those `Debug` shows. It may redact a secret.
     printed_count: usize,
     records: BTreeMap<Name, Record>,
-    with_skipped_fields: BTreeSet<Name>,
-    /// The values that have interior mutability.
-    cells: BTreeSet<Vec<Step>>,
+    has_skipped_fields: bool,
+    /// A value has interior mutability.
+    has_cells: bool,
 }
 
 /// What the checks of a type's values need to know.
@@ -139,11 +139,8 @@ pub fn trace<T: Serialize + DeserializeOwned + 'static>(
         panic!("a table service cannot use {}: {fault}", place_of::<T>(&tracer.path))
     });
     findings::with(|findings| tracer.warn::<T>(findings));
-    // Serialize may panic at a made-up value, which must not keep the service from loading.
-    let encode = AssertUnwindSafe(|| Some(serialized(&tracer.sample::<T>().ok()?).bytes));
-    let sample = cfg!(panic = "unwind").then(|| catch_unwind(encode).ok()?).flatten();
-    findings::with(|findings| findings.serde_samples.push(sample.unwrap_or_default()));
-    if !tracer.cells.is_empty() {
+    findings::with(|findings| findings.uses_serde = true);
+    if tracer.has_cells {
         DECLARES_OPAQUE_TYPE.with(|flag| flag.set(true));
     }
     if traced::<T>(Destination::Table).is_none() {
@@ -158,7 +155,7 @@ impl Tracer {
             shape,
             prints_unserialized: self.printed_count == self.unserialized.len().max(1),
             unserialized: self.unserialized,
-            has_skipped_fields: !self.with_skipped_fields.is_empty(),
+            has_skipped_fields: self.has_skipped_fields,
         }));
         TRACED.write().unwrap().push(((TypeId::of::<T>(), destination), traced));
         traced
@@ -199,11 +196,8 @@ impl Tracer {
             }
         }
         let printed = print(&self.sample::<T>()?);
-        for (name, record) in &self.records {
-            if record.has_hidden_fields(name, &printed) {
-                self.with_skipped_fields.insert(name);
-            }
-        }
+        self.has_skipped_fields =
+            self.records.iter().any(|(name, record)| record.has_hidden_fields(name, &printed));
         Ok(take(&mut self.declaration))
     }
 
@@ -240,24 +234,10 @@ impl Tracer {
                  Remove skip_serializing"
             ));
         }
-        for name in &self.with_skipped_fields {
-            findings.row_warnings.insert(format!(
-                "{name} seems to have a field that serde skips, whose value is not stored. Remove \
-                 the attribute, or keep that value outside the row. If it has none, derive Debug"
-            ));
-        }
-        for place in self.cells.iter().map(|path| place_of::<T>(path)) {
-            findings.row_warnings.insert(format!(
-                "{place} has interior mutability, but a change through get, at or a scan is not \
-                 stored. Use get_mut and a plain type"
-            ));
-        }
     }
 
     fn note_cell<T>(&mut self) {
-        if CELL_TYPES.iter().any(|cell| type_name::<T>().contains(cell)) {
-            self.cells.insert(self.path.clone());
-        }
+        self.has_cells |= CELL_TYPES.iter().any(|cell| type_name::<T>().contains(cell));
     }
 
     fn sample<T: DeserializeOwned>(&mut self) -> Result<T, Fault> {

@@ -148,6 +148,7 @@ extern "C" {
     pub fn raftcs_harness_use_session(_: Handle, _: u64, _: *const c_char, _: *mut Handle) -> i32;
     pub fn raftcs_harness_use_user(_: Handle, _: *const c_char, _: *mut Handle) -> i32;
     pub fn raftcs_harness_end_session(_: Handle, _: u64, _: *mut Handle) -> i32;
+    pub fn raftcs_harness_set_call_options(_: Handle, _: *const c_char, flags: u32) -> i32;
     pub fn raftcs_harness_call(
         _: Handle,
         is_query: u32,

@@ -110,12 +110,6 @@ impl TableType {
         }
         self
     }
-
-    pub(super) fn refuse_changing_fields(&self) {
-        if let Some(field) = self.key.probe().chain(self.row.probe()).next() {
-            panic!("{}", field.refusal());
-        }
-    }
 }
 
 /// The only type that a field of a table service can have.
@@ -139,14 +133,14 @@ impl<K: Data, V: Data> AnyTable for Table<K, V> {
         DECLARES_OPAQUE_TYPE.with(|flag| flag.set(false));
         let is_opaque = || DECLARES_OPAQUE_TYPE.with(Cell::get);
         let key = K::declare(0);
-        let key_type = StoredType::of::<K>(&key, is_opaque());
+        let key_type = StoredType::of(&key, is_opaque());
         let row = V::declare(0);
         TableType {
             declaration: format!("{name}: {key} -> {row}"),
             name,
             key_order,
             key: key_type,
-            row: StoredType::of::<V>(&row, is_opaque()),
+            row: StoredType::of(&row, is_opaque()),
             is_opaque: is_opaque(),
         }
     }

@@ -16,7 +16,7 @@ crate::tests![
     skip_serializing_cannot_erase_a_value,
     a_skipped_field_warns,
     a_value_that_would_change_is_refused,
-    a_small_skipped_field_warns,
+    a_skipped_value_is_not_taken_for_an_erased_one,
     debug_shows_whether_a_value_is_erased,
     a_normalized_value_is_stored,
     an_argument_cannot_lose_a_value,
@@ -141,7 +141,7 @@ row! { cached, Cached,
 
 fn a_skipped_field_warns() -> Result<()> {
     let harness = Harness::new::<cached::Code>()?;
-    assert_logged(&harness, &["warning: ", "Cached seems to have a field that serde skips"]);
+    assert!(harness.take_messages().is_empty());
     cached::run(&harness, |t| t.a.insert(&0, &Cached { id: 1, total: 2 }))?;
     assert_logged(&harness, &["warning: ", "is not equal when it is read back"]);
     Ok(())
@@ -206,15 +206,13 @@ fn a_value_that_would_change_is_refused() -> Result<()> {
 }
 
 row! { padded, Padded,
-    #[derive(Debug)]
-    struct Padded { ids: Vec<u64>, age: u8, #[serde(skip)] _is_paid: bool }
+    #[derive(Debug, PartialEq)]
+    struct Padded { id: u64, #[serde(skip_serializing)] age: Option<u8>, #[serde(skip)] paid: bool }
 }
-row! { like_c, LikeC, struct LikeC { a: u8, b: u64, c: u8, #[serde(skip)] _total: u64 } }
 
-fn a_small_skipped_field_warns() -> Result<()> {
-    assert_logged(&Harness::new::<padded::Code>()?, &["Padded seems to have a field that serde"]);
-    assert_logged(&Harness::new::<like_c::Code>()?, &["LikeC seems to have a field that serde"]);
-    Ok(())
+fn a_skipped_value_is_not_taken_for_an_erased_one() -> Result<()> {
+    let harness = Harness::new::<padded::Code>()?;
+    padded::run(&harness, |t| t.a.insert(&0, &Padded { id: 1, age: None, paid: true }))
 }
 
 row! { printed, Printed,
@@ -499,7 +497,7 @@ row! { counters, Counter, struct Counter { hits: Cell<u8> } }
 
 fn a_cell_is_written_back() -> Result<()> {
     let harness = Harness::new::<counters::Code>()?;
-    assert_logged(&harness, &["warning: ", "Counter.hits has interior mutability"]);
+    assert!(harness.take_messages().is_empty());
     put(&harness, &0, &Counter::default())?;
     counters::run(&harness, |t| t.a.get_mut(&0).unwrap().hits.set(1))?;
     counters::run(&harness, |t| assert_eq!(t.a.get(&0).unwrap().hits.get(), 1))

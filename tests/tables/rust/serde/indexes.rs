@@ -1,13 +1,13 @@
-//! An index has stored values, so code that reads an indexed field as another value is refused.
+//! An index has stored values, so a call fails if it reads an indexed field as another value.
 
-use crate::runner::{assert_fails, assert_panics};
+use crate::runner::assert_fails;
 use raftcs::service::{Data, Kind, Purpose, Value, Writer};
 use raftcs::tables::*;
 use raftcs::Result;
 use serde::{Deserialize, Deserializer, Serialize};
 
 crate::tests![
-    a_normalized_field_is_refused_at_load_time,
+    a_normalized_field_can_have_an_index,
     a_stale_row_is_unreadable_until_it_is_stored_again,
     a_stale_value_cannot_be_stored,
     an_implementation_of_data_is_checked_too,
@@ -81,7 +81,6 @@ struct Lower {
     name: String,
 }
 
-/// Changes only a value that no probe guesses.
 #[derive(Serialize, Deserialize)]
 #[serde(from = "Plain")]
 struct Modern {
@@ -109,11 +108,12 @@ indexed!(unindexed, i64, Modern, , |name| (1, Modern { name }));
 indexed!(host, i64, Host, ("address"), |_| (1, Host { address: [0; 4].into() }));
 indexed!(outer, i64, Outer, ("inner.name"), |_| (1, Outer { id: Uuid(1), inner: None }));
 
-fn a_normalized_field_is_refused_at_load_time() -> Result<()> {
-    assert_panics(Harness::new::<lower::Code>, "index 'by_field' cannot have the field 'name'");
-    assert_panics(Harness::new::<host::Code>, "cannot have the field 'address'");
-    assert_panics(Harness::new::<outer::Code>, "cannot have the field 'inner.name'");
-    Ok(())
+fn a_normalized_field_can_have_an_index() -> Result<()> {
+    let harness = Harness::new::<lower::Code>()?;
+    put(&harness, "ann")?;
+    assert_fails(put(&harness, "Ann"), "index 'by_field'");
+    put(&Harness::new::<host::Code>()?, "")?;
+    put(&Harness::new::<outer::Code>()?, "")
 }
 
 fn a_stale_row_is_unreadable_until_it_is_stored_again() -> Result<()> {

@@ -2,6 +2,7 @@
 
 mod attributes;
 mod indexes;
+mod ordinary;
 #[path = "../runner.rs"]
 mod runner;
 #[path = "../scripted.rs"]
@@ -231,5 +232,8 @@ fn unsupported_types_are_refused_at_the_start() -> Result<()> {
 }
 
 fn main() -> Result<()> {
+    if std::env::var("PROGRAM").as_deref() == Ok("ordinary") {
+        return ordinary::run();
+    }
     runner::run(&[TESTS, attributes::TESTS, indexes::TESTS].concat())
 }

@@ -296,7 +296,7 @@ def place(convert=None, city_type=str):
         size: int = 0
 
         if convert:
-            def __setattr__(self, name, value):  # only constructors are searched for assignments
+            def __setattr__(self, name, value):
                 super().__setattr__(name, convert(value) if name == 'city' else value)
 
     return Place
@@ -315,79 +315,24 @@ class ChangedByReading(RowTest):
         self.assert_refused(place(lambda city: city or 'Rome', Optional[str]), 'city')
         self.assert_refused(tuple[IPv6Address, list[UUID], place(str.strip)], '2.city')
 
-    def test_the_source_shows_the_change(self):
-        @dataclass(frozen=True)
-        class Line:
-            code: str
-            count: int
-            total: int
+    def test_a_constructor_may_assign_an_equal_value(self):
+        def required(name):
+            if not name:
+                raise ValueError('the name is empty')
+            return name
 
-            def __post_init__(self):
-                assert self.code.startswith('SKU-')
-                object.__setattr__(self, 'code', self.code.upper())
-                object.__setattr__(self, 'total', self.count * 3)
-
-        self.assert_refused(Line, 'code')
-        self.assert_refused(Line, 'total')
-        self.assertEqual(keys(indexed(Line, 'count').fill(Line('SKU-a', 1, 0)), prefix=1), [0])
-
-    def test_an_assignment_that_may_change_the_field(self):
-        def direct(self):
-            self.city = Modern(self.city)
-
-        def conditional(self):
-            if self.city == 'Bombay':
-                self.city = 'Mumbai'
-
-        def in_a_helper(self):
-            direct(self)
-
-        def by_name(self):
-            for name in ['city']:
-                setattr(self, name, Modern(self.city))
-
-        def in_its_dict(self):
-            self.__dict__['city'] = Modern(self.city)
-
-        for code in direct, conditional, in_a_helper, by_name, in_its_dict:
-            cls = dataclass(type('Place', (place(),), {'__post_init__': code}))
-            with self.subTest(code.__name__):
-                self.assert_refused(cls, 'city')
-                if code is not by_name:
-                    indexed(cls, 'size')
-
-    def test_an_assignment_in_another_constructor(self):
         @dataclass
-        class Trip:
-            to: place()
-            city: str
+        class Item:
+            name: str
+            price: Decimal
 
-            def __post_init__(self):
-                self.to.city = Modern(self.to.city)
+            def __init__(self, name, price):
+                name = required(name)
+                self.name, self.price = name, price
+                self.price = Decimal(self.price)
 
-        class Inherits(Trip):
-            def __post_init__(self):
-                super().__post_init__()
-
-        class Rebinds(place()):
-            def __init__(self, city, size):
-                city = Modern(city)
-                self.city, self.size = city, size
-
-        class Passes(place()):
-            def __init__(self, city, size):
-                super().__init__(Modern(city), size)
-
-        class Key(NamedTuple('Key', [('city', str), ('size', int)])):
-            def __new__(cls, city, size):
-                return super().__new__(cls, Modern(city), size)
-
-        for cls, changed, kept in [(Trip, 'to.city', 'city'), (Inherits, 'to.city', 'to.size'),
-                                   (Rebinds, 'city', 'size'), (Passes, 'city', 'size'),
-                                   (Key, 'city', 'size')]:
-            with self.subTest(cls.__name__):
-                self.assert_refused(cls, changed)
-                indexed(cls, kept)
+        rig = indexed(Item, 'name', 'price').fill(Item('tea', '1.50'))
+        self.assertEqual(keys(rig, prefix=('tea', Decimal('1.5'))), [0])
 
     def test_an_assignment_that_keeps_the_stored_value(self):
         class Invalid(ValueError):
@@ -422,7 +367,12 @@ class ChangedByReading(RowTest):
                 self.assertEqual(keys(rig.fill(cls(value)), prefix=value), [0])
 
     def test_a_row_is_unreadable_until_it_is_stored_again(self):
-        for cls in place(Modern), place(city_type=Modern):
+        @dataclass
+        class Assigns(place()):
+            def __post_init__(self):
+                self.city = Modern(self.city)
+
+        for cls in place(Modern), place(city_type=Modern), Assigns:
             old = place()
             rig = Rig(old).fill(old('Bombay'), old('Rome'))
             rig.deploy(**with_index(cls, 'city', unique=True))

@@ -109,21 +109,9 @@ class Idioms(RowTest):
         self.assertEqual((rig.rows(), rig.rows('u')), ({0: ANN, 1: BOB}, {}))
 
     def test_service_state(self):
-        def in_global(service):
-            global last
-            last = 1
-
-        def in_class(service):
-            type(service).last += 1
-
         with self.fails("cannot assign to 'last'"):
             Rig(int).do('self.last = 1')
-        for members in ({'__init__': lambda it: vars(it).update(last=[])}, {'count': in_global},
-                        {'__init__': lambda it: vars(it).update(last=itertools.count())},
-                        {'last': 0, 'count': in_class}):
-            with self.warns("last' is not stored"):
-                Rig(int, **members)
-        Rig(int, __init__=lambda it: vars(it).update(cache={}, RATES=[1], greeting='hello'))
+        Rig(int, __init__=lambda it: vars(it).update(rates={'a': 1}), names=['a'])
 
     def test_undeclared_field(self):
         unannotated = make_dataclass('Flagged', [], bases=(Job,), namespace={'is_done': False})
@@ -133,8 +121,6 @@ class Idioms(RowTest):
                     Rig(cls).fill(cls('ann')).do(source, cls=cls)
         with self.warns('Job._secret is not a field'):
             Rig(Job).fill(ANN).do('t[0]._secret = 1')
-        with self.warns("'Tagged.tags' is not stored"):
-            Rig(make_dataclass('Tagged', [], bases=(Job,), namespace={'tags': []}))
 
     def test_inexact_number(self):
         for kind, number in (float, 2**53 + 1), (int, 2**63), (int, 0.5), (int, True):

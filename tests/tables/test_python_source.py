@@ -3,12 +3,9 @@ import copy
 import datetime
 import email.utils
 import functools
-import itertools
 import logging
-import os
 import random
 import time
-import types
 import unittest
 import uuid
 import warnings
@@ -21,23 +18,15 @@ from table_cluster import TableCluster, program
 
 
 class Clock:
-    reads = 0
-
     def __call__(self):
         return self.read()
 
     def read(self):
-        self.reads += 1
         return seconds()
-
-    @classmethod
-    def reset(cls):
-        cls.reads = 0
 
 
 log = logging.getLogger(__name__)
-clock, ids, state = Clock(), itertools.count(), types.SimpleNamespace(last=0)
-SEEN, rates, rate_cache = {}, {'a': [1]}, {}
+clock, rates, seen = Clock(), {'a': [1]}, {}
 TAX, MADE, BONUS = ('tax', int, 0), ('made', int, 0), ('bonus', InitVar[int], 0)
 
 
@@ -222,30 +211,7 @@ class Factories(RowTest):
             self.assertEqual(rig.rows()[0].id, 1)
 
 
-def count(counts, key):
-    global total
-    counts[key] = total = 1
-
-
 class State(RowTest):
-    def test_each_changed_global_and_class_attribute_is_named(self):
-        def change(service, ctx) -> None:
-            names = SEEN.setdefault('a', [])
-            names.append(next(ids))
-            state.last = clock.read()
-            count(rates, 'a')
-            service.QUEUE.append(1)
-            type(service).newest = ANN
-            python_records.latest = 1
-            Clock.reset()
-
-        with warnings.catch_warnings(record=True) as caught:
-            warnings.simplefilter('always', RuntimeWarning)
-            Rig(int, change=raftcs.command(change), QUEUE=[], newest=None)
-        self.assertCountEqual([str(each.message).split("'")[1] for each in caught], [
-            'SEEN', 'ids', 'state', 'clock', 'rates', 'total', 'Rows.QUEUE', 'Rows.newest',
-            'python_records.latest', 'Clock.reads'])
-
     def test_a_proxy_that_cannot_be_inspected_does_not_stop_the_service(self):
         class Settings:
             @property
@@ -255,17 +221,11 @@ class State(RowTest):
         settings = Settings()
         self.assertEqual(Rig(int, helper=lambda service: settings.rate).fill(1).rows(), {0: 1})
 
-    def test_constants_loggers_caches_and_rows_are_no_state(self):
-        def change(service, ctx) -> None:
-            log.info('%s', random.choice(service.NAMES))
-            own, part = rates.copy(), rates['a'][:]
-            own['b'] = rate_cache['b'] = part.pop()
-            row = service.t[0]
-            row.cents += 1
-            service.u.update(service.t)
-            os.remove(row.owner)
+    def test_a_cache_may_have_any_name(self):
+        def remember(service, ctx) -> int:
+            return seen.setdefault('a', 1)
 
-        Rig(Job, change=raftcs.command(change), NAMES=['a'])
+        self.assertEqual(Rig(Job, remember=raftcs.command(remember)).typed.remember(), 1)
 
 
 PLUGIN = """

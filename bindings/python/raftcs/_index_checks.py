@@ -1,6 +1,6 @@
 """Finds fields that a read changes. A lookup compares stored values, so it would miss such a row.
 
-Loading a service refuses an index whose field is assigned or changed. Reads check the others."""
+Loading a service refuses an index if reading a sample changes its field. Reads check real rows."""
 from __future__ import annotations
 
 import contextlib
@@ -10,7 +10,6 @@ from decimal import Decimal
 from typing import Any, Callable, Iterator, List, Tuple
 
 from ._index import Index
-from ._index_assignments import find_assignment
 from ._index_fields import leaf_paths, without_optional
 from ._table import Table
 from ._table_samples import sample_of
@@ -33,8 +32,7 @@ class _Leaf:
             self._steps.append((kind.record, position))
             kind = kind.parts[position]
         self.kind = without_optional(kind)
-        self.route = [(record, record.fields[i]) for record, i in self._steps if record]
-        records = [record for record, _ in self.route]
+        records = [record for record, _ in self._steps if record]
         is_flag = self.kind.text == "int" and not self.kind.is_basic  # it reads -1 as all its bits
         self.has_code = is_flag or self.kind.has_code or any(each.has_code for each in records)
         # A read undoes the changes of other code, such as pydantic's validators.
@@ -78,11 +76,6 @@ def _leaves_of(index: Index[Any, Any]) -> Iterator[Tuple[str, TableValue, _Leaf]
 
 def refuse_changing_fields(name: str, index: Index[Any, Any]) -> None:
     for field, whole, leaf in _leaves_of(index):
-        if function := find_assignment(leaf.route):
-            raise TypeError(f"index '{name}' cannot have the field '{field}': {function}() may "
-                            "assign it another value when it is read, so the index would miss "
-                            "older and imported rows. Validate the field without assigning it, "
-                            "and compute it in your commands")
         if leaf.may_change and _changes_a_sample(whole, leaf):
             raise TypeError(f"index '{name}' cannot have the field '{field}': a constructor "
                             "changes it when it is read, so the index would miss older and "

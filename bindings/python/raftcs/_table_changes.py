@@ -146,7 +146,7 @@ def _stale_fields(kind: TableValue, record: Record, copy: Any) -> List[str]:
     except Exception:  # it need not accept its own results
         return []
     return [f"{record.cls.__name__}.{name} is stored and read as it is, although the constructor "
-            "would change it. Assign it yourself, or make it a property"
+            "would change it. Assign it yourself, or make it a @property"
             for name in record.names if stored[name] != once[name] == twice[name]]
 
 
@@ -188,7 +188,7 @@ def _check_derived_fields(kind: TableValue, record: Record, value: Any, copy: An
             raise ValueError(f"the constructor overwrites {place} in each read, so its new value "
                              "would be lost. Set the first value outside the constructor")
         yield (f"{place} is stored as it is, but the constructor changes it when the row is read. "
-               "Assign it yourself, or make it a property")
+               "Assign it yourself, or make it a @property")
 
 
 def _may_be_cache(record: Record, name: str, service: type) -> bool:

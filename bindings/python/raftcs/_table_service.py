@@ -22,7 +22,6 @@ from ._table_codec import value_encoder_of
 from ._table_described import write_untyped
 from ._table_ffi import SmType, TableMethod, TableService, Txn
 from ._table_values import TableValue, doc_bytes
-from ._table_warnings import functions_of, warnings_of
 from ._typed_codec import decoder_of, encoder_of, extension
 from ._typed_definition import Definition, Refused
 from ._typed_replica import DEADLINE_MAX_MS, Context, milliseconds
@@ -157,7 +156,8 @@ class TableType:
         for name, index in definition.indexes.items():
             refuse_changing_fields(name, index)
         self._definition = definition
-        self._may_observe = not any(map(may_bypass, functions_of(definition)))
+        self._may_observe = not may_bypass(
+            definition.cls, [table._row for table in definition.tables.values()])
         self._idle = [self._new_instance()]  # a failing __init__ is an error now, not later
         self._entries: List[_Entry] = []
         declarations = []
@@ -179,7 +179,7 @@ class TableType:
             sizeof(TableService), definition.timeout_ms, (c_char_p * (len(tables) + 1))(*tables),
             (TableMethod * (len(methods) + 1))(*methods), None,
             doc_bytes(inspect.cleandoc(definition.cls.__doc__ or "")) or None,
-            _table_ffi.QUERY_ON_CALLER, warnings_of(definition, self._idle[0][0]).encode() or None)
+            _table_ffi.QUERY_ON_CALLER)
         self._type = SmType(
             sizeof(SmType), _table_ffi.SM_TABLES, definition.id.encode(), (1, 1), (1, 1),
             extension=_table_ffi.Extension(

@@ -10,7 +10,7 @@ import linecache
 import os
 import sys
 import types
-from typing import Any, Dict, Iterable, List, Set, Tuple
+from typing import Any, Dict, Iterable, List, Tuple
 
 Path = Tuple[str, ...]  # a variable and its attributes, without subscripts: a.b[0].c is (a, b, c)
 _LIBRARIES = (os.path.dirname(ast.__file__) + "/", os.path.dirname(__file__) + "/", "<frozen")
@@ -184,9 +184,6 @@ class Source:
         if (is_unbound or callee in _CHANGES_ARGUMENT) and node.args:
             return self.path(node.args[0])
         return self.path(node.func)[:-1] if callee in _CHANGES_RECEIVER else ()
-
-    def changes(self) -> Set[Path]:
-        return set(map(self.changed_by, self.nodes)) - {()}
 
 
 @functools.lru_cache(maxsize=None)

@@ -171,7 +171,7 @@ def _methods_of(cls: type, has_tables: bool) -> Dict[bytes, Method]:
             if hasattr(member, "__raftcs_method__"):
                 methods[name.encode()] = Method(name, member, has_tables)
             elif isinstance(member, (dict, list, set, deque)) and not (
-                    name.isupper() or name.startswith("__")):
+                    has_tables or name.isupper() or name.startswith("__")):
                 raise TypeError("a class attribute is not replicated. Set it in __init__, or write "
                                 "a constant's name in capitals")
         except TypeError as error:

@@ -9,9 +9,10 @@ from __future__ import annotations
 import ast
 import threading
 from sys import getrefcount
-from typing import Any, Callable, Dict, Optional, Sequence, Set, Tuple
+from typing import Any, Callable, Dict, Iterator, Optional, Sequence, Set, Tuple
 
-from ._table_source import scope_of, source_of
+from ._table_source import constructors_of, functions_from, methods_of, scope_of, source_of
+from ._table_values import TableValue
 
 _lock = threading.Lock()
 _barriers: Set[WriteBarrier] = set()  # those that observe an object
@@ -34,12 +35,26 @@ def shares_vars(row: Any) -> bool:
     return has_vars and max(map(getrefcount, [_vars(row)])) > LISTED_REFERENCES + 1
 
 
-def may_bypass(function: Any) -> bool:
-    """Whether its source shows a way around the hooks, such as dict.update(row, ...)."""
+def _functions_of_rows(kind: TableValue) -> Iterator[Any]:
+    if kind.record is not None:
+        yield from methods_of(kind.record.cls)
+        yield from functions_from(constructors_of(kind.record.cls), kind.record.cls)
+    for part in kind.parts:
+        yield from _functions_of_rows(part)
+
+
+def may_bypass(service: type, rows: Sequence[TableValue]) -> bool:
+    """Whether the source shows a way around the hooks, such as dict.update(row, ...)."""
+    functions = set(methods_of(service)).union(*map(_functions_of_rows, rows))
+    # Every source is read now, because its file may be replaced while the worker runs.
+    return any([_bypasses(each, source_of(each).nodes) for each in functions])
+
+
+def _bypasses(function: Any, nodes: Sequence[ast.AST]) -> bool:
     return any(value is each for value in scope_of(function).values() for each in _BYPASSES) or any(
         node.attr == "__getattribute__"
         or (getattr(node.value, "id", "") == "dict" and node.attr in _DICT_CHANGES)
-        for node in source_of(function).nodes if isinstance(node, ast.Attribute))
+        for node in nodes if isinstance(node, ast.Attribute))
 
 
 def _report(changing: object, has_changed: bool = False) -> None:

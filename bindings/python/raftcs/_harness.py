@@ -4,6 +4,7 @@ from __future__ import annotations
 import datetime
 import functools
 import operator
+import time
 import warnings
 import weakref
 from ctypes import (CFUNCTYPE, byref, c_char_p, c_int32, c_int64, c_size_t, c_uint32, c_uint64,
@@ -12,9 +13,10 @@ from typing import Any, List, NamedTuple, Optional, Union
 
 from . import _ffi, errors
 from ._callback import raise_escaped
+from ._declared import Declared
 from ._events import Reply
 from ._library import api, c_text
-from ._table_service import TableType
+from ._table_service import TableType, wall_ms
 from ._typed_client import BlockingServices
 from ._typed_definition import definition_of
 from .config import raise_error
@@ -24,6 +26,8 @@ from .msgpack import unpack
 _PROTOTYPES = {
     "open": CFUNCTYPE(c_int32, c_void_p, c_void_p, c_void_p),
     "close": CFUNCTYPE(None, c_void_p),
+    "set_time": CFUNCTYPE(c_int32, c_void_p, c_int64, c_void_p),
+    "set_call_options": CFUNCTYPE(c_int32, c_void_p, c_char_p, c_uint32),
     "deploy": CFUNCTYPE(c_int32, c_void_p, c_void_p, c_void_p),
     "use_session": CFUNCTYPE(c_int32, c_void_p, c_uint64, c_char_p, c_void_p),
     "use_user": CFUNCTYPE(c_int32, c_void_p, c_char_p, c_void_p),
@@ -34,6 +38,7 @@ _PROTOTYPES = {
     "next_push": CFUNCTYPE(c_int32, *[c_void_p] * 4),
     "next_message": CFUNCTYPE(c_int32, *[c_void_p] * 4),
 }
+_HAS_SETTERS = hasattr(api.library, "raftcs_harness_set_time")  # since release 0.7
 
 
 @functools.lru_cache(maxsize=None)
@@ -69,12 +74,14 @@ class Push(NamedTuple):
 class _HarnessSource:
     """A WatchSource that never waits, because nothing could change meanwhile."""
 
-    def __init__(self, harness: Harness, call: bytes) -> None:
+    def __init__(self, harness: Harness, call: bytes, options: _ffi.CallOptions) -> None:
+        self._options = options.declaration, options.flags
         self._harness, self._call, self._state = harness, call, c_uint64()
         self._reply: Optional[Reply] = None
 
     def peek(self, _end: float) -> Reply:
         if self._reply is None:
+            self._harness._set_call_options(*self._options)
             self._reply = self._harness._call(byref(self._state), self._call, "watch_next")
         return self._reply
 
@@ -90,8 +97,9 @@ class Harness(BlockingServices):
         harness = raftcs.Harness(Bank)
         harness.service(Bank).open("ann", 500)
 
-    Its clock moves only in advance(). A method or a hook that fails raises errors.PluginFailed,
-    whose cause has its traceback. A warning that a node would log is a RuntimeWarning."""
+    Its clock starts at time.time(), and moves only in advance(). A method or a hook that fails
+    raises errors.PluginFailed, whose cause has its traceback. A warning that a node would log is a
+    RuntimeWarning."""
 
     def __init__(self, service: type) -> None:
         self._handle, error = c_void_p(), c_void_p()
@@ -99,6 +107,11 @@ class Harness(BlockingServices):
         raise_error(_function("open")(address, byref(self._handle), byref(error)), error)
         self._finalizer = weakref.finalize(self, _function("close"), self._handle)
         self._finalizer.atexit = False
+        if _HAS_SETTERS:
+            try:
+                self._run("set_time", int(wall_ms(time.time())))
+            except errors.InvalidArgument as refusal:  # only a test of ctx.at() needs that time
+                warnings.warn(f"{refusal.args[0]}, so it starts at the real time", RuntimeWarning)
         self._show_messages()
 
     def deploy(self, service: type) -> None:
@@ -137,20 +150,31 @@ class Harness(BlockingServices):
             errors.check(status)
         return found
 
-    def submit(self, _service: Optional[str], call: bytes, /) -> Reply:
+    def submit(self, _service: Optional[str], call: bytes, /, *,
+               _declared: Optional[Declared] = None) -> Reply:
         """As Client.submit, without options. There is one service, so its name is ignored."""
+        self._set_call_options(_declared.text if _declared else None)
         return self._call(False, call)
 
-    def query(self, _service: Optional[str], call: bytes, /, *, min_index: int = 0) -> Reply:
+    def query(self, _service: Optional[str], call: bytes, /, *, min_index: int = 0,
+              _declared: Optional[Declared] = None) -> Reply:
         """As Client.query, without its other options. There is no log, so every index is 0."""
+        self._set_call_options(_declared.text if _declared else None)
         return self._call(True, call)
 
     def close(self) -> None:
         """Frees the tables now, and not when the harness is garbage collected."""
         self._finalizer()
 
-    def _open_watch_source(self, _service: str, call: bytes, _options: Any) -> _HarnessSource:
-        return _HarnessSource(self, call)
+    def _open_watch_source(self, _service: str, call: bytes, options: Any) -> _HarnessSource:
+        return _HarnessSource(self, call, options)
+
+    def _set_call_options(self, declaration: Optional[bytes], flags: int = 0) -> None:
+        if _HAS_SETTERS and (declaration or flags):
+            errors.check(_function("set_call_options")(self._open_handle(), declaration, flags))
+        elif flags:
+            raise errors.make(_ffi.ERR_UNSUPPORTED, "cannot repeat results: that needs libraftcs "
+                              "0.7. Upgrade the library")
 
     def _open_handle(self) -> c_void_p:
         if not self._finalizer.alive:

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, Dict, Generic, Mapping, Optional, Sequenc
 
 from . import _ffi, errors
 from ._base import call_options
+from ._declared import CALL_REPEAT
 from ._events import Reply, deadline
 from ._table_described import DESCRIBE, UndescribedField
 from ._watch_source import WatchSource, watch_closed
@@ -17,6 +18,7 @@ if TYPE_CHECKING:
 
 R = TypeVar("R", covariant=True)
 READ_OPTIONS = ("timeout", "stale", "max_age", "min_index")
+_OPTIONS = (*READ_OPTIONS, "repeat")
 _AGAIN: Any = object()
 
 
@@ -26,12 +28,13 @@ class _LiveQuery:
 
     def __init__(self, target: Target, name: str, values: Sequence[Any], named: Mapping[str, Any],
                  options: Mapping[str, Any]) -> None:
-        for unknown in options.keys() - {*READ_OPTIONS, "_declared"}:
-            raise TypeError(f"a watch has no option '{unknown}'; use {', '.join(READ_OPTIONS)}")
+        for unknown in options.keys() - {*_OPTIONS, "_declared"}:
+            raise TypeError(f"a watch has no option '{unknown}'; use {', '.join(_OPTIONS)}")
         self.index = 0
         self._target, self._name, self._arguments = target, name, (values, named)
         self._options: Dict[str, Any] = {"timeout": None, **options}
         self._options["declared"] = self._options.pop("_declared", None)
+        self._flags = CALL_REPEAT if self._options.pop("repeat", False) else 0
         self._results: Optional[WatchSource] = None
         self._descriptions: Optional[WatchSource] = None
         self._newest_description: Optional[Reply] = None  # for the result that is being decoded
@@ -51,16 +54,17 @@ class _LiveQuery:
             if source is not None:
                 source.close()
 
-    def _open(self, call: bytes, **options: Any) -> WatchSource:
-        source: WatchSource = self._target.client._open_watch_source(
-            self._target.name, call, call_options(**{**self._options, **options}))
+    def _open(self, call: bytes, flags: int = 0, **options: Any) -> WatchSource:
+        own = _ffi.CallOptions.from_buffer_copy(call_options(**{**self._options, **options}))
+        own.flags |= flags
+        source: WatchSource = self._target.client._open_watch_source(self._target.name, call, own)
         return source
 
     def _start(self, stub: Stub) -> None:
         if not stub.is_query:
             raise TypeError(f"cannot watch '{self._name}': it is a command. Watch a query that "
                             "reads what it changes")
-        self._stub, self._results = stub, self._open(stub.encode(*self._arguments))
+        self._stub, self._results = stub, self._open(stub.encode(*self._arguments), self._flags)
 
     def _free_reader(self) -> threading.Lock:
         """The caller acquires it in a `with`, where Ctrl-C cannot leave it locked."""

@@ -47,6 +47,11 @@ def _timer_name(name: Any) -> bytes:
     return name.encode()
 
 
+def wall_ms(unix_time_s: float) -> float:
+    """Truncating the result rounds up, so that no timer is early."""
+    return unix_time_s * 1000 + 0.999
+
+
 class TableContext(Context):
     __slots__ = ("_call", "_caller", "_session", "_user")
 
@@ -89,7 +94,7 @@ class TableContext(Context):
             when = when.timestamp()
         elif isinstance(when, datetime.date):
             raise TypeError("at() needs a datetime with a time zone, not a date")
-        self._set_timer(name, _table_ffi.TIMER_AT, when * 1000 + 0.999)
+        self._set_timer(name, _table_ffi.TIMER_AT, wall_ms(when))
 
     def cancel(self, name: str) -> None:
         txn, raw = self._call.txn(), _timer_name(name)

@@ -163,8 +163,8 @@ def _described(method: Dict[str, Any], checks_fields: bool = True) -> Stub:
 
 @functools.lru_cache(maxsize=1024)
 def _adapting_options(client: Any, method: Method, passed: int = 0) -> Mapping[str, Any]:
-    """Only records and defaults can be adapted. A harness takes no declaration, and a subclass of
-    a client may not either. An argument that the caller has passed must never be omitted."""
+    """Only records and defaults can be adapted. A subclass of a client may take no declaration.
+    An argument that the caller has passed must never be omitted."""
     if not method.has_tables or not {"{", "="} & set(method.declaration):
         return {}
     send = client.query if method.is_query else client.submit
@@ -239,7 +239,9 @@ class RemoteMethod:
         self._options = options
 
     def options(self, **options: Any) -> RemoteMethod:
-        """This method with keyword arguments of Client.submit or Client.query."""
+        """This method with keyword arguments of Client.submit or Client.query.
+
+        With `repeat=True`, a watch also gives an equal result after a write to what it read."""
         return RemoteMethod(self._target, self._name, {**self._options, **options})
 
     def __call__(self, /, *values: Any, **named: Any) -> Any:

@@ -5,6 +5,7 @@ What must hold
    before the call returns; an operation that was not accepted leaves the table again.
  2 What would be cut silently on its way to C is refused: text at a NUL, numbers at 64 bits.
  3 A loss is over with the reopen() that follows, whether its events were taken by then or not.
+ 4 A call that begins something runs _adopt() before it uses any state that _attach() sets.
 """
 from __future__ import annotations
 
@@ -18,18 +19,20 @@ import weakref
 from ctypes import (byref, c_char_p, c_size_t, c_uint64, c_void_p, cast, create_string_buffer,
                     sizeof)
 from typing import (Any, Callable, Dict, Mapping, NamedTuple, NoReturn, Optional, Sequence, Set,
-                    Tuple, Union)
+                    Tuple, TypeVar, Union)
 
 from . import _ffi, errors
 from ._declared import Declared
 from ._direct import word
 from ._events import Event, Life, Queue, Reply, ServerRequest, milliseconds, sweep
+from ._inheritance import Inheritance
 from ._library import api, c_text
 from .config import Config, Settings, raise_error
 
 # Settings, or only the addresses of servers; None: those of the variable RAFTCS_ENDPOINTS.
 Source = Union[Config, Settings, str, Sequence[str], None]
 Bytes = Union[bytes, bytearray, memoryview]
+AnyClient = TypeVar("AnyClient", bound="BaseClient")
 OPERATION_KINDS = frozenset(
     (_ffi.EVENT_REPLY, _ffi.EVENT_QUERY_REPLY, _ffi.EVENT_ADMIN_REPLY))
 STATE_KINDS = frozenset(
@@ -188,11 +191,15 @@ class BaseClient:
     _searching_since = math.inf
 
     def __init__(self, config: Source, session: Optional[bytes], open: bool) -> None:
+        # A name, so that it lives until the call returns.
+        settings = config if isinstance(config, Config) else Config(settings_of(config))
+        self._inheritance = Inheritance(settings, open or session is not None)
+        self._create(settings, session, open)
+
+    def _create(self, settings: Config, session: Optional[bytes], open: bool) -> None:
         sweep()
         self._queue = Queue()
         handle, error = c_void_p(), c_void_p()
-        # A name, so that it lives until the call returns.
-        settings = config if isinstance(config, Config) else Config(settings_of(config))
         with settings._acknowledging() as self._acknowledges:
             status = api.raftcs_client_create(settings._handle, self._queue.handle, 0,
                                               byref(handle), byref(error))
@@ -204,15 +211,37 @@ class BaseClient:
         self._finalizer.atexit = False
         self._tags = itertools.count(1)
         self._waiting_watches: Set[int] = set()  # their tags
+        self._lost, self._sessions_lost = None, 0
+        self._trouble, self._searching_since = "", math.inf
         self._open(session, open)
+        self._attach()
+
+    def _attach(self) -> None:
+        """Sets up the state that belongs to one handle and its queue."""
+        raise NotImplementedError
+
+    def _adopt(self) -> None:
+        """In a forked child, replaces the parent's handle if nothing relies on its session.
+        Otherwise the handle stays, and the library answers FORKED."""
+        inheritance = self._inheritance
+        if inheritance.is_due:
+            with inheritance.lock:
+                if self._finalizer.alive and inheritance.may_replace(self._life.handle):
+                    self._replace_handle()
+
+    def _replace_handle(self) -> None:
+        self._create(Config(self._inheritance.settings), None, self._inheritance.opens)
+        self._inheritance.is_due = False
 
     def _open(self, session: Optional[bytes], open: bool) -> None:
         if session is not None:
-            errors.check(api.raftcs_client_resume(self._handle(), session, len(session)))
+            errors.check(api.raftcs_client_resume(self._life.handle, session, len(session)))
         elif open:
-            errors.check(api.raftcs_client_open(self._handle()))
+            errors.check(api.raftcs_client_open(self._life.handle))
 
     def _handle(self) -> c_void_p:
+        if self._inheritance.is_due:
+            self._adopt()
         if not self._life.handle:
             raise errors.make(_ffi.ERR_CLOSED, "the client is closed", _ffi.OUTCOME_NOT_APPLIED)
         return self._life.handle
@@ -290,6 +319,7 @@ class BaseClient:
     def reopen(self) -> None:
         """Opens a new session after the old one was lost; harmless otherwise."""
         errors.check(api.raftcs_client_open(self._handle()))
+        self._inheritance.opens = True
         self._replaced()
 
     def _replaced(self) -> None:
@@ -333,6 +363,12 @@ class BaseClient:
         self._finalizer.detach()
         self._life.end()
         sweep()
+
+
+def for_this_process(client: AnyClient) -> AnyClient:
+    """For the client of a lock, a stream or a transaction, which a child must not continue."""
+    client._inheritance.is_allowed = False
+    return client
 
 
 def _close_keeping_session(handle: c_void_p) -> int:

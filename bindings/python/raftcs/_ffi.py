@@ -394,6 +394,8 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
         (c_int32, (c_void_p, c_char_p, c_char_p, c_char_p, POINTER(CallOptions), POINTER(c_void_p),)),
     "raftcs_client_info":
         (c_int32, (c_void_p, POINTER(ClientInfo),)),
+    "raftcs_client_is_replaceable":
+        (c_int32, (c_void_p,)),
     "raftcs_client_export_session":
         (c_int32, (c_void_p, c_void_p, c_size_t, POINTER(c_size_t),)),
     "raftcs_client_close":
@@ -554,6 +556,7 @@ class Api:
     raftcs_client_admin: Callable[..., int]
     raftcs_client_admin_wait: Callable[..., int]
     raftcs_client_info: Callable[..., int]
+    raftcs_client_is_replaceable: Callable[..., int]
     raftcs_client_export_session: Callable[..., int]
     raftcs_client_close: Callable[..., int]
     raftcs_client_destroy: Callable[..., None]

@@ -12,7 +12,7 @@ import threading
 from collections import deque
 from typing import Deque, Dict, Generic, TypeVar, Union
 
-from ._base import Source, settings_of
+from ._base import Source, for_this_process, settings_of
 from ._fork import HasLock
 from .client import Client
 from .config import Config, Settings
@@ -59,11 +59,11 @@ class Clients(HasLock):
         """One for these settings. Those of a Config may still change: it has one by itself."""
         settings = with_renewal(source)
         if isinstance(settings, Config):
-            return Client(settings)
+            return for_this_process(Client(settings))
         name = name_of(settings)
         with self._lock:
             if name not in self._shared:
-                self._shared[name] = Shared(Client(settings))
+                self._shared[name] = Shared(for_this_process(Client(settings)))
             shared = self._shared[name]
             shared.users += 1
         self._settle(False)

@@ -6,6 +6,7 @@ from __future__ import annotations
 
 import asyncio
 import functools
+import os
 import time
 import weakref
 from ctypes import CFUNCTYPE, byref, c_char_p, c_int32, c_int64, c_size_t, c_uint64, c_void_p
@@ -69,6 +70,7 @@ class _Step:
 class _ClientSource:
     def __init__(self, client: Any, service: str, call: bytes, options: _ffi.CallOptions) -> None:
         self._client, self._number = client, c_uint64()
+        self._pid = os.getpid()
         self._step: Optional[_Step] = None
         errors.check(_function("watch")(client._handle(), name_of(service), call, len(call),
                                         byref(options), byref(self._number)))
@@ -87,6 +89,9 @@ class _ClientSource:
 
     def _advance(self, end: float) -> Optional[Reply]:
         """Without a reply, the caller must wait for the step, or for room if there is no step."""
+        if self._pid != os.getpid():  # the child's client uses the numbers for other watches
+            self._step = None
+            errors.check(_ffi.ERR_FORKED)
         if self._is_closed():
             raise watch_closed()
         step = self._step

@@ -135,6 +135,10 @@ class AsyncClient(BaseClient, AsyncServices):
                  open: bool = True, wait_for_room: bool = True) -> None:
         self._loop = asyncio.get_running_loop()
         self._waits_for_room = wait_for_room
+        super().__init__(config, session, open)
+
+    def _attach(self) -> None:
+        self._loop = asyncio.get_running_loop()
         self._pending: Dict[int, Union[_Answer, _Operation]] = {}
         self._requests = _Stream()
         self._watchers: Set[_Stream] = set()
@@ -142,9 +146,15 @@ class AsyncClient(BaseClient, AsyncServices):
         self._held: List[_Operation] = []
         self._closed: "asyncio.Future[None]" = self._loop.create_future()
         self._lost_told = False  # to a reader of server_requests
-        super().__init__(config, session, open)
         self._fd = self._queue.open_fd()
         self._loop.add_reader(self._fd, self._drain)
+
+    def _replace_handle(self) -> None:
+        # The child needs its own loop, because an inherited one shares its epoll set.
+        if asyncio._get_running_loop() not in (None, self._loop):
+            inherited = self._fd
+            super()._replace_handle()
+            os.close(inherited)
 
     # ---- operations
 
@@ -176,6 +186,7 @@ class AsyncClient(BaseClient, AsyncServices):
     async def admin(self, verb: str, arguments: Optional[Mapping[str, Any]] = None, *,
                     endpoint: Optional[str] = None, timeout: Optional[float] = None) -> Any:
         """An administration verb at one server, or at the leader; the JSON document it gives."""
+        self._adopt()
         future = _Answer(self._queue, self._loop)
         self._watch(future, self._start_admin(self._pending, future, verb, arguments, endpoint,
                                               timeout))
@@ -184,6 +195,8 @@ class AsyncClient(BaseClient, AsyncServices):
     async def _call(self, call: Callable[..., int], service: str, payload: Bytes,
                     options: _ffi.CallOptions) -> Event:
         name_of(service)  # what is wrong with it is told here
+        if self._inheritance.is_due:
+            self._adopt()
         one = _Operation(asyncio.Future(loop=self._loop), self._queue, call, service,
                          payload if type(payload) is bytes else payload_of(payload), options)
         if len(self._pending) < TOGETHER_FROM:
@@ -225,12 +238,15 @@ class AsyncClient(BaseClient, AsyncServices):
             one.future.set_exception(error)
 
     def _handle(self) -> c_void_p:
+        if self._inheritance.is_due:
+            self._adopt()
         if self._held:
             self._send_held()
         return self._life.handle or super()._handle()
 
     def _begin(self, call: Callable[..., int], service: str, payload: Bytes,
                options: _ffi.CallOptions) -> "asyncio.Future[Event]":
+        self._adopt()
         future = _Answer(self._queue, self._loop)
         self._watch(future, self._start_bytes(call, self._pending, future, service, payload,
                                               options))
@@ -298,6 +314,7 @@ class AsyncClient(BaseClient, AsyncServices):
         """What the server asks, in order, each to one reader. Ends at close; raises when the
         session is lost, also where a new one follows by itself: what the server asks in that
         comes after the error."""
+        self._adopt()
         while True:
             if self._lost is not None:  # what ends the loss may be in the queue, or yet to come
                 self._drain()
@@ -327,6 +344,7 @@ class AsyncClient(BaseClient, AsyncServices):
             self._watchers.discard(stream)
 
     def _subscribe(self) -> _Stream:
+        self._adopt()
         stream = _Stream()
         if self._life.closed:
             stream.end(_Ended())
@@ -392,6 +410,7 @@ class AsyncClient(BaseClient, AsyncServices):
         it only lets go of what is the parent's."""
         if not self._life.handle:
             return
+        self._inheritance.is_due = False  # closing opens no session
         is_parents = api.raftcs_client_close(self._handle(), int(keep_session)) == _ffi.ERR_FORKED
         if not is_parents:
             await asyncio.shield(self._closed)

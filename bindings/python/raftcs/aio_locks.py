@@ -13,7 +13,7 @@ from types import TracebackType
 from typing import Any, List, Optional, Set, Type, TypeVar, Union
 
 from . import _ffi, errors, msgpack
-from ._base import Source, bytes_of
+from ._base import Source, bytes_of, for_this_process
 from ._key_paths import with_absolute_key_paths
 from ._kv_recipe import Recipe
 from ._library import api
@@ -60,7 +60,7 @@ class AsyncLock:
         self._is_used = True
         client: Optional[AsyncClient] = None
         try:
-            client = AsyncClient(self._config)
+            client = for_this_process(AsyncClient(self._config))
             self.fence = await self._wait(client, self._timeout if timeout is None else timeout)
             self._client = client
         except BaseException:

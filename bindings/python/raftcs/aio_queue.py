@@ -11,7 +11,7 @@ from contextlib import suppress
 from typing import Any, Callable, Iterator, List, Optional, Sequence, Union
 
 from . import msgpack
-from ._base import Source, bytes_of
+from ._base import Source, bytes_of, for_this_process
 from ._events import ServerRequest
 from ._jobs import (JOB_FIELDS, LAST_WORD_S, QUEUE_FIELDS, WORKER_FIELDS, Job, NotHeld, Row, Text,
                     answer_of, extension, is_job, read_job, row_of, settings_of_worker)
@@ -187,7 +187,7 @@ async def async_worker(settings: Source = None, queues: Union[str, Sequence[str]
                        connect_timeout: float = 10.0) -> AsyncQueue:
     """An AsyncQueue over a new client that is a worker. `settings` are those of the client, or
     addresses of servers."""
-    client = AsyncClient(settings_of_worker(settings, queues, capacity))
+    client = for_this_process(AsyncClient(settings_of_worker(settings, queues, capacity)))
     try:
         await client.wait_connected(connect_timeout)
     except BaseException:

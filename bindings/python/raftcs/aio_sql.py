@@ -17,7 +17,7 @@ from typing import (Any, Awaitable, Callable, Coroutine, Dict, Generator, Generi
                     Optional, Type, TypeVar, Union, cast)
 from weakref import WeakKeyDictionary
 
-from ._base import Source
+from ._base import Source, for_this_process
 from ._events import Reply
 from ._key_paths import with_absolute_key_paths
 from ._sql_clients import Shared, name_of, with_renewal
@@ -286,10 +286,10 @@ def take(source: Source) -> AsyncClient:
     """One for these settings, which connections of this loop share: see _sql_clients.py."""
     settings = with_renewal(source)
     if isinstance(settings, Config):
-        return AsyncClient(settings)
+        return for_this_process(AsyncClient(settings))
     clients, name = _shared.setdefault(asyncio.get_running_loop(), {}), name_of(settings)
     if name not in clients:
-        clients[name] = Shared(AsyncClient(settings))
+        clients[name] = Shared(for_this_process(AsyncClient(settings)))
     shared = clients[name]
     shared.users += 1
     return shared.client

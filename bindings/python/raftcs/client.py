@@ -47,7 +47,8 @@ class Pending:
 
     def cancel(self) -> None:
         """Asks the library to end it; result() then raises Cancelled unless the reply was first."""
-        self._client._cancel(self.op_id)
+        if self.event is None:  # a forked child uses the numbers again
+            self._client._cancel(self.op_id)
 
     def wait(self) -> Event:
         """The event that ends it, also when it tells of a failure: see Event.error()."""
@@ -99,14 +100,22 @@ class Client(BaseClient, BlockingServices):
         self._waits_for_room = wait_for_room
         # client.request.timeout_ms in seconds, if this is a client of an embedded table service.
         self._embedded_timeout: Optional[float] = None
+        super().__init__(config, session, open)
+
+    def _attach(self) -> None:
         self._pending: Dict[int, Pending] = {}
         # Each with the number of its session.
         self._requests: Deque[Tuple[int, Union[ServerRequest, errors.RaftcsError]]] = deque()
         self._ended = 0  # operations
         self._states: Deque[StateEvent] = deque(maxlen=STATES_KEPT)
         self._lost_told = False  # to a reader of server_requests
-        super().__init__(config, session, open)
         self._mail = Mailbox(self._queue, self._on_event)
+
+    def _replace_handle(self) -> None:
+        for pending in self._pending.values():  # only the parent gets their replies
+            pending.event = Event(_ffi.EVENT_REPLY, _ffi.ERR_FORKED, _ffi.OUTCOME_UNKNOWN,
+                                  0, 0, 0, 0, 0, b"", "")
+        super()._replace_handle()
 
     def wait_connected(self, timeout: float = 10.0) -> "Client":
         """Until the session is open; raises what ended the attempt, or why it takes so long:
@@ -198,6 +207,7 @@ class Client(BaseClient, BlockingServices):
 
     def _when_room(self, timeout: Optional[float], begin: Callable[[], Found]) -> Found:
         """An operation counts until its event is taken, which only those who wait do."""
+        self._adopt()
         end = deadline(timeout)
         while True:
             ended = self._ended
@@ -231,6 +241,7 @@ class Client(BaseClient, BlockingServices):
         """What the server asks, in order, each to one reader. Ends when `timeout` seconds bring
         none, or at close; raises when the session is lost, also where a new one follows by
         itself: what the server asks in that comes after the error."""
+        self._adopt()
         while True:
             if self._lost is not None:  # what ends the loss may be in the queue
                 self._mail.wait(lambda: self._life.closed, 0)
@@ -255,6 +266,7 @@ class Client(BaseClient, BlockingServices):
 
     def reopen(self) -> None:
         """Opens a new session after the old one was lost; harmless otherwise."""
+        self._adopt()
         # No event between the call and what follows from it: a further loss is not taken for this.
         self._mail.between_events(super().reopen)
 
@@ -265,6 +277,7 @@ class Client(BaseClient, BlockingServices):
 
     def states(self) -> "list[StateEvent]":
         """The latest changes of state that were seen, oldest first; they are given once."""
+        self._adopt()
         if self._life.handle:
             self._mail.wait(lambda: False, 0)
         seen = []

@@ -135,8 +135,11 @@ for _class in (*_FAMILIES, *BY_STATUS.values()):
 def make(status: int, sentence: str = "", outcome: Optional[int] = None,
          retry_after_ms: int = 0, app_code: int = 0) -> RaftcsError:
     """The exception for a status, to be raised by the caller."""
-    if status == _ffi.ERR_SESSION_EXPIRED:
-        sentence = ((sentence or text(api.raftcs_status_text(status))).rstrip(".") +
+    if status == _ffi.ERR_FORKED and not sentence:
+        sentence = ("this object belongs to the parent process, which may rely on its session or "
+                    "state; create it after the fork")
+    if status == _ffi.ERR_SESSION_EXPIRED and not sentence:  # an event has the library's advice
+        sentence = (text(api.raftcs_status_text(status)).rstrip(".") +
                     "; reopen() opens a new session; the setting client.expiry = renew does so "
                     "automatically")
     made = BY_STATUS.get(status, family(status))

@@ -16,7 +16,7 @@ from types import TracebackType
 from typing import Any, List, Optional, Tuple, Type, TypeVar, Union
 
 from . import _ffi, errors, msgpack
-from ._base import Source, bytes_of
+from ._base import Source, bytes_of, for_this_process
 from ._events import Reply, deadline
 from ._key_paths import with_absolute_key_paths
 from ._kv_recipe import Recipe
@@ -78,7 +78,7 @@ class Lock:
                                "create one object per contender")
         client: Optional[Client] = None
         try:
-            client = Client(self._config)
+            client = for_this_process(Client(self._config))
             self.fence = self._wait(client, self._timeout if timeout is None else timeout)
             self._client = client
         except BaseException:

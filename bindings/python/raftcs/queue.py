@@ -18,7 +18,7 @@ from contextlib import contextmanager, suppress
 from typing import Any, Callable, Iterator, List, Optional, Sequence, Union
 
 from . import msgpack
-from ._base import Source
+from ._base import Source, for_this_process
 from ._base import bytes_of as _bytes
 from ._events import Reply, ServerRequest  # programs have them from here
 from ._jobs import (EXISTS, FULL, JOB_FIELDS, LAST_WORD_S, MALFORMED, NOT_EMPTY, NOT_FOUND,
@@ -199,6 +199,6 @@ def worker(settings: Source = None, queues: Union[str, Sequence[str]] = "*",
            capacity: int = 1, *, service: str = "queue", connect_timeout: float = 10.0) -> Queue:
     """A queue over a new client that is a worker. `settings` are those of the client, or addresses
     of servers."""
-    client = Client(settings_of_worker(settings, queues, capacity))
+    client = for_this_process(Client(settings_of_worker(settings, queues, capacity)))
     client.wait_connected(connect_timeout)
     return Queue(client, service)

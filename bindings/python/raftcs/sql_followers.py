@@ -18,7 +18,7 @@ from types import TracebackType
 from typing import Optional, Type
 
 from . import _ffi, errors
-from ._base import Source
+from ._base import Source, for_this_process
 from ._events import ServerRequest, deadline
 from ._sql_errors import of_client
 from ._sql_stream import Change, Stream
@@ -35,7 +35,7 @@ class Follower:
                  service: str = "sql") -> None:
         self._stream = Stream(tables, since, service)
         self._service = service
-        self._client = Client(config)
+        self._client = for_this_process(Client(config))
         self._is_closed = False
 
     @property
@@ -126,7 +126,7 @@ class AsyncFollower:
                  service: str = "sql") -> None:
         self._stream = Stream(tables, since, service)
         self._service = service
-        self._client = AsyncClient(config)
+        self._client = for_this_process(AsyncClient(config))
 
     @property
     def version(self) -> Optional[int]:

@@ -13,7 +13,7 @@ from types import TracebackType
 from typing import Optional, Type
 
 from . import _ffi, errors
-from ._base import Source, bytes_of
+from ._base import Source, bytes_of, for_this_process
 from ._events import deadline
 from ._kv_calls import Change, Text
 from ._kv_recipe import Recipe, Step
@@ -42,7 +42,7 @@ class Watcher:
         self._recipe = Recipe.watcher(service, bytes_of(key), prefix, from_version)
         self._prefix = prefix
         self._has_begun = False
-        self._client = Client(config)
+        self._client = for_this_process(Client(config))
 
     def begin(self, timeout: Optional[float] = None) -> None:
         """Starts the watch, so that no later change is missed. Otherwise next() starts it."""
@@ -101,7 +101,7 @@ class AsyncWatcher:
         self._recipe = Recipe.watcher(service, bytes_of(key), prefix, from_version)
         self._prefix = prefix
         self._has_begun = False
-        self._client = AsyncClient(config)
+        self._client = for_this_process(AsyncClient(config))
 
     async def begin(self, timeout: Optional[float] = None) -> None:
         """Starts the watch, so that no later change is missed."""

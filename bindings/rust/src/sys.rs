@@ -368,6 +368,7 @@ extern "C" {
         _: *mut *mut c_void,
     ) -> i32;
     pub fn raftcs_client_info(_: *mut c_void, _: *mut ClientInfo) -> i32;
+    pub fn raftcs_client_is_replaceable(_: *const c_void) -> i32;
     pub fn raftcs_client_export_session(
         _: *mut c_void,
         _: *mut c_void,

@@ -283,7 +283,7 @@ class Lower(str):
 
 
 class Modern(str):
-    """Changes only a value that no sample has."""
+    """Changes only one value."""
 
     def __new__(cls, text):
         return super().__new__(cls, text.replace('Bombay', 'Mumbai'))
@@ -303,17 +303,11 @@ def place(convert=None, city_type=str):
 
 
 class ChangedByReading(RowTest):
-    def assert_refused(self, row, field, **options):
-        with self.assertRaises(TypeError) as caught:
-            indexed(row, field, **options)
-        self.assertIn(f"index 'i' cannot have the field '{field}'", str(caught.exception))
-
-    def test_a_sample_shows_the_change(self):
-        self.assert_refused(Lower, '$row')
-        self.assert_refused(int, '$key', key=tuple[int, Lower])
-        self.assert_refused(place(city_type=Optional[Lower]), 'city')
-        self.assert_refused(place(lambda city: city or 'Rome', Optional[str]), 'city')
-        self.assert_refused(tuple[IPv6Address, list[UUID], place(str.strip)], '2.city')
+    def test_code_may_normalize_a_field(self):
+        for cls in place(str.lower), place(city_type=Optional[Lower]):
+            rig = indexed(cls, 'city')
+            rig.named.put(0, {'city': 'ROME'})
+            self.assertEqual(keys(rig, prefix='rome'), [0])
 
     def test_a_constructor_may_assign_an_equal_value(self):
         def required(name):

@@ -1,22 +1,15 @@
-"""Finds fields that a read changes. A lookup compares stored values, so it would miss such a row.
-
-Loading a service refuses an index if reading a sample changes its field. Reads check real rows."""
+"""Fails a read that changes an indexed field, because a lookup would miss that row."""
 from __future__ import annotations
 
-import contextlib
-import random
-import warnings
 from decimal import Decimal
 from typing import Any, Callable, Iterator, List, Tuple
 
 from ._index import Index
 from ._index_fields import leaf_paths, without_optional
 from ._table import Table
-from ._table_samples import sample_of
 from ._table_values import Convert, TableValue
 from .msgpack import pack
 
-_SAMPLE_COUNT = 200
 _ROW_REPAIR = "Deploy the code without that index, store each row again, and then add the index"
 _KEY_REPAIR = ("Deploy code whose key has plain types such as str, move the row to the corrected "
                "key, and then deploy this code again")
@@ -35,8 +28,6 @@ class _Leaf:
         records = [record for record, _ in self._steps if record]
         is_flag = self.kind.text == "int" and not self.kind.is_basic  # it reads -1 as all its bits
         self.has_code = is_flag or self.kind.has_code or any(each.has_code for each in records)
-        # A read undoes the changes of other code, such as pydantic's validators.
-        self.may_change = self.kind.has_code or any(each.may_derive_fields for each in records)
 
     def differs(self, stored: Any, value: Any) -> bool:
         """Takes the pickled key or row, and the object that was read from it."""
@@ -54,32 +45,12 @@ class _Leaf:
         return pack(written) != pack(stored)  # a subclass may have its own ==
 
 
-def _changes_a_sample(kind: TableValue, leaf: _Leaf) -> bool:
-    generator = random.Random(0)  # all members must reach the same result
-    with warnings.catch_warnings():
-        warnings.simplefilter("ignore")
-        for _ in range(_SAMPLE_COUNT):
-            with contextlib.suppress(Exception):  # the type may reject any sample
-                stored = sample_of(kind, generator)
-                if leaf.differs(stored, kind.read(stored)):
-                    return True
-    return False
-
-
 def _leaves_of(index: Index[Any, Any]) -> Iterator[Tuple[str, TableValue, _Leaf]]:
     """Each with the name of its field, and the type of the key or row that contains it."""
     for field in index._fields:
         whole = index._table._key if field.is_in_key else index._table._row
         for path in leaf_paths(field.kind):
             yield field.name, whole, _Leaf(whole, field.path + path)
-
-
-def refuse_changing_fields(name: str, index: Index[Any, Any]) -> None:
-    for field, whole, leaf in _leaves_of(index):
-        if leaf.may_change and _changes_a_sample(whole, leaf):
-            raise TypeError(f"index '{name}' cannot have the field '{field}': a constructor "
-                            "changes it when it is read, so the index would miss older and "
-                            "imported rows. Compute the field in your commands instead")
 
 
 def _checking(load: Convert, checks: List[Tuple[_Leaf, str]],

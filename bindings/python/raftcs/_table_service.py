@@ -15,7 +15,7 @@ from . import _ffi, _table_ffi, errors
 from ._callback import Callback, is_interrupt
 from ._direct import MEMORY, word
 from ._held_rows import HeldRows
-from ._index_checks import check_reads, refuse_changing_fields
+from ._index_checks import check_reads
 from ._library import api
 from ._table import Call, CallFailed, check
 from ._table_codec import value_encoder_of
@@ -158,8 +158,6 @@ class TableType:
         if not hasattr(api.library, "raftcs_harness_next_message"):
             raise errors.make(_ffi.ERR_UNSUPPORTED, f"cannot run table service '{definition.id}': "
                               "this package needs a libraftcs newer than 0.5. Upgrade the library")
-        for name, index in definition.indexes.items():
-            refuse_changing_fields(name, index)
         self._definition = definition
         self._may_observe = not may_bypass(
             definition.cls, [table._row for table in definition.tables.values()])

@@ -31,6 +31,8 @@ full_packages=(
   librust-env-logger-dev  # a logger inside a Rust service
   python3-sqlalchemy python3-alembic python3-django python3-pytest  # run on the SQL driver
   python3-pydantic  # its models as rows of a table
+  python3-cachetools python3-freezegun  # in a service, and in its tests
+  python3-gunicorn python3-gevent python3-uvicorn  # web servers that use the client
   maven junit4 libsurefire-java  # the Java project of raftcs new, built offline
   libmaven-compiler-plugin-java libmaven-resources-plugin-java libmaven-jar-plugin-java
   libmaven-assembly-plugin-java libcommons-lang3-java

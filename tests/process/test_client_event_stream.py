@@ -92,7 +92,7 @@ class EventStream(suite.Suite):
         self.assertEqual((info.submitted, info.completed, info.outstanding), (2, 2, 0))
 
     def test_SES14_a_lost_session_is_told_once_and_the_client_ends_calls(self):
-        client = self.connected(session_timeout_ms=600)
+        client = self.connected(session_timeout_ms=600, expiry='report')
         session = self.session_id(client)
         for link in self.network.client.values():
             link.drop = lambda m: True

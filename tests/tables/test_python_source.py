@@ -249,6 +249,23 @@ PLUGIN = """
             order.cents += 10
             return order.tax
 """
+TOKENS = """
+    @dataclass
+    class Token:
+        until: float
+        expired: bool = False
+
+        def __post_init__(self):
+            self.expired = time.time() > self.until
+
+    @raftcs.service('org.test.tokens', timeout_ms=60_000)
+    class Service:
+        tokens = raftcs.Table(int, Token)
+
+        @raftcs.command
+        def revoke(self, ctx: raftcs.Context) -> None:
+            self.tokens.setdefault(0, Token(time.time() + 3600)).until = 0.0
+"""
 
 
 class Plugin(unittest.TestCase):
@@ -258,6 +275,13 @@ class Plugin(unittest.TestCase):
             cluster.found((1,))
             orders = cluster.connect().service('orders')
             self.assertEqual([orders.add(), orders.add()], [1, 2])
+
+    def test_a_node_warns_of_a_field_that_depends_on_the_time(self):
+        with TableCluster(1) as cluster:
+            cluster.install(1, 'tokens.run', program(TOKENS))
+            cluster.found((1,))
+            cluster.connect().service('tokens').revoke()
+            cluster.servers[1].says('Token.expired', '@property')
 
 
 if __name__ == '__main__':

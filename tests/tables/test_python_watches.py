@@ -1,6 +1,7 @@
 """Live queries and log indexes in Python, in the harness and on an embedded node."""
 import asyncio
 import os
+import re
 import signal
 import subprocess
 import sys
@@ -11,13 +12,14 @@ from dataclasses import dataclass
 from datetime import date
 from unittest import mock
 
-from table_cluster import raftcs, support
+from table_cluster import ROOT, raftcs, support
 
 from raftcs import errors
 
 SLEEPER = """
 import signal, sys, raftcs
-client = raftcs.Client({'client.endpoints': sys.argv[1], 'client.session_timeout_ms': 1000})
+client = raftcs.Client({'client.endpoints': sys.argv[1], 'client.session_timeout_ms': 1000,
+                        'client.expiry': 'report'})
 board = client.wait_connected().service('board')
 board.put(0)
 watch = board.get.watch()
@@ -84,6 +86,17 @@ class AnyClient:
             self.assertRaises(errors.Closed, watch.next)
             self.assertRaises(errors.PluginFailed, next, board.get.watch('b'))
 
+    def test_repeat(self):
+        for board in map(self.client.service, (Board, 'board')):
+            board.put(1)
+            repeating, plain = board.get.options(repeat=True).watch(), board.get.watch()
+            self.assertEqual((next(repeating), next(plain)), (1, 1))
+            board.put(2)
+            board.put(1)
+            self.assertEqual(repeating.next(60), 1)
+            self.assertRaises(errors.TimedOut, plain.next, 0.02)
+            self.assertRaisesRegex(TypeError, 'repeat', board.get.options(repeat=True))
+
     def test_mistakes(self):
         for board in map(self.client.service, (Board, 'board')):
             self.assertRaisesRegex(TypeError, 'is a command', lambda: next(board.put.watch(1)))
@@ -101,6 +114,42 @@ class InHarness(AnyClient, unittest.TestCase):
         self.assertEqual(next(watch), {'count': 1})
         self.client.deploy(NewerBoard)
         self.assertEqual(next(watch), {'count': 1, 'day': date.min})
+
+    def test_an_older_client_gets_a_renamed_field(self):
+        @dataclass
+        class Renamed:
+            total: int = raftcs.renamed('count')
+
+        @raftcs.service('org.test.board')
+        class RenamingBoard(Board):
+            @raftcs.query
+            def page(self) -> Renamed:
+                return Renamed(7)
+
+        self.client.deploy(RenamingBoard)
+        older = self.client.service(Board)
+        self.assertEqual((older.page(), next(older.page.watch())), (Page(7), Page(7)))
+
+
+class Controller(unittest.TestCase):
+    def test_the_recipe_sees_work_that_is_queued_again(self):
+        page = (ROOT / 'docs/extend/live-queries.md').read_text().split('## A controller loop')[1]
+        service, loop = re.findall(r'```python\n(.*?)```', page, re.S)
+        scope, seen = {'raftcs': raftcs, '__name__': __name__}, []
+        exec(service, scope)
+        cluster = self.enterContext(raftcs.TestCluster(1, [scope['Rollouts']]))
+        rollouts = cluster.client().service(scope['Rollouts'])
+
+        def reconcile(name):
+            seen.append(name)
+            if len(seen) < 3:
+                rollouts.request(name)
+
+        rollouts.request('web')
+        with ThreadPoolExecutor() as pool, cluster.client() as client:
+            pool.submit(exec, loop, scope | {'client': client, 'reconcile': reconcile})
+            support.wait_until(lambda: not rollouts.pending(), 'the controller')
+        self.assertEqual(seen, ['web'] * 3)
 
 
 class Embedded(AnyClient, unittest.TestCase):

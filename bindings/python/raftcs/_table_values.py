@@ -420,7 +420,7 @@ class _RecordConversion:
             changed.remove(name)
             if self._role is not Role.ROW:  # a row was checked when it was stored
                 warnings.warn(f"the constructor of {self._name} changes the '{name}' that was "
-                              "received. Keep it up to date, or make it a @property", RuntimeWarning)
+                              "received. Keep it up to date, or use @property", RuntimeWarning)
         if changed:
             self._undone.update([f"{self._name}.{name}" for name in changed])
             built = self._record.with_values(

@@ -170,7 +170,8 @@ class WithoutServer(unittest.TestCase):
             raftcs.Client(nowhere(), session=b"nonsense")
 
     def test_a_forked_child_may_not_use_a_handle(self):
-        with raftcs.Client(nowhere()) as client:
+        with raftcs.Client({**nowhere(), "client.expiry": "report"}) as client:
+            self.assertRaises(errors.TimedOut, client.submit, "kv", b"x", timeout=0.01)
             context = multiprocessing.get_context("fork")
             out = context.Queue()
             child = context.Process(target=use_inherited, args=(client, out))

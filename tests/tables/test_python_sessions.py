@@ -20,6 +20,7 @@ RELYING = {'kv': lambda client: (kv.Kv(client).incr('a'), client.service(Visits)
            'start hook': lambda client: client.service(Starts).add('a'),
            'end hook': lambda client: client.service(Ends).add('a'),
            'push': lambda client: (client.service(Visits).greet(), next(client.server_requests())),
+           'subscription': lambda client: client.service(Visits).follow(),
            'export': lambda client: client.export_session()}
 
 

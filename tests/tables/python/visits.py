@@ -15,6 +15,10 @@ class Visits:
     def greet(self, ctx: raftcs.Context) -> None:
         ctx.push(ctx.session, 'hello')
 
+    @raftcs.command(subscription=True)
+    def follow(self, ctx: raftcs.Context) -> None:
+        pass
+
     @raftcs.query
     def get(self, name: str) -> int:
         return self.counts.get(name, 0)

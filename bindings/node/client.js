@@ -195,9 +195,10 @@ class Client {
 
   /** The queries of a class, which block this thread. On an embedded node they also run on it. */
   serviceSync(Class,
-    { service, timeout, stale = false, maxAge = 0, minIndex = 0, ...unknown } = {}) {
+    { service, timeout, stale = false, maxAge = 0, minIndex = 0, repeat, ...unknown } = {}) {
     if (Object.values(unknown).some((value) => value !== undefined)) {
-      throw new TypeError('serviceSync() takes only service, timeout, stale, maxAge and minIndex');
+      throw new TypeError(
+        'serviceSync() takes only service, timeout, stale, maxAge, minIndex and repeat');
     }
     const timeoutMs = milliseconds(timeout);
     const limits = bounds(maxAge, minIndex);
@@ -205,14 +206,15 @@ class Client {
       blockingReply(native.tables.queryWait(this.#handle, run, codeId, name, payload, timeoutMs,
         Number(stale), limits.maxAge, limits.minIndex, declaration, Number(needsIndex)));
     return syncProxyOf(Class, service, send, (name, payload, declaration) =>
-      this.#watch(name, payload, { timeout, stale, maxAge, minIndex, declaration }));
+      this.#watch(name, payload, { timeout, stale, maxAge, minIndex, repeat, declaration }));
   }
 
   /** Opens a watch of the library. Its steps give replies. */
-  #watch(service, payload, { timeout, stale = false, maxAge = 0, minIndex = 0, declaration }) {
+  #watch(service, payload,
+    { timeout, stale = false, maxAge = 0, minIndex = 0, repeat, declaration }) {
     const limits = bounds(maxAge, minIndex);
     const watch = check(native.tables.watch(this.#handle, service, payload, milliseconds(timeout),
-      Number(stale), limits.maxAge, limits.minIndex, declaration));
+      Number(stale), limits.maxAge, limits.minIndex, declaration, repeat ? 1 : 0));
     return {
       next: (step) => this.#answer(1, service, payload, step, watch),
       wait: (step) =>
@@ -434,7 +436,7 @@ class Client {
   companion() {
     if (this.#isClosing) throw new RaftcsError(CLOSED);
     const made = new Client({ ...this.#settings, 'client.capabilities': undefined,
-      'client.push.ack': undefined, 'client.expiry': undefined });
+      'client.push.ack': undefined, 'client.expiry': 'report' });
     this.#companions.add(made);
     made.#closed.then(() => this.#companions.delete(made));
     return made;
@@ -444,10 +446,7 @@ class Client {
     return this.#isClosing;
   }
 
-  /**
-   * Opens a new session after the old one was lost. With client.expiry = renew the client does this
-   * automatically.
-   */
+  /** Opens a new session after the old one was lost, unless client.expiry has renewed it. */
   reopen() {
     check(native.open(this.#handle));
   }

@@ -1,7 +1,7 @@
 // Types of the package raftcs.
 
 import { IndexedCalls, IndexedResult, Method, MethodNames, QueryWatch, SyncQueries, TableCall,
-  TableServiceClass, Value, Watches } from './tables';
+  TableServiceClass, Value, WatchOptions, Watches } from './tables';
 
 export * from './tables';
 
@@ -96,7 +96,7 @@ export class Client {
    */
   ack(request: Request): void;
 
-  /** Opens a new session after the old one was lost. */
+  /** Opens a new session after the old one was lost, unless client.expiry has renewed it. */
   reopen(): void;
   /** Returns a token for another process. Keep it secret, because it grants the session. */
   exportSession(): Buffer;
@@ -543,7 +543,7 @@ export interface DescribedMethod {
   watch(...args: unknown[]): QueryWatch<unknown>;
 }
 
-export interface ServiceOptions extends CommandOptions, QueryOptions {
+export interface ServiceOptions extends CommandOptions, QueryOptions, WatchOptions {
   /** The default is the last part of the type id. */
   service?: string;
 }
@@ -555,7 +555,7 @@ export interface Client {
   service(name: string, options?: ServiceOptions): Record<string, DescribedMethod>;
   /** The queries of a class, which block this thread. On an embedded node they also run on it. */
   serviceSync<S>(type: TableServiceClass<S>, options?: Omit<QueryOptions, 'signal'> &
-    Pick<ServiceOptions, 'service'>): SyncServiceClient<S>;
+    Pick<ServiceOptions, 'service' | 'repeat'>): SyncServiceClient<S>;
 }
 
 /** Thrown by a method to refuse a call, and to its caller. Only tables are rolled back. */
@@ -574,7 +574,7 @@ export class Refused extends Error {
 /** A push of a typed service. */
 export function readPush(request: Request): [name: string, ...values: unknown[]];
 
-/** Runs this program as the plugin NAME.run. */
+/** Runs this program as the plugin NAME.run. Call it last: in a table worker it does return. */
 export function serve<C extends ServiceClass[]>(...classes: C & { [I in keyof C]: Checked<C[I]> }):
   never;
 

@@ -9,9 +9,11 @@ const { writeOutputDirectly } = require('./service_output.js');
 const { Replica } = require('./service_replica.js');
 const { encode, parse } = require('./msgpack.js');
 const { inspectPlugin } = require('./plugin_code.js');
+const { surviveLateErrors } = require('./table_late.js');
 const { runnerOf, serviceOf, usesTables } = require('./table_service.js');
 
 const UNSUPPORTED = -6;
+const CLOSED = -205;
 const PLUGIN_FAILED = -502;
 const LOG_WARNING = 3;
 const HOOKS = { onSessionStart: 1, onSessionEnd: 2, onTimer: 8, onIndexJump: 16 };
@@ -104,20 +106,33 @@ function serveChannel(channel, definitions) {
   }
 }
 
+/** The program's own timers must not keep a stopped worker alive. */
+function exitIfEnded(result) {
+  if (!Array.isArray(result)) return;
+  if (result[0] === CLOSED) process.exit(0);
+  console.error(new RaftcsError(...result));
+  process.exit(1);
+}
+
+/** Lets the event loop run batches. False if the node has not started this process for tables. */
+function startTableWorker(address, tabled, version, loadsFiles) {
+  const run = runnerOf(tabled);
+  const declarations = tabled.map((each) => [...each.declarations, loadsFiles]);
+  const worker = tables.openWorker(address, declarations, version);
+  if (worker[0] === UNSUPPORTED) return false;
+  exitIfEnded(worker);
+  tables.onBatch(worker, () => exitIfEnded(tables.step(worker, run)));
+  surviveLateErrors(() => tables.reportLateError(worker));
+  return true;
+}
+
 /** Runs this program as the plugin NAME.run. The node ends the process. */
 function serve(...classes) {
   const { all, tabled, deterministic } = servicesOf(classes);
   const address = process.argv[2] ?? '';
   writeOutputDirectly();
   const { version, loadsFiles } = tabled.length > 0 ? inspectPlugin(classes) : {};
-  if (tabled.length > 0) {
-    const declarations = tabled.map((each) => [...each.declarations, loadsFiles]);
-    const result = tables.serve(address, declarations, version, runnerOf(tabled));
-    if (result[0] !== UNSUPPORTED) { // the node has started this process as a worker for tables
-      unwrap(result);
-      process.exit(0);
-    }
-  }
+  if (tabled.length > 0 && startTableWorker(address, tabled, version, loadsFiles)) return;
   serveChannel(unwrap(native.connect(address, helloOf(all, version))), deterministic);
 }
 

@@ -1,4 +1,4 @@
-// service_output.js: stdout and stderr for a thread whose event loop never turns while it serves.
+// service_output.js: stdout and stderr for a thread that serves, and so blocks its event loop.
 //
 // Node.js queues output once a pipe is full, and only the event loop would empty that queue.
 'use strict';

@@ -154,7 +154,7 @@ function describedSource(open, service, name, args) {
 
   async function describe(step) {
     if (isClosed) throw new RaftcsError(CANCELLED);
-    descriptions ??= open(DESCRIBE, reply && { minIndex: reply.index });
+    descriptions ??= open(DESCRIBE, { repeat: false, ...(reply && { minIndex: reply.index }) });
     method = describedMethods(service, await descriptions.next(step)).get(name) ?? method;
     if (isClosed) throw new RaftcsError(CANCELLED);
     // If the call does not fit, the next step waits for another description.

@@ -10,6 +10,7 @@ const { server: native, tables } = require('./library.js');
 const { helloOf, serveChannel, servicesOf, versionOf } = require('./service_channel.js');
 const { loadClasses, reloadClasses } = require('./service_modules.js');
 const { writeOutputDirectly } = require('./service_output.js');
+const { surviveLateErrors } = require('./table_late.js');
 const { runnerOf } = require('./table_service.js');
 
 const RUNNERS_MIN = 2; // a command and a query run at the same time
@@ -73,11 +74,13 @@ const roles = {
     terminateChildren();
   },
 
-  /** Runs the calls of table services, one at a time. */
+  /** Runs the calls of table services, one at a time. The event loop turns in between. */
   async runner() {
     const run = runnerOf(servicesOf(await reloadClasses(code)).tabled);
     parentPort.postMessage('ready');
-    while (tables.runNext(pool, run));
+    surviveLateErrors();
+    const step = () => tables.runNext(pool, run) && setImmediate(step);
+    step();
   },
 };
 

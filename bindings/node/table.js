@@ -5,14 +5,13 @@ const { inspect, types } = require('node:util');
 const { txn } = require('./library.js');
 const { convert, sessionOf } = require('./service_types.js');
 const { encode } = require('./msgpack.js');
+const { outsideCallError } = require('./table_late.js');
 const { FETCH, Rows } = require('./table_rows.js');
 const { describe, within, write, writeUntyped } = require('./table_values.js');
 
 const TIMER = { AFTER: 0, AT: 1 };
 const IDENTITY = Symbol('identity');
 const DEADLINE_MAX_MS = 9e12;
-const OUTSIDE_CALL = 'tables, their iterators and the context work only during their call, and ' +
-  'not in a constructor, a callback or after an await';
 
 const tableTypes = new WeakMap(); // Table -> { key, row, was, skipUnreadable }
 let running; // the Call on this thread
@@ -27,15 +26,14 @@ class Call {
   heldFields; // absent until a command reads an index
   hasSeenCaller = false; // whether a query has used its session, caller or user
 
-  /** `layouts` has an entry for each Table of the service. `body` is the method's function. */
-  constructor(layouts, isQuery, body) {
+  /** `layouts` has an entry for each Table of the service. */
+  constructor(layouts, isQuery) {
     this.#layouts = layouts;
     this.isQuery = isQuery;
-    this.body = body;
   }
 
   checkRunning() {
-    if (this !== running) throw new Error(OUTSIDE_CALL);
+    if (this !== running) throw outsideCallError();
     return this;
   }
 
@@ -87,7 +85,7 @@ class Call {
 }
 
 function rowsOf(table) {
-  if (!running) throw new Error(OUTSIDE_CALL);
+  if (!running) throw outsideCallError();
   return running.rowsOf(table);
 }
 

@@ -3,7 +3,7 @@
 // Scalars and sets other than the most common ones are left to table_values.js.
 'use strict';
 
-const { Writer, encode, entriesOf, isPlainObject, isText } = require('./msgpack.js');
+const { Writer, encode, entriesOf, isText } = require('./msgpack.js');
 const { INTEGERS, isBasicScalar } = require('./service_types.js');
 const { canOmit, checkContainer, defaultOf, fieldOf, fieldsOf, isStrayNull, placed, read, write } =
   require('./table_values.js');
@@ -40,8 +40,6 @@ function recordDecoderOf(fields) {
 /** An encoded value, and how it differs from the value that the program gave. */
 class Encoding extends Writer {
   defaults = []; // { record, member, item, isNull } for each omitted field
-  computed = []; // { record, member, item, isOmitted } for each field with a computed default
-  isDoubtful = false; // it has undefined or null for a field, or an object for a map
 
   constructor(isRow) {
     super(true, isRow ? 256 : 32);
@@ -68,14 +66,11 @@ function recordEncoderOf(type) {
     for (let i = 0; i < fields.length; i++) {
       const member = fields[i];
       let item = fieldOf(record, member.name);
-      const isOmitted = (item === undefined || isStrayNull(member, item)) && canOmit(member);
-      if (isOmitted) {
+      if ((item === undefined || isStrayNull(member, item)) && canOmit(member)) {
         const isNull = item === null;
         item = defaultOf(member);
         out.defaults.push({ record, member, item, isNull });
-        out.isDoubtful ||= member.name in record;
       }
-      if (member.computed) out.computed.push({ record, member, item, isOmitted });
       try {
         encoders[i](out, item);
       } catch (error) {
@@ -96,7 +91,6 @@ function encoderOf(type) {
   if (kind === 'map') {
     return (out, value) => {
       const entries = entriesOf(checkContainer(type, value));
-      out.isDoubtful ||= isPlainObject(value);
       out.map(entries.length);
       for (const [key, item] of entries) {
         first(out, key);

@@ -11,11 +11,13 @@ const { Runner, serviceOf } = require('./table_service.js');
 class Harness {
   #handle = native.newHarness();
   #runner;
+  #methods;
   #isBusy = false;
   service; // the methods, which return at once
 
   constructor(Class) {
     this.deploy(Class);
+    this.#use(native.setTime, Date.now());
   }
 
   #use(action, ...args) {
@@ -46,14 +48,15 @@ class Harness {
     return details.join('\n');
   }
 
-  #functionOf(method) {
-    const call = (...args) => decodeReply(method,
-      this.#use(native.call, Number(method.kind === 'query'), encodeCall(method, args, true)));
+  #functionOf(method, repeat) {
+    const { kind, declaration } = method;
+    const call = (...args) => decodeReply(method, this.#use(native.call, Number(kind === 'query'),
+      encodeCall(method, args, true), declaration));
     call.watch = (...args) => {
       const payload = encodeWatch(method, args, true);
       const state = new BigUint64Array(1);
-      const next = () =>
-        ({ result: decodeReply(method, this.#use(native.harnessWatchNext, state, payload)) });
+      const next = () => ({ result: decodeReply(method,
+        this.#use(native.harnessWatchNext, state, payload, declaration, repeat ? 1 : 0)) });
       return new SyncQueryWatch({ next, close() {} });
     };
     return call;
@@ -68,9 +71,16 @@ class Harness {
     const runner = new Runner(definition);
     this.#use(native.deploy, definition.declarations);
     this.#runner = runner;
-    this.service = Object.fromEntries(
-      [...definition.methods].map(([name, method]) => [name, this.#functionOf(method)]));
+    this.#methods = definition.methods;
+    this.service = this.serviceWith();
     return this;
+  }
+
+  /** Like `service`, with options for its watches. */
+  serviceWith({ repeat, ...unknown } = {}) {
+    if (Object.keys(unknown).length > 0) throw new TypeError('serviceWith() takes { repeat }');
+    return Object.fromEntries(
+      [...this.#methods].map(([name, method]) => [name, this.#functionOf(method, repeat)]));
   }
 
   /** Sets the session and the caller of the calls that follow. */

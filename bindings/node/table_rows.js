@@ -5,7 +5,6 @@ const { txn } = require('./library.js');
 const { Reader, STATE_DEPTH_MAX, encode, parse } = require('./msgpack.js');
 const { ChangedRows, HeldFields } = require('./table_changes.js');
 const { Codec } = require('./table_codec.js');
-const { SharedDefaults, checkReplacement } = require('./table_doubts.js');
 const { spell, within, write } = require('./table_values.js');
 
 const FETCH = { KEYS: 1, ROWS: 2, BOTH: 3, ONE: 8 };
@@ -32,7 +31,6 @@ class Rows {
   #call;
   #tracked = new Map(); // by key: { key, row, stored, isConstant } of rows that may change in place
   #changes = null; // a ChangedRows, once a command has read an index of this table
-  #sharedDefaults = null;
   #writes = 0; // a change outdates the batches of scans
 
   constructor(call, layout) {
@@ -64,33 +62,17 @@ class Rows {
     return txn.has(number, key) && txn.fetch(number, FETCH.KEYS, 1, key).values.toString('latin1');
   }
 
-  /** The method may mean to reset such a field, or only to hide it in a result. */
+  /** These fields will not read back as the method has left them. */
   #warnOfDefaults(defaults) {
     for (const { record, member, item, isNull } of defaults) {
       if (!isNull && (item === null || !this.#call.wasRead(record))) continue;
-      note(`${this.layout.row.place}: ${member.name}: ${isNull ? 'null' : 'a deleted field'} is ` +
+      note(`${this.layout.row.place}: ${member.name}: ${isNull ? 'null' : 'a deleted value'} is ` +
         'stored as the default. Assign the value that you mean');
     }
   }
 
-  #warnOfSharedDefaults(key, computed) {
-    if (!this.#sharedDefaults && !computed.some((each) => each.isOmitted)) return;
-    this.#sharedDefaults ??= new SharedDefaults();
-    const member = this.#sharedDefaults.add(key, computed, (x) => txn.has(this.layout.number, x));
-    if (!member) return;
-    note(`${this.layout.row.place}: ${member.name}: several records seem to share a computed ` +
-      'default, because they are made from one object. Make a new object for each');
-  }
-
-  #put(key, row, encoding, origin) {
-    const replaced = encoding.isDoubtful && this.#tracked.get(this.#identify(key));
-    if (replaced) {
-      const { type, place } = this.layout.row;
-      checkReplacement(type, this.#decode(replaced.stored), row, place,
-        { body: this.#call.body, warn: note });
-    }
+  #put(key, encoding, origin) {
     this.#warnOfDefaults(encoding.defaults);
-    this.#warnOfSharedDefaults(key, encoding.computed);
     txn.put(this.layout.number, key, encoding.take(), origin);
     this.#writes++;
     this.#call.fillIn(encoding.defaults);
@@ -103,7 +85,7 @@ class Rows {
     if (bytes.equals(stored)) return;
     if (this.layout.hasOtherForms &&
         bytes.equals(this.layout.row.encode(this.#decode(stored)).take())) return;
-    this.#put(key, row, encoding, ORIGIN_UNKNOWN); // it continues the row that it replaces
+    this.#put(key, encoding, ORIGIN_UNKNOWN); // it continues the row that it replaces
     entry.stored = bytes;
   }
 
@@ -170,7 +152,7 @@ class Rows {
   set(given, row) {
     const key = this.#encodeKey(given);
     const encoding = this.layout.row.encode(row);
-    this.#put(key, row, encoding, this.#call.originOf(row) ?? ORIGIN_UNKNOWN);
+    this.#put(key, encoding, this.#call.originOf(row) ?? ORIGIN_UNKNOWN);
     if (isObject(row)) {
       this.#hold(this.#identify(key),
         { key, row, stored: encoding.take(), isConstant: Object.isFrozen(row) });

@@ -11,9 +11,7 @@ const { STATE_DEPTH_MAX, parse } = require('./msgpack.js');
 const { Call, TableContext, tableTypes } = require('./table.js');
 const { Codec } = require('./table_codec.js');
 const { runToCompletion } = require('./table_deferred.js');
-const { StateWatch, defaultWarnings, privateStateWarnings, variableWarnings } =
-  require('./table_doubts.js');
-const { addIndexLayouts, declareIndexes, indexesOf } = require('./table_index.js');
+const { addIndexLayouts, declareIndexes } = require('./table_index.js');
 const { layoutOf, note } = require('./table_rows.js');
 const { describe, describeFields, read, spell, spellDoc, spellFields, within } =
   require('./table_values.js');
@@ -76,16 +74,6 @@ function declareTable([name, table]) {
   return `${names}: ${spell(key)} -> ${spell(row)}${skipUnreadable ? ' skip_unreadable' : ''}`;
 }
 
-function warningsOf(Class, instance, methods) {
-  const hooks = hooksOf(instance).map((name) => instance[name]);
-  return [
-    tablesOf(instance).map(([name, table]) => defaultWarnings(tableTypes.get(table).row, name)),
-    methods.map((method) => defaultWarnings(['record', method.arguments], method.name)),
-    privateStateWarnings(Class, [...methods.map(({ body }) => body), ...hooks]),
-    variableWarnings([...methods.map(({ body }) => body), ...hooks]),
-  ].flat(2).join('\n');
-}
-
 function tableDefinitionOf(Class, instance) {
   const { id, timeoutMs = 0, doc = '', ...unknown } = Class.service;
   if (Object.keys(unknown).length > 0 || timeoutMs !== timeoutMs >>> 0) {
@@ -105,7 +93,7 @@ function tableDefinitionOf(Class, instance) {
     [...methodTexts, ...hooksOf(instance).map((name) => HOOKS[name])]];
   const codeId = codeIdOf(Class, declarations);
   return { methods: new Map(methods.map((method) => [method.name, method])), codeId,
-    declarations: [...declarations, codeId, warningsOf(Class, instance, methods)] };
+    declarations: [...declarations, codeId] };
 }
 
 /** The definition of either kind of service. Only a table service has `declarations`. */
@@ -164,23 +152,17 @@ function mayUseContext(method) {
 class Runner {
   #instance;
   #layouts;
-  #tableNames;
   #methods; // in the order of the declarations
-  #state;
 
   constructor({ Class, methods }) {
     this.#instance = lock(new Class());
     this.#layouts = new Map(tablesOf(this.#instance)
       .map(([name, table], number) => [table, layoutOf(name, number, tableTypes.get(table))]));
     addIndexLayouts(this.#instance, this.#layouts, tablesOf(this.#instance).length);
-    this.#tableNames =
-      [...tablesOf(this.#instance), ...indexesOf(this.#instance)].map(([name]) => name);
     this.#methods = [...methods.values()]
       .map((method) => ({ ...method, codec: new Codec(method.result, 'its result'),
         isObserved: method.kind === 'query' && mayUseContext(this.#instance[method.name]) }))
-      .concat(hooksOf(this.#instance).map((name) => ({ name, body: this.#instance[name] })));
-    this.#state = new StateWatch(
-      Object.entries(this.#instance).filter(([name]) => !this.#tableNames.includes(name)));
+      .concat(hooksOf(this.#instance).map((name) => ({ name })));
   }
 
   #invoke(call, { name, arguments: members, codec, isObserved }, raw, circumstances) {
@@ -189,17 +171,15 @@ class Runner {
       [member.name, read(member.type, values[i], { computes: true })]))] : values;
     const ctx = new TableContext(call, isObserved, ...circumstances);
     const method = () => checkSynchronous(this.#instance[name](ctx, ...args));
-    const whole = () => runToCompletion(method, this.#tableNames, note);
-    call.run(call.isQuery ? method : whole, (result) => {
+    call.run(call.isQuery ? method : () => runToCompletion(method), (result) => {
       if (codec) txn.reply(codec.encode(result).take());
     });
-    if (!call.isQuery) this.#state.afterCommand(note);
   }
 
   /** Takes the arguments of run_here() in addon/table_method.c. Returns what the method threw. */
   run(number, raw, ...circumstances) {
     const method = this.#methods[number];
-    const call = new Call(this.#layouts, method.kind === 'query', method.body);
+    const call = new Call(this.#layouts, method.kind === 'query');
     try {
       this.#invoke(call, method, raw, circumstances);
       return undefined;

@@ -20,7 +20,8 @@ function readTimestamp(text) {
 function writeTimestamp(date) {
   if (!types.isDate(date) || Number.isNaN(date.getTime())) return date;
   const [time, rest] = remainders.get(date) ?? [];
-  return `${date.toISOString().slice(0, -1)}${time === date.getTime() ? rest : '000000'}Z`;
+  const utc = Date.prototype.toISOString.call(date); // a subclass may print its own time zone
+  return `${utc.slice(0, -1)}${time === date.getTime() ? rest : '000000'}Z`;
 }
 
 const same = (value) => value;

@@ -251,6 +251,11 @@ export interface IndexedResult<T> {
   index: number;
 }
 
+export interface WatchOptions {
+  /** A watch also delivers an equal result, after a write to what its query has read. */
+  repeat?: boolean;
+}
+
 /** The current result of a query, and then each different one. It can continue after an error. */
 export interface QueryWatch<T> {
   /** The log index of the last result. */
@@ -293,11 +298,14 @@ export interface TableServiceClass<S> {
 
 /** Runs a table service on this thread, without a cluster. A failed call throws a RaftcsError. */
 export class Harness<S> {
+  /** Its clock starts at Date.now(), and only advance() moves it. */
   constructor(type: TableServiceClass<S>);
   /** The commands and queries. They return their results at once. */
   readonly service: {
     [K in MethodNames<S>]: S[K] extends Method<infer A, infer R> ? TableCall<A, Value<R>> : never;
   } & Watches<S, true>;
+  /** Like `service`, with options for its watches. */
+  serviceWith(options?: WatchOptions): Harness<S>['service'];
   /** Replaces the code, and keeps the tables and timers. Returns this harness. */
   deploy<Next>(type: TableServiceClass<Next>): Harness<Next>;
   /** Sets the session and the caller of the calls that follow. At first they are 1 and "". */

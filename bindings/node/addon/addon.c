@@ -64,6 +64,7 @@ NAPI_MODULE_INIT() {
   add_functions(env, tables, queries_exports, run_table_call);
   add_functions(env, tables, table_pool_exports, run_table_call);
   add_functions(env, tables, table_service_exports, run_table_call);
+  add_functions(env, tables, table_worker_exports, run_table_call);
   add_functions(env, tables, table_harness_exports, run_table_call);
 
   napi_value txn = add_object(env, exports, "txn");

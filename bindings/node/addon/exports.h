@@ -24,4 +24,5 @@ extern const export_t table_harness_exports[];
 extern const export_t table_pool_exports[];
 extern const export_t table_service_exports[];
 extern const export_t table_txn_exports[];
+extern const export_t table_worker_exports[];
 extern const export_t test_cluster_exports[];

@@ -9,6 +9,7 @@
 #include "raftcs_kv_recipes.h"
 #include "raftcs_sql.h"
 #include "raftcs_watch.h"
+#include "raftcs_worker.h"
 
 #define CLIENT_FUNCTIONS(X)       \
   X(raftcs_version)               \
@@ -95,7 +96,6 @@
 // An older library lacks them, and does all but table services.
 #define TABLE_FUNCTIONS(X)          \
   X(raftcs_server_register_sm_with) \
-  X(raftcs_tables_serve)            \
   X(raftcs_harness_open)            \
   X(raftcs_harness_close)           \
   X(raftcs_harness_deploy)          \
@@ -115,8 +115,19 @@
   X(raftcs_client_unwatch)         \
   X(raftcs_harness_watch_next)
 
-#define OPTIONAL_FUNCTIONS(X) \
-  SQL_FUNCTIONS(X) RECIPE_FUNCTIONS(X) SERVER_FUNCTIONS(X) TABLE_FUNCTIONS(X) NEWER_FUNCTIONS(X)
+// Release 0.6 lacks them, and still serves the clients of table services.
+#define WORKER_FUNCTIONS(X)          \
+  X(raftcs_worker_open)              \
+  X(raftcs_worker_fd)                \
+  X(raftcs_worker_step)              \
+  X(raftcs_worker_report_late_error) \
+  X(raftcs_harness_set_time)         \
+  X(raftcs_harness_set_call_options)
+
+#define OPTIONAL_FUNCTIONS(X)                                                   \
+  SQL_FUNCTIONS(X)                                                              \
+  RECIPE_FUNCTIONS(X) SERVER_FUNCTIONS(X) TABLE_FUNCTIONS(X) NEWER_FUNCTIONS(X) \
+      WORKER_FUNCTIONS(X)
 
 typedef struct {
 #define X(name) __typeof__(&name) name;

@@ -53,15 +53,16 @@ static napi_value query_wait(napi_env env, napi_value* in) {
   return take_reply(env, event, uint_of(env, in[10]) != 0);
 }
 
-// watch(client, service, payload, timeoutMs, stale, maxAgeMs, minIndex, declaration): the watch's
-// number, above 0, or a status.
+// watch(client, service, payload, timeoutMs, stale, maxAgeMs, minIndex, declaration, repeat): the
+// watch's number, above 0, or a status.
 static napi_value watch_create(napi_env env, napi_value* in) {
   if (api.raftcs_client_watch == NULL) return fail_without_watches(env);
   const client_t* self = external_of(env, in[0]);
   char service[kServiceBytes];
   if (!service_name_of(env, in[1], service)) return number(env, RAFTCS_ERR_INVALID_ARGUMENT);
   const raftcs_packed_t payload = packed_of(env, in[2]);
-  const raftcs_call_options_t options = query_options_of(env, &in[3]);
+  raftcs_call_options_t options = query_options_of(env, &in[3]);
+  if (uint_of(env, in[8]) != 0) options.flags = RAFTCS_CALL_REPEAT;
   uint64_t watch = 0;
   const raftcs_status_t status =
       api.raftcs_client_watch(self->client, service, payload.data, payload.len, &options, &watch);

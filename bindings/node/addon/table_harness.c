@@ -89,18 +89,35 @@ static napi_value harness_end_session(napi_env env, napi_value* in) {
   return outcome(env, status, error, NULL);
 }
 
-// call(harness, run, isQuery, payload): {appCode, data}
+// From the declaration and `repeat`, which follow the payload.
+static raftcs_status_t set_call_options(napi_env env, napi_value* in) {
+  return api.raftcs_harness_set_call_options(enter_harness(env, in), declaration_of(env, in[4]),
+                                             uint_of(env, in[5]) != 0 ? RAFTCS_CALL_REPEAT : 0);
+}
+
+// call(harness, run, isQuery, payload, declaration): {appCode, data}
 static napi_value harness_call(napi_env env, napi_value* in) {
   const raftcs_packed_t call = packed_of(env, in[3]);
   raftcs_packed_t reply = {0};
   int32_t code = 0;
   raftcs_error_t* error = NULL;
-  const raftcs_status_t status =
-      api.raftcs_harness_call(enter_harness(env, in), uint_of(env, in[2]), call.data, call.len,
-                              &code, &reply.data, &reply.len, &error);
+  raftcs_status_t status = set_call_options(env, in);
+  if (status == RAFTCS_OK)
+    status = api.raftcs_harness_call(enter_harness(env, in), uint_of(env, in[2]), call.data,
+                                     call.len, &code, &reply.data, &reply.len, &error);
   if (status != RAFTCS_OK) return outcome(env, status, error, NULL);
   return message_of(env, &(field_t){.name = "appCode", .value = code}, 1, reply.data, reply.len,
                     NULL);
+}
+
+// setTime(harness, run, wallMs)
+static napi_value harness_set_time(napi_env env, napi_value* in) {
+  int64_t wall_ms = -1;
+  napi_get_value_int64(env, in[2], &wall_ms);
+  raftcs_error_t* error = NULL;
+  const raftcs_status_t status =
+      api.raftcs_harness_set_time(enter_harness(env, in), wall_ms, &error);
+  return outcome(env, status, error, NULL);
 }
 
 static napi_value harness_advance(napi_env env, napi_value* in) {
@@ -140,17 +157,19 @@ static napi_value harness_close(napi_env env, napi_value* in) {
   return NULL;
 }
 
-// harnessWatchNext(harness, run, state, payload): {appCode, data}. `state` is a BigUint64Array.
+// harnessWatchNext(harness, run, state, payload, declaration, repeat): {appCode, data}. `state` is
+// a BigUint64Array.
 static napi_value harness_watch_next(napi_env env, napi_value* in) {
-  if (api.raftcs_harness_watch_next == NULL) return fail_without_watches(env);
   void* state = NULL;
   napi_get_typedarray_info(env, in[2], NULL, NULL, &state, NULL, NULL);
   const raftcs_packed_t call = packed_of(env, in[3]);
   raftcs_packed_t reply = {0};
   int32_t code = 0;
   raftcs_error_t* error = NULL;
-  const raftcs_status_t status = api.raftcs_harness_watch_next(
-      enter_harness(env, in), state, call.data, call.len, &code, &reply.data, &reply.len, &error);
+  raftcs_status_t status = set_call_options(env, in);
+  if (status == RAFTCS_OK)
+    status = api.raftcs_harness_watch_next(enter_harness(env, in), state, call.data, call.len,
+                                           &code, &reply.data, &reply.len, &error);
   if (status != RAFTCS_OK) return outcome(env, status, error, NULL);
   return message_of(env, &(field_t){.name = "appCode", .value = code}, 1, reply.data, reply.len,
                     NULL);
@@ -163,6 +182,7 @@ const export_t table_harness_exports[] = {
     {.name = "useUser", .run = harness_use_user},
     {.name = "endSession", .run = harness_end_session},
     {.name = "call", .run = harness_call},
+    {.name = "setTime", .run = harness_set_time},
     {.name = "advance", .run = harness_advance},
     {.name = "nextPush", .run = harness_next_push},
     {.name = "nextMessage", .run = harness_next_message},

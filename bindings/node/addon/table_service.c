@@ -3,7 +3,6 @@
 
 #include "exports.h"
 #include "library.h"
-#include "table_method.h"
 #include "table_type.h"
 #include "values.h"
 
@@ -16,8 +15,8 @@ static table_type_t* new_served_type(napi_env env, napi_value all, uint32_t i, p
   return self;
 }
 
-// serve(address, declarations, version, run)
-static napi_value tables_serve(napi_env env, napi_value* in) {
+// openWorker(address, declarations, version): the worker for table_worker.c.
+static napi_value tables_open_worker(napi_env env, napi_value* in) {
   const uint32_t count = length_of(env, in[1]);
   const raftcs_sm_type_t** types = calloc((size_t)count + 1, sizeof *types);
   if (types == NULL) return fail(env, "out of memory");
@@ -32,13 +31,13 @@ static napi_value tables_serve(napi_env env, napi_value* in) {
   char* address = copy_text(env, in[0]);
   char* version = copy_text(env, in[2]);
   raftcs_error_t* error = NULL;
-  here.env = env;
-  here.run = in[3];
-  const raftcs_status_t status = api.raftcs_tables_serve(address, types, count, version, &error);
+  raftcs_worker_t* worker = NULL;
+  const raftcs_status_t status =
+      api.raftcs_worker_open(address, types, count, version, &worker, &error);
   free(types);
   free(address);
   free(version);
-  return outcome(env, status, error, NULL);
+  return outcome(env, status, error, worker);
 }
 
 // register(server, declarations, version, pool)
@@ -57,7 +56,7 @@ static napi_value tables_register(napi_env env, napi_value* in) {
 }
 
 const export_t table_service_exports[] = {
-    {.name = "serve", .run = tables_serve},
+    {.name = "openWorker", .run = tables_open_worker},
     {.name = "register", .run = tables_register},
     {.name = NULL},
 };

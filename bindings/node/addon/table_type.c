@@ -25,9 +25,9 @@ static const void* extension(void* service, const char* name) {
 }
 
 table_type_t* new_type(napi_env env, napi_value declared) {
-  if (api.raftcs_harness_next_message == NULL) {
+  if (api.raftcs_worker_open == NULL) {
     fail(env,
-         "this package needs a libraftcs after 0.5 to run a table service: install a newer one");
+         "this package needs a libraftcs after 0.6 to run a table service: install a newer one");
     return NULL;
   }
   napi_value table_texts = element(env, declared, 3), method_texts = element(env, declared, 4);
@@ -53,14 +53,12 @@ table_type_t* new_type(napi_env env, napi_value declared) {
                                            .methods = methods,
                                            .context = self,
                                            .doc = copy_text(env, element(env, declared, 2)),
-                                           .flags = RAFTCS_TABLES_QUERY_ON_CALLER,
-                                           .warnings = copy_text(env, element(env, declared, 6))};
+                                           .flags = RAFTCS_TABLES_QUERY_ON_CALLER};
   bool loads_files = false;
-  napi_get_value_bool(env, element(env, declared, 7), &loads_files);
+  napi_get_value_bool(env, element(env, declared, 6), &loads_files);
   if (loads_files) self->service.flags |= RAFTCS_TABLES_LOADS_FILES;
   self->code_id = double_of(env, element(env, declared, 5));
-  bool is_complete =
-      tables && methods && self->type.id && self->service.doc && self->service.warnings;
+  bool is_complete = tables && methods && self->type.id && self->service.doc;
   for (uint32_t i = 0; is_complete && i < table_count; ++i) {
     tables[i] = copy_text(env, element(env, table_texts, i));
     is_complete = tables[i] != NULL;
@@ -85,7 +83,6 @@ void free_type(table_type_t* self) {
   free((void*)service->tables);
   free((void*)service->methods);
   free((void*)service->doc);
-  free((void*)service->warnings);
   free((void*)self->type.id);
   free(self);
 }

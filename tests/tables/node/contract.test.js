@@ -2,16 +2,12 @@
 'use strict';
 
 const assert = require('node:assert/strict');
-const { execFile, execSync, spawn } = require('node:child_process');
-const { pbkdf2, pbkdf2Sync, randomBytes, randomUUID } = require('node:crypto');
-const { once } = require('node:events');
+const { randomBytes, randomUUID } = require('node:crypto');
 const fs = require('node:fs');
-const net = require('node:net');
 const path = require('node:path');
 const { test } = require('node:test');
 const vm = require('node:vm');
-const zlib = require('node:zlib');
-const { Harness, Refused, command, field, query, table } = require('raftcs');
+const { Harness, Refused, command, field, table } = require('raftcs');
 const { encodeCall } = require('../../../bindings/node/service_proxy.js');
 const { definitionOf } = require('../../../bindings/node/service_types.js');
 
@@ -147,13 +143,6 @@ const idioms = {
   },
   service_state() {
     bank().fails((t, u, self) => { self.last = 1; }, /cannot assign to 'last'/);
-    warns(() => bank()((t, u, self) => self.seen.push(1)), /member 'seen'/);
-    warns(() => new Harness(class {
-      static service = { id: 'org.test.private' };
-      #last = 0;
-      #name;
-      next = command({}, () => { this.#name = ++this.#last; });
-    }), /'#last'.*\n.*'#name'/);
   },
   undeclared_field() {
     bank().fails((t) => { t.at(0).cents = 1; }, /no field 'cents'/);
@@ -229,11 +218,7 @@ test('a command with failed or unfinished asynchronous work changes nothing', ()
     [(t) => credit(t, 1).catch(() => {}).then(() => credit(t, 1)), /then/],
     [(t) => credit(t, 1).finally(() => credit(t, 1)), /then/],
     [async (t) => { for await (const row of t.values()) row.n++; }, /await/],
-    [() => vm.runInNewContext('(async () => { await 0; })()'), /await/],
-    [(t) => setTimeout(() => t.at(1).n++), /setTimeout.*contract.test.js/],
-    [(t) => setImmediate(() => t.at(1).n++), /setImmediate/],
-    [() => process.nextTick(() => {}), /nextTick/],
-    [() => queueMicrotask(() => {}), /queueMicrotask/]]) {
+    [() => vm.runInNewContext('(async () => { await 0; })()'), /await/]]) {
     bank().fails((t) => { t.at(0).n--; rest(t); }, message);
   }
 });
@@ -249,107 +234,35 @@ test('asynchronous code that has finished commits', () => {
     randomBytes(1);
     console.log('# a command may log');
   }), [501, 10]);
-  const log = vm.runInThisContext('() => setImmediate(() => {})', '/app/node_modules/log.js');
-  warns(() => bank()(log), /setImmediate/);
-  warns(() => bank()(() => fs.stat(__filename, () => {})), /node:fs/);
 });
 
-/** A service with one row of 500. The binding sees the text of `body`, its command `run`. */
-function serviceWith(body) {
-  const { service } = new Harness(class {
-    static service = { id: 'org.test.text' };
-    t = table('int', Row);
-    buffers = table('int', 'int'); // a listener inside node:zlib uses this.buffers
-    open = command({}, () => this.t.set(0, { name: 'ann', n: 500 }));
-    run = command({ args: { n: ['optional', 'int'] } }, body);
-    n = query({ result: 'int' }, () => this.t.at(0).n);
-  });
-  service.open();
-  return service;
-}
-
-test('pending I/O warns, or fails if its callback names a table', async (context) => {
-  const server = net.createServer((peer) => peer.resume()).listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const connect = (done) => net.connect(server.address().port, '127.0.0.1', done);
-  const socket = connect();
-  context.after(() => { socket.end(); server.close(); });
-  await once(socket, 'connect');
-  const visible = [
-    (done) => fs.readFile(__filename, done),
-    (done) => fs.createReadStream(__filename).on('close', done).resume(),
-    (done) => connect(done).end(),
-    (done) => socket.write('.', done),
-    (done) => spawn('true').on('exit', done),
-    (done) => zlib.gzip('', done)];
-  const hidden = [
-    (done) => fs.appendFile('/dev/null', '', done),
-    (done) => execFile('true', done),
-    (done) => randomBytes(1, done),
-    (done) => pbkdf2('a', 'b', 1, 8, 'sha256', done)];
-  for (const start of [...visible, ...hidden]) {
-    let finish;
-    const { run, n } = serviceWith(function debit(ctx, args) {
-      this.t.at(0).n--;
-      start(args.n ? () => finish(this.t) : () => finish(this.total, 'this.t'));
+test('a callback runs after its command, and cannot use a table', async () => {
+  for (const start of [setTimeout, setImmediate, process.nextTick, queueMicrotask,
+    (done) => fs.readFile(__filename, done)]) {
+    const run = bank();
+    const late = await new Promise((resolve) => {
+      run((t) => { t.at(0).n--; start(() => resolve(t)); });
     });
-    const finished = () => new Promise((resolve) => { finish = resolve; });
-    warns(run, /I\/O operation/);
-    await finished();
-    if (visible.includes(start)) {
-      assert.throws(() => run({ n: 1 }), { outcome: 'not_applied', message: /I\/O/ }, `${start}`);
-      await finished();
-    }
-    assert.equal(n(), 499);
+    assert.throws(() => late.at(1), /only during their call/);
+    assert.deepEqual(run.column('n'), [499, 7]);
   }
 });
 
-test('synchronous I/O does not warn', () => {
-  bank()(() => {
-    zlib.gunzipSync(zlib.gzipSync(fs.readFileSync(__filename)));
-    zlib.brotliCompressSync('');
-    fs.opendirSync(__dirname).closeSync();
-    pbkdf2Sync(randomBytes(1), randomUUID(), 1, 8, 'sha256');
-    execSync('true');
-    structuredClone({});
-    process.stdout.write('# a command may write\n');
-    console.error('# to either stream');
-  });
-});
+test('a failed command does not cancel the timer of a library', () => new Promise((resolve) => {
+  bank().fails((t) => { setTimeout(resolve); t.at(9); }, /no key 9/);
+}));
 
-test('a reset that the method spells out stores the default, with a warning', () => {
-  for (const body of [
-    function run() { this.t.at(0).n = null; },
-    function run() { this.t.at(0).n = undefined; },
-    function run() { const row = { ...this.t.at(0) }; row.n = void 0; this.t.set(0, row); }]) {
-    const { run, n } = serviceWith(body);
-    warns(run, /n: (null|undefined) resets/);
-    assert.equal(n(), 0);
-  }
-  const { run } = serviceWith(function patch(ctx, args) {
-    const row = this.t.at(0); // not row.n = null
-    if (row.n === null) row.n = undefined;
-    row.tags = null;
-    Object.assign(row, args);
+test('caches, counters and constant defaults get no warning', () => {
+  bank()((t, u, self) => self.seen.push(1));
+  let calls = 0;
+  const { service } = new Harness(class {
+    static service = { id: 'org.test.counters' };
+    #hits = 0;
+    count = command({ result: 'int' }, () => ++calls + ++this.#hits);
   });
-  assert.throws(run, /n: null would replace/);
-});
-
-test('a method that updates an outer variable warns at load time', () => {
-  let last = 0;
-  for (const body of [
-    function run() { const id = ++last; this.t.delete(id); },
-    function run() { last += 1; if (last) { this.t.delete(last); } },
-    () => `order-${last++}`]) {
-    warns(() => serviceWith(body), /variable 'last'/);
-  }
-  serviceWith((ctx, { n }) => {
-    let a = Math.max(1, 2), [b, { c }] = [0, {}];
-    for (let i = 0; i < 2; i++) a += b++ + --c + n--; // last++
-    [].forEach((row, k) => { ++row.n; row.n *= k++; });
-    last ??= 1;
-    return ['C++', `--last ${a}`, /--last/];
-  });
+  assert.equal(service.count(), 2);
+  using({ x: field('float', { default: 0.7390851332151607 }),
+    tenant: field('uuid', { default: '3f2b8c1e-5a47-4d09-9b6e-7c1d2e3f4a5b' }) }, {});
 });
 
 test('a client of a deterministic service sends exact numbers or nothing', () => {
@@ -383,14 +296,17 @@ test('a property is not a row or an item', () => {
     run.fails((t) => { t.at(0)[name][-1] = 1; }, new RegExp(`${name}: the property '-1'`));
   }
   run((t) => { t.at(0).map = { ...Object.fromEntries(t.at(0).map), b: 2 }; });
-  warns(() => run((t) => { t.at(0).map = { ...t.at(0).map, c: 3 }; }), /map: an object replaces/);
+  run((t) => { t.at(0).map = { c: 3 }; });
+  assert.deepEqual(run.column('map'), [new Map([['c', 3]])]);
 });
 
-test('a patch does not reset a field to its default', () => {
-  for (const n of [null, undefined]) {
-    bank().fails((t) => Object.assign(t.at(0), { n }), /table 't': n: /);
-    bank().fails((t) => t.set(0, { ...t.at(0), n }), /table 't': n: /);
+test('a blank field stores its default, however it is assigned', () => {
+  for (const reset of [(t) => { t.at(0).n = null; }, (t) => { t.at(0).n = undefined; },
+    (t) => Object.assign(t.at(0), { n: null }), (t) => t.set(0, { ...t.at(0), n: null })]) {
+    warns(() => assert.deepEqual(columnAfter('n', reset), [0, 7]), /table 't': n: .*the default/);
   }
+  bank().fails((t) => { t.at(0).name = null; }, /name: expected/);
+  assert.deepEqual(columnAfter('n', (t) => t.set(0, { ...t.at(0), n: undefined })), [0, 7]);
   assert.deepEqual(columnAfter('n', (t) => t.set(2, { name: '', n: undefined })), [500, 7, 0]);
   const run = using({ note: ['optional', 'str'] }, { note: 'x' });
   run((t) => { t.at(0).note = undefined; });
@@ -401,16 +317,14 @@ test('null stands for the default in a new row', () => {
   const run = bank();
   warns(() => run((t) => t.set(2, { name: 'eve', n: null })), /table 't': n: null/);
   assert.deepEqual(run.column('n'), [500, 7, 0]);
-  using({ id: ID }, {}).fails((t) => { t.at(0).id = null; }, /id: null would replace/);
 });
 
 test('a new item of a list is not a patch of the item that had its index', () => {
   const run = using(['list', Row], [{ name: 'ann', n: 5 }]);
-  run.fails((t) => { t.at(0)[0].n = undefined; }, /n: undefined/);
-  warns(() => run((t) => {
+  run((t) => {
     t.at(0).shift();
     t.at(0).push({ name: 'bob', n: undefined });
-  }), /n: undefined/);
+  });
   assert.deepEqual(run.rows(), [[{ name: 'bob', n: 0, tags: [] }]]);
 });
 
@@ -421,12 +335,6 @@ test('deleting a field that has a default warns', () => {
   warns(() => run(([[, row]]) => delete row.rows.get('a')[0].n), /n: .*deleted/);
   run((t) => { delete t.at(0).note; t.at(0).rows.set('a', [{ name: 'bob' }]); });
   assert.deepEqual(run.column('note'), [null]);
-});
-
-test('a default from Math.random() warns', () => {
-  const declare = (value) => using({ x: field('float', { default: value }) });
-  warns(() => declare(0.7390851332151607), /'t.x'.*only once/);
-  [0, 0.5, 0.999999, 2 / 3, 0.7 + 0.1, 2 ** -30, Number.EPSILON, Math.LN2].forEach(declare);
 });
 
 test('getters, inherited fields and parts of frozen rows are stored', () => {
@@ -452,22 +360,9 @@ test('each row gets its own computed default', () => {
   const ids = [0, 1].map((key) => run((t) => { t.set(key, template); return template.id; }));
   assert.notEqual(...ids);
   assert.deepEqual(run.column('id'), ids);
-  for (const [type, value] of [['uuid', randomUUID()], ['timestamp', new Date()],
-    ['int', Date.now()]]) {
-    warns(() => using({ x: field(type, { default: value }) }), /'t.x'.*only once/);
-  }
 });
 
-test('a template that is used twice in a call warns of its computed default', () => {
-  const shares = /id: several records seem to share a computed default/;
-  for (const copyOf of [(row) => row, (row) => ({ ...row })]) {
-    const template = {};
-    warns(() => using({ id: ID })((t) => {
-      t.set(0, template);
-      t.set(1, copyOf(template));
-    }), shares);
-  }
-  warns(() => using(['list', { id: ID }], Array(2).fill({})), shares);
+test('a row keeps its computed default when it moves', () => {
   const run = using({ id: ID }, {}, {});
   run((t, u) => {
     const row = {};

@@ -76,6 +76,30 @@ test('a push to a negative session', async () => {
     (client) => client.service('notes', { timeout: 20000 }).notify(-1));
 });
 
+test('a thread of a table service runs its timers, also after a late error', async () => {
+  const marker = path.join(folder, 'rang');
+  const file = write('late.js', `const { command, table } = require('raftcs');
+    module.exports = class {
+      static service = { id: 'org.test.late' };
+      t = table('int', 'int');
+      run = command({ result: 'int' }, () => {
+        setTimeout(() => {
+          setTimeout(() => require('node:fs').writeFileSync('${marker}', ''), 10);
+          this.t.set(1, 1);
+        });
+        return this.t.size;
+      });
+    }`);
+  await withNode('late', [file], async (client) => {
+    await client.service('late').run();
+    for (const until = Date.now() + 30000; !fs.existsSync(marker);) {
+      assert.ok(Date.now() < until, 'the timer has not run');
+      await new Promise((resolve) => { setTimeout(resolve, 10); });
+    }
+    assert.equal(await client.service('late').run(), 0);
+  });
+});
+
 test('a running node keeps the code that it started with', async () => {
   const body = `class { static service = { id: 'org.test.word' };
     static queries = { word: { result: 'str' } }; word() { return word; } }`;

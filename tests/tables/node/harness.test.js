@@ -181,6 +181,23 @@ test('timers, pushes, sessions and callers', () => {
   assert.throws(() => harness.service.present(), /closed/);
 });
 
+test('the clock starts at Date.now(), and only advance() moves it', ({ mock }) => {
+  let nowMs = Date.UTC(2001, 0, 1);
+  const fake = mock.method(Date, 'now', () => nowMs);
+  const harness = new Harness(class {
+    static service = { id: 'org.test.alarm' };
+    set = command({}, (ctx) => ctx.at(Date.now() + 1000, 'x'));
+    onTimer(ctx) { ctx.push(1, 'rang'); }
+  });
+  harness.service.set();
+  nowMs += 5000;
+  harness.advance(999);
+  fake.mock.restore();
+  assert.equal(harness.pushes().length, 0);
+  harness.advance(1);
+  assert.equal(harness.pushes().length, 1);
+});
+
 test('a deployment renames and adds fields, or is refused', () => {
   const build = (Row) => class {
     static service = { id: 'org.test.rows', doc: 'Has "one"\nrow.' };
@@ -189,11 +206,13 @@ test('a deployment renames and adds fields, or is refused', () => {
     get = query({ result: Row }, () => this.rows.at(1));
   };
   const harness = new Harness(build({ owner: 'str' }));
-  harness.service.put({ row: { owner: 'ann' } });
+  const older = harness.service;
+  older.put({ row: { owner: 'ann' } });
   harness.deploy(build({ holder: field('str', { was: 'owner', doc: 'A "name".' }),
     since: field('timestamp', { default: new Date(5) }) }));
   assert.throws(() => harness.deploy(build({ owner: 'int' })), { code: 'VERSION_MISMATCH' });
   assert.deepEqual(harness.service.get(), { holder: 'ann', since: new Date(5) });
+  assert.deepEqual([older.get(), older.get.watch().next().value], Array(2).fill({ owner: 'ann' }));
 });
 
 test('a renamed table skips unreadable rows', () => {

@@ -1,4 +1,5 @@
-"""Node.js plugins of both kinds: ES modules, replaced files, and a burst of output."""
+"""Node.js plugins of both kinds: ES modules, replaced files, late errors and output."""
+import re
 import sys
 import tempfile
 import unittest
@@ -24,6 +25,25 @@ IMPORTS = {
     'module': "import * as raftcs from 'raftcs'; import { word } from './part.mjs'; await 0;",
     'commonjs': "const raftcs = require('raftcs'), word = require.main === module && 'beside';",
 }
+LATE = b'''#!/usr/bin/env node
+import { command, serve, table } from 'raftcs';
+serve(class {
+  static service = { id: 'org.test.late' };
+  t = table('int', 'int');
+  run = command({ args: { how: 'str' }, result: ['list', 'int'] }, (ctx, { how }) => {
+    const ways = {
+      table: () => setTimeout(() => this.t.set(1, 1), 50),
+      context: () => process.nextTick(() => ctx.cancel('x')),
+      caught: () => queueMicrotask(() => { try { this.t.set(1, 1); } catch {} }),
+      thrown: () => process.nextTick(() => { throw null; }),
+      rejected: () => setImmediate(async () => { await 0; throw new Error('no route'); }),
+      awaits: async () => { this.t.set(1, 1); await 0; },
+    };
+    ways[how]?.();
+    return [process.pid, this.t.size];
+  });
+});
+'''
 
 
 def plugin(kind: str, system: str) -> bytes:
@@ -61,6 +81,24 @@ class Plugins(unittest.TestCase):
             client = start(cluster, 'module')
             for kind in CLASSES:
                 self.assertEqual(client.service(kind).run(0), 'beside')
+
+    def test_a_worker_reports_late_errors_and_continues(self) -> None:
+        with TableCluster(1) as cluster:
+            cluster.install(1, 'late.run', LATE)
+            late = start(cluster, 'module', ()).service('late')
+            support.wait_until(lambda: any(each['name'] == 'late' for each in
+                                           cluster.status(1).get('services', [])), 'the service')
+            pid, _ = late.run('')
+            with self.assertRaisesRegex(raftcs.errors.PluginFailed, 'await'):
+                late.run('awaits')
+            self.assertIsNone(cluster.fault(1, 'late'))
+            log = cluster.servers[1].text
+            for count, how in enumerate(('table', 'context', 'caught', 'thrown', 'rejected'), 1):
+                self.assertEqual(late.run(how), [pid, 0])
+                support.wait_until(lambda count=count: count == len(re.findall(
+                    'code has failed outside of a call: (Error|null)', log())), how)
+            support.wait_until(lambda: 'late_error' in str(cluster.fault(1, 'late')), 'health')
+            self.assertEqual(late.run(''), [pid, 0])
 
     def test_own_modules_outside_the_file_are_reported(self) -> None:
         folder = Path(self.enterContext(tempfile.TemporaryDirectory()))

@@ -92,6 +92,9 @@ async function watches() {
   for (const total of reader.total.watch()) is<number>()(total);
   is<number | undefined>()(new Harness(Bank).service.total.watch().next().value);
   is<unknown>()((await client.service('bank').total.watch().next({ timeout: 1 })).value);
+  client.service(Bank, { repeat: true }).total.watch();
+  client.serviceSync(Bank, { repeat: true }).total.watch();
+  for (const x of new Harness(Bank).serviceWith({ repeat: true }).total.watch()) is<number>()(x);
   const totals: AsyncIterable<number> = bank.total.watch();
   // @ts-expect-error: a command cannot be watched
   bank.reset.watch();

@@ -34,6 +34,21 @@ test('in a harness', () => {
   assert.throws(() => service.remove.watch({ id: 1 }), /only a query/);
 });
 
+test('a harness repeats an equal result after a write to what was read', () => {
+  const harness = new Harness(Jobs);
+  const { service } = harness;
+  service.put(job(1, 'a'));
+  const [plain, repeating] =
+    [service, harness.serviceWith({ repeat: true })].map((x) => x.find.watch({ name: 'a' }));
+  assert.deepEqual([plain.next().value, repeating.next().value], [1, 1]);
+  service.remove({ id: 1 });
+  service.put(job(1, 'a'));
+  assert.equal(repeating.next().value, 1);
+  service.put(job(2, 'b'));
+  for (const each of [plain, repeating]) assert.throws(() => each.next(), { code: 'TIMED_OUT' });
+  assert.throws(() => harness.serviceWith({ repeats: true }), /takes \{ repeat/);
+});
+
 test('a run is shared unless it sees its caller', (context) => {
   const { mock } = context.mock.method(native.txn, 'ignoreCaller');
   const isShared = (body) => {
@@ -114,6 +129,20 @@ async function checkNode(context, client, connect) {
     }
     const read = client.serviceSync(Jobs, { minIndex: index }).find.withIndex({ name: 'a' });
     assert.ok(index > 0 && read.result === 1 && read.index >= index);
+  });
+
+  await context.test('each kind of watch can repeat an equal result', async () => {
+    const options = { repeat: true };
+    const plain = jobs.find.watch({ name: 'a' });
+    const watches = [client.service(Jobs, options).find.watch({ name: 'a' }),
+      client.service('jobs', options).find.watch('a'),
+      client.serviceSync(Jobs, options).find.watch({ name: 'a' })];
+    for (const watch of [plain, ...watches]) await watch.next();
+    await jobs.remove({ id: 1 });
+    await jobs.put(job(1, 'a'));
+    for (const watch of watches) assert.equal((await watch.next({ timeout: 30000 })).value, 1);
+    await assert.rejects(plain.next({ timeout: 50 }), { code: 'TIMED_OUT' });
+    for (const watch of [plain, ...watches]) watch.close();
   });
 
   await context.test('a cancelled wait loses no result', async () => {

@@ -2,7 +2,7 @@
 # deps.sh: installs what building, running or testing needs, from Debian's own packages.
 #
 #   deps.sh [run|test|full]    run: build and use; test (the default): also for test.sh;
-#                              full: also for test.sh --full and lint.sh
+#                              full: also for test.sh --full and lint.sh, with some npm packages
 #
 # Quick when all is there: it asks the package database only. Needs root or sudo otherwise.
 # Without apt it lists the packages and succeeds; CMake then reports any that are missing.
@@ -102,6 +102,15 @@ if [ "$tier" = full ]; then
     PATH=$PATH:$cache/bin command -v $program >/dev/null || unpack $program usr/bin
   done
   PATH=$PATH:/usr/sbin:$cache/sbin command -v nginx >/dev/null || unpack nginx usr/sbin
+  # Debian lacks pino, zod and date-fns, so a test takes its libraries from npm.
+  libraries=$(dirname "$0")/../tests/tables/node/libraries
+  if ! cmp -s "$libraries/package-lock.json" "$cache/npm/installed.json"; then
+    echo "deps: installing npm packages into $cache/npm"
+    mkdir -p "$cache/npm"
+    cp "$libraries"/package{,-lock}.json "$cache/npm"
+    (cd "$cache/npm" && npm ci --ignore-scripts --no-audit --no-fund)
+    cp "$libraries/package-lock.json" "$cache/npm/installed.json"
+  fi
   # Debian's Node.js has @types/node, but other builds do not.
   if [ ! -d /usr/share/nodejs/@types/node ] && [ ! -d "$cache/@types/node" ]; then
     debians=$(apt-cache madison nodejs | awk '/dfsg/ { version = $3 } END { print version }')

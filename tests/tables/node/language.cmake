@@ -43,4 +43,15 @@ if(RAFTCS_TSC AND RAFTCS_NPM AND RAFTCS_ESBUILD AND RAFTCS_NODE_TYPES)
 else()
   rcs_skip(tables_typescript "needs node-typescript, npm, esbuild and @types/node")
 endif()
+find_path(RAFTCS_NPM_LIBRARIES pino/package.json NO_DEFAULT_PATH PATH_SUFFIXES npm/node_modules
+  PATHS ENV RAFTCS_TEST_CACHE)
+if(RAFTCS_NPM AND RAFTCS_ESBUILD AND RAFTCS_NPM_LIBRARIES)
+  add_test(NAME tables_libraries_node
+    COMMAND Python3::Interpreter ${node_here}/test_libraries.py ${RAFTCS_NPM_LIBRARIES})
+  set_tests_properties(tables_libraries_node PROPERTIES TIMEOUT 600 LABELS process ENVIRONMENT
+    "RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR};PYTHONDONTWRITEBYTECODE=1")
+  list(APPEND node_tests tables_libraries_node)
+else()
+  rcs_skip(tables_libraries_node "needs npm, esbuild and the npm packages of scripts/deps.sh full")
+endif()
 set_property(TEST ${node_tests} APPEND PROPERTY LABELS full)

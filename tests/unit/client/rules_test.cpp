@@ -282,6 +282,7 @@ TEST(ClientRules, AHarmlessRenewalNeedsTheServersWordAndFailsPendingCommands) {
     Bound w(o);
     w.submit(w.s, 1);
     w.give(w.link, wire::Response{w.ch, RequestId(1), 0, {}, Index(1), may_renew});
+    EXPECT_ENDED(w, 1, RAFTCS_OK, RAFTCS_OUTCOME_APPLIED);
     w.submit(w.s, 2);
     w.submit(w.s, 3);
     w.give(w.link, wire::SessionClosed{w.ch, CloseReason::expired, {}});

@@ -574,7 +574,7 @@ export class Refused extends Error {
 /** A push of a typed service. */
 export function readPush(request: Request): [name: string, ...values: unknown[]];
 
-/** Runs this program as the plugin NAME.run. Call it last: in a table worker it does return. */
+/** Runs this program as the plugin NAME.run. */
 export function serve<C extends ServiceClass[]>(...classes: C & { [I in keyof C]: Checked<C[I]> }):
   never;
 

@@ -1,8 +1,10 @@
 // service_channel.js: the loop that serves one instance, in a plugin process or a worker thread.
 'use strict';
 
+const { executionAsyncId } = require('node:async_hooks');
 const { createHash } = require('node:crypto');
 const { isAsyncFunction } = require('node:util').types;
+const { isMainThread } = require('node:worker_threads');
 const { server: native, tables } = require('./library.js');
 const { RaftcsError } = require('./errors.js');
 const { writeOutputDirectly } = require('./service_output.js');
@@ -114,16 +116,24 @@ function exitIfEnded(result) {
   process.exit(1);
 }
 
-/** Lets the event loop run batches. False if the node has not started this process for tables. */
-function startTableWorker(address, tabled, version, loadsFiles) {
+/** Node.js exits if a callback's async context is never left. The top level has the ID 0 or 1. */
+function canUnwind() {
+  return isMainThread && executionAsyncId() <= 1;
+}
+
+/** Returns only if the node has not started this process for tables. */
+function serveTables(address, tabled, version, loadsFiles) {
   const run = runnerOf(tabled);
   const declarations = tabled.map((each) => [...each.declarations, loadsFiles]);
-  const worker = tables.openWorker(address, declarations, version);
-  if (worker[0] === UNSUPPORTED) return false;
-  exitIfEnded(worker);
+  const blocks = !tables.canStep() || !canUnwind();
+  const worker = tables.openWorker(address, declarations, version, run, Number(blocks));
+  if (worker[0] === UNSUPPORTED) return;
+  unwrap(worker);
+  if (blocks) process.exit(0);
   tables.onBatch(worker, () => exitIfEnded(tables.step(worker, run)));
   surviveLateErrors(() => tables.reportLateError(worker));
-  return true;
+  tables.unwind();
+  for (;;); // V8 leaves this loop for the event loop
 }
 
 /** Runs this program as the plugin NAME.run. The node ends the process. */
@@ -132,7 +142,7 @@ function serve(...classes) {
   const address = process.argv[2] ?? '';
   writeOutputDirectly();
   const { version, loadsFiles } = tabled.length > 0 ? inspectPlugin(classes) : {};
-  if (tabled.length > 0 && startTableWorker(address, tabled, version, loadsFiles)) return;
+  if (tabled.length > 0) serveTables(address, tabled, version, loadsFiles);
   serveChannel(unwrap(native.connect(address, helloOf(all, version))), deterministic);
 }
 

@@ -96,6 +96,7 @@
 // An older library lacks them, and does all but table services.
 #define TABLE_FUNCTIONS(X)          \
   X(raftcs_server_register_sm_with) \
+  X(raftcs_tables_serve)            \
   X(raftcs_harness_open)            \
   X(raftcs_harness_close)           \
   X(raftcs_harness_deploy)          \
@@ -115,7 +116,7 @@
   X(raftcs_client_unwatch)         \
   X(raftcs_harness_watch_next)
 
-// Release 0.6 lacks them, and still serves the clients of table services.
+// Release 0.6 lacks them, so its workers block the event loop.
 #define WORKER_FUNCTIONS(X)          \
   X(raftcs_worker_open)              \
   X(raftcs_worker_fd)                \
@@ -124,10 +125,9 @@
   X(raftcs_harness_set_time)         \
   X(raftcs_harness_set_call_options)
 
-#define OPTIONAL_FUNCTIONS(X)                                                   \
-  SQL_FUNCTIONS(X)                                                              \
-  RECIPE_FUNCTIONS(X) SERVER_FUNCTIONS(X) TABLE_FUNCTIONS(X) NEWER_FUNCTIONS(X) \
-      WORKER_FUNCTIONS(X)
+#define OPTIONAL_FUNCTIONS(X) \
+  SQL_FUNCTIONS(X)            \
+  RECIPE_FUNCTIONS(X) SERVER_FUNCTIONS(X) TABLE_FUNCTIONS(X) NEWER_FUNCTIONS(X) WORKER_FUNCTIONS(X)
 
 typedef struct {
 #define X(name) __typeof__(&name) name;

@@ -25,9 +25,9 @@ static const void* extension(void* service, const char* name) {
 }
 
 table_type_t* new_type(napi_env env, napi_value declared) {
-  if (api.raftcs_worker_open == NULL) {
+  if (api.raftcs_harness_next_message == NULL) {
     fail(env,
-         "this package needs a libraftcs after 0.6 to run a table service: install a newer one");
+         "this package needs a libraftcs after 0.5 to run a table service: install a newer one");
     return NULL;
   }
   napi_value table_texts = element(env, declared, 3), method_texts = element(env, declared, 4);

@@ -44,6 +44,42 @@ serve(class {
   });
 });
 '''
+CALLER = '''
+let turns = 0;
+setInterval(async () => { await 0; setImmediate(() => turns++); }, 20);
+function main() {
+  try {
+    raftcs.serve(class {
+      static service = { id: 'org.test.NAME' };
+      turns = raftcs.command({ result: 'int' }, () => turns);
+    });
+  } finally {
+    process.exit(3);
+  }
+}
+'''
+REQUIRE = "const raftcs = require('raftcs');"
+CALLERS = {
+    'top': REQUIRE + CALLER + 'main();',
+    'module': "import * as raftcs from 'raftcs';" + CALLER + 'main();',
+    'awaited': REQUIRE + CALLER + '''(async () => {
+      await new Promise((resolve) => { setTimeout(resolve); setTimeout(() => {}); });
+      main();
+    })().catch(() => process.exit(4));''',
+    'callback': REQUIRE + CALLER + 'setImmediate(main);',
+}
+OLDER = '''#!/usr/bin/env node
+process.env.RAFTCS_LIBRARY = 'BUILD/libraftcs.so';
+const { Harness, query, serve } = require('raftcs');
+let value = 1;
+class Older {
+  static service = { id: 'org.test.older' };
+  get = query({ result: 'int' }, () => value);
+}
+const { get } = new Harness(Older).service;
+value += get() + get.watch().next().value;
+serve(Older);
+'''
 
 
 def plugin(kind: str, system: str) -> bytes:
@@ -81,6 +117,29 @@ class Plugins(unittest.TestCase):
             client = start(cluster, 'module')
             for kind in CLASSES:
                 self.assertEqual(client.service(kind).run(0), 'beside')
+
+    def test_serve_never_returns(self) -> None:
+        with TableCluster(1) as cluster:
+            for name, code in CALLERS.items():
+                cluster.install(1, f'{name}.run',
+                                f'#!/usr/bin/env node\n{code}'.replace('NAME', name).encode())
+            client = start(cluster, 'module', ())
+            support.wait_until(lambda: set(CALLERS) <= {
+                each['name'] for each in cluster.status(1).get('services', [])}, 'the services')
+            self.assertEqual(client.service('callback').turns(), 0)
+            for name in ('top', 'module', 'awaited'):
+                support.wait_until(client.service(name).turns, f'the event loop of {name}')
+                self.assertIsNone(cluster.fault(1, name))
+
+    @unittest.skipUnless(support.EARLIER_BUILD, support.NO_EARLIER_BUILD)
+    def test_a_harness_and_a_worker_run_on_the_library_of_0_6(self) -> None:
+        build, = (each for each in support.EARLIER_BUILDS if support.release_of(each)[0] == '0.6')
+        with TableCluster(1) as cluster:
+            cluster.install(1, 'older.run', OLDER.replace('BUILD', build).encode())
+            older = start(cluster, 'commonjs', ()).service('older')
+            support.wait_until(lambda: any(each['name'] == 'older' for each in
+                                           cluster.status(1).get('services', [])), 'the service')
+            self.assertEqual(older.get(), 3)
 
     def test_a_worker_reports_late_errors_and_continues(self) -> None:
         with TableCluster(1) as cluster:

@@ -12,6 +12,7 @@
 #include <array>
 #include <cerrno>
 #include <mutex>
+#include <thread>
 
 #include "net/authenticator.hpp"
 #include "net/credentials.hpp"
@@ -20,6 +21,7 @@
 #include "sys/descriptors.hpp"
 #include "sys/process_id.hpp"
 #include "sys/signals.hpp"
+#include "sys/thread_error.hpp"
 
 namespace raftcs::net {
 namespace {
@@ -65,6 +67,19 @@ int uninterrupted(Call call) {
   return result;
 }
 
+// A libzmq that cannot start its two threads ends the process.
+Status probe_threads() {
+  std::mutex gate;
+  std::array<std::jthread, 2> threads;
+  const std::lock_guard closed(gate);  // so that both exist at once
+  try {
+    for (std::jthread& each : threads) each = std::jthread([&gate] { std::lock_guard pass(gate); });
+  } catch (const std::system_error& error) {
+    return {RAFTCS_ERR_RESOURCE_LIMIT, sys::no_thread_text(error)};
+  }
+  return Status::ok();
+}
+
 }  // namespace
 
 std::string zmq_error_text() {
@@ -88,6 +103,7 @@ Result<std::shared_ptr<Context>> Context::get(Users users) {
 
   // The I/O thread inherits the signal mask of its creator.
   const sys::BlockedSignals blocked;
+  RCS_TRY(probe_threads());
   void* handle = zmq_ctx_new();
   if (handle != nullptr) {
     zmq_ctx_set(handle, ZMQ_IO_THREADS, 1);

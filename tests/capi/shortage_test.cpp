@@ -121,13 +121,14 @@ class Shortage : public ::testing::Test {
     fails_at = 0;
     piece_size = 0;
     armed_until = {};
+    raftcs_server_destroy(other_server);
     raftcs_client_destroy(other);
     raftcs_queue_destroy(queue);
     std::filesystem::remove_all(folder);
   }
-  raftcs_server_t* new_server() {
+  raftcs_server_t* new_server(const char* data = "node") {
     raftcs_config_t* config = config_of({{"server.id", "1"},
-                                         {"server.data", (folder / "node").string()},
+                                         {"server.data", (folder / data).string()},
                                          {"server.client_listen", "tcp://127.0.0.1:0"},
                                          {"server.peer_listen", "tcp://127.0.0.1:0"},
                                          {"log.segment_bytes", "1MiB"},
@@ -136,6 +137,11 @@ class Shortage : public ::testing::Test {
     EXPECT_EQ(raftcs_server_create(config, queue, 2, &server, nullptr), RAFTCS_OK);
     raftcs_config_destroy(config);
     return server;
+  }
+  // The servers of a process share more threads, which libzmq starts with the first.
+  void start_other_server() {
+    other_server = new_server("other");
+    ASSERT_EQ(raftcs_server_start(other_server, nullptr), RAFTCS_OK);
   }
   // How many events of this kind are in the queue; it is empty then.
   int take_all(int32_t kind) {
@@ -151,9 +157,11 @@ class Shortage : public ::testing::Test {
   std::filesystem::path folder;
   raftcs_queue_t* queue = nullptr;
   raftcs_client_t* other = nullptr;
+  raftcs_server_t* other_server = nullptr;
 };
 
 TEST_F(Shortage, AServerThatGetsNoThreadCanBeStartedAgain) {
+  start_other_server();
   raftcs_server_t* server = new_server();
   int failures = 0;
   for (;; ++failures) {
@@ -177,6 +185,7 @@ TEST_F(Shortage, AServerThatGetsNoThreadCanBeStartedAgain) {
 }
 
 TEST_F(Shortage, AServerThatGetsNoMemoryCanBeStartedAgain) {
+  start_other_server();
   raftcs_server_t* server = new_server();
   int failures = 0;
   for (;; ++failures) {

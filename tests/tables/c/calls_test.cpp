@@ -84,20 +84,23 @@ TEST_F(Prepared, ADeploymentNeverMakesAnOlderCallReadAWrongValue) {
     raftcs_set_str(raftcs_result(txn), "a", "text");
     raftcs_set_int(raftcs_result(txn), "b", raftcs_get_int(raftcs_arguments(txn), "b"));
   };
+  EXPECT_EQ(invoke(call_), RAFTCS_ERR_MALFORMED);
+  EXPECT_TRUE(has(text(call_), "it lacks the field 'c'"));
+  ASSERT_EQ(service_.deploy(
+                {}, {"query echo(a: int, b: int = 8, c: optional[int], items: list[{n: "
+                     "int8}]) -> {b: int, a: str, c: optional[int], items: list[{n: int8}]}"}),
+            "");
   ASSERT_EQ(invoke(call_), RAFTCS_OK) << text(call_);
   EXPECT_EQ(raftcs_get_int(result(call_), "b"), 8);
   raftcs_get_int(result(call_), "a");
   EXPECT_EQ(raftcs_call_status(call_.get()), RAFTCS_ERR_MALFORMED);
-  ASSERT_EQ(invoke(call_), RAFTCS_OK);
-  raftcs_exists(result(call_), "c");
-  EXPECT_TRUE(has(text(call_), "result.c is not in the reply"));
   ASSERT_EQ(service_.deploy(
                 {}, {"query echo(a: int, b: int = 8, c: optional[int], items: list[{n: int8}]) -> "
                      "{a: int = 0, b: int = 0, renamed: optional[int] = 1}"}),
             "");
   service_.body = [](Txn txn) { raftcs_result(txn); };
-  ASSERT_EQ(invoke(call_), RAFTCS_OK);
-  EXPECT_EQ(raftcs_set_value(arguments(call_), nullptr, result(call_)), RAFTCS_ERR_MALFORMED);
+  EXPECT_EQ(invoke(call_), RAFTCS_ERR_MALFORMED);
+  EXPECT_TRUE(has(text(call_), "may have become 'renamed'"));
 }
 
 TEST_F(Prepared, AResultWithNewerFieldsCanBeCopied) {

@@ -60,7 +60,7 @@ TEST(Quota, OnlyNetGrowthIsRefused) {
   rig.call([](raftcs_txn_t* txn) { put_text(txn, 1, 100); });
   rig.allowance = kFull;
   const CallResult refused = rig.call([](raftcs_txn_t* txn) {
-    put_text(txn, 1, 101);
+    put_text(txn, 2, 1);
     txn->push(txn, 7, "x", 1);
   });
   EXPECT_TRUE(refused.has_failed && refused.writes.empty() && refused.pushes.empty());
@@ -69,6 +69,10 @@ TEST(Quota, OnlyNetGrowthIsRefused) {
     txn->erase(txn, 0, V("1").data(), 1);
   });
   EXPECT_FALSE(moved.has_failed);
+  // The evaluator judges a call that adds no row.
+  const CallResult updated = rig.call([](raftcs_txn_t* txn) { put_text(txn, 2, 101); });
+  EXPECT_FALSE(updated.has_failed);
+  EXPECT_EQ(updated.growth_bytes, 1u);
 }
 
 TEST(Quota, ABatchContinuesAfterARefusalAndEndsBeyondItsReservation) {
@@ -85,9 +89,11 @@ TEST(Quota, ABatchContinuesAfterARefusalAndEndsBeyondItsReservation) {
 TEST(Quota, ARetriedTimerCannotSpendTheRecordOfItsFailure) {
   Rig rig;
   ASSERT_TRUE(rig.deploy({"t: int -> str"}));
-  const auto tick = [](size_t bytes) {
-    return [bytes](raftcs_txn_t* txn) {
-      put_text(txn, 1, bytes);
+  const auto tick = [](uint64_t rows) {
+    return [rows](raftcs_txn_t* txn) {
+      // The first row shrinks, so that a second one adds less than the record of a failure.
+      put_text(txn, 1, rows == 1 ? 20 : 1);
+      if (rows == 2) put_text(txn, 2, 9);
       set_timer(txn, "tick");
     };
   };

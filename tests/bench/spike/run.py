@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
 """Offers a service more calls than it can run, and measures what its callers and others get.
 
-    scripts/bench.sh spike DIR [--seconds S] [--ms N...] [--factors N...] [--ways W...] [--kinds K...]
+    scripts/bench.sh spike DIR [--seconds S] [--ms N...] [--factors N...]
+                               [--ways W...] [--kinds K...]
 
 Three nodes with default settings. Four clients call a method that sleeps, with a timeout of 1 s and
-two retries: at 40 % of its capacity, then at a multiple of it, and then at 40 % again. Meanwhile one
+two retries: at 40 % of its capacity, then at a multiple of it, then at 40 % again. Meanwhile one
 client calls it at 5 %, and one calls another service. Those two connect directly and never retry.
 """
 import argparse
@@ -78,7 +79,8 @@ def measure(endpoints, target, kind, ms, factor, seconds):
     _, done, refused, unknown = map(sum, zip(*during))
     last_failure_s = max((row[0] + 1) / 10 for row in crowd if any(row[2:]))
     return (f'{done / capacity / (seconds - SETTLING_S):.0%}',
-            f'{unknown / (done + refused + unknown):.1%}', f'{max(last_failure_s - end_s, 0):.1f} s',
+            f'{unknown / (done + refused + unknown):.1%}',
+            f'{max(last_failure_s - end_s, 0):.1f} s',
             *(sum(sum(row[2:]) for row in rows) for rows in (modest, other)))
 
 

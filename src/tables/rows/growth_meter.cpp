@@ -71,18 +71,7 @@ uint64_t growth_bytes_of(const Bytes& writes, const store::Tree& applied) {
   return tables.growth_bytes();
 }
 
-// Transactions in flight may have added or deleted the same rows. So the applied tables decide
-// only for a call that deletes one, and otherwise a write to a table's count does.
 bool adds_table_rows(const Bytes& writes, const store::Tree& applied) {
-  const std::string counts = store::key_in(store::Space::counts);
-  const std::string first_table = store::key_in(store::Space::first_table);
-  bool changes_count = false, deletes_row = false;
-  store::for_each_write(writes, [&](std::string_view key, Overlay::Value row) {
-    changes_count |= key.starts_with(counts) && key.substr(counts.size()) >= first_table;
-    deletes_row |= !row && key >= first_table;
-    return true;
-  });
-  if (!changes_count || !deletes_row) return changes_count;
   Overlay tables;
   tables.rebase(applied, 0);
   repeat_writes(writes, &tables);

@@ -39,6 +39,23 @@ uint64_t fingerprint_of(const rsm::Command& command) {
                      command.payload.size());
 }
 
+// Judges without the rows, which transactions in flight may have added or deleted. In a table whose
+// count changes, every stored row is taken to be new.
+bool may_add_table_rows(const Bytes& writes) {
+  const std::string counts = store::key_in(store::Space::counts);
+  const std::string first_table = store::key_in(store::Space::first_table);
+  std::set<std::string_view> recounted;
+  std::map<std::string_view, int64_t> net_rows;
+  store::for_each_write(writes, [&](std::string_view key, std::optional<std::string_view> row) {
+    if (key.starts_with(counts)) recounted.insert(key.substr(counts.size()));
+    if (key >= first_table) net_rows[key.substr(0, store::kSpaceBytes)] += row ? 1 : -1;
+    return true;
+  });
+  int64_t added = 0;
+  for (const std::string_view space : recounted) added += net_rows[space];
+  return added > 0;
+}
+
 }  // namespace
 
 Evaluator::Evaluator(ServiceNum service, Pinned tables, const Limits& limits,
@@ -171,9 +188,11 @@ std::string_view Evaluator::refusal_of(const Item& item, const CallResult& resul
   // The reason for a failure is short, whatever the limit.
   if (!can_be_applied(result, result.has_failed ? Limits() : limits_)) return kUnappliableText;
   if (quota_.admits(result)) return {};
-  const bool fits = item.is_start_hook() ? quota_.admits_start_hook(result)
-                                         : !item.is_tool() && quota_.admits_update(result) &&
-                                               !adds_table_rows(result.writes, tables_->tree());
+  const bool adds_rows = proposed_.empty() ? adds_table_rows(result.writes, tables_->tree())
+                                           : may_add_table_rows(result.writes);
+  const bool fits = item.is_start_hook()
+                        ? quota_.admits_start_hook(result)
+                        : !item.is_tool() && quota_.admits_update(result) && !adds_rows;
   return fits ? std::string_view() : kOverQuotaReason;
 }
 

@@ -148,4 +148,4 @@ rcs_default_tier(
     bindings.go.package bindings.node.package bindings.python.package bindings.rust.package
     bindings.go.standin bindings.rust.standin bindings.python.sql_sqlalchemy sim_plugin_sql
     documents_first_year documents_go_readme documents_rust_readme process_sql_comparison
-    process_sql_large process_sql_row_ids sqllogictest)
+    process_sql_large process_sql_row_ids sqllogictest tables_memory_limit_LongLog)

@@ -36,6 +36,8 @@ TILL = '''
 
         @raftcs.command
         def hold(self, ctx: raftcs.Context, marker: str) -> None:
+            with open(marker + '.runs', 'a') as runs:
+                runs.write('x')
             while not os.path.exists(marker):
                 time.sleep(0.01)
 
@@ -120,7 +122,7 @@ class Calls(unittest.TestCase):
         self.wait_for_payment('third', 3)
         self.wait_for_payment('first', 1)
 
-    def test_a_slow_service_delays_no_other_and_gets_a_bounded_queue(self) -> None:
+    def test_a_slow_service_delays_no_other_and_runs_no_expired_command(self) -> None:
         marker = f'{self.cluster.folder}/released'
         self.gateway = self.enterContext(Gateway(self.cluster.endpoints(), '--timeout', 6000))
 
@@ -130,10 +132,11 @@ class Calls(unittest.TestCase):
 
         with ThreadPoolExecutor(16) as pool:
             statuses = list(pool.map(hold, range(16)))
-        self.assertEqual(set(statuses), {503, 504})
+        self.assertEqual(set(statuses), {504})  # a refusal must follow the running command
         self.assertEqual(self.gateway.ask('POST', '/v1/kv/visits/incr').status, 200)
         Path(marker).touch()
         self.wait_for_payment('second', 2)
+        self.assertEqual(Path(marker + '.runs').read_text(), 'x')
 
     def test_each_record_has_one_named_schema(self) -> None:
         document = self.gateway.ask('GET', '/v1/services/till/openapi.json').json()

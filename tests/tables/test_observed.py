@@ -100,6 +100,7 @@ class Observed(support.Cluster):
         return str(self.services()[name]['fault']['text'])
 
     def get(self, path: str, member: int = 1) -> str:
+        self.servers[member].says('status page: ')
         address = re.findall(r'status page: (\S+)', self.servers[member].text())[-1]
         with urllib.request.urlopen(address + path, timeout=60) as answer:
             return str(answer.read().decode())

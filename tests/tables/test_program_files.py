@@ -87,7 +87,7 @@ class Files(unittest.TestCase):
         plugin = self.write('files.run', program(source).decode())
         self.assertTrue(hello_of(plugin, 'org.test.files').loads_files)
 
-    def test_a_zipapp_has_a_version_and_source_checks(self) -> None:
+    def test_a_zipapp_has_a_version_and_no_warning_of_its_globals(self) -> None:
         self.write('app/part.py', PART)
         self.write('app/__main__.py', program(
             'import part\nmine = []' + SERVICE.format('mine.append(part.note())')).decode())
@@ -97,8 +97,7 @@ class Files(unittest.TestCase):
             hello = hello_of(plugin, 'org.test.files', from_copy)
             self.assertFalse(hello.loads_files)
             self.assertEqual(hello.version, hashlib.sha256(plugin.read_bytes()).hexdigest()[:12])
-            for name in ('seen', 'mine'):
-                self.assertRegex(hello.definition, f'warning .*{name}')
+            self.assertNotIn('warning', hello.definition)
 
     def test_native_code_needs_a_virtualenv(self) -> None:
         subprocess.check_output(['raftcs', 'new', self.folder / 'shop', '--language', 'python'])

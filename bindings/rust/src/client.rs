@@ -16,6 +16,9 @@ use std::task::{Context, Poll};
 use std::thread;
 use std::time::Duration;
 
+/// `RAFTCS_CALL_REPEAT`
+pub(crate) const REPEAT: u32 = 4;
+
 /// The configuration of a client. The endpoints default to the environment variable
 /// RAFTCS_ENDPOINTS: `Options::default().open()`.
 #[derive(Clone, Debug, Default)]
@@ -239,7 +242,7 @@ impl Client {
     /// The same session, whose watches also deliver an equal result after a write to what
     /// their query has read. They may then repeat a result without a write too.
     pub fn with_repeat(&self) -> Client {
-        Client { watch_flags: crate::live::REPEAT, ..self.clone() }
+        Client { watch_flags: REPEAT, ..self.clone() }
     }
 
     /// Returns the same session with linearizable queries.

@@ -24,8 +24,6 @@ use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
 
 const NO_TIMEOUT: i64 = -1;
-/// `RAFTCS_CALL_REPEAT`
-pub(crate) const REPEAT: u32 = 4;
 
 extern "C" {
     fn raftcs_client_watch(

@@ -42,7 +42,7 @@ impl Harness {
 
     /// The same service, with watches as from [`Client::with_repeat`].
     pub fn with_repeat(&self) -> Harness {
-        Harness { watch_flags: crate::live::REPEAT, ..self.clone() }
+        Harness { watch_flags: crate::client::REPEAT, ..self.clone() }
     }
 
     /// Takes the last 100 messages that it has printed. Each begins with "warning: " or "error: ".

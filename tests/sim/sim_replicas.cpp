@@ -157,7 +157,11 @@ std::string Cluster::unhealthy_replica() {
   for (auto& n : nodes_) {
     if (!counts(*n) || !n->up) continue;
     if (first == nullptr) first = n.get();
-    if (const Status health = n->node->info().health; !health.is_ok())
+    const Status health = n->node->info().health;
+    // With room for a dozen idempotency keys, the forecast rightly warns.
+    const bool lacks_keys = health.code() == RAFTCS_ERR_RESOURCE_LIMIT &&
+                            limits_of(p_).names_max < rsm::Limits().names_max;
+    if (!health.is_ok() && !lacks_keys)
       return " node " + to_string(n->id) + " is unhealthy: " + health.text();
     for (uint64_t i = 0; i < model_.spares().size(); ++i) {
       const std::string& result = probed_[{n->id, i}];

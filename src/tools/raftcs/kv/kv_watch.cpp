@@ -66,7 +66,7 @@ void begin(Session& session, const WatchOptions& watch) {
 
 // More was written than was taken from here. The service remembers the changes for a while.
 void go_on(Session& session, WatchOptions watch, uint64_t version) {
-  if (version != 0) watch.from = version;  // Otherwise it has seen nothing, and begins anew.
+  if (version != 0) watch.from = version;  // A watch that has had no event starts again.
   try {
     begin(session, watch);
   } catch (const Failure& failure) {

@@ -55,11 +55,12 @@ class Isolated(unittest.TestCase):
         settings = (APART, 'snapshot.entries=2000')
         with support.Cluster(3, settings) as cluster:
             servers = [s.process.pid for s in cluster.servers.values()]
+            cluster.await_sessions()  # a kill during the service's creation would cancel that
             load = cluster.load(3, rate=400)
             self.addCleanup(load.end)
             chance = random.Random(5)
             killed = 0
-            while killed < KILLS:
+            while killed < KILLS and all(each.poll() is None for each in load.running):
                 time.sleep(chance.uniform(0.02, 0.2))
                 for process in support.processes_of(chance.choice(servers)):
                     kill(process)

@@ -189,6 +189,7 @@ void Queries::send_query(Session& s, Link& link, uint32_t slot, Mono now) {
   m.payload = c.payload;
   m.max_age_ms = c.query.max_age_ms;
   m.min_index = c.query.min_index;
+  m.may_move = is_outside && s.options.reads_from.empty();
   if (c.watch) c.watch->complete(&m, s.handle, link.welcome.cluster, now);
   const auto wait_ns = static_cast<DurationNs>(m.watch.wait_ms) * kNsPerMs;
   if (!c.watch) m.watch.wait_ms = Deadline{now, c.deadline}.remaining_ms(now);

@@ -47,10 +47,13 @@ Status Harness::deploy(std::shared_ptr<Code> code) {
 
 // One that fails is retried by advance(), and does not undo the deployment.
 Status Harness::run_deferred_hooks(const Definition& definition) {
-  if (definition.find(Method::Kind::session_end) == nullptr) return Status::ok();
-  ByteWriter writes;
-  resume_deferred_hooks(tables_->tree(), UINT64_MAX, &writes);
-  RCS_TRY(apply(writes.take_bytes()));
+  ByteWriter ends;
+  if (definition.find(Method::Kind::session_end) != nullptr)
+    resume_deferred_hooks(tables_->tree(), UINT64_MAX, &ends);
+  RCS_TRY(apply(ends.take_bytes()));
+  if (definition.find(Method::Kind::session_start) != nullptr)
+    RCS_TRY(
+        apply(resume_start_hooks(tables_->tree(), UINT64_MAX, [](SessionNum) { return true; })));
   for (const std::string& key : hooks_after(tables_->tree(), {}, SIZE_MAX))
     (void)run({.kind = Call::Kind::task, .payload = Bytes::copy(key)});
   return Status::ok();
@@ -220,7 +223,7 @@ Status Harness::apply(const Bytes& writes) {
 }
 
 Status Harness::run_hook(SessionNum session, const std::string& caller, store::TaskKind kind) {
-  const std::string key = store::hook_key(tables_->head(), session.value, kind);
+  const std::string key = store::hook_key(tables_->head() + 1, session.value, kind);
   RCS_TRY(tables_->put(key, caller));
   return run({.kind = Call::Kind::task, .payload = Bytes::copy(key)}).status();
 }

@@ -137,18 +137,19 @@ struct Fields<Query> {
     io.uuid_or_nil("cluster", m.cluster);
   }
   static constexpr uint32_t kLast = 3;
-  static bool has_last(const Query& m) { return m.watch != WatchStep(); }
+  static bool has_last(const Query& m) { return m.watch != WatchStep() || m.may_move; }
   template <class Io, class M>
   static void walk_last(Io& io, M& m) {
     io.u64("watch", m.watch.id);
     io.u64("digest", m.watch.digest);
     io.u64("wait_ms", m.watch.wait_ms);
   }
-  static constexpr uint32_t kExtra = 1;
-  static bool has_extra(const Query& m) { return m.watch.repeats; }
+  static constexpr uint32_t kExtra = 2;
+  static bool has_extra(const Query& m) { return m.watch.repeats || m.may_move; }
   template <class Io, class M>
   static void walk_extra(Io& io, M& m) {
     io.flag("repeats", m.watch.repeats);
+    io.flag("may_move", m.may_move);
   }
 };
 

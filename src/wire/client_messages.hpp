@@ -169,6 +169,7 @@ struct Query {
   Index min_index = {};
   Uuid cluster = {};  // of min_index; zero: it is not said
   WatchStep watch = {};  // without an id, an ordinary query whose client waits for `wait_ms`
+  bool may_move = false;  // outside a session: the client follows a redirection
   bool has_bounds() const { return max_age_ms != 0 || min_index; }
   bool operator==(const Query&) const = default;
 };

@@ -36,6 +36,14 @@ void SimTables::load_code(SimNode& n, ServiceNum service) {
   report_code(n, service, loaded);
 }
 
+// Nothing that has ever been deployed can make it refused or held.
+bool SimTables::is_surely_usable(size_t release) const {
+  return !world_.has_jobs && !cluster_.p_.field_drops &&
+         std::ranges::all_of(releases_, [&](const ChainVersion& other) {
+           return other.purge == releases_.at(release).purge;
+         });
+}
+
 void SimTables::keep_code(SimNode& n, ServiceNum service, const server::KeepCode& request) {
   server::KeepCode& copy = machine_of(n).copies[service];
   server::CodeKept done{.token = request.token};
@@ -45,6 +53,10 @@ void SimTables::keep_code(SimNode& n, ServiceNum service, const server::KeepCode
   } else if (request.code != nullptr) {
     if (request.number > copy.number) copy = request;
   } else if (copy.digest == request.digest) {
+    const std::optional<size_t> file = machine_of(n).release;
+    if (file && is_surely_usable(*file) && !hosts_[n.id].has_new_file &&
+        !request.is_restored)  // T27
+      cluster_.fail("a member that started with a usable file loaded its copy of the active code");
     cluster_.hit("a member ran its copy of the active code");
     done.code = copy.code;
   } else {
@@ -57,6 +69,7 @@ void SimTables::install(SimNode& n, std::optional<size_t> release) {
   if (std::exchange(machine_of(n).release, release) != release && release)
     oracle_.deployed(build(n, *release)->digest);
   if (!n.up) return;
+  hosts_[n.id].has_new_file = true;
   for (const auto& [service, hosted] : hosts_[n.id].services) {
     cluster_.hit("a table service got other code");
     report_code(n, service, server::CodeLoading{});
@@ -88,10 +101,11 @@ void SimTables::roll_out(SimNode& n) {
                R"({"name":")" + chain_name(0) + R"(","digest":")" + digest + "\"}");
 }
 
-// Whatever has happened, the same new file on every member must become active by itself.
+// Whatever has happened, the same file on every member must become active by itself. Forgotten and
+// new members have the first release already, so they do not vote for it.
 void SimTables::deploy_everywhere() {
   if (!cluster_.p_.code_changes || cluster_.p_.tables == 0) return;
-  wanted_ = releases_.size();
+  wanted_ = is_surely_usable(0) && packaging_ != Packaging::own_builds ? 0 : releases_.size();
   const bool has_indexes = world_.has_jobs && cluster_.p_.quota_bytes == 0;  // that cannot fail
   releases_.push_back({.has_hooks = cluster_.p_.hooks,
                        .has_extra_field = !cluster_.p_.field_drops,

@@ -31,6 +31,13 @@ SimTables::SimTables(Cluster& cluster)
                        .indexes = draw_indexes()});
   if (cluster.p_.code_changes && world_.random.chance(0.5))
     packaging_ = static_cast<Packaging>(world_.random.between(1, 3));
+  oracle_.is_voter = [this](NodeId id) {
+    return std::ranges::all_of(cluster_.nodes_, [id](const auto& n) {
+      if (!n->up || n->node->raft().status().role != raft::Role::leader) return true;
+      const raft::Member* member = raft::find_member(n->node->raft().membership(), id);
+      return member != nullptr && member->role == raft::MemberRole::voter;
+    });
+  };
   oracle_.set_holds(packaging_ == Packaging::one_file);
 }
 

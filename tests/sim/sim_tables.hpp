@@ -53,6 +53,7 @@ class SimTables {
   };
   struct Host {
     std::map<ServiceNum, Hosted> services;
+    bool has_new_file = false;         // since the process started
     std::map<Index, Mono> applied_at;  // when the event loop learned of it
   };
 
@@ -68,6 +69,7 @@ class SimTables {
   std::shared_ptr<tables::Code> build(const SimNode& n, size_t release);
   void report_code(SimNode& n, ServiceNum service, const server::CodeEvent& event);
   void keep_code(SimNode& n, ServiceNum service, const server::KeepCode& request);
+  bool is_surely_usable(size_t release) const;
   void install(SimNode& n, std::optional<size_t> release);
   void roll_out(SimNode& n);
   void deploy_everywhere();

@@ -124,15 +124,20 @@ void TableOracle::note_writes(Service& service, const rsm::Transaction& op) {
     if (!key.starts_with(hooks)) return true;
     const SessionNum session = model_.session_seen_as(
         op.service, SessionNum(store::number_in(key.substr(hooks.size() + 8, 8))));
-    if (static_cast<store::TaskKind>(key.back()) == store::TaskKind::session_start)
-      service.start_tried.insert(session);
-    else
+    if (static_cast<store::TaskKind>(key.back()) != store::TaskKind::session_start) {
       service.end_tried.insert(session);
+    } else if (!row) {
+      service.start_tried.insert(session);
+    } else {  // it is owed again, and precedes the session's further commands
+      hit_("a start hook was resumed after a rollback");
+      service.start_tried.erase(session);
+      service.commanded.erase(session);
+    }
     return true;
   });
 }
 
-// T15
+// T15, T28
 void TableOracle::check_deployment(Service& service, const rsm::Transaction& op) {
   const tables::DeploymentRecord before = service.record;
   const std::string superseded = tables::superseded_key("");
@@ -145,11 +150,19 @@ void TableOracle::check_deployment(Service& service, const rsm::Transaction& op)
   const tables::DeploymentRecord& after = service.record;
   if (after == before) return;
   if (after.revision != before.revision + 1) fail_("a deployment was planned on an old record");
+  if (after.cluster != before.cluster || after.protection == tables::Protection::unidentified)
+    service.has_shared_file = false;
+  if (service.has_shared_file && after.protection != tables::Protection::enforced)
+    fail_("different files ended the protection of a service");
+  service.has_shared_file |= after.was_copied && after.protection == tables::Protection::enforced;
   const bool is_rollback = service.superseded.erase(after.active) > 0;
   if (after.active == before.active || after.cluster != before.cluster) return;
   hit_(is_rollback ? "a deployment was rolled back" : "a deployment became active");
   if (accepted_.contains(after.active)) return;
-  if (is_rollback && !deployed_.contains(after.active))
+  const bool is_unanimous = std::ranges::none_of(after.members, [&](const auto& each) {
+    return each.second.digest != after.active && is_voter(each.first);
+  });
+  if (is_rollback && !deployed_.contains(after.active) && !is_unanimous)
     fail_("superseded code became active without being deployed again");
   if (holds_ && before.may_hold && before.protection == tables::Protection::enforced &&
       op.writes.view().find("moves from position") != std::string_view::npos)

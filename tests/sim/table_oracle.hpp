@@ -1,6 +1,6 @@
 // table_oracle.hpp: checks the committed transactions of table services against the recorded runs.
 //
-// The codes T1 to T25 are those of docs/internals/invariants.md.
+// The codes T1 to T28 are those of docs/internals/invariants.md.
 #pragma once
 
 #include <functional>
@@ -44,6 +44,7 @@ class TableOracle final : public TransactionObserver {
   void deployed(const std::string& digest) { deployed_.insert(digest); }  // over another file
   void accepted(const std::string& digest) { accepted_.insert(digest); }
   std::string active_code(ServiceNum service) { return services_[service].record.active; }
+  std::function<bool(NodeId)> is_voter;  // false while its role is changing
 
  private:
   struct Service {
@@ -55,7 +56,7 @@ class TableOracle final : public TransactionObserver {
     tables::DeploymentRecord record;
     std::set<std::string> superseded;
     std::set<std::string> with_extra, with_dropped;  // the rows that have a value of such a field
-    bool has_hooks = false, are_timers_paused = false;
+    bool has_shared_file = false, has_hooks = false, are_timers_paused = false;
     store::ImportState import{.stage = store::ImportStage::loading};  // only if it is imported
     std::set<std::string> exported_hooks;  // the rows of those that wait or fail
     std::set<SessionNum> start_tried, end_tried, started, ended, commanded;

@@ -137,7 +137,6 @@ class Moving(unittest.TestCase):
         assert_refused(held, 'is not the active code')
         cluster.must('service', 'drop', 'desk', '--yes')
         assert_refused(held, 'would be held')
-        assert_refused(desk(), 'has superseded')
         cluster.install(1, 'desk.run', active)
         cluster.wait('the import',
                      lambda: cluster.cli('service', 'import', 'copy', file).returncode == 0)

@@ -80,6 +80,7 @@ struct QueryItem {
   Bytes user{};               // for whom the client vouches; empty: the caller
   wire::WatchStep watch{};
   Mono deadline = Mono::never();
+  bool may_move = false;  // its client follows a redirection
 };
 struct ApplyEntries {
   std::vector<raft::Entry> entries;

@@ -39,6 +39,9 @@ enum class FaultCode : uint8_t {
   code_superseded,  // this member lacks the active code, and has older code
   code_inactive,    // it lacks the active code, and has code that may become active
   late_error,       // its code has failed outside of a call
+  code_revived,     // a restore or an import has adopted superseded code
+  files_differ,     // and the service is unprotected
+  index_missing,    // this member's code declares it, and the leader's does not
 };
 constexpr const char* kFaultCodeNames[] = {
     "call_failed",        "process_crashed",  "process_killed",
@@ -49,7 +52,8 @@ constexpr const char* kFaultCodeNames[] = {
     "deployment_pending", "duplicate_plugin", "code_not_kept",
     "import_unfinished",  "timers_paused",    "timers_late",
     "index_failed",       "code_superseded",  "code_inactive",
-    "late_error"};
+    "late_error",         "code_revived",     "files_differ",
+    "index_missing"};
 
 inline const char* text_of(ReplicaPhase phase) {
   return kReplicaPhaseNames[static_cast<size_t>(phase)];

@@ -103,6 +103,8 @@ const causes = { call_failed: 'a call failed', process_crashed: 'its process kee
   import_unfinished: 'its import is not complete', index_failed: 'an index cannot be built',
   duplicate_plugin: 'two files offer it', code_not_kept: 'its code cannot be copied to the disk',
   late_error: 'its code has failed outside of a call',
+  code_revived: 'superseded code was restored', files_differ: 'the members have different files',
+  index_missing: 'its code needs an index that the leader has not built',
   code_superseded: 'its code is superseded', code_inactive: 'its code is not the active one' };
 const failedIndex = v => (v.indexes || [])
   .find(i => i.state === 'failed' && i.declared_by === 'pending');

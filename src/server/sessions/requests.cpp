@@ -314,6 +314,7 @@ void Requests::query(Connection& c, const wire::Query& m, const Bytes& user, Mon
       admit(item, service != node_.services.end() ? service->second.num : ServiceNum(), now);
   if (!admitted.accepted()) return refuse(item, RAFTCS_ERR_BUSY, admitted.retry_after_ms);
   item.since = now;
+  item.may_move = m.may_move || m.channel != 0;
   // A decoupled service has one queue for all sessions, so the greedy ones must be shed first.
   if (item.budget && service->second.apart && item.deadline != Mono::never() &&
       admission_.service_queries().is_modest(item.budget, asker_of(item)))

@@ -191,8 +191,9 @@ void CodeWatcher::keep(const KeepCode& request) {
   CodeKept done{.token = request.token};
   const std::string deployed_file = file_in_label(request.label);
   const bool has_changed_file = change_to_deployed_file(deployed_file);
-  if (!request.wants_copy) return report_(std::move(done));
-  if (has_changed_file && request.is_restored) {
+  if (!request.wants_copy) {
+    (void)find_active(request);
+  } else if (has_changed_file && request.is_restored) {
     done.status = {RAFTCS_ERR_NOT_FOUND, "a backup contains no code"};
   } else if (request.code == nullptr) {
     const Result<std::shared_ptr<LoadedCode>> found = find_active(request);
@@ -210,9 +211,10 @@ void CodeWatcher::keep(const KeepCode& request) {
   report_(std::move(done));
 }
 
+// Without `wants_copy`, this only settles which file to watch.
 Result<std::shared_ptr<LoadedCode>> CodeWatcher::find_active(const KeepCode& request) {
   Status why(RAFTCS_ERR_NOT_FOUND, "there is none");
-  if (kept_.head().digest == request.digest || kept_.head().number == 0) {
+  if (request.wants_copy && (kept_.head().digest == request.digest || kept_.head().number == 0)) {
     const Result<std::string> content = kept_.read();
     if (!content) why = content.status();
     if (content && kept_.head().digest == request.digest)
@@ -227,9 +229,11 @@ Result<std::shared_ptr<LoadedCode>> CodeWatcher::find_active(const KeepCode& req
     const Result<std::string> content = read_code_file(path_of(other));
     if (other == file_ || !content || sha256_hex(*content) != request.digest) continue;
     const std::string& own = active_file_.empty() ? file_ : active_file_;
-    if (own == file_in_label(request.label) || !active_file_.empty())  // deployments arrive there
+    if (own == file_in_label(request.label) || !active_file_.empty()) {  // deployments arrive there
+      if (!request.wants_copy) break;
       return load_code_copy(setup_, path_of(own), *content,
                             environment_.options.isolated.memory_bytes);
+    }
     file_ = active_file_ = other;
     reload(true);
     break;

@@ -22,7 +22,8 @@ constexpr size_t kDigestPrefixMin = 8;
 
 void Deployer::code_changed() {
   const tables::DeploymentRecord& record = code_.record();
-  if (term_.accepted == record.accepted || term_.accepted == record.active) term_.accepted.clear();
+  if (term_.accepted == record.accepted || (term_.accepted == record.active && !code_.is_revived()))
+    term_.accepted.clear();
   term_.planned_for.reset();
   next_ = node_.now;
 }
@@ -97,17 +98,31 @@ std::vector<tables::MemberView> Deployer::survey() {
   return members;
 }
 
+tables::DeploymentPlan Deployer::plan_for(const std::vector<tables::MemberView>& members) const {
+  return tables::plan_deployment(
+      applied_->tree(), {.cluster = node_.identity.cluster.hex(),
+                         .wall_ms = node_.environment.wall_ms ? node_.environment.wall_ms() : 0,
+                         .members = members,
+                         .file = code_.usable_file(),
+                         .running = code_.running().get(),
+                         .accepted = term_.accepted});
+}
+
+std::optional<bool> Deployer::is_file_everywhere() {
+  for (const tables::MemberView& member : survey()) {
+    if (!member.is_voter || member.is_down) continue;
+    if (!member.report || member.report->verdict == tables::CodeReport::Verdict::loading)
+      return std::nullopt;
+    if (member.report->digest != code_.report().digest) return false;
+  }
+  return true;
+}
+
 void Deployer::lead() {
   const std::vector<tables::MemberView> members = survey();
   if (term_.planned_for != members) {
     term_.planned_for = members;
-    term_.plan = tables::plan_deployment(
-        applied_->tree(), {.cluster = node_.identity.cluster.hex(),
-                           .wall_ms = node_.environment.wall_ms ? node_.environment.wall_ms() : 0,
-                           .members = members,
-                           .file = code_.usable_file(),
-                           .running = code_.running().get(),
-                           .accepted = term_.accepted});
+    term_.plan = plan_for(members);
     if (term_.plan.writes.empty()) term_.accepted.clear();  // no voter has that code any more
   }
   find_successors(members);
@@ -139,7 +154,11 @@ Result<std::string> Deployer::accept(const std::string& digest_prefix) {
   if (digest_prefix.size() < kDigestPrefixMin)
     return Status(RAFTCS_ERR_INVALID_ARGUMENT,
                   "give at least the first 8 digits of a digest from 'raftcs deployment list'");
-  if (code_.record().active.starts_with(digest_prefix)) return code_.record().active;
+  if (const std::string& active = code_.record().active; active.starts_with(digest_prefix)) {
+    if (code_.is_revived()) term_.accepted = active;
+    code_changed();
+    return active;
+  }
   Status why(RAFTCS_ERR_NOT_FOUND,
              "no reachable voter has loaded code with that digest; see "
              "'raftcs deployment list'");
@@ -178,20 +197,35 @@ nlohmann::json Deployer::to_json() {
   std::ranges::sort(views, {}, &tables::MemberView::id);
   for (const tables::MemberView& member : views) {
     const auto recorded = record.members.find(member.id);
-    const tables::CodeReport report = member.report.value_or(tables::CodeReport{
-        .digest = recorded == record.members.end() ? "" : recorded->second.digest});
+    const tables::MemberFile file =
+        recorded == record.members.end() ? tables::MemberFile() : recorded->second;
+    const tables::CodeReport report =
+        member.report.value_or(tables::CodeReport{.digest = file.digest});
     const char* state = member.is_down ? "unreachable" : "unknown";
     if (member.report) state = text_of(tables::state_of_file(tree, record, member.id, report));
-    members.push_back({{"id", member.id.value},
-                       {"state", state},
-                       {"digest", report.digest},
-                       {"code", report.label},
-                       {"running", report.running},
-                       {"reason", report.reason},
-                       {"other_files", report.other_files}});
+    members.push_back(
+        {{"id", member.id.value},
+         {"state", state},
+         {"digest", report.digest},
+         {"code", report.label},
+         {"running", report.running},
+         {"reason", report.reason},
+         {"other_files", report.other_files},
+         {"voter", member.is_voter},
+         {"down", member.is_down},
+         {"recorded", file.digest},
+         {"had_active", file.had_active},
+         {"changed", file.has_changed},
+         {"superseded", tables::is_superseded(tree, report.digest)},
+         {"unserved_services",
+          report.unserved == tables::CodeReport::kMustNotLead ? 0 : report.unserved}});
   }
   json all{{"active", record.active},
            {"protected", record.protection == tables::Protection::enforced},
+           {"accepted", record.accepted},
+           {"shared", record.was_copied},
+           {"holds", record.may_hold && node_.options.holds_deployments},
+           {"next", plan_for(survey()).next},
            {"history", std::move(history)},
            {"members", std::move(members)}};
   if (record.protection == tables::Protection::own_builds)

@@ -40,6 +40,7 @@ class Deployer {
   const std::vector<Successor>& successors() const { return term_.successors; }
   Result<std::string> accept(const std::string& digest_prefix);  // returns the whole digest
   bool is_accepting() const { return !term_.accepted.empty(); }
+  std::optional<bool> is_file_everywhere();  // see LoadConditions
   nlohmann::json to_json();
 
  private:
@@ -61,6 +62,7 @@ class Deployer {
   tables::CodeReport own_report() const;
   Peer& peer(NodeId id);
   std::vector<tables::MemberView> survey();
+  tables::DeploymentPlan plan_for(const std::vector<tables::MemberView>& members) const;
   void lead();
   void find_successors(const std::vector<tables::MemberView>& members);
 

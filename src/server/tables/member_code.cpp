@@ -5,6 +5,7 @@
 
 #include "base/check.hpp"
 #include "base/mutant.hpp"
+#include "tables/deploy/deployment_outlook.hpp"
 #include "tables/scheduler/evaluator.hpp"
 
 namespace raftcs::server {
@@ -28,6 +29,10 @@ std::string code_name(const std::string& label, const std::string& digest) {
 
 std::string accept_command(const std::string& service, const std::string& digest) {
   return "raftcs deployment accept " + service + " " + tables::short_digest(digest);
+}
+
+std::string missing_index_text(const std::string& index) {
+  return "cannot answer the queries that need index '" + index + "' until this code is active";
 }
 
 }  // namespace
@@ -54,6 +59,7 @@ bool MemberCode::follow_tables() {
   indexes_ = tables::IndexCatalog(indexes);
   record_bytes_ = record;
   record_ = tables::decode_record(record);
+  is_revived_ = is_recorded() && tables::is_superseded(tree, record_.active);
   level_ = node_.cluster_level;
   choose();
   return true;
@@ -148,9 +154,10 @@ void MemberCode::choose(const Code& kept) {
   }
   if (chosen && chosen != running_ && waits_for_indexes(*chosen) && is_usable(running_))
     chosen = running_;
-  ask_for_copy(chosen);
+  ask_for_copy(chosen, is_usable(file_.code));
   if ((copy_.is_loading() && running_ == nullptr) || may_watch_backup()) chosen = nullptr;
   running_ = std::move(chosen);
+  missing_index_ = find_missing_index();
 
   const bool is_free = level_ < rsm::kLevelDeployments || RCS_MUTANT("T14");
   for_commands_ = is_free || (is_recorded() && is_active(running_)) ? running_ : nullptr;
@@ -169,11 +176,23 @@ void MemberCode::choose(const Code& kept) {
   RCS_CHECK(for_commands_ == nullptr || report_.can_run_commands || is_free);
 }
 
-void MemberCode::ask_for_copy(const Code& chosen) {
+// Only a leader with that code starts the build.
+std::string MemberCode::find_missing_index() const {
+  if (running_ == nullptr || running_->definition.indexes.empty() || !is_recorded()) return {};
+  const tables::Definition bound = tables::bound_to(applied_->tree(), *running_);
+  for (const tables::TableIndex& index : bound.indexes)
+    if (indexes_.find(index) == nullptr) return index.name;
+  return {};
+}
+
+void MemberCode::ask_for_copy(const Code& chosen, bool is_file_usable) {
   const Code active = is_active(chosen) ? chosen : nullptr;
   // Of unidentified code, the copy only remembers which file it came from.
-  const bool wants_copy = active || record_.protection == tables::Protection::enforced ||
-                          (record_.protection == tables::Protection::own_builds && !chosen);
+  // In a new cluster, judge() needs to know whether there is one.
+  const bool wants_copy =
+      active ||
+      (record_.protection == tables::Protection::enforced && (!is_file_usable || !is_recorded())) ||
+      (record_.protection == tables::Protection::own_builds && !chosen);
   const bool has_no_file = chosen && chosen->is_embedded && (active || !wants_copy);
   const uint64_t token = copy_.request.token;
   if (stage_ == FileStage::first_load || record_.number == 0 || has_no_file) {
@@ -204,6 +223,12 @@ bool MemberCode::is_loading() const {
   return stage_ == FileStage::first_load || copy_.is_loading() || may_watch_backup();
 }
 
+// Embedded code shares a program with its callers, so it answers their queries.
+bool MemberCode::leaves_calls_to_others() const {
+  if (!is_enforced() || for_commands_ != nullptr) return false;
+  return running_ != nullptr ? !running_->is_embedded : is_loading();
+}
+
 bool MemberCode::survives_restart() const {
   return !report_.can_run_commands || report_.reason.empty() ||
          (copy_.stage == Copy::Stage::done && copy_.request.wants_copy &&
@@ -224,6 +249,13 @@ std::string MemberCode::remedy(const std::string& name) const {
     return ". Remove that cause, in the plugin or on this machine; the node keeps trying";
   if (index_refusal(*file_.code).empty()) return ". Deploy corrected code";
   return ". Repair that, and then run: raftcs deployment retry " + name;
+}
+
+std::string MemberCode::same_files_advice() const {
+  const std::string files = tables::describe_different_files(record_);
+  if (files.empty()) return {};
+  return ". The files differ: " + files +
+         ". If the members need different builds, set plugins.protect_deployments = false on all";
 }
 
 ServiceFault MemberCode::why_no_commands(const std::string& name) const {
@@ -251,8 +283,11 @@ ServiceFault MemberCode::why_no_commands(const std::string& name) const {
   if (running_)
     for (const std::string& hazard : tables::review_code(applied_->tree(), *running_).hazards())
       text += ". It has a hazard: " + hazard;
+  if (!missing_index_.empty()) text += ". It " + missing_index_text(missing_index_);
+  if (!is_old) text += same_files_advice();
   text += ". Deploy the same code on every member";
-  if (running_) text += ", or activate this code with: " + accept_command(name, report_.digest);
+  if (running_ || is_held)
+    text += ", or activate this code with: " + accept_command(name, report_.digest);
   return code_fault(is_old ? FaultCode::code_superseded : FaultCode::code_inactive, text);
 }
 
@@ -268,6 +303,13 @@ std::optional<ServiceFault> MemberCode::warning(const std::string& name) const {
     return code_fault(FaultCode::index_failed,
                       "fails the calls that need an index, because " + failed->failure_text() +
                           ". Repair that, and then run: raftcs deployment retry " + name);
+  if (is_revived_)
+    return code_fault(
+        FaultCode::code_revived,
+        "has adopted the code [" + tables::short_digest(record_.active) +
+            "], which was superseded before its data came to this cluster. Deploy the newer "
+            "code, or confirm this one with: " +
+            accept_command(name, record_.active));
   if (!rivals_.empty())
     return code_fault(FaultCode::duplicate_plugin,
                       "is offered by both " + file_name_ + " and " + rivals_.front() +
@@ -279,12 +321,24 @@ std::optional<ServiceFault> MemberCode::warning(const std::string& name) const {
   return std::nullopt;
 }
 
-ServiceFault MemberCode::why_pending(const std::string& name) const {
-  return code_fault(
-      FaultCode::deployment_pending,
-      "keeps running " + code_name(running_->label, running_->digest) +
-          " until a majority has changed to " + code_name(report_.label, report_.digest) +
-          ". Deploy the same code on every member; see: raftcs deployment list " + name);
+// These are normal for a few seconds.
+std::optional<ServiceFault> MemberCode::unfinished_rollout(const std::string& name) const {
+  if (running_ == nullptr) return std::nullopt;
+  const std::string advice =
+      ". Deploy the same code on every member; see: raftcs deployment list " + name;
+  if (usable_file() != nullptr && report_.digest != report_.running &&
+      indexes_.next_to_build() == nullptr)
+    return code_fault(FaultCode::deployment_pending,
+                      "keeps running " + code_name(running_->label, running_->digest) +
+                          " until a majority has changed to " +
+                          code_name(report_.label, report_.digest) + same_files_advice() + advice);
+  if (!missing_index_.empty())
+    return code_fault(FaultCode::index_missing, missing_index_text(missing_index_) + advice);
+  if (record_.protection != tables::Protection::unidentified || running_->is_embedded ||
+      !node_.options.protects_deployments || same_files_advice().empty())
+    return std::nullopt;
+  return code_fault(FaultCode::files_differ, "is unprotected, so a failover can change its code" +
+                                                 same_files_advice() + advice);
 }
 
 }  // namespace raftcs::server

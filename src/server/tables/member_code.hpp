@@ -1,8 +1,10 @@
 // member_code.hpp: the code that this member has for one table service, and which of it runs.
 //
 // There are up to three versions: that of its file, the running one, and the copy of the active one
-// in its data directory. It runs the active code if it has that, and otherwise its newest usable
-// code. That answers queries, but gets commands only once it is recorded as active.
+// in its data directory. It keeps running the active code if it has loaded that, and otherwise runs
+// its newest usable code, which gets commands only once it is recorded as active. The copy may not
+// suit this machine any more, or be what an operator wants to stop. So it is loaded only if the
+// file is not usable.
 //
 // Threads: none. Loading and keeping code are effects of the node.
 #pragma once
@@ -40,12 +42,15 @@ class MemberCode {
   tables::FileState state() const;
   const std::string& file_name() const { return file_name_; }
   bool is_level_outdated() const { return level_ != node_.cluster_level; }
-  bool is_loading() const;  // and it cannot run commands meanwhile
+  bool is_loading() const;                         // and it cannot run commands meanwhile
+  bool is_revived() const { return is_revived_; }  // the active code was adopted though superseded
+  bool leaves_calls_to_others() const;
+  const std::string& missing_index() const { return missing_index_; }  // of the running code
 
   // The texts continue "service 'NAME' ".
   ServiceFault why_no_commands(const std::string& name) const;
   std::optional<ServiceFault> warning(const std::string& name) const;
-  ServiceFault why_pending(const std::string& name) const;
+  std::optional<ServiceFault> unfinished_rollout(const std::string& name) const;
   bool survives_restart() const;
 
  private:
@@ -77,7 +82,9 @@ class MemberCode {
   bool waits_for_indexes(const tables::Code& code) const;
   std::string remedy(const std::string& name) const;
   void choose(const Code& kept = nullptr);
-  void ask_for_copy(const Code& chosen);
+  void ask_for_copy(const Code& chosen, bool is_file_usable);
+  std::string find_missing_index() const;
+  std::string same_files_advice() const;
   void copy_done(CodeKept&& done);
   std::string held_text(const std::string& name) const;
 
@@ -90,6 +97,7 @@ class MemberCode {
   std::string schema_, record_bytes_;  // as in `applied_`
   uint32_t level_ = 0;
   tables::DeploymentRecord record_;
+  bool is_revived_ = false;
   tables::IndexCatalog indexes_;
 
   FileStage stage_ = FileStage::first_load;
@@ -100,6 +108,7 @@ class MemberCode {
 
   Code running_, for_commands_;
   tables::CodeReport report_;
+  std::string missing_index_;
 };
 
 }  // namespace raftcs::server

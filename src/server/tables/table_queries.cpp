@@ -35,10 +35,8 @@ TableQueries::TableQueries(NodeState& node, Clients& clients, Sessions& sessions
 void TableQueries::add(QueryItem&& item, const store::SessionAliases& aliases) {
   const Connection* connection = clients_.find(item.conn);
   if (connection != nullptr && item.user.empty()) {
-    if (const Status allowed = node_.access.to_omit_user(connection->key); !allowed.is_ok()) {
-      items_.emplace(++last_id_, std::move(item));
-      return refuse({last_id_}, allowed);
-    }
+    if (const Status allowed = node_.access.to_omit_user(connection->key); !allowed.is_ok())
+      return refuse_new(std::move(item), allowed);
   }
   tables::Call call{
       .session = aliases.in_service(item.session),
@@ -128,6 +126,11 @@ void TableQueries::step(const std::shared_ptr<tables::Code>& code, const tables:
   answers.reserve(effects.late.size());
   for (const tables::QueryId id : effects.late) answers.push_back(QueryDone::too_late(take(id)));
   sessions_.requests.answer_queries(answers);
+}
+
+void TableQueries::refuse_new(QueryItem&& item, const Status& why) {
+  items_.emplace(++last_id_, std::move(item));
+  refuse({last_id_}, why);
 }
 
 void TableQueries::refuse_waiting(const Status& why) {

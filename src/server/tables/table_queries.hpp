@@ -28,6 +28,7 @@ class TableQueries {
   void probed(const WorkerProbed& done);
   void step(const std::shared_ptr<tables::Code>& code, const tables::Pinned& applied,
             int64_t clock_offset_ms);
+  void refuse_new(QueryItem&& item, const Status& why);
   void refuse_waiting(const Status& why);
   void close(const Status& why);  // also refuses the running queries; no event may follow
 

@@ -118,12 +118,10 @@ void TableService::code_changed() {
   };
   without_code_since_ =
       since(!report.can_run_commands && !member_code_.is_loading(), without_code_since_);
-  const bool is_outvoted = member_code_.usable_file() != nullptr &&
-                           report.digest != report.running &&
-                           member_code_.indexes().next_to_build() == nullptr;
-  pending_since_ =
-      since(is_outvoted || (member_code_.is_loading() && member_code_.record().number != 0),
-            pending_since_);
+  pending_since_ = since(member_code_.unfinished_rollout({}) ||
+                             (member_code_.is_loading() && member_code_.record().number != 0),
+                         pending_since_);
+  queries_.watches().set_missing_index(member_code_.missing_index());
   log_deployment();
   if (code_ != member_code_.running()) {
     code_ = member_code_.running();
@@ -205,7 +203,8 @@ std::optional<ServiceFault> TableService::find_fault() const {
     return own(FaultCode::timer_failing, task_failure_);
   if (!task_failure_.empty())
     return own(FaultCode::timer_failing, task_failure_ + ". Deploy corrected code");
-  if (node_.now >= pending_warning_at()) return of_code(member_code_.why_pending(name()));
+  if (node_.now >= pending_warning_at())
+    if (const auto warning = member_code_.unfinished_rollout(name())) return of_code(*warning);
   if (is_importing()) return own(FaultCode::import_unfinished, std::string(tables::kImportingText));
   if (are_timers_paused_)
     return own(
@@ -261,9 +260,10 @@ void TableService::publish_health() {
   if (!node_.set_service_fault(Owner<TableService>(), service_, fault) || !fault ||
       fault->code == FaultCode::timer_failing)
     return;
-  const bool is_routine =
-      fault->lacks_active_code() || fault->code == FaultCode::deployment_pending ||
-      fault->code == FaultCode::import_unfinished || fault->code == FaultCode::timers_paused;
+  const bool is_routine = fault->lacks_active_code() || fault->code >= FaultCode::late_error ||
+                          fault->code == FaultCode::deployment_pending ||
+                          fault->code == FaultCode::import_unfinished ||
+                          fault->code == FaultCode::timers_paused;
   node_.log_line(is_routine ? RAFTCS_LOG_WARNING : RAFTCS_LOG_ERROR, fault->status.text());
 }
 
@@ -352,15 +352,16 @@ void TableService::step_commands(std::span<const std::string> deployed_digests) 
     evaluator_->set_code(member_code_.for_commands(), node_.now >= fails_at ? why_no_code() : "");
   if (!node_.serving()) return;
   const tables::Clocks now = clocks();
-  tables::Evaluator::Effects effects =
-      evaluator_->step({.now = node_.now,
-                        .clocks = now,
-                        .worker = command_worker_.phase(),
-                        .has_disk_space = node_.majority_has_space(node_.now),
-                        .cluster_level = node_.cluster_level,
-                        .deployment_record = is_loading_rows ? Bytes() : deployer_.writes(),
-                        .loaded_code = code_.get(),
-                        .deployed_digests = deployed_digests});
+  tables::Evaluator::Effects effects = evaluator_->step(
+      {.now = node_.now,
+       .clocks = now,
+       .worker = command_worker_.phase(),
+       .has_disk_space = node_.majority_has_space(node_.now),
+       .cluster_level = node_.cluster_level,
+       .deployment_record = is_loading_rows ? Bytes() : deployer_.writes(),
+       .loaded_code = code_.get(),
+       .deployed_digests = deployed_digests,
+       .is_file_everywhere = is_loading_rows ? deployer_.is_file_everywhere() : std::nullopt});
   refused_tasks_ += effects.refused_tasks;
   next_ = std::min(evaluator_->next(), fails_at > node_.now ? fails_at : Mono::never());
   for (const rsm::Transaction& transaction : effects.proposals)
@@ -398,6 +399,16 @@ Mono TableService::next() const {
 }
 
 // --- queries ------------------------------------------------------------------------------------
+
+// A client that cannot move gets this member's code, as do all if no other member takes over.
+void TableService::ask(QueryItem&& item) {
+  const bool would_wait = item.watch.id != 0 && !member_code_.missing_index().empty();
+  const bool passes_on =
+      node_.leads() ? member_code_.leaves_calls_to_others() && node_.now < fails_calls_at()
+                    : (member_code_.leaves_calls_to_others() || would_wait) && node_.view.leader;
+  if (!item.may_move || !passes_on) return queries_.add(std::move(item), aliases_);
+  queries_.refuse_new(std::move(item), {RAFTCS_ERR_BUSY, why_no_code()});
+}
 
 // Otherwise its watchers would keep an old result without knowing.
 void TableService::refuse_watches_if_cut_off() {

@@ -28,6 +28,7 @@ class TableService final : private tables::SessionView {
   void unpin();  // until set_tables(), in the same iteration
   void code_event(CodeEvent&& event);
   void ran(TablesRan&& done);
+  void ask(QueryItem&& item);
   TableQueries& queries() { return queries_; }
   void outdate_watches() { queries_.watches().live().outdate_all(); }
 

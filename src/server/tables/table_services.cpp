@@ -364,7 +364,7 @@ void TableServices::ask(QueryItem&& item, const rsm::NamesView* idempotency_keys
         {std::move(item), {{}, result.app_code, result.reply}, node_.applied}};
     return sessions_.requests.answer_queries(answer);
   }
-  service->queries().add(std::move(item), service->aliases());
+  service->ask(std::move(item));
 }
 
 void TableServices::step_clock(bool has_follower_reads) {

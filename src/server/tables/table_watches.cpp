@@ -126,7 +126,9 @@ void TableWatches::send(const tables::LiveQueries::Answer& answer, const std::st
   response.digest = answer.kind == Kind::result ? answer.digest : item->watch.digest;
   if (answer.kind == Kind::undecided) {
     response.status = RAFTCS_ERR_BUSY;
-    response.result = Bytes::copy("its query waits for a worker, or for an index to be built");
+    response.result = Bytes::copy(
+        "its query waits for a worker, or for " +
+        (missing_index_.empty() ? "an index" : "index '" + missing_index_ + "'") + " to be built");
   }
   if (response.result.size() > node_.wire_limits.payload_bytes_max) {
     const Status too_large = clients_.too_large("the result", response.result.size());

@@ -22,6 +22,7 @@ class TableWatches {
   void add(QueryItem&& item, tables::Call call);
   tables::LiveQueries& live();  // at the node's present position
   std::vector<tables::LiveQueries::Run> step();
+  void set_missing_index(const std::string& name) { missing_index_ = name; }  // for messages
   void refuse_all(const Status& why);
 
   bool is_idle() const { return waiting_.empty() && arrivals_.empty() && live_.empty(); }
@@ -45,6 +46,7 @@ class TableWatches {
   Clients& clients_;
   Requests& requests_;
   const ServiceNum service_;
+  std::string missing_index_;
   tables::LiveQueries live_;
   // After a failover all watchers return at once, so they are taken over several steps.
   std::deque<std::pair<QueryItem, tables::Call>> arrivals_;

@@ -132,7 +132,7 @@ class LoadStep {
 
   // The new service adopts the leader's file, and has no other code to fall back on. So a file that
   // a deployment would not have activated stops the import. It may change between two steps.
-  Status check_code(const Code& code) const {
+  Status check_code(const Code& code) {
     const auto refuse = [&code](const std::string& why) {
       return Status(RAFTCS_ERR_VERSION_MISMATCH, "the service would run the leader's " +
                                                      code.label + ", which " + why +
@@ -142,8 +142,14 @@ class LoadStep {
     const std::span<const std::string> deployed = conditions_.deployed_digests;
     if (!deployed.empty() && std::ranges::count(deployed, code.digest) == 0)
       return refuse("is not the active code of this cluster's other service of that type");
-    if (code.is_identified && rows_.get(superseded_key(code.digest)))
-      return refuse("the exported service has superseded");
+    if (code.is_identified && rows_.get(superseded_key(code.digest))) {
+      if (!deployed.empty())  // the other service has been rolled back since the export
+        rows_.set(superseded_key(code.digest), std::nullopt);
+      else if (!conditions_.is_file_everywhere)
+        return {RAFTCS_ERR_BUSY, "a member has not reported its code yet; see 'raftcs status'"};
+      else if (!*conditions_.is_file_everywhere)
+        return refuse("the exported service has superseded, and which not all members have");
+    }
     const std::string_view schema = rows_.get(store::kSchemaKey).value_or("");
     Definition bound = code.definition;
     if (const auto fit = bind(schema, &bound, conditions_.limits.transaction_bytes); !fit)

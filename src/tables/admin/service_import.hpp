@@ -22,6 +22,8 @@ constexpr std::string_view kImportingText =
 struct LoadConditions {
   const Code* code = nullptr;                       // that this member has loaded
   std::span<const std::string> deployed_digests{};  // active in the protected services of its type
+  // Whether every reachable voter has that file. Nothing: not all have reported yet.
+  std::optional<bool> is_file_everywhere = true;
   Limits limits{};
   int64_t cluster_ms = 0;
   uint32_t cluster_level = rsm::kLevelMax;

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "tables/deploy/argument_order.hpp"
+#include "tables/deploy/deployment_outlook.hpp"
 #include "tables/deploy/deployment_writes.hpp"
 #include "tables/rows/index_catalog.hpp"
 #include "tables/schema/schema.hpp"
@@ -29,6 +30,8 @@ class DeploymentPlanner {
   DeploymentPlan plan() {
     if (!view_.accepted.empty() && view_.accepted != record_.active)
       record_.accepted = view_.accepted;
+    else if (!view_.accepted.empty() && is_superseded(applied_, record_.active))
+      store::append_write(&writes_, superseded_key(record_.active), std::nullopt);
     if (record_.cluster == view_.cluster) {
       note_files();
       if (is_pending_code_gone()) indexes_.cancel_pending();
@@ -44,10 +47,10 @@ class DeploymentPlanner {
       writes_.raw(of_indexes.data(), of_indexes.size());
     }
     if (record_ == before_ && writes_.size() == 0)
-      return {.activators = activators().empty() ? stand_ins() : activators()};
+      return {.activators = activators().empty() ? stand_ins() : activators(), .next = next_step()};
     ++record_.revision;
     append_record(&writes_, record_);
-    return {.writes = writes_.take_bytes()};
+    return {.writes = writes_.take_bytes(), .next = "The leader is recording a change."};
   }
 
  private:
@@ -83,19 +86,6 @@ class DeploymentPlanner {
     return file_of(member) != nullptr ? file_of(member)->had_active : is_undecided(member);
   }
 
-  // take_over() must see whether the leader's file changed while the active code was unreachable.
-  // A new leader does not know that yet, and a file that it alone has can win no vote meanwhile.
-  bool is_too_early_for_leaders_file() const {
-    const std::string& digest = leader().report->digest;
-    const auto decides = [&](const MemberView& member) {
-      return !member.is_down && member.report &&
-             (member.report->can_run_commands ||
-              (member.id != leader().id && member.report->digest == digest));
-    };
-    return digest != record_.accepted && holders_of(digest) == 0 && count_voters(decides) == 0 &&
-           count_voters(is_undecided) > 0;
-  }
-
   // The first file of a data directory is no change, so an old image does not vote.
   void note_files() {
     std::erase_if(record_.members, [this](const auto& each) {
@@ -107,7 +97,6 @@ class DeploymentPlanner {
         record_.members.erase(member.id);
       if (member.report->verdict == CodeReport::Verdict::refused) withdraw_vote(member);
       if (!member.report->has_loaded()) continue;
-      if (member.id == leader().id && is_too_early_for_leaders_file()) continue;
       const std::string& digest = member.report->digest;
       // Its file may have changed before its first report. It then still runs the active code.
       const bool runs_active = member.report->running == record_.active;
@@ -119,7 +108,10 @@ class DeploymentPlanner {
       file.digest = digest;
     }
     if (holders_of(record_.accepted) == 0) record_.accepted.clear();
-    if (holders_of(record_.active) > 1) record_.was_copied = true;
+    const auto has_shared = [this](const MemberView& member) {
+      return file_of(member) != nullptr && file_of(member)->had_active;
+    };
+    if (count_voters(has_shared) > 1) record_.was_copied = true;
   }
 
   // A member that has lost the new code could not run it after a failover.
@@ -134,10 +126,20 @@ class DeploymentPlanner {
     return member.report && member.report->verdict == CodeReport::Verdict::fits;
   }
 
+  // A voter that is down counts with its recorded file.
+  bool is_unanimous(const std::string& digest) const {
+    return holders_of(digest) > 0 && count_voters([&](const MemberView& member) {
+                                       return !has(member, digest) ||
+                                              (!member.is_down && !has_usable_file(member));
+                                     }) == 0;
+  }
+
   // Why this code is to replace the active one, if it is.
   std::optional<Activation> mandate_of(const std::string& digest) const {
     if (digest == record_.active || digest.empty()) return std::nullopt;
     if (digest == record_.accepted) return Activation::accepted;
+    if (!may_run_commands(applied_, record_, leader().id, digest) && is_unanimous(digest))
+      return Activation::majority;
     if (record_.protection != Protection::enforced) return std::nullopt;
     size_t voters = 0, changed = 0, electors = 0, in_favour = 0, reachable = 0, against = 0;
     for (const MemberView& member : view_.members) {
@@ -151,27 +153,30 @@ class DeploymentPlanner {
       against += !member.is_down && !has(member, digest);
     }
     if (2 * in_favour > electors || 2 * changed > voters) return Activation::majority;
-    if (changed > 0 && holders_of(digest) == voters) return Activation::majority;
     if (reachable > 0 && against == 0) return Activation::reachable;
     return std::nullopt;
   }
 
-  // All have replaced the active file, but not with the same one.
-  bool is_split() const {
-    return had_active(leader()) && !has(leader(), record_.active) &&
-           count_voters([this](const MemberView& member) {
-             const MemberFile* file = file_of(member);
-             if (file != nullptr && file->digest != record_.active)
-               return mandate_of(file->digest) || (file->had_active && !has_usable_file(member));
-             return had_active(member) && !member.is_down;
-           }) == 0;
+  static bool runs_active(const MemberView& member) {
+    return !member.is_down && member.report && member.report->can_run_commands;
   }
 
   bool is_active_unreachable() const {
-    return count_voters([](const MemberView& member) {
-             return is_undecided(member) ||
-                    (!member.is_down && member.report && member.report->can_run_commands);
-           }) == 0;
+    return count_voters(is_undecided) + count_voters(runs_active) == 0;
+  }
+
+  // Whether the active code could serve during an index build that this member starts as leader.
+  // Leadership never moves to a voter that would fail as many other services.
+  bool has_predecessor(const MemberView& builder) const {
+    return runs_active(builder) ||
+           count_voters([&](const MemberView& member) {
+             return runs_active(member) && member.report->unserved < builder.report->unserved;
+           }) > 0;
+  }
+
+  // A superseded file may be a forgotten one, or come from an old image.
+  bool may_take_over(const MemberView& member, const std::string& digest) const {
+    return !is_superseded(applied_, digest) || record_.has_changed_to(member.id, digest);
   }
 
   // A refused file is no vote, but its refusal must stay recorded, or the build would start again.
@@ -187,11 +192,12 @@ class DeploymentPlanner {
 
   // Starts to build the new indexes of the code, if older code can serve meanwhile.
   bool waits_for_indexes(const Code& code) {
-    if (code.definition.indexes.empty() || code.is_embedded || is_active_unreachable() ||
+    if (code.definition.indexes.empty() || code.is_embedded ||
         (view_.running != nullptr && view_.running->definition.has_old_library))
       return false;
     const Definition bound = bound_to(applied_, code);
     if (!indexes_.delays(bound)) return false;
+    if (!has_predecessor(leader())) return count_voters(is_undecided) > 0;
     indexes_.set_pending(bound, code.digest);
     return true;
   }
@@ -200,13 +206,9 @@ class DeploymentPlanner {
     const bool is_enforced = record_.protection == Protection::enforced;
     if (view_.file != nullptr) {
       const std::optional<Activation> cause = mandate_of(view_.file->digest);
-      const bool is_next = is_enforced ? cause || is_split() : view_.file != view_.running;
+      const bool is_next = cause || (!is_enforced && view_.file != view_.running);
       const bool is_delayed = is_next && waits_for_indexes(*view_.file);
       if (cause && !is_delayed) return activate(*view_.file, *cause, true);
-      if (is_enforced && is_next && !is_delayed) {
-        record_.was_copied = false;
-        return activate(*view_.file, Activation::leader, true);
-      }
     }
     if (view_.running == nullptr) return;
     const Code& code = *view_.running;
@@ -218,19 +220,10 @@ class DeploymentPlanner {
     const bool is_abandoned = holders_of(record_.active) == 0;
     if (may_run_commands(applied_, record_, leader().id, code.digest))
       activate(code, Activation::leader, is_abandoned && holders_of(code.digest) > 1);
-    else if (is_enforced && !is_superseded(applied_, code.digest) && is_active_unreachable() &&
+    else if (is_enforced && may_take_over(leader(), code.digest) && is_active_unreachable() &&
              activators().empty())
-      take_over(code);
-  }
-
-  // No reachable voter has the active code. A file that changes now is a deployment. One that
-  // changed earlier has stood beside the active file, as own builds do.
-  void take_over(const Code& code) {
-    const size_t holders = holders_of(record_.active);
-    const bool changed_earlier = before_.has_changed_to(leader().id, code.digest);
-    const bool is_deployed = !changed_earlier && record_.has_changed_to(leader().id, code.digest);
-    if (changed_earlier && holders == 1) record_.was_copied = false;
-    activate(code, Activation::leader, is_deployed || holders == 0);
+      activate(code, Activation::leader,
+               is_abandoned || record_.has_changed_to(leader().id, code.digest));
   }
 
   // Code that was replaced without a vote is superseded once the last voter has given it up.
@@ -261,6 +254,8 @@ class DeploymentPlanner {
     if (supersedes && record_.protection != Protection::unidentified) {
       superseded_ = record_.active;
       store::append_write(&writes_, superseded_key(superseded_), "");
+    } else if (code.digest != record_.active && is_superseded(applied_, record_.active)) {
+      store::append_write(&writes_, superseded_key(record_.active), std::nullopt);
     }
     // The changes that brought the outgoing code must not count as votes for its return.
     const bool was_unidentified = record_.protection == Protection::unidentified;
@@ -274,7 +269,9 @@ class DeploymentPlanner {
     }
     record_.active = code.digest;
     record_.protection = code.is_identified ? Protection::enforced : Protection::unidentified;
-    store::append_write(&writes_, superseded_key(code.digest), std::nullopt);
+    // Adopted code keeps this mark until it is accepted or replaced, so that health can warn.
+    if (cause != Activation::adopted && cause != Activation::reloaded)
+      store::append_write(&writes_, superseded_key(code.digest), std::nullopt);
     const Limits small{.transaction_bytes = kSchemaWithActivationBytesMax};
     // A new leader of an unprotected service records its old code, and must continue the build.
     const bool is_stand_in = view_.file != nullptr && view_.file != &code;
@@ -303,25 +300,24 @@ class DeploymentPlanner {
   bool may_be_own_build(const MemberView& member) const {
     const MemberFile* file = file_of(member);
     if (file == nullptr) return !is_undecided(member);
-    return file->digest == record_.active || (has_usable_file(member) && !record_.was_copied);
+    return file->digest == record_.active || has_usable_file(member);
   }
 
-  // A superseded file, or two voters that had the active one, show that files are copied.
+  // A superseded file also shows that files are copied.
   bool are_own_builds() const {
+    if (record_.was_copied) return false;
     if (before_.protection != Protection::own_builds &&
         count_voters([this](const MemberView& member) { return !may_be_own_build(member); }) > 0)
       return false;
     std::set<std::string> digests;
-    size_t electors = 0;
     for (const MemberView& member : view_.members) {
       const MemberFile* file = file_of(member);
       if (!member.is_voter || file == nullptr) continue;
       const bool is_old = file->digest != record_.active &&
                           (file->digest == superseded_ || is_superseded(applied_, file->digest));
       if (is_old || !digests.insert(file->digest).second) return false;
-      electors += file->had_active;
     }
-    return digests.size() > 1 && electors <= 1;
+    return digests.size() > 1;
   }
 
   // Any leader can continue a build, and one with the active code also serves meanwhile.
@@ -339,7 +335,7 @@ class DeploymentPlanner {
     for (const MemberView& member : view_.members)
       if (member.id != leader().id && member.is_voter && !member.is_down &&
           has_usable_file(member) && mandate_of(member.report->digest) &&
-          !is_being_indexed(member.report->digest))
+          !(is_being_indexed(member.report->digest) && has_predecessor(member)))
         all.push_back(member.id);
     return all;
   }
@@ -350,9 +346,22 @@ class DeploymentPlanner {
     if (!is_active_unreachable()) return all;
     for (const MemberView& member : view_.members)
       if (member.is_voter && !member.is_down && member.report && !member.report->running.empty() &&
-          !is_superseded(applied_, member.report->running))
+          may_take_over(member, member.report->running))
         all.push_back(member.id);
     return all;
+  }
+
+  // Requires: the plan has no writes.
+  std::string next_step() const {
+    for (const MemberView& member : view_.members) {
+      if (!has_usable_file(member)) continue;
+      const std::string& digest = member.report->digest;
+      if (is_being_indexed(digest))
+        return short_digest(digest) + " becomes active when its indexes are built.";
+      if (mandate_of(digest) && member.id != leader().id)
+        return short_digest(digest) + " becomes active when a voter that has it leads.";
+    }
+    return describe_outlook(applied_, record_, view_.members);
   }
 
   const store::Tree& applied_;

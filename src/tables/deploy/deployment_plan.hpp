@@ -34,6 +34,7 @@ struct DeploymentPlan {
   Bytes writes{};
   // Only a leader that has the code can activate it. These voters would do so.
   std::vector<NodeId> activators{};
+  std::string next{};  // what happens next, in one sentence for an operator
 };
 
 DeploymentPlan plan_deployment(const store::Tree& applied, const LeaderView& view);

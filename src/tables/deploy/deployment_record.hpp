@@ -22,7 +22,7 @@ constexpr uint64_t kDeploymentsListed = 100;
 enum class Protection : uint8_t {
   enforced,      // only the active code runs commands
   unidentified,  // its digest does not cover all of the code, so each leader runs its own
-  own_builds     // no two voters have the same file, so each leader runs its own
+  own_builds     // no two voters have ever shared a file, so each leader runs its own
 };
 
 struct MemberFile {

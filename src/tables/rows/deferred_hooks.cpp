@@ -7,8 +7,40 @@ namespace {
 // The first session that began without the hook. Session numbers rise with the log.
 constexpr std::string_view kFirstHooklessKey("\0\0hookless", 10);
 constexpr std::string_view kDeferredEndPrefix("\0\0ended.", 8);
+constexpr std::string_view kDeferredStartPrefix("\0\0begun.", 8);
+
+std::string deferred_start_key(uint64_t session) {
+  std::string key(kDeferredStartPrefix);
+  store::append_number(&key, session);
+  return key;
+}
 
 }  // namespace
+
+void defer_start_hook(Overlay* tables, const Task& hook) {
+  tables->set(deferred_start_key(hook.session), hook.name);
+}
+
+void discard_deferred_start(Overlay* tables, uint64_t session) {
+  for (const std::string& key :
+       {deferred_start_key(session), store::hook_key(0, session, store::TaskKind::session_start)})
+    if (tables->get(key)) tables->set(key, std::nullopt);
+}
+
+// A worker with the library of release 0.6 leaves the row of a session that has ended.
+Bytes resume_start_hooks(const store::Tree& applied, uint64_t bytes_max,
+                         const std::function<bool(SessionNum)>& is_open) {
+  ByteWriter writes;
+  visit_prefix(applied, kDeferredStartPrefix, [&](const store::Row& row) {
+    const uint64_t session = store::number_in(row.key.substr(kDeferredStartPrefix.size()));
+    store::append_write(&writes, row.key, std::nullopt);
+    if (is_open(SessionNum(session)))
+      store::append_write(&writes, store::hook_key(0, session, store::TaskKind::session_start),
+                          row.value);
+    return writes.size() < bytes_max;
+  });
+  return writes.take_bytes();
+}
 
 void note_hook_without_end(Overlay* tables, const Task& hook) {
   const Overlay::Value first = tables->get(kFirstHooklessKey);
@@ -22,7 +54,8 @@ void note_hook_without_end(Overlay* tables, const Task& hook) {
 }
 
 bool is_deferral_key(std::string_view key) {
-  return key.starts_with(kDeferredEndPrefix) || key == kFirstHooklessKey;
+  return key.starts_with(kDeferredEndPrefix) || key.starts_with(kDeferredStartPrefix) ||
+         key == kFirstHooklessKey;
 }
 
 std::vector<Task> deferred_hooks(const store::Tree& applied) {

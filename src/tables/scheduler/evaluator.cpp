@@ -14,6 +14,7 @@
 #include "tables/admin/tool_import.hpp"
 #include "tables/admin/tool_indexes.hpp"
 #include "tables/deploy/argument_order.hpp"
+#include "tables/rows/deferred_hooks.hpp"
 #include "tables/rows/growth_meter.hpp"
 #include "tables/rows/index_build.hpp"
 #include "tables/rows/sweep.hpp"
@@ -362,6 +363,11 @@ void Evaluator::reopen(const Conditions& conditions) {
     RCS_CHECK(schema.is_ok());  // the node chooses only code that fits
     if (schema) writes = *schema;
   }
+  if (writes.empty() && code_ != nullptr && code_->definition.find(Method::Kind::session_start))
+    writes = resume_start_hooks(
+        tables_->tree(), std::min<uint64_t>(limits_.transaction_bytes / 2, kBatchBytesMax),
+        [this](SessionNum session) { return sessions_.is_open(aliases_.in_cluster(session)); });
+  tasks_.find_resumed_starts();
   if (writes.empty() && needs_upkeep(conditions)) writes = upkeep_writes(conditions.clocks);
   const bool has_stepped = pacer_.drained(conditions.now);
   if (!writes.empty()) {
@@ -601,7 +607,8 @@ void Evaluator::start_batch(const Conditions& conditions) {
               .first_number = next_number_,
               .now = conditions.clocks,
               .limits = limits_,
-              .allowance = quota_.begin_batch()};
+              .allowance = quota_.begin_batch(),
+              .cluster_level = conditions.cluster_level};
   for (const auto& [session, until] : full_sessions_)
     batch.full_sessions.push_back(aliases_.in_service(session));
   batch.calls.reserve(batch_.size());
@@ -639,6 +646,7 @@ CallResult Evaluator::tool_result(const Item& item, const Conditions& conditions
                      .cluster_level = conditions.cluster_level});
   const LoadConditions loading{.code = conditions.loaded_code,
                                .deployed_digests = conditions.deployed_digests,
+                               .is_file_everywhere = conditions.is_file_everywhere,
                                .limits = limits_,
                                .cluster_ms = conditions.clocks.cluster_ms,
                                .cluster_level = conditions.cluster_level};

@@ -63,6 +63,7 @@ class Evaluator {
     Bytes deployment_record{};  // writes that follow from the applied tables, and precede all calls
     const Code* loaded_code = nullptr;                // this member's, even if it is not active
     std::span<const std::string> deployed_digests{};  // see LoadConditions
+    std::optional<bool> is_file_everywhere = true;    // see LoadConditions
   };
   struct Effects {
     std::vector<rsm::Transaction> proposals;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.hpp"
+#include "tables/rows/deferred_hooks.hpp"
 
 namespace raftcs::tables {
 namespace {
@@ -49,6 +50,15 @@ void TaskFeed::find_starts() {
     return true;
   });
   if (!last.empty()) searched_to_ = std::string(last) + '\0';
+}
+
+void TaskFeed::find_resumed_starts() {
+  if (!summary_.has_hooks()) return;
+  visit_prefix(tables_->tree(), kResumedHookPrefix, [this](const store::Row& row) {
+    if (const Task hook = hook_of(row); hook.kind == store::TaskKind::session_start)
+      start_keys_[SessionNum(hook.session)] = row.key;
+    return true;
+  });
 }
 
 bool TaskFeed::is_starting(SessionNum session) const {

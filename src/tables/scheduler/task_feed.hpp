@@ -37,6 +37,7 @@ class TaskFeed {
   bool has_awaited() const { return !awaited_.empty() && awaited_out_ == 0; }
   std::vector<std::string> take_awaited();
   void awaited_done();
+  void find_resumed_starts();  // after resume_start_hooks(), and before any further command
   void session_ended(SessionNum session);
 
   // When take_timers() will next return any. Nothing: not before the tables change.

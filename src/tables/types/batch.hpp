@@ -90,7 +90,7 @@ struct Batch {
   std::vector<SessionNum> full_sessions{};  // pushes to these are refused
   std::vector<Call> calls{};
   Allowance allowance{};
-  uint32_t cluster_level = 0;  // only for queries
+  uint32_t cluster_level = 0;
 };
 
 struct CallResult {

@@ -126,9 +126,16 @@ CallResult Runtime::run_call(const Batch& batch, const Call& call, uint64_t numb
 CallResult Runtime::run_task(const Batch& batch, const Call& call, uint64_t number) {
   const auto take = [&] {
     std::optional<Task> taken = take_task(&tables_, call.payload.view());
-    if (taken && taken->kind != store::TaskKind::timer &&
-        definition_.find(Method::Kind::session_end) == nullptr)
+    if (!taken || taken->kind == store::TaskKind::timer) return taken;
+    const bool is_start = taken->kind == store::TaskKind::session_start;
+    const bool began_earlier = is_start && call.payload.view().starts_with(kResumedHookPrefix);
+    if (definition_.find(Method::Kind::session_end) == nullptr && !began_earlier)
       note_hook_without_end(&tables_, *taken);
+    if (!is_start)
+      discard_deferred_start(&tables_, taken->session);
+    else if (definition_.find(Method::Kind::session_start) == nullptr &&
+             batch.cluster_level >= kLevelDeferredStarts)
+      defer_start_hook(&tables_, *taken);
     return taken;
   };
   const std::optional<Task> task = take();

@@ -137,6 +137,33 @@ TEST_F(DeploymentPlan, ReplacingAllMembersDeploysTheirImage) {
   EXPECT_EQ(settle("---AA", 3), "B");
 }
 
+TEST_F(DeploymentPlan, ReplacingAllMembersRollsBack) {
+  for (const char* files : {"AAA", "BBB"}) settle(files);
+  for (const size_t member : {0u, 1u}) wipe(member);
+  EXPECT_EQ(settle("AAB"), "B");
+  EXPECT_EQ(settle("AA-"), "B");
+  EXPECT_TRUE(plan.next.starts_with("Commands fail")) << plan.next;
+  wipe(2);
+  EXPECT_EQ(settle("A!A"), "B");
+  EXPECT_EQ(settle("A-A"), "A");
+}
+
+TEST_F(DeploymentPlan, AnAbandonedFileDoesNotWinWhenTheNextRolloutStarts) {
+  for (const char* files : {"AA", "BA", "BC"}) EXPECT_EQ(settle(files), "A") << files;
+  EXPECT_EQ(record().protection, tables::Protection::enforced);
+  EXPECT_NE(plan.next.find("the new files differ"), std::string::npos) << plan.next;
+  EXPECT_EQ(settle("CC"), "C");
+}
+
+TEST_F(DeploymentPlan, ARestartedLeaderDecidesOnceAllHaveReportedOrAreDown) {
+  for (const char* files : {"AAA", "BBB"}) settle(files);
+  keeps_copies = false;
+  copies.clear();
+  EXPECT_EQ(settle("AC?"), "B");
+  EXPECT_EQ(settle("ACB"), "B");
+  EXPECT_EQ(settle("AC-"), "A");
+}
+
 TEST_F(DeploymentPlan, TwoEmbeddedMembersUpgradeAndRollBackByRestarts) {
   keeps_copies = false;
   settle("AA");
@@ -149,8 +176,6 @@ TEST_F(DeploymentPlan, TwoEmbeddedMembersUpgradeAndRollBackByRestarts) {
 }
 
 TEST_F(DeploymentPlan, OwnBuildsRunWhereverTheyLead) {
-  settle("AAA");
-  EXPECT_EQ(settle("BCA"), "A");
   for (const std::string files : {"BCD", "ECD", "EFG", "BCD"})
     for (const size_t leader : {0u, 1u, 2u, 0u}) {
       EXPECT_EQ(settle(files, leader), files.substr(leader, 1));
@@ -173,6 +198,7 @@ TEST_F(DeploymentPlan, ChangesOfUnidentifiedCodeAreNoVotesLater) {
 }
 
 TEST_F(DeploymentPlan, ASupersededLeaderGivesWayToOtherCode) {
+  keeps_copies = false;
   settle("AAA");
   EXPECT_EQ(settle("BC-"), "B");
   EXPECT_EQ(settle("-CA", 2), "B");
@@ -205,11 +231,11 @@ TEST_F(DeploymentPlan, OnlyTheDeploymentThatEndsTheProtectionWarns) {
   }
 }
 
-TEST_F(DeploymentPlan, TwoMembersChangeToOwnBuildsByRestarts) {
+TEST_F(DeploymentPlan, RestartsWithDifferentFilesKeepTheProtection) {
   for (const char* files : {"AA", "B-", "BC"}) settle(files);
   EXPECT_EQ(settle("-C", 1), "C");
-  EXPECT_EQ(settle("BC"), "B");
-  EXPECT_EQ(record().protection, tables::Protection::own_builds);
+  EXPECT_EQ(settle("BC"), "C");
+  EXPECT_EQ(record().protection, tables::Protection::enforced);
 }
 
 TEST_F(DeploymentPlan, ANewClusterAdoptsEvenSupersededCode) {
@@ -218,6 +244,9 @@ TEST_F(DeploymentPlan, ANewClusterAdoptsEvenSupersededCode) {
   cluster = "restored";
   EXPECT_EQ(settle("A"), "A");
   EXPECT_EQ(tables::read_history(rows->tree()).size(), 3u);
+  EXPECT_TRUE(tables::is_superseded(rows->tree(), "A"));
+  EXPECT_EQ(settle("A", 0, "A"), "A");
+  EXPECT_FALSE(tables::is_superseded(rows->tree(), "A"));
 }
 
 TEST_F(DeploymentPlan, TheHistoryIsBounded) {
@@ -246,6 +275,9 @@ TEST_F(DeploymentPlan, TheSameFileEverywhereBecomesActive) {
       trace += seen + std::to_string(leader) + ">" + settle(seen, leader) + " ";
       ASSERT_TRUE(plan.writes.empty()) << trace;
     }
+    for (size_t i = 0; i < files.size(); ++i)
+      if (random.chance(0.7)) wipe(i);
+    ASSERT_EQ(settle(std::string(files.size(), files[0])), files.substr(0, 1)) << trace;
     ASSERT_EQ(settle(std::string(files.size(), 'N')), "N") << trace;
     ASSERT_EQ(settle(std::string(files.size(), 'A')), "A") << trace;
   }

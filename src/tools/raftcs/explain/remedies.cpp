@@ -46,6 +46,7 @@ constexpr Remedy kRemedies[] = {
     {"deployment_refused", kDeploy, nullptr},
     {"deployment_pending",
      "install ACTIVE_FILE PLUGINS_DIRECTORY/  # or the new file on every member", nullptr},
+    {"files_differ", kInstallActive, nullptr},
     {"code_inactive", kInstallActive, nullptr},
     {"code_superseded", kInstallActive, nullptr},
     {"timer_failing", kDeploy, nullptr},

@@ -23,6 +23,7 @@ constexpr int64_t kStaleReportMs = 3'000;  // a follower reports its code every 
 
 struct DeploymentArguments {
   std::string service, file, build_id, digest;
+  bool is_active_enough = false;
 };
 
 std::string shown_digest(const Json& digest) {
@@ -91,6 +92,39 @@ std::string describe_member_code(const Json& member) {
          (reason.empty() ? "" : ": " + escape_controls(reason));
 }
 
+// What the leader's decision uses, beyond the member's file. Release 0.6 reports none of it.
+std::string describe_vote(const Json& member) {
+  if (!member.contains("voter")) return {};
+  std::string text = member.at("voter") == true ? "voter" : "learner";
+  if (member.at("down") == true) text += ", down";
+  if (member.at("had_active") == true) text += ", had the active file";
+  if (member.at("changed") == true) text += ", changed its file";
+  if (member.at("superseded") == true) text += ", file was superseded";
+  if (member.at("recorded") != member.at("digest") && member.at("recorded") != "")
+    text += ", counts with " + shown_digest(member.at("recorded"));
+  if (member.at("unserved_services") != 0)
+    text += ", cannot serve " + cell_of(member.at("unserved_services")) + " service(s)";
+  return text;
+}
+
+std::string describe_next_step(const Json& all) {
+  if (!all.contains("next")) return {};
+  std::string text;
+  if (all.at("accepted") != "") text += "accepted: " + shown_digest(all.at("accepted")) + "\n";
+  if (all.at("shared") == false && all.at("members").size() > 1)
+    text += "no two voters have shared a file yet\n";
+  if (all.at("holds") == false) text += "hazardous code gets a warning instead of being held\n";
+  return text + "next: " + all.value("next", "") + "\n";
+}
+
+// The record alone would also name code whose members are all down.
+bool is_serving(const Json& all, const std::string& digest) {
+  for (const Json& member : all.at("members"))
+    if (member.at("running") == digest && member.value("voter", true))
+      return all.at("active") == digest;
+  return false;
+}
+
 class DeploymentClient {
  public:
   DeploymentClient(const Context& context, std::string service)
@@ -116,33 +150,40 @@ class DeploymentClient {
                       {"running", shown_digest(member.at("running"))},
                       {"file", shown_digest(member.at("digest"))},
                       {"state", member.at("state")},
-                      {"code", member.at("code")}});
+                      {"code", member.at("code")},
+                      {"vote", describe_vote(member)}});
       if (!member.value("reason", "").empty()) reasons += describe_member_code(member) + "\n";
     }
     write_out(text + "\n" + table_of(rows, {}) + reasons +
-              describe_index_builds(service_, all.at("indexes")) + describe_protection(all));
+              describe_index_builds(service_, all.at("indexes")) + describe_protection(all) +
+              describe_next_step(all));
     return kDone;
   }
 
-  int wait(const std::string& digest) {
+  int wait(const std::string& digest, bool is_active_enough) {
     while (true) {
       const Json all = ask("deployments"), status = ask("status");
       const Json indexes = follow_builds(status);
-      check_members(all, digest, status);
+      // Code without a predecessor is active before its indexes are ready.
+      const bool is_active = is_serving(all, digest);
+      if (is_active && find_index(indexes, "active", "failed") != nullptr)
+        throw Failure(kFailed, shown_digest(digest) + " is active, but an index has failed");
+      if (is_active && is_active_enough) return print_active(all, After::kAsking);
+      if (!is_active_enough || !is_usable_somewhere(all, digest))
+        check_members(all, digest, status);
       std::string missing;
       for (const Json& member : all.at("members"))
         if (member.at("digest") != digest || member.at("state") != "active")
           missing += "; " + describe_member_code(member);
-      // Code without a predecessor is active before its indexes are ready.
-      const bool is_active = all.at("active") == digest;
-      if (is_active && find_index(indexes, "active", "failed") != nullptr)
-        throw Failure(kFailed, shown_digest(digest) + " is active, but an index has failed");
       const Json* building = find_index(indexes, is_active ? "active" : "pending", "building");
       if (building != nullptr) missing += "; " + describe_index_state(service_, *building);
       if (missing.empty() && is_active) return print_active(all, After::kAsking);
-      if (!pause())
-        throw Failure(kFailed,
-                      shown_digest(digest) + " does not run on every member yet" + missing);
+      if (pause()) continue;
+      throw Failure(kFailed, shown_digest(digest) +
+                                 (is_active ? " is active, but" : " is not active, and") +
+                                 " does not run on every member yet" + missing + ". " +
+                                 (is_active ? "To wait only until it is active, add --active"
+                                            : all.value("next", "")));
     }
   }
 
@@ -195,7 +236,17 @@ class DeploymentClient {
     if (refuser == nullptr) return refused_since_ms_.reset();
     if (!refused_since_ms_) refused_since_ms_ = mono_ms();
     if (is_certain || mono_ms() - *refused_since_ms_ >= kStaleReportMs)
-      throw Failure(kFailed, describe_member_code(*refuser));
+      throw Failure(kFailed,
+                    (is_serving(all, digest) ? shown_digest(digest) + " is active, but " : "") +
+                        describe_member_code(*refuser));
+  }
+
+  static bool is_usable_somewhere(const Json& all, const std::string& digest) {
+    for (const Json& member : all.at("members"))
+      if (member.at("state") == "loading" ||
+          (member.at("digest") == digest && member.at("state") == "pending"))
+        return true;
+    return false;
   }
 
   static bool has_unknown(const Json& all) {
@@ -272,10 +323,12 @@ void add_deployment_commands(CLI::App& app, Context& context) {
   CLI::App* wait =
       add("wait", "wait up to --timeout until this code runs on every member", [&context, given] {
         const std::string digest = digest_of_deployment(*given);
-        return DeploymentClient(context, given->service).wait(digest);
+        return DeploymentClient(context, given->service).wait(digest, given->is_active_enough);
       });
   wait->add_option("FILE", given->file, "a local copy of the deployed file");
   wait->add_option("--build-id", given->build_id, "instead of FILE: the id of embedded code");
+  wait->add_flag("--active", given->is_active_enough,
+                 "return once the code is active, even if some members lack it or are down");
   wait->footer("Without --timeout, it also waits as long as an index build makes progress.");
   add("retry", "build the failed indexes again, after their rows have been repaired",
       [&context, given] { return retry_indexes(context, given->service); });

@@ -1,0 +1,59 @@
+// deployment_outlook.cpp: see deployment_outlook.hpp.
+#include "tables/deploy/deployment_outlook.hpp"
+
+#include <set>
+
+namespace raftcs::tables {
+
+std::string describe_outlook(const store::Tree& applied, const DeploymentRecord& record,
+                             const std::vector<MemberView>& members) {
+  using Verdict = CodeReport::Verdict;
+  bool is_served = false;
+  std::set<std::string> held, pending;
+  std::string lacking;  // the first member whose file cannot become active
+  for (const MemberView& member : members) {
+    const std::string name = "member " + to_string(member.id);
+    if (member.is_down && !member.report) continue;
+    if (!member.report || member.report->verdict == Verdict::loading)
+      return "The leader waits until " + name + " has loaded and reported its file.";
+    const CodeReport& report = *member.report;
+    is_served = is_served || (member.is_voter && !member.is_down && report.can_run_commands);
+    const FileState state = state_of_file(applied, record, member.id, report);
+    if (report.verdict == Verdict::held)
+      held.insert(short_digest(report.digest));
+    else if (state == FileState::pending)
+      pending.insert(short_digest(report.digest));
+    else if (state != FileState::active && lacking.empty())
+      lacking = name;
+  }
+  const std::string active = short_digest(record.active);
+  if (!held.empty()) return *held.begin() + " is held until you accept it or replace the file.";
+  if (!is_served)
+    return "Commands fail until a voter with the active code returns, you install a usable file, "
+           "or you accept one.";
+  if (record.protection != Protection::enforced) return "Each leader runs its own file.";
+  if (pending.size() > 1)
+    return active +
+           " stays active while a reachable voter runs it, because the new files differ; "
+           "install the same one everywhere.";
+  if (!pending.empty())
+    return *pending.begin() +
+           " becomes active when a majority changes to it, all voters have it, "
+           "those without it are down, or you accept it.";
+  return active + " stays active" +
+         (lacking.empty() ? " until you replace the file." : "; install it on " + lacking + ".");
+}
+
+std::string describe_different_files(const DeploymentRecord& record) {
+  std::set<std::string> digests;
+  std::string text;
+  for (const auto& [id, file] : record.members) {
+    if (file.digest.empty()) continue;
+    digests.insert(file.digest);
+    text += text.empty() ? "member " : ", member ";
+    text += to_string(id) + " has " + short_digest(file.digest);
+  }
+  return digests.size() > 1 ? text : "";
+}
+
+}  // namespace raftcs::tables

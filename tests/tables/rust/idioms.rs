@@ -367,18 +367,21 @@ fn failure_details() -> Result<()> {
 }
 
 fn defaults_are_classified() -> Result<()> {
+    fn random_seed() -> u64 {
+        7
+    }
     raftcs::data! {
         struct All {
             a: Option<String> = Some("a".into()),
             b: Vec<u8> = Vec::new(),
             c: i64 = job(1).id,
-            d: u64 = std::time::UNIX_EPOCH.elapsed().unwrap().as_secs(),
+            d: u64 = random_seed(),
         }
     }
     assert_eq!(
         All::declare(0),
         "{a: optional[str] = #a161, b: list[uint8] = #90, c: int = #01 computed, \
-         d: uint64 computed}"
+         d: uint64 = #07 computed}"
     );
     Ok(())
 }
@@ -389,7 +392,7 @@ fn a_string_in_a_default_is_no_call() -> Result<()> {
         struct Stamp { age: bool = "(".is_empty() || std::time::UNIX_EPOCH.elapsed().is_ok() }
     }
     assert!(!Offer::declare(0).contains("computed"));
-    assert_eq!(Stamp::declare(0), "{age: bool computed}");
+    assert_eq!(Stamp::declare(0), "{age: bool = #c3 computed}");
     Ok(())
 }
 

@@ -1,13 +1,10 @@
 //! Tells constant defaults from computed ones (docs/extend/row-contract.md).
 
-use super::formats::Date;
 use crate::service::wire::STATE_DEPTH_MAX;
 use crate::service::Value;
 use std::collections::hash_map::DefaultHasher;
 use std::hash::{Hash, Hasher};
-use std::time::UNIX_EPOCH;
 
-const IMPURE_WORDS: [&str; 6] = ["now", "today", "elapsed", "random", "rand", "rng"];
 const PURE_CALLS: &str = "into to_owned to_string to_vec parse unwrap expect from from_units \
                           from_secs from_millis from_micros from_nanos";
 
@@ -20,14 +17,11 @@ pub enum Fallback {
 }
 
 impl Fallback {
-    /// Judges by two evaluations, and by the source text if that is known.
+    /// Only two different values prove that existing rows cannot share the default.
     pub fn of(first: Vec<u8>, second: &[u8], source: Option<&str>) -> Fallback {
         let code = without_strings(source.unwrap_or("unknown()"));
         let calls = called_functions(&code);
-        let mut words = calls.iter().flat_map(|name| name.split('_'));
-        if words.any(|word| IMPURE_WORDS.contains(&word))
-            || digest(&parsed(&first)) != digest(&parsed(second))
-        {
+        if digest(&parsed(&first)) != digest(&parsed(second)) {
             return Fallback::Computed;
         }
         let is_pure = |name: &&str| match *name {
@@ -36,7 +30,6 @@ impl Fallback {
         };
         match calls.iter().all(is_pure) {
             true => Fallback::Constant(first),
-            false if has_current_time(&parsed(&first)) => Fallback::Computed,
             false => Fallback::Uncertain(first),
         }
     }
@@ -90,26 +83,6 @@ fn is_zero(value: &Value) -> bool {
         Value::Array(items) | Value::Map(items) => items.is_empty(),
         Value::Float(real) => *real == 0.0,
         _ => matches!(value, Value::Nil | Value::Bool(false) | Value::Integer(0) | Value::Raw([])),
-    }
-}
-
-/// A clock of seconds or days gives the same value twice, so it is recognized by that value. The
-/// margin of a day allows for time zones.
-fn has_current_time(value: &Value) -> bool {
-    const SECONDS_PER_DAY: f64 = 86_400.0;
-    const UNITS_PER_SECOND: [f64; 4] = [1.0, 1e3, 1e6, 1e9];
-    let today = UNIX_EPOCH.elapsed().unwrap_or_default().as_secs_f64() / SECONDS_PER_DAY;
-    let is_today = |day: f64| (day.floor() - today.floor()).abs() <= 1.0;
-    let is_now =
-        |time: f64| UNITS_PER_SECOND.iter().any(|it| is_today(time / it / SECONDS_PER_DAY));
-    match value {
-        Value::Array(items) | Value::Map(items) => items.iter().any(has_current_time),
-        Value::Integer(number) => is_now(*number as f64),
-        Value::Float(real) => is_now(*real),
-        _ => {
-            let date = value.text().and_then(|text| text.get(..10)?.parse::<Date>().ok());
-            date.map_or(false, |date| is_today(date.unix_days() as f64))
-        }
     }
 }
 

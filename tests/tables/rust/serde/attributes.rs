@@ -327,8 +327,11 @@ fn season() -> u64 {
     SEASON.load(Ordering::Relaxed)
 }
 
+/// A constant that is close to the present time.
 fn seconds() -> u64 {
-    UNIX_EPOCH.elapsed().unwrap().as_secs()
+    static START: AtomicU64 = AtomicU64::new(u64::MAX);
+    let now = UNIX_EPOCH.elapsed().unwrap().as_secs();
+    START.fetch_min(now, Ordering::Relaxed).min(now)
 }
 
 fn day() -> Option<Date> {
@@ -351,8 +354,7 @@ fn a_slow_default_is_computed() -> Result<()> {
     SEASON.store(1, Ordering::Relaxed);
     put(&harness, &0, &no_fields())?;
     games::run(&harness, |t| assert_eq!(t.a.get(&0).unwrap().season, 1))?;
-    assert!(Game::declare(0).ends_with("time: uint64 computed, day: optional[date] computed}"));
-    Ok(())
+    Harness::new::<whole::Code>()?.deploy::<games::Code>()
 }
 
 row! { tags, Tags,

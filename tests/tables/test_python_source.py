@@ -185,6 +185,14 @@ class Caches(RowTest):
                 rig.do(f't[0].{call}; t[0].cents += 1')
         self.assertEqual(rig.rows()[0].cents, 3)
 
+    def test_a_lazy_attribute_needs_no_constructor(self):
+        @dataclass
+        class Plain(Job):
+            get_size = Lazy.get_size
+
+        with self.warns('is not a field'):
+            Rig(Plain).fill(Plain('ann')).do('t[0].cents = t[0].get_size()')
+
     def test_data_that_is_set_once_is_no_cache(self):
         for call in 'take("bob")', 'finish()', 'cache_ttl = 5':
             with self.fails('has no field'):
@@ -205,7 +213,8 @@ class Factories(RowTest):
 
     def test_a_constant_may_come_from_a_library(self):
         for factory in (lambda: copy.deepcopy(rates)['a'][0], lambda: uuid.UUID(int=1).int,
-                        lambda: next(iter([1])), lambda: datetime.date(2000, 1, 1).day):
+                        lambda: next(iter([1])), lambda: datetime.date(2000, 1, 1).day,
+                        lambda: 1 if rates else seconds()):
             rig = Rig(Job).fill(ANN)
             rig.deploy(with_factory(int, factory))
             self.assertEqual(rig.rows()[0].id, 1)

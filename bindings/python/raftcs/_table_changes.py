@@ -192,9 +192,7 @@ def _check_derived_fields(kind: TableValue, record: Record, value: Any, copy: An
 
 
 def _may_be_cache(record: Record, name: str, service: type) -> bool:
-    is_declared = record.has_code or hasattr(record.cls, name)
-    return name.startswith("_") or (
-        is_declared and name in lazy_attributes(record.cls) | lazy_attributes(service))
+    return name.startswith("_") or name in lazy_attributes(record.cls) | lazy_attributes(service)
 
 
 def check_row(row_kind: TableValue, row: Any, derived: Derived, service: type) -> Iterator[str]:

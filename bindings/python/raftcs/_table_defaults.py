@@ -47,14 +47,10 @@ def is_impure(roots: Iterable[Any], owner: type, attributes: Iterable[str] = ())
     return any(map(_varies, reachable(roots, owner, attributes)))
 
 
-def _factories_in(factory: Any) -> List[Any]:
-    record = record_of(factory) if isinstance(factory, type) else None
-    return [each.default_factory for each in record.fields] if record else []
-
-
 def _sample(factory: Callable[[], Any]) -> Tuple[Any, List[Any]]:
     """Its result and the built-in functions that it has called, through any wrapper or library."""
-    called: List[Any] = []
+    inner = getattr(factory, "func", None)  # a profiler misses what functools.partial calls
+    called: List[Any] = [inner] if is_a(inner, types.BuiltinFunctionType) else []
     previous: Any = sys.getprofile()
     sys.setprofile(lambda _, event, callee: called.append(callee) if event == "c_call" else None)
     try:
@@ -69,8 +65,6 @@ def _sample(factory: Callable[[], Any]) -> Tuple[Any, List[Any]]:
 def shared_default(field: Field, owner: type, write: Callable[[Any], Any]) -> Any:
     """A value of the field's factory that existing rows can share, or MISSING if it varies."""
     try:
-        if is_impure([field.default_factory, *_factories_in(field.default_factory)], owner):
-            return MISSING
         first = field.default_factory()
         second, called = _sample(field.default_factory)
         return first if write(first) == write(second) and not is_impure(called, owner) else MISSING

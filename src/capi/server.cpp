@@ -32,7 +32,7 @@
 namespace raftcs::capi {
 namespace {
 
-constexpr int64_t kLogLinesUntakenMax = 1'000;
+constexpr int64_t kLogLinesUntakenMax = 20'000;
 
 Status make_server_paths_absolute(server::Options* options) {
   for (std::string* path : {&options->data_dir, &options->plugins_dir, &options->restore,

@@ -260,13 +260,13 @@ static int lines_until_reply(raftcs_queue_t *queue, char *text, size_t size) {
 
 static void lines_that_nobody_takes(void **state) {
     (void)state;
-    const int most = 1000; /* kLogLinesUntakenMax */
+    const int most = 20000; /* kLogLinesUntakenMax */
     raftcs_queue_t *queue = new_queue(), *client_queue = new_queue();
     raftcs_server_t *server = start_server(queue);
     raftcs_client_t *client = connect_to(server, client_queue);
     raftcs_event_t *event = NULL;
     char text[4096] = "";
-    OK(raftcs_client_submit_wait(client, "sum", "line1100\0", 9, NULL, &event));
+    OK(raftcs_client_submit_wait(client, "sum", "line20100\0", 10, NULL, &event));
     raftcs_event_destroy(event);
     OK(raftcs_server_admin(server, 1, "status", NULL));
     assert_int_equal(lines_until_reply(queue, text, sizeof text), most);

@@ -14,7 +14,7 @@ from datetime import datetime, timedelta, timezone
 from pathlib import Path
 from unittest import mock
 
-from table_cluster import HERE, TableCluster, raftcs, support
+from table_cluster import HERE, TableCluster, program, raftcs, support
 
 from python.visits import Visits, plugin
 from python_rig import Rig, RowTest
@@ -50,6 +50,30 @@ class Service(unittest.TestCase):
             self.assertEqual([line for line in node.text().splitlines() if 'shop' in line
                               and 'placed' not in line and re.search('(?i)warn|error', line)], [])
             self.assertIsNone(cluster.fault(1, 'shop'))
+
+    def test_a_buffering_logger_flushes_at_a_deployment_and_a_stop(self) -> None:
+        source = program('''
+            import logging.handlers
+            logging.root.addHandler(
+                logging.handlers.MemoryHandler(9000, target=logging.StreamHandler()))
+
+            @raftcs.service('org.test.talk', timeout_ms=30_000)
+            class Service:
+                rows = raftcs.Table(int, int)
+
+                @raftcs.command
+                def say(self, ctx: raftcs.Context) -> None:
+                    logging.warning('buffered\\n' * 3000)
+        ''')
+        with TableCluster(1) as cluster:
+            cluster.install(1, 'talk.run', source)
+            cluster.found()
+            cluster.must('invoke', 'talk', 'say')
+            cluster.install(1, 'talk.run', source + b'\n')
+            cluster.must('deployment', 'wait', 'talk', cluster.folder_of(1) / 'talk.run')
+            cluster.must('invoke', 'talk', 'say')
+            cluster.servers[1].stop()
+            self.assertEqual(cluster.servers[1].text().count('says: buffered\n'), 6000)
 
 
 class Clocks(RowTest):

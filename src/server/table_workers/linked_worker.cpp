@@ -52,6 +52,25 @@ Result<std::unique_ptr<StartingWorker>> LinkedWorker::start(
   return std::unique_ptr<StartingWorker>(std::move(worker));
 }
 
+// Loggers flush when their program exits. Only a driver's threads end a worker that has run calls.
+LinkedWorker::~LinkedWorker() {
+  if (batches_done_ == 0 || exchange_.phase != Exchange::Phase::none) return;
+  ::shutdown(link_.fd(), SHUT_RDWR);
+  const Mono until = sys::mono_now() + kWorkerExitNs;
+  try {
+    for (bool is_over = false; !is_over;) {
+      pollfd ready[] = {{process_->end_fd(), POLLIN, 0},
+                        {has_output_ ? process_->output_fd() : -1, POLLIN, 0}};
+      ::poll(ready, 2, 10);
+      is_over = process_->has_ended() || sys::mono_now() >= until;
+      has_output_ = has_output_ && isolated::read_output(process_->output_fd(), &output_);
+    }
+    output_.end_line();
+  } catch (const std::exception&) {
+    return;  // Without memory, the last lines are lost.
+  }
+}
+
 bool LinkedWorker::read_output() {
   has_output_ = has_output_ && isolated::read_output(process_->output_fd(), &output_);
   const uint64_t late_errors = progress_->late_errors;
@@ -159,6 +178,7 @@ std::optional<tables::BatchResult> LinkedWorker::receive(
     return std::nullopt;
   }
   exchange_ = {};
+  ++batches_done_;
   return done;
 }
 

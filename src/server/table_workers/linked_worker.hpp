@@ -29,6 +29,7 @@ class LinkedWorker final : public StartingWorker {
   static Result<std::unique_ptr<StartingWorker>> start(const WorkerSetup& setup,
                                                        const std::vector<std::string>& arguments,
                                                        int file, uint64_t memory_bytes);
+  ~LinkedWorker() override;
 
   Result<tables::Hello> await_hello(const std::function<bool()>& is_wanted) override;
   tables::BatchResult run(const tables::Batch& batch, const tables::Pinned& applied) override;
@@ -74,6 +75,7 @@ class LinkedWorker final : public StartingWorker {
   std::weak_ptr<const store::Memory> memory_;  // the memory that the worker has mapped
 
   std::unique_ptr<sys::ChildProcess> process_;
+  uint64_t batches_done_ = 0;
   bool has_output_ = true;
   uint64_t late_errors_ = 0;  // as last reported
   isolated::ProgramOutput output_{setup_.log_output};

@@ -32,6 +32,12 @@ type rowContent struct {
 	encoded string
 }
 
+// detachedRow is a replaced row that pointers still show.
+type detachedRow struct {
+	*trackedRow
+	snapshot reflect.Value // shallow, because a swapped row shares its maps and slices
+}
+
 // commandRows is empty in a query.
 type commandRows struct {
 	rows         map[rowID]*trackedRow
@@ -39,6 +45,8 @@ type commandRows struct {
 	byContent    map[rowContent]*trackedRow // the first indexedCount of held
 	indexedCount int
 	followed     map[rowContent]int // what pointers have followed, and len(held) at that time
+	detached     []detachedRow
+	putSince     map[string]bool // the rows that Put has stored since the first detached one
 	indexed      []*indexedRows
 	writeCounts  map[int]int // by table; a scan discards its batch when the count changes
 }
@@ -82,6 +90,9 @@ func (tx *Tx) store(t *untypedTable, key []byte, value reflect.Value) {
 	if row == nil || row.isHeld && tx.detaches(row, rowContent{value.Type(), view(encoded)}) {
 		row = &trackedRow{rowID: id, value: value}
 	}
+	if tx.putSince != nil {
+		tx.putSince[view(encoded)] = true
+	}
 	row.value.Set(value)
 	row.stored, tx.rows[id] = encoded, row
 	tx.storedIndexed(row)
@@ -117,7 +128,25 @@ func (tx *Tx) detaches(row *trackedRow, next rowContent) bool {
 		return false
 	}
 	tx.warnOfEqualRow(row.table, "keep the old row")
+	if tx.putSince == nil {
+		tx.putSince = map[string]bool{}
+	}
+	snapshot := reflect.New(next.rowType).Elem()
+	snapshot.Set(row.value)
+	tx.detached = append(tx.detached, detachedRow{row, snapshot})
 	return true
+}
+
+// checkDetached fails a command whose assignment through a pointer has reached no table.
+func (tx *Tx) checkDetached() {
+	for _, old := range tx.detached {
+		unchanged, _ := old.table.rows.Append(nil, old.snapshot, nil)
+		if now := old.peek(tx); !bytes.Equal(now, unchanged) && !tx.putSince[string(now)] {
+			tx.abort(fmt.Errorf("it changes a row of table '%s' that Put has replaced, as in a swap, "+
+				"so the change would be lost. Call Get again after Put, or set PointersFollowPut "+
+				"in the TableService", old.table.name))
+		}
+	}
 }
 
 // holds indexes each held row only once, so that a loop of Put stays linear.
@@ -145,6 +174,7 @@ func (tx *Tx) trackDelete(id rowID) {
 
 // finishRows stores the changes that were made in place.
 func (tx *Tx) finishRows() {
+	tx.checkDetached()
 	for _, row := range tx.rows {
 		row.writeBack(tx)
 	}

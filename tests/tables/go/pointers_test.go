@@ -74,6 +74,24 @@ func TestAnEqualRowWarns(t *testing.T) {
 	}
 }
 
+func TestALostAssignmentFails(t *testing.T) {
+	f := newFixture(t, 20, 10)
+	f.fails("Call Get again", func(tx tx) {
+		source, target := f.a.Get(tx, 1), f.a.Get(tx, 2)
+		f.a.Put(tx, 1, *source-10)
+		f.a.Put(tx, 2, *target+10)
+		*source--
+	})
+	f.do(func(tx tx) {
+		first, second := f.a.Get(tx, 1), f.a.Get(tx, 2)
+		f.a.Put(tx, 1, *second)
+		*first++
+		f.a.Put(tx, 2, *first)
+	})
+	f.holds("1:10 2:21")
+	f.logged("as in a swap")
+}
+
 func TestPermutationsWithPut(t *testing.T) {
 	random, wanted := rand.New(rand.NewSource(1)), []any{1, 2, 2, 3, 4}
 	f := newFixture(t, 1, 2, 2, 3, 4)

@@ -494,6 +494,7 @@ class __attribute__((visibility("hidden"))) TableService {
     } else {
       // Reading Context::session leaves no trace, so only a method without a Context qualifies.
       context.txn_->ignores_caller = 1;
+      raftcs_ignore_time(context.txn_);
       return (service.*kFunction)(static_cast<Values&&>(values)...);
     }
   }

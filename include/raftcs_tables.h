@@ -184,7 +184,17 @@ struct raftcs_txn {
   /* A query sets this to 1 if it has not used `session`, `caller` or `user`. All its watchers with
    * equal arguments then share one run. */
   uint64_t ignores_caller;
+
+  /* The rest needs release 0.7. */
+
+  uint64_t ignores_time; /* see raftcs_ignore_time */
 };
+
+/* A query calls this if it has not used `now_ms`. Linearizable calls of it then need no log entry
+ * to bring that time up to date. */
+static inline void raftcs_ignore_time(raftcs_txn_t* txn) {
+  if (txn->struct_size > offsetof(raftcs_txn_t, ignores_time)) txn->ignores_time = 1;
+}
 
 /* False on release 0.5, whose raftcs_txn_t ends with `fail`. */
 #define RAFTCS_TXN_HAS_ROWS(txn) ((txn)->struct_size > offsetof(raftcs_txn_t, note))

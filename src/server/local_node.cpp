@@ -39,7 +39,7 @@ void Node::local_news(const LocalNews& news, Mono now) {
   sessions.requests.meter.flush();
   for (const LocalNews::Failure& failure : news.failures)
     impl_->services_.table_services.log_failure(failure.service, failure.reason);
-  if (news.ticket != 0) sessions.requests.want_read_index(news.ticket, now);
+  if (news.ticket != 0) sessions.requests.want_read_index(news.ticket, news.wants_time, now);
 }
 
 // In place, so that an iteration allocates nothing for it.

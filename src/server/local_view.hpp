@@ -54,7 +54,8 @@ struct LocalNews {
   };
   std::vector<Tally> tallies;
   std::vector<Failure> failures;
-  uint64_t ticket = 0;  // the highest one that was drawn; 0: none
+  bool wants_time = false;  // a query that waits for `ticket` may read the time
+  uint64_t ticket = 0;      // the highest one that was drawn; 0: none
 };
 
 }  // namespace raftcs::server

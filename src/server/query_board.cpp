@@ -176,14 +176,17 @@ std::optional<LocalAnswer> QueryBoard::run(const LocalQuery& query) {
   Lock lock(mutex_);
   if (is_fresh_enough(query)) return evaluate(query, since, since, lock);
   const config::Grant* grant = nullptr;
-  if (admit(query, &grant) == nullptr ||
-      !await_read_index(query, std::min(query.deadline, since + patience_ns_), lock))
+  const LocalView::Service* service = admit(query, &grant);
+  if (service == nullptr) return std::nullopt;
+  const bool skips_clock = service->code->time_use().is_ignored_by(method_of(query.payload));
+  news_.wants_time = news_.wants_time || !skips_clock;
+  if (!await_read_index(query, std::min(query.deadline, since + patience_ns_), lock))
     return std::nullopt;
-  return evaluate(query, since, sys::mono_now(), lock);
+  return evaluate(query, since, sys::mono_now(), lock, skips_clock);
 }
 
 std::optional<LocalAnswer> QueryBoard::evaluate(const LocalQuery& query, Mono since, Mono now,
-                                                Lock& lock) {
+                                                Lock& lock, bool skips_clock) {
   const config::Grant* grant = nullptr;
   const LocalView::Service* service = nullptr;
   pinned_until_ = now + kPinnedAfterReadNs;
@@ -222,8 +225,9 @@ std::optional<LocalAnswer> QueryBoard::evaluate(const LocalQuery& query, Mono si
     now = sys::mono_now();
   }
   code->put_back(std::move(runtime));
+  code->time_use().note(method_of(query.payload), result);
 
-  if ((result.is_wrong_thread || result.awaits_index ||
+  if ((result.is_wrong_thread || (skips_clock && result.depends_on_time) || result.awaits_index ||
        result.reply.size() > view_.result_bytes_max) &&
       now < until)
     return std::nullopt;

@@ -49,7 +49,8 @@ class QueryBoard final : public LocalQueries {
   const LocalView::Service* admit(const LocalQuery& query, const config::Grant** grant) const;
   bool is_fresh_enough(const LocalQuery& query) const;
   bool await_read_index(const LocalQuery& query, Mono until, Lock& lock);
-  std::optional<LocalAnswer> evaluate(const LocalQuery& query, Mono since, Mono now, Lock& lock);
+  std::optional<LocalAnswer> evaluate(const LocalQuery& query, Mono since, Mono now, Lock& lock,
+                                      bool skips_clock = false);
   void count(ServiceNum service, const LocalQuery& query, const LocalAnswer& answer,
              DurationNs took);
 

@@ -62,7 +62,7 @@ void ReadIndexes::turn(Mono now) {
   if (leader_ == Leader::unknown) probe_leader_support(now);
   if (leader_ != Leader::answers) return questions.ask_again_at(Mono::never());
   if (const auto number = questions.ask(now, requests_.freshness.clock(now)))
-    send(node_.view.leader, {false, *number, {}, false, questions.asks_only_for_watches()});
+    send(node_.view.leader, {false, *number, {}, false, questions.needs_no_time()});
 }
 
 // Requests a read index periodically, so that a query with `max_age` needs no request of its own

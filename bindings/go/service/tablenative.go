@@ -284,6 +284,10 @@ func beginTx(address unsafe.Pointer) (tx *Tx, method *tableMethod, arguments []b
 	} else if method.ignoresCaller {
 		tx.Session, tx.Caller, tx.User, txn.ignores_caller = 0, "", "", 1
 	}
+	if method.ignoresTime {
+		tx.NowMs = 0
+		C.raftcs_ignore_time(txn)
+	}
 	return tx, method, bytesOf(txn.argument_array)
 }
 

@@ -51,6 +51,7 @@ type tableMethod struct {
 	forClient        string // the declaration and a NUL, if it has records or defaults to adapt
 	isQuery          bool
 	ignoresCaller    bool
+	ignoresTime      bool
 	result           *values.Codec
 	// run returns an invalid value if the method has no result.
 	run func(tx *Tx, arguments []any) (reflect.Value, error)
@@ -227,4 +228,15 @@ func placeOfPanic() string {
 			return fmt.Sprintf(" (%s:%d)", path.Base(frame.File), frame.Line)
 		}
 	}
+}
+
+// IgnoresTime spares a table service's query the log entry that brings its time up to date. The
+// NowMs of its Tx is then always zero. Use it where the method is declared. It panics for any other
+// method.
+func (m Method[A, R]) IgnoresTime() Method[A, R] {
+	if m.declared.table == nil || !m.declared.table.isQuery {
+		panic("raftcs: " + m.declared.Name + " is not a TableQuery: remove its IgnoresTime")
+	}
+	m.declared.table.ignoresTime = true
+	return m
 }

@@ -45,9 +45,11 @@ static raftcs_status_t run_method(raftcs_txn_t* txn) {
     jbyteArray arguments =
         user ? bytes_from(env, txn->argument_array.data, txn->argument_array.len) : NULL;
     if (arguments != NULL) {
-      txn->ignores_caller = (*env)->CallBooleanMethod(
+      const jint ignored = (*env)->CallIntMethod(
           env, self->runner, self->run, NUMBER(txn), (jint)txn->method, (jlong)txn->index,
           (jlong)txn->session, (jlong)txn->now_ms, caller, user, arguments);
+      txn->ignores_caller = (ignored & 1) != 0;
+      if ((ignored & 2) != 0) raftcs_ignore_time(txn);
     }
     (*env)->PopLocalFrame(env, NULL);
   }
@@ -71,7 +73,7 @@ SERVER(jlong, offer, jobject runner, jbyteArray texts, jint table_count, jint me
     return 0;
   }
   const jmethodID run =
-      (*env)->GetMethodID(env, (*env)->GetObjectClass(env, runner), "run", "(JIJJJ[B[B[B)Z");
+      (*env)->GetMethodID(env, (*env)->GetObjectClass(env, runner), "run", "(JIJJJ[B[B[B)I");
   if (run == NULL) return 0;
   const jsize length = (*env)->GetArrayLength(env, texts);
   const size_t tables_size = ((size_t)table_count + 1) * sizeof(char*);

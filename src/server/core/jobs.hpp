@@ -81,6 +81,7 @@ struct QueryItem {
   wire::WatchStep watch{};
   Mono deadline = Mono::never();
   bool may_move = false;  // its client follows a redirection
+  bool skips_clock = false;  // it is linearizable, but its time may be old (query_clock.hpp)
 };
 struct ApplyEntries {
   std::vector<raft::Entry> entries;

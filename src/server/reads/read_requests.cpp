@@ -19,9 +19,10 @@ std::optional<uint64_t> ReadRequests::ask(Mono now, Mono clock) {
   return count_;
 }
 
-bool ReadRequests::asks_only_for_watches() const {
-  return std::all_of(asking_.begin(), asking_.end(),
-                     [](const WaitingRead& read) { return read.item.watch.id != 0; });
+bool ReadRequests::needs_no_time() const {
+  return std::all_of(asking_.begin(), asking_.end(), [](const WaitingRead& read) {
+    return read.item.watch.id != 0 || read.item.skips_clock;
+  });
 }
 
 uint64_t ReadRequests::ask_anyway(Mono clock) {

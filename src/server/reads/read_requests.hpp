@@ -40,7 +40,7 @@ class ReadRequests {
   // Requires: has_begun(), and `read.until` is not earlier than that of the previous query.
   void add(WaitingRead&& read) { asking_.push_back(std::move(read)); }
   bool empty() const { return asking_.empty() && applying_.empty(); }
-  bool asks_only_for_watches() const;
+  bool needs_no_time() const;
   // Returns the number of a request to send now, if one is due. `clock` includes system suspend.
   std::optional<uint64_t> ask(Mono now, Mono clock);
   // Like ask(), but without a waiting query: the reply bounds the staleness of the local state.

@@ -315,6 +315,9 @@ void Requests::query(Connection& c, const wire::Query& m, const Bytes& user, Mon
   if (!admitted.accepted()) return refuse(item, RAFTCS_ERR_BUSY, admitted.retry_after_ms);
   item.since = now;
   item.may_move = m.may_move || m.channel != 0;
+  item.skips_clock =
+      !does && service != node_.services.end() &&
+      (!service->second.tables || ignores_time(service->second.num, method_of(m.payload.view())));
   // A decoupled service has one queue for all sessions, so the greedy ones must be shed first.
   if (item.budget && service->second.apart && item.deadline != Mono::never() &&
       admission_.service_queries().is_modest(item.budget, asker_of(item)))
@@ -399,14 +402,17 @@ raftcs_status_t Requests::redirect_status() const {
 
 // --- read rounds --------------------------------------------------------------------------------
 
-void Requests::want_read_index(uint64_t ticket, Mono now) {
+void Requests::want_read_index(uint64_t ticket, bool wants_time, Mono now) {
   if (node_.serving()) {
+    ticket_wants_time_ = wants_time || next_ticket_wants_time();
     next_ticket_ = ticket;
     return;
   }
   if (!may_answer_here()) return tickets.refuse(ticket);
   begin_questions();
-  questions.add({{}, {}, now + node_.options.election_timeout_ns, 0, {}, ticket});
+  QueryItem none;
+  none.skips_clock = !wants_time;
+  questions.add({none, {}, now + node_.options.election_timeout_ns, 0, {}, ticket});
 }
 
 // A round that runs only for other members also bounds the staleness of the local state.

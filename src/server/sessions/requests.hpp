@@ -51,6 +51,7 @@ class Requests {
   std::function<void(Session&, tables::Request&&)> to_tables;
   std::function<bool(ServiceNum)> is_importing;
   std::function<bool(ServiceNum)> ignores_sessions;  // a table service without session hooks
+  std::function<bool(ServiceNum, std::string_view method)> ignores_time;  // of a table service
   // Does the service's code declare the method as a subscription? nullopt: it is still loading.
   std::function<std::optional<bool>(const rsm::ServiceInfo&, std::string_view method)> subscribes;
   // As `subscribes`, for a command. If that is not known yet, tells the client to send it again.
@@ -73,13 +74,13 @@ class Requests {
   void lost_leadership();
 
   // For queries on their callers' threads. `tickets` reports the result.
-  void want_read_index(uint64_t ticket, Mono now);
+  void want_read_index(uint64_t ticket, bool wants_time, Mono now);
   ReadTickets tickets;
 
   // Linearizable queries wait for a read round.
   bool want_round() const { return !reads_.empty() || next_ticket_ != 0; }
   const std::vector<QueryItem>& next_reads() const { return reads_; }
-  bool has_next_ticket() const { return next_ticket_ != 0; }
+  bool next_ticket_wants_time() const { return next_ticket_ != 0 && ticket_wants_time_; }
   void round_begins(uint64_t token);
   void round_ready(uint64_t token, Index index);
   void round_failed(uint64_t token);
@@ -130,7 +131,8 @@ class Requests {
   const Opening& opening_;
   Revocation& revocation_;
   const Index log_at_start_;
-  std::vector<QueryItem> reads_;                       // for the next round
+  std::vector<QueryItem> reads_;  // for the next round
+  bool ticket_wants_time_ = false;
   uint64_t next_ticket_ = 0;                           // for the next round; 0: none
   std::map<uint64_t, Round> waiting_;                  // by token
   std::set<std::pair<SessionNum, RequestId>> doubts_;  // in-doubt commands not reported yet

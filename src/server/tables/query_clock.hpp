@@ -3,6 +3,7 @@
 // A query's `now_ms` is the time of the last applied entry. Only a committed time is the same on
 // all members and survives a failover. So if the log is idle, the leader commits an empty entry
 // before it takes a read index. While queries keep coming, it logs one ahead and none waits.
+// Queries that ignore the time cause no entry (tables/worker/time_use.hpp).
 //
 // Threads: none.
 #pragma once

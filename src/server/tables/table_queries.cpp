@@ -83,7 +83,10 @@ std::vector<std::string> TableQueries::ran(TablesRan&& done) {
     answer.item = take(id);
     answer.item.elsewhere = !has_started && !node_.leads();  // a method fails on the leader too
     answer.applied = applied;
-    if (result.awaits_index) {  // the client sends it again
+    time_use_.note(method_of(answer.item.payload.view()), result);
+    if (answer.item.skips_clock && result.depends_on_time) {  // the client sends these two again
+      answer.result.status = {RAFTCS_ERR_BUSY, "the query needs a newer time"};
+    } else if (result.awaits_index) {
       answer.item.elsewhere = !node_.leads();
       answer.result.status = {RAFTCS_ERR_BUSY, result.reply.str()};
     } else if (result.has_failed) {

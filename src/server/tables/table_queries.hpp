@@ -13,6 +13,7 @@
 #include "server/tables/table_watches.hpp"
 #include "table_store/imported.hpp"
 #include "tables/scheduler/query_scheduler.hpp"
+#include "tables/worker/time_use.hpp"
 
 namespace raftcs::server {
 
@@ -34,6 +35,8 @@ class TableQueries {
 
   TableWatches& watches() { return watches_; }
   const TableWatches& watches() const { return watches_; }
+  const tables::TimeUse& time_use() const { return time_use_; }
+  void code_changed() { time_use_ = {}; }
   bool empty() const { return items_.empty() && watches_.is_idle(); }
   Mono next() const {
     return watches_.is_idle() ? scheduler_.next() : std::min(scheduler_.next(), watches_.next());
@@ -51,6 +54,7 @@ class TableQueries {
   const ServiceNum service_;
   tables::QueryScheduler scheduler_;
   TableWatches watches_;
+  tables::TimeUse time_use_;
   std::unordered_map<tables::QueryId, QueryItem> items_;
   tables::QueryId last_id_ = 0;
 };

@@ -128,6 +128,7 @@ void TableService::code_changed() {
     start_failure_.clear();
     failures_ = {};
     late_error_until_ = {};
+    queries_.code_changed();
     outdate_watches();
   }
   is_superseded_ = code_ != nullptr && !report.can_run_commands &&

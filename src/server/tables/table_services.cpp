@@ -31,6 +31,10 @@ TableServices::TableServices(NodeState& node, Clients& clients, Sessions& sessio
     const TableService* service = find(num);
     return service != nullptr && !service->has_session_hooks();
   };
+  sessions_.requests.ignores_time = [this](ServiceNum num, std::string_view method) {
+    const auto found = services_.find(num);
+    return found != services_.end() && found->second.queries().time_use().is_ignored_by(method);
+  };
   sessions_.requests.is_importing = [this](ServiceNum num) {
     const TableService* service = find(num);
     return service != nullptr && service->is_importing();
@@ -371,10 +375,10 @@ void TableServices::step_clock(bool has_follower_reads) {
   if (services_.empty() && !clock_.holds_round()) return;
   const std::vector<QueryItem>& reads = sessions_.requests.next_reads();
   const auto is_method = [this](const QueryItem& item) {
-    return services_.contains(item.service) && item.watch.id == 0 &&
+    return !item.skips_clock && services_.contains(item.service) && item.watch.id == 0 &&
            !tables::is_tool_call(item.payload.view());
   };
-  clock_.step(has_follower_reads || sessions_.requests.has_next_ticket() ||
+  clock_.step(has_follower_reads || sessions_.requests.next_ticket_wants_time() ||
               std::any_of(reads.begin(), reads.end(), is_method));
 }
 

@@ -112,7 +112,8 @@ std::string CallResult::log_text() const {
   return note.empty() ? reply.str() : reply.str() + '\n' + note.str();
 }
 
-Bytes encode(const std::vector<CallResult>& results) {
+Bytes encode(const std::vector<CallResult>& results, uint32_t cluster_level) {
+  constexpr uint32_t kLevelTimeUse = 9;
   size_t bytes = kItemHeadBytes;
   for (const CallResult& result : results) bytes += kItemHeadBytes + result.bytes();
   ByteWriter out(bytes);
@@ -133,6 +134,8 @@ Bytes encode(const std::vector<CallResult>& results) {
     out.u8(result.depends_on_caller ? 1 : 0);
     out.blob(result.reads);
   }
+  if (cluster_level >= kLevelTimeUse)
+    for (const CallResult& result : results) out.u8(result.depends_on_time ? 1 : 0);
   return out.take_bytes();
 }
 
@@ -157,6 +160,8 @@ bool decode(const Bytes& message, std::vector<CallResult>* results, uint32_t pro
     is_valid = is_valid && result.app_code >= 0 && store::are_valid_writes(result.writes);
     return result;
   });
+  const bool reports_time = !in.at_end();
+  for (CallResult& result : *results) result.depends_on_time = !reports_time || in.u8() != 0;
   return is_valid && in.at_end();
 }
 

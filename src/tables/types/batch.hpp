@@ -103,7 +103,8 @@ struct CallResult {
   Bytes note{};  // for the node's log only: the traceback of a failure, or else a warning
   bool awaits_index = false;  // it failed only because an index is not ready, and has no writes
   bool depends_on_caller = true;
-  Bytes reads{};  // of a watched query; see read_set.hpp
+  Bytes reads{};                 // of a watched query; see read_set.hpp
+  bool depends_on_time = false;  // a method has run, and may have read `now_ms`
 
   uint64_t bytes() const;
   bool is_duplicate() const { return has_failed && app_code == rsm::kFailedAsDuplicate; }
@@ -131,7 +132,8 @@ struct Hello {  // a worker's first message
 };
 
 Bytes encode(const Batch& batch, uint32_t protocol = kWorkerProtocol);
-Bytes encode(const std::vector<CallResult>& results);  // of the first calls of a batch
+// Of the first calls of a batch. Its `cluster_level` tells what the node can read.
+Bytes encode(const std::vector<CallResult>& results, uint32_t cluster_level = 0);
 Bytes encode(const Hello& hello);
 // Each returns false if the message is malformed.
 bool decode(const Bytes& message, Batch* batch);

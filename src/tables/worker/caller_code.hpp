@@ -3,7 +3,7 @@
 // Each running query needs a Runtime of its own. They are kept, because making one parses the
 // definition.
 //
-// Threads: the owner serialises take_idle() and put_back(); all else is constant.
+// Threads: the owner serialises take_idle(), put_back() and time_use();  all else is constant.
 #pragma once
 
 #include <memory>
@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "tables/worker/runtime.hpp"
+#include "tables/worker/time_use.hpp"
 
 namespace raftcs::tables {
 
@@ -44,12 +45,14 @@ class CallerCode {
     return runtime;
   }
   void put_back(std::unique_ptr<Runtime> runtime) { idle_.push_back(std::move(runtime)); }
+  TimeUse& time_use() { return time_use_; }
 
  private:
   const std::string type_id_;
   const raftcs_table_service_t& service_;
   const uint32_t timeout_ms_;
   std::vector<std::unique_ptr<Runtime>> idle_;
+  TimeUse time_use_;
 };
 
 }  // namespace raftcs::tables

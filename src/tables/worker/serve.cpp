@@ -68,7 +68,8 @@ Status BatchServer::serve_batch() {
   if (!decode(Bytes::borrow(message.data(), message.size()), &batch) || memory_ == nullptr)
     return {RAFTCS_ERR_MALFORMED, "the worker has received a malformed batch"};
   RCS_TRY(memory_->map_segments(batch.segments));
-  const Bytes results = encode(run_batch(*runtime_, batch, {*memory_, batch.root}, *progress_));
+  const Bytes results =
+      encode(run_batch(*runtime_, batch, {*memory_, batch.root}, *progress_), batch.cluster_level);
   RCS_TRY(checks_->status());
   return link_.send(results) ? Status::ok() : link_closed();
 }

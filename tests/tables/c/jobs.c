@@ -42,6 +42,7 @@ static raftcs_status_t reply_with_ids(raftcs_txn_t* txn, raftcs_value_t* job) {
 
 static raftcs_status_t find(raftcs_txn_t* txn) {
   txn->ignores_caller = 1;
+  raftcs_ignore_time(txn);
   raftcs_value_t* job = named_job(txn);
   if (!raftcs_exists(job, NULL)) return raftcs_refuse(txn, 1, "there is no such job");
   return raftcs_set_value(raftcs_result(txn), NULL, raftcs_key(job));
@@ -58,6 +59,7 @@ static raftcs_status_t urgent(raftcs_txn_t* txn) {
 
 static raftcs_status_t next_up(raftcs_txn_t* txn) {
   txn->ignores_caller = 1;
+  raftcs_ignore_time(txn);
   raftcs_value_t* job = ready_jobs(txn);
   for (int64_t left = raftcs_get_int(raftcs_arguments(txn), "count"); left > 0 && raftcs_next(job);
        --left)

@@ -99,7 +99,7 @@ func (s *jobService) addQueries(to *service.TableService) {
 			names = append(names, rows.Row.Name)
 		}
 		return names, nil
-	}).IgnoresCaller()
+	}).IgnoresCaller().IgnoresTime()
 	service.TableQuery(to, "between", func(tx tx, a struct {
 		State     string
 		Low, High int

@@ -163,7 +163,13 @@ pub fn argument<T: Data>(name: &str, value: Option<&Value>, default: Expression<
 
 /// For a query that does not get the context.
 pub fn ignore_caller(context: &Context) {
-    unsafe { (*context.transaction.raw()).ignores_caller = 1 };
+    unsafe {
+        let txn = context.transaction.raw();
+        (*txn).ignores_caller = 1;
+        if (*txn).struct_size > super::sys::TXN_BYTES_MIN {
+            (*txn).ignores_time = 1;
+        }
+    }
 }
 
 pub fn result(value: &dyn Data) -> Writer {
@@ -189,7 +195,7 @@ pub(super) unsafe fn run(
     table_count: usize,
     method: &dyn Fn(&mut Context, &[Value]) -> Answer<Writer>,
 ) -> i32 {
-    if ((*txn).struct_size as usize) < std::mem::size_of::<Txn>() {
+    if (*txn).struct_size < super::sys::TXN_BYTES_MIN {
         let reason = "this service needs a libraftcs newer than release 0.5. Upgrade the node, or \
                       build the service with the Rust binding of 0.5";
         return ((*txn).fail)(txn, reason.as_ptr(), reason.len());

@@ -95,7 +95,11 @@ pub struct Txn {
     pub push_value: *const c_void,
     pub user: *const c_char,
     pub ignores_caller: u64,
+    pub ignores_time: u64,
 }
+
+/// The size of a `Txn` of release 0.6, which ends with `ignores_caller`.
+pub const TXN_BYTES_MIN: u32 = 240;
 
 #[repr(C)]
 pub struct TableMethod {

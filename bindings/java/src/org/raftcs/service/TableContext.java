@@ -35,6 +35,7 @@ public final class TableContext {
     private volatile Thread thread = Thread.currentThread(); // null after the call
     private volatile boolean isMisused;
     private volatile boolean hasSeenCaller;
+    private volatile boolean hasSeenTime;
 
     TableContext(
             long txn,
@@ -133,9 +134,9 @@ public final class TableContext {
         return arrays.computeIfAbsent(table, absent -> create.get());
     }
 
-    /** Whether the method has asked for its session, caller or user. */
-    boolean hasSeenCaller() {
-        return hasSeenCaller;
+    /** Has bit 0 if the method has not asked for its caller, and bit 1 if not for the time. */
+    int ignored() {
+        return (hasSeenCaller ? 0 : 1) | (hasSeenTime ? 0 : 2);
     }
 
     void end() {
@@ -166,6 +167,7 @@ public final class TableContext {
 
     /** Cluster time, not the time of day. */
     public long nowMs() {
+        hasSeenTime = true;
         return nowMs;
     }
 

@@ -152,8 +152,8 @@ final class TableType {
         return sharedHandle;
     }
 
-    /** Called from C. Returns whether the watchers of this call can share its result. */
-    private boolean run(
+    /** Called from C. Returns what a query has ignored, as in TableContext. */
+    private int run(
             long txn,
             int method,
             long index,
@@ -182,7 +182,7 @@ final class TableType {
                 idle.add(service);
             }
         }
-        return entry.isQuery && !context.hasSeenCaller();
+        return entry.isQuery ? context.ignored() : 0;
     }
 
     private static void invoke(Entry entry, TableService service, List<?> given)

@@ -13,6 +13,7 @@ from typing import Any, Callable
 from ._library import api
 
 word: Callable[[int], Any] = c_void_p.from_param
+WORDS = tuple(map(word, range(1024)))  # indexing is much cheaper than a call
 # The address space. MEMORY[a:a + n] is string_at(a, n) without a foreign call.
 MEMORY: Any = (c_char * sys.maxsize).from_address(0)
 
@@ -21,6 +22,8 @@ MEMORY: Any = (c_char * sys.maxsize).from_address(0)
 submit: Callable[..., int] = PYFUNCTYPE(c_int32)(("raftcs_client_submit", api.library))
 event_info: Callable[..., int] = PYFUNCTYPE(c_int32)(("raftcs_event_info", api.library))
 event_destroy: Callable[..., None] = PYFUNCTYPE(None)(("raftcs_event_destroy", api.library))
+destroy_batch: Callable[..., None] = PYFUNCTYPE(None)(("raftcs_event_destroy_batch", api.library))
 
+next_batch: Callable[..., int] = CFUNCTYPE(c_int32)(("raftcs_queue_next_batch", api.library))
 query: Callable[..., int] = CFUNCTYPE(c_int32)(("raftcs_client_query", api.library))
 query_wait: Callable[..., int] = CFUNCTYPE(c_int32)(("raftcs_client_query_wait", api.library))

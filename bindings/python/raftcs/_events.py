@@ -26,7 +26,7 @@ from typing import Any, Callable, Deque, Dict, List, NamedTuple, Optional, TypeV
 
 from . import _ffi, errors
 from ._callback import is_in_signal_handler
-from ._direct import MEMORY, event_info, word
+from ._direct import MEMORY, WORDS, destroy_batch, event_destroy, event_info, next_batch, word
 from ._fork import HasLock
 from ._library import api, text
 
@@ -125,6 +125,7 @@ class Queue:
         self._events: Any = (c_void_p * BATCH)()
         self._given: Deque[int] = deque()
         self._count = c_size_t()
+        self._to_events, self._to_count = byref(self._events), byref(self._count)
         self._done = 0
         self._info = _ffi.EventInfo()
 
@@ -140,9 +141,12 @@ class Queue:
 
     def fetch(self, timeout_ms: int) -> None:
         if self._count.value == 0:
-            self.settle()
-            status = api.raftcs_queue_next_batch(self.handle, timeout_ms, self._events, BATCH,
-                                                 byref(self._count))
+            if self._given:
+                self.settle()
+            status = next_batch(self.handle, word(timeout_ms), self._to_events, WORDS[BATCH],
+                                self._to_count)
+            if not status:
+                return
             if status == _ffi.ERR_WRONG_THREAD and is_in_signal_handler():
                 # It has interrupted a query's method, inside which the library only polls.
                 time.sleep(0.001)
@@ -163,7 +167,7 @@ class Queue:
         self._count.value = 0
         self._done = 0
         if count:
-            api.raftcs_event_destroy_batch(self._events, count)
+            destroy_batch(self._to_events, WORDS[count])
         return count
 
     def keep(self) -> int:
@@ -181,6 +185,11 @@ class Queue:
 
     def settle(self) -> None:
         """The library learns what was given."""
+        if len(self._given) == 1:  # after each command of a lone caller
+            try:
+                event_destroy(word(self._given.popleft()))
+            except IndexError:  # another thread was quicker
+                pass
         while self._given:
             events, count = (c_void_p * BATCH)(), 0
             try:
@@ -212,6 +221,7 @@ class Mailbox(HasLock):
         self._handler = handler
         self._changed = threading.Condition()
         self._taker: Optional[int] = None  # the thread that takes events and hands them on
+        self._sleepers = 0  # at least the number of threads that wait for the taker
         super().__init__()
 
     def _renew_lock(self) -> None:
@@ -229,13 +239,16 @@ class Mailbox(HasLock):
     def wait(self, ready: Callable[[], Found], timeout: Optional[float] = None) -> Found:
         """What ready() gives when that is true, or when `timeout` seconds have passed. What waiters
         share is taken by ready() itself: out here another thread may have been quicker."""
-        end = deadline(timeout)
+        end = None if timeout is None else deadline(timeout)
         self._changed.acquire()
         try:
             while True:
                 found = ready()
                 if found:
                     return found
+                if end is None:
+                    self._wait_once(SLICE_MS)
+                    continue
                 left = end - time.monotonic()
                 if left <= 0 and not self._poll():
                     return ready()
@@ -260,11 +273,13 @@ class Mailbox(HasLock):
             self._taker = None
 
     def _wait_once(self, ms: int) -> None:
-        if self.is_below():
-            raise RuntimeError("a signal handler cannot wait for a client that the interrupted "
-                               "code is waiting for; use submit(), query() or admin()")
         if self._taker is not None:
+            if self.is_below():
+                raise RuntimeError("a signal handler cannot wait for a client that the interrupted "
+                                   "code is waiting for; use submit(), query() or admin()")
+            self._sleepers += 1
             self._changed.wait(ms / 1000)
+            self._sleepers -= 1
             return
         try:
             self._taker = threading.get_ident()
@@ -276,7 +291,8 @@ class Mailbox(HasLock):
             self._queue.hand_on(self._handler)
         finally:
             self._taker = None
-            self._changed.notify_all()
+            if self._sleepers:
+                self._changed.notify_all()
 
 
 def milliseconds(timeout: Optional[float]) -> int:

@@ -13,7 +13,7 @@ from typing import (Any, Callable, Dict, ItemsView, Iterator, MutableMapping, Op
                     Set, Tuple, Type, TypeVar, Union, ValuesView, overload)
 
 from . import _ffi
-from ._direct import MEMORY, word
+from ._direct import MEMORY, WORDS, word
 from ._table_changes import Derived, check_row, is_simple, stale_fields_in, watcher_of
 from ._table_codec import key_encoders_of, loader_of, value_encoder_of
 from ._table_ffi import (FETCH_KEYS, FETCH_ONE, FETCH_PICKLE, FETCH_ROWS, ORIGIN_NONE,
@@ -28,7 +28,6 @@ K = TypeVar("K")
 V = TypeVar("V")
 _BATCH_ROWS_MAX = 128  # larger batches would start the garbage collector
 values_and_origin = struct.Struct("16xPN16xQ").unpack_from  # of a RowBatch
-_WORDS = tuple(map(word, range(1024)))  # indexing is much cheaper than a call
 
 
 class CallFailed(Exception):
@@ -213,7 +212,7 @@ class Table(MutableMapping[K, V]):
         if call.versions:
             call.versions.pop(self._number, None)
         try:
-            key_size, row_size, source = _WORDS[len(key)], _WORDS[len(row)], _WORDS[origin]
+            key_size, row_size, source = WORDS[len(key)], WORDS[len(row)], WORDS[origin]
         except IndexError:
             key_size, row_size, source = word(len(key)), word(len(row)), word(origin)
         if status := call.functions.put_row(txn, self._number, key, key_size, row, row_size,
@@ -245,7 +244,7 @@ class Table(MutableMapping[K, V]):
         except ValueError:
             raw = self._encode_key(key)  # explains the error
         txn = call.address if call.thread == get_ident() else call.txn()
-        key_size = _WORDS[len(raw)] if len(raw) < 1024 else word(len(raw))
+        key_size = WORDS[len(raw)] if len(raw) < 1024 else word(len(raw))
         if status := call.functions.fetch(txn, self._number, None, raw, key_size, call.row_pointer):
             check(status)
             raise KeyError(key)
@@ -329,7 +328,8 @@ class Table(MutableMapping[K, V]):
             else:
                 if batch.has_ended:
                     return
-                batch.rows_max = min(4 * batch.rows_max, _BATCH_ROWS_MAX)
+                # Many scans stop after a page. What they have read beyond it is wasted.
+                batch.rows_max = min(4 * batch.rows_max, batch.rows_max + 32, _BATCH_ROWS_MAX)
             after = self._pack_key(key)
 
     def scan(self, start: Any = None, stop: Any = None, *, prefix: Any = None,

@@ -137,11 +137,8 @@ class Client(BaseClient, BlockingServices):
         """Submits and does not wait for the reply: for many commands under way at once. When there
         are client.request.outstanding_max it waits until one of them has ended, or raises Busy if
         the client was made with `wait_for_room=False`."""
-        pending = Pending(self)
-        pending.op_id = self._when_room(timeout, lambda: self._start_bytes(
-            _direct.submit, self._pending, pending, service, command,
-            call_options(timeout, False, name, same, None, 0, _declared)))
-        return pending
+        return self._begin(_direct.submit, service, command,
+                           call_options(timeout, False, name, same, None, 0, _declared), timeout)
 
     def submit(self, service: str, command: Bytes, *, timeout: Optional[float] = None,
                name: Optional[str] = None, same: Optional[bytes] = None,
@@ -184,10 +181,7 @@ class Client(BaseClient, BlockingServices):
         options = call_options(left, stale, None, None, max_age, min_index, _declared)
         if self._mail.is_below():
             return reply_of(self._wait_in_c(api.raftcs_client_query_wait, service, query, options))
-        pending = Pending(self)
-        pending.op_id = self._when_room(timeout, lambda: self._start_bytes(
-            _direct.query, self._pending, pending, service, query, options))
-        return pending.result()
+        return reply_of(self._begin(_direct.query, service, query, options, timeout).wait())
 
     def admin(self, verb: str, arguments: Optional[Mapping[str, Any]] = None, *,
               endpoint: Optional[str] = None, timeout: Optional[float] = None) -> Any:
@@ -204,6 +198,20 @@ class Client(BaseClient, BlockingServices):
     def _open_watch_source(self, service: str, call: bytes,
                            options: _ffi.CallOptions) -> BlockingSource:
         return BlockingSource(self, service, call, options)
+
+    def _begin(self, call: Callable[..., int], service: str, payload: Bytes,
+               options: _ffi.CallOptions, timeout: Optional[float]) -> Pending:
+        pending = Pending(self)
+        if not self._inheritance.is_due:
+            try:
+                pending.op_id = self._start_bytes(call, self._pending, pending, service, payload,
+                                                  options)
+                return pending
+            except errors.Busy:
+                pass
+        pending.op_id = self._when_room(timeout, lambda: self._start_bytes(
+            call, self._pending, pending, service, payload, options))
+        return pending
 
     def _when_room(self, timeout: Optional[float], begin: Callable[[], Found]) -> Found:
         """An operation counts until its event is taken, which only those who wait do."""

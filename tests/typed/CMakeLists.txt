@@ -41,6 +41,8 @@ rcs_typed_test(python)
 rcs_typed_test(builds)
 rcs_typed_test(large_calls)
 rcs_typed_test(codec)
+rcs_typed_test(result_codec)
+set_property(TEST typed_result_codec APPEND PROPERTY LABELS full)
 # Debian's python3-msgpack is for Debian's Python, which need not be the first in PATH.
 function(rcs_codec_extension_test)
   foreach(python ${Python3_EXECUTABLE} /usr/bin/python3)
@@ -51,9 +53,14 @@ function(rcs_codec_extension_test)
                COMMAND ${python} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_codec.py extension)
       set_tests_properties(typed_codec_extension PROPERTIES TIMEOUT 600 ENVIRONMENT
                            RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR})
+      add_test(NAME typed_result_codec_extension
+               COMMAND ${python} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_result_codec.py extension)
+      set_tests_properties(typed_result_codec_extension PROPERTIES TIMEOUT 600 LABELS full
+                           ENVIRONMENT RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR})
       return()
     endif()
   endforeach()
+  rcs_skip(typed_result_codec_extension "needs Python's msgpack with its C extension")
   rcs_skip(typed_codec_extension "needs Python's msgpack with its C extension")
 endfunction()
 rcs_codec_extension_test()

@@ -8,6 +8,7 @@ from itertools import groupby
 from keyword import iskeyword
 from typing import Any, Dict, Iterable, List, Tuple
 
+from ._table_records import Record
 from ._table_values import Convert, TableValue
 from ._typed_codec import Encoder, encoder_of
 from .msgpack import pack
@@ -33,6 +34,14 @@ def variables(kind: TableValue) -> str:
     return listed(f"v{i}" for i in range(len(kind.parts)))
 
 
+def arguments_of(record: Record, values: List[str]) -> str:
+    """The source of the arguments for a generated constructor. Positions are faster than names."""
+    code = (record.cls.__new__ if issubclass(record.cls, tuple) else record.cls.__init__).__code__
+    if list(code.co_varnames[1:code.co_argcount]) == record.names:
+        return listed(values)
+    return listed(f"{name}={value}" for name, value in zip(record.names, values))
+
+
 def loader_of(kind: TableValue) -> Convert:
     """As kind.read, for what the library has checked and pickled."""
     record, loaders = kind.record, list(map(loader_of, kind.parts))
@@ -46,11 +55,8 @@ def loader_of(kind: TableValue) -> Convert:
         return tuple
     if record is None or record.has_code or issubclass(record.cls, dict):
         return kind.read
-    code = (record.cls.__new__ if issubclass(record.cls, tuple) else record.cls.__init__).__code__
-    is_positional = list(code.co_varnames[1:code.co_argcount]) == record.names
-    arguments = listed(
-        ("" if is_positional else f"{name}=") + (f"v{i}" if part.is_basic else f"load[{i}](v{i})")
-        for i, (name, part) in enumerate(zip(record.names, kind.parts)))
+    arguments = arguments_of(record, [f"v{i}" if part.is_basic else f"load[{i}](v{i})"
+                                      for i, part in enumerate(kind.parts)])
     load: Convert = generate("values", [f"{variables(kind)} = values", f"return cls{arguments}"],
                              {"cls": record.cls, "load": loaders})
     return load

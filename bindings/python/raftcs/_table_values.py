@@ -65,7 +65,7 @@ class TableValue(NamedTuple):
     shape: str = ""  # list, set, map, optional, tuple or record; empty for a scalar
     parts: Tuple[TableValue, ...] = ()
     record: Optional[Record] = None
-    make: Any = None  # the class of a list
+    make: Any = None  # the class of a list, set or map
     is_basic: bool = False  # a pickled value needs no conversion
     has_code: bool = False  # reading it runs a constructor that may reject or change a value
     has_spellings: bool = False  # stored as text, of which several forms are read as one value
@@ -205,7 +205,7 @@ def _set(item: TableValue, make: Convert) -> TableValue:
     is_key = item.write_key is not None and not item.text.startswith("{")
     kind = _generic("set" if is_key else "list", [item],
                     lambda value: make(map(item.read, expect(value, list))), write)
-    return kind._replace(shape="set")
+    return kind._replace(shape="set", make=make)
 
 
 def unmerged(entries: List[Tuple[Any, Any]]) -> Dict[Any, Any]:
@@ -229,7 +229,7 @@ def _map(key: TableValue, item: TableValue, make: Convert) -> TableValue:
         return unmerged([(key.write(k), item.write(v)) for k, v in entries])
 
     return _generic("map", [key, item], read, write)._replace(
-        is_basic=key.is_basic and item.is_basic and make is dict)
+        make=make, is_basic=key.is_basic and item.is_basic and make is dict)
 
 
 def _with_elements(kind: TableValue, parts: Sequence[TableValue]) -> TableValue:

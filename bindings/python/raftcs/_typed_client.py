@@ -12,15 +12,19 @@ from . import _ffi, errors
 from ._declared import Declared
 from ._events import Reply
 from ._live_query import READ_OPTIONS, AsyncWatch, Watch
+from ._result_decoder import Layout, Unsupported, declared_layout, described_layout, result_decoder
 from ._table_described import (DESCRIBE, UndescribedField, field_check_of, read_described,
                                write_described)
-from ._typed_codec import decoder_of, encoder_of
+from ._table_values import TableValue, table_value
+from ._typed_codec import Decoder, decoder_of, encoder_of
 from ._typed_definition import METHODS_MARKER, Method, Refused, definition_of
-from ._typed_values import ValueType, pairs, parse, plain
+from ._typed_hints import hints_of
+from ._typed_values import SCALARS, pairs, parse, plain
 from .msgpack import pack, unpack
 
 Service = TypeVar("Service")
 UNMATCHED = (Refused.NO_SUCH_METHOD, Refused.WRONG_ARGUMENTS)  # no method has run
+_PLAIN_ENCODERS = {kind.text: (cls, encoder_of(kind.write)) for cls, kind in SCALARS.items()}
 
 
 @dataclasses.dataclass
@@ -67,9 +71,36 @@ def _known_fields(kind: Any, value: Any) -> Any:
     return value
 
 
+def _layout_of(method: Method) -> Layout:
+    if isinstance(method.result, TableValue):
+        return declared_layout(method.result)
+    try:  # The types of a deterministic service are a subset, with the same encoding.
+        return declared_layout(table_value(hints_of(method.function)["return"]))
+    except TypeError:  # only a table service checks the defaults of a record
+        raise Unsupported from None
+
+
+@functools.lru_cache(maxsize=1024)
+def _declared_decoder(method: Method) -> Decoder:
+    kind, general = method.result, decoder_of(method.result.read)
+    if isinstance(kind, TableValue):  # its records ignore unknown fields themselves
+        return result_decoder(lambda: _layout_of(method), general) if kind.shape else general
+    description = kind.description
+
+    def decode(raw: bytes) -> Any:
+        try:
+            return general(raw)
+        except ValueError:
+            return kind.read(_known_fields(description, parse(raw)))
+
+    if isinstance(description, str):
+        return general
+    return result_decoder(lambda: _layout_of(method), decode)
+
+
 def _declared(name: str, method: Method) -> Stub:
     encoders = list(map(encoder_of, method.writers))
-    count, decode_result = len(encoders), decoder_of(method.result.read)
+    count = len(encoders)
     head = pack([name, *[None] * count])[:-count or None]
 
     def encode(values: Sequence[Any], named: Mapping[str, Any]) -> bytes:
@@ -92,16 +123,7 @@ def _declared(name: str, method: Method) -> Stub:
             raise Refused(Refused.WRONG_ARGUMENTS,
                           method.wrong_arguments.replace(": ", why, 1)) from error
 
-    def decode(raw: bytes) -> Any:
-        try:
-            return decode_result(raw)
-        except ValueError:
-            if not isinstance(method.result, ValueType):
-                raise
-            return method.result.read(_known_fields(method.result.description, parse(raw)))
-
-    # The records of a table service ignore unknown fields themselves.
-    return Stub(method.is_query, encode, decode_result if method.has_tables else decode)
+    return Stub(method.is_query, encode, _declared_decoder(method))
 
 
 def _with_defaults(kind: Any, value: Any) -> Any:
@@ -123,8 +145,46 @@ def _with_defaults(kind: Any, value: Any) -> Any:
     return value
 
 
+@functools.lru_cache(maxsize=1024)
+def _described_decoder(packed_kind: bytes, has_formats: bool, checks_fields: bool) -> Decoder:
+    """The type is packed to be a key: each client.service() gets a description of its own."""
+    kind = unpack(packed_kind)
+    knows_fields = field_check_of(kind) if checks_fields else None
+
+    def decode(raw: bytes) -> Any:
+        value = unpack(raw)
+        if knows_fields and not knows_fields(value):
+            raise UndescribedField
+        return read_described(kind, value) if has_formats else value
+
+    if isinstance(kind, str):
+        return decode if has_formats else unpack
+    return result_decoder(lambda: described_layout(kind), decode)
+
+
 def _described(method: Dict[str, Any], checks_fields: bool = True) -> Stub:
     """The service checks the values. An omitted argument without a default is sent as nil."""
+    count = len(method["arguments"])
+    head = pack([method["name"], *[None] * count])[:-count or None]
+    encoders = [_PLAIN_ENCODERS.get(str(each.get("format", each["type"])))
+                for each in method["arguments"]]
+
+    def encode_plain(values: Sequence[Any], named: Mapping[str, Any]) -> bytes:
+        """Most calls pass only scalars that need no conversion, by position."""
+        if named or len(values) != count:
+            return encode(values, named)
+        call = head
+        try:
+            for plain_encoder, value in zip(encoders, values):
+                if plain_encoder is None or type(value) is not plain_encoder[0]:
+                    break
+                call += plain_encoder[1](value)
+            else:
+                return call
+        except ValueError:
+            pass
+        return encode(values, named)
+
     def encode(values: Sequence[Any], named: Mapping[str, Any]) -> bytes:
         arguments = method["arguments"]
         rest = {each["name"]: each.get("default") for each in arguments[len(values):]}
@@ -148,17 +208,10 @@ def _described(method: Dict[str, Any], checks_fields: bool = True) -> Stub:
         except (TypeError, ValueError) as error:
             raise Refused(Refused.WRONG_ARGUMENTS, f"wrong arguments: {error}") from error
 
-    def decode(raw: bytes) -> Any:
-        value = unpack(raw)
-        if knows_fields and not knows_fields(value):
-            raise UndescribedField
-        return read_described(result, value) if "result_format" in method else value
-
     result = method.get("result_format", method.get("result", "nil"))
-    may_change = checks_fields and method.get("applies_defaults")
-    knows_fields = field_check_of(result) if may_change else None
-    return Stub(method["kind"] == "query", encode,
-                decode if knows_fields or "result_format" in method else unpack, description=method)
+    may_change = checks_fields and bool(method.get("applies_defaults"))
+    decode = _described_decoder(pack(result), "result_format" in method, may_change)
+    return Stub(method["kind"] == "query", encode_plain, decode, description=method)
 
 
 @functools.lru_cache(maxsize=1024)

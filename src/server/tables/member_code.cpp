@@ -215,8 +215,15 @@ const tables::Code* MemberCode::usable_file() const {
   return report_.verdict == Verdict::fits ? file_.code.get() : nullptr;
 }
 
+// Only the record tells a vote from an old image, so a file counts as loading until it is there.
 tables::FileState MemberCode::state() const {
-  return tables::state_of_file(applied_->tree(), record_, node_.identity.node, report_);
+  const tables::FileState state =
+      tables::state_of_file(applied_->tree(), record_, node_.identity.node, report_);
+  const auto file = record_.members.find(node_.identity.node);
+  const bool is_noted = file != record_.members.end() && file->second.digest == report_.digest;
+  return state == tables::FileState::pending && is_enforced() && !is_noted
+             ? tables::FileState::loading
+             : state;
 }
 
 bool MemberCode::is_loading() const {

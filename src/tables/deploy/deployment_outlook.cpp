@@ -10,7 +10,7 @@ std::string describe_outlook(const store::Tree& applied, const DeploymentRecord&
   using Verdict = CodeReport::Verdict;
   bool is_served = false;
   std::set<std::string> held, pending;
-  std::string lacking;  // the first member whose file cannot become active
+  std::string lacking;  // the members whose files cannot become active
   for (const MemberView& member : members) {
     const std::string name = "member " + to_string(member.id);
     if (member.is_down && !member.report) continue;
@@ -23,8 +23,8 @@ std::string describe_outlook(const store::Tree& applied, const DeploymentRecord&
       held.insert(short_digest(report.digest));
     else if (state == FileState::pending)
       pending.insert(short_digest(report.digest));
-    else if (state != FileState::active && lacking.empty())
-      lacking = name;
+    else if (state != FileState::active)
+      lacking += (lacking.empty() ? "" : " and ") + name;
   }
   const std::string active = short_digest(record.active);
   if (!held.empty()) return *held.begin() + " is held until you accept it or replace the file.";
@@ -41,7 +41,9 @@ std::string describe_outlook(const store::Tree& applied, const DeploymentRecord&
            " becomes active when a majority changes to it, all voters have it, "
            "those without it are down, or you accept it.";
   return active + " stays active" +
-         (lacking.empty() ? " until you replace the file." : "; install it on " + lacking + ".");
+         (lacking.empty()
+              ? " until you replace the file."
+              : "; install it on " + lacking + ", or accept an older file to roll back.");
 }
 
 std::string describe_different_files(const DeploymentRecord& record) {

@@ -344,6 +344,14 @@ RAFTCS_API raftcs_status_t raftcs_client_query(raftcs_client_t *client, const ch
                                                uint64_t tag, const void *query, size_t len,
                                                const raftcs_call_options_t *options,
                                                uint64_t *out_op_id);
+/* As raftcs_client_query, for a binding that waits for the queue next, because its wait must be
+ * interruptible. The calling thread may do the client's I/O until an event is queued, for up to
+ * 20 ms, which saves two switches between threads. Since release 0.7. */
+RAFTCS_API raftcs_status_t raftcs_client_query_attended(raftcs_client_t *client,
+                                                        const char *service, uint64_t tag,
+                                                        const void *query, size_t len,
+                                                        const raftcs_call_options_t *options,
+                                                        uint64_t *out_op_id);
 /* Ends an operation with CANCELLED unless its answer came first; NOT_FOUND when it has ended. The
  * event's outcome is NOT_APPLIED if it never left, else UNKNOWN. */
 RAFTCS_API raftcs_status_t raftcs_client_cancel(raftcs_client_t *client, uint64_t op_id);

@@ -104,7 +104,7 @@ raftcs_status_t make_call(ClientCore& core, Call::Kind kind, const char* name, u
 
 raftcs_status_t call(raftcs_client_t* client, Call::Kind kind, const char* service, uint64_t tag,
                      const void* data, size_t len, const raftcs_call_options_t* options,
-                     uint64_t* out_op_id) noexcept {
+                     uint64_t* out_op_id, bool attends = false) noexcept {
   return guard([&]() -> raftcs_status_t {
     if (auto bad = check_handle(client)) return bad;
     if (!client->core->has_queue()) return RAFTCS_ERR_BAD_STATE;
@@ -115,7 +115,12 @@ raftcs_status_t call(raftcs_client_t* client, Call::Kind kind, const char* servi
       return bad;
     }
     if (kind == Call::Kind::submit) LockClaim::note_command(*client, service, op.payload.view());
-    return client->core->post(*client->runtime, std::move(op), out_op_id, declared);
+    if (!attends || in_callback)
+      return client->core->post(*client->runtime, std::move(op), out_op_id, declared);
+    // Another thread may destroy the client meanwhile.
+    const auto runtime = client->runtime;
+    const auto core = client->core;
+    return core->post(*runtime, std::move(op), out_op_id, declared, true);
   });
 }
 
@@ -282,6 +287,13 @@ raftcs_status_t raftcs_client_query(raftcs_client_t* client, const char* service
                                     const void* query, size_t len,
                                     const raftcs_call_options_t* options, uint64_t* out_op_id) {
   return call(client, CallKind::query, service, tag, query, len, options, out_op_id);
+}
+
+raftcs_status_t raftcs_client_query_attended(raftcs_client_t* client, const char* service,
+                                             uint64_t tag, const void* query, size_t len,
+                                             const raftcs_call_options_t* options,
+                                             uint64_t* out_op_id) {
+  return call(client, CallKind::query, service, tag, query, len, options, out_op_id, true);
 }
 
 raftcs_status_t raftcs_client_submit_wait(raftcs_client_t* client, const char* service,

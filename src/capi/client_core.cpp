@@ -181,14 +181,16 @@ raftcs_status_t ClientCore::admit(Call* call) {
 }
 
 raftcs_status_t ClientCore::post(client::Runtime& runtime, Call&& call, uint64_t* out_op_id,
-                                 const Declared& declared) {
-  std::lock_guard hold(gate_);
+                                 const Declared& declared, bool attends) {
+  constexpr int64_t kAttendMs = 20;
+  std::unique_lock hold(gate_);
   if (raftcs_status_t bad = admit(&call)) return bad;
   uint64_t op_id = call.op_id;
   try {
     watches_.began(call);
     declared_.begin(&call, declared);
-    runtime.call(std::move(call));
+    if (attends) has_queued_ = false;
+    attends ? runtime.call_blocking(std::move(call)) : runtime.call(std::move(call));
   } catch (...) {  // out of memory: nothing was posted
     watches_.ended(op_id);
     declared_.forget(op_id);
@@ -196,6 +198,8 @@ raftcs_status_t ClientCore::post(client::Runtime& runtime, Call&& call, uint64_t
     throw;
   }
   if (out_op_id) *out_op_id = op_id;
+  hold.unlock();
+  if (attends) runtime.attend(has_queued_, sys::mono_in_ms(kAttendMs));
   return RAFTCS_OK;
 }
 
@@ -412,6 +416,7 @@ std::unique_ptr<raftcs_event> ClientCore::receive(std::unique_ptr<raftcs_event> 
     return nullptr;
   }
   if (is_operation || e->kind == RAFTCS_EVENT_SERVER_REQUEST) e->origin = account_;
+  has_queued_.store(true, std::memory_order_relaxed);
   return e;
 }
 

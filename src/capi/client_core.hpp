@@ -84,7 +84,7 @@ class ClientCore final : public client::Receiver, private DeclaredCalls::Sender 
   Result<Bytes> export_session(client::Runtime& runtime);
   bool cancel(client::Runtime& runtime, uint64_t op_id);
   raftcs_status_t post(client::Runtime& runtime, Call&& call, uint64_t* out_op_id,
-                       const Declared& declared = {});
+                       const Declared& declared = {}, bool attends = false);
   // Waits for the operation's own event.
   raftcs_status_t post_and_wait(client::Runtime& runtime, Call&& call, raftcs_event** out_event,
                                 const Declared& declared = {});
@@ -136,6 +136,7 @@ class ClientCore final : public client::Receiver, private DeclaredCalls::Sender 
   const std::shared_ptr<Account> account_;
   const std::unique_ptr<LocalReader> local_;  // null unless this is a local client
   std::atomic<uint64_t> local_queries_{0};
+  std::atomic<bool> has_queued_{false};  // an event, since the last attended call began
   client::SessionHandle session_ = 0;
 
   std::mutex payloads_lock_;

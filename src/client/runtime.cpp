@@ -93,6 +93,11 @@ class Loop : public std::enable_shared_from_this<Loop> {
     --blocked_callers_;
   }
 
+  void attend(const std::atomic<bool>& is_done, Mono until) {
+    if (lone_caller_ == std::this_thread::get_id()) run_as_caller(is_done, until);
+    --blocked_callers_;
+  }
+
   SessionHandle add(const SessionOptions& options, std::shared_ptr<Receiver> receiver) {
     std::lock_guard hold(engine_lock_);
     return calls_.add(options, std::move(receiver));
@@ -152,12 +157,13 @@ class Loop : public std::enable_shared_from_this<Loop> {
     if (returns_.are_enough(inbox_.size())) wake_locked();
   }
 
-  void run_as_caller(const std::atomic<bool>& is_done) {
+  void run_as_caller(const std::atomic<bool>& is_done, Mono limit = Mono::never()) {
     const pid_t pid = sys::process_id();  // a signal handler may fork
     caller_poller_.clear();
     while (const std::optional<Mono> until = turn_as_caller(is_done)) {
-      caller_poller_.wait(*until);
+      caller_poller_.wait(std::min(*until, limit));
       if (is_done || pid != sys::process_id()) return;
+      if (limit != Mono::never() && sys::mono_now() >= limit) return links_->wake();
     }
   }
 
@@ -423,6 +429,9 @@ class Holder final : public Runtime {
   }
   void wait(const std::atomic<bool>& is_done, const std::function<void()>& sleep) override {
     loop_->wait(is_done, sleep);
+  }
+  void attend(const std::atomic<bool>& is_done, Mono until) override {
+    loop_->attend(is_done, until);
   }
   void ack(SessionHandle session, uint32_t life, PushId up_to) override {
     QueuedCall c;

@@ -73,6 +73,8 @@ class Runtime {
   // A blocking call is call_blocking() and then wait(). While it is the only one in the process,
   // its thread runs the loop until `is_done`, which saves two wake-ups. `sleep` does the rest.
   virtual void call_blocking(Engine::Call call) = 0;
+  // In the place of wait(), if the caller will wait elsewhere from `until` on.
+  virtual void attend(const std::atomic<bool>& is_done, Mono until) = 0;
   virtual void wait(const std::atomic<bool>& is_done, const std::function<void()>& sleep) = 0;
 
   // Answered at once.

@@ -380,6 +380,8 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
         (c_int32, (c_void_p, c_char_p, c_uint64, c_void_p, c_size_t, POINTER(CallOptions), POINTER(c_uint64),)),
     "raftcs_client_query":
         (c_int32, (c_void_p, c_char_p, c_uint64, c_void_p, c_size_t, POINTER(CallOptions), POINTER(c_uint64),)),
+    "raftcs_client_query_attended":
+        (c_int32, (c_void_p, c_char_p, c_uint64, c_void_p, c_size_t, POINTER(CallOptions), POINTER(c_uint64),)),
     "raftcs_client_cancel":
         (c_int32, (c_void_p, c_uint64,)),
     "raftcs_client_submit_wait":
@@ -549,6 +551,7 @@ class Api:
     raftcs_client_wait_connected: Callable[..., int]
     raftcs_client_submit: Callable[..., int]
     raftcs_client_query: Callable[..., int]
+    raftcs_client_query_attended: Callable[..., int]
     raftcs_client_cancel: Callable[..., int]
     raftcs_client_submit_wait: Callable[..., int]
     raftcs_client_query_wait: Callable[..., int]

@@ -54,8 +54,11 @@ class Txn(Structure):
         ("fetch", _DIRECT),
         ("note", PYFUNCTYPE(c_int32, c_void_p, c_char_p, c_size_t)),
         ("value", c_void_p), ("push_value", c_void_p), ("user", c_char_p),
-        ("ignores_caller", c_uint64),
+        ("ignores_caller", c_uint64), ("ignores_time", c_uint64),
     ]
+
+
+TXN_BYTES_MIN = 240  # that of release 0.6, which ends with ignores_caller
 
 
 Run = CFUNCTYPE(c_int32, c_void_p)

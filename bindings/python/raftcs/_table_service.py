@@ -53,11 +53,21 @@ def wall_ms(unix_time_s: float) -> float:
 
 
 class TableContext(Context):
-    __slots__ = ("_call", "_caller", "_session", "_user")
+    __slots__ = ("_call", "_caller", "_now_ms", "_session", "_user")
 
     def __init__(self, call: Call, txn: Txn) -> None:
         self._call, self._caller, self._user, self.version = call, txn.caller, txn.user, 1
-        self.index, self._session, self.now_ms = txn.index, txn.session, txn.now_ms
+        self.index, self._session, self._now_ms = txn.index, txn.session, txn.now_ms
+
+    @property
+    def now_ms(self) -> int:
+        self._call.saw_time = True
+        now_ms: int = self._now_ms
+        return now_ms
+
+    @now_ms.setter
+    def now_ms(self, now_ms: int) -> None:
+        self._now_ms = now_ms
 
     @property
     def session(self) -> int:
@@ -227,11 +237,13 @@ class TableType:
             except IndexError:
                 instance, call = self._new_instance()
             try:
-                call.address, call.saw_caller = pointer, False
+                call.address, call.saw_caller, call.saw_time = pointer, False, False
                 self._invoke(instance, call, txn)
             finally:
-                if call.tracked is None and not call.saw_caller:  # a query, however it has ended
-                    txn.ignores_caller = 1
+                if call.tracked is None:  # a query, however it has ended
+                    txn.ignores_caller = not call.saw_caller
+                    if txn.struct_size > _table_ffi.TXN_BYTES_MIN:
+                        txn.ignores_time = not call.saw_time
                 call.end()
                 self._idle.append((instance, call))
         except Refused as refusal:

@@ -181,7 +181,7 @@ class Client(BaseClient, BlockingServices):
         options = call_options(left, stale, None, None, max_age, min_index, _declared)
         if self._mail.is_below():
             return reply_of(self._wait_in_c(api.raftcs_client_query_wait, service, query, options))
-        return reply_of(self._begin(_direct.query, service, query, options, timeout).wait())
+        return self._begin(_direct.query_attended, service, query, options, timeout).result()
 
     def admin(self, verb: str, arguments: Optional[Mapping[str, Any]] = None, *,
               endpoint: Optional[str] = None, timeout: Optional[float] = None) -> Any:

@@ -332,6 +332,15 @@ extern "C" {
         _: *const CallOptions,
         _: *mut u64,
     ) -> i32;
+    pub fn raftcs_client_query_attended(
+        _: *mut c_void,
+        _: *const c_char,
+        _: u64,
+        _: *const c_void,
+        _: usize,
+        _: *const CallOptions,
+        _: *mut u64,
+    ) -> i32;
     pub fn raftcs_client_cancel(_: *mut c_void, _: u64) -> i32;
     pub fn raftcs_client_submit_wait(
         _: *mut c_void,

@@ -37,7 +37,7 @@ const EVENT = { REPLY: 1, QUERY_REPLY: 2, SERVER_REQUEST: 4, CLIENT_STATE: 5, SE
 const DISCONNECTED = 1;
 const STATES = ['', 'disconnected', 'connecting', 'reconnecting', 'connected'];
 
-const rows = new Float64Array(native.rows);
+const wakeups = Buffer.alloc(64); // receives the bytes of all pipes, which mean nothing
 
 function written(value) {
   return Array.isArray(value) ? value.join(',') : String(value);
@@ -93,6 +93,16 @@ function blockingReply(reply) {
   return reply;
 }
 
+/** Fills `rows` with the count and the numbers of a batch of events, and returns their bytes. */
+function takeEvents(handle, rows) {
+  const length = native.take(handle, rows);
+  if (rows[0] === 0) return undefined;
+  // A small buffer comes from the pool of Node.js, which the addon cannot use.
+  const bytes = Buffer.allocUnsafe(length);
+  native.copyTaken(handle, bytes);
+  return bytes;
+}
+
 class Client {
   #handle;
   #settings;
@@ -106,6 +116,7 @@ class Client {
   #session = 0; // the number of lost sessions
   #pending = new Map(); // tag -> call
   #watchSteps = 0; // how many of the pending calls wait for a live query
+  #rows = new Float64Array(native.rows); // the numbers of the batch's events
   #batch = { count: 0, given: 0 }; // events taken, and how many were delivered
   #waiting = []; // calls for which there is no room yet
   #requests = []; // not read yet: requests, and the errors of lost sessions
@@ -126,12 +137,13 @@ class Client {
     try {
       check(native.open(made, session));
       const fd = check(native.openFd(made));
-      this.#socket = new net.Socket({ fd, readable: true, writable: false });
+      // Unlike a 'data' listener, onread allocates no buffer and bypasses the stream.
+      this.#socket = new net.Socket({ fd, readable: true, writable: false,
+        onread: { buffer: wakeups, callback: () => this.#drain() } });
     } catch (error) {
       native.destroy(made);
       throw error;
     }
-    this.#socket.on('data', () => this.#drain());
   }
 
   /** Resolves to a client with an open session, or rejects with the reason after the timeout. */
@@ -236,7 +248,7 @@ class Client {
     watch = 0) {
     return new Promise((resolve, reject) => {
       const call = { isQuery, service, payload, timeout: milliseconds(timeout),
-        stale: Number(stale), ...bounds(maxAge, minIndex), name, same, signal, resolve, reject,
+        stale: Number(stale), limits: bounds(maxAge, minIndex), name, same, signal, resolve, reject,
         declaration, watch, id: 0, forget: undefined };
       if (typeof payload === 'string') call.payload = Buffer.from(payload);
       if (typeof same === 'string') call.same = Buffer.from(same);
@@ -253,7 +265,8 @@ class Client {
     const tag = ++this.#lastTag;
     const id = call.watch ? native.tables.watchNext(this.#handle, call.watch, tag, call.timeout)
       : native.start(this.#handle, call.isQuery, call.service, tag, call.payload, call.timeout,
-        call.stale, call.name, call.same, call.maxAge, call.minIndex, call.declaration);
+        call.stale, call.name, call.same, call.limits.maxAge, call.limits.minIndex,
+        call.declaration);
     if (id === BUSY && this.#pending.size > this.#watchSteps) return false;
     if (id > 0) {
       if (call.watch) this.#watchSteps++;
@@ -287,11 +300,11 @@ class Client {
   #drain() {
     if (this.#batch.given < this.#batch.count) return; // the batch's continuation drains again
     for (;;) {
-      const bytes = native.take(this.#handle, rows);
+      const rows = this.#rows;
+      const bytes = takeEvents(this.#handle, rows);
       const count = rows[0];
       if (count === 0) break;
-      // Other clients reuse `rows` before this batch is settled, so it is copied.
-      this.#batch = { rows: rows.slice(0, 1 + count * COLUMNS), bytes, count, given: 0, begin: 0 };
+      this.#batch = { rows, bytes, count, given: 0, begin: 0 };
       if (!this.#giveBatch()) return;
     }
     while (this.#waiting.length > 0 && this.#begin(this.#waiting[0])) this.#waiting.shift();
@@ -349,7 +362,7 @@ class Client {
       return;
     }
     // Copy a small reply, which would otherwise keep the whole batch in memory.
-    const part = bytes.subarray(begin, middle);
+    const part = middle - begin === bytes.length ? bytes : bytes.subarray(begin, middle);
     const data = part.length * 2 > bytes.length ? part : Buffer.from(part);
     this.#settle(call, { data, appCode: row[at + 3], index: row[at + 7] });
   }
@@ -478,4 +491,4 @@ class Client {
   }
 }
 
-module.exports = { Client, check, milliseconds, settingsOf };
+module.exports = { Client, check, milliseconds, settingsOf, takeEvents };

@@ -6,7 +6,7 @@ const path = require('node:path');
 const { pathToFileURL } = require('node:url');
 const { Worker } = require('node:worker_threads');
 const library = require('./library.js');
-const { Client } = require('./client.js');
+const { Client, takeEvents } = require('./client.js');
 const { RaftcsError } = require('./errors.js');
 const { unwrap } = require('./service_channel.js');
 const { sleep } = require('./service_output.js');
@@ -134,7 +134,7 @@ class Server {
   /** False after the last event. */
   #drain(events) {
     const rows = new Float64Array(library.rows);
-    for (let bytes; (bytes = library.take(events, rows));) {
+    for (let bytes; (bytes = takeEvents(events, rows));) {
       for (let i = 0, at = 0; i < rows[0]; i++) {
         const [kind, status, outcome, code, , tag, term, , dataBytes, textBytes] =
           rows.subarray(1 + i * COLUMNS);

@@ -63,7 +63,7 @@ static napi_value open_fd(napi_env env, napi_value* in) {
 }
 
 // take(handle, rows): takes up to kBatch events. The Float64Array `rows` receives their count and
-// then their numbers. The result holds the data and message of each in turn. No JavaScript value is
+// then their numbers. The result is the size of the buffer for copyTaken(). No JavaScript value is
 // created per event. The events of the previous take() count as delivered.
 static napi_value take(napi_env env, napi_value* in) {
   client_t* self = external_of(env, in[0]);
@@ -77,7 +77,6 @@ static napi_value take(napi_env env, napi_value* in) {
   self->count = 0;
   self->given = 0;
   raftcs_event_t** events = self->events;
-  raftcs_event_info_t infos[kBatch];
   size_t count = 0, length = 0;
   rows[0] = 0;
   if (api.raftcs_queue_next_batch(self->queue, 0, events, kBatch, &count) != RAFTCS_OK ||
@@ -85,34 +84,40 @@ static napi_value take(napi_env env, napi_value* in) {
     return NULL;
   }
   for (size_t i = 0; i < count; ++i) {
-    infos[i] = (raftcs_event_info_t){.struct_size = sizeof infos[i]};
-    api.raftcs_event_info(events[i], &infos[i]);
-    const raftcs_event_info_t* event = &infos[i];
-    size_t text_length = strlen(event->text);
+    raftcs_event_info_t event = {.struct_size = sizeof event};
+    api.raftcs_event_info(events[i], &event);
+    size_t text_length = strlen(event.text);
     const double row[kColumns] = {
-        event->kind,          event->status,         event->outcome,
-        event->app_code,      event->retry_after_ms, (double)event->tag,
-        (double)event->op_id, (double)event->index,  (double)event->data_len,
+        event.kind,          event.status,         event.outcome,
+        event.app_code,      event.retry_after_ms, (double)event.tag,
+        (double)event.op_id, (double)event.index,  (double)event.data_len,
         (double)text_length,
     };
     memcpy(&rows[1 + i * kColumns], row, sizeof row);
-    length += event->data_len + text_length;
+    length += event.data_len + text_length;
   }
-  napi_value made = NULL;
-  void* bytes = NULL;
-  napi_status status = napi_create_buffer(env, length, &bytes, &made);
-  if (status == napi_ok) {
-    char* end = bytes;
-    for (size_t i = 0; i < count; ++i) {
-      size_t text_length = strlen(infos[i].text);
-      if (infos[i].data_len > 0) memcpy(end, infos[i].data, infos[i].data_len);
-      memcpy(end + infos[i].data_len, infos[i].text, text_length);
-      end += infos[i].data_len + text_length;
-    }
-    rows[0] = (double)count;
-  }
+  rows[0] = (double)count;
   self->count = count;
-  return made;
+  return number(env, (double)length);
+}
+
+// copyTaken(handle, buffer): copies the data and message of each event of the last take() in turn.
+static napi_value copy_taken(napi_env env, napi_value* in) {
+  const client_t* self = external_of(env, in[0]);
+  void* bytes = NULL;
+  size_t room = 0, at = 0;
+  bytes_of(env, in[1], &bytes, &room);
+  for (size_t i = self->given; i < self->count; ++i) {
+    raftcs_event_info_t event = {.struct_size = sizeof event};
+    api.raftcs_event_info(self->events[i], &event);
+    const size_t text_length = strlen(event.text);
+    if (event.data_len + text_length > room - at) return fail(env, "the buffer is too small");
+    if (event.data_len > 0) memcpy((char*)bytes + at, event.data, event.data_len);
+    at += event.data_len;
+    if (text_length > 0) memcpy((char*)bytes + at, event.text, text_length);
+    at += text_length;
+  }
+  return NULL;
 }
 
 // given(handle, count): the first `count` events of the last take() have been delivered.
@@ -123,11 +128,8 @@ static napi_value given(napi_env env, napi_value* in) {
 }
 
 const export_t operations_exports[] = {
-    {.name = "start", .run = start},
-    {.name = "cancel", .run = cancel},
-    {.name = "ack", .run = ack},
-    {.name = "openFd", .run = open_fd},
-    {.name = "take", .run = take},
-    {.name = "given", .run = given},
-    {.name = NULL},
+    {.name = "start", .run = start}, {.name = "cancel", .run = cancel},
+    {.name = "ack", .run = ack},     {.name = "openFd", .run = open_fd},
+    {.name = "take", .run = take},   {.name = "copyTaken", .run = copy_taken},
+    {.name = "given", .run = given}, {.name = NULL},
 };

@@ -121,9 +121,23 @@ function canUnwind() {
   return isMainThread && executionAsyncId() <= 1;
 }
 
+/** It warns at the first call, because only that shows that this process is a worker. */
+function withBlockedWarning(run) {
+  let hasWarned = false;
+  return (...call) => {
+    if (!hasWarned) {
+      console.error('raftcs: timers and I/O callbacks never run in this worker, because serve() ' +
+        'was called from a callback, from a thread or with async hooks enabled. Call it at the ' +
+        'top level of the program, before you enable any hooks');
+    }
+    hasWarned = true;
+    return run(...call);
+  };
+}
+
 /** Returns only if the node has not started this process for tables. */
 function serveTables(address, tabled, version, loadsFiles) {
-  const run = runnerOf(tabled);
+  const run = canUnwind() ? runnerOf(tabled) : withBlockedWarning(runnerOf(tabled));
   const declarations = tabled.map((each) => [...each.declarations, loadsFiles]);
   const blocks = !tables.canStep() || !canUnwind();
   const worker = tables.openWorker(address, declarations, version, run, Number(blocks));

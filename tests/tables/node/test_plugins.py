@@ -126,10 +126,15 @@ class Plugins(unittest.TestCase):
             client = start(cluster, 'module', ())
             support.wait_until(lambda: set(CALLERS) <= {
                 each['name'] for each in cluster.status(1).get('services', [])}, 'the services')
-            self.assertEqual(client.service('callback').turns(), 0)
+            for _ in range(2):
+                self.assertEqual(client.service('callback').turns(), 0)
+            log, warning = cluster.servers[1].text, 'serve() was called from a callback'
+            support.wait_until(lambda: warning in log(), 'the warning')
             for name in ('top', 'module', 'awaited'):
                 support.wait_until(client.service(name).turns, f'the event loop of {name}')
                 self.assertIsNone(cluster.fault(1, name))
+            lines = [line for line in log().splitlines() if warning in line]
+            self.assertEqual(len(lines), 1, lines)
 
     @unittest.skipUnless(support.EARLIER_BUILD, support.NO_EARLIER_BUILD)
     def test_a_harness_and_a_worker_run_on_the_library_of_0_6(self) -> None:

@@ -234,7 +234,7 @@ class Reader {
 
   #text(size) {
     const at = this.#skip(size);
-    const text = this.#bytes.toString('utf8', at, at + size);
+    const text = this.#bytes.toString(undefined, at, at + size); // UTF-8, without a lookup
     return this.#isTyped && text.includes('\ufffd') ? textOf(this.#since(at)) : text;
   }
 
@@ -255,6 +255,23 @@ class Reader {
     if (code >= 0x90 && code < 0xa0) return code & 15;
     if (code === 0xdc || code === 0xdd) return this.#length(code - 0xdb);
     throw new RangeError(`an array is expected, not msgpack code ${code}`);
+  }
+
+  /** Reads the header of a map and returns the number of its entries, which come next. */
+  map() {
+    const code = this.#bytes[this.#skip(1)];
+    if (code >= 0x80 && code < 0x90) return code & 15;
+    if (code === 0xde || code === 0xdf) return this.#length(code - 0xdd);
+    throw new RangeError(`a map is expected, not msgpack code ${code}`);
+  }
+
+  /** Skips these bytes if they come next, and returns whether they did. */
+  skipIf(expected) {
+    const bytes = this.#bytes;
+    const at = this.#at;
+    for (let i = 0; i < expected.length; i++) if (bytes[at + i] !== expected[i]) return false;
+    this.#at = at + expected.length;
+    return true;
   }
 
   value(depth = STATE_DEPTH_MAX) {

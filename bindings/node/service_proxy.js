@@ -1,6 +1,7 @@
 // service_proxy.js: calls the methods of a typed service, whatever language it is written in.
 'use strict';
 
+const { tryDecodeResult, tryEncodeCall } = require('./call_codec.js');
 const { RaftcsError, badResult } = require('./errors.js');
 const { Refused, convert, convertArguments, untyped } = require('./service_types.js');
 const { Pairs, STATE_DEPTH_MAX, encode, entriesOf, isPlainObject, parse } = require('./msgpack.js');
@@ -111,6 +112,10 @@ function deterministicArguments(method, args, hasClass) {
 /** The payload of a call. `hasClass`: the method is known from a class, not from a description. */
 function encodeCall(method, args, hasClass) {
   if (!method) throw new Refused(Refused.NO_SUCH_METHOD, 'no such method');
+  return tryEncodeCall(method, args, hasClass) ?? encodeAnyCall(method, args, hasClass);
+}
+
+function encodeAnyCall(method, args, hasClass) {
   const argumentsOf = method.applies_defaults ? tableArguments : deterministicArguments;
   try {
     return encode([method.name, ...argumentsOf(method, args, hasClass)]);
@@ -132,6 +137,8 @@ function decodeReply(method, { appCode, data }, readOptions) {
   const isCommand = method.kind === 'command';
   if (appCode === Refused.BAD_RESULT) throw badResult(isCommand, { appCode });
   if (appCode !== 0) throw new Refused(appCode, data.toString());
+  const result = tryDecodeResult(method, data, readOptions);
+  if (result !== undefined) return result;
   try {
     return read(method.result, parse(data, STATE_DEPTH_MAX), readOptions);
   } catch (cause) {
@@ -212,7 +219,7 @@ function proxyOf(client, openWatch, target, options = {}) {
     if (!declaredOptions.has(method)) declaredOptions.set(method, { ...common, declaration });
     return declaredOptions.get(method);
   };
-  const call = async (decode, name, ...args) => {
+  const call = async (decode, name, args) => {
     let payload;
     try {
       if (!fetching) payload = encodeCall(methods.get(name), args, hasClass);
@@ -243,13 +250,20 @@ function proxyOf(client, openWatch, target, options = {}) {
       close: replies.close };
   };
   const functionOf = (name) => {
-    const made = (...args) => call(decodeReply, name, ...args);
-    made.withIndex = (...args) => call(withIndex, name, ...args);
+    const made = (...args) => call(decodeReply, name, args);
+    made.withIndex = (...args) => call(withIndex, name, args);
     made.watch = (...args) => new QueryWatch(sourceOf(name, args), options.signal);
     return made;
   };
   const isMethod = (name) => typeof name === 'string' && name !== 'then' && name !== 'toJSON';
-  return new Proxy({}, { get: (_, name) => (isMethod(name) ? functionOf(name) : undefined) });
+  const functions = new Map(); // by name
+  const get = (_, name) => {
+    if (functions.has(name) || !isMethod(name)) return functions.get(name);
+    const made = functionOf(name);
+    if (methods.has(name)) functions.set(name, made);
+    return made;
+  };
+  return new Proxy({}, { get });
 }
 
 /**
@@ -296,4 +310,5 @@ function readPush(request) {
   return untyped(parse(request.data, STATE_DEPTH_MAX));
 }
 
-module.exports = { decodeReply, encodeCall, encodeWatch, proxyOf, readPush, syncProxyOf };
+module.exports = { decodeReply, encodeAnyCall, encodeCall, encodeWatch, proxyOf, readPush,
+  syncProxyOf };

@@ -26,9 +26,12 @@ function decoderOf(type) {
     new Map(Array.from(parsed, ([key, item]) => [first(key), second(item, made)]));
 }
 
+/** Copying this record is faster than adding fields to an empty object. */
+const blankOf = (fields) => Object.fromEntries(fields.map(({ name }) => [name, null]));
+
 function recordDecoderOf(fields) {
   const decoders = fields.map(({ type }) => decoderOf(type));
-  const blank = Object.fromEntries(fields.map(({ name }) => [name, null]));
+  const blank = blankOf(fields);
   return (parsed, made) => {
     const record = { ...blank };
     for (let i = 0; i < fields.length; i++) record[fields[i].name] = decoders[i](parsed[i], made);
@@ -46,9 +49,12 @@ class Encoding extends Writer {
   }
 }
 
-function scalarEncoderOf(type) {
+/** Encodes as write() does, so any records in the value have the names of their fields. */
+function namedEncoderOf(type) {
   const general = (out, value) => out.raw(encode(write(type, value)));
   if (type === 'str') return (out, x) => (isText(x) ? out.text(x) : general(out, x));
+  if (type === 'float') return (out, x) => (Number.isFinite(x) ? out.float(x) : general(out, x));
+  if (type === 'bool') return (out, x) => (x === Boolean(x) ? out.boolean(x) : general(out, x));
   if (!INTEGERS.has(type)) return general;
   const [low, end] = INTEGERS.get(type);
   return (out, value) => {
@@ -84,7 +90,7 @@ function recordEncoderOf(type) {
 function encoderOf(type) {
   const [kind, ...parts] = Array.isArray(type) ? type : [];
   if (kind === 'record') return recordEncoderOf(type);
-  if (!['optional', 'list', 'tuple', 'map'].includes(kind)) return scalarEncoderOf(type);
+  if (!['optional', 'list', 'tuple', 'map'].includes(kind)) return namedEncoderOf(type);
   const encoders = parts.map(encoderOf);
   const [first, second] = encoders;
   if (kind === 'optional') return (out, x) => ((x ?? null) === null ? out.null() : first(out, x));
@@ -128,4 +134,4 @@ class Codec {
   }
 }
 
-module.exports = { Codec };
+module.exports = { Codec, blankOf, namedEncoderOf };

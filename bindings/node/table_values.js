@@ -239,7 +239,10 @@ function readDescribedRecord(fields, given, options) {
     if (given.size > 0) throw new TypeError(`the field ${name} is missing, or has another name`);
     if (!computed) entries.push([name, read(type, fallback, options)]);
   }
-  const record = Object.fromEntries([...entries, ...untyped([...given])]);
+  return withFormerNames(fields, Object.fromEntries([...entries, ...untyped([...given])]));
+}
+
+function withFormerNames(fields, record) {
   for (const { name, was } of fields) {
     was?.forEach((former) => Object.defineProperty(record, former,
       { get: () => record[name], set: (item) => { record[name] = item; } }));
@@ -301,4 +304,5 @@ function writeUntyped(value) {
 }
 
 module.exports = { canOmit, checkContainer, defaultOf, describe, describeFields, field, fieldOf,
-  fieldsOf, isStrayNull, placed, read, spell, spellDoc, spellFields, within, write, writeUntyped };
+  fieldsOf, isStrayNull, placed, read, spell, spellDoc, spellFields, withFormerNames, within, write,
+  writeUntyped };

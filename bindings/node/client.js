@@ -97,8 +97,8 @@ function blockingReply(reply) {
 function takeEvents(handle, rows) {
   const length = native.take(handle, rows);
   if (rows[0] === 0) return undefined;
-  // A small buffer comes from the pool of Node.js, which the addon cannot use.
-  const bytes = Buffer.allocUnsafe(length);
+  // Not from the pool of Node.js, because programs may use the ArrayBuffer of a lone reply.
+  const bytes = Buffer.allocUnsafeSlow(length);
   native.copyTaken(handle, bytes);
   return bytes;
 }

@@ -25,6 +25,7 @@ class Call {
   decoded = []; // records that a command has read; an array is cheaper to fill than a Set
   heldFields; // absent until a command reads an index
   hasSeenCaller = false; // whether a query has used its session, caller or user
+  hasSeenTime = false;
 
   /** `layouts` has an entry for each Table of the service. */
   constructor(layouts, isQuery) {
@@ -170,11 +171,11 @@ class TableContext {
   #call;
 
   // They become own properties, so that { ...ctx } copies them.
-  static #accessors = ['session', 'caller', 'user'].map((name) => [name, {
+  static #accessors = ['nowMs', 'session', 'caller', 'user'].map((name) => [name, {
     enumerable: true,
     configurable: true,
     get() {
-      return this[IDENTITY]()[name];
+      return this[IDENTITY](name)[name];
     },
     set(value) {
       Object.defineProperty(this, name,
@@ -182,17 +183,17 @@ class TableContext {
     },
   }]);
 
-  /** With `isObserved`, the call records any use of the session, the caller or the user. */
+  /** With `isObserved`, the call records any use of the time, session, caller or user. */
   constructor(call, isObserved, index, session, nowMs, caller, user) {
     this.#call = call;
     if (!isObserved) {
       Object.assign(this, { index, session, nowMs, caller, user });
       return;
     }
-    Object.assign(this, { index, nowMs });
-    const identify = () => {
-      call.hasSeenCaller = true;
-      return { session, caller, user };
+    this.index = index;
+    const identify = (name) => {
+      call[name === 'nowMs' ? 'hasSeenTime' : 'hasSeenCaller'] = true;
+      return { nowMs, session, caller, user };
     };
     // Unlike a private field, this also works through a Proxy or Object.create(ctx).
     Object.defineProperty(this, IDENTITY, { value: identify });

@@ -194,6 +194,7 @@ class Runner {
       return error;
     } finally {
       if (call.isQuery && !call.hasSeenCaller) txn.ignoreCaller();
+      if (call.isQuery && !call.hasSeenTime) txn.ignoreTime();
     }
   }
 }

@@ -132,6 +132,13 @@ static napi_value txn_ignore_caller(napi_env env, napi_value* in) {
   return NULL;
 }
 
+static napi_value txn_ignore_time(napi_env env, napi_value* in) {
+  (void)env;
+  (void)in;
+  raftcs_ignore_time(here.txn);
+  return NULL;
+}
+
 const export_t table_txn_exports[] = {
     {.name = "has", .run = txn_has},
     {.name = "get", .run = txn_get},
@@ -147,5 +154,6 @@ const export_t table_txn_exports[] = {
     {.name = "fail", .run = txn_fail},
     {.name = "note", .run = txn_note},
     {.name = "ignoreCaller", .run = txn_ignore_caller},
+    {.name = "ignoreTime", .run = txn_ignore_time},
     {.name = NULL},
 };

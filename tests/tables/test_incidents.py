@@ -148,6 +148,29 @@ class Faults(Case):
         self.assert_runs(cluster, app(1))
         self.assertEqual(cluster.connect().service('app').version(), 1)
 
+    def test_an_image_with_two_services_builds_its_index_before_either_switches(self):
+        def other(version):
+            return app(version).replace(b'test.app', b'test.other')
+
+        fill = '''
+            @raftcs.command
+            def fill(self, ctx: raftcs.Context) -> None:
+                self.runs['a'] = self.runs['b'] = ctx.index'''
+        cluster = self.enterContext(AppCluster(3))
+        for node in 1, 2, 3:
+            cluster.install(node, 'other.run', other(1))
+        cluster.begin(*3 * [bank(1, fill)])
+        self.assert_runs(cluster, bank(1, fill))
+        cluster.call('fill')
+        for node in 1, 2:
+            cluster.servers[node].stop()
+            cluster.install(node, 'other.run', other(2))
+            cluster.install(node, 'app.run', bank(2, "u = raftcs.Index(runs, '$row', unique=True)"))
+            cluster.servers[node].start()
+        cluster.await_states('refused', 'refused', 'active')
+        cluster.wait('the other service', lambda: cluster.caller.service('other').version() == 2)
+        cluster.call('fill')
+
     def test_health_names_different_files(self):
         cluster = self.enterContext(AppCluster(3))
         cluster.begin(*3 * [app(1)], witness=3)

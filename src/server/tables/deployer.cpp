@@ -28,6 +28,10 @@ void Deployer::code_changed() {
   next_ = node_.now;
 }
 
+void Deployer::set_awaits_any_index(bool awaits) {
+  if (std::exchange(term_.awaits_any_index, awaits) != awaits) code_changed();
+}
+
 void Deployer::begin_leading() {
   is_leading_ = true;
   next_ = node_.now;
@@ -105,7 +109,8 @@ tables::DeploymentPlan Deployer::plan_for(const std::vector<tables::MemberView>&
                          .members = members,
                          .file = code_.usable_file(),
                          .running = code_.running().get(),
-                         .accepted = term_.accepted});
+                         .accepted = term_.accepted,
+                         .awaits_any_index = term_.awaits_any_index});
 }
 
 std::optional<bool> Deployer::is_file_everywhere() {
@@ -212,6 +217,7 @@ nlohmann::json Deployer::to_json() {
          {"reason", report.reason},
          {"other_files", report.other_files},
          {"voter", member.is_voter},
+         {"leads", member.id == node_.identity.node},
          {"down", member.is_down},
          {"recorded", file.digest},
          {"had_active", file.had_active},

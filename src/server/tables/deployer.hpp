@@ -32,6 +32,7 @@ class Deployer {
   void begin_leading();
   void stop_leading();
   void heard(const wire::PeerEnvelope& from, tables::CodeReport report);
+  void set_awaits_any_index(bool awaits);  // see LeaderView
   void step();
   Mono next() const { return next_; }
 
@@ -53,6 +54,7 @@ class Deployer {
   struct Leadership {
     std::map<NodeId, Peer> peers{};
     std::string accepted{};
+    bool awaits_any_index = false;
     std::optional<std::vector<tables::MemberView>> planned_for{};
     tables::DeploymentPlan plan{};
     Mono outvoted_since = Mono::never();

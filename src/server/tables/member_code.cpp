@@ -161,6 +161,9 @@ void MemberCode::choose(const Code& kept) {
 
   const bool is_free = level_ < rsm::kLevelDeployments || RCS_MUTANT("T14");
   for_commands_ = is_free || (is_recorded() && is_active(running_)) ? running_ : nullptr;
+  may_await_index_ =
+      leaves_calls_to_others() &&
+      (running_ == nullptr || indexes_.delays(tables::bound_to(applied_->tree(), *running_)));
   if (stage_ != FileStage::tried || is_loading()) of_file.verdict = Verdict::loading;
   report_ = {.revision = record_.revision,
              .verdict = of_file.verdict,
@@ -310,13 +313,6 @@ std::optional<ServiceFault> MemberCode::warning(const std::string& name) const {
     return code_fault(FaultCode::index_failed,
                       "fails the calls that need an index, because " + failed->failure_text() +
                           ". Repair that, and then run: raftcs deployment retry " + name);
-  if (is_revived_)
-    return code_fault(
-        FaultCode::code_revived,
-        "has adopted the code [" + tables::short_digest(record_.active) +
-            "], which was superseded before its data came to this cluster. Deploy the newer "
-            "code, or confirm this one with: " +
-            accept_command(name, record_.active));
   if (!rivals_.empty())
     return code_fault(FaultCode::duplicate_plugin,
                       "is offered by both " + file_name_ + " and " + rivals_.front() +
@@ -326,6 +322,15 @@ std::optional<ServiceFault> MemberCode::warning(const std::string& name) const {
                       "cannot keep a copy of its active code: " + copy_.failure.text() +
                           ". Check the data directory; the node keeps trying");
   return std::nullopt;
+}
+
+ServiceFault MemberCode::why_revived(const std::string& name) const {
+  return code_fault(
+      FaultCode::code_revived,
+      "has adopted the code [" + tables::short_digest(record_.active) +
+          "], which was superseded before its data came to this cluster. Deploy the newer "
+          "code, or confirm this one with: " +
+          accept_command(name, record_.active));
 }
 
 // These are normal for a few seconds.

@@ -45,11 +45,13 @@ class MemberCode {
   bool is_loading() const;                         // and it cannot run commands meanwhile
   bool is_revived() const { return is_revived_; }  // the active code was adopted though superseded
   bool leaves_calls_to_others() const;
+  bool may_await_index() const { return may_await_index_; }  // and it lacks the active code
   const std::string& missing_index() const { return missing_index_; }  // of the running code
 
   // The texts continue "service 'NAME' ".
   ServiceFault why_no_commands(const std::string& name) const;
   std::optional<ServiceFault> warning(const std::string& name) const;
+  ServiceFault why_revived(const std::string& name) const;
   std::optional<ServiceFault> unfinished_rollout(const std::string& name) const;
   bool survives_restart() const;
 
@@ -109,6 +111,7 @@ class MemberCode {
   Code running_, for_commands_;
   tables::CodeReport report_;
   std::string missing_index_;
+  bool may_await_index_ = false;
 };
 
 }  // namespace raftcs::server

@@ -207,11 +207,15 @@ std::optional<ServiceFault> TableService::find_fault() const {
   if (node_.now >= pending_warning_at())
     if (const auto warning = member_code_.unfinished_rollout(name())) return of_code(*warning);
   if (is_importing()) return own(FaultCode::import_unfinished, std::string(tables::kImportingText));
+  const std::string revived = member_code_.is_revived()
+                                  ? ". It also " + member_code_.why_revived(name()).status.text()
+                                  : "";
   if (are_timers_paused_)
     return own(
         FaultCode::timers_paused,
         "its timers are paused. Overdue ones would run at once, so check 'raftcs timer list " +
-            name() + "' first. To let them run: raftcs timer resume " + name());
+            name() + "' first. To let them run: raftcs timer resume " + name() + revived);
+  if (member_code_.is_revived()) return of_code(member_code_.why_revived(name()));
   if (node_.now >= late_warning_at_)
     return own(FaultCode::timers_late,
                "its timers are over 5 s late. Make its timers or commands faster, or cancel "

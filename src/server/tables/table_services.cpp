@@ -325,14 +325,22 @@ void TableServices::step_commands() {
   RCS_CHECK(schedule_.size() == services_.size());
   ledger_.set_quota(quota_bytes_ +
                     std::min(totals_.deployment_bytes, tables::kNoQuota - quota_bytes_));
+  const bool awaits_any_index = is_leading_ && node_.unserved_services() > 0 &&
+                                std::ranges::any_of(services_, [](const auto& each) {
+                                  return each.second.member_code().may_await_index();
+                                });
   std::vector<Successor> successors;
+  bool starts_build = false;  // a transfer would discard that
   for (const auto& [num, state] : schedule_.awake()) {
     TableService& service = services_.at(num);
+    service.deployer().set_awaits_any_index(awaits_any_index);
     service.step_commands(service.is_importing() ? deployed_digests(service.type())
                                                  : std::vector<std::string>());
     for (const Successor& each : service.deployer().successors()) successors.push_back(each);
+    starts_build = starts_build || (service.member_code().may_await_index() &&
+                                    !service.deployer().writes().empty());
   }
-  if (!successors.empty()) leadership_.consider(successors);
+  if (!successors.empty() && !starts_build) leadership_.consider(successors);
 }
 
 // --- queries ------------------------------------------------------------------------------------

@@ -8,8 +8,7 @@ namespace raftcs::tables {
 std::string describe_outlook(const store::Tree& applied, const DeploymentRecord& record,
                              const std::vector<MemberView>& members) {
   using Verdict = CodeReport::Verdict;
-  bool is_served = false;
-  std::set<std::string> held, pending;
+  std::set<std::string> held, refused, pending;
   std::string lacking;  // the members whose files cannot become active
   for (const MemberView& member : members) {
     const std::string name = "member " + to_string(member.id);
@@ -17,10 +16,11 @@ std::string describe_outlook(const store::Tree& applied, const DeploymentRecord&
     if (!member.report || member.report->verdict == Verdict::loading)
       return "The leader waits until " + name + " has loaded and reported its file.";
     const CodeReport& report = *member.report;
-    is_served = is_served || (member.is_voter && !member.is_down && report.can_run_commands);
     const FileState state = state_of_file(applied, record, member.id, report);
     if (report.verdict == Verdict::held)
       held.insert(short_digest(report.digest));
+    else if (state == FileState::refused)
+      refused.insert(name);
     else if (state == FileState::pending)
       pending.insert(short_digest(report.digest));
     else if (state != FileState::active)
@@ -28,8 +28,8 @@ std::string describe_outlook(const store::Tree& applied, const DeploymentRecord&
   }
   const std::string active = short_digest(record.active);
   if (!held.empty()) return *held.begin() + " is held until you accept it or replace the file.";
-  if (!is_served)
-    return "Commands fail until a voter with the active code returns, you install a usable file, "
+  if (const auto& own = members.front().report; !own || !own->can_run_commands)
+    return "Commands fail until a voter with the active code leads, you install a usable file, "
            "or you accept one.";
   if (record.protection != Protection::enforced) return "Each leader runs its own file.";
   if (pending.size() > 1)
@@ -40,6 +40,9 @@ std::string describe_outlook(const store::Tree& applied, const DeploymentRecord&
     return *pending.begin() +
            " becomes active when a majority changes to it, all voters have it, "
            "those without it are down, or you accept it.";
+  if (!refused.empty())
+    return active + " stays active until you remove the cause of the refusal on " +
+           *refused.begin() + ".";
   return active + " stays active" +
          (lacking.empty()
               ? " until you replace the file."

@@ -174,9 +174,11 @@ class DeploymentPlanner {
            }) > 0;
   }
 
-  // A superseded file may be a forgotten one, or come from an old image.
+  // A superseded file may be a forgotten one, come from an old image, or have been copied while
+  // its member was down. It is a rollback only if it has replaced the active one.
   bool may_take_over(const MemberView& member, const std::string& digest) const {
-    return !is_superseded(applied_, digest) || record_.has_changed_to(member.id, digest);
+    return !is_superseded(applied_, digest) ||
+           (record_.has_changed_to(member.id, digest) && had_active(member));
   }
 
   // A refused file is no vote, but its refusal must stay recorded, or the build would start again.
@@ -202,12 +204,21 @@ class DeploymentPlanner {
     return true;
   }
 
+  // One image can change several services. If this one switched first, no member could serve all
+  // of them while another's index is built.
+  bool waits_for_other_service() const {
+    return view_.awaits_any_index && !runs_active(leader()) &&
+           (has_predecessor(leader()) || count_voters(is_undecided) > 0);
+  }
+
   void choose() {
     const bool is_enforced = record_.protection == Protection::enforced;
     if (view_.file != nullptr) {
       const std::optional<Activation> cause = mandate_of(view_.file->digest);
       const bool is_next = cause || (!is_enforced && view_.file != view_.running);
-      const bool is_delayed = is_next && waits_for_indexes(*view_.file);
+      const bool is_delayed =
+          is_next && (waits_for_indexes(*view_.file) ||
+                      (cause != Activation::accepted && waits_for_other_service()));
       if (cause && !is_delayed) return activate(*view_.file, *cause, true);
     }
     if (view_.running == nullptr) return;
@@ -245,7 +256,6 @@ class DeploymentPlanner {
   void adopt() {
     if (record_.number == 0 && !applied_.get(store::kSchemaKey)) record_.may_hold = true;
     record_.cluster = view_.cluster;
-    record_.was_copied = false;
     record_.members = {{leader().id, {leader().incarnation, view_.running->digest, true}}};
     activate(*view_.running, Activation::adopted, false);
   }
@@ -305,7 +315,9 @@ class DeploymentPlanner {
 
   // A superseded file also shows that files are copied.
   bool are_own_builds() const {
-    if (record_.was_copied) return false;
+    if (record_.was_copied ||
+        (record_.number == before_.number && is_superseded(applied_, record_.active)))
+      return false;
     if (before_.protection != Protection::own_builds &&
         count_voters([this](const MemberView& member) { return !may_be_own_build(member); }) > 0)
       return false;

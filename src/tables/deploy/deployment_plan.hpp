@@ -28,6 +28,8 @@ struct LeaderView {
   const Code* file = nullptr;         // the leader's file, unless that is refused or held
   const Code* running = nullptr;      // in the leader's workers
   std::string accepted{};             // by an admin, and not yet recorded
+  // The leader lacks the active code of some service, and its own may need a new index.
+  bool awaits_any_index = false;
 };
 
 struct DeploymentPlan {

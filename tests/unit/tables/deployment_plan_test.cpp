@@ -249,6 +249,18 @@ TEST_F(DeploymentPlan, ANewClusterAdoptsEvenSupersededCode) {
   EXPECT_FALSE(tables::is_superseded(rows->tree(), "A"));
 }
 
+TEST_F(DeploymentPlan, AFileThatArrivedWhileItsMemberWasDownUndoesNoHotfix) {
+  for (const char* files : {"AA", "B-", "C-", "CB"}) settle(files);
+  EXPECT_EQ(settle("-B", 1), "C");
+}
+
+TEST_F(DeploymentPlan, ARestoreKeepsTheProtection) {
+  for (const char* files : {"AA", "BB"}) settle(files);
+  cluster = "restored";
+  for (const char* files : {"A", "AB"}) settle(files);
+  EXPECT_EQ(settle("AB", 1), "A");
+}
+
 TEST_F(DeploymentPlan, TheHistoryIsBounded) {
   for (int i = 0; i < 150; ++i) settle(i % 2 == 0 ? "A" : "B");
   const std::vector<tables::Deployment> history = tables::read_history(rows->tree());

@@ -96,6 +96,7 @@ std::string describe_member_code(const Json& member) {
 std::string describe_vote(const Json& member) {
   if (!member.contains("voter")) return {};
   std::string text = member.at("voter") == true ? "voter" : "learner";
+  if (member.at("leads") == true) text = "leader";
   if (member.at("down") == true) text += ", down";
   if (member.at("had_active") == true) text += ", had the active file";
   if (member.at("changed") == true) text += ", changed its file";
@@ -117,10 +118,10 @@ std::string describe_next_step(const Json& all) {
   return text + "next: " + all.value("next", "") + "\n";
 }
 
-// The record alone would also name code whose members are all down.
+// The record alone would also name code that the leader lacks.
 bool is_serving(const Json& all, const std::string& digest) {
   for (const Json& member : all.at("members"))
-    if (member.at("running") == digest && member.value("voter", true))
+    if (member.at("running") == digest && member.value("leads", true))
       return all.at("active") == digest;
   return false;
 }

@@ -12,6 +12,7 @@
 #include "capi/guard.hpp"
 #include "capi/handle.hpp"
 #include "rsm/ops.hpp"
+#include "tables/c_values/large_reply.hpp"
 #include "tables/c_values/value_tree.hpp"
 #include "tables/types/description_reader.hpp"
 
@@ -136,7 +137,7 @@ Status read_push(raftcs_call* call, const char* declaration, std::string_view pu
                                         fields[i].name + ": " + fits.text()};
     if (!is_given) out.raw(*fields[i].fallback);
   }
-  return values::replace(call->arguments, packed);
+  return values::LargeReply::load(call->arguments, Bytes::borrow(packed.data(), packed.size()));
 }
 
 template <class Prepare>
@@ -156,6 +157,7 @@ void clear_root(values::Value* root) {
   root->pool->expire_parts(root);
   root->pool->expire_loans(root);
   root->pool->store(root, {});
+  if (root->pool->large_reply) root->pool->large_reply->clear();
   root->presence = values::Value::Presence::unset;
   root->pool->clear_failure();
 }
@@ -179,7 +181,7 @@ void take_reply(raftcs_call* call, const Reply& reply) {
                  .is_retriable = reply.is_retriable,
                  .index = reply.index};
   const Status status = status_of(call->signature.method.name, reply);
-  call->result_pool.fail(status.is_ok() ? values::replace(call->result, reply.data.view())
+  call->result_pool.fail(status.is_ok() ? values::LargeReply::load(call->result, reply.data)
                                         : status);
 }
 

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "tables/c_values/large_reply.hpp"
 #include "tables/c_values/value_set.hpp"
 
 namespace raftcs::tables::values {
@@ -76,11 +77,10 @@ Result<Value*> item_at(Value* handle, const Scalar& key) {
                                              ", whose items have positions; use raftcs_at_int"};
   In in(key.packed);
   const int64_t position = in->read_int("", 0, INT64_MAX);
-  if (in.failed() || static_cast<uint64_t>(position) >= list->children.size())
-    return {RAFTCS_ERR_NOT_FOUND, label_of(*list) + " has " +
-                                      std::to_string(list->children.size()) +
+  if (in.failed() || static_cast<uint64_t>(position) >= child_count(*list))
+    return {RAFTCS_ERR_NOT_FOUND, label_of(*list) + " has " + std::to_string(child_count(*list)) +
                                       " items, and none at position " + literal_of(key.packed)};
-  return list->children[static_cast<size_t>(position)];
+  return child_at(list, static_cast<size_t>(position));
 }
 
 Result<Value*> item_of_set(Value* set, std::span<const Scalar> key) {
@@ -153,6 +153,59 @@ class ItemCursor final : public Cursor {
   bool has_ended_ = false;
 };
 
+// Scans a list or map of a large reply, which never changes but whose nodes may be evicted.
+class ReplyCursor final : public Cursor {
+ public:
+  ReplyCursor(Value* handle, Value* container, bool is_reversed)
+      : handle_(handle),
+        owner_(*root_of(container)->root),
+        container_(lasting_handle_of(container)),
+        count_(child_count(*container)),
+        is_reversed_(is_reversed) {}
+
+  std::string label() const override {
+    const Value* container = open_container();
+    return container != nullptr ? "the scan of " + label_of(*container) : "a scan";
+  }
+
+  Result<bool> next() override { return ++steps_ <= count_; }
+
+  Value* current() const override {
+    Value* container = steps_ == 0 || steps_ > count_ ? nullptr : open_container();
+    if (container == nullptr) return nullptr;
+    return child_at(container, is_reversed_ ? count_ - steps_ : steps_ - 1);
+  }
+
+  Status release() override {
+    owner_.dependents.erase(handle_);
+    handle_->pool->expire(handle_);
+    return Status::ok();
+  }
+
+ private:
+  // Returns null, and fails the call, if there is no room to build the container again.
+  Value* open_container() const {
+    Value* container = node_of(container_);
+    Pool& pool = *handle_->pool;
+    if (pool.status().is_ok()) pool.fail(split(container));
+    return pool.status().is_ok() ? container : nullptr;
+  }
+
+  Value* const handle_;
+  Root& owner_;
+  raftcs_value_t* const container_;
+  const size_t count_;
+  const bool is_reversed_;
+  size_t steps_ = 0;
+};
+
+std::unique_ptr<Cursor> make_item_cursor(Value* handle, Value* container, bool is_reversed) {
+  if (container->lazy != nullptr || (container->is_cached && !is_set(*container)))
+    return std::make_unique<ReplyCursor>(handle, container, is_reversed);
+  if (container->is_cached) container->pool->large_reply->pin(container);
+  return std::make_unique<ItemCursor>(handle, container, is_reversed);
+}
+
 }  // namespace
 
 // --- finding a node -----------------------------------------------------------------------------
@@ -192,7 +245,7 @@ Result<Value*> other_handle(raftcs_value_t* handle) {
             "a handle comes from another copy of libraftcs; copy its fields one by one"};
   Value* value = value_of(handle);
   RCS_TRY(value->pool->status().with_context("the call of the other handle has failed"));
-  return value;
+  return node_of(handle);
 }
 
 // --- scalars ------------------------------------------------------------------------------------
@@ -249,6 +302,7 @@ Result<Value*> open_scalar(Value* handle, const char* name, Type::Kind kind) {
 }
 
 std::string_view peek(Value* handle, const char* name, Type::Kind kind) {
+  if (handle->pool->large_reply) return {};  // its scans can allocate
   const Value* row = handle->cursor ? handle->cursor->current() : handle;
   if (row == nullptr || name == nullptr || row->presence != Value::Presence::set ||
       row->parent != nullptr || row->type->kind != Type::Kind::record || row->root->is_read_only())
@@ -293,7 +347,7 @@ Result<uint64_t> count(Value* handle, const char* name) {
   RCS_ASSIGN(value, resolve(handle));
   if (value->type == nullptr && name == nullptr) return value->root->count();
   RCS_ASSIGN(container, open_items(value, name));
-  return uint64_t{container->children.size()};
+  return uint64_t{child_count(*container)};
 }
 
 Result<Value*> at(Value* handle, std::span<const Scalar> key) {
@@ -335,7 +389,8 @@ Result<Value*> key_of(Value* handle) {
   if (type == nullptr) return absence_of(*value);  // an index has not found the row
   value->key_value = value->pool->make(type, value);
   value->key_value->is_key = true;
-  RCS_TRY(replace(value->key_value, value->key));
+  const char* key = value->key_in_reply != nullptr ? value->key_in_reply : value->key.data();
+  RCS_TRY(replace(value->key_value, {key, value->key.size()}));
   return value->key_value;
 }
 
@@ -384,7 +439,7 @@ Result<Value*> scan(Value* handle, const ScanRequest& request) {
             label_of(*container) + " is not a table, so its scan cannot have bounds or a prefix"};
   if (container->members) RCS_TRY(sort_items(container));
   Value* made = container->pool->make(nullptr, nullptr);
-  made->cursor = std::make_unique<ItemCursor>(made, container, request.is_reversed);
+  made->cursor = make_item_cursor(made, container, request.is_reversed);
   root_of(container)->root->dependents.insert(made);
   return made;
 }

@@ -4,6 +4,7 @@
 #include <cstring>
 #include <new>
 
+#include "tables/c_values/large_reply.hpp"
 #include "tables/c_values/value_access.hpp"
 #include "tables/c_values/value_copy.hpp"
 
@@ -18,7 +19,7 @@ raftcs_status_t run(raftcs_value_t* handle, const Step& step) noexcept {
   Pool& pool = *value_of(handle)->pool;
   if (!pool.status().is_ok()) return pool.status().code();
   try {
-    if (Status status = step(value_of(handle)); !status.is_ok())
+    if (Status status = step(node_of(handle)); !status.is_ok())
       pool.fail(std::move(status));
     else if (pool.is_full())
       pool.fail(pool.check_room());
@@ -42,7 +43,11 @@ T run_for(raftcs_value_t* handle, T after_error, const Step& step) noexcept {
 
 template <class Step>
 raftcs_value_t* run_for_handle(raftcs_value_t* handle, const Step& step) noexcept {
-  return handle_of(run_for<Value*>(handle, value_of(handle)->pool->unusable(), step));
+  raftcs_value_t* unusable = handle_of(value_of(handle)->pool->unusable());
+  return run_for(handle, unusable, [&](Value* from) -> Result<raftcs_value_t*> {
+    RCS_ASSIGN(value, step(from));
+    return lasting_handle_of(value);
+  });
 }
 
 raftcs_status_t value_status(raftcs_value_t* handle) noexcept {

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "tables/c_values/large_reply.hpp"
+
 namespace raftcs::tables::values {
 namespace {
 
@@ -75,6 +77,8 @@ Pool::Pool(std::function<void(const Status&)> on_failure) : on_failure_(std::mov
   unusable_.pool = this;
 }
 
+Pool::~Pool() = default;
+
 void Pool::fail(Status status) {
   if (status.is_ok() || !status_.is_ok()) return;
   status_ = std::move(status);
@@ -94,22 +98,27 @@ Status Pool::check_room(uint64_t further_values) const {
           "method can also use a scan, or free rows with raftcs_release"};
 }
 
+Value* Pool::allocate() {
+  if (fresh_count_ == 0) {
+    const size_t count = kFirstBlockValues << std::min(blocks_.size(), kBlockDoublingsMax);
+    fresh_ = blocks_.emplace_back(new Value[count]).get();
+    fresh_count_ = count;
+  }
+  --fresh_count_;
+  fresh_->functions = &kValueFunctions;
+  fresh_->pool = this;
+  return fresh_++;
+}
+
 Value* Pool::make(const Type* type, Value* parent) {
   Value* value = nullptr;
   if (expired_.size() > kExpiredWaitingMin) {
     value = expired_.pop();
     value->generation = value->next_generation;
   } else {
-    if (fresh_count_ == 0) {
-      const size_t count = kFirstBlockValues << std::min(blocks_.size(), kBlockDoublingsMax);
-      fresh_ = blocks_.emplace_back(new Value[count]).get();
-      fresh_count_ = count;
-    }
-    value = fresh_++;
-    --fresh_count_;
+    value = allocate();
   }
-  value->functions = &kValueFunctions;
-  value->pool = this;
+  value->is_cached = parent != nullptr && parent->is_cached;
   value->parent = parent;
   value->type = type;
   value->serial = next_serial();
@@ -128,6 +137,7 @@ void Pool::expire_items(Value* value) {
   for_each_part(value, [this](Value* part) { expire(part); });
   value->children.clear();
   value->entries.reset();
+  value->lazy = nullptr;
   value->content_serial = 0;
   if (value->members && value->members->absent != nullptr) expire(value->members->absent);
   value->members.reset();
@@ -147,6 +157,8 @@ void Pool::expire(Value* value) {
   held_bytes_ -= sizeof(Value) + value->packed.size();
   clear_text(&value->packed);
   clear_text(&value->key);
+  value->packed_in_reply = {};
+  value->key_in_reply = nullptr;
   value->root.reset();
   value->cursor.reset();
   value->lent = nullptr;
@@ -178,6 +190,7 @@ void Pool::expire_loans(Value* root) {
 
 void Pool::store(Value* value, std::string_view packed) {
   const size_t before = value->packed.size();
+  value->packed_in_reply = is_in_reply(packed) ? std::exchange(packed, {}) : std::string_view();
   if (packed.empty())
     clear_text(&value->packed);
   else
@@ -186,8 +199,14 @@ void Pool::store(Value* value, std::string_view packed) {
   value->lent = nullptr;
 }
 
+bool Pool::is_in_reply(std::string_view bytes) const {
+  return large_reply && large_reply->contains(bytes);
+}
+
 const char* Pool::lend(Value* value, std::string_view text) {
   if (value->lent != nullptr) return value->lent;
+  if (is_in_reply(text)) return large_reply->lend(text);
+  if (value->is_cached) large_reply->pin(value);  // or each read would make another copy
   Root& root = *root_of(value)->root;
   value->lent = root.string_lifetime == StringLifetime::call
                     ? kept_strings_.keep(text)

@@ -2,6 +2,7 @@
 //
 // A handle is a node of a tree, whose root is the arguments, a result, a row or a copy. A node
 // holds its value as MessagePack until a part of it is needed, and is then split into children.
+// large_reply.hpp describes the exceptions for a large reply.
 //
 // What must hold
 //  - The memory of a handle stays in the pool, so a function can tell that it has expired.
@@ -27,7 +28,10 @@
 
 namespace raftcs::tables::values {
 
+class LargeReply;
 class Pool;
+struct HandlePage;
+struct LazyItems;
 struct Value;
 
 // A value from C, or an element of a key.
@@ -124,6 +128,7 @@ struct alignas(RAFTCS_VALUE_GENERATIONS) Value : raftcs_value_head_t {
   Presence presence = Presence::expired;
   bool is_split = false;
   bool is_key = false;
+  bool is_cached = false;  // large_reply.hpp
   // A value that never had a handle leaves its generation to the next one.
   uint16_t generation = 0, next_generation = 0;
 
@@ -136,6 +141,12 @@ struct alignas(RAFTCS_VALUE_GENERATIONS) Value : raftcs_value_head_t {
   const char* lent = nullptr;  // the present value as a C string, if it was asked for
   std::unique_ptr<Root> root;
   std::unique_ptr<Cursor> cursor;
+
+  // These are for a large reply.
+  std::string_view packed_in_reply;    // replaces `packed`
+  const char* key_in_reply = nullptr;  // the same bytes as `key`
+  LazyItems* lazy = nullptr;   // replaces `children`; the serial number of an item is its position
+  HandlePage* page = nullptr;  // if this is the head of a page, and not a node
 };
 
 static_assert(sizeof(Value) == RAFTCS_VALUE_GENERATIONS);
@@ -165,12 +176,14 @@ class Pool {
  public:
   explicit Pool(std::function<void(const Status&)> on_failure = nullptr);
   Pool(const Pool&) = delete;
+  ~Pool();
 
   const Status& status() const { return status_; }
   void fail(Status status);  // ignores OK, and any error after the first
   void clear_failure() { status_ = Status::ok(); }
   Value* unusable() { return &unusable_; }  // what a function returns after an error
 
+  Value* allocate();  // at an address that no handle has had
   Value* make(const Type* type, Value* parent);
   Value* make_root(const Type* type, std::unique_ptr<Root> root);
   uint64_t next_serial() { return ++serial_; }
@@ -180,6 +193,7 @@ class Pool {
   void expire_loans(Value* root);   // the strings that were given out, and all copies and scans
 
   void store(Value* value, std::string_view packed);
+  bool is_in_reply(std::string_view bytes) const;
   const char* lend(Value* value, std::string_view text);
   static void keep_strings(Value* root);  // those that it gives out from now on
   uint64_t kept_string_bytes() const { return kept_strings_.bytes(); }
@@ -192,6 +206,7 @@ class Pool {
   Status check_room(uint64_t further_values = 0) const;
 
   std::set<Value*> copies;
+  std::unique_ptr<LargeReply> large_reply;                       // null until there is one
   static inline thread_local Pool* of_running_method = nullptr;  // for an error without a handle
 
  private:

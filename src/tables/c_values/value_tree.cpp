@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstdio>
 
+#include "tables/c_values/large_reply.hpp"
 #include "tables/c_values/value_set.hpp"
 #include "tables/types/keys.hpp"
 #include "wire/named_call.hpp"
@@ -89,14 +90,17 @@ Status fill_items(Value* value, const Type& type, std::string_view packed) {
   const bool is_map = type.kind == Type::Kind::map;
   if (is_map) value->entries = std::make_unique<Value::Entries>();
   if (packed.empty()) return Status::ok();
+  if (pool.large_reply && pool.large_reply->make_lazy(value, packed)) return Status::ok();
   In in(packed);
   const uint32_t count = is_map ? in.map() : in.array();
   RCS_TRY(pool.check_room(count));
   value->children.reserve(count);
   for (uint32_t i = 0; i < count && !in.failed(); ++i) {
     std::string key;
-    if (is_map && !canonicalize(type.parts[0], in.value(), &key).is_ok()) return malformed(*value);
+    const std::string_view given = is_map ? in.value() : std::string_view();
+    if (is_map && !canonicalize(type.parts[0], given, &key).is_ok()) return malformed(*value);
     Value* item = is_map ? entry_of(value, key) : add_item(value);
+    if (is_map && pool.is_in_reply(given) && item->key == given) item->key_in_reply = given.data();
     RCS_TRY(fill_with(item, in.value()));
   }
   return in.failed() ? malformed(*value) : Status::ok();
@@ -148,6 +152,10 @@ Status encode_fields(Value* value, Encoding how, Out* out) {
 }
 
 Status encode_items(Value* value, Encoding how, Out* out) {
+  if (value->lazy != nullptr) {
+    out->raw(value->lazy->index.packed());
+    return Status::ok();
+  }
   how.allows_gaps = false;
   value->entries ? out->map(value->children.size()) : out->array(value->children.size());
   for (Value* item : value->children) {
@@ -217,7 +225,8 @@ std::string label_of(const Value& value) {
   if (value.parent->entries) return outer + "[" + literal_of(value.key) + "]";
   const Type& type = without_optional(*value.parent->type);
   if (is_set(*value.parent)) return "an item of " + outer;
-  const size_t position = first_from(*value.parent, value.serial);
+  const size_t position =
+      value.parent->lazy != nullptr ? value.serial : first_from(*value.parent, value.serial);
   if (type.kind != Type::Kind::tuple) return outer + "[" + std::to_string(position) + "]";
   return outer + "." +
          (type.element_names.empty() ? std::to_string(position) : type.element_names[position]);
@@ -271,6 +280,7 @@ Holds holds(const Value& value) {
 }
 
 std::string_view contents_of(const Value& value) {
+  if (!value.packed_in_reply.empty()) return value.packed_in_reply;
   return contents_for(value, value.presence, value.packed);
 }
 
@@ -309,6 +319,8 @@ Value* entry_of(Value* map, std::string_view key) {
   const Type& type = without_optional(*map->type);
   std::string ordered;  // equal for decimals that differ only in trailing zeros
   append_key(type.parts[0], key, KeyUse::whole, &ordered);
+  if (map->lazy != nullptr)
+    if (const auto position = map->lazy->index.find(ordered)) return child_at(map, *position);
   const auto known = map->entries->find(ordered);
   Value* entry =
       known != map->entries->end() ? known->second : map->pool->make(&type.parts[1], map);
@@ -317,6 +329,15 @@ Value* entry_of(Value* map, std::string_view key) {
   entry->key = key;  // the lookup that creates an entry decides how its key is spelled
   if (entry->key_value != nullptr) map->pool->store(entry->key_value, key);
   return entry;
+}
+
+size_t child_count(const Value& container) {
+  return container.lazy != nullptr ? container.lazy->index.size() : container.children.size();
+}
+
+Value* child_at(Value* container, size_t position) {
+  if (container->lazy == nullptr) return container->children[position];
+  return container->pool->large_reply->item(container->lazy, position);
 }
 
 Value* add_item(Value* list) {

@@ -37,6 +37,9 @@ bool take_parts(const Type& type, std::string_view packed, std::vector<std::stri
 Status split(Value* value);
 // Requires: `map` is split, and `key` is canonical.
 Value* entry_of(Value* map, std::string_view key);
+// These also work for a lazy container (large_reply.hpp). Requires: it is split.
+size_t child_count(const Value& container);
+Value* child_at(Value* container, size_t position);
 // Adds an item that is not set yet. Requires: `list` is split.
 Value* add_item(Value* list);
 // The position of the first item or entry whose serial number is at least this one.

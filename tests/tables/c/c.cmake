@@ -3,7 +3,8 @@ set(here ${CMAKE_CURRENT_LIST_DIR})
 if(TARGET GTest::gtest_main)
   add_executable(tables_c ${here}/calls_test.cpp ${here}/idioms_test.cpp ${here}/lifetimes_test.cpp
                  ${here}/programs_test.cpp ${here}/sequences_test.cpp ${here}/sets_test.cpp
-                 ${here}/values_test.cpp ${here}/indexes_test.cpp ${here}/watches_test.cpp)
+                 ${here}/values_test.cpp ${here}/indexes_test.cpp ${here}/watches_test.cpp
+                 ${here}/large_replies_test.cpp)
   target_link_libraries(tables_c PRIVATE raftcs GTest::gtest_main Threads::Threads)
   target_compile_definitions(tables_c PRIVATE IDIOMS_FILE="${here}/../idioms.txt")
   rcs_unity(tables_c)

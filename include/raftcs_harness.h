@@ -53,6 +53,11 @@ RAFTCS_API raftcs_status_t raftcs_harness_use_session(raftcs_harness_t* harness,
  * next raftcs_harness_use_session. With NULL or "", the user is the caller again. */
 RAFTCS_API raftcs_status_t raftcs_harness_use_user(raftcs_harness_t* harness, const char* user,
                                                    raftcs_error_t** out_error);
+/* Gives the current session capabilities, written as in the setting client.capabilities:
+ * "gpu=a100,zone=eu". A session has none otherwise. BAD_STATE: it has started with others. */
+RAFTCS_API raftcs_status_t raftcs_harness_use_capabilities(raftcs_harness_t* harness,
+                                                           const char* capabilities,
+                                                           raftcs_error_t** out_error);
 /* Runs the hook of a session that has started. PLUGIN_FAILED: the hook failed. */
 RAFTCS_API raftcs_status_t raftcs_harness_end_session(raftcs_harness_t* harness, uint64_t session,
                                                       raftcs_error_t** out_error);
@@ -76,7 +81,8 @@ RAFTCS_API raftcs_status_t raftcs_harness_watch_next(raftcs_harness_t* harness, 
                                                      raftcs_error_t** out_error);
 
 /* Advances cluster time and the time of day, and runs the timers that become due, each at its own
- * time. PLUGIN_FAILED: a timer failed; the clock stays at that time, and the timer is retried. */
+ * time. PLUGIN_FAILED: a timer failed; the clock stays at that time, and the timer is retried.
+ * A periodic task is first due when its code is deployed, so 0 ms run it. */
 RAFTCS_API raftcs_status_t raftcs_harness_advance(raftcs_harness_t* harness, int64_t ms,
                                                   raftcs_error_t** out_error);
 

@@ -62,6 +62,19 @@ RAFTCS_API raftcs_status_t raftcs_fail(raftcs_txn_t* txn, const char* reason);
 RAFTCS_API raftcs_status_t raftcs_set_timer(raftcs_txn_t* txn, const char* name, int32_t clock,
                                             int64_t ms);
 
+/* Returns new arguments for the task `task`, as a record for the method to set. This and the next
+ * two functions need release 0.7. INVALID_ARGUMENT: the service declares no such task. */
+RAFTCS_API raftcs_value_t* raftcs_task(raftcs_txn_t* txn, const char* task);
+
+/* Sets a timer that runs a task once, with a copy of the `arguments` from raftcs_task. It replaces
+ * the timer `name`, unless that is NULL. `clock` and `ms` are as in raftcs_set_timer. */
+RAFTCS_API raftcs_status_t raftcs_schedule(raftcs_txn_t* txn, raftcs_value_t* arguments,
+                                           const char* name, int32_t clock, int64_t ms);
+
+/* Returns the capabilities of the session, as a map[str, str]. It is empty if the session has ended
+ * by now. BAD_STATE: the method is not "session_start". */
+RAFTCS_API raftcs_value_t* raftcs_capabilities(raftcs_txn_t* txn);
+
 /* Removes the timer `name`, if it exists. BAD_STATE: the method is a query. */
 RAFTCS_API raftcs_status_t raftcs_cancel_timer(raftcs_txn_t* txn, const char* name);
 
@@ -127,6 +140,18 @@ RAFTCS_INLINE raftcs_status_t raftcs_push(raftcs_txn_t* txn, uint64_t session,
                                           raftcs_value_t* message) {
   if (txn == NULL) return RAFTCS_ERR_BAD_HANDLE;
   return RAFTCS_HAS_VALUES(txn) ? txn->push_value(txn, session, message) : RAFTCS_ERR_UNSUPPORTED;
+}
+RAFTCS_INLINE raftcs_value_t* raftcs_task(raftcs_txn_t* txn, const char* task) {
+  RAFTCS_RETURN_PART(RAFTCS_PART_TASK, task);
+}
+RAFTCS_INLINE raftcs_value_t* raftcs_capabilities(raftcs_txn_t* txn) {
+  RAFTCS_RETURN_PART(RAFTCS_PART_CAPABILITIES, NULL);
+}
+RAFTCS_INLINE raftcs_status_t raftcs_schedule(raftcs_txn_t* txn, raftcs_value_t* arguments,
+                                              const char* name, int32_t clock, int64_t ms) {
+  if (txn == NULL) return RAFTCS_ERR_BAD_HANDLE;
+  return RAFTCS_TXN_HAS_TASKS(txn) ? txn->schedule_value(txn, arguments, name, clock, ms)
+                                   : RAFTCS_ERR_UNSUPPORTED;
 }
 RAFTCS_INLINE raftcs_status_t raftcs_refuse(raftcs_txn_t* txn, int32_t code, const char* text) {
   return txn != NULL ? txn->refuse(txn, code, RAFTCS_TEXT_AND_LEN(text)) : RAFTCS_ERR_BAD_HANDLE;

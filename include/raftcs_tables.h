@@ -32,7 +32,7 @@ extern "C" {
 #define RAFTCS_TABLES_EXTENSION "raftcs.tables/1"
 
 /* One MessagePack value. An `optional` without a value is nil, the byte 0xc0, also as an argument.
- * `data` is NULL only for an omitted part of a raftcs_range_t. */
+ * `data` is NULL only for an omitted part of a raftcs_range_t, and for absent capabilities. */
 typedef struct raftcs_packed {
   const void* data;
   size_t len;
@@ -101,7 +101,9 @@ enum raftcs_txn_part {
   RAFTCS_PART_ARGUMENTS = 1,
   RAFTCS_PART_RESULT = 2,
   RAFTCS_PART_TABLE = 3,
-  RAFTCS_PART_MESSAGE = 4
+  RAFTCS_PART_MESSAGE = 4,
+  RAFTCS_PART_TASK = 5,
+  RAFTCS_PART_CAPABILITIES = 6
 };
 
 typedef struct raftcs_txn raftcs_txn_t;
@@ -185,10 +187,23 @@ struct raftcs_txn {
    * equal arguments then share one run. */
   uint64_t ignores_caller;
 
-  /* The rest needs release 0.7. */
+  /* The rest needs release 0.7: see RAFTCS_TXN_HAS_TASKS. */
 
   uint64_t ignores_time; /* see raftcs_ignore_time */
+  /* As `set_timer`, but the timer runs a task. `call` is the array [task, argument...], as a client
+   * would send it to a command. With a NULL `name`, the timer gets an unused one. */
+  raftcs_status_t (*schedule)(raftcs_txn_t* txn, const char* name, size_t name_len,
+                              int32_t clock /* raftcs_timer_clock_t */, int64_t ms,
+                              const void* call, size_t call_len);
+  /* Call this through raftcs_method.h. */
+  raftcs_status_t (*schedule_value)(raftcs_txn_t* txn, struct raftcs_value* task, const char* name,
+                                    int32_t clock, int64_t ms);
+  /* In "session_start", the session's capabilities, as a map of strings. It is empty if the session
+   * has ended by now. `data` is NULL in other methods, and on a node of an earlier release. */
+  raftcs_packed_t capabilities;
 };
+
+#define RAFTCS_TXN_HAS_TASKS(txn) ((txn)->struct_size > offsetof(raftcs_txn_t, capabilities))
 
 /* A query calls this if it has not used `now_ms`. Linearizable calls of it then need no log entry
  * to bring that time up to date. */
@@ -201,7 +216,8 @@ static inline void raftcs_ignore_time(raftcs_txn_t* txn) {
 
 typedef struct raftcs_table_method {
   /* "command NAME(ARGUMENTS) -> TYPE", "query NAME(ARGUMENTS) -> TYPE", "session_start",
-   * "session_end", or "timer", whose one argument is the timer's name. */
+   * "session_end", "task NAME(ARGUMENTS)", "task NAME(ARGUMENTS) every MILLISECONDS", or "timer",
+   * whose one argument is the timer's name. */
   const char* declaration;
   /* A status other than OK fails the call. In an embedded service, a command and a query can run
    * at the same time, on two threads. */

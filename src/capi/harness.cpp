@@ -10,6 +10,7 @@
 #include "capi/guard.hpp"
 #include "capi/plugin_files.hpp"
 #include "client/watch.hpp"
+#include "config/settings.hpp"
 #include "raftcs_harness.h"
 #include "server/table_workers/loaded_code.hpp"
 #include "sys/clock.hpp"
@@ -260,6 +261,17 @@ raftcs_status_t raftcs_harness_use_user(raftcs_harness_t* harness, const char* u
                                         raftcs_error_t** out_error) {
   return with_harness(harness, out_error,
                       [&](auto& service) { return service.use_user(user != nullptr ? user : ""); });
+}
+
+raftcs_status_t raftcs_harness_use_capabilities(raftcs_harness_t* harness, const char* capabilities,
+                                                raftcs_error_t** out_error) {
+  return with_harness(harness, out_error, [&](auto& service) -> raftcs::Status {
+    const std::string text = capabilities != nullptr ? capabilities : "";
+    if (text.empty()) return service.use_capabilities({});
+    RCS_TRY(raftcs::config::Config().set("client.capabilities", text));
+    RCS_ASSIGN(pairs, raftcs::config::parse_pairs(text));
+    return service.use_capabilities(std::move(pairs));
+  });
 }
 
 raftcs_status_t raftcs_harness_end_session(raftcs_harness_t* harness, uint64_t session,

@@ -8,9 +8,11 @@
 #include "tables/rows/deferred_hooks.hpp"
 #include "tables/rows/hook_upkeep.hpp"
 #include "tables/rows/index_build.hpp"
+#include "tables/rows/scheduled_calls.hpp"
 #include "tables/rows/sweep.hpp"
 #include "tables/scheduler/live_queries.hpp"
 #include "tables/schema/schema.hpp"
+#include "tables/types/capabilities.hpp"
 #include "tables/types/user_name.hpp"
 #include "tables/worker/method_run.hpp"
 
@@ -35,6 +37,7 @@ Status Harness::deploy(const raftcs_sm_type_t& type) {
   runtime_.emplace(type.id, *service);
   code_ = nullptr;
   worker_ = {};
+  RCS_TRY(follow_tasks(definition));
   return run_deferred_hooks(definition);
 }
 
@@ -42,7 +45,31 @@ Status Harness::deploy(std::shared_ptr<Code> code) {
   RCS_TRY(add_to_schema(code->definition));
   code_ = std::move(code);
   worker_ = {};
+  RCS_TRY(follow_tasks(code_->definition));
   return run_deferred_hooks(code_->definition);
+}
+
+Status Harness::follow_tasks(const Definition& definition) {
+  definition_ = definition;
+  for (std::optional<std::string> from = ""; from;)
+    RCS_TRY(apply(resume_waiting_timers(tables_->tree(), definition, UINT64_MAX, &from)));
+  return apply(follow_periodic_tasks(tables_->tree(), definition, now_.cluster_ms));
+}
+
+Status Harness::run_timer(const std::string& key) {
+  const store::Tree tree = tables_->tree();
+  if (can_take_timer(tree, definition_, key))
+    return run({.kind = Call::Kind::task, .payload = Bytes::copy(key)}).status();
+  const std::string_view call = tree.get(key).value_or("");
+  add_message({.text = Bytes::adopt("task " + quoted_name(task_name_in(call)) +
+                                    " is due, and waits for other code: " +
+                                    match_call(definition_, call, nullptr).status().text())});
+  Overlay rows;
+  rows.rebase(tree, 0);
+  set_timer_aside(&rows, key);
+  ByteWriter writes;
+  rows.commit(&writes);
+  return apply(writes.take_bytes());
 }
 
 // One that fails is retried by advance(), and does not undo the deployment.
@@ -109,7 +136,16 @@ Status Harness::use_user(std::string user) {
   return Status::ok();
 }
 
+Status Harness::use_capabilities(rsm::Capabilities capabilities) {
+  std::ranges::sort(capabilities);
+  if (started_.contains(session_) && capabilities_[session_] != capabilities)
+    return {RAFTCS_ERR_BAD_STATE, "the session has started with other capabilities; use a new one"};
+  capabilities_[session_] = std::move(capabilities);
+  return Status::ok();
+}
+
 Status Harness::end_session(SessionNum session) {
+  capabilities_.erase(session);
   const auto ended = started_.extract(session);
   return ended ? run_hook(session, ended.mapped(), store::TaskKind::session_end) : Status::ok();
 }
@@ -170,7 +206,7 @@ Status Harness::advance(int64_t ms) {
   for (const int64_t until_ms = now_.cluster_ms + ms;;) {
     const std::vector<std::string> due = due_tasks(tables_->tree(), now_, 1);
     if (!due.empty()) {
-      RCS_TRY(run({.kind = Call::Kind::task, .payload = Bytes::copy(due[0])}).status());
+      RCS_TRY(run_timer(due[0]));
       continue;
     }
     int64_t step_ms = until_ms - now_.cluster_ms;
@@ -244,6 +280,9 @@ Result<CallResult> Harness::run(Call call) {
   Batch batch{0, 0, tables_->head(), tables_->head() + 1, now_};
   const bool is_query = call.kind == Call::Kind::query;
   batch.cluster_level = kHarnessLevel;
+  if (const std::string_view key = call.payload.view();
+      call.kind == Call::Kind::task && kind_of_task(key) == store::TaskKind::session_start)
+    call.user = pack_capabilities(capabilities_[SessionNum(session_of_hook(key))]);
   batch.calls.push_back(std::move(call));
   CallResult result = run_method(batch);
   RCS_TRY(apply(result.writes));

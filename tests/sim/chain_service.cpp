@@ -88,6 +88,7 @@ class ChainMethod {
   void read_timer_name() {
     const std::string name(In(view_of(txn_->arguments[0])).text());
     run_.timers.push_back(name);
+    run_.is_task = txn_->argument_count > 1;
     run_.session = SessionNum(std::stoull(name));
     call_.cost_ms = static_cast<uint32_t>(std::stoul(name.substr(name.find('/') + 1)));
     call_.pushes = call_.cost_ms == 0 ? 1 : 0;
@@ -170,7 +171,14 @@ class ChainMethod {
     for (uint32_t i = 0; i < call_.timers; ++i) {
       const std::string name = to_string(run_.session) + "/" + std::to_string(call_.timer_cost_ms) +
                                "/" + std::to_string(run_.op.what % 3 + i);
-      txn_->set_timer(txn_, name.data(), name.size(), clock, call_.timer_after_ms);
+      std::string task;
+      Out(&task).array(3).text("fire").text(name).boolean(true);
+      run_.is_task = world_.has_task && run_.number % 3 != 0;
+      if (run_.is_task)
+        txn_->schedule(txn_, name.data(), name.size(), clock, call_.timer_after_ms, task.data(),
+                       task.size());
+      else
+        txn_->set_timer(txn_, name.data(), name.size(), clock, call_.timer_after_ms);
       run_.timers.push_back(name);
     }
   }
@@ -219,6 +227,11 @@ struct ChainDeclarations {
       declare_jobs(version.indexes, &tables);
       methods.insert(methods.begin(), {"query view(what: int) -> list[int]", &run_view});
     }
+    if (version.has_task)
+      methods.insert(methods.begin(), {version.has_extra_field
+                                           ? "task fire(name: str, is_task: bool, extra: int = 7)"
+                                           : "task fire(name: str, is_task: bool)",
+                                       &run_method<ChainRun::Kind::timer>});
     tables.push_back(nullptr);
     service.struct_size = sizeof service;
     service.tables = tables.data();
@@ -240,6 +253,7 @@ class ChainWorker final : public tables::Worker {
   BatchResult run(const tables::Batch& batch, const tables::Pinned& applied) override {
     std::vector<DurationNs>& ends_ns = world_.call_ends_ns;
     world_.has_extra_field = code_->version.has_extra_field;
+    world_.has_task = code_->version.has_task;
     world_.indexes = code_->version.indexes;
     size_t counted = world_.runs.size();
     const ChainRun* lost = nullptr;

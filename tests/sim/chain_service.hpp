@@ -69,6 +69,7 @@ struct ChainRun {
   int64_t deadline_ms = 0;            // of those that it set
   uint32_t pushes = 0;
   uint32_t refused_pushes = 0;
+  bool is_task = false;      // it has scheduled tasks instead of plain timers, or is one
   uint32_t quota_bytes = 0;  // 0: none was in force
 };
 
@@ -86,6 +87,7 @@ struct ChainWorld {
   bool writes_extra_field = false;  // if the code has it
   uint32_t hook_cost_ms = 0;
   bool has_extra_field = false;  // the code of the running batch
+  bool has_task = false;         // that code
   ChainIndexes indexes{};        // of that code
   bool has_jobs = false, works_on_jobs = false, has_misread_index = false;
   std::deque<ChainRun> runs{};
@@ -98,6 +100,7 @@ struct ChainVersion {
   bool has_extra_field = false;
   Purge purge = Purge::absent;
   ChainIndexes indexes{};
+  bool has_task = false;
 };
 // Its workers run a batch at once, and leave the virtual time that it took in `world`.
 std::shared_ptr<tables::Code> make_chain_code(ChainWorld& world, ChainVersion version);

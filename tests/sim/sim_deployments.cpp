@@ -86,7 +86,8 @@ void SimTables::roll_out(SimNode& n) {
     releases_.push_back({.has_hooks = cluster_.p_.hooks && random.chance(0.85),
                          .has_extra_field = random.chance(0.5),
                          .purge = random.chance(0.2) ? Purge::reordered : Purge::first,
-                         .indexes = draw_indexes()});
+                         .indexes = draw_indexes(),
+                         .has_task = wanted_ % 2 == 0});
   } else if (random.chance(0.4)) {
     wanted_ = random.between(0, releases_.size() - 1);
   }
@@ -109,7 +110,8 @@ void SimTables::deploy_everywhere() {
   const bool has_indexes = world_.has_jobs && cluster_.p_.quota_bytes == 0;  // that cannot fail
   releases_.push_back({.has_hooks = cluster_.p_.hooks,
                        .has_extra_field = !cluster_.p_.field_drops,
-                       .indexes = {.by_due = has_indexes, .by_rank = has_indexes}});
+                       .indexes = {.by_due = has_indexes, .by_rank = has_indexes},
+                       .has_task = true});
   for (const auto& n : cluster_.nodes_) install(*n, wanted_);
 }
 

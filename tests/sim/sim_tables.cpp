@@ -28,7 +28,8 @@ SimTables::SimTables(Cluster& cluster)
   releases_.push_back({.has_hooks = cluster.p_.hooks,
                        .has_extra_field = !cluster.p_.code_changes || cluster.p_.field_drops,
                        .purge = Purge::first,
-                       .indexes = draw_indexes()});
+                       .indexes = draw_indexes(),
+                       .has_task = cluster.p_.code_changes});
   if (cluster.p_.code_changes && world_.random.chance(0.5))
     packaging_ = static_cast<Packaging>(world_.random.between(1, 3));
   oracle_.is_voter = [this](NodeId id) {

@@ -93,7 +93,10 @@ std::optional<LedgerOp> TableOracle::applied(const rsm::Transaction& op, Term te
     if (op.pushes.size() != run->pushes) fail_("a transaction lacks a push that was accepted");
     service.states[model_.applied()] = run->wrote;
     if (is_command) {
-      for (const std::string& name : run->timers) service.deadlines_ms[name] = run->deadline_ms;
+      for (const std::string& name : run->timers) {
+        service.deadlines_ms[name] = run->deadline_ms;
+        service.is_task[name] = run->is_task;
+      }
     } else {
       check_task(service, *run);
     }
@@ -120,6 +123,8 @@ void TableOracle::note_writes(Service& service, const rsm::Transaction& op) {
     const uint64_t bytes = row ? key.size() + row->size() + store::kRowOverheadBytes : 0;
     if (key >= store::key_in(store::Space::first_table))
       service.row_bytes[std::string(key)] = bytes;
+    if (row && key.starts_with(tables::due_prefix(tables::kWaitsForCode)))
+      hit_("a task waited for code that declares it");
     if (key == store::kHooksKey) service.has_hooks = true;
     if (!key.starts_with(hooks)) return true;
     const SessionNum session = model_.session_seen_as(
@@ -276,6 +281,8 @@ void TableOracle::check_task(Service& service, const ChainRun& run) {
       fail_("a timer fired twice, or was never set");
     else if (run.now_ms < timer.mapped())
       fail_("a timer fired early");
+    else if (run.is_task != service.is_task[timer.key()])
+      fail_("a task reached the method for timers, or a timer reached a task");
   } else if (run.kind == ChainRun::Kind::session_start) {
     if (!service.started.insert(run.session).second || service.end_tried.contains(run.session))
       fail_("a start hook ran twice, or after the end hook");

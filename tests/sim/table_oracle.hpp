@@ -51,6 +51,7 @@ class TableOracle final : public TransactionObserver {
     std::map<Index, ChainState> states{{Index(), {}}};
     int64_t now_ms = 0;
     std::map<std::string, int64_t> deadlines_ms;  // by timer
+    std::map<std::string, bool> is_task;          // by timer
     std::map<std::string, uint64_t> row_bytes;    // of the declared tables, by key
     IndexOracle indexes;
     tables::DeploymentRecord record;

@@ -42,6 +42,7 @@ enum class FaultCode : uint8_t {
   code_revived,     // a restore or an import has adopted superseded code
   files_differ,     // and the service is unprotected
   index_missing,    // this member's code declares it, and the leader's does not
+  task_waiting,     // it is due, and the active code cannot take its call
 };
 constexpr const char* kFaultCodeNames[] = {
     "call_failed",        "process_crashed",  "process_killed",
@@ -53,7 +54,7 @@ constexpr const char* kFaultCodeNames[] = {
     "import_unfinished",  "timers_paused",    "timers_late",
     "index_failed",       "code_superseded",  "code_inactive",
     "late_error",         "code_revived",     "files_differ",
-    "index_missing"};
+    "index_missing",      "task_waiting"};
 
 inline const char* text_of(ReplicaPhase phase) {
   return kReplicaPhaseNames[static_cast<size_t>(phase)];

@@ -104,6 +104,7 @@ const causes = { call_failed: 'a call failed', process_crashed: 'its process kee
   duplicate_plugin: 'two files offer it', code_not_kept: 'its code cannot be copied to the disk',
   late_error: 'its code has failed outside of a call',
   code_revived: 'superseded code was restored', files_differ: 'the members have different files',
+  task_waiting: 'a task waits for code that declares it',
   index_missing: 'its code needs an index that the leader has not built',
   code_superseded: 'its code is superseded', code_inactive: 'its code is not the active one' };
 const failedIndex = v => (v.indexes || [])

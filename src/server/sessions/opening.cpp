@@ -208,6 +208,7 @@ void Opening::started(const rsm::SessionStarted& started, Mono now) {
   }
   Session& s = sessions_.add(started.num, started.id, started.proof, started.timeout_ms);
   s.key_name = key_name_in(started.capabilities);
+  s.capabilities = started.capabilities;
   if (waiting) s.opened_here_in = node_.view.term;
   liveness_.started(s, now);
   if (conn == nullptr) return;

@@ -25,6 +25,7 @@ struct Session {
   HolderId holder;  // the process that owns the session, according to the log
   uint64_t timeout_ms = 0;
   std::string key_name;  // the key that opened the session; empty without authentication
+  rsm::Capabilities capabilities;
   RequestId highest_request;
   RequestId highest_evaluated;  // of its commands that this node has passed to table services
   RequestId last_after_gap;     // the latest of those that may have passed a lower id

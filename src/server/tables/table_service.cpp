@@ -7,6 +7,7 @@
 #include "base/check.hpp"
 #include "tables/admin/service_import.hpp"
 #include "tables/admin/timers.hpp"
+#include "tables/rows/scheduled_calls.hpp"
 
 namespace raftcs::server {
 namespace {
@@ -84,19 +85,21 @@ void TableService::set_tables(tables::Pinned applied) {
   has_timers_ =
       has_rows(store::Space::due) && tables::next_deadline_ms(tree, RAFTCS_TIMER_AFTER).has_value();
   std::string failure = has_rows(store::Space::failures) ? tables::first_failure(tree) : "";
+  std::string waiting = has_rows(store::Space::due) ? tables::describe_waiting_timer(tree) : "";
   const bool has_other_indexes =
       tables::IndexCatalog::bytes_in(*tables_) != member_code_.indexes().stored_bytes();
   const bool has_changed = member_code_.follow_tables();
   const bool was_importing = is_importing();
   import_ = store::ImportState::of(tree);
   const bool were_paused = std::exchange(are_timers_paused_, tables::are_timers_paused(tree));
-  if (!has_changed && failure == task_failure_ && was_importing == is_importing() &&
-      were_paused == are_timers_paused_)
+  if (!has_changed && failure == task_failure_ && waiting == waiting_task_ &&
+      was_importing == is_importing() && were_paused == are_timers_paused_)
     return;
   const std::string_view schema = tree.get(store::kSchemaKey).value_or("");
   if (std::exchange(schema_, schema) != schema || has_other_indexes) outdate_watches();
   if (has_changed) deployment_bytes_ = tables::deployment_bytes(tree);
   task_failure_ = std::move(failure);
+  waiting_task_ = std::move(waiting);
   code_changed();
 }
 
@@ -216,6 +219,10 @@ std::optional<ServiceFault> TableService::find_fault() const {
         "its timers are paused. Overdue ones would run at once, so check 'raftcs timer list " +
             name() + "' first. To let them run: raftcs timer resume " + name() + revived);
   if (member_code_.is_revived()) return of_code(member_code_.why_revived(name()));
+  if (!waiting_task_.empty())
+    return own(FaultCode::task_waiting,
+               waiting_task_ + ". Deploy such code, or cancel its timers; see: raftcs timer list " +
+                   name());
   if (node_.now >= late_warning_at_)
     return own(FaultCode::timers_late,
                "its timers are over 5 s late. Make its timers or commands faster, or cancel "
@@ -310,6 +317,11 @@ void TableService::note_start_failure() {
 
 bool TableService::is_open(SessionNum session) const {
   return sessions_.table.find(session) != nullptr;
+}
+
+rsm::Capabilities TableService::capabilities_of(SessionNum session) const {
+  const Session* found = sessions_.table.find(session);
+  return found != nullptr ? found->capabilities : rsm::Capabilities();
 }
 
 bool TableService::is_bystander(SessionNum session, ServiceNum service) const {

@@ -74,6 +74,7 @@ class TableService final : private tables::SessionView {
  private:
   bool is_open(SessionNum session) const override;
   bool has_unacknowledged_pushes(SessionNum session) const override;
+  rsm::Capabilities capabilities_of(SessionNum session) const override;
   bool is_bystander(SessionNum session, ServiceNum service) const override;
 
   void code_changed();
@@ -99,7 +100,7 @@ class TableService final : private tables::SessionView {
   const store::SessionAliases aliases_;
 
   tables::Pinned tables_;
-  std::string schema_, task_failure_;  // as in `tables_`
+  std::string schema_, task_failure_, waiting_task_;  // as in `tables_`
   uint64_t data_bytes_ = 0, deployment_bytes_ = 0;
   bool has_timers_ = false, are_timers_paused_ = false;
   store::ImportState import_;

@@ -58,11 +58,14 @@ SessionKeys unended_sessions(const store::Tree& tree, const SessionKeys& open) {
   return all;
 }
 
-void append_exported_timer(const store::Row& row, std::string* stream) {
+void append_exported_timer(const store::Tree& tree, const store::Row& row, std::string* stream) {
   const Timer timer = timer_of(row);
-  append_export_record(stream, ExportRecord::timer, [&](Out& out) {
-    out.text(timer.name).integer(timer.clock).integer(timer.deadline_ms);
-  });
+  const std::string_view call = tree.get(due_key_of(row)).value_or("");
+  append_export_record(stream, call.empty() ? ExportRecord::timer : ExportRecord::task,
+                       [&](Out& out) {
+                         out.text(timer.name).integer(timer.clock).integer(timer.deadline_ms);
+                         if (!call.empty()) out.bytes(call);
+                       });
 }
 
 void append_exported_key(const store::ImportedKey& key, int64_t now_ms, std::string* stream) {
@@ -165,7 +168,7 @@ Result<ExportPage> ServiceExport::read(const store::Tree& tree, uint64_t offset,
     if (page.next_key) return;
     tree.for_each_from(std::max(prefix, key), [&](const store::Row& row) {
       if (!row.key.starts_with(prefix)) return false;
-      if (visited_bytes >= kExportPageBytes)
+      if (std::max<uint64_t>(visited_bytes, page.bytes.size()) >= kExportPageBytes)
         page.next_key = row.key;
       else
         append(row);
@@ -174,7 +177,7 @@ Result<ExportPage> ServiceExport::read(const store::Tree& tree, uint64_t offset,
     });
   };
   add_range(task_prefix(store::TaskKind::timer),
-            [&](const store::Row& row) { append_exported_timer(row, &page.bytes); });
+            [&](const store::Row& row) { append_exported_timer(tree, row, &page.bytes); });
   add_range(store::key_in(store::Space::imported_keys), [&](const store::Row& row) {
     append_exported_key(store::ImportedKey::of(row), now_ms_, &page.bytes);
   });

@@ -24,7 +24,8 @@ enum class ExportRecord : uint8_t {  // stored: do not renumber
   methods = 7,
   idempotency_key = 8,
   argument_order = 9,
-  hashed_key = 10
+  hashed_key = 10,
+  task = 11
 };
 constexpr size_t kExportRecordHeadBytes = 4;
 

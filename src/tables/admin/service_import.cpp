@@ -10,8 +10,8 @@
 #include "tables/deploy/deployment_record.hpp"
 #include "tables/deploy/review.hpp"
 #include "tables/rows/row_access.hpp"
+#include "tables/rows/scheduled_calls.hpp"
 #include "tables/rows/sweep.hpp"
-#include "tables/rows/tasks.hpp"
 #include "tables/schema/schema.hpp"
 #include "tables/schema/stored_rows.hpp"
 #include "tables/types/keys.hpp"
@@ -121,7 +121,8 @@ class LoadStep {
       case ExportRecord::session:
         return put_session(in);
       case ExportRecord::timer:
-        return put_timer(in);
+      case ExportRecord::task:
+        return put_timer(in, kind == ExportRecord::task);
       case ExportRecord::row:
         return put_row(in);
       case ExportRecord::end:
@@ -204,11 +205,19 @@ class LoadStep {
     return Status::ok();
   }
 
-  Status put_timer(In* in) {
-    const Task timer{.name = std::string(in->text())};
+  Status put_timer(In* in, bool has_call) {
+    if (has_call && conditions_.cluster_level < kLevelTasks)
+      return {RAFTCS_ERR_BAD_STATE,
+              "the export's tasks need feature level 9. Run 'raftcs level raise', and repeat the "
+              "import"};
+    Task timer{.name = std::string(in->text())};
     const auto clock = static_cast<int32_t>((*in)->read_uint("", RAFTCS_TIMER_AT));
     if (timer.name.size() > kExportedNameBytesMax || !is_utf8(timer.name)) return invalid_export();
-    schedule(&rows_, timer, clock, (*in)->read_int("", 0, kAbandonedDeadlineMs - 1));
+    const int64_t deadline_ms = (*in)->read_int("", 0, kAbandonedDeadlineMs - 1);
+    if (has_call) timer.call = in->text();
+    if (has_call && (task_name_in(timer.call).empty() || !is_utf8(task_name_in(timer.call))))
+      return invalid_export();
+    schedule(&rows_, timer, clock, deadline_ms);
     return Status::ok();
   }
 

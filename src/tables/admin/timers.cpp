@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "tables/rows/tasks.hpp"
+#include "tables/rows/scheduled_calls.hpp"
 
 namespace raftcs::tables {
 namespace {
@@ -69,7 +69,9 @@ Status list_timers(const store::Tree& tree, Clocks now, In* arguments, Out* out)
     ++count;
     const auto failure =
         tree.get(store::key_in(store::Space::failures, row.key.substr(store::kSpaceBytes)));
-    item.map(5).text("name").text(timer.name);
+    item.map(7).text("name").text(timer.name);
+    item.text("task").text(task_name_in(tree.get(due_key_of(row)).value_or("")));
+    item.text("waiting").boolean(timer.waits_for_code);
     item.text("clock").text(timer.clock == RAFTCS_TIMER_AT ? "wall" : "cluster");
     item.text("due_in_ms").integer(timer.deadline_ms - now.of(timer.clock));
     item.text("failures").natural(scheduled_task_of(row).attempts);
@@ -100,8 +102,13 @@ CallResult run_timer_command(const store::Tree& applied, std::string_view tool_c
   Overlay rows;
   rows.rebase(applied, 0);
   rows.begin(1);
+  const Task timer{.name = std::string(verb == "cancel_timer" ? in.text() : "")};
+  if (is_periodic_timer(applied, store::key_in(store::Space::tasks, timer.id())))
+    return tool_refusal({RAFTCS_ERR_BAD_STATE,
+                         "that timer belongs to a periodic task. Pause the timers, or deploy code "
+                         "without the task"});
   if (verb == "cancel_timer")
-    unschedule(&rows, {.name = std::string(in.text())});
+    unschedule(&rows, timer);
   else if (const bool pauses = verb == "pause_timers"; pauses != are_timers_paused(applied))
     rows.set(kTimersPausedKey, pauses ? Overlay::Value("") : std::nullopt);
   if (!in->at_end()) return tool_refusal(malformed_tool_call());

@@ -31,6 +31,8 @@ Result<Value*> MethodValues::find(int32_t part, const char* name) {
   if (part == RAFTCS_PART_RESULT) return result();
   if (part == RAFTCS_PART_TABLE) return table_or_index(name != nullptr ? name : "");
   if (part == RAFTCS_PART_MESSAGE) return message(name != nullptr ? name : "");
+  if (part == RAFTCS_PART_TASK) return task(name != nullptr ? name : "");
+  if (part == RAFTCS_PART_CAPABILITIES) return capabilities();
   return {RAFTCS_ERR_UNSUPPORTED, "it asks for a handle that this release does not have"};
 }
 
@@ -74,7 +76,31 @@ Result<Value*> MethodValues::table_or_index(const char* name) {
                                            (all.empty() ? "none" : names)};
 }
 
-// A message counts as a copy, so that raftcs_release frees it.
+Result<Value*> MethodValues::capabilities() {
+  // Never destroyed, because a method may still run during exit.
+  static const Type* const kMap =
+      new Type(parse_message("m(all: map[str, str])")->arguments[0].type);
+  if (capabilities_ != nullptr) return capabilities_;
+  const raftcs_packed_t all = txn_.capabilities;
+  if (all.data == nullptr)
+    return {RAFTCS_ERR_BAD_STATE,
+            "only the method session_start has capabilities, on a node of release 0.7 or later"};
+  capabilities_ = pool_.make_root(kMap, std::make_unique<Root>("capabilities"));
+  RCS_TRY(replace(capabilities_, {static_cast<const char*>(all.data), all.len}));
+  return capabilities_;
+}
+
+// The call of a task has the form of a push.
+Result<Value*> MethodValues::task(const char* name) {
+  const Method* method = definition_.find(Method::Kind::task, name);
+  if (method == nullptr)
+    return {RAFTCS_ERR_INVALID_ARGUMENT, "the code declares no task " + quoted_name(name)};
+  const std::string key = "task " + method->name;
+  if (!messages_.contains(key))
+    messages_.emplace(key, Message{.name = name, .values = record_of(method->arguments)});
+  return new_message(messages_.at(key));
+}
+
 Result<Value*> MethodValues::message(const char* declaration) {
   auto known = messages_.find(declaration);
   if (known == messages_.end()) {
@@ -82,7 +108,11 @@ Result<Value*> MethodValues::message(const char* declaration) {
     Message made{.name = parsed.name, .values = record_of(std::move(parsed.arguments))};
     known = messages_.emplace(declaration, std::move(made)).first;
   }
-  const Message& kind = known->second;
+  return new_message(known->second);
+}
+
+// A message counts as a copy, so that raftcs_release frees it.
+Result<Value*> MethodValues::new_message(const Message& kind) {
   Value* value = pool_.make_root(&kind.values, std::make_unique<Root>(kind.name.c_str()));
   pool_.copies.insert(value);
   RCS_TRY(initialize(value));
@@ -110,7 +140,8 @@ Status MethodValues::encode_push(raftcs_value_t* message, std::string* packed) {
     return Status::ok();
   }
   return {RAFTCS_ERR_INVALID_ARGUMENT,
-          label_of(*value) + " cannot be pushed; make a message with raftcs_message"};
+          label_of(*value) +
+              " cannot be pushed; make a message with raftcs_message, or a task with raftcs_task"};
 }
 
 raftcs_status_t MethodValues::push(uint64_t session, raftcs_value_t* message) {
@@ -118,6 +149,15 @@ raftcs_status_t MethodValues::push(uint64_t session, raftcs_value_t* message) {
   if (pool_.status().is_ok()) pool_.fail(encode_push(message, &packed));
   if (!pool_.status().is_ok()) return pool_.status().code();
   return txn_.push(&txn_, session, packed.data(), packed.size());
+}
+
+raftcs_status_t MethodValues::schedule(raftcs_value_t* task, const char* name, int32_t clock,
+                                       int64_t ms) {
+  std::string call;
+  if (pool_.status().is_ok()) pool_.fail(encode_push(task, &call));
+  if (!pool_.status().is_ok()) return pool_.status().code();
+  return txn_.schedule(&txn_, name, name != nullptr ? strlen(name) : 0, clock, ms, call.data(),
+                       call.size());
 }
 
 Status MethodValues::store(bool has_replied) {

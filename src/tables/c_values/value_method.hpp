@@ -20,6 +20,7 @@ class MethodValues {
 
   Value* handle(int32_t part, const char* name);  // after an error, the unusable one
   raftcs_status_t push(uint64_t session, raftcs_value_t* message);
+  raftcs_status_t schedule(raftcs_value_t* task, const char* name, int32_t clock, int64_t ms);
   // Stores the changed rows and the result. An error fails the transaction.
   void finish(bool has_replied);
 
@@ -40,6 +41,9 @@ class MethodValues {
   TableValues& table_at(uint32_t number);
   Result<Value*> table_or_index(const char* name);
   Result<Value*> message(const char* declaration);
+  Result<Value*> task(const char* name);
+  Result<Value*> new_message(const Message& kind);
+  Result<Value*> capabilities();
   Status encode_push(raftcs_value_t* message, std::string* packed);
   Status store(bool has_replied);
 
@@ -52,6 +56,7 @@ class MethodValues {
   Pool* const outer_pool_ = std::exchange(Pool::of_running_method, &pool_);  // a harness can nest
   Value* arguments_ = nullptr;
   Value* result_ = nullptr;
+  Value* capabilities_ = nullptr;
   std::map<uint32_t, TableValues> tables_;
   std::map<uint32_t, IndexValues> indexes_;
 };

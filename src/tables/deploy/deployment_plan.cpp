@@ -286,7 +286,7 @@ class DeploymentPlanner {
     // A new leader of an unprotected service records its old code, and must continue the build.
     const bool is_stand_in = view_.file != nullptr && view_.file != &code;
     if (const auto schema =
-            deployment_writes(applied_, code.definition, small, rsm::kLevelDeployments,
+            deployment_writes(applied_, code.definition, small, rsm::kLevelMax,
                               is_stand_in ? Occasion::running : Occasion::activation))
       writes_.raw(schema->data(), schema->size());
     const Review review = review_code(applied_, code);

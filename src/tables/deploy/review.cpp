@@ -17,8 +17,8 @@ namespace {
 // An entry can exceed the limit of a transaction by 1 MiB and still fit into a frame.
 constexpr size_t kInterfaceBytesMax = 512 << 10;
 constexpr std::string_view kOfArgument = ", argument ";
-constexpr std::array kMethodLabels{"command", "query", "the timer hook", "the session start hook",
-                                   "the session end hook"};
+constexpr std::array kMethodLabels{
+    "command", "query", "the timer hook", "the session start hook", "the session end hook", "task"};
 
 struct CodeInterface {
   std::map<std::string, std::string> signatures;  // of tables, their fields, and methods
@@ -80,12 +80,14 @@ struct CodeInterface {
 
   void add(const Method& method) {
     std::string label = kMethodLabels.at(static_cast<size_t>(method.kind));
-    if (method.kind != Method::Kind::command && method.kind != Method::Kind::query) {
+    if (method.name.empty()) {
       signatures.try_emplace(label);
       return;
     }
     label += " " + method.name;
     signatures[label] = "(" + text_of(method.arguments) + ") -> " + text_of(method.result);
+    if (method.period_ms != 0)
+      signatures[label] += " every " + std::to_string(method.period_ms) + " ms";
     positions.try_emplace(label);
     arguments[label] = method.arguments;
     for (const Field& argument : method.arguments) {
@@ -139,6 +141,7 @@ std::string loss_by_removing(const std::string& label) {
     return "for the sessions that are open now, it is deferred until it returns. Others that end "
            "meanwhile never get it";
   if (is(Method::Kind::timer)) return "timers that are set keep failing until it returns";
+  if (label.starts_with("task ")) return "calls of it that are scheduled wait until it returns";
   return {};
 }
 

@@ -58,8 +58,9 @@ int64_t deadline_in(std::string_view due_key) {
 
 Timer timer_of(const store::Row& row) {
   return {.name = scheduled_task_of(row).name,
-          .clock = static_cast<uint8_t>(row.value[0]),
-          .deadline_ms = static_cast<int64_t>(store::number_in(row.value.substr(1, 8)))};
+          .clock = row.value[0] % kWaitsForCode,
+          .deadline_ms = static_cast<int64_t>(store::number_in(row.value.substr(1, 8))),
+          .waits_for_code = row.value[0] >= kWaitsForCode};
 }
 
 std::string Task::id() const {
@@ -97,6 +98,11 @@ store::TaskKind kind_of_task(std::string_view key) {
                                                        : key[store::kSpaceBytes + kPlaceBytes]);
 }
 
+uint64_t session_of_hook(std::string_view key) {
+  if (key.starts_with(store::key_in(Space::hooks))) return hook_of({key, {}}).session;
+  return task_of(key.substr(store::kSpaceBytes + kPlaceBytes)).session;
+}
+
 bool is_abandoned(std::string_view place) {
   return !place.empty() && store::number_in(place.substr(1, 8)) == kAbandonedDeadlineMs;
 }
@@ -118,7 +124,7 @@ void schedule(Overlay* tables, const Task& task, int32_t clock, int64_t deadline
   unschedule(tables, task);
   std::string place(1, static_cast<char>(clock));
   store::append_number(&place, static_cast<uint64_t>(std::max<int64_t>(deadline_ms, 0)));
-  tables->set(store::key_in(Space::due, place + task.id()), "");
+  tables->set(store::key_in(Space::due, place + task.id()), task.call);
   if (task.attempts != 0) store::append_number(&place, task.attempts);
   tables->set(store::key_in(Space::tasks, task.id()), place);
   add_to_count(tables, Space::tasks, 1);
@@ -148,15 +154,18 @@ std::optional<Task> take_task(Overlay* tables, std::string_view key) {
     return task;
   }
   Task task = task_of(key.substr(store::kSpaceBytes + kPlaceBytes));
+  task.call = *value;
   const Overlay::Value place = tables->get(store::key_in(Space::tasks, task.id()));
   if (place) task.attempts = store::number_in(place->substr(kPlaceBytes));
   unschedule(tables, task);
   return task;
 }
 
-void schedule_retry(Overlay* tables, Task task, const std::string& reason, int64_t cluster_ms) {
+void schedule_retry(Overlay* tables, Task task, const std::string& reason, int64_t cluster_ms,
+                    int64_t latest_ms) {
   const int64_t wait_ms = kRetryFirstMs << std::min<uint64_t>(task.attempts++, 10);
-  schedule(tables, task, RAFTCS_TIMER_AFTER, cluster_ms + std::min(wait_ms, kRetryMaxMs));
+  schedule(tables, task, RAFTCS_TIMER_AFTER,
+           std::min(cluster_ms + std::min(wait_ms, kRetryMaxMs), latest_ms));
   tables->set(store::key_in(Space::failures, task.id()), reason);
 }
 

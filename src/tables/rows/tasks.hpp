@@ -20,6 +20,7 @@ struct Task {
   std::string name{};    // of a timer, or of the key that opened the session
   uint64_t session = 0;  // of a hook
   uint64_t attempts = 0;
+  std::string call{};  // of a timer that runs a method; see scheduled_calls.hpp
 
   std::string id() const;
   std::string label() const;  // for messages
@@ -29,7 +30,12 @@ struct Timer {
   std::string name{};
   int32_t clock = 0;
   int64_t deadline_ms = 0;
+  bool waits_for_code = false;
 };
+
+// Added to the clock of a timer whose call the code cannot take, so that it is never due.
+constexpr int32_t kWaitsForCode = 2;
+constexpr std::string_view kPeriodicPrefix = "$every:";  // a periodic task's name follows
 
 // In order, until `visit` returns false.
 template <class Visit>
@@ -46,6 +52,7 @@ Task hook_of(const store::Row& row);                 // of the space `hooks`
 Task scheduled_task_of(const store::Row& row);       // of the space `tasks`
 std::string due_key_of(const store::Row& row);       // of the space `tasks`
 store::TaskKind kind_of_task(std::string_view key);  // in `hooks` or `due`
+uint64_t session_of_hook(std::string_view key);      // in `hooks` or `due`
 
 // The deadline of a start hook that will not be retried. It is later than that of any timer.
 constexpr int64_t kAbandonedDeadlineMs = 9'100'000'000'000;
@@ -60,7 +67,8 @@ void schedule(Overlay* tables, const Task& task, int32_t clock, int64_t deadline
 bool unschedule(Overlay* tables, const Task& task);  // false: it was not scheduled
 // Deletes the task with this key in `hooks` or `due`. Nothing: an earlier transaction did.
 std::optional<Task> take_task(Overlay* tables, std::string_view key);
-void schedule_retry(Overlay* tables, Task task, const std::string& reason, int64_t cluster_ms);
+void schedule_retry(Overlay* tables, Task task, const std::string& reason, int64_t cluster_ms,
+                    int64_t latest_ms = INT64_MAX);
 
 // For the node.
 // Tells whether a version of the tables has any task to run, without searching them again.

@@ -17,8 +17,10 @@
 #include "tables/rows/deferred_hooks.hpp"
 #include "tables/rows/growth_meter.hpp"
 #include "tables/rows/index_build.hpp"
+#include "tables/rows/scheduled_calls.hpp"
 #include "tables/rows/sweep.hpp"
 #include "tables/types/batch.hpp"
+#include "tables/types/capabilities.hpp"
 
 namespace raftcs::tables {
 namespace {
@@ -102,6 +104,10 @@ void Evaluator::check_invariants() const {
 
 void Evaluator::set_code(const std::shared_ptr<Code>& code, std::string why_none) {
   if (code != code_ && phase_ == Phase::open) phase_ = Phase::draining;
+  if (code != code_) {
+    unfit_timers_.clear();
+    resumes_from_ = code != nullptr ? std::optional(std::string()) : std::nullopt;
+  }
   code_ = code;
   why_no_code_ = std::move(why_none);
 }
@@ -357,16 +363,8 @@ void Evaluator::reopen(const Conditions& conditions) {
       return conditions.now > each.second && !sessions_.has_unacknowledged_pushes(each.first);
     });
   Bytes writes = conditions.deployment_record;
-  if (writes.empty() && code_ != nullptr) {
-    const Result<Bytes> schema =
-        deployment_writes(tables_->tree(), code_->definition, limits_, conditions.cluster_level);
-    RCS_CHECK(schema.is_ok());  // the node chooses only code that fits
-    if (schema) writes = *schema;
-  }
-  if (writes.empty() && code_ != nullptr && code_->definition.find(Method::Kind::session_start))
-    writes = resume_start_hooks(
-        tables_->tree(), std::min<uint64_t>(limits_.transaction_bytes / 2, kBatchBytesMax),
-        [this](SessionNum session) { return sessions_.is_open(aliases_.in_cluster(session)); });
+  if (writes.empty() && code_ != nullptr) writes = writes_for_code(conditions);
+  if (resumes_from_ && !has_waiting_timers(tables_->tree())) resumes_from_.reset();
   tasks_.find_resumed_starts();
   if (writes.empty() && needs_upkeep(conditions)) writes = upkeep_writes(conditions.clocks);
   const bool has_stepped = pacer_.drained(conditions.now);
@@ -378,16 +376,36 @@ void Evaluator::reopen(const Conditions& conditions) {
   }
 }
 
+Bytes Evaluator::writes_for_code(const Conditions& conditions) const {
+  const store::Tree tree = tables_->tree();
+  const Definition& code = code_->definition;
+  const Result<Bytes> schema = deployment_writes(tree, code, limits_, conditions.cluster_level);
+  RCS_CHECK(schema.is_ok());  // the node chooses only code that fits
+  if (schema && !schema->empty()) return *schema;
+  Bytes writes = follow_periodic_tasks(tree, code, conditions.clocks.cluster_ms);
+  if (!writes.empty() || code.find(Method::Kind::session_start) == nullptr) return writes;
+  return resume_start_hooks(tree, upkeep_bytes_max(), [this](SessionNum session) {
+    return sessions_.is_open(aliases_.in_cluster(session));
+  });
+}
+
+uint64_t Evaluator::upkeep_bytes_max() const {
+  return std::min<uint64_t>(limits_.transaction_bytes / 2, kBatchBytesMax);
+}
+
 Mono Evaluator::background_step_at(const Conditions& conditions) const {
-  const bool has_work = needs_sweep_ || indexes_.next_to_build() != nullptr;
+  const bool has_work = needs_sweep_ || resumes_from_ || indexes_.next_to_build() != nullptr;
   return has_work && conditions.has_disk_space ? pacer_.next_step_at() : Mono::never();
 }
 
-// Builds go first, because deployments and calls wait for them. But a sweep may make room.
+// Builds precede sweeps, because deployments and calls wait for them. But a sweep may make room.
 void Evaluator::start_background_step(const Conditions& conditions) {
   const store::Tree tree = tables_->tree();
-  CallResult step = index_build_step(tree, limits_);
-  if (step.writes.empty() || !quota_.admits(step))
+  CallResult step;
+  if (resumes_from_)
+    step.writes =
+        resume_waiting_timers(tree, code_->definition, upkeep_bytes_max(), &resumes_from_);
+  else if (step = index_build_step(tree, limits_); step.writes.empty() || !quota_.admits(step))
     step = {.writes = needs_sweep_ ? sweep_step(tree, limits_) : fail_build_at_quota(tree)};
   const StoredIndex* building = indexes_.next_to_build();
   const bool is_urgent = building != nullptr && build_progress_of(tree, *building).is_behind;
@@ -398,7 +416,8 @@ void Evaluator::start_background_step(const Conditions& conditions) {
 
 bool Evaluator::needs_upkeep(const Conditions& conditions) const {
   return conditions.has_disk_space &&
-         (!failed_starts_.empty() || is_hook_search_due() || can_finish_import() ||
+         (!failed_starts_.empty() || !unfit_timers_.empty() || is_hook_search_due() ||
+          can_finish_import() ||
           have_imported_keys_expired(*tables_, conditions.clocks.cluster_ms));
 }
 
@@ -410,7 +429,7 @@ bool Evaluator::can_finish_import() const {
 
 Bytes Evaluator::upkeep_writes(Clocks now) {
   const store::Tree applied = tables_->tree();
-  const uint64_t bytes_max = std::min<uint64_t>(limits_.transaction_bytes / 2, kBatchBytesMax);
+  const uint64_t bytes_max = upkeep_bytes_max();
   Overlay rows;
   rows.rebase(applied, 0);
   if (can_finish_import()) {
@@ -420,6 +439,9 @@ Bytes Evaluator::upkeep_writes(Clocks now) {
   }
   for (const SessionNum session : std::exchange(failed_starts_, {}))
     if (rows.written_bytes() < bytes_max) abandon_start_hook(&rows, session);
+  for (const std::string& key : std::exchange(unfit_timers_, {}))
+    if (rows.written_bytes() < bytes_max && !can_take_timer(applied, code_->definition, key))
+      set_timer_aside(&rows, key);
   if (is_hook_search_due()) {
     HookSearch found;
     if (quota_.is_beyond_headroom())
@@ -585,6 +607,29 @@ void Evaluator::start_lookup() {
   stage_ = BatchStage::looking_up;
 }
 
+// A call that must not run passes through the worker as a duplicate, so that it takes its number.
+Call Evaluator::call_of(const Item& item) {
+  const Bytes& payload = item.request.command.payload;
+  Call call{.kind = item.runs() && !item.is_shed ? Call::Kind::command : Call::Kind::duplicate,
+            .session = aliases_.in_service(item.session()),
+            .caller = item.request.caller,
+            .payload = item.is_shed ? Bytes() : payload,
+            .failure = item.failure,
+            .fingerprint = fingerprint_of(item.request.command),
+            .user = item.request.user};
+  if (!item.is_task()) return call;
+  call.kind = Call::Kind::task;
+  if (item.is_start_hook()) {
+    const SessionNum session = aliases_.in_cluster(SessionNum(session_of_hook(payload.view())));
+    call.user = pack_capabilities(sessions_.capabilities_of(session));
+  } else if (item.flow == kTimerFlow &&
+             !can_take_timer(tables_->tree(), code_->definition, payload.view())) {
+    call.kind = Call::Kind::duplicate;
+    unfit_timers_.insert(payload.str());
+  }
+  return call;
+}
+
 // Conditions may have changed during a lookup. The calls then wait again.
 void Evaluator::start_batch(const Conditions& conditions) {
   const auto has_ended = [this](const Item& item) {
@@ -612,17 +657,7 @@ void Evaluator::start_batch(const Conditions& conditions) {
   for (const auto& [session, until] : full_sessions_)
     batch.full_sessions.push_back(aliases_.in_service(session));
   batch.calls.reserve(batch_.size());
-  for (const Item& item : batch_) {
-    const Call::Kind kind =
-        item.runs() && !item.is_shed ? Call::Kind::command : Call::Kind::duplicate;
-    batch.calls.push_back({.kind = item.is_task() ? Call::Kind::task : kind,
-                           .session = aliases_.in_service(item.session()),
-                           .caller = item.request.caller,
-                           .payload = item.is_shed ? Bytes() : item.request.command.payload,
-                           .failure = item.failure,
-                           .fingerprint = fingerprint_of(item.request.command),
-                           .user = item.request.user});
-  }
+  for (const Item& item : batch_) batch.calls.push_back(call_of(item));
   effects_.batch = {
       .worker = kCommandWorker, .code = code_, .tables = tables_, .batch = std::move(batch)};
   stage_ = BatchStage::running;

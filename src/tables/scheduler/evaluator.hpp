@@ -48,6 +48,7 @@ class SessionView {
   virtual ~SessionView() = default;
   virtual bool is_open(SessionNum session) const = 0;
   virtual bool has_unacknowledged_pushes(SessionNum session) const = 0;
+  virtual rsm::Capabilities capabilities_of(SessionNum /*session*/) const { return {}; }
   // It has never called the service, and its key may not use it.
   virtual bool is_bystander(SessionNum /*session*/, ServiceNum /*service*/) const { return false; }
 };
@@ -149,6 +150,9 @@ class Evaluator {
   void note_answer(const Item& item, const rsm::TransactionEnded& ended);
 
   void reopen(const Conditions& conditions);
+  Bytes writes_for_code(const Conditions& conditions) const;
+  uint64_t upkeep_bytes_max() const;
+  Call call_of(const Item& item);
   bool needs_upkeep(const Conditions& conditions) const;
   bool can_finish_import() const;
   Bytes upkeep_writes(Clocks now);
@@ -211,8 +215,10 @@ class Evaluator {
   std::map<SessionNum, Mono> full_sessions_;  // pushes to them are refused until then
   std::optional<PushRetry> push_retry_;
   std::set<SessionNum> failed_starts_;  // their commands wait until their hooks are abandoned
-  OwedHooks owed_hooks_;                // at the last search
-  uint64_t events_since_search_ = 0;    // ends of sessions and runs of tasks that may change that
+  std::set<std::string> unfit_timers_;  // the code cannot take their calls, so they are set aside
+  std::optional<std::string> resumes_from_;  // the next waiting timer to try with this code
+  OwedHooks owed_hooks_;                     // at the last search
+  uint64_t events_since_search_ = 0;  // ends of sessions and runs of tasks that may change that
   Mono next_ = Mono::never();
   Effects effects_;
 };

@@ -2,7 +2,9 @@
 #include "tables/types/definition.hpp"
 
 #include <algorithm>
+#include <cfloat>
 #include <charconv>
+#include <cmath>
 #include <set>
 
 #include "tables/types/index_fields.hpp"
@@ -12,6 +14,8 @@ namespace {
 
 constexpr int kTypeDepthMax = 12;  // below the nesting that the MessagePack reader skips
 constexpr size_t kTablesMax = 1000;
+constexpr size_t kTaskNameBytesMax = 200, kTaskSignatureBytesMax = 16 << 10;
+constexpr int64_t kPeriodMaxMs = int64_t{3660} * 86'400'000;
 constexpr std::string_view kNameCharacters =
     "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_0123456789";
 
@@ -210,14 +214,34 @@ class LineParser {
     if (kind == "timer") return {Method::Kind::timer};
     if (kind == "session_start") return {Method::Kind::session_start};
     if (kind == "session_end") return {Method::Kind::session_end};
+    if (kind == "task") return task();
     if (kind != "command" && kind != "subscription" && kind != "query")
-      fail("a method is a command, subscription, query, timer, session_start or session_end");
+      fail("a method is a command, subscription, query, task, timer, session_start or session_end");
     Method made{kind == "query" ? Method::Kind::query : Method::Kind::command, word()};
     made.is_subscription = kind == "subscription";
     expect("(");
     made.arguments = fields(")", 1);
     if (take("->")) made.result = type(1);
     made.doc = doc();
+    return made;
+  }
+
+  Method task() {
+    Method made{Method::Kind::task, word()};
+    expect("(");
+    made.arguments = fields(")", 1);
+    if (take("->") && type(1).kind != Type::Kind::nil) fail("a task has no result");
+    if (take("every ")) {
+      made.period_ms = integer("the period in milliseconds");
+      if (made.period_ms < 1 || made.period_ms > kPeriodMaxMs)
+        fail("the period of a task is from 1 ms to 10 years");
+      for (const Field& argument : made.arguments)
+        if (!argument.fallback) fail("each argument of a periodic task needs a default");
+    }
+    made.doc = doc();
+    made.task_signature = "command _(" + text_of(made.arguments, Detail::stored) + ")";
+    if (made.name.size() > kTaskNameBytesMax || made.task_signature.size() > kTaskSignatureBytesMax)
+      fail("a task's name has at most 200 bytes, and its arguments with their defaults 16 KiB");
     return made;
   }
 
@@ -315,7 +339,7 @@ class LineParser {
   }
 
   std::string fallback(const Type& of, Source source) {
-    std::string given = literal(), canonical;
+    std::string given = literal(of), canonical;
     if (detail_ == Detail::stored || !error_.empty()) return given;
     if (const Status status = canonicalize(of, given, &canonical, {source}); !status.is_ok())
       fail("the default is wrong: " + status.text());
@@ -338,7 +362,19 @@ class LineParser {
     return bytes;
   }
 
-  std::string literal() {
+  // Nothing: the next number is an integer.
+  std::optional<double> real() {
+    const size_t mark = skip_spaces().find_first_not_of("-0123456789");
+    if (mark == 0 || mark == std::string_view::npos || rest_.find_first_of(".eE") != mark)
+      return std::nullopt;
+    double number = 0;
+    const auto [end, error] = std::from_chars(rest_.data(), rest_.data() + rest_.size(), number);
+    if (error != std::errc()) return fail("this number does not fit into a float"), std::nullopt;
+    rest_.remove_prefix(static_cast<size_t>(end - rest_.data()));
+    return number;
+  }
+
+  std::string literal(const Type& of) {
     std::string value;
     Out out(&value);
     if (take("#")) {
@@ -355,6 +391,10 @@ class LineParser {
       out.array(0);
     } else if (take("{}")) {
       out.map(0);
+    } else if (const std::optional<double> number = real()) {
+      const Type& inner = of.kind == Type::Kind::optional ? of.parts.at(0) : of;
+      const bool is_rounded = inner.format == Type::Format::float32 && std::abs(*number) <= FLT_MAX;
+      out.real(is_rounded ? static_cast<double>(static_cast<float>(*number)) : *number);
     } else {
       out.integer(integer("a default value"));
     }

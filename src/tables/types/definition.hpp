@@ -38,13 +38,15 @@ struct TableIndex {
 };
 
 struct Method {
-  enum class Kind : uint8_t { command, query, timer, session_start, session_end };
+  enum class Kind : uint8_t { command, query, timer, session_start, session_end, task };
   Kind kind = Kind::command;
   std::string name{};
   std::vector<Field> arguments{};
   Type result{};
   std::string doc{};
   bool is_subscription = false;  // a command that the role `read` may send
+  int64_t period_ms = 0;         // of a periodic task
+  std::string task_signature{};  // stored with each of its calls, so that other code can adapt them
 };
 
 struct Definition {

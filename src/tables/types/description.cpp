@@ -89,7 +89,7 @@ std::string describe(const Definition& definition, std::string_view type_id,
                      uint32_t cluster_level) {
   std::vector<const Method*> methods;
   for (const Method& method : definition.methods)
-    if (!method.name.empty()) methods.push_back(&method);
+    if (!method.name.empty() && method.kind != Method::Kind::task) methods.push_back(&method);
   std::sort(methods.begin(), methods.end(), [](auto* a, auto* b) { return a->name < b->name; });
   std::string reply;
   Out out(&reply);

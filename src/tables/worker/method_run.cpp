@@ -6,7 +6,7 @@
 
 #include "base/statuses.hpp"
 #include "tables/c_values/value_method.hpp"
-#include "tables/rows/tasks.hpp"
+#include "tables/rows/scheduled_calls.hpp"
 
 namespace raftcs::tables {
 namespace {
@@ -78,6 +78,8 @@ CallResult MethodRun::run(raftcs_txn_t txn, raftcs_status_t (*function)(raftcs_t
   txn.note = &forward<&MethodRun::note>;
   txn.value = &value;
   txn.push_value = &push_value;
+  txn.schedule = &forward<&MethodRun::schedule_task>;
+  txn.schedule_value = &schedule_value;
   CallResult result = call(&txn, function);
   result.awaits_index = awaits_index_;
   result.depends_on_caller = txn.ignores_caller == 0;
@@ -175,15 +177,54 @@ raftcs_status_t MethodRun::push_value(raftcs_txn_t* txn, uint64_t session,
   }
 }
 
+raftcs_status_t MethodRun::schedule_value(raftcs_txn_t* txn, raftcs_value* task, const char* name,
+                                          int32_t clock, int64_t ms) noexcept {
+  try {
+    return values_of(txn).schedule(task, name, clock, ms);
+  } catch (const std::bad_alloc&) {
+    static_cast<MethodRun*>(txn->host)->failure_ = "out of memory";
+    return RAFTCS_ERR_NO_MEMORY;
+  }
+}
+
 // --- timers and pushes --------------------------------------------------------------------------
 
 Status MethodRun::set_timer(const char* name, size_t name_len, int32_t clock, int64_t ms) {
   RCS_TRY(check_writable());
   if (definition_.find(Method::Kind::timer) == nullptr)
     return {RAFTCS_ERR_BAD_STATE, "it sets a timer, but the service has no method for timers"};
-  const Task timer{store::TaskKind::timer, std::string(view_of(name, name_len))};
-  if (name_len > kTimerNameBytesMax)
-    return too_large("the name of a timer has", name_len, kTimerNameBytesMax);
+  return add_timer({.name = std::string(view_of(name, name_len))}, clock, ms);
+}
+
+Status MethodRun::schedule_task(const char* name, size_t name_len, int32_t clock, int64_t ms,
+                                const void* call, size_t call_len) {
+  RCS_TRY(check_writable());
+  RCS_ASSIGN(stored, store_call(definition_, view_of(call, call_len)));
+  // The node must be able to move it in a transaction of its own.
+  const uint64_t bytes_max = std::min(batch_.limits.row_bytes, batch_.limits.transaction_bytes / 4);
+  if (stored.size() > bytes_max)
+    return too_large("the arguments of a task have", stored.size(), bytes_max);
+  Task timer{.name = std::string(view_of(name, name_len)), .call = std::move(stored)};
+  for (bool needs_name = name == nullptr; needs_name;) {
+    timer.name = std::string(task_name_in(timer.call)) + "#" + std::to_string(caller_->index) +
+                 "." + std::to_string(++unnamed_tasks_);
+    needs_name = tables_.get(store::key_in(store::Space::tasks, timer.id())).has_value();
+  }
+  return add_timer(timer, clock, ms);
+}
+
+Status MethodRun::check_timer_name(std::string_view name) const {
+  if (!name.starts_with(kPeriodicPrefix)) return Status::ok();
+  const Method* task = definition_.find(Method::Kind::task, name.substr(kPeriodicPrefix.size()));
+  if (task == nullptr || task->period_ms == 0) return Status::ok();
+  return {RAFTCS_ERR_INVALID_ARGUMENT,
+          "the timer '" + std::string(name) + "' belongs to a periodic task; use another name"};
+}
+
+Status MethodRun::add_timer(const Task& timer, int32_t clock, int64_t ms) {
+  RCS_TRY(check_timer_name(timer.name));
+  if (timer.name.size() > kTimerNameBytesMax)
+    return too_large("the name of a timer has", timer.name.size(), kTimerNameBytesMax);
   if (!is_utf8(timer.name) || (clock != RAFTCS_TIMER_AFTER && clock != RAFTCS_TIMER_AT))
     return {RAFTCS_ERR_INVALID_ARGUMENT, "a timer needs a UTF-8 name and a raftcs_timer_clock_t"};
   ms = std::clamp<int64_t>(ms, 1, kDeadlineMaxMs);
@@ -197,6 +238,7 @@ Status MethodRun::set_timer(const char* name, size_t name_len, int32_t clock, in
 
 Status MethodRun::cancel_timer(const char* name, size_t name_len) {
   RCS_TRY(check_writable());
+  RCS_TRY(check_timer_name(view_of(name, name_len)));
   unschedule(&tables_, {store::TaskKind::timer, std::string(view_of(name, name_len))});
   return check_size();
 }

@@ -12,6 +12,7 @@
 #include "tables/rows/overlay.hpp"
 #include "tables/rows/row_access.hpp"
 #include "tables/rows/row_origins.hpp"
+#include "tables/rows/tasks.hpp"
 #include "tables/types/batch.hpp"
 #include "tables/types/definition.hpp"
 
@@ -60,6 +61,8 @@ class MethodRun {
   Status scan(uint32_t table, const raftcs_range_t* range, const void* after, size_t after_len,
               raftcs_packed_t* out_key, raftcs_packed_t* out_row);
   Status set_timer(const char* name, size_t name_len, int32_t clock, int64_t ms);
+  Status schedule_task(const char* name, size_t name_len, int32_t clock, int64_t ms,
+                       const void* call, size_t call_len);
   Status cancel_timer(const char* name, size_t name_len);
   Status push(uint64_t session, const void* data, size_t len);
   Status reply(const void* value, size_t len);
@@ -74,6 +77,8 @@ class MethodRun {
   static raftcs_value* value(raftcs_txn_t* txn, int32_t part, const char* name) noexcept;
   static raftcs_status_t push_value(raftcs_txn_t* txn, uint64_t session,
                                     raftcs_value* message) noexcept;
+  static raftcs_status_t schedule_value(raftcs_txn_t* txn, raftcs_value* task, const char* name,
+                                        int32_t clock, int64_t ms) noexcept;
 
   static std::string_view view_of(const void* data, size_t size) {
     return {static_cast<const char*>(data), data == nullptr ? 0 : size};
@@ -84,6 +89,8 @@ class MethodRun {
   bool resume_lease();
   Status check_writable() const;
   Status check_size() const;
+  Status check_timer_name(std::string_view name) const;
+  Status add_timer(const Task& timer, int32_t clock, int64_t ms);
   void add_note(std::string_view text);
 
   Result<const Table*> table_at(uint32_t index) const;
@@ -125,7 +132,7 @@ class MethodRun {
   bool has_replied_ = false;
   int32_t app_code_ = 0;
   std::vector<rsm::Answers::Push> pushes_;
-  uint64_t push_bytes_ = 0;
+  uint64_t push_bytes_ = 0, unnamed_tasks_ = 0;
   std::string failure_;        // the first one
   bool awaits_index_ = false;  // that is the failure
   std::string note_;

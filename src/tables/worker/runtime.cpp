@@ -4,6 +4,7 @@
 #include "base/mutant.hpp"
 #include "tables/rows/deferred_hooks.hpp"
 #include "tables/rows/growth_meter.hpp"
+#include "tables/rows/scheduled_calls.hpp"
 #include "tables/schema/schema.hpp"
 #include "tables/types/arguments.hpp"
 #include "tables/types/description.hpp"
@@ -20,6 +21,13 @@ Method::Kind method_for(store::TaskKind kind) {
   if (kind == store::TaskKind::timer) return Method::Kind::timer;
   return kind == store::TaskKind::session_start ? Method::Kind::session_start
                                                 : Method::Kind::session_end;
+}
+
+Result<const Method*> method_of_task(const Definition& code, const Task& task, Out* arguments) {
+  if (!task.call.empty()) return match_call(code, task.call, arguments);
+  task.kind == store::TaskKind::timer ? arguments->array(1).text(task.name) : arguments->array(0);
+  if (const Method* method = code.find(method_for(task.kind))) return method;
+  return Status(RAFTCS_ERR_BAD_STATE, "the deployed code has no method for timers");
 }
 
 }  // namespace
@@ -141,29 +149,36 @@ CallResult Runtime::run_task(const Batch& batch, const Call& call, uint64_t numb
   const std::optional<Task> task = take();
   if (!task) return {};
   const bool is_timer = task->kind == store::TaskKind::timer;
-  const Method* method = definition_.find(method_for(task->kind));
-  if (method == nullptr && !is_timer) return {};
+  if (!is_timer && definition_.find(method_for(task->kind)) == nullptr) return {};
   argument_array_.clear();
   Out out(&argument_array_);
-  is_timer ? out.array(1).text(task->name) : out.array(0);
-  CallResult result =
-      !call.failure.empty() ? failed_call(call.failure.view())
-      : method == nullptr
-          ? failed_call("the deployed code has no method for timers")
-          : invoke(batch, *method, number, task->session, is_timer ? "" : task->name);
+  const Result<const Method*> method = method_of_task(definition_, *task, &out);
+  const std::optional<int64_t> next_ms =
+      method ? next_period_ms(**method, task->call, batch.now.cluster_ms) : std::nullopt;
+  if (next_ms) schedule_period(&tables_, **method, *next_ms);
+  CallResult result = !call.failure.empty() ? failed_call(call.failure.view())
+                      : !method             ? failed_call(method.status().text())
+                                            : invoke(batch, **method, number, task->session,
+                                         is_timer ? "" : task->name, {}, call.user);
+  if (result.has_failed && !task->call.empty())
+    result.reply =
+        failed_call("task " + quoted_name(task_name_in(task->call)) + ": " + result.reply.str())
+            .reply;
   if (has_lost_tables() || result.awaits_index) return result;
   if (!result.has_failed && !result.note.empty())
     result.note = Bytes::adopt(task->label() + ": " + result.note.str());
   if (!result.has_failed && result.app_code == 0) return result;
   tables_.roll_back();
   take();
+  if (next_ms && !result.has_failed) schedule_period(&tables_, **method, *next_ms);
   if (!result.has_failed)
     return {.app_code = result.app_code,
             .note = Bytes::adopt(task->label() + " was refused with code " +
                                  std::to_string(result.app_code) +
                                  ", so it has no effect and is not retried: " +
                                  message_of(result.reply.view(), kLoggedRefusalBytesMax))};
-  schedule_retry(&tables_, *task, result.reply.str(), batch.now.cluster_ms);
+  schedule_retry(&tables_, *task, result.reply.str(), batch.now.cluster_ms,
+                 next_ms.value_or(INT64_MAX));
   if (tables_.growth_bytes() > allowance_.reserved_bytes)
     omit_further_reason(&tables_, store::key_in(store::Space::failures, task->id()));
   CallResult failed = failed_call(task->label() + " failed: " + result.reply.str());
@@ -172,7 +187,8 @@ CallResult Runtime::run_task(const Batch& batch, const Call& call, uint64_t numb
 }
 
 CallResult Runtime::invoke(const Batch& batch, const Method& method, uint64_t number,
-                           uint64_t session, const std::string& caller, const std::string& user) {
+                           uint64_t session, const std::string& caller, const std::string& user,
+                           const Bytes& capabilities) {
   if (!binding_.is_ok()) return failed_call(binding_.text());
   In in(argument_array_);
   arguments_.resize(in.array());
@@ -189,6 +205,7 @@ CallResult Runtime::invoke(const Batch& batch, const Method& method, uint64_t nu
   txn.now_ms = batch.now.cluster_ms;
   txn.caller = caller.c_str();
   txn.user = user.empty() ? txn.caller : user.c_str();
+  if (!capabilities.empty()) txn.capabilities = {capabilities.data(), capabilities.size()};
   txn.argument_count = arguments_.size();
   txn.arguments = arguments_.data();
   txn.argument_array = {argument_array_.data(), argument_array_.size()};

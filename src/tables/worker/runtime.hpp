@@ -39,7 +39,8 @@ class Runtime {
   CallResult run_call(const Batch& batch, const Call& call, uint64_t number);
   CallResult run_task(const Batch& batch, const Call& call, uint64_t number);
   CallResult invoke(const Batch& batch, const Method& method, uint64_t number, uint64_t session,
-                    const std::string& caller, const std::string& user = {});
+                    const std::string& caller, const std::string& user = {},
+                    const Bytes& capabilities = {});
 
   const std::string type_id_;
   const raftcs_table_service_t& service_;

@@ -31,8 +31,14 @@ int list_service_timers(const Context& context, const TimerArguments& given) {
                 {"more", has_more}});
     return kDone;
   }
-  if (!timers.empty())
-    write_out(table_of(timers, {"name", "clock", "due_in_ms", "failures", "reason"}));
+  std::vector<std::string> columns{"name", "clock", "due_in_ms", "failures", "reason"};
+  bool has_tasks = false;
+  for (Json& timer : timers) {
+    has_tasks = has_tasks || !timer.value("task", "").empty();
+    if (timer.value("waiting", false)) timer["reason"] = "waits for code that takes its call";
+  }
+  if (has_tasks) columns.insert(columns.begin() + 1, "task");
+  if (!timers.empty()) write_out(table_of(timers, columns));
   std::string summary = "the service has " + cell_of(page.at("count")) + " timers";
   if (page.at("paused") == true) summary += ", which are paused";
   if (page.at("lateness_ms") != 0)

@@ -1,5 +1,16 @@
 /* raftcs.h: replicated state machines as a service, for programs in any language.
  *
+ * Which header
+ *   call a service with typed values    raftcs_call.h      docs/extend/c-api.md
+ *   write a service                     raftcs_method.h    docs/extend/tables-c.md
+ *   read and set the values of both     raftcs_value.h     which they include
+ *   test a service without a cluster    raftcs_harness.h   docs/extend/testing-services.md
+ *   all of kv and the queue; SQL        raftcs_kv.h and raftcs_kv_recipes.h; raftcs_sql.h
+ *   write a deterministic state machine raftcs_plugin.h    docs/extend/plugin-guide.md
+ *   write a language binding            raftcs_tables.h, raftcs_watch.h and raftcs_worker.h
+ * This one has settings, sessions, embedded nodes, and calls with raw bytes. The guides are
+ * installed in share/doc/raftcs.
+ *
  * The client half (raftcs_client_*) is a durable session with a cluster: commands with
  * exactly-once effect, linearizable queries, and requests that the server starts and the
  * client acknowledges; it survives leader changes, lost connections and server restarts.

@@ -3,10 +3,15 @@
 
 #include <algorithm>
 
+#include "rsm/hash.hpp"
 #include "rsm/ops.hpp"
 
 namespace raftcs::tables {
 namespace {
+
+constexpr uint32_t kLevelDigests = 9;
+// Begins a MessagePack extension of 16 bytes, which no argument can be.
+constexpr std::string_view kDigestMark = "\xd8\x02";
 
 // Clients of release 0.4 know only basic types. So a method's arguments and its result have both
 // forms, and the types inside either of them have only that one.
@@ -70,9 +75,10 @@ void describe_type(const Type& type, Form form, Out* out) {
   }
 }
 
-void describe_method(const Method& method, Out* out) {
+// The last entry of a map with a digest is left to the caller.
+void describe_method(const Method& method, bool has_digest, Out* out) {
   const bool has_format = has_formats(method.result);
-  out->map(size_t{5} + has_format + !method.doc.empty());
+  out->map(size_t{5} + has_format + !method.doc.empty() + has_digest);
   out->text("name").text(method.name).text("applies_defaults").boolean(true);
   out->text("kind").text(method.kind == Method::Kind::query ? "query" : "command");
   describe_fields(method.arguments, Form::both, &out->text("arguments"));
@@ -81,7 +87,25 @@ void describe_method(const Method& method, Out* out) {
   if (!method.doc.empty()) out->text("doc").text(method.doc);
 }
 
+std::string method_digest(std::string_view described) {
+  const uint64_t hash = rsm::hash64(0, described.data(), described.size());
+  std::string digits;
+  for (int shift = 60; shift >= 0; shift -= 4) digits += "0123456789abcdef"[(hash >> shift) & 15];
+  return digits;
+}
+
 }  // namespace
+
+bool take_digest(const Method& method, uint32_t cluster_level, In* in) {
+  if (!in->rest().starts_with(kDigestMark) || cluster_level < kLevelDigests) return false;
+  std::string described;
+  Out out(&described);
+  describe_method(method, true, &out);
+  const std::string digest = method_digest(described);
+  if (!in->rest().substr(kDigestMark.size()).starts_with(digest)) return false;
+  in->take(kDigestMark.size() + digest.size());
+  return true;
+}
 
 void describe_with_formats(const Type& type, Out* out) { describe_type(type, Form::formats, out); }
 
@@ -99,7 +123,14 @@ std::string describe(const Definition& definition, std::string_view type_id,
       .text("raftcs.methods/1")
       .map(size_t{3} + !definition.doc.empty() + takes_names + sheds);
   out.text("type").text(type_id).text("version").natural(1).text("methods").array(methods.size());
-  for (const Method* method : methods) describe_method(*method, &out);
+  const bool has_digests = cluster_level >= kLevelDigests;
+  for (const Method* method : methods) {
+    const size_t begin = out.written_bytes();
+    describe_method(*method, has_digests, &out);
+    if (!has_digests) continue;
+    const std::string digest = method_digest(out.written_since(begin));
+    out.text("digest").text(digest);
+  }
   if (!definition.doc.empty()) out.text("doc").text(definition.doc);
   if (takes_names) out.text("takes_names").boolean(true);
   if (sheds) out.text("sheds_late_calls").boolean(true);

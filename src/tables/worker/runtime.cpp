@@ -105,7 +105,7 @@ CallResult Runtime::run_call(const Batch& batch, const Call& call, uint64_t numb
   if (call.kind == Call::Kind::duplicate) return {};
   const bool is_query = call.kind == Call::Kind::query;
   In in(call.payload.view());
-  const size_t count = in.array();
+  size_t count = in.array();
   const std::string_view name = in.text();
   const auto failed = [&name](const Bytes& reason) {
     return failed_call("method '" + std::string(name) + "' failed: " + reason.str());
@@ -117,6 +117,7 @@ CallResult Runtime::run_call(const Batch& batch, const Call& call, uint64_t numb
       definition_.find(is_query ? Method::Kind::query : Method::Kind::command, name);
   if (method == nullptr || count == 0)
     return {.app_code = kNoSuchMethod, .reply = Bytes::copy("no such method")};
+  if (count > 1 && take_digest(*method, batch.cluster_level, &in)) --count;
   argument_array_.clear();
   Out arguments(&argument_array_);
   if (const Status read = read_arguments(*method, &in, count - 1, &arguments); !read.is_ok())

@@ -58,6 +58,8 @@ set_property(TEST tables_deployments_Members tables_incidents tables_embedded_in
 if(TARGET raftcs-gateway)
   rcs_tables_test(auction_page)
   set_tests_properties(tables_auction_page PROPERTIES SKIP_RETURN_CODE 77 LABELS "process;full")
+  rcs_tables_test(http_cache)
+  set_property(TEST tables_http_cache APPEND PROPERTY LABELS full)
   rcs_tables_test(http_calls)
   rcs_tables_test(http_proxy)
   set_tests_properties(tables_http_proxy PROPERTIES SKIP_RETURN_CODE 77 LABELS "process;full")

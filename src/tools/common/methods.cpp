@@ -263,6 +263,16 @@ void append_fields(std::string& out, const std::vector<ValueType>& fields, const
   }
 }
 
+void append_arguments(std::string& out, const ServiceMethod& method, const Json& arguments) {
+  try {
+    if (!arguments.is_structured()) throw WrongArguments("they are not an object or an array");
+    append_fields(out, method.arguments, arguments, "");
+  } catch (const WrongArguments& wrong) {
+    throw WrongArguments(std::string("wrong arguments: ") + wrong.what() + "; expected " +
+                         method.signature());
+  }
+}
+
 // Nothing: the record has no field under an old name.
 std::optional<Json> with_new_names(const ValueType& type, const Json& record) {
   std::optional<Json> renamed;
@@ -370,8 +380,9 @@ std::optional<ServiceDescription> description_of(const std::optional<Json>& mark
           {method.at("name").get<std::string>(), method.at("kind").get<std::string>() == "query",
            parse_fields(method.at("arguments")), parse_formatted(method, "result_format", "result"),
            method.value("doc", ""), method.contains("applies_defaults")});
-      if (method.contains("applies_defaults"))
-        leave_defaults_to_service(description.methods.back().arguments);
+      if (!method.contains("applies_defaults")) continue;
+      leave_defaults_to_service(description.methods.back().arguments);
+      description.methods.back().digest = method.value("digest", "");
     }
     return description;
   } catch (const Json::exception&) {
@@ -437,13 +448,16 @@ std::string encode_call(const ServiceMethod& method, const Json& arguments) {
   std::string out;
   append_count(out, false, 1 + fields_to_send(method.arguments, arguments, false).size());
   append_scalar(out, method.name);
-  try {
-    if (!arguments.is_structured()) throw WrongArguments("they are not an object or an array");
-    append_fields(out, method.arguments, arguments, "");
-  } catch (const WrongArguments& wrong) {
-    throw WrongArguments(std::string("wrong arguments: ") + wrong.what() + "; expected " +
-                         method.signature());
-  }
+  append_arguments(out, method, arguments);
+  return out;
+}
+
+std::string encode_checked_call(const ServiceMethod& method, const Json& arguments) {
+  constexpr std::string_view kDigestMark = "\xd8\x02";
+  std::string out;
+  append_count(out, false, 2 + fields_to_send(method.arguments, arguments, false).size());
+  append_scalar(out, method.name);
+  append_arguments(out.append(kDigestMark).append(method.digest), method, arguments);
   return out;
 }
 

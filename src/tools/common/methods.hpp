@@ -53,6 +53,7 @@ struct ServiceMethod {
   ValueType result;
   std::string doc{};
   bool applies_defaults = false;
+  std::string digest{};  // empty if the service checks none
 
   std::string signature() const;    // "hold(seat: str, ms: int)"
   std::string declaration() const;  // "hold(seat: str, ms: int = 5000)"
@@ -79,6 +80,10 @@ std::string encode_call(const ServiceMethod& method, const nlohmann::ordered_jso
 // The same with the names of the arguments, so that the call keeps its meaning after a deployment.
 // Only table services after release 0.5 take it.
 std::string encode_named_call(const ServiceMethod& method, const nlohmann::ordered_json& arguments);
+// A call by position that the service refuses unless its method is still as described. Requires:
+// the method has a digest.
+std::string encode_checked_call(const ServiceMethod& method,
+                                const nlohmann::ordered_json& arguments);
 // For the command line: a word is a string where the method takes one, and JSON elsewhere.
 nlohmann::ordered_json arguments_of_words(const ServiceMethod& method,
                                           const std::vector<std::string>& words);

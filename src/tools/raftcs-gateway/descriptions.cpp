@@ -8,6 +8,7 @@ namespace gateway {
 namespace {
 
 constexpr size_t kParsedDescriptionsMax = 256;
+constexpr size_t kCachedServicesMax = 1024;
 
 }  // namespace
 
@@ -16,8 +17,8 @@ void Descriptions::fetch(const std::string& service, Request request) {
   request.query.payload = tools::kDescribeQuery;
   request.query.is_query = true;
   if (request.query.bounds.max_age_ms != 0 || request.query.bounds.min_index != 0) {
-    const auto on_reply = [this, done = request.done](const Reply& reply) {
-      done(reply, parse(reply));
+    const auto on_reply = [this, service, done = request.done](const Reply& reply) {
+      done(reply, remember(service, reply));
     };
     return cluster_.ask(service, request.query, "", on_reply, request.deadline);
   }
@@ -49,8 +50,22 @@ void Descriptions::answered(const std::string& service, size_t askers, const Rep
     waiting_.erase(service);
   else
     ask(service);
-  const Description description = parse(reply);
+  const Description description = remember(service, reply);
   for (const Request& request : ended) request.done(reply, description);
+}
+
+Descriptions::Description Descriptions::cached(const std::string& service) const {
+  const auto known = cached_.find(service);
+  return known == cached_.end() ? nullptr : known->second;
+}
+
+Descriptions::Description Descriptions::remember(const std::string& service, const Reply& reply) {
+  Description description = parse(reply);
+  forget(service);
+  if (!description) return nullptr;
+  if (cached_.size() >= kCachedServicesMax) cached_.clear();
+  cached_.emplace(service, description);
+  return description;
 }
 
 Descriptions::Description Descriptions::parse(const Reply& reply) {

@@ -28,15 +28,20 @@ class Descriptions {
 
   explicit Descriptions(Cluster& cluster) : cluster_(cluster) {}
   void fetch(const std::string& service, Request request);
+  // The last one fetched, or null. It may be outdated, so use it only for calls with a digest.
+  Description cached(const std::string& service) const;
+  void forget(const std::string& service) { cached_.erase(service); }
 
  private:
   void ask(const std::string& service);
   void answered(const std::string& service, size_t askers, const Reply& reply);
+  Description remember(const std::string& service, const Reply& reply);
   Description parse(const Reply& reply);
 
   Cluster& cluster_;
   std::map<std::string, std::deque<Request>> waiting_;      // by service; none is empty
   std::map<std::string, Description, std::less<>> parsed_;  // by reply
+  std::map<std::string, Description> cached_;               // by service
 };
 
 }  // namespace gateway

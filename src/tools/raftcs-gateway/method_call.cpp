@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -16,6 +17,23 @@ namespace gateway {
 
 namespace {
 
+// A call from a cached description keeps its body in memory for a second attempt.
+constexpr size_t kKeptBodyBytesMax = 64 << 10;
+
+// Whether the method has not run, and a call from a fresh description may succeed. The digest
+// makes a call longer, and a method of the other kind needs another role.
+bool needs_fresh_description(const Reply& reply) {
+  if (reply.status == RAFTCS_OK)
+    return reply.app_code == tools::kNoSuchMethod || reply.app_code == tools::kWrongArguments;
+  if (reply.status != RAFTCS_ERR_TOO_LARGE && reply.status != RAFTCS_ERR_PERMISSION_DENIED)
+    return false;
+  return reply.outcome == raftcs::Outcome::kNotApplied || reply.outcome == raftcs::Outcome::kNone;
+}
+
+Json arguments_in(std::string_view body) {
+  return tools::read_json(body.empty() ? "{}" : body, tools::kTypedJsonDepthMax);
+}
+
 Answer method_answer(const Reply& reply, const tools::ValueType& type, Repetition repetition) {
   if (reply.app_code != 0) return method_refusal(reply, repetition);
   auto result = tools::json_of_msgpack(reply.data, tools::BytesAs::object);
@@ -24,23 +42,60 @@ Answer method_answer(const Reply& reply, const tools::ValueType& type, Repetitio
   return {.type = kJsonType, .body = body.append(tools::json_text(type, *result)).append("}\n")};
 }
 
-// Fetches the service's description, and then answers from it or calls the method.
+// Answers from the service's description, or calls the method. Only a fresh description can refuse.
 class MethodCall : public std::enable_shared_from_this<MethodCall> {
  public:
-  MethodCall(Cluster& cluster, Accepted request, std::string_view body, Gateway::Done done)
-      : cluster_(cluster), request_(std::move(request)), body_(body), done_(std::move(done)) {}
+  MethodCall(Cluster& cluster, Descriptions& descriptions, Accepted request, std::string_view body,
+             Gateway::Done done)
+      : cluster_(cluster),
+        descriptions_(descriptions),
+        request_(std::move(request)),
+        body_(body),
+        done_(std::move(done)) {}
 
-  void begin(Descriptions& descriptions) {
-    Message query;
-    query.bounds = request_.route.bounds;
-    query.user = request_.user;
-    descriptions.fetch(request_.route.service,
-                       {.query = std::move(query),
-                        .deadline = deadline_,
-                        .done = std::bind_front(&MethodCall::on_description, shared_from_this())});
+  void begin() {
+    if (auto payload = call_from_cache())
+      return send_call(std::move(*payload), &MethodCall::on_checked_result);
+    fetch_description();
   }
 
  private:
+  std::optional<std::string> call_from_cache() {
+    const Route& route = request_.route;
+    if (route.action != Action::invoke || body_.size() > kKeptBodyBytesMax) return std::nullopt;
+    description_ = descriptions_.cached(route.service);
+    method_ = description_ ? description_->find(route.key) : nullptr;
+    if (method_ == nullptr || method_->digest.empty() || refuse_kind()) return std::nullopt;
+    // The log answers a used key without checking the digest. And if a deterministic service has
+    // taken the name, its refusal would use up the key.
+    if (has_key() && !method_->is_query) return std::nullopt;
+    try {
+      return tools::encode_checked_call(*method_, arguments_in(body_));
+    } catch (const tools::BadJson&) {
+      return std::nullopt;
+    } catch (const tools::WrongArguments&) {
+      return std::nullopt;
+    }
+  }
+
+  void on_checked_result(const Reply& reply) {
+    Answer answer = answer_to(reply);
+    // An untyped service may have taken the name, and has its own ways to refuse.
+    if (answer.status != 200) descriptions_.forget(request_.route.service);
+    if (needs_fresh_description(reply)) return fetch_description();
+    done_(std::move(answer));
+  }
+
+  void fetch_description() {
+    Message query;
+    query.bounds = request_.route.bounds;
+    query.user = request_.user;
+    descriptions_.fetch(request_.route.service,
+                        {.query = std::move(query),
+                         .deadline = deadline_,
+                         .done = std::bind_front(&MethodCall::on_description, shared_from_this())});
+  }
+
   void send(Message message, void (MethodCall::*next)(const Reply&)) {
     message.bounds = request_.route.bounds;
     message.user = request_.user;
@@ -85,39 +140,50 @@ class MethodCall : public std::enable_shared_from_this<MethodCall> {
     method_ = description_->find(route.key);
     if (method_ == nullptr)
       return refuse_mismatch(404, no_such_method_text(route.service), tools::kNoSuchMethod);
-    const Role role = method_->is_query ? Role::read : Role::write;
-    if (auto refused = Gateway::refuse(request_.grant.get(), role, route.service))
-      return done_(std::move(*refused));
-    if (!method_->is_query && (route.bounds.max_age_ms != 0 || route.bounds.min_index != 0))
-      return done_(
-          problem(400, "This method is a command; max_age_ms and min_index are for queries."));
-    Message message{.payload = {}, .is_query = method_->is_query};
+    if (auto refused = refuse_kind()) return done_(std::move(*refused));
+    std::string payload;
     try {
-      if (body_.empty()) body_ = "{}";
-      const Json arguments = tools::read_json(std::exchange(body_, {}), tools::kTypedJsonDepthMax);
-      message.payload = tools::encode_call(*method_, arguments);
+      const Json arguments = arguments_in(std::exchange(body_, {}));
+      payload = tools::encode_call(*method_, arguments);
     } catch (const tools::BadJson& bad) {
       return done_(problem(400, std::string("the body ") + bad.what()));
     } catch (const tools::WrongArguments& wrong) {
       return refuse_mismatch(400, wrong.what(), tools::kWrongArguments);
     }
-    if (!method_->is_query)
-      cluster_.isolate(route.service,
-                       !is_table_service() || description_->document.contains("sheds_late_calls"));
-    repetition_ = repetition_of(message, request_.command_name);
-    send(std::move(message), &MethodCall::on_result);
+    send_call(std::move(payload), &MethodCall::on_result);
   }
 
-  void on_result(const Reply& reply) {
+  // The response if the token or the parameters do not suit a method of this kind.
+  std::optional<Answer> refuse_kind() const {
+    const Route& route = request_.route;
+    const Role role = method_->is_query ? Role::read : Role::write;
+    if (auto refused = Gateway::refuse(request_.grant.get(), role, route.service)) return refused;
+    if (!method_->is_query && (route.bounds.max_age_ms != 0 || route.bounds.min_index != 0))
+      return problem(400, "This method is a command; max_age_ms and min_index are for queries.");
+    return std::nullopt;
+  }
+
+  void send_call(std::string payload, void (MethodCall::*next)(const Reply&)) {
+    Message message{.payload = std::move(payload), .is_query = method_->is_query};
+    if (!method_->is_query)
+      cluster_.isolate(request_.route.service,
+                       !is_table_service() || description_->document.contains("sheds_late_calls"));
+    repetition_ = repetition_of(message, request_.command_name);
+    send(std::move(message), next);
+  }
+
+  void on_result(const Reply& reply) { done_(answer_to(reply)); }
+
+  Answer answer_to(const Reply& reply) const {
     if (reply.status == RAFTCS_OK) {
       Answer answer = method_answer(reply, method_->result, repetition_);
       answer.log_index = reply.index;
-      return done_(std::move(answer));
+      return answer;
     }
     // The log reports the failure of a table service's method only if the key is unused.
     const bool has_method_failed = is_table_service() && reply.status == RAFTCS_ERR_PLUGIN_FAILED &&
                                    reply.outcome == raftcs::Outcome::kNotApplied;
-    done_(failure(reply, has_method_failed ? Repetition::harmless : repetition_));
+    return failure(reply, has_method_failed ? Repetition::harmless : repetition_);
   }
 
   // The call does not fit the deployed code, but earlier code of a table service may have run it.
@@ -145,6 +211,7 @@ class MethodCall : public std::enable_shared_from_this<MethodCall> {
   }
 
   Cluster& cluster_;
+  Descriptions& descriptions_;
   const Accepted request_;
   std::string body_;
   const Gateway::Done done_;
@@ -171,7 +238,7 @@ std::string no_such_method_text(const std::string& service) {
 
 void run_method_call(Cluster& cluster, Descriptions& descriptions, const Accepted& request,
                      std::string_view body, Gateway::Done done) {
-  std::make_shared<MethodCall>(cluster, request, body, std::move(done))->begin(descriptions);
+  std::make_shared<MethodCall>(cluster, descriptions, request, body, std::move(done))->begin();
 }
 
 }  // namespace gateway

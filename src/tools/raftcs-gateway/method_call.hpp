@@ -7,7 +7,8 @@
 
 namespace gateway {
 
-// Queries the description each time, because a service can be upgraded or replaced.
+// A service can be upgraded or replaced at any time. So a request fetches the description, unless
+// the service itself checks that the cached one is current.
 void run_method_call(Cluster& cluster, Descriptions& descriptions, const Accepted& request,
                      std::string_view body, Gateway::Done done);
 

@@ -5,6 +5,7 @@
 #   scripts/bench.sh sql DIR [--rounds N] [--seconds S]     SQL, beside PostgreSQL and dqlite
 #   scripts/bench.sh tables DIR [--rounds N] [--seconds S] [--rows N]    table services, beside kv
 #   scripts/bench.sh transactions DIR [ROUNDS]    table services, beside stored procedures
+#   scripts/bench.sh caller DIR [--only MEASURE...]     one call at a time; see its --help
 #   scripts/bench.sh indexes DIR [--only MEASURE...]    indexes and live queries; see its --help
 #   scripts/bench.sh spike DIR                    more calls than a service can run; see its --help
 #   scripts/bench.sh loop DIR [--only CASE...]    the longest iteration of the event loop
@@ -35,6 +36,13 @@ elif [ "${1-}" = transactions ]; then
   shift
   program=transactions
   packages=(libpq-dev postgresql tarantool python3 iproute2 strace)
+elif [ "${1-}" = caller ]; then
+  shift
+  program=caller/run.py
+  targets=(raftcs-gateway)
+  packages=(libpq-dev postgresql python3-psycopg2 python3-msgpack)  # etcd.sh installs etcd
+  command -v node >/dev/null || packages+=(nodejs libnode-dev)
+  command -v npm >/dev/null || packages+=(npm)
 elif [ "${1-}" = indexes ]; then
   shift
   program=indexes/run.py
@@ -74,8 +82,10 @@ if [ $program = embedded ]; then
   fi
   exec tests/bench/embedded/embedded.sh "$@"
 fi
-cmake --preset release -DRAFTCS_UNITY=ON -DRAFTCS_TESTS=ON >/dev/null
-cmake --build --preset release --target raftcs raftcs-server raftcs-plugin-host kv raftcs-cli \
-  "${targets[@]}"
+if [ $program != caller/run.py ] || [ -z "${RAFTCS_BUILD_DIR-}" ]; then
+  cmake --preset release -DRAFTCS_UNITY=ON -DRAFTCS_TESTS=ON >/dev/null
+  cmake --build --preset release --target raftcs raftcs-server raftcs-plugin-host kv raftcs-cli \
+    "${targets[@]}"
+fi
 [ $program != transactions ] || exec tests/bench/transactions/transactions.sh "$@"
 exec /usr/bin/python3 "tests/bench/$program" "$@"

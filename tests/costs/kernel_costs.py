@@ -10,6 +10,8 @@ import subprocess
 import sys
 import tempfile
 import time
+from contextlib import contextmanager
+from itertools import accumulate, repeat
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'tables'))
@@ -19,6 +21,7 @@ RECORDED = {'command.sleeps': 6, 'command.system_calls': 29}
 MORE = 1.05  # as in costs.py
 SAMPLES = 100
 SKIPPED = 77
+SETTINGS = ['log.segment_bytes=1MiB', 'log.disk_reserve_bytes=0']
 TEST, WORKER, CORE, TRACER = 1, 2, 3, 4  # priorities
 CALL = re.compile(r'^\d+ +\w+\(', re.M)
 SETTLE_S = 0.02  # longer than a thread waits before its idle work
@@ -33,22 +36,28 @@ def threads_of(pids):
     return [each for pid in pids for each in Path(f'/proc/{pid}/task').iterdir()]
 
 
+def confine_all(pids):
+    for thread in threads_of(pids):
+        confine(int(thread.name), CORE if (thread / 'comm').read_text() == 'rcs-core\n' else WORKER)
+    confine(0, TEST)
+
+
 def sleeps_of(threads):
     return sum(int(re.search(r'^voluntary_ctxt_switches:\s*(\d+)', (each / 'status').read_text(),
                              re.M)[1]) for each in threads)
 
 
-def cost_of(call, count):
-    costs = []
-    for _ in range(SAMPLES):
-        before = count()
+def cost_of(call, count, samples=SAMPLES, settle_s=SETTLE_S):
+    counts = [count()]
+    for _ in range(samples):
         call()
-        time.sleep(SETTLE_S)
-        costs.append(count() - before)
-    return min(costs)
+        time.sleep(settle_s)
+        counts.append(count())
+    return min(after - before for before, after in zip(counts, counts[1:]))
 
 
-def count_system_calls(cluster, pids, call):
+@contextmanager
+def system_call_counter(cluster, pids):
     trace = Path(cluster.folder, 'trace')
     command = ['strace', '-qq', '-f', '-o', trace, '-p', ','.join(map(str, pids))]
     with subprocess.Popen(command) as strace:
@@ -57,7 +66,9 @@ def count_system_calls(cluster, pids, call):
             cluster.wait('strace, which needs the permission to attach', lambda: all(
                 'TracerPid:\t0\n' not in (each / 'status').read_text()
                 for each in threads_of(pids)))
-            return cost_of(call, lambda: len(CALL.findall(trace.read_text())))
+            with trace.open() as lines:
+                totals = accumulate(len(CALL.findall(lines.read())) for _ in repeat(None))
+                yield lambda: next(totals)
         finally:
             strace.terminate()
 
@@ -71,24 +82,26 @@ def measure(cluster):
     cluster.wait('an idle node', lambda: has_no_service_threads(node))
     pids = [node, *support.processes_of(node)]
     threads = threads_of(pids)
-    for thread in threads:
-        confine(int(thread.name), CORE if (thread / 'comm').read_text() == 'rcs-core\n' else WORKER)
-    confine(0, TEST)
+    confine_all(pids)
 
     def command():
         tally.add('a', 1)
 
-    return {'command.sleeps': cost_of(command, lambda: sleeps_of(threads)),
-            'command.system_calls': count_system_calls(cluster, pids, command)}
+    sleeps = cost_of(command, lambda: sleeps_of(threads))
+    with system_call_counter(cluster, pids) as count:
+        return {'command.sleeps': sleeps, 'command.system_calls': cost_of(command, count)}
 
 
-def main():
+def skip_without_priorities():
     if subprocess.run(['chrt', '--fifo', str(TRACER), 'true'], check=False).returncode != 0:
         print('skipped: exact counts need the permission to use real-time priorities')
         sys.exit(SKIPPED)
+
+
+def main():
+    skip_without_priorities()
     tempfile.tempdir = '/dev/shm'
-    settings = ['log.segment_bytes=1MiB', 'log.disk_reserve_bytes=0']
-    with TableCluster(1, settings) as cluster:
+    with TableCluster(1, SETTINGS) as cluster:
         found = measure(cluster)
     for name, count in found.items():
         print(f'{name:24}{RECORDED[name]:6}{count:6}')

@@ -25,10 +25,12 @@ static raftcs_status_t fill(raftcs_txn_t* txn) {
 }
 
 static raftcs_status_t row(raftcs_txn_t* txn) {
+  raftcs_ignore_time(txn);
   return raftcs_set_value(raftcs_result(txn), NULL, account(txn, argument(txn, "id")));
 }
 
 static raftcs_status_t page(raftcs_txn_t* txn) {
+  raftcs_ignore_time(txn);
   const int64_t first = argument(txn, "first");
   raftcs_value_t* each = raftcs_scan_range(raftcs_table(txn, "accounts"), account(txn, first),
                                            account(txn, first + argument(txn, "count")), 0);

@@ -154,9 +154,11 @@ CallResult Runtime::run_task(const Batch& batch, const Call& call, uint64_t numb
   argument_array_.clear();
   Out out(&argument_array_);
   const Result<const Method*> method = method_of_task(definition_, *task, &out);
-  const std::optional<int64_t> next_ms =
-      method ? next_period_ms(**method, task->call, batch.now.cluster_ms) : std::nullopt;
-  if (next_ms) schedule_period(&tables_, **method, *next_ms);
+  const int64_t next_ms =
+      method ? next_period_ms(**method, task->call, batch.now.cluster_ms).value_or(INT64_MAX)
+             : INT64_MAX;
+  const bool is_periodic = next_ms != INT64_MAX;
+  if (is_periodic) schedule_period(&tables_, **method, next_ms);
   CallResult result = !call.failure.empty() ? failed_call(call.failure.view())
                       : !method             ? failed_call(method.status().text())
                                             : invoke(batch, **method, number, task->session,
@@ -171,15 +173,14 @@ CallResult Runtime::run_task(const Batch& batch, const Call& call, uint64_t numb
   if (!result.has_failed && result.app_code == 0) return result;
   tables_.roll_back();
   take();
-  if (next_ms && !result.has_failed) schedule_period(&tables_, **method, *next_ms);
+  if (is_periodic && !result.has_failed) schedule_period(&tables_, **method, next_ms);
   if (!result.has_failed)
     return {.app_code = result.app_code,
             .note = Bytes::adopt(task->label() + " was refused with code " +
                                  std::to_string(result.app_code) +
                                  ", so it has no effect and is not retried: " +
                                  message_of(result.reply.view(), kLoggedRefusalBytesMax))};
-  schedule_retry(&tables_, *task, result.reply.str(), batch.now.cluster_ms,
-                 next_ms.value_or(INT64_MAX));
+  schedule_retry(&tables_, *task, result.reply.str(), batch.now.cluster_ms, next_ms);
   if (tables_.growth_bytes() > allowance_.reserved_bytes)
     omit_further_reason(&tables_, store::key_in(store::Space::failures, task->id()));
   CallResult failed = failed_call(task->label() + " failed: " + result.reply.str());

@@ -5,7 +5,6 @@
 #include "tables/rows/scheduled_calls.hpp"
 
 #include "tables/types/arguments.hpp"
-#include "tables/types/translation.hpp"
 
 namespace raftcs::tables {
 namespace {
@@ -40,8 +39,7 @@ Status adapt_stored_arguments(const Method& method, const StoredCall& call, Out*
   const size_t count = given.array();
   std::string plain;
   Out(&plain).array(1 + count).text(call.task).raw(given.rest());
-  const std::string declared =
-      with_declaration(plain, std::string(call.signature).append(kFillsDefaults));
+  const std::string declared = with_declaration(plain, call.signature);
   In in(declared);
   const size_t elements = in.array();
   in.text();
@@ -74,11 +72,16 @@ Result<std::string> store_call(const Definition& code, std::string_view call) {
   const std::string_view name = in.text();
   const Method* method = code.find(Method::Kind::task, name);
   if (method == nullptr || count == 0) return no_such_task(name);
-  std::string stored;
-  Out out(&stored);
-  out.text(name).text(method->task_signature);
+  std::string all, stored;
+  Out out(&all);
   RCS_TRY(read_arguments(*method, &in, count - 1, &out)
               .with_context("it schedules task '" + method->name + "' with wrong arguments"));
+  // Trailing arguments that were omitted stay so, because earlier code may lack them.
+  In checked(all);
+  const size_t given = std::min<size_t>(count - 1, checked.array());
+  Out kept(&stored);
+  kept.text(name).text(method->task_signature).array(given);
+  for (size_t i = 0; i < given; ++i) kept.raw(checked.value());
   return stored;
 }
 
@@ -141,7 +144,8 @@ Bytes follow_periodic_tasks(const store::Tree& applied, const Definition& code,
     const std::optional<std::string_view> place = applied.get(key);
     if (!place || !is_periodic_timer(applied, key))
       schedule_period(&rows, method, cluster_ms);
-    else if (timer_of({key, *place}).deadline_ms > cluster_ms + method.period_ms)  // it is shorter
+    else if (scheduled_task_of({key, *place}).attempts == 0 &&
+             timer_of({key, *place}).deadline_ms > cluster_ms + method.period_ms)  // it is shorter
       schedule_period(&rows, method, cluster_ms + method.period_ms);
   }
   return committed_writes(&rows);

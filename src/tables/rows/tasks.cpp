@@ -161,11 +161,9 @@ std::optional<Task> take_task(Overlay* tables, std::string_view key) {
   return task;
 }
 
-void schedule_retry(Overlay* tables, Task task, const std::string& reason, int64_t cluster_ms,
-                    int64_t latest_ms) {
+void schedule_retry(Overlay* tables, Task task, const std::string& reason, int64_t cluster_ms) {
   const int64_t wait_ms = kRetryFirstMs << std::min<uint64_t>(task.attempts++, 10);
-  schedule(tables, task, RAFTCS_TIMER_AFTER,
-           std::min(cluster_ms + std::min(wait_ms, kRetryMaxMs), latest_ms));
+  schedule(tables, task, RAFTCS_TIMER_AFTER, cluster_ms + std::min(wait_ms, kRetryMaxMs));
   tables->set(store::key_in(Space::failures, task.id()), reason);
 }
 

@@ -67,8 +67,7 @@ void schedule(Overlay* tables, const Task& task, int32_t clock, int64_t deadline
 bool unschedule(Overlay* tables, const Task& task);  // false: it was not scheduled
 // Deletes the task with this key in `hooks` or `due`. Nothing: an earlier transaction did.
 std::optional<Task> take_task(Overlay* tables, std::string_view key);
-void schedule_retry(Overlay* tables, Task task, const std::string& reason, int64_t cluster_ms,
-                    int64_t latest_ms = INT64_MAX);
+void schedule_retry(Overlay* tables, Task task, const std::string& reason, int64_t cluster_ms);
 
 // For the node.
 // Tells whether a version of the tables has any task to run, without searching them again.

@@ -9,6 +9,9 @@ namespace {
 // A service parses it for each call that carries it.
 constexpr size_t kClientMethodBytesMax = 64 << 10;
 
+// The client leaves out the default of each argument that its caller has passed.
+constexpr std::string_view kFillsDefaults = "\nfills_defaults";
+
 using RecordRule = Status (*)(const Type& client, const Type& service, In& in, Out* out);
 
 const Type& present_type(const Type& type) {

@@ -8,10 +8,6 @@
 
 namespace raftcs::tables {
 
-// Ends a declaration.
-// The client leaves out the default of each argument that its caller has passed.
-constexpr std::string_view kFillsDefaults = "\nfills_defaults";
-
 // A client's declaration of one command or query. An argument keeps its default only if that value
 // means that the caller has not passed it.
 Result<Method> parse_client_method(std::string_view declaration);

@@ -16,6 +16,12 @@ constexpr int32_t kRefusalCodeMax = 999'999;
 constexpr size_t kTimerNameBytesMax = 1000;
 constexpr int64_t kDeadlineMaxMs = 9'000'000'000'000;
 
+// Timers with equal deadlines run in the order of their names.
+std::string zero_padded(uint64_t number, size_t width) {
+  std::string digits = std::to_string(number);
+  return digits.insert(0, width - std::min(width, digits.size()), '0');
+}
+
 }  // namespace
 
 MethodRun::MethodRun(const Definition& definition, const Method& method, const Batch& batch,
@@ -206,8 +212,7 @@ Status MethodRun::schedule_task(const char* name, size_t name_len, int32_t clock
     return too_large("the arguments of a task have", stored.size(), bytes_max);
   Task timer{.name = std::string(view_of(name, name_len)), .call = std::move(stored)};
   for (bool needs_name = name == nullptr; needs_name;) {
-    timer.name = std::string(task_name_in(timer.call)) + "#" + std::to_string(caller_->index) +
-                 "." + std::to_string(++unnamed_tasks_);
+    timer.name = "#" + zero_padded(caller_->index, 12) + "." + zero_padded(++unnamed_tasks_, 6);
     needs_name = tables_.get(store::key_in(store::Space::tasks, timer.id())).has_value();
   }
   return add_timer(timer, clock, ms);

@@ -180,7 +180,7 @@ CallResult Runtime::run_task(const Batch& batch, const Call& call, uint64_t numb
                                  std::to_string(result.app_code) +
                                  ", so it has no effect and is not retried: " +
                                  message_of(result.reply.view(), kLoggedRefusalBytesMax))};
-  schedule_retry(&tables_, *task, result.reply.str(), batch.now.cluster_ms, next_ms);
+  schedule_retry(&tables_, *task, result.reply.str(), batch.now.cluster_ms);
   if (tables_.growth_bytes() > allowance_.reserved_bytes)
     omit_further_reason(&tables_, store::key_in(store::Space::failures, task->id()));
   CallResult failed = failed_call(task->label() + " failed: " + result.reply.str());

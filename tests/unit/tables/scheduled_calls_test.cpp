@@ -71,15 +71,33 @@ TEST_F(ScheduledCalls, AreCheckedAndOnlyNamedOnesReplaceEachOther) {
   EXPECT_EQ(after(99), (std::vector{V("[a]"), V("[a]"), V("[c]")}));
 }
 
+TEST_F(ScheduledCalls, WithoutNamesRunInTheirOrder) {
+  ASSERT_TRUE(deploy("task add(n: int)"));
+  std::vector<std::string> expected;
+  for (int n = 0; n < 12; ++n) {
+    ASSERT_TRUE(schedule("[add," + std::to_string(n) + "]"));
+    expected.push_back(V("[" + std::to_string(n) + "]"));
+  }
+  EXPECT_EQ(after(10), expected);
+}
+
+TEST_F(ScheduledCalls, BackOffBeyondTheirPeriod) {
+  ASSERT_TRUE(deploy("task tick() every 1"));
+  ending = [](raftcs_txn_t*) { return RAFTCS_ERR_IO; };
+  EXPECT_FALSE(harness.advance(0));
+  ASSERT_TRUE(deploy("task tick() every 1"));
+  EXPECT_EQ(after(999).size(), 1U);
+}
+
 TEST_F(ScheduledCalls, WaitForCodeThatFits) {
   ASSERT_TRUE(deploy("task free(seat was place: str, fee: int = 5)"));
-  ASSERT_TRUE(schedule("[free,a,9]") && schedule("[free,b]"));
+  ASSERT_TRUE(schedule("[free,a,5]") && schedule("[free,b]"));
   ASSERT_TRUE(deploy(nullptr));
   EXPECT_TRUE(after(99).empty());
   ASSERT_TRUE(deploy("task free(place: str)"));
   EXPECT_EQ(after(0), std::vector{V("[b]")});
   ASSERT_TRUE(deploy("task free(fee: int, seat: str, note: str = \"n\")"));
-  EXPECT_EQ(after(0), std::vector{V("[9,a,n]")});
+  EXPECT_EQ(after(0), std::vector{V("[5,a,n]")});
 }
 
 TEST_F(ScheduledCalls, KeepTheirRhythm) {

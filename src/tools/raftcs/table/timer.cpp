@@ -36,7 +36,10 @@ int list_service_timers(const Context& context, const TimerArguments& given) {
   for (Json& timer : timers) {
     has_tasks = has_tasks || !timer.value("task", "").empty();
     if (timer.value("waiting", false)) timer["reason"] = "waits for code that takes its call";
+    timer.erase("waiting");
   }
+  for (Json& timer : timers)
+    if (!has_tasks) timer.erase("task");
   if (has_tasks) columns.insert(columns.begin() + 1, "task");
   if (!timers.empty()) write_out(table_of(timers, columns));
   std::string summary = "the service has " + cell_of(page.at("count")) + " timers";

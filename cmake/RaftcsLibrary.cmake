@@ -95,7 +95,7 @@ endforeach()
 set(server_tables ${client_sources})
 list(FILTER server_tables INCLUDE REGEX "/src/tables/[a-z_/]+.cpp$")
 list(FILTER server_tables EXCLUDE REGEX
-  "/(arguments|definition|description_reader|formats|index_(fields|layout)|keys|translation|type|value_(access|copy|functions|pool|set|tree)).cpp$")
+  "/(arguments|definition|description_reader|formats|index_(fields|layout)|keys|large_reply|packed_items|translation|type|value_(access|copy|functions|pool|set|tree)).cpp$")
 list(REMOVE_ITEM client_sources ${server_tables})
 list(FILTER client_sources EXCLUDE REGEX "/wire/(check|files|offers|peer|program|reads|relay|replica)_codec.cpp$")
 list(FILTER client_sources EXCLUDE REGEX

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""test_package_contents.py BUILD_DIRECTORY: the sdist, and the notices of the Debian packages."""
+"""test_package_contents.py BUILD_DIRECTORY: the sdist, and the documents in the packages."""
 import json
 import re
 import shutil
@@ -50,6 +50,14 @@ class Packages(unittest.TestCase):
                if path.is_relative_to(ROOT) and not path.is_relative_to(BUILD)]
         self.assertIn(Path('include/raftcs.h'), own)
         self.assertEqual([path for path in own if not (sdist / path).exists()], [])
+
+    def test_the_headers_come_with_the_guides_that_they_cite(self) -> None:
+        run('cmake', '--install', BUILD, '--prefix', self.folder, '--component', 'development')
+        cited = {path for header in self.folder.glob('include/*.h*')
+                 for path in re.findall(r'[\w/-]+\.md\b', header.read_text())}
+        self.assertLessEqual({'docs/extend/c-api.md', 'plugins/kv/README.md'}, cited)
+        guides = self.folder / 'share/doc/raftcs'
+        self.assertEqual([path for path in cited if not (guides / path).is_file()], [])
 
     def test_npm_may_publish_the_package(self) -> None:
         self.assertNotIn('private', json.loads((ROOT / 'package.json').read_text()))

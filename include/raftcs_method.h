@@ -295,10 +295,24 @@ RAFTCS_INLINE raftcs_value_t* raftcs_at_bool(raftcs_value_t* value, int32_t flag
 RAFTCS_INLINE raftcs_value_t* raftcs_at_nil(raftcs_value_t* value) {
   return RAFTCS_IS_HANDLE(value) ? RAFTCS_FUNCTIONS_OF(value)->at_nil(value) : NULL;
 }
+/* `if (!raftcs_find(...))` is never true. Test the handle with raftcs_exists. */
 RAFTCS_INLINE raftcs_value_t* raftcs_find(raftcs_value_t* value) {
   return RAFTCS_IS_HANDLE(value) ? RAFTCS_FUNCTIONS_OF(value)->find(value) : NULL;
 }
 
+/* Release 0.6 lacks these entries. Looking up an impossible field fails the call with that text. */
+#define RAFTCS_LISTS_FIELDS(value)                                                              \
+  (RAFTCS_IS_HANDLE(value) &&                                                                   \
+   (RAFTCS_FUNCTIONS_OF(value)->struct_size > offsetof(raftcs_value_functions_t, field_name) || \
+    (RAFTCS_FUNCTIONS_OF(value)->field(value, "(upgrade raftcs to list fields)"), 0)))
+RAFTCS_INLINE uint64_t raftcs_field_count(raftcs_value_t* value) {
+  return RAFTCS_LISTS_FIELDS(value) ? RAFTCS_FUNCTIONS_OF(value)->field_count(value) : 0;
+}
+RAFTCS_INLINE const char* raftcs_field_name(raftcs_value_t* value, uint64_t position) {
+  return RAFTCS_LISTS_FIELDS(value) ? RAFTCS_FUNCTIONS_OF(value)->field_name(value, position) : "";
+}
+
+#undef RAFTCS_LISTS_FIELDS
 #undef RAFTCS_IS_HANDLE
 #undef RAFTCS_FUNCTIONS
 #undef RAFTCS_RETURN_PART

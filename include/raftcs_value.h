@@ -107,6 +107,12 @@ RAFTCS_API const void* raftcs_get_bytes(raftcs_value_t* value, const char* name,
 /* Returns the number of items of a list or set, entries of a map, or rows of a table. Counting the
  * rows under a partial key reads all their keys. */
 RAFTCS_API uint64_t raftcs_count(raftcs_value_t* value, const char* name);
+/* Returns the number of declared fields of a record, or of elements of a tuple. Neither need exist.
+ * Since release 0.7. */
+RAFTCS_API uint64_t raftcs_field_count(raftcs_value_t* value);
+/* Returns the name of a record's field at this position, from 0, and never NULL.
+ * NOT_FOUND: the position is not below raftcs_field_count. Since release 0.7. */
+RAFTCS_API const char* raftcs_field_name(raftcs_value_t* value, uint64_t position);
 
 /* ---- writing ------------------------------------------------------------------------------------
  * Each setter checks its value against the declared type at once, and returns OK or the call's
@@ -144,7 +150,8 @@ RAFTCS_API raftcs_status_t raftcs_set_value(raftcs_value_t* value, const char* n
                                             raftcs_value_t* from);
 
 /* ---- records, lists, maps and tables ------------------------------------------------------------
- * These return a handle, which is NULL only if `value` is. The same place always gives the same
+ * These return a handle, which is NULL only if `value` is. A missing row has a handle too, so
+ * `if (!raftcs_at_str(...))` is never true: use raftcs_exists. The same place always gives the same
  * handle, so two lookups of one row see each other's changes. */
 
 /* Returns a part of a record or tuple. The record need not exist yet. */
@@ -221,7 +228,12 @@ RAFTCS_API raftcs_value_t* raftcs_at_bool(raftcs_value_t* value, int32_t flag);
 RAFTCS_API raftcs_value_t* raftcs_at_nil(raftcs_value_t* value);
 /* Returns the row that a selection with all fields of a unique index has now, as if you had looked
  * up its key in the table. If there is none, or a field is nil, raftcs_exists returns 0 for the
- * handle, and it cannot be set. INVALID_ARGUMENT: `value` is not such a selection. */
+ * handle, and it cannot be set. INVALID_ARGUMENT: `value` is not such a selection.
+ *
+ * `if (!raftcs_find(...))` is never true, so such a check would admit any token. Write:
+ *
+ *     raftcs_value_t* user = raftcs_find(raftcs_at_str(by_token, token));
+ *     if (!raftcs_exists(user, NULL)) return raftcs_refuse(txn, 1, "unknown token"); */
 RAFTCS_API raftcs_value_t* raftcs_find(raftcs_value_t* value);
 
 #ifdef __cplusplus

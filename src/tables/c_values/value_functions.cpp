@@ -257,6 +257,26 @@ raftcs_value_t* field(raftcs_value_t* handle, const char* name) noexcept {
   return run_for_handle(handle, [&](Value* value) { return open(value, name); });
 }
 
+uint64_t count_fields(raftcs_value_t* handle) noexcept {
+  return run_for<uint64_t>(handle, 0, [](Value* in) -> Result<uint64_t> {
+    RCS_ASSIGN(value, open(in, nullptr));
+    const Type& type = without_optional(*value->type);
+    if (!has_fields(type)) return wrong_kind(label_of(*value), type, "a record or a tuple");
+    return type.kind == Kind::record ? type.fields.size() : type.parts.size();
+  });
+}
+
+const char* name_of_field(raftcs_value_t* handle, uint64_t position) noexcept {
+  return run_for<const char*>(handle, "", [&](Value* in) -> Result<const char*> {
+    RCS_ASSIGN(value, open(in, nullptr));
+    const Type& type = without_optional(*value->type);
+    if (type.kind != Kind::record) return wrong_kind(label_of(*value), type, "a record");
+    if (position < type.fields.size()) return type.fields[position].name.c_str();
+    return {RAFTCS_ERR_NOT_FOUND, label_of(*value) + " has " + std::to_string(type.fields.size()) +
+                                      " fields, and none at position " + std::to_string(position)};
+  });
+}
+
 template <class... Parts>
 raftcs_value_t* at_scalar(raftcs_value_t* handle, Parts... parts) noexcept {
   return run_for_handle(handle, [&](Value* in) -> Result<Value*> {
@@ -390,6 +410,8 @@ const raftcs_value_functions_t kValueFunctions = {
     .at_bool = at_bool,
     .at_nil = at_scalar<>,
     .find = find_row,
+    .field_count = count_fields,
+    .field_name = name_of_field,
 };
 
 }  // namespace raftcs::tables::values

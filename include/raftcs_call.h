@@ -11,7 +11,12 @@
  *   raftcs_call_destroy(call);
  *
  * A call keeps its first error, so one check after the last read is enough. It works with any typed
- * service, with tables or deterministic, in any language.
+ * service, with tables or deterministic, in any language, and with these operations:
+ *
+ *   kv     get, put, del, del_prefix, cas, incr, append, range
+ *   queue  create, put, done, fail, extend, queues
+ *
+ * If such a service has another name, write the method as "kv.put" or "queue.put".
  *
  * The conventions of raftcs.h apply. One thread at a time may use a call and its values; a client
  * may have any number of calls, on any threads. Every function accepts a NULL call, and treats it
@@ -59,7 +64,14 @@ RAFTCS_API void raftcs_disconnect(raftcs_client_t* client);
  *
  * Returns a call for raftcs_call_destroy, also on failure; NULL only if memory has run out. Its
  * status is then NOT_FOUND if there is no such service or method, UNSUPPORTED if the service has no
- * typed methods, or that of the failed query. Such a call stays failed: prepare a new one. */
+ * typed methods, or that of the failed query. Such a call stays failed, also after an outage has
+ * ended. A program that keeps a call, which may start as NULL, does this before each use:
+ *
+ *   raftcs_call_reset(call);
+ *   if (raftcs_call_status(call) != RAFTCS_OK) {
+ *     raftcs_call_destroy(call);
+ *     call = raftcs_call_prepare(client, "bank", "transfer");
+ *   } */
 RAFTCS_API raftcs_call_t* raftcs_call_prepare(raftcs_client_t* client, const char* service,
                                               const char* method);
 
@@ -69,13 +81,14 @@ RAFTCS_API raftcs_call_t* raftcs_call_prepare_in_harness(struct raftcs_harness* 
                                                          const char* method);
 
 /* Returns the arguments, as a record with the declared names. The handle is the same each time, and
- * lives as long as the call. Arguments keep their values from one invocation to the next, and one
- * that is not set gets its default. Start a list or map with raftcs_set_empty. Strings, scans and
- * copies from it are valid until the call is next invoked, submitted, watched or reset. */
+ * lives as long as the call. An argument keeps its last value from one invocation to the next, so
+ * call raftcs_call_reset before each new request. Only an argument that was not set since then gets
+ * its default. Start a list or map with raftcs_set_empty. Strings, scans and copies from it are
+ * valid until the call is next invoked, submitted, watched or reset. */
 RAFTCS_API raftcs_value_t* raftcs_call_arguments(raftcs_call_t* call);
 
 /* Discards the arguments, the result and their errors, and ends the watch. Handles of their parts
- * expire. */
+ * expire. Submitted commands and queries continue. An error in preparing the call stays. */
 RAFTCS_API void raftcs_call_reset(raftcs_call_t* call);
 
 /* Frees the call and all its values, and ends its watch. A submitted call continues. */
@@ -188,7 +201,9 @@ RAFTCS_API int32_t raftcs_call_app_code(const raftcs_call_t* call);
  * earlier attempts, which may have run. */
 RAFTCS_API int32_t raftcs_call_outcome(const raftcs_call_t* call);
 
-/* Returns 1 if the call had no effect and may succeed unchanged, as raftcs_event_is_retriable. */
+/* Returns 1 if the call had no effect and may succeed unchanged, as raftcs_event_is_retriable.
+ * Directly after raftcs_call_prepare, it says whether preparing a new call may succeed. Invoking,
+ * submitting or watching a call whose preparation has failed is never retriable. */
 RAFTCS_API int32_t raftcs_call_is_retriable(const raftcs_call_t* call);
 
 /* Returns the log index of the reply, for raftcs_call_options_t.min_index; 0 without a reply. */

@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "capi/call_builtin.hpp"
 #include "capi/event.hpp"
 #include "capi/guard.hpp"
 #include "capi/handle.hpp"
@@ -53,6 +54,7 @@ struct raftcs_call : raftcs::capi::Handle<0x6c6c616370736372> {  // "rcspcall"
   raftcs::Status preparation;
   raftcs::tables::Signature signature;
   std::string declaration;  // of the signature, by which the client adapts to other code
+  const raftcs::capi::builtin::Operation* builtin = nullptr;  // null for a typed service
   raftcs::tables::Type argument_type;
   values::Pool result_pool;
   values::Pool argument_pool{[this](const raftcs::Status& why) { result_pool.fail(why); }};
@@ -93,12 +95,25 @@ Status make_roots(raftcs_call* call, Access of_arguments) {
   return values::initialize(call->arguments);
 }
 
+Result<tables::Signature> find_signature(raftcs_call* call, std::string_view service,
+                                         std::string_view method, const Reply& description) {
+  RCS_ASSIGN(operation, builtin::find_operation(service, method, description));
+  if (operation == nullptr)
+    return tables::read_signature(description.app_code == 0 ? description.data.view() : "", method);
+  call->builtin = operation;
+  RCS_ASSIGN(declared, builtin::method_of(*operation));
+  return tables::Signature{.method = std::move(declared)};
+}
+
 Status describe(raftcs_call* call, const char* service, const char* method) {
   if (method == nullptr) return {RAFTCS_ERR_INVALID_ARGUMENT, "the name of the method is NULL"};
   const Reply reply = call->target->invoke({.is_query = true, .payload = tables::kDescribeQuery});
   call->reply.is_retriable = reply.is_retriable;
+  if (reply.is_retriable)
+    RCS_TRY(
+        with_text(reply.status).with_context("preparing the call failed, so prepare a new one"));
   RCS_TRY(reply.status);
-  auto signature = tables::read_signature(reply.app_code == 0 ? reply.data.view() : "", method);
+  auto signature = find_signature(call, service != nullptr ? service : "", method, reply);
   if (!signature) {
     const std::string subject =
         service ? "service '" + std::string(service) + "' " : "the service ";
@@ -174,15 +189,20 @@ Status status_of(const std::string& method, const Reply& reply) {
   return {RAFTCS_ERR_MALFORMED, "the method ran, but its reply is empty"};
 }
 
+Status load_result(raftcs_call* call, const Reply& reply) {
+  RCS_TRY(status_of(call->signature.method.name, reply));
+  return values::LargeReply::load(call->result, reply.data);
+}
+
 // The outcome is recorded first, so that it is right even if memory runs out here.
 void take_reply(raftcs_call* call, const Reply& reply) {
   call->reply = {.outcome = reply.outcome,
                  .app_code = reply.app_code == kResultNotOfItsType ? 0 : reply.app_code,
                  .is_retriable = reply.is_retriable,
                  .index = reply.index};
-  const Status status = status_of(call->signature.method.name, reply);
-  call->result_pool.fail(status.is_ok() ? values::LargeReply::load(call->result, reply.data)
-                                        : status);
+  if (call->builtin == nullptr) return call->result_pool.fail(load_result(call, reply));
+  const Reply typed = builtin::typed_reply(*call->builtin, call->signature.method.result, reply);
+  call->result_pool.fail(load_result(call, typed));
 }
 
 // Runs a step that replaces the result. `step` must not use strings of the old one.
@@ -190,7 +210,10 @@ template <class Step>
 raftcs_status_t with_new_result(raftcs_call_t* call, const Step& step) noexcept {
   if (call == nullptr) return RAFTCS_ERR_NO_MEMORY;
   if (const raftcs_status_t bad = check_handle(call)) return bad;
-  if (!call->preparation.is_ok()) return call->preparation.code();
+  if (!call->preparation.is_ok()) {
+    call->reply.is_retriable = false;  // preparing again may succeed, but this step never will
+    return call->preparation.code();
+  }
   const raftcs_status_t code = guard([&] {
     call->reply = {.outcome = RAFTCS_OUTCOME_NOT_APPLIED};
     step();
@@ -205,6 +228,7 @@ Result<std::string> payload_of(raftcs_call* call) {
   RCS_TRY(call->argument_pool.status());
   std::string payload;
   RCS_TRY(values::encode_call(call->signature, call->arguments, &payload));
+  if (call->builtin != nullptr) return builtin::native_request(*call->builtin, payload);
   return payload;
 }
 

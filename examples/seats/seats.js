@@ -29,6 +29,7 @@ class Seats {
   }
 
   onTimer(ctx, seat) {
+    if (!this.held.has(seat)) throw new Error(`unknown timer ${seat}`);
     ctx.push(this.held.get(seat).session, 'expired', seat);
     this.held.delete(seat);
   }

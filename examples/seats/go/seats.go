@@ -18,6 +18,9 @@ var Type = &service.Type[state]{
 	ID:  "org.example.seats",
 	New: func() *state { return &state{map[string]holder{}} },
 	OnTimer: func(s *state, c *service.Context, seat string) {
+		if _, held := s.Held[seat]; !held {
+			panic("unknown timer " + seat)
+		}
 		c.Push(s.Held[seat].Session, "expired", seat)
 		delete(s.Held, seat)
 	},

@@ -249,11 +249,13 @@ class Go(ClientPage):
                    '-replace', f'raftcs={ROOT}/bindings/go')
 
     def test_table_service(self):
-        """The blocks on indexes and live queries are only compiled."""
+        """The blocks on tasks, indexes and live queries are only compiled."""
         service, indexes, watch = (blocks('docs/extend/tables-go.md', heading, 'go')[0] for heading
                                    in ('Table services in Go', 'Indexes', 'Live queries'))
         call = self.first_call('go', 'raftcs for Go', 'go')
         self.write('main.go', service)
+        self.write('tasks.go', 'package main\nimport ("time"; "raftcs/service")\n'
+                   + blocks('docs/extend/tables-go.md', 'Tasks', 'go')[0])
         self.write('call.go', GO_CLIENT % (indexes, watch, call))
         self.build('go', 'build', '-o', 'page', '.')
         self.deploy('org.example.bank', f'{self.folder}/page')

@@ -29,10 +29,18 @@ static raftcs_status_t watch_next(raftcs_harness_t *harness, uint64_t *state, _G
 	return next(harness, state, _GoStringPtr(call), _GoStringLen(call), code, reply, len, error);
 }
 
-// Release 0.6 lacks these two. Its harness starts at the system's time, and adapts no call.
+// Release 0.6 lacks the rest. Its harness starts at the system's time, and adapts no call.
 static raftcs_status_t set_time(raftcs_harness_t *harness, int64_t ms, raftcs_error_t **error) {
 	__typeof__(raftcs_harness_set_time) *set = dlsym(RTLD_DEFAULT, "raftcs_harness_set_time");
 	return set != NULL ? set(harness, ms, error) : RAFTCS_OK;
+}
+
+static raftcs_status_t use_capabilities(raftcs_harness_t *harness, const char *capabilities,
+                                        raftcs_error_t **error) {
+	if (capabilities == NULL) return RAFTCS_ERR_INVALID_ARGUMENT; // see cString
+	__typeof__(raftcs_harness_use_capabilities) *use =
+		dlsym(RTLD_DEFAULT, "raftcs_harness_use_capabilities");
+	return use != NULL ? use(harness, capabilities, error) : RAFTCS_ERR_UNSUPPORTED;
 }
 
 // The declaration is empty, or ends with a NUL.
@@ -203,6 +211,14 @@ func (h *Harness) UseSession(session uint64, caller string) error {
 func (h *Harness) UseUser(user string) error {
 	return h.call(func(failure **C.raftcs_error_t) C.raftcs_status_t {
 		return C.use_user(h.handle, cString(user), failure)
+	})
+}
+
+// UseCapabilities gives the current session capabilities before it starts. Write them as in the
+// setting client.capabilities: "gpu=a100,zone=eu".
+func (h *Harness) UseCapabilities(capabilities string) error {
+	return h.call(func(failure **C.raftcs_error_t) C.raftcs_status_t {
+		return C.use_capabilities(h.handle, cString(capabilities), failure)
 	})
 }
 

@@ -251,9 +251,9 @@ func serveTables(address string, types []AnyType) error {
 // method, until the method returns. Another goroutine that uses it ends, and the call fails.
 type Tx struct {
 	Index   uint64 // rises with each transaction, also across restores; 0 in a query
-	Session uint64 // of the caller, or the one that starts or ends; 0 in OnTimer
+	Session uint64 // of the caller, or the one that starts or ends; 0 in a task and in OnTimer
 	NowMs   int64  // cluster time, not the time of day
-	Caller  string // the name of the caller's key; empty without keys and in OnTimer
+	Caller  string // the name of the caller's key; empty without keys, in a task and in OnTimer
 	User    string // the user for whom a gateway vouches; otherwise Caller
 
 	service  *TableService
@@ -414,6 +414,8 @@ func roundUpToMs(span time.Duration) int64 {
 	return span.Milliseconds()
 }
 
+func roundUpToUnixMs(when time.Time) int64 { return when.Add(time.Millisecond - 1).UnixMilli() }
+
 // After sets or replaces a timer, which calls OnTimer once.
 func (tx *Tx) After(delay time.Duration, name string) { tx.AfterMs(roundUpToMs(delay), name) }
 
@@ -424,8 +426,7 @@ func (tx *Tx) AfterMs(delayMs int64, name string) {
 
 // At is After for a time of day, by the leader's clock.
 func (tx *Tx) At(when time.Time, name string) {
-	ms := when.Add(time.Millisecond - 1).UnixMilli()
-	tx.setTimer(name, C.RAFTCS_TIMER_AT, ms)
+	tx.setTimer(name, C.RAFTCS_TIMER_AT, roundUpToUnixMs(when))
 }
 
 // Cancel removes a timer, if it exists.

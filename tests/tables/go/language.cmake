@@ -16,13 +16,15 @@ add_custom_command(OUTPUT ${go_program} DEPENDS raftcs ${go_files} VERBATIM
   COMMAND ${CMAKE_COMMAND} -E touch ${go_program})
 add_custom_target(tables_go ALL DEPENDS ${go_program})
 add_dependencies(tables_go typed_go)  # which fills the build cache
-foreach(name bank_1 bank_2 values jobs_1 jobs_2 jobs_client ordinary)
+foreach(name bank_1 bank_2 values jobs_1 jobs_2 jobs_client ordinary tasks)
   rcs_tables_program(go_${name} "env SERVICE=${name} '${go_program}'")
 endforeach()
 rcs_tables_language(go)
 rcs_tables_test(jobs go)
+rcs_tables_test(tasks go)
 rcs_tables_test(compiled_programs go)
-set_property(TEST tables_jobs_go tables_compiled_programs_go APPEND PROPERTY LABELS full)
+set_property(TEST tables_jobs_go tables_tasks_go tables_compiled_programs_go
+  APPEND PROPERTY LABELS full)
 
 add_test(NAME tables_unit_go WORKING_DIRECTORY ${go_here}
   COMMAND ${RAFTCS_GO} test -count=1 -vet=off .)

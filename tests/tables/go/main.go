@@ -81,7 +81,8 @@ func main() {
 	}
 	chosen := map[string]*service.TableService{
 		"jobs_1": firstJobs().TableService, "jobs_2": secondJobs().TableService, "ordinary": ordinary(),
-		"bank_1": firstBank(), "bank_2": secondBank(), "values": values}[os.Getenv("SERVICE")]
+		"bank_1": firstBank(), "bank_2": secondBank(), "values": values, "tasks": seats(),
+	}[os.Getenv("SERVICE")]
 	if !strings.Contains(os.Args[1], "=") {
 		log.Fatal(service.Serve(chosen))
 	}

@@ -1,7 +1,7 @@
 // Types of the package raftcs.
 
 import { IndexedCalls, IndexedResult, Method, MethodNames, QueryWatch, SyncQueries, TableCall,
-  TableServiceClass, Value, WatchOptions, Watches } from './tables';
+  TableServiceClass, Task, Value, WatchOptions, Watches } from './tables';
 
 export * from './tables';
 
@@ -526,6 +526,7 @@ export interface Context {
 export type ServiceProxy<S> = {
   [K in keyof S]: S[K] extends Method<infer Args, infer Result>
     ? TableCall<Args, Promise<Value<Result>>>
+    : S[K] extends Task ? never
     : [MethodNames<S>] extends [never]
       ? S[K] extends (...args: infer A) => infer R
         ? (...args: A extends [Context, ...infer Rest] ? Rest : A) => Promise<R> : never

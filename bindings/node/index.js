@@ -14,8 +14,8 @@ const sql = require('./sql.js');
 const { table } = require('./table.js');
 const { Harness } = require('./table_harness.js');
 const { index } = require('./table_index.js');
-const { command, query } = require('./table_service.js');
+const { command, query, task } = require('./table_service.js');
 const { field } = require('./table_values.js');
 
 module.exports = { Client, Harness, Kv, Queue, RaftcsError, Refused, Server, TestCluster, command,
-  field, index, kvCode, query, readPush, serve, sql, table, workerSettings };
+  field, index, kvCode, query, readPush, serve, sql, table, task, workerSettings };

@@ -12,7 +12,7 @@ const { Replica } = require('./service_replica.js');
 const { encode, parse } = require('./msgpack.js');
 const { inspectPlugin } = require('./plugin_code.js');
 const { surviveLateErrors } = require('./table_late.js');
-const { runnerOf, serviceOf, usesTables } = require('./table_service.js');
+const { refuseTasks, runnerOf, serviceOf, usesTables } = require('./table_service.js');
 
 const UNSUPPORTED = -6;
 const CLOSED = -205;
@@ -41,7 +41,7 @@ function offerOf({ Class, id, methods, version, snapshotVersion, compare, declar
   subscriptions }) {
   if (declarations) return [id, 0, TABLES, 1, 1, 1, 1, 0];
   const { prototype } = Class;
-  const sample = prototype.writeSnapshot ? {} : new Class();
+  const sample = prototype.writeSnapshot ? {} : refuseTasks(new Class());
   if (usesTables(sample)) {
     throw new TypeError(`${id} is a table service: declare its methods as fields, with command() ` +
       'and query(), not in static commands and queries');

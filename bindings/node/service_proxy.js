@@ -6,8 +6,9 @@ const { RaftcsError, badResult } = require('./errors.js');
 const { Refused, convert, convertArguments, untyped } = require('./service_types.js');
 const { Pairs, STATE_DEPTH_MAX, encode, entriesOf, isPlainObject, parse } = require('./msgpack.js');
 const { QueryWatch, SyncQueryWatch } = require('./query_watch.js');
+const { tableArguments } = require('./table_arguments.js');
 const { Runner, serviceOf } = require('./table_service.js');
-const { read, within, write } = require('./table_values.js');
+const { read, within } = require('./table_values.js');
 
 const MARKER = encode('raftcs.methods/1');
 const DESCRIBE = encode(['$methods']);
@@ -65,22 +66,6 @@ function describedMethods(service, { appCode, data }) {
 
 async function fetchMethods(client, service, options) {
   return describedMethods(service, await client.query(service, DESCRIBE, options));
-}
-
-/** A table service applies defaults, so a call stays the same when an argument is added. */
-function tableArguments(method, args, areNamed) {
-  const members = method.arguments;
-  if (args.length > (areNamed ? 1 : members.length)) {
-    throw new TypeError(areNamed ? 'pass one object of arguments' : 'there are too many');
-  }
-  const named = areNamed ? args[0] ?? {} : new Map(args.map((x, i) => [members[i].name, x]));
-  const given = new Map(write(['record', members], named));
-  for (const { name, was } of members) {
-    was?.forEach((former) => given.has(former) && given.set(name, given.get(former)));
-  }
-  const count = members.findLastIndex(({ name }) => given.has(name)) + 1;
-  return members.slice(0, count).map(({ name, default: fallback }) =>
-    (given.has(name) ? given.get(name) : fallback));
 }
 
 /** Refuses what convert() would round or merge. Replicas share convert(), so it cannot change. */

@@ -6,6 +6,7 @@ const { RaftcsError } = require('./errors.js');
 const { StateCodec } = require('./service_state.js');
 const { Refused, convert, convertArguments, sessionOf } = require('./service_types.js');
 const { STATE_DEPTH_MAX, encode, isText, parse } = require('./msgpack.js');
+const { refuseTasks } = require('./table_service.js');
 
 const NS_PER_MS = 1000000n;
 const DEADLINE_MAX_MS = 9e12;
@@ -125,7 +126,7 @@ class Replica {
     const { Class } = definition;
     this.#codec = Class.prototype.writeSnapshot ? null : new StateCodec(Class);
     for (const warning of this.#codec?.aliasWarnings() ?? []) warn(warning);
-    this.state = this.#codec?.create() ?? new Class();
+    this.state = this.#codec?.create() ?? refuseTasks(new Class());
   }
 
   /** Returns the call's `done`. An exception fails the call. */

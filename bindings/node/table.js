@@ -4,10 +4,11 @@
 const { inspect, types } = require('node:util');
 const { txn } = require('./library.js');
 const { convert, sessionOf } = require('./service_types.js');
-const { encode } = require('./msgpack.js');
+const { encode, isPlainObject, parse } = require('./msgpack.js');
+const { tableArguments } = require('./table_arguments.js');
 const { outsideCallError } = require('./table_late.js');
 const { FETCH, Rows } = require('./table_rows.js');
-const { describe, within, write, writeUntyped } = require('./table_values.js');
+const { describe, read, within, write, writeUntyped } = require('./table_values.js');
 
 const TIMER = { AFTER: 0, AT: 1 };
 const IDENTITY = Symbol('identity');
@@ -18,6 +19,7 @@ let running; // the Call on this thread
 
 class Call {
   #layouts;
+  #tasks;
   #rows = []; // by the number of their table
   #origins; // by row; absent unless the code lacks stored fields
   #read; // a Set of the records that wasRead() has taken from `decoded`
@@ -27,9 +29,10 @@ class Call {
   hasSeenCaller = false; // whether a query has used its session, caller or user
   hasSeenTime = false;
 
-  /** `layouts` has an entry for each Table of the service. */
-  constructor(layouts, isQuery) {
+  /** `layouts` has an entry for each Table of the service, and `tasks` for each task. */
+  constructor(layouts, tasks, isQuery) {
     this.#layouts = layouts;
+    this.#tasks = tasks;
     this.isQuery = isQuery;
   }
 
@@ -43,6 +46,15 @@ class Call {
     if (!layout) throw new Error('this table is not a public field of the running service');
     this.#rows[layout.number] ??= new Rows(this, layout);
     return this.#rows[layout.number];
+  }
+
+  encodeTask(task, args) {
+    const method = this.#tasks.get(task);
+    if (!method) {
+      throw new TypeError('schedule() takes a public field of this service that task() has made');
+    }
+    return within(`it schedules task '${method.name}' with wrong arguments`,
+      () => encode([method.name, ...tableArguments(method, [args], true)]));
   }
 
   originOf(row) {
@@ -166,6 +178,18 @@ function table(key, row, { was = [], skipUnreadable = false, ...unknown } = {}) 
 
 const timerName = (name) => within("a timer's name", () => Buffer.from(convert('str', name)));
 
+function timerMs(ms) {
+  if (!['number', 'bigint'].includes(typeof ms) || Number.isNaN(ms)) {
+    throw new TypeError(`a timer needs milliseconds, not ${inspect(ms)}`);
+  }
+  return Math.min(Math.max(Math.ceil(Number(ms)), 0), DEADLINE_MAX_MS);
+}
+
+/** Lets a program keep a value of its own on a context, under the name of an accessor. */
+function shadow(ctx, name, value) {
+  Object.defineProperty(ctx, name, { value, writable: true, enumerable: true, configurable: true });
+}
+
 /** What a method can see and do besides using tables. */
 class TableContext {
   #call;
@@ -178,8 +202,7 @@ class TableContext {
       return this[IDENTITY](name)[name];
     },
     set(value) {
-      Object.defineProperty(this, name,
-        { value, writable: true, enumerable: true, configurable: true });
+      shadow(this, name, value);
     },
   }]);
 
@@ -204,13 +227,32 @@ class TableContext {
     return { ...this };
   }
 
+  get capabilities() {
+    this.#call.checkRunning();
+    const packed = txn.capabilities();
+    if (packed) return read(['map', 'str', 'str'], parse(packed));
+    throw new Error('only onSessionStart has capabilities, with raftcs 0.7 or later. ' +
+      'Store them in a table there');
+  }
+
+  set capabilities(value) {
+    shadow(this, 'capabilities', value);
+  }
+
   #setTimer(name, clock, ms) {
     this.#call.checkRunning();
-    if (!['number', 'bigint'].includes(typeof ms) || Number.isNaN(ms)) {
-      throw new TypeError(`a timer needs milliseconds, not ${inspect(ms)}`);
-    }
-    const wholeMs = Math.min(Math.max(Math.ceil(Number(ms)), 0), DEADLINE_MAX_MS);
+    const wholeMs = timerMs(ms);
     txn.setTimer(timerName(name), clock, wholeMs);
+  }
+
+  schedule(when, task, args, options = {}) {
+    const call = this.#call.checkRunning().encodeTask(task, args);
+    if (!isPlainObject(options) || Object.keys(options).some((key) => key !== 'name')) {
+      throw new TypeError('write schedule(when, task, args, { name })');
+    }
+    const name = options.name === undefined ? undefined : timerName(options.name);
+    const [clock, ms] = types.isDate(when) ? [TIMER.AT, when.getTime()] : [TIMER.AFTER, when];
+    txn.schedule(name, clock, timerMs(ms), call);
   }
 
   after(delayMs, name) {

@@ -93,6 +93,11 @@ class Harness {
     this.#use(native.useUser, user);
   }
 
+  /** Gives the current session capabilities, written as in the setting client.capabilities. */
+  useCapabilities(capabilities) {
+    this.#use(native.useCapabilities, capabilities);
+  }
+
   endSession(session) {
     this.#use(native.endSession, sessionOf(session));
   }

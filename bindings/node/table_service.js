@@ -21,7 +21,7 @@ const REFUSAL_CODE_MAX = 999999;
 const CAUSES_MAX = 8;
 const NOT_SYNCHRONOUS = 'a method is a transaction, so it must be a synchronous function';
 
-const declared = new WeakMap(); // what command() and query() return -> its declaration
+const declared = new WeakMap(); // what command(), query() and task() return -> its declaration
 const definitions = new WeakMap(); // by class
 
 function declare(kind, { args = {}, result, doc = '', subscription, ...unknown }, body) {
@@ -47,6 +47,19 @@ function declare(kind, { args = {}, result, doc = '', subscription, ...unknown }
 const command = (declaration, body) => declare('command', declaration, body);
 const query = (declaration, body) => declare('query', declaration, body);
 
+function task({ args, everyMs, doc, ...unknown }, body) {
+  if (Object.keys(unknown).length > 0 || typeof body !== 'function') {
+    throw new TypeError('write task({ args, everyMs, doc }, (ctx, args) => { ... })');
+  }
+  if (everyMs !== undefined && !Number.isSafeInteger(everyMs)) {
+    throw new TypeError(`everyMs takes whole milliseconds, not ${inspect(everyMs)}`);
+  }
+  const made = declare('task', { args, doc }, body);
+  declared.get(made).everyMs = everyMs;
+  return made;
+}
+
+const isTask = ({ kind }) => kind === 'task';
 const tablesOf = (instance) => Object.entries(instance).filter(([, x]) => tableTypes.has(x));
 const methodsOf = (instance) => Object.entries(instance).filter(([, x]) => declared.has(x))
   .map(([name, method]) => ({ name: checkName(name), ...declared.get(method) }));
@@ -61,6 +74,16 @@ function hooksOf(instance) {
 /** Whether the object belongs to a table service. */
 const usesTables = (instance) => tablesOf(instance).length + methodsOf(instance).length > 0;
 
+/** Checks the state of a deterministic service, whose periodic task would never run. */
+function refuseTasks(instance) {
+  if (Object.values(Object.getOwnPropertyDescriptors(instance))
+    .some(({ value }) => declared.has(value) && isTask(declared.get(value)))) {
+    throw new TypeError('a deterministic service has no tasks: use ctx.after() and onTimer, or ' +
+      'make it a table service');
+  }
+  return instance;
+}
+
 /** Equal in two threads if they have the same class. Positive. */
 function codeIdOf(Class, declarations) {
   const hash = createHash('sha256').update(JSON.stringify(declarations));
@@ -74,15 +97,20 @@ function declareTable([name, table]) {
   return `${names}: ${spell(key)} -> ${spell(row)}${skipUnreadable ? ' skip_unreadable' : ''}`;
 }
 
+function declareMethod({ keyword, name, arguments: members, result, everyMs, doc }) {
+  const period = everyMs === undefined ? '' : ` every ${everyMs}`;
+  return `${keyword} ${name}(${spellFields(members)}) -> ${spell(result)}${period}${spellDoc(doc)}`;
+}
+
 function tableDefinitionOf(Class, instance) {
   const { id, timeoutMs = 0, doc = '', ...unknown } = Class.service;
   if (Object.keys(unknown).length > 0 || timeoutMs !== timeoutMs >>> 0) {
     throw new TypeError(`${id}: a table service takes static service = { id, timeoutMs, doc }, ` +
       'with a whole number of milliseconds');
   }
-  const methods = methodsOf(instance);
-  const methodTexts = methods.map((each) => `${each.keyword} ${each.name}(${
-    spellFields(each.arguments)}) -> ${spell(each.result)}${spellDoc(each.doc)}`);
+  const methods = methodsOf(instance).filter((each) => !isTask(each));
+  const tasks = methodsOf(instance).filter(isTask);
+  const methodTexts = [...methods, ...tasks].map(declareMethod);
   for (const each of methods) { // A client sends no trailing defaults, so none may be dropped.
     const sent = spellFields(each.arguments.map((one) => ({ ...one, default: undefined })));
     each.declaration =
@@ -92,7 +120,7 @@ function tableDefinitionOf(Class, instance) {
     [...tablesOf(instance).map(declareTable), ...declareIndexes(instance)],
     [...methodTexts, ...hooksOf(instance).map((name) => HOOKS[name])]];
   const codeId = codeIdOf(Class, declarations);
-  return { methods: new Map(methods.map((method) => [method.name, method])), codeId,
+  return { methods: new Map(methods.map((method) => [method.name, method])), tasks, codeId,
     declarations: [...declarations, codeId] };
 }
 
@@ -152,14 +180,16 @@ function mayUseContext(method) {
 class Runner {
   #instance;
   #layouts;
+  #tasks; // by what task() has returned
   #methods; // in the order of the declarations
 
-  constructor({ Class, methods }) {
+  constructor({ Class, methods, tasks }) {
     this.#instance = lock(new Class());
     this.#layouts = new Map(tablesOf(this.#instance)
       .map(([name, table], number) => [table, layoutOf(name, number, tableTypes.get(table))]));
     addIndexLayouts(this.#instance, this.#layouts, tablesOf(this.#instance).length);
-    this.#methods = [...methods.values()]
+    this.#tasks = new Map(tasks.map((each) => [this.#instance[each.name], each]));
+    this.#methods = [...methods.values(), ...tasks]
       .map((method) => ({ ...method, codec: new Codec(method.result, 'its result'),
         isObserved: method.kind === 'query' && mayUseContext(this.#instance[method.name]) }))
       .concat(hooksOf(this.#instance).map((name) => ({ name })));
@@ -179,7 +209,7 @@ class Runner {
   /** Takes the arguments of run_here() in addon/table_method.c. Returns what the method threw. */
   run(number, raw, ...circumstances) {
     const method = this.#methods[number];
-    const call = new Call(this.#layouts, method.kind === 'query');
+    const call = new Call(this.#layouts, this.#tasks, method.kind === 'query');
     try {
       this.#invoke(call, method, raw, circumstances);
       return undefined;
@@ -205,4 +235,4 @@ function runnerOf(services) {
   return (number, ...call) => runners[number].run(...call);
 }
 
-module.exports = { Runner, command, query, runnerOf, serviceOf, usesTables };
+module.exports = { Runner, command, query, refuseTasks, runnerOf, serviceOf, task, usesTables };

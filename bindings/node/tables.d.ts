@@ -208,8 +208,24 @@ export interface QueryContext {
   readonly nowMs: number;
 }
 
-/** Valid during one command or hook. */
+export interface Task<A = unknown> {
+  readonly [declaration]: { taskArgs: A };
+}
+
+export interface ScheduleOptions {
+  /** Replaces the earlier timer of this name. cancel() takes it. */
+  name?: string;
+}
+
+type Scheduled<A> = {} extends Input<A> ? [args?: Input<A>, options?: ScheduleOptions]
+  : [args: Input<A>, options?: ScheduleOptions];
+
+/** Valid during one command, task or hook. */
 export interface TableContext extends QueryContext {
+  /** The setting client.capabilities of the session. It throws outside onSessionStart. */
+  readonly capabilities: ReadonlyMap<string, string>;
+  /** Runs a task once: after a delay in milliseconds, or at a Date by the leader's clock. */
+  schedule<A>(when: number | bigint | Date, task: Task<A>, ...rest: Scheduled<Given<A>>): void;
   /** Sets or replaces a timer, which calls onTimer once. */
   after(delayMs: number | bigint, name: string): void;
   /** The same for a time of day, by the leader's clock. A number is as from Date.now(). */
@@ -234,6 +250,9 @@ export function command<A extends Fields = {}, R extends Type | undefined = unde
 export function query<A extends Fields = {}, R extends Type | undefined = undefined>(
   declared: { args?: A; result?: R; doc?: string }, body: Body<QueryContext, Given<A>, Given<R>>):
   Method<A, R> & Body<QueryContext, A, R>;
+/** Declares a command that only timers run, as a public field. `everyMs` makes it periodic. */
+export function task<A extends Fields = {}>(declared: { args?: A; everyMs?: number; doc?: string },
+  body: Body<TableContext, Given<A>, undefined>): Task<A> & Body<TableContext, A, undefined>;
 
 /** A method as a client calls it. */
 export type TableCall<A, Result> =
@@ -312,6 +331,8 @@ export class Harness<S> {
   useSession(session: number, caller?: string): void;
   /** Sets the user, as a gateway does, until the next useSession(). */
   useUser(user: string): void;
+  /** Gives the current session capabilities before it starts, such as "gpu=a100,zone=eu". */
+  useCapabilities(capabilities: string): void;
   endSession(session: number): void;
   /** Moves the clock, and runs the timers that become due. */
   advance(ms: number): void;

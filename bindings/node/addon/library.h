@@ -122,6 +122,7 @@
   X(raftcs_worker_fd)                \
   X(raftcs_worker_step)              \
   X(raftcs_worker_report_late_error) \
+  X(raftcs_harness_use_capabilities) \
   X(raftcs_harness_set_time)         \
   X(raftcs_harness_set_call_options)
 

@@ -82,6 +82,19 @@ static napi_value harness_use_user(napi_env env, napi_value* in) {
   return outcome(env, status, error, NULL);
 }
 
+// useCapabilities(harness, run, capabilities)
+static napi_value harness_use_capabilities(napi_env env, napi_value* in) {
+  if (api.raftcs_harness_use_capabilities == NULL)
+    return fail(env, "capabilities in a harness need libraftcs 0.7 or later");
+  char* capabilities = copy_text(env, in[2]);
+  if (capabilities == NULL) return fail(env, "useCapabilities() takes a string such as 'zone=eu'");
+  raftcs_error_t* error = NULL;
+  const raftcs_status_t status =
+      api.raftcs_harness_use_capabilities(enter_harness(env, in), capabilities, &error);
+  free(capabilities);
+  return outcome(env, status, error, NULL);
+}
+
 static napi_value harness_end_session(napi_env env, napi_value* in) {
   raftcs_error_t* error = NULL;
   const raftcs_status_t status = api.raftcs_harness_end_session(
@@ -183,6 +196,7 @@ const export_t table_harness_exports[] = {
     {.name = "deploy", .run = harness_deploy},
     {.name = "useSession", .run = harness_use_session},
     {.name = "useUser", .run = harness_use_user},
+    {.name = "useCapabilities", .run = harness_use_capabilities},
     {.name = "endSession", .run = harness_end_session},
     {.name = "call", .run = harness_call},
     {.name = "setTime", .run = harness_set_time},

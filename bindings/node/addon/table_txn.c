@@ -91,6 +91,26 @@ static napi_value txn_set_timer(napi_env env, napi_value* in) {
   return if_ok(env, here.txn->set_timer(here.txn, name.data, name.len, clock, ms), NULL);
 }
 
+// schedule(name, clock, ms, call): the name may be undefined.
+static napi_value txn_schedule(napi_env env, napi_value* in) {
+  if (!RAFTCS_TXN_HAS_TASKS(here.txn)) return fail(env, "tasks need libraftcs 0.7 or later");
+  void* name = NULL;
+  size_t length = 0;
+  if (bytes_of(env, in[0], &name, &length) && length == 0) name = "";  // NULL would mean no name
+  const int32_t clock = (int32_t)uint_of(env, in[1]);
+  const int64_t ms = (int64_t)double_of(env, in[2]);
+  const raftcs_packed_t call = packed_of(env, in[3]);
+  return if_ok(env, here.txn->schedule(here.txn, name, length, clock, ms, call.data, call.len),
+               NULL);
+}
+
+// capabilities(): a Buffer, or undefined.
+static napi_value txn_capabilities(napi_env env, napi_value* in) {
+  (void)in;
+  if (!RAFTCS_TXN_HAS_TASKS(here.txn) || here.txn->capabilities.data == NULL) return NULL;
+  return buffer(env, here.txn->capabilities);
+}
+
 static napi_value txn_cancel_timer(napi_env env, napi_value* in) {
   const raftcs_packed_t name = packed_of(env, in[0]);
   return if_ok(env, here.txn->cancel_timer(here.txn, name.data, name.len), NULL);
@@ -147,6 +167,8 @@ const export_t table_txn_exports[] = {
     {.name = "count", .run = txn_count},
     {.name = "fetch", .run = txn_fetch},
     {.name = "setTimer", .run = txn_set_timer},
+    {.name = "schedule", .run = txn_schedule},
+    {.name = "capabilities", .run = txn_capabilities},
     {.name = "cancelTimer", .run = txn_cancel_timer},
     {.name = "push", .run = txn_push},
     {.name = "reply", .run = txn_reply},

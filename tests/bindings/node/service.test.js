@@ -8,6 +8,7 @@ const { Replica } = require('../../../bindings/node/service_replica.js');
 const { StateCodec } = require('../../../bindings/node/service_state.js');
 const { definitionOf } = require('../../../bindings/node/service_types.js');
 const { encode, parse } = require('../../../bindings/node/msgpack.js');
+const { task } = require('../../../bindings/node/table_service.js');
 
 const PENDING = Object.freeze({});
 const STATUS = Object.freeze({ PAID: Object.freeze({}), SENT: { name: 'sent' } });
@@ -39,6 +40,17 @@ test('types and order survive a restore', () => {
   const copy = restored(value);
   assert.deepEqual(copy, value);
   assert.deepEqual([...copy[0].keys(), ...copy[1]], [2, '2', 1, 3, 1]);
+});
+
+test('a deterministic service with a task is refused', () => {
+  class Timed {
+    static service = { id: 'org.test.timed' };
+    static commands = { poke: {} };
+    prune = task({ everyMs: 1000 }, () => {});
+  }
+  assert.throws(() => helloOf([definitionOf(Timed)], '1'), /has no tasks: use ctx.after/);
+  Timed.prototype.writeSnapshot = () => {};
+  assert.throws(() => new Replica(definitionOf(Timed)), /has no tasks/);
 });
 
 /** Starts a replica whose private field has the result of `hide`. */

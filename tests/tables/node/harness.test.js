@@ -3,7 +3,7 @@
 
 const assert = require('node:assert/strict');
 const { test } = require('node:test');
-const { Harness, Refused, command, field, query, table } = require('raftcs');
+const { Harness, Refused, command, field, query, table, task } = require('raftcs');
 
 /** A function that runs its argument as a method of a service with the table `t`. */
 function using(key, row) {
@@ -13,6 +13,7 @@ function using(key, row) {
     static service = { id: 'org.test.any' };
     t = table(key, row);
     change = command({}, (ctx) => { result = action(this.t, ctx, this); });
+    later = task({ args: { n: 'int' } }, () => {});
     look = query({}, (ctx) => { result = action(this.t, ctx, this); });
   }
   const { service } = new Harness(Service);
@@ -179,6 +180,76 @@ test('timers, pushes, sessions and callers', () => {
   assert.throws(() => harness.service.wake(5), { code: Refused.WRONG_ARGUMENTS });
   harness.close();
   assert.throws(() => harness.service.present(), /closed/);
+});
+
+test('a task takes a copy of its arguments, and a name replaces its timer', () => {
+  const Note = { text: 'str', when: field('timestamp', { default: () => new Date(7) }) };
+  const seen = [];
+  const harness = new Harness(class {
+    static service = { id: 'org.test.notes' };
+    file = task({ args: { copies: field('int', { default: 2 }), note: Note }, doc: 'Files it.' },
+      (ctx, { copies, note }) => { seen.push([copies, note.text, note.when.getTime()]); });
+    start = command({}, (ctx) => {
+      ctx.schedule(0, this.file, { note: { text: 'replaced' } }, { name: '' });
+      ctx.schedule(10n, this.file, { note: { text: 'named' } }, { name: '' });
+      const note = { text: 'twice', when: new Date(1) };
+      ctx.schedule(0, this.file, { note }, { name: 'x' });
+      ctx.cancel('x');
+      ctx.schedule(20, this.file, { note });
+      ctx.schedule(new Date(Date.now() + 3600e3), this.file, { note, copies: 3 });
+      note.text = 'changed';
+    });
+  });
+  assert.deepEqual(Object.keys(harness.service), ['start']);
+  harness.service.start();
+  harness.advance(20);
+  assert.deepEqual(seen.splice(0), [[2, 'named', 7], [2, 'twice', 1]]);
+  harness.advance(7200e3);
+  assert.deepEqual(seen, [[3, 'twice', 1]]);
+});
+
+test('a periodic task schedules itself', () => {
+  const harness = new Harness(class {
+    static service = { id: 'org.test.launch' };
+    step = task({ args: { left: field('int', { default: 2 }) }, everyMs: 100 }, (ctx, { left }) => {
+      ctx.push(1, 'step', ctx.nowMs);
+      if (left > 0) ctx.schedule(10, this.step, { left: left - 1 });
+    });
+  });
+  harness.advance(100);
+  assert.deepEqual(harness.pushes().flatMap(({ values }) => values), [0, 10, 20, 100]);
+});
+
+test('a wrong schedule fails the call', () => {
+  const run = using('str', 'int');
+  const schedule = (ms, name, ...rest) => () =>
+    run((t, ctx, self) => ctx.schedule(ms, self[name], ...rest));
+  for (const args of [undefined, 5, { n: 'five' }, { n: 5, m: 6 }]) {
+    fails(schedule(1, 'later', args), /task 'later' with wrong arguments/);
+  }
+  fails(schedule(1, 'change'), /that task\(\) has made/);
+  fails(schedule(new Date(NaN), 'later', { n: 5 }), /needs milliseconds/);
+  fails(schedule(1, 'later', { n: 5 }, 'name'), /\{ name \}/);
+  fails(() => run((t, ctx, self) => ctx.schedule(1, self.later, { n: 5 }), 'look'), /query/);
+  assert.throws(() => task({ every: 5 }, () => {}), /write task/);
+  assert.throws(() => task({ everyMs: '1h' }, () => {}), /whole milliseconds/);
+});
+
+test('only the start hook has capabilities', () => {
+  const seen = [];
+  const harness = new Harness(class {
+    static service = { id: 'org.test.zones' };
+    peek = command({}, (ctx) => this.onSessionStart(ctx));
+    onSessionStart(ctx) { seen.push([...ctx.capabilities]); }
+  });
+  fails(harness.service.peek, /only onSessionStart has capabilities/);
+  assert.throws(() => harness.useCapabilities('zone=eu'), { code: 'BAD_STATE' });
+  harness.useSession(2);
+  harness.useCapabilities('zone=eu,gpu=a100');
+  fails(harness.service.peek, /only onSessionStart has capabilities/);
+  assert.deepEqual(seen, [[], [['gpu', 'a100'], ['zone', 'eu']]]);
+  const ownValue = (t, ctx) => Object.assign(ctx, { capabilities: 5 }).capabilities;
+  assert.equal(using('str', 'int')(ownValue), 5);
 });
 
 test('the clock starts at Date.now(), and only advance() moves it', ({ mock }) => {

@@ -10,9 +10,11 @@ foreach(version 1 2)
     "env JOBS_VERSION=${version} '${RAFTCS_NODE}' '${node_here}/jobs.js'")
 endforeach()
 rcs_tables_program(node_jobs_client "'${RAFTCS_NODE}' '${node_here}/jobs_client.js'")
+rcs_tables_program(node_tasks "'${RAFTCS_NODE}' '${node_here}/tasks.js'")
 rcs_tables_program(node_values "'${RAFTCS_NODE}' '${node_here}/values.js'")
 rcs_tables_test(bank node)
 rcs_tables_test(jobs node)
+rcs_tables_test(tasks node)
 rcs_tables_test(values node)
 rcs_tables_test(subscriptions node)
 add_test(NAME tables_harness_node COMMAND ${RAFTCS_NODE} ${node_here}/harness.test.js)
@@ -27,7 +29,7 @@ set(node_tests tables_harness_node tables_contract_node tables_embedded_node tab
 set_tests_properties(${node_tests} PROPERTIES TIMEOUT 600 LABELS process ENVIRONMENT
   "RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR};RAFTCS_LIBRARY=$<TARGET_FILE:raftcs>;PYTHONDONTWRITEBYTECODE=1")
 list(APPEND node_tests tables_bank_node tables_jobs_node tables_values_node
-  tables_subscriptions_node)
+  tables_subscriptions_node tables_tasks_node)
 
 find_program(RAFTCS_TSC tsc)
 find_program(RAFTCS_NPM npm)

@@ -1,6 +1,7 @@
 // types.ts: what `tsc --strict` infers, and what it rejects. This file is not run.
 import { Client, Context, Harness, IndexedResult, Json, Methods, ServiceProxy, SyncQueries,
-  TableContext, Value, command, field, index, query, serve, table } from '../../../bindings/node';
+  TableContext, Value, command, field, index, query, serve, table,
+  task } from '../../../bindings/node';
 
 type Same<A, B> =
   (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? true : false;
@@ -134,6 +135,29 @@ class Indexed {
     this.byCity.get('Oslo');
   }
 }
+
+class Timed {
+  static service = { id: 'org.test.timed' };
+  prune = task({ everyMs: 1000 }, (ctx) => ctx.schedule(1, this.step, { left: 2 }));
+  step = task({ args: { left: 'int' } }, (ctx, { left }) => {
+    is<number>()(left);
+    if (left === 0) return;
+    ctx.schedule(new Date(), this.step, { left: left - 1 }, { name: 'step' });
+    ctx.schedule(1, this.prune);
+    // @ts-expect-error: the argument is of another type
+    ctx.schedule(1, this.step, { left: 'one' });
+    // @ts-expect-error: an argument is missing
+    ctx.schedule(1, this.step);
+    // @ts-expect-error: a command is no task
+    ctx.schedule(1, new Bank().reset);
+  });
+  onSessionStart(ctx: TableContext) { is<string | undefined>()(ctx.capabilities.get('zone')); }
+}
+is<never>()(client.service(Timed).step);
+// @ts-expect-error: clients cannot call a task
+new Harness(Timed).service.prune();
+// @ts-expect-error: a task is synchronous
+task({}, async () => {});
 
 // A deterministic service as in release 0.4, and with checked declarations.
 class Seats {

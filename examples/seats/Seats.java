@@ -42,7 +42,8 @@ public interface Seats {
 
         @Override
         public void onTimer(String seat) {
-            context().push(held.remove(seat).session(), "expired", seat);
+            Holder holder = Objects.requireNonNull(held.remove(seat), "unknown timer " + seat);
+            context().push(holder.session(), "expired", seat);
         }
     }
 

@@ -131,11 +131,12 @@ public class Main {
     }
 }
 '''
-JAVA_CLIENT = '''import java.util.List;
+JAVA_CLIENT = '''import java.time.Duration;
+import java.util.List;
 import org.raftcs.*;
 import org.raftcs.service.*;
 
-public class Call {
+public class Call extends TableService {
     record Job(String name, String state, long due) {}
     interface Jobs { List<String> nextUp(int count); }
 %s
@@ -336,15 +337,15 @@ class Java(ClientPage):
                           'true', 'sold', 'sent letter')
 
     def test_table_service(self):
-        """The blocks on indexes and live queries are only compiled."""
-        service, indexes, watch = (
+        """The blocks on tasks, indexes and live queries are only compiled."""
+        service, tasks, indexes, watch = (
             blocks('docs/extend/tables-java.md', heading, 'java')[0]
-            for heading in ('Table services in Java', 'Indexes', 'Live queries'))
+            for heading in ('Table services in Java', 'Tasks', 'Indexes', 'Live queries'))
         call = self.first_call('java', 'raftcs for the JVM', 'java')
         classes = f'{BUILD}/raftcs.jar:{self.folder}'
         self.build('javac', '-J-XX:TieredStopAtLevel=1', '-cp', classes,
                    self.write('Bank.java', service),
-                   self.write('Call.java', JAVA_CLIENT % (indexes, watch, call)))
+                   self.write('Call.java', JAVA_CLIENT % (tasks + indexes, watch, call)))
         java = ['java', '-XX:TieredStopAtLevel=1', '-cp', classes]
         self.deploy('org.example.bank', *java, 'Bank')
         self.says([*java, 'Call'], 'balance 500')

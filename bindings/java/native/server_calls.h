@@ -45,11 +45,13 @@ static struct {
   // NULL in release 0.5, whose raftcs_txn_t also lacks rows by position.
   __typeof__(&raftcs_harness_next_message) next_message;
   __typeof__(&raftcs_harness_use_user) use_user;
+  __typeof__(&raftcs_harness_use_capabilities) use_capabilities;  // NULL before release 0.7
 } server_api;
 
 static void load_server(void* library) {
   *(void**)&server_api.next_message = dlsym(library, "raftcs_harness_next_message");
   *(void**)&server_api.use_user = dlsym(library, "raftcs_harness_use_user");
+  *(void**)&server_api.use_capabilities = dlsym(library, "raftcs_harness_use_capabilities");
   server_api.is_complete = 1;
 #define X(name) \
   server_api.is_complete &= (*(void**)& server_api.name = dlsym(library, #name)) != NULL;

@@ -222,6 +222,17 @@ TXN(setTimer, jbyteArray name_array, jboolean is_time_of_day, jlong ms) {
   return status;
 }
 
+TXN(schedule, jbyteArray name_array, jboolean is_time_of_day, jlong ms, jbyteArray call_array) {
+  if (!RAFTCS_TXN_HAS_TASKS(POINTER(raftcs_txn_t, txn))) return RAFTCS_ERR_UNSUPPORTED;
+  const bytes_t name = open_bytes(env, name_array), call = open_bytes(env, call_array);
+  const int32_t clock = is_time_of_day ? RAFTCS_TIMER_AT : RAFTCS_TIMER_AFTER;
+  const jint status = CALL(schedule, text_of(&name), (size_t)name.length, clock, ms, call.data,
+                           (size_t)call.length);
+  close_bytes(env, &name);
+  close_bytes(env, &call);
+  return status;
+}
+
 TXN(erase, jint table, jbyteArray key) { RETURN_WITH(key, erase, table); }
 TXN(cancelTimer, jbyteArray name) { RETURN_WITH(name, cancel_timer); }
 TXN(push, jlong session, jbyteArray data) { RETURN_WITH(data, push, (uint64_t)session); }
@@ -229,6 +240,13 @@ TXN(reply, jbyteArray value) { RETURN_WITH(value, reply); }
 TXN(refuse, jint code, jbyteArray text) { RETURN_WITH(text, refuse, code); }
 TXN(note, jbyteArray text) { RETURN_WITH(text, note); }
 TXN(failCall, jbyteArray reason) { RETURN_WITH(reason, fail); }
+
+// Returns NULL if the call has none.
+SERVER(jbyteArray, capabilities, jlong handle) {
+  const raftcs_txn_t* txn = HANDLE(handle);
+  if (!RAFTCS_TXN_HAS_TASKS(txn) || txn->capabilities.data == NULL) return NULL;
+  return bytes_from(env, txn->capabilities.data, txn->capabilities.len);
+}
 
 // ---- harnesses
 
@@ -258,6 +276,18 @@ SERVER(void, useUser, jlong harness, jbyteArray user_text) {
   const bytes_t user = open_bytes(env, user_text);
   CHECK_ERROR(use_user(HANDLE(harness), text_of(&user), &error));
   close_bytes(env, &user);
+}
+
+SERVER(void, useCapabilities, jlong harness, jbyteArray text) {
+  if (server_api.use_capabilities == NULL) {
+    throw_failure(env, declaring, RAFTCS_ERR_UNSUPPORTED, RAFTCS_OUTCOME_NONE,
+                  "useCapabilities needs a libraftcs after release 0.6: upgrade the library");
+    return;
+  }
+  raftcs_error_t* error = NULL;
+  const bytes_t capabilities = open_bytes(env, text);
+  CHECK_ERROR(use_capabilities(HANDLE(harness), text_of(&capabilities), &error));
+  close_bytes(env, &capabilities);
 }
 
 SERVER(void, endSession, jlong harness, jlong session) {

@@ -301,7 +301,7 @@ final class HarnessTest {
         }
     }
 
-    private static void isRefused(String reason, Tests.Body declaration) {
+    static void isRefused(String reason, Tests.Body declaration) {
         String found = Tests.fails(IllegalArgumentException.class, declaration).getMessage();
         Tests.isTrue(found.contains(reason), reason + " in " + found);
     }
@@ -342,6 +342,7 @@ final class HarnessTest {
         test("the client passes value types", HarnessTest::clientValues);
         test("wrong declarations are explained", HarnessTest::declarations);
         IndexCases.testAll();
+        TaskCases.testAll();
         WatchCases.testInHarness();
         Tests.end();
     }

@@ -173,6 +173,14 @@ public final class Harness implements AutoCloseable {
         withHandle(harness -> ServerNative.useUser(harness, Native.text(user)));
     }
 
+    /**
+     * Gives the current session capabilities before it starts, as the setting client.capabilities
+     * does: "gpu=a100,zone=eu".
+     */
+    public void useCapabilities(String capabilities) {
+        withHandle(harness -> ServerNative.useCapabilities(harness, Native.text(capabilities)));
+    }
+
     /** Runs {@link TableService#onSessionEnd} for a session that has started. */
     public void endSession(long session) {
         change(harness -> ServerNative.endSession(harness, session));
@@ -180,7 +188,7 @@ public final class Harness implements AutoCloseable {
 
     /**
      * Moves cluster time and the time of day of timers, and runs those that become due. If one
-     * fails, the clock stays at that time.
+     * fails, the clock stays at that time. A new periodic task is due at once.
      */
     public void advance(Duration span) {
         change(harness -> ServerNative.advance(harness, TableContext.roundUpToMs(span)));

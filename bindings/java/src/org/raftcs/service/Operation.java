@@ -2,6 +2,8 @@ package org.raftcs.service;
 
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
+import java.time.Duration;
+import java.time.format.DateTimeParseException;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
@@ -14,7 +16,7 @@ import java.util.TreeMap;
 import java.util.function.Consumer;
 import org.raftcs.internal.Packer.Pairs;
 
-/** A command or query of a service's interface. */
+/** A command or query of a service's interface, or a task of its class. */
 final class Operation {
     final Method method;
     final boolean isCommand;
@@ -27,19 +29,46 @@ final class Operation {
     private final String[] names;
     private final List<Integer> sortedArguments = new ArrayList<>(); // may hold a comparator
 
-    private Operation(Method method) {
+    private static Operation of(Method method) {
+        Wire.require(!method.isAnnotationPresent(TableTask.class), misplacedTask(method));
         Command command = method.getAnnotation(Command.class);
         Query query = method.getAnnotation(Query.class);
-        isCommand = command != null;
-        Wire.require(isCommand == (query == null), method + " needs either @Command or @Query");
-        names = isCommand ? command.value() : query.value();
+        Wire.require(command == null ^ query == null, method + " needs either @Command or @Query");
+        if (command == null) {
+            return new Operation(method, "query", query.value(), query.since(), "");
+        }
+        String kind = command.subscription() ? "subscription" : "command";
+        return new Operation(method, kind, command.value(), command.since(), "");
+    }
+
+    static Operation ofTask(Method method) {
+        TableTask task = method.getAnnotation(TableTask.class);
+        try {
+            String period = task.every().isEmpty()
+                    ? ""
+                    : " every " + TableContext.roundUpToMs(Duration.parse(task.every()));
+            return new Operation(method, "task", task.value(), 1, period);
+        } catch (DateTimeParseException wrong) {
+            throw new IllegalArgumentException("the period of the task '" + method.getName()
+                    + "' is not a Duration. Write it like \"PT30S\", \"PT1H\" or \"P1D\"", wrong);
+        }
+    }
+
+    static String misplacedTask(Method method) {
+        return "the task '" + method.getName() + "' cannot be static or in an interface. Make it an"
+                + " instance method of a class that extends TableService";
+    }
+
+    private Operation(Method method, String kind, String[] names, int since, String period) {
         Wire.require(
                 Set.of(names).size() == method.getParameterCount(),
                 method + " needs the name of each argument in its annotation");
         this.method = method;
         method.setAccessible(true);
-        since = isCommand ? command.since() : query.since();
-        isSubscription = isCommand && command.subscription();
+        this.names = names;
+        this.since = since;
+        isCommand = !kind.equals("query");
+        isSubscription = kind.equals("subscription");
         result = Shape.of(method.getGenericReturnType());
         StringJoiner spelled = new StringJoiner(", ", method.getName() + "(", ")");
         StringJoiner declared = new StringJoiner(", ", method.getName() + "(", ")");
@@ -56,8 +85,7 @@ final class Operation {
         }
         signature = spelled.toString();
         declaration =
-                (isSubscription ? "subscription " : isCommand ? "command " : "query ")
-                        + declared + " -> " + Formats.declare(result, method, 0)
+                kind + " " + declared + " -> " + Formats.declare(result, method, 0) + period
                         + Formats.doc(method);
     }
 
@@ -127,7 +155,7 @@ final class Operation {
         for (Method method : annotated) {
             if (method.isDefault() && Collections.frequency(names, method.getName()) == 1) {
                 try {
-                    all.put(method.getName(), new Operation(method));
+                    all.put(method.getName(), of(method));
                 } catch (IllegalArgumentException invalid) {
                     Warnings.logOnce(Warnings.runsInClient(method) + ": " + invalid.getMessage());
                 }
@@ -141,7 +169,7 @@ final class Operation {
         Map<String, Operation> all = new TreeMap<>();
         for (Method method : api.getMethods()) {
             if (Modifier.isAbstract(method.getModifiers())) {
-                Operation other = all.put(method.getName(), new Operation(method));
+                Operation other = all.put(method.getName(), of(method));
                 Wire.require(other == null, "a service cannot overload " + method.getName());
             }
         }

@@ -129,6 +129,10 @@ final class ServerNative {
 
     static native int setTimer(long txn, byte[] name, boolean isTimeOfDay, long ms);
 
+    static native int schedule(long txn, byte[] name, boolean isTimeOfDay, long ms, byte[] call);
+
+    static native byte[] capabilities(long txn);
+
     static native int cancelTimer(long txn, byte[] name);
 
     static native int push(long txn, long session, byte[] data);
@@ -148,6 +152,8 @@ final class ServerNative {
     static native void useSession(long harness, long session, byte[] caller);
 
     static native void useUser(long harness, byte[] user);
+
+    static native void useCapabilities(long harness, byte[] capabilities);
 
     static native void endSession(long harness, long session);
 

@@ -55,6 +55,9 @@ public final class ServiceType {
         StateMachine initial = factory.get();
         implementation = initial.getClass();
         Wire.require(api.isInstance(initial), implementation + " must implement " + api);
+        Wire.require(
+                !TaskMethods.existIn(implementation),
+                "a StateMachine has no tasks. Use context().after and onTimer, or a TableService");
         Collections.addAll(overridden, "writeSnapshot", "readSnapshot");
         for (Method method : implementation.getMethods()) {
             if (method.getDeclaringClass() == StateMachine.class) {

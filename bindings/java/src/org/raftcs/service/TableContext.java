@@ -9,6 +9,7 @@ import java.util.IdentityHashMap;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.StringJoiner;
+import java.util.TreeMap;
 import java.util.function.Supplier;
 import org.raftcs.Status;
 
@@ -25,6 +26,7 @@ public final class TableContext {
     final Map<Object, Table.Tracked<?>> rows;
 
     private final long txn;
+    private final TaskMethods tasks;
     private final long index;
     private final long session;
     private final long nowMs;
@@ -39,6 +41,7 @@ public final class TableContext {
 
     TableContext(
             long txn,
+            TaskMethods tasks,
             boolean isQuery,
             long index,
             long session,
@@ -46,6 +49,7 @@ public final class TableContext {
             String caller,
             String user) {
         this.txn = txn;
+        this.tasks = tasks;
         this.rows = isQuery ? null : new LinkedHashMap<>();
         this.index = index;
         this.session = session;
@@ -183,6 +187,44 @@ public final class TableContext {
         return user;
     }
 
+    /** A copy of the session's capabilities. Only {@link TableService#onSessionStart} has them. */
+    public Map<String, String> capabilities() {
+        byte[] packed = ServerNative.capabilities(txn());
+        if (packed == null) {
+            throw new IllegalStateException("capabilities are available only in onSessionStart,"
+                    + " from release 0.7 on. Store those that other methods need in a table");
+        }
+        Map<String, String> all = new TreeMap<>();
+        Decoder.byName(Wire.parse(packed, Wire.CALL_DEPTH_MAX))
+                .forEach((name, value) -> all.put(name, Wire.text(value)));
+        return all;
+    }
+
+    /** Sets a timer that runs a task once, with a copy of its arguments. */
+    public void schedule(Duration delay, TaskCall call) {
+        schedule(delay, call, null);
+    }
+
+    /** The same for a time of day, by the leader's clock. */
+    public void schedule(Instant when, TaskCall call) {
+        schedule(when, call, null);
+    }
+
+    /** Replaces the timer with this name, unless it is null. {@link #cancel} takes the name. */
+    public void schedule(Duration delay, TaskCall call, String name) {
+        schedule(false, roundUpToMs(delay), call, name);
+    }
+
+    /** The same for a time of day, by the leader's clock. */
+    public void schedule(Instant when, TaskCall call, String name) {
+        schedule(true, unixMs(when), call, name);
+    }
+
+    private void schedule(boolean isTimeOfDay, long ms, TaskCall call, String name) {
+        byte[] timer = name == null ? null : Wire.utf8(name);
+        isOk(ServerNative.schedule(txn(), timer, isTimeOfDay, ms, tasks.encode(call)));
+    }
+
     /** Sets or replaces a timer, which calls {@link TableService#onTimer} once. */
     public void after(long delayMs, String name) {
         isOk(ServerNative.setTimer(txn(), Wire.utf8(name), false, delayMs));
@@ -195,8 +237,11 @@ public final class TableContext {
 
     /** The same for a time of day, by the leader's clock. */
     public void at(Instant when, String name) {
-        long ms = roundUpToMs(Duration.ofSeconds(when.getEpochSecond(), when.getNano()));
-        isOk(ServerNative.setTimer(txn(), Wire.utf8(name), true, ms));
+        isOk(ServerNative.setTimer(txn(), Wire.utf8(name), true, unixMs(when)));
+    }
+
+    private static long unixMs(Instant when) {
+        return roundUpToMs(Duration.ofSeconds(when.getEpochSecond(), when.getNano()));
     }
 
     static long roundUpToMs(Duration span) {

@@ -34,6 +34,7 @@ final class TableType {
     private final Map<Field, Table.Layout> tables = new LinkedHashMap<>();
     private final List<Field> indexes = new ArrayList<>();
     private final List<String> indexDeclarations;
+    private final TaskMethods tasks;
     private final List<Entry> entries = new ArrayList<>();
     private final Queue<TableService> idle = new ConcurrentLinkedQueue<>();
     private long sharedHandle;
@@ -60,10 +61,9 @@ final class TableType {
         indexDeclarations = bind(first);
         texts.addAll(indexDeclarations);
         Warnings.checkMethods(api, implementation, operations, warnings::add);
-        for (Operation operation : operations) {
-            texts.add(operation.declaration);
-            entries.add(new Entry(operation.method, !operation.isCommand, operation.arguments));
-        }
+        operations.forEach(this::addMethod);
+        tasks = new TaskMethods(implementation);
+        tasks.all().forEach(this::addMethod);
         for (Method hook : TableService.class.getDeclaredMethods()) {
             if (HOOKS.containsKey(hook.getName()) && isOverridden(hook)) {
                 texts.add(HOOKS.get(hook.getName()));
@@ -72,6 +72,11 @@ final class TableType {
         }
         texts.add(warningsAt, String.join("\n", warnings.stream().distinct().toList()));
         idle.add(first);
+    }
+
+    private void addMethod(Operation operation) {
+        texts.add(operation.declaration);
+        entries.add(new Entry(operation.method, !operation.isCommand, operation.arguments));
     }
 
     private boolean isOverridden(Method hook) {
@@ -166,7 +171,7 @@ final class TableType {
         String name = ServerNative.text(caller);
         String userName = ServerNative.text(user);
         TableContext context =
-                new TableContext(txn, entry.isQuery, index, session, now, name, userName);
+                new TableContext(txn, tasks, entry.isQuery, index, session, now, name, userName);
         TableService service = idle.poll();
         try {
             service = service != null ? service : bound(factory.get());

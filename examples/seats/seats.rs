@@ -19,9 +19,8 @@ raftcs::methods! { pub SeatsClient for Seats;
 impl Service for Seats {
     const ID: &'static str = "org.example.seats";
     const ON_TIMER: TimerHook<Self> = Some(|seats, ctx, seat| {
-        if let Some((seat, holder)) = seats.held.remove_entry(seat) {
-            ctx.push(holder.session, "expired", &[&seat]);
-        }
+        let (seat, holder) = seats.held.remove_entry(seat).expect("unknown timer");
+        ctx.push(holder.session, "expired", &[&seat]);
     });
 }
 

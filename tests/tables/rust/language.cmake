@@ -24,12 +24,13 @@ endfunction()
 
 rcs_tables_cargo(tables_rust ${CMAKE_CURRENT_LIST_DIR} ${rust_cache}/release/tables
   --release --locked --target-dir ${rust_cache})
-foreach(program bank_1 bank_2 values jobs_1 jobs_2 jobs_client)
+foreach(program bank_1 bank_2 values jobs_1 jobs_2 jobs_client tasks)
   rcs_tables_program(rust_${program} "env PROGRAM=${program} '${rust_cache}/release/tables'")
 endforeach()
 rcs_tables_language(rust)
 rcs_tables_test(jobs rust)
-set_property(TEST tables_jobs_rust APPEND PROPERTY LABELS full)
+rcs_tables_test(tasks rust)
+set_property(TEST tables_jobs_rust tables_tasks_rust APPEND PROPERTY LABELS full)
 
 file(GLOB rust_serde /usr/share/cargo/registry/serde_derive-1*)
 file(GLOB rust_logger /usr/share/cargo/registry/env_logger-*)

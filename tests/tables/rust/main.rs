@@ -10,6 +10,7 @@ mod manual;
 mod model;
 mod runner;
 mod scripted;
+mod tasks;
 mod values;
 mod versions;
 mod watches;
@@ -53,6 +54,7 @@ fn main() -> raftcs::Result<()> {
         "jobs_1" => run::<jobs::FirstJobs>(),
         "jobs_2" => run::<jobs::Jobs>(),
         "jobs_client" => jobs::run_client(),
+        "tasks" => run::<tasks::Seats>(),
         "values" => run::<values::Values>(),
         "versions" => versions::run(),
         "unordered" => run::<checks::Unordered>(),
@@ -63,6 +65,7 @@ fn main() -> raftcs::Result<()> {
                 model::TESTS,
                 manual::TESTS,
                 indexes::TESTS,
+                tasks::TESTS,
                 versions::TESTS,
                 watches::TESTS,
                 embedded::TESTS,

@@ -13,16 +13,12 @@ raftcs::table_service! {
     /// Holds a seat until it is paid or the time is up.
     command hold(seat: String, who: String, time: Duration = Duration::from_secs(600)) -> ();
     command pay(seat: String) -> ();
+    task expire(seat: String) -> ();
     query owner(seat: String) -> Option<String>;
 }
 
 impl TableService for Seats {
     const ID: &'static str = "org.example.theatre.seats";
-    const ON_TIMER: TimerHook<Self> = Some(|seats, ctx, seat| {
-        ctx.push(seats.held.at(seat)?.session, "expired", &[&seat.to_owned()]);
-        seats.held.remove(seat);
-        Ok(())
-    });
 }
 
 impl Seats {
@@ -31,13 +27,19 @@ impl Seats {
             return Err(Refused(1, "taken".into()).into());
         }
         self.held.insert(&seat, &Holder { who, session: ctx.session, is_paid: false });
-        ctx.after(time, &seat);
+        ctx.schedule(time, Self::expire, (seat.clone(),), Some(&seat));
         Ok(())
     }
 
     fn pay(&mut self, ctx: &mut Context, seat: String) -> Answer {
         self.held.at_mut(&seat)?.is_paid = true;
         ctx.cancel(&seat);
+        Ok(())
+    }
+
+    fn expire(&mut self, ctx: &mut Context, seat: String) -> Answer {
+        ctx.push(self.held.at(&seat)?.session, "expired", &[&seat]);
+        self.held.remove(&seat);
         Ok(())
     }
 

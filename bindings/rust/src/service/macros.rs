@@ -84,6 +84,9 @@ macro_rules! methods {
             }
         }
     };
+    (@run task $($rest:ident)*) => {
+        compile_error!("a deterministic service has no tasks. Use ON_TIMER, or table_service!")
+    };
     (@run subscription $($rest:ident)*) => { $crate::methods!(@run command $($rest)*) };
     (@run command $name:ident $state:ident $context:ident $($argument:ident)*) => {
         Self::$name($state, $context, $($argument),*)

@@ -12,6 +12,7 @@ use crate::service::{Data, Purpose, Refused, Value, Writer};
 use crate::sys::{ERR_BUSY, ERR_NOT_FOUND, OK};
 use std::any::type_name;
 use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
 use std::error::Error;
 use std::panic::{catch_unwind, resume_unwind, AssertUnwindSafe, Location};
 use std::ptr::null_mut;
@@ -54,6 +55,10 @@ impl Transaction {
 
     pub(super) fn raw(&self) -> *mut Txn {
         self.state().txn.get()
+    }
+
+    pub(super) fn has_tasks(&self) -> bool {
+        unsafe { (*self.raw()).struct_size >= super::sys::TXN_WITH_TASKS_BYTES }
     }
 
     /// False for a missing row or a full push window. Unwinds if the library has failed the call.
@@ -102,11 +107,26 @@ pub struct Context {
 }
 
 /// Rounds up, so that no timer is early.
-pub(super) fn whole_ms(span: Duration) -> i64 {
+pub fn whole_ms(span: Duration) -> i64 {
     ((span.as_nanos() + 999_999) / 1_000_000).try_into().unwrap_or(i64::MAX)
 }
 
 impl Context {
+    /// The session's capabilities. Outside
+    /// [`ON_SESSION_START`](super::TableService::ON_SESSION_START), this fails the call.
+    #[track_caller]
+    pub fn capabilities(&self) -> BTreeMap<String, String> {
+        let txn = self.transaction.raw();
+        if !self.transaction.has_tasks() || unsafe { (*txn).capabilities.data.is_null() } {
+            let reason = "capabilities are available only in ON_SESSION_START, from release 0.7 \
+                          on. Store those that other methods need in a table";
+            self.transaction.fail(reason.into());
+        }
+        Value::parse(unsafe { (*txn).capabilities.bytes() }, STATE_DEPTH_MAX)
+            .and_then(|value| Data::read(&value, Purpose::Call))
+            .expect("the library passes capabilities as a map of strings")
+    }
+
     /// Sets or replaces a timer, which calls [`ON_TIMER`](super::TableService::ON_TIMER) once.
     #[track_caller]
     pub fn after(&mut self, delay: Duration, name: &str) {

@@ -67,8 +67,16 @@ pub fn parameter<T: Data>(method: &str, name: &str, default: Expression<T>, doc:
     format!("{name}: {declared}{}", doc_suffix(doc))
 }
 
-pub fn method<R: Data>(kind: &str, name: &str, arguments: &[String], doc: &str) -> String {
-    format!("{kind} {name}({}) -> {}{}", arguments.join(", "), R::declare(0), doc_suffix(doc))
+pub fn method<R: Data>(
+    kind: &str,
+    name: &str,
+    arguments: &[String],
+    period_ms: Option<i64>,
+    doc: &str,
+) -> String {
+    let (arguments, result) = (arguments.join(", "), R::declare(0));
+    let period = period_ms.map(|ms| format!(" every {ms}")).unwrap_or_default();
+    format!("{kind} {name}({arguments}) -> {result}{period}{}", doc_suffix(doc))
 }
 
 /// Reads the fields of a record, fastest in their declared order.

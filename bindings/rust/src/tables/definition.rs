@@ -32,6 +32,7 @@ pub trait Declared: Sized {
     fn tables() -> Vec<TableType>;
     fn index_declarations() -> Vec<String>;
     fn methods() -> Vec<Method<Self>>;
+    fn name_of_task(function: TypeId) -> Option<&'static str>;
     /// Each call gets a new value.
     fn bind(transaction: &Transaction, types: &'static [TableType]) -> Self;
     fn check_tables(&self) -> Answer;

@@ -156,6 +156,15 @@ impl Harness {
         })
     }
 
+    /// Gives the current session capabilities before it starts, as the setting
+    /// `client.capabilities` does: "gpu=a100,zone=eu".
+    pub fn use_capabilities(&self, capabilities: &str) -> Result<()> {
+        let text = c_text(capabilities)?;
+        self.run(|failure| unsafe {
+            sys::raftcs_harness_use_capabilities(self.handle.0, text.as_ptr(), failure)
+        })
+    }
+
     /// Runs `ON_SESSION_END` for a session that has sent a command.
     pub fn end_session(&self, session: u64) -> Result<()> {
         self.run(|failure| unsafe {
@@ -164,6 +173,7 @@ impl Harness {
     }
 
     /// Advances the clock, and runs the timers that become due. Stops at a timer that fails.
+    /// A new periodic task is due at once.
     pub fn advance(&self, span: Duration) -> Result<()> {
         self.run(|failure| unsafe {
             sys::raftcs_harness_advance(self.handle.0, whole_ms(span), failure)

@@ -179,10 +179,23 @@ macro_rules! serde_data {
 /// ```
 ///
 /// The function of a `shared_query` takes no `Context`, so watchers of an equal call share one run.
+///
+/// A `task` is a command that only timers can call, so the client lacks it. See
+/// [`Context::schedule`](crate::tables::Context::schedule).
+///
+/// ```text
+/// task release(seat: String) -> ();
+/// task prune() -> (), every Duration::from_secs(3600);
+/// ```
 #[macro_export]
 macro_rules! table_service {
     (@kind shared_query) => { "query" };
     (@kind $kind:ident) => { stringify!($kind) };
+    (@if_task task { $($then:tt)* } else $otherwise:tt) => { $($then)* };
+    (@if_task $kind:ident $then:tt else { $($otherwise:tt)* }) => { $($otherwise)* };
+    (@period) => { ::std::option::Option::None };
+    (@period $period:expr) => { Some($crate::tables::internal::whole_ms($period)) };
+    (@run task $($rest:tt)*) => { $crate::table_service!(@run command $($rest)*) };
     (@run subscription $($rest:tt)*) => { $crate::table_service!(@run command $($rest)*) };
     (@run command $function:expr, $service:ident, $context:ident $(, $argument:expr)*) => {
         $function($service, $context $(, $argument)*)
@@ -206,7 +219,7 @@ macro_rules! table_service {
         $client_vis:vis client $client:ident;
         $($(#[doc = $doc:expr])* $kind:ident $name:ident($(
             $(#[doc = $argument_doc:expr])* $argument:ident: $type:ty $(= $default:expr)?
-        ),* $(,)?) -> $result:ty;)*
+        ),* $(,)?) -> $result:ty $(, every $period:expr)?;)*
     ) => {
         $(#[$($attribute)*])*
         $vis struct $service {$(
@@ -264,6 +277,14 @@ macro_rules! table_service {
                     &self.$table, $crate::methods!(@name $table))?;)+
                 Ok(())
             }
+            fn name_of_task(_function: ::std::any::TypeId) -> ::std::option::Option<&'static str> {
+                $($crate::table_service! { @if_task $kind {
+                    if _function == ::std::any::Any::type_id(&$service::$name) {
+                        return Some($crate::methods!(@name $name));
+                    }
+                } else {} })*
+                ::std::option::Option::None
+            }
             fn methods() -> Vec<$crate::tables::internal::Method<Self>> {
                 vec![$((
                     $crate::tables::internal::method::<$result>(
@@ -275,6 +296,7 @@ macro_rules! table_service {
                             $crate::data!(@default $($default)?),
                             &$crate::tables::internal::doc_text(&[$(Some($argument_doc)),*]),
                         )),*],
+                        $crate::table_service!(@period $($period)?),
                         &$crate::tables::internal::doc_text(&[$(Some($doc)),*]),
                     ),
                     |service, context, given| {
@@ -310,7 +332,8 @@ macro_rules! table_service {
             pub fn on(endpoint: &AnyEndpoint, service: &str) -> Self {
                 Self(endpoint.clone(), service.to_owned())
             }
-            $($(#[doc = $doc])*
+            $($crate::table_service! { @if_task $kind {} else {
+            $(#[doc = $doc])*
             $client_vis fn $name(&self, $($argument: $type),*)
                 -> <AnyEndpoint as $crate::tables::Endpoint<$result>>::Output
             where
@@ -328,12 +351,13 @@ macro_rules! table_service {
                                 $crate::data!(@default $($default)?),
                                 "",
                             )),*],
+                            ::std::option::Option::None,
                             "",
                         )
                     });
                 let name = $crate::methods!(@name $name);
                 self.0.call_method(&self.1, &RAFTCS_METHOD, name, &[$(&$argument),*])
-            })*
+            }}})*
         }
     };
 }

@@ -36,6 +36,7 @@ mod serde_write;
 mod shape;
 mod sys;
 mod table;
+mod task;
 mod traceback;
 mod values;
 

@@ -96,10 +96,15 @@ pub struct Txn {
     pub user: *const c_char,
     pub ignores_caller: u64,
     pub ignores_time: u64,
+    pub schedule: unsafe extern "C" fn(*mut Txn, Buffer, usize, i32, i64, Buffer, usize) -> i32,
+    pub schedule_value: *const c_void,
+    pub capabilities: Packed,
 }
 
 /// The size of a `Txn` of release 0.6, which ends with `ignores_caller`.
 pub const TXN_BYTES_MIN: u32 = 240;
+/// The size of a `Txn` that ends with `capabilities`.
+pub const TXN_WITH_TASKS_BYTES: u32 = 280;
 
 #[repr(C)]
 pub struct TableMethod {
@@ -151,6 +156,7 @@ extern "C" {
     pub fn raftcs_harness_deploy(_: Handle, _: *const c_void, _: *mut Handle) -> i32;
     pub fn raftcs_harness_use_session(_: Handle, _: u64, _: *const c_char, _: *mut Handle) -> i32;
     pub fn raftcs_harness_use_user(_: Handle, _: *const c_char, _: *mut Handle) -> i32;
+    pub fn raftcs_harness_use_capabilities(_: Handle, _: *const c_char, _: *mut Handle) -> i32;
     pub fn raftcs_harness_end_session(_: Handle, _: u64, _: *mut Handle) -> i32;
     pub fn raftcs_harness_set_call_options(_: Handle, _: *const c_char, flags: u32) -> i32;
     pub fn raftcs_harness_call(

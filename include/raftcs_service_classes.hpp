@@ -20,6 +20,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "raftcs_detail/call_encoding.hpp"
 #include "raftcs_plugin.hpp"
 #include "raftcs_signatures.hpp"
 #include "raftcs_tables.h"
@@ -75,6 +76,28 @@ inline bool check_txn(raftcs_status_t status) {
   throw_failed(status);
 }
 
+// Rounds up, so that a task is never early. A span such as hours::max() must not wrap around.
+template <class Rep, class Period>
+int64_t timer_ms(std::chrono::duration<Rep, Period> span) {
+  const double ms = std::chrono::duration<Deferred<double, Rep>, std::milli>(span).count();
+  if (std::isnan(ms)) throw std::invalid_argument("the time of a task is not a number");
+  if (ms >= static_cast<double>(kDeadlineMaxMs)) return kDeadlineMaxMs;
+  return ms <= 0 ? 0 : std::chrono::ceil<std::chrono::milliseconds>(span).count();
+}
+
+// When a task is due: after a delay, or at a time of day.
+struct DelayOrTime {
+  template <class Rep, class Period>
+  DelayOrTime(std::chrono::duration<Rep, Period> delay)  // NOLINT(google-explicit-constructor)
+      : clock(RAFTCS_TIMER_AFTER), ms(typed::timer_ms(delay)) {}
+  template <class Duration>
+  DelayOrTime(std::chrono::sys_time<Duration> time)  // NOLINT(google-explicit-constructor)
+      : clock(RAFTCS_TIMER_AT), ms(typed::timer_ms(time.time_since_epoch())) {}
+
+  int32_t clock;
+  int64_t ms;
+};
+
 // The timers of a deterministic service. They are virtual so that table services need not compile
 // them.
 class Timers {
@@ -116,12 +139,24 @@ class TimerQueue final : public Timers {
 class Context {
  public:
   const uint64_t index;    // of the log entry, which several commands can share; 0 in hooks
-  const uint64_t session;  // 0 in on_timer
+  const uint64_t session;  // 0 in a task and in on_timer
   const int64_t now_ms;    // cluster time, not the time of day
   const uint32_t version;  // the behaviour version in force
 
   Context(const Context&) = delete;
 
+  // Runs a task once, after a std::chrono duration or at a time of system_clock. The class that
+  // declares the function lists it in kMethods, as a TaskMethod. Table services only.
+  template <auto kTask, class... Values>
+  void schedule(detail::typed::DelayOrTime when, Values&&... arguments) {
+    schedule_call<kTask>({}, when, std::forward<Values>(arguments)...);
+  }
+  // As schedule(), but it replaces the timer `name`, and cancel() takes that name.
+  template <auto kTask, class... Values>
+  void schedule_named(const std::string& name, detail::typed::DelayOrTime when,
+                      Values&&... arguments) {
+    schedule_call<kTask>(name, when, std::forward<Values>(arguments)...);
+  }
   // Sets or replaces a timer: on_timer(context, name) runs after the delay.
   void after(int64_t delay_ms, const std::string& name) {
     if (txn_ != nullptr) return set_timer(name, RAFTCS_TIMER_AFTER, delay_ms);
@@ -148,6 +183,24 @@ class Context {
   std::string_view user() const {
     if (txn_ == nullptr) throw std::logic_error("only a table service learns its user");
     return txn_->user;
+  }
+  // A copy of the session's capabilities, in on_session_start of a table service. It is a template
+  // so that other services need not compile it.
+  template <class Map = std::map<std::string, std::string>>
+  Map capabilities() const {
+    if (txn_ == nullptr || !RAFTCS_TXN_HAS_TASKS(txn_) || txn_->capabilities.data == nullptr)
+      throw std::logic_error(
+          "only on_session_start of a table service has capabilities, on release 0.7 or later; "
+          "store them in a table there");
+    const raftcs_packed_t packed = txn_->capabilities;
+    detail::typed::Deferred<msgpack::zone, Map> zone;
+    detail::typed::Deferred<detail::typed::Decoder<detail::typed::Use::call>, Map> decoder;
+    const auto parsed =
+        detail::typed::parse({static_cast<const char*>(packed.data), packed.len}, zone);
+    Map all;
+    if (!parsed || !decoder.get(*parsed, all))
+      throw std::runtime_error("the session's capabilities are not a map of UTF-8 strings");
+    return all;
   }
   // False: the session's window is full, or the push is too large.
   template <class... Values>
@@ -178,6 +231,9 @@ class Context {
   void set_timer(const std::string& name, int32_t clock, int64_t ms) {
     detail::typed::check_txn(txn_->set_timer(txn_, name.data(), name.size(), clock, ms));
   }
+  // The library names the timer if name.data() is null.
+  template <auto kTask, class... Values>
+  void schedule_call(std::string_view name, detail::typed::DelayOrTime when, Values&&... arguments);
 
   raftcs_txn_t* const txn_ = nullptr;  // of a table service, which has none of the rest
   raftcs_sm::Answer* const answer_ = nullptr;
@@ -257,6 +313,75 @@ class Method {
   std::string_view doc_{};
 };
 
+// An entry of kMethods for a task: a command that clients cannot call. See Context::schedule.
+template <auto kFunction>
+class TaskMethod : Method<kFunction> {
+  static_assert(!detail::typed::ShapeOf<kFunction>::kIsQuery &&
+                    std::is_void_v<typename detail::typed::ShapeOf<kFunction>::Result>,
+                "a task takes a raftcs::Context& first, returns void and is not const");
+
+ public:
+  using Method<kFunction>::Method;
+  using Method<kFunction>::name;
+
+  // The task also runs periodically. Each of its arguments then needs a default.
+  constexpr TaskMethod every(std::chrono::milliseconds period) const {
+    TaskMethod periodic = *this;
+    periodic.is_periodic_ = true;
+    periodic.period_ms_ = period.count();
+    return periodic;
+  }
+
+ private:
+  template <class>
+  friend class Service;
+  template <class>
+  friend class TableService;
+  bool is_periodic_ = false;
+  int64_t period_ms_ = 0;
+};
+
+namespace detail::typed {
+
+template <class Entries, class Entry>
+inline constexpr bool kHasEntry = false;
+template <class... Entries, class Entry>
+inline constexpr bool kHasEntry<const std::tuple<Entries...>, Entry> =
+    (std::is_same_v<Entries, Entry> || ...);
+template <class T, class Entry>
+inline constexpr bool kListsEntry = requires {
+  requires kHasEntry<const std::remove_cvref_t<decltype(T::kMethods)>, Entry>;
+};
+
+template <class Entry>
+inline constexpr bool kIsTask = false;
+template <auto kFunction>
+inline constexpr bool kIsTask<TaskMethod<kFunction>> = true;
+
+template <class T, class Function>
+T class_of_method(Function T::*);
+
+}  // namespace detail::typed
+
+template <auto kTask, class... Values>
+void Context::schedule_call(std::string_view name, detail::typed::DelayOrTime when,
+                            Values&&... arguments) {
+  using Class = decltype(detail::typed::class_of_method(kTask));
+  static_assert(detail::typed::kListsEntry<Class, TaskMethod<kTask>>,
+                "only a task can be scheduled: list the function as a raftcs::TaskMethod in "
+                "kMethods of the class that declares it");
+  if (txn_ == nullptr) throw std::logic_error("only a table service has tasks; use after()");
+  if (!RAFTCS_TXN_HAS_TASKS(txn_))
+    throw std::runtime_error("tasks need libraftcs 0.7 or later; upgrade the library");
+  // Reading kMethods at run time would make it a symbol which plugins share.
+  constexpr std::string_view kName = std::get<TaskMethod<kTask>>(Class::kMethods).name();
+  detail::typed::Encoder<detail::typed::Use::call> call;
+  detail::typed::put_call<typename detail::typed::ShapeOf<kTask>::Arguments>(
+      call, kName, std::forward<Values>(arguments)...);
+  detail::typed::check_txn(txn_->schedule(txn_, name.data(), name.size(), when.clock, when.ms,
+                                          call.bytes.data(), call.bytes.size()));
+}
+
 // The state machine of the class T, for RAFTCS_PLUGIN.
 template <class T>
 class Service final : public raftcs_sm::StateMachine {
@@ -292,6 +417,12 @@ class Service final : public raftcs_sm::StateMachine {
     return detail::typed::are_valid_names(std::array{std::get<Methods>(all).name_...}) &&
            (detail::typed::are_valid_names(std::get<Methods>(all).arguments_) && ...);
   }
+  template <class... Methods>
+  static constexpr bool has_tasks(const std::tuple<Methods...>&) {
+    return (detail::typed::kIsTask<Methods> || ...);
+  }
+  static_assert(!has_tasks(T::kMethods),
+                "only a table service has tasks; use after() and on_timer");
   static_assert(T::kService.timeout_ms == 0, "only a table service has timeout_ms");
   static_assert(has_valid_names(T::kMethods), "names in kMethods must be distinct identifiers");
 

@@ -172,6 +172,8 @@ class Declarer {
     const Declare* types;  // of the arguments and then of the result
     size_t argument_count;
     raftcs_status_t (*run)(raftcs_txn_t*);
+    bool is_task = false;
+    const int64_t* period_ms = nullptr;  // of a periodic task
   };
 
   // The results of table() and method() are never freed, because a worker may outlive main().
@@ -198,6 +200,7 @@ class Declarer {
   [[gnu::cold]] const char* method(const MethodType& of, const char* subscriptions) {
     const std::string place = joined({"method '", of.name, "'"});
     const char* const kind = of.is_query                        ? "query "
+                             : of.is_task                       ? "task "
                              : has_word(subscriptions, of.name) ? "subscription "
                                                                 : "command ";
     text_.clear();
@@ -213,6 +216,7 @@ class Declarer {
     }
     add(") -> ");
     of.types[of.argument_count](*this, place);
+    if (of.period_ms != nullptr) add_period(*of.period_ms);
     add_doc(of.doc);
     return lasting(text_);
   }
@@ -271,6 +275,11 @@ class Declarer {
   }
   [[gnu::cold, gnu::noinline]] Declarer& add(const char* part) {
     return add(std::string_view(part));
+  }
+  [[gnu::cold]] void add_period(int64_t period_ms) {
+    char text[32];
+    std::snprintf(text, sizeof text, " every %lld", static_cast<long long>(period_ms));
+    add(text);
   }
   [[gnu::cold]] void add_doc(std::string_view doc) {
     if (doc.empty()) return;

@@ -395,6 +395,13 @@ class __attribute__((visibility("hidden"))) TableService {
   static constexpr MethodType type_of(const Method<kFunction>& method) {
     return type_of(method, detail::typed::ShapeOf<kFunction>());
   }
+  template <auto kFunction>
+  static constexpr MethodType type_of(const TaskMethod<kFunction>& task) {
+    MethodType type = type_of(task, detail::typed::ShapeOf<kFunction>());
+    type.is_task = true;
+    if (task.is_periodic_) type.period_ms = &task.period_ms_;
+    return type;
+  }
   template <auto kFunction, bool kIsQuery, class Result, class... Arguments>
   static constexpr MethodType type_of(const Method<kFunction>& method,
                                       detail::typed::Shape<kIsQuery, Result, Arguments...>) {

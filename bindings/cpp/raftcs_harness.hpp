@@ -77,10 +77,15 @@ class Harness {
   }
   // Sets the user, as a gateway does, until the next use_session().
   void use_user(const std::string& user) { run(raftcs_harness_use_user, user.c_str()); }
+  // Gives the current session capabilities, before its first command: "gpu=a100,zone=eu".
+  void use_capabilities(const std::string& capabilities) {
+    run(raftcs_harness_use_capabilities, capabilities.c_str());
+  }
   // Runs on_session_end, if that session has sent a command.
   void end_session(uint64_t session) { run(raftcs_harness_end_session, session); }
 
   // Runs the timers that become due. What a method reads from system_clock does not advance.
+  // A periodic task is first due when its code is deployed, so 0 ms run it.
   void advance(std::chrono::milliseconds delay) { run(raftcs_harness_advance, delay.count()); }
 
   // Takes the oldest committed push.

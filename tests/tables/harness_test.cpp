@@ -4,6 +4,7 @@
 #include <raftcs_harness.hpp>
 
 #include "cpp/indexes.hpp"
+#include "cpp/task_cases.hpp"
 #include "row_copies.hpp"
 #include "row_idioms.hpp"
 #include "row_programs.hpp"
@@ -197,6 +198,7 @@ int main(int argc, char** argv) {
     fails_under_an_old_library();
     encodes_every_width();
     index_tests::run_all();
+    task_tests::run_all();
     for (uint32_t seed = 1; seed <= 10; ++seed) behaves_like_a_map(seed);
   }
   return failures == 0 ? 0 : 1;

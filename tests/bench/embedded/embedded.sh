@@ -45,7 +45,7 @@ link_raftcs() { "$@" -I"$source/include" -I"$source/bindings/cpp" -L"$build" -lr
 cd "$here"
 read -ra cxx <<<"g++ -std=c++20 ${CXXFLAGS:--O2} -DNDEBUG -pthread"
 if is_chosen c++; then
-  make_node raftcs_node harness.hpp raftcs_node.cpp "$source"/include/* \
+  make_node raftcs_node harness.hpp raftcs_node.cpp "$source"/include/{*.h*,*/*} \
     "$source"/bindings/cpp/*.hpp -- link_raftcs "${cxx[@]}" raftcs_node.cpp
 fi
 if is_chosen c-raft; then

@@ -10,3 +10,9 @@ target_link_libraries(cpp_jobs_client PRIVATE raftcs Threads::Threads)
 rcs_compile_quickly(cpp_jobs_client)
 rcs_tables_test(jobs cpp)
 set_property(TEST tables_jobs_cpp APPEND PROPERTY LABELS full)
+
+# The plugin of test_tasks.py. task_cases.hpp is a part of tables_harness.
+raftcs_add_plugin(cpp_tasks cpp/tasks.cpp)
+rcs_compile_quickly(cpp_tasks)
+rcs_tables_test(tasks cpp)
+set_property(TEST tables_tasks_cpp APPEND PROPERTY LABELS full)

@@ -2,6 +2,7 @@
 set(here ${CMAKE_CURRENT_LIST_DIR})
 if(TARGET GTest::gtest_main)
   add_executable(tables_c ${here}/calls_test.cpp ${here}/idioms_test.cpp ${here}/lifetimes_test.cpp
+                 ${here}/tasks_test.cpp
                  ${here}/programs_test.cpp ${here}/sequences_test.cpp ${here}/sets_test.cpp
                  ${here}/values_test.cpp ${here}/indexes_test.cpp ${here}/watches_test.cpp
                  ${here}/large_replies_test.cpp)

@@ -50,6 +50,10 @@ if(TARGET raftcs-server AND TARGET raftcs-cli AND TARGET kv AND NOT RAFTCS_SANIT
     set_tests_properties(documents_first_year PROPERTIES TIMEOUT 600 LABELS documents
       ENVIRONMENT "RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR};CC=${CMAKE_C_COMPILER}")
   endif()
+  add_test(NAME documents_native_tasks
+    COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/native_tasks.py)
+  set_tests_properties(documents_native_tasks PROPERTIES TIMEOUT 600 LABELS "documents;full"
+    ENVIRONMENT "RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR};CC=${CMAKE_C_COMPILER};CXX=${CMAKE_CXX_COMPILER}")
   add_test(NAME documents_protocol
     COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/check_protocol.py)
   set_tests_properties(documents_protocol PROPERTIES TIMEOUT 600 LABELS documents

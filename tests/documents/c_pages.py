@@ -14,7 +14,8 @@ RICHEST = '''static raftcs_status_t find_richest(raftcs_txn_t* txn) {
   return raftcs_set_value(raftcs_result(txn), NULL, richest);
 }
 '''
-FURTHER_METHODS = '''{"command remind(ms: int)", remind}, {"timer", on_timer},
+FURTHER_METHODS = '''{"command remind(ms: int)", remind},
+    {"task notify(session: uint64)", notify},
     {"query richest() -> str", find_richest}, {NULL, NULL}'''
 FRAGMENTS = '''#include <raftcs_call.h>
 #include <stdio.h>
@@ -131,8 +132,7 @@ class CPages(Page):
         self.assertEqual(self.shell(f'{bank} statement ann'), '[{"target":"bob","cents":250}]\n')
 
     def test_the_clients_call_the_bank(self):
-        further = ('#include <stdio.h>\n#include <stdlib.h>\n' +
-                   blocks(SERVICE, 'Timers and pushes', 'c')[0] +
+        further = (blocks(SERVICE, 'Tasks', 'c')[0] +
                    RICHEST % blocks(SERVICE, 'Memory', 'c')[0])
         tables = 'static const char* const tables'
         self.write('bank.c', blocks(SERVICE, 'A bank', 'c')[0]

@@ -27,6 +27,7 @@ from ._table_records import renamed
 from ._table_values import Float32, Format
 from ._test_cluster import TestCluster
 from ._typed_definition import Refused, command, query, service
+from ._typed_definition import task as task
 from ._typed_program import serve
 from ._typed_replica import Context
 from .aio import AsyncClient
@@ -45,7 +46,7 @@ CONNECTING_NEW = _ffi.CLIENT_CONNECTING_NEW
 CONNECTING_EXISTING = _ffi.CLIENT_CONNECTING_EXISTING
 CONNECTED = _ffi.CLIENT_CONNECTED
 
-# Without Index and the watches: `import *` would replace such names in existing programs.
+# Without Index, task and the watches: `import *` would replace such names in existing programs.
 __all__ = [
     "APPLIED", "AsyncClient", "CONNECTED", "CONNECTING_EXISTING", "CONNECTING_NEW", "Client",
     "ClientInfo", "Config", "DISCONNECTED", "Event", "NOT_APPLIED", "OUTCOME_NONE",

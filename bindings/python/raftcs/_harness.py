@@ -9,14 +9,14 @@ import warnings
 import weakref
 from ctypes import (CFUNCTYPE, byref, c_char_p, c_int32, c_int64, c_size_t, c_uint32, c_uint64,
                     c_void_p, string_at)
-from typing import Any, List, NamedTuple, Optional, Union
+from typing import Any, List, Mapping, NamedTuple, Optional, Union
 
 from . import _ffi, errors
 from ._callback import raise_escaped
 from ._declared import Declared
 from ._events import Reply
 from ._library import api, c_text
-from ._table_service import TableType, wall_ms
+from ._table_service import TableType, require_tasks, wall_ms
 from ._typed_client import BlockingServices
 from ._typed_definition import definition_of
 from .config import raise_error
@@ -31,6 +31,7 @@ _PROTOTYPES = {
     "deploy": CFUNCTYPE(c_int32, c_void_p, c_void_p, c_void_p),
     "use_session": CFUNCTYPE(c_int32, c_void_p, c_uint64, c_char_p, c_void_p),
     "use_user": CFUNCTYPE(c_int32, c_void_p, c_char_p, c_void_p),
+    "use_capabilities": CFUNCTYPE(c_int32, c_void_p, c_char_p, c_void_p),
     "end_session": CFUNCTYPE(c_int32, c_void_p, c_uint64, c_void_p),
     "call": CFUNCTYPE(c_int32, c_void_p, c_uint32, c_char_p, c_size_t, *[c_void_p] * 4),
     "watch_next": CFUNCTYPE(c_int32, c_void_p, c_void_p, c_char_p, c_size_t, *[c_void_p] * 4),
@@ -57,6 +58,12 @@ def _in_range(name: str, number: int, end: int) -> int:
     if not 0 <= operator.index(number) < end:  # ctypes would cut it silently
         raise ValueError(f"{name} is negative or too large")
     return number
+
+
+def _as_setting(capabilities: Mapping[str, str]) -> bytes:
+    if any("=" in name or "," in name + value for name, value in capabilities.items()):
+        raise ValueError("a capability cannot contain a comma, nor its name an equals sign")
+    return c_text("capabilities", ",".join(map("=".join, capabilities.items())).encode())
 
 
 class MethodTraceback(Exception):
@@ -119,10 +126,15 @@ class Harness(BlockingServices):
         errors.VersionMismatch, and the old code stays."""
         self._run("deploy", _address_of(service))
 
-    def use_session(self, session: int, caller: str = "") -> None:
-        """Sets ctx.session and ctx.caller of the calls that follow. At first they are 1 and ""."""
+    def use_session(self, session: int, caller: str = "", *,
+                    capabilities: Optional[Mapping[str, str]] = None) -> None:
+        """Sets ctx.session and ctx.caller of the calls that follow. At first they are 1 and "".
+        on_session_start gets the `capabilities`, so give them before the first command."""
         self._run("use_session", _in_range("session", session, 1 << 64),
                   c_text("caller", caller.encode()))
+        if capabilities is not None:
+            require_tasks("give a session capabilities")
+            self._run("use_capabilities", _as_setting(capabilities))
 
     def use_user(self, user: str) -> None:
         """Sets ctx.user, as a gateway does, until the next use_session()."""
@@ -134,7 +146,8 @@ class Harness(BlockingServices):
 
     def advance(self, delay: Union[int, datetime.timedelta]) -> None:
         """Moves the clock by milliseconds or a timedelta, and runs the timers that become due.
-        What a method reads from time.time() or datetime.now() does not advance."""
+        What a method reads from time.time() or datetime.now() does not advance.
+        A periodic task is due as soon as it is deployed, so advance(0) runs it."""
         if isinstance(delay, datetime.timedelta):
             delay = -(-delay // datetime.timedelta(milliseconds=1))
         self._run("advance", _in_range("the delay", delay, 1 << 63))

@@ -29,7 +29,8 @@ def _files_on_disk(names: Iterator[object]) -> Set[Path]:
 
 def method_files(definitions: List[Definition]) -> Set[Path]:
     return _files_on_disk(inspect.unwrap(method.function).__code__.co_filename
-                          for each in definitions for method in each.methods.values())
+                          for each in definitions
+                          for method in (*each.methods.values(), *each.tasks))
 
 
 def _module_files(definitions: List[Definition]) -> Iterator[object]:

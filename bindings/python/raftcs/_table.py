@@ -5,7 +5,7 @@ import copy
 import functools
 import struct
 import typing
-from ctypes import byref, c_uint64, sizeof
+from ctypes import addressof, byref, c_uint64, sizeof, string_at
 from operator import itemgetter
 from pickle import loads
 from threading import get_ident
@@ -65,8 +65,9 @@ class Call:
         self.functions: Any = None
 
     def copy_functions(self, txn: Txn) -> Any:
-        """They are the same in every call."""
-        copy = Txn.from_buffer_copy(txn)
+        """They are the same in every call. Those that an older library lacks are null."""
+        known = string_at(addressof(txn), txn.struct_size)
+        copy = Txn.from_buffer_copy(known.ljust(sizeof(Txn), b"\0"))
         self.functions = type("Functions", (), {
             name: getattr(copy, name) for name, *_ in Txn._fields_[12:]})
         return self.functions

@@ -55,6 +55,9 @@ class Txn(Structure):
         ("note", PYFUNCTYPE(c_int32, c_void_p, c_char_p, c_size_t)),
         ("value", c_void_p), ("push_value", c_void_p), ("user", c_char_p),
         ("ignores_caller", c_uint64), ("ignores_time", c_uint64),
+        ("schedule", PYFUNCTYPE(c_int32, c_void_p, c_char_p, c_size_t, c_int32, c_int64,
+                                c_char_p, c_size_t)),
+        ("schedule_value", c_void_p), ("capabilities", c_void_p), ("capabilities_len", c_size_t),
     ]
 
 

@@ -6,10 +6,10 @@ import functools
 import inspect
 import struct
 import traceback
-from ctypes import addressof, c_char_p, sizeof
+from ctypes import POINTER, addressof, c_char_p, cast, sizeof
 from pathlib import Path
 from threading import get_ident
-from typing import Any, Callable, Dict, List, Sequence, Tuple, Union
+from typing import Any, Callable, Dict, List, Optional, Sequence, Tuple, Union
 
 from . import _ffi, _table_ffi, errors
 from ._callback import Callback, is_interrupt
@@ -23,13 +23,14 @@ from ._table_described import write_untyped
 from ._table_ffi import SmType, TableMethod, TableService, Txn
 from ._table_values import TableValue, doc_bytes
 from ._typed_codec import decoder_of, encoder_of, extension
-from ._typed_definition import Definition, Refused
-from ._typed_replica import DEADLINE_MAX_MS, Context, milliseconds
+from ._typed_definition import Definition, Refused, Task, definition_of, milliseconds
+from ._typed_replica import DEADLINE_MAX_MS, Context, When
 from ._typed_values import NIL, ValueType, type_of
 from ._write_barrier import may_bypass
-from .msgpack import pack
+from .msgpack import pack, unpack
 
 HOOKS = {"on_timer": "timer", "on_session_start": "session_start", "on_session_end": "session_end"}
+_HAS_TASKS = hasattr(api.library, "raftcs_schedule")  # since release 0.7
 _TRACEBACK_BYTES_MAX = 15_000  # the library would cut off the end, which matters most
 _PLAIN_READERS = {type_of(each).read for each in (bool, int, str)}
 _PACKAGE = Path(__file__).parent
@@ -50,6 +51,32 @@ def _timer_name(name: Any) -> bytes:
 def wall_ms(unix_time_s: float) -> float:
     """Truncating the result rounds up, so that no timer is early."""
     return unix_time_s * 1000 + 0.999
+
+
+def _unix_time_s(when: datetime.datetime, function: str) -> float:
+    if when.tzinfo is None:
+        raise ValueError(f"{function}() needs a time zone, because the members' own may differ")
+    return when.timestamp()
+
+
+def _clamped_ms(ms: float) -> int:
+    return int(max(0, min(ms, DEADLINE_MAX_MS)))
+
+
+def require_tasks(action: str) -> None:
+    if not _HAS_TASKS:
+        raise errors.make(_ffi.ERR_UNSUPPORTED,
+                          f"cannot {action}: that needs libraftcs 0.7. Upgrade the library")
+
+
+def _task_of(service: type, method: Any) -> Task:
+    function = getattr(method, "__func__", method)
+    found = [each for each in definition_of(service).tasks if each.function is function]
+    if not found:
+        raise TypeError(f"cannot schedule {getattr(method, '__name__', method)!r}: pass self.NAME, "
+                        f"where NAME is a method of {service.__name__} with @raftcs.task")
+    # An alias keeps a former name for the calls that are already scheduled.
+    return next((each for each in found if each.name == function.__name__), found[0])
 
 
 class TableContext(Context):
@@ -89,19 +116,39 @@ class TableContext(Context):
         self._call.saw_caller = True
         return str(self._user.decode(errors="replace"))
 
+    @property
+    def capabilities(self) -> Dict[str, str]:
+        require_tasks("read ctx.capabilities")
+        txn = cast(self._call.txn(), POINTER(Txn)).contents
+        if not txn.capabilities:
+            raise TypeError("ctx.capabilities exists only in on_session_start, on a node of "
+                            "release 0.7 or later. Store what other methods need in a table")
+        return dict(unpack(MEMORY[txn.capabilities:txn.capabilities + txn.capabilities_len]))
+
+    def _schedule(self, when: When, task: Any, arguments: Tuple[Any, ...],
+                  name: Optional[str]) -> None:
+        if isinstance(when, datetime.datetime):
+            clock, ms = _table_ffi.TIMER_AT, wall_ms(_unix_time_s(when, "schedule"))
+        elif isinstance(when, datetime.timedelta):
+            clock, ms = _table_ffi.TIMER_AFTER, milliseconds(when)
+        else:  # A number could be a delay or a time.
+            raise TypeError("schedule() needs a timedelta, or a datetime with a time zone, not "
+                            + type(when).__name__)
+        call = _task_of(self._call.service, task).encode_call(arguments)
+        raw = None if name is None else _timer_name(name)
+        check(self._call.functions.schedule(self._call.txn(), raw, len(raw or b""), clock,
+                                            _clamped_ms(ms), call, len(call)))
+
     def _set_timer(self, name: str, clock: int, ms: float) -> None:
         txn, raw = self._call.txn(), _timer_name(name)
-        check(self._call.functions.set_timer(txn, raw, len(raw), clock,
-                                             int(max(0, min(ms, DEADLINE_MAX_MS)))))
+        check(self._call.functions.set_timer(txn, raw, len(raw), clock, _clamped_ms(ms)))
 
     def after(self, delay_ms: Union[datetime.timedelta, int], name: str) -> None:
         self._set_timer(name, _table_ffi.TIMER_AFTER, milliseconds(delay_ms))
 
     def at(self, when: Union[datetime.datetime, float], name: str) -> None:
         if isinstance(when, datetime.datetime):
-            if when.tzinfo is None:
-                raise ValueError("at() needs a time zone, because the members' own may differ")
-            when = when.timestamp()
+            when = _unix_time_s(when, "at")
         elif isinstance(when, datetime.date):
             raise TypeError("at() needs a datetime with a time zone, not a date")
         self._set_timer(name, _table_ffi.TIMER_AT, wall_ms(when))
@@ -168,13 +215,15 @@ class TableType:
         if not hasattr(api.library, "raftcs_harness_next_message"):
             raise errors.make(_ffi.ERR_UNSUPPORTED, f"cannot run table service '{definition.id}': "
                               "this package needs a libraftcs newer than 0.5. Upgrade the library")
+        if definition.tasks:
+            require_tasks(f"run the tasks of table service '{definition.id}'")
         self._definition = definition
         self._may_observe = not may_bypass(
             definition.cls, [table._row for table in definition.tables.values()])
         self._idle = [self._new_instance()]  # a failing __init__ is an error now, not later
         self._entries: List[_Entry] = []
         declarations = []
-        for method in definition.methods.values():
+        for method in (*definition.methods.values(), *definition.tasks):
             declarations.append(method.declaration)
             self._entries.append(_Entry(method.function, method.is_query, method.has_context,
                                         method.readers, method.result))

@@ -4,7 +4,9 @@ from __future__ import annotations
 import inspect
 import re
 from collections import deque
-from typing import TYPE_CHECKING, Any, Callable, Dict, Mapping, NamedTuple, TypeVar, Union
+from datetime import timedelta
+from typing import (TYPE_CHECKING, Any, Callable, Dict, List, Mapping, NamedTuple, Optional,
+                    Sequence, TypeVar, Union)
 
 from . import errors
 from ._index import Index
@@ -14,9 +16,10 @@ from ._table_values import Role, TableValue, declare_doc, declare_field, table_v
 from ._typed_codec import encoder_of
 from ._typed_hints import hints_of, own_annotations
 from ._typed_values import NIL, ValueType, checked_name, describe_fields, type_of
+from .msgpack import pack
 
 if TYPE_CHECKING:
-    from ._typed_signatures import Command, Query
+    from ._typed_signatures import Command, Query, TaskDecorator
 
 METHODS_MARKER = "raftcs.methods/1"
 Class = TypeVar("Class", bound=type)
@@ -41,6 +44,19 @@ class Refused(errors.ApplyRejected):
         return str(self.args[0])
 
 
+class _Mark(NamedTuple):
+    """What a decorator leaves on its function."""
+
+    keyword: str  # of its declaration
+    since: int = 1
+    period_ms: int = 0
+
+
+def milliseconds(delay: Union[timedelta, int]) -> int:
+    """Rounds up, so that no timer is early."""
+    return -(delay // timedelta(milliseconds=-1)) if isinstance(delay, timedelta) else delay
+
+
 class Method:
     """A command or query with its types."""
 
@@ -50,12 +66,14 @@ class Method:
 
     def __init__(self, name: str, function: Any, has_tables: bool) -> None:
         self.function = function
-        self.is_query, self.since, self.is_subscription = function.__raftcs_method__
+        self._keyword, self.since, self._period_ms = function.__raftcs_method__
+        self.is_query = self._keyword == "query"
+        self.is_subscription = self._keyword == "subscription"
         parameters = list(inspect.signature(function).parameters.values())
         hints = hints_of(function)
         if not self.is_query and (len(parameters) < 2 or getattr(
                 hints.get(parameters[1].name), "__name__", "Context") != "Context"):
-            raise TypeError("a command takes a raftcs.Context after self")
+            raise TypeError(f"a {self._keyword} takes a raftcs.Context after self")
         self.has_context = not self.is_query or (len(parameters) > 1 and getattr(
             hints.get(parameters[1].name), "__module__", "") == "raftcs._typed_replica")
         if inspect.iscoroutinefunction(function) or inspect.isgeneratorfunction(function) or any(
@@ -94,8 +112,8 @@ class Method:
         self.writers = [table_value(hints[each], Role.SENT).write for each in kinds]
         result = table_value(hints["return"], Role.RESULT) if has_result else None
         self.result = result or NIL
-        keyword = ("query" if self.is_query
-                   else "subscription" if self.is_subscription else "command")
+        ending = (result.declaration if result else "nil") + (
+            f" every {self._period_ms}" if self._period_ms else "")
 
         def declare(required: int) -> str:
             arguments = ", ".join(
@@ -103,11 +121,37 @@ class Method:
                               MISSING if each.default is each.empty or i < required
                               else each.default)
                 for i, each in enumerate(self.parameters.parameters.values()))
-            return (f"{keyword} {name}({arguments}) -> " + (result.declaration if result else "nil")
+            return (f"{self._keyword} {name}({arguments}) -> {ending}"
                     + declare_doc(inspect.getdoc(self.function)))
 
         self.declare = declare  # without the defaults of the first arguments
         self.declaration = declare(0)
+
+
+class Task(Method):
+    """A command that only a timer runs."""
+
+    def __init__(self, name: str, function: Any, has_tables: bool) -> None:
+        if not has_tables:
+            raise TypeError("only a table service has tasks. Declare a raftcs.Table, or use "
+                            "ctx.after() and on_timer")
+        super().__init__(name, function, has_tables)
+        self.name = name
+        self._encoders = list(map(encoder_of, self.writers))
+        self._head = pack([name, *[None] * len(self.writers)])[:-len(self.writers) or None]
+
+    def encode_call(self, values: Sequence[Any]) -> bytes:
+        """Wrong arguments are a bug of the service, so they fail its call and do not refuse it."""
+        try:
+            if len(values) != len(self._encoders):
+                bound = self.parameters.bind(*values)
+                bound.apply_defaults()
+                values = bound.args
+            return self._head + b"".join(
+                [encode(value) for encode, value in zip(self._encoders, values)])
+        except (TypeError, ValueError) as error:
+            raise TypeError(f"cannot schedule a task with {self.wrong_arguments}: "
+                            f"{error}") from error
 
 
 class Definition(NamedTuple):
@@ -121,6 +165,7 @@ class Definition(NamedTuple):
     tables: Dict[str, Table[Any, Any]]  # empty for a deterministic service
     timeout_ms: int
     indexes: Dict[str, Index[Any, Any]]
+    tasks: List[Task]  # not among the methods, which clients can call
 
     def table_of(self, index: str) -> str:
         for name, table in self.tables.items():
@@ -141,27 +186,42 @@ def definition_of(cls: type) -> Definition:
     return found
 
 
-def _mark(function: Any, is_query: bool, since: int, is_subscription: bool = False) -> Any:
+def _mark(function: Any, mark: _Mark) -> Any:
     if function is None:
-        return lambda later: _mark(later, is_query, since, is_subscription)
-    function.__raftcs_method__ = (is_query, since, is_subscription)
+        return lambda later: _mark(later, mark)
+    if (getattr(function, "__raftcs_method__", mark).keyword == "task") != (mark.keyword == "task"):
+        raise TypeError(f"{function.__name__} cannot be both a task and a method for clients. "
+                        "Write a command that calls the task")
+    function.__raftcs_method__ = mark
     return function
 
 
 def _command(function: Any = None, /, *, since: int = 1, subscription: bool = False) -> Any:
     """Marks a method that may change the state: (self, ctx, arguments...). It exists from the
     behaviour version `since` on. A key with the role `read` may send a `subscription`."""
-    return _mark(function, False, since, subscription)
+    return _mark(function, _Mark("subscription" if subscription else "command", since))
 
 
 def _query(function: Any = None, /, *, since: int = 1) -> Any:
     """Marks a method that only reads: (self, arguments...). It exists from the behaviour version
     `since` on."""
-    return _mark(function, True, since)
+    return _mark(function, _Mark("query", since))
+
+
+def _task(function: Any = None, /, *, every: Optional[timedelta] = None) -> Any:
+    """Marks a method of a table service for ctx.schedule(): (self, ctx, arguments...) -> None.
+    Clients cannot call it. With `every`, it runs when its code becomes active, and then at that
+    interval (docs/extend/tasks.md)."""
+    if not (function is None or callable(function)) or not (
+            every is None or (isinstance(every, timedelta) and every > timedelta(0))):
+        raise TypeError("give a task's period as a positive timedelta: "
+                        "@raftcs.task(every=timedelta(hours=1))")
+    return _mark(function, _Mark("task", period_ms=milliseconds(every or 0)))
 
 
 command: Command = _command
 query: Query = _query
+task: TaskDecorator = _task
 
 
 def _methods_of(cls: type, has_tables: bool) -> Dict[bytes, Method]:
@@ -169,7 +229,8 @@ def _methods_of(cls: type, has_tables: bool) -> Dict[bytes, Method]:
     for name, member in inspect.getmembers(cls):
         try:
             if hasattr(member, "__raftcs_method__"):
-                methods[name.encode()] = Method(name, member, has_tables)
+                kind = Task if member.__raftcs_method__.keyword == "task" else Method
+                methods[name.encode()] = kind(name, member, has_tables)
             elif isinstance(member, (dict, list, set, deque)) and not (
                     has_tables or name.isupper() or name.startswith("__")):
                 raise TypeError("a class attribute is not replicated. Set it in __init__, or write "
@@ -235,10 +296,12 @@ def service(type_id: str, *, version: int = 1, snapshot_version: int = 1,
             raise TypeError(f"{cls.__name__} needs both write_snapshot and read_snapshot, or none")
         tables = dict(inspect.getmembers(cls, lambda member: isinstance(member, Table)))
         indexes = dict(inspect.getmembers(cls, lambda member: isinstance(member, Index)))
-        methods = _methods_of(cls, bool(tables))
+        marked = _methods_of(cls, bool(tables))
+        tasks = [each for each in marked.values() if isinstance(each, Task)]
+        methods = {name: each for name, each in marked.items() if each not in tasks}
         highest = max([version, *(each.since for each in methods.values())])
         definition = Definition(cls, type_id, highest, snapshot_version, compare, early_replies,
-                                methods, tables, timeout_ms, indexes)
+                                methods, tables, timeout_ms, indexes, tasks)
         _check_kind(definition)
         setattr(cls, "__raftcs_service__", definition)
         return cls

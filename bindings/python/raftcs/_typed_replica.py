@@ -7,10 +7,10 @@ import inspect
 import sys
 from collections import ChainMap
 from itertools import islice
-from typing import Any, BinaryIO, Callable, Dict, List, Optional, Tuple, Union
+from typing import Any, BinaryIO, Callable, Dict, List, Optional, Tuple, TypeVar, Union, overload
 
 from ._typed_call import name_of_call, parse_call
-from ._typed_definition import Definition, Refused
+from ._typed_definition import Definition, Refused, milliseconds
 from ._typed_state import PARSE_DEPTH_MAX, StateCodec, decode_state
 from ._typed_values import pairs, parse, plain
 from .msgpack import pack
@@ -25,6 +25,11 @@ PART_BYTES = 1 << 20
 NO_SUCH_METHOD = (Refused.NO_SUCH_METHOD, b"no such method")
 BAD_RESULT = (Refused.BAD_RESULT,
               b"the method ran, but its result is too large or not of the declared type")
+When = Union[datetime.timedelta, datetime.datetime]
+A = TypeVar("A")
+B = TypeVar("B")
+C = TypeVar("C")
+D = TypeVar("D")
 
 
 class Timers:
@@ -42,13 +47,6 @@ class Timers:
         while self._heap and self.deadlines.get(self._heap[0][1]) != self._heap[0][0]:
             heapq.heappop(self._heap)
         return self._heap[0] if self._heap else None
-
-
-def milliseconds(delay: Union[datetime.timedelta, int]) -> int:
-    """Rounds up, so that no timer is early."""
-    if isinstance(delay, datetime.timedelta):
-        return -(-delay // datetime.timedelta(milliseconds=1))
-    return delay
 
 
 class Context:
@@ -78,6 +76,46 @@ class Context:
     def at(self, when: Union[datetime.datetime, float], name: str) -> None:
         """As after(), for a datetime with a time zone, or a Unix time. Table services only."""
         raise TypeError("only a table service can set a timer for a time of day; use after()")
+
+    # A ParamSpec would allow no `name` beside the arguments.
+    @overload
+    def schedule(self, when: When, task: Callable[[Context], None],
+                 /, *, name: Optional[str] = None) -> None: ...
+
+    @overload
+    def schedule(self, when: When, task: Callable[[Context, A], None], a: A,
+                 /, *, name: Optional[str] = None) -> None: ...
+
+    @overload
+    def schedule(self, when: When, task: Callable[[Context, A, B], None], a: A, b: B,
+                 /, *, name: Optional[str] = None) -> None: ...
+
+    @overload
+    def schedule(self, when: When, task: Callable[[Context, A, B, C], None], a: A, b: B, c: C,
+                 /, *, name: Optional[str] = None) -> None: ...
+
+    @overload
+    def schedule(self, when: When, task: Callable[[Context, A, B, C, D], None], a: A, b: B, c: C,
+                 d: D, /, *, name: Optional[str] = None) -> None: ...
+
+    @overload
+    def schedule(self, when: When, task: Callable[..., None], a: Any, b: Any, c: Any, d: Any,
+                 e: Any, /, *more: Any, name: Optional[str] = None) -> None: ...
+
+    def schedule(self, when: When, task: Callable[..., None], /, *arguments: Any,
+                 name: Optional[str] = None) -> None:
+        """Runs a @raftcs.task once, after a timedelta or at a datetime with a time zone. With a
+        `name`, it replaces the timer of that name, and cancel() takes it. Table services only."""
+        self._schedule(when, task, arguments, name)
+
+    def _schedule(self, when: When, task: Any, arguments: Tuple[Any, ...],
+                  name: Optional[str]) -> None:
+        raise TypeError("only a table service can schedule a task; use after() and on_timer")
+
+    @property
+    def capabilities(self) -> Dict[str, str]:
+        """The session's client.capabilities. Only in on_session_start of a table service."""
+        raise TypeError("only a table service learns the capabilities of a session")
 
     @property
     def caller(self) -> str:

@@ -1,4 +1,4 @@
-"""What a type checker sees of a command or a query. Nothing imports this at run time.
+"""What a type checker sees of a command, query or task. Nothing imports this at run time.
 
 On an instance, a method is that of a blocking client, or that of the service itself if it is given
 the context. On the class, it is that of an AsyncClient, which therefore poses as the class."""
@@ -7,6 +7,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any, Callable, Coroutine, Protocol, Tuple, TypeVar, overload
 
 if TYPE_CHECKING:
+    from datetime import timedelta
+
     from typing_extensions import Concatenate, ParamSpec
 
     from ._live_query import AsyncWatch, Watch
@@ -75,6 +77,14 @@ if TYPE_CHECKING:
 
         @overload
         def __call__(self, *, since: int = 1, subscription: bool = False) -> Command: ...
+
+    class TaskDecorator(Protocol):
+        @overload
+        def __call__(self, function: Callable[Concatenate[S, Context, Q], None],
+                     /) -> Callable[Concatenate[S, Context, Q], None]: ...
+
+        @overload
+        def __call__(self, *, every: timedelta | None = None) -> TaskDecorator: ...
 
     class Query(Protocol):
         @overload

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""An auction house: sellers offer lots, others bid, and a timer closes each lot."""
+"""An auction house: sellers offer lots, others bid, and a task closes each lot."""
 from __future__ import annotations
 
 import enum
@@ -82,7 +82,7 @@ class Auction:
         """Opens a lot. At its end it is sold if the best bid has reached the reserve price."""
         lot = uuid4()
         self.lots[lot] = Lot(title, ends, user_of(ctx), reserve=reserve)
-        ctx.at(ends, str(lot))
+        ctx.schedule(ends, self.close, lot, name=str(lot))
         return lot
 
     @raftcs.command
@@ -128,8 +128,9 @@ class Auction:
             raise raftcs.Refused(Refusal.FORBIDDEN, "only its seller may see the bids on a lot")
         return [bid for _, bid in islice(self.bids.scan(prefix=lot, reverse=True), PAGE_MAX)]
 
-    def on_timer(self, ctx: raftcs.Context, name: str) -> None:
-        row = self.lots[UUID(name)]
+    @raftcs.task
+    def close(self, ctx: raftcs.Context, lot: UUID) -> None:
+        row = self.lots[lot]
         is_sold = row.best is not None and row.best.amount >= row.reserve
         row.state = State.SOLD if is_sold else State.UNSOLD
 
@@ -142,7 +143,7 @@ class Auction:
         row = self._lot(lot)
         if row.state is not State.OPEN:
             raise raftcs.Refused(Refusal.CLOSED, f"the lot is {row.state.value}")
-        # The timer can be late, for example after a failover.
+        # The task can be late, for example after a failover.
         if datetime.now(timezone.utc) >= row.ends:
             raise raftcs.Refused(Refusal.CLOSED, "the lot has ended")
         return row

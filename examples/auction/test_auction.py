@@ -35,14 +35,15 @@ class FirstRelease:
     def offer(self, ctx: raftcs.Context, title: str, ends: datetime) -> UUID:
         lot = uuid4()
         self.lots[lot] = FirstLot(title, ends, ctx.user)
-        ctx.at(ends, str(lot))
+        ctx.schedule(ends, self.close, lot, name=str(lot))
         return lot
 
     @raftcs.command
     def retitle(self, ctx: raftcs.Context, lot: UUID, title: str) -> None:
         self.lots[lot].title = title
 
-    def on_timer(self, ctx: raftcs.Context, name: str) -> None:
+    @raftcs.task
+    def close(self, ctx: raftcs.Context, lot: UUID) -> None:
         raise AssertionError("no lot ends while this release runs")
 
 

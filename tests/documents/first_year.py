@@ -54,10 +54,13 @@ class Tutorial(Steps):
     def transfer(self, cents):
         return self.shell(f'raftcs invoke bank transfer ann bob {cents} 2>&1 || true')
 
-    def add_an_index(self):
+    def extend_the_bank(self, heading):
         head, method, rest = Path(self.folder, 'bank.py').read_text().partition('\n    @raftcs.')
-        self.write('bank.py', head + self.block('Add an index', 'python') + method + rest)
-        self.shell(self.block('Add an index'))
+        self.write('bank.py', head + self.block(heading, 'python') + method + rest)
+        return self.shell(self.block(heading))
+
+    def add_an_index(self):
+        self.extend_the_bank('Add an index')
         support.wait_until(lambda: '-8750' in self.shell('raftcs invoke bank overdrawn || true'),
                            'the index')
 
@@ -92,6 +95,7 @@ class Tutorial(Steps):
 
         self.add_an_index()
         self.watch_a_query()
+        self.assertRegex(self.extend_the_bank('Schedule a task'), 'pay +wall')
 
         with self.subTest('inspect'):
             tables, scan, get, _ = map(self.shell, self.block('Inspect the data').splitlines())

@@ -10,6 +10,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 CLIENT = '''
+from datetime import timedelta
 from decimal import Decimal
 from typing import Any, Optional
 from uuid import UUID
@@ -34,6 +35,15 @@ class Base:
     def find(self, pattern: Any) -> raftcs.Float32:
         return 0.5
 
+    @raftcs.task(every=timedelta(hours=1))
+    def prune(self, ctx: raftcs.Context, prefix: str = "", limit: int = 1) -> None:
+        ctx.schedule(timedelta(0), self.prune)
+        ctx.schedule(timedelta(0), self.prune, ctx.capabilities["zone"], 2, name="next")
+        ctx.schedule(timedelta(0), self.prune, 2)  # wrong
+        ctx.schedule(timedelta(0), self.prune, "a", 2, 3)  # wrong
+        ctx.schedule(timedelta(0), "prune")  # wrong
+        ctx.schedule(5, self.prune)  # wrong
+
 
 class Derived(Base):
     @raftcs.command
@@ -52,6 +62,7 @@ def blocking(client: raftcs.Client, lot: UUID) -> str:
     client.service("auction").anything(1)
     auction.bid(lot, 1.5)  # wrong
     auction.bid(lot)  # wrong
+    auction.close(lot)  # wrong
     auction.bid.options(name="order-1")("lot", Decimal(1))  # wrong
     auction.ending_soon(count=1)  # wrong
     auction.bit(lot, Decimal(1))  # wrong

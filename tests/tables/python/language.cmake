@@ -1,8 +1,14 @@
-# Indexes, live queries, sessions and common libraries in Python.
+# Indexes, live queries, tasks, sessions and common libraries in Python.
 rcs_tables_test(python_indexes)
 rcs_tables_test(python_watches)
 rcs_tables_test(jobs python)
 set_property(TEST tables_jobs_python APPEND PROPERTY LABELS full)
+rcs_tables_test(tasks python)
+rcs_tables_test(python_tasks)
+rcs_tables_test(task_operation)
+rcs_tables_test(task_recipes)
+set_property(TEST tables_tasks_python tables_python_tasks tables_task_operation tables_task_recipes
+             APPEND PROPERTY LABELS full)
 rcs_tables_test(python_sessions)
 # Debian's libraries are for Debian's Python, which may not be the first in PATH.
 add_test(NAME tables_python_libraries COMMAND sh -c "PATH=/usr/bin:$PATH exec python3 -B \"$0\""

@@ -21,7 +21,7 @@ struct Seats {
     return held.contains(seat) ? std::optional(held.at(seat).first) : std::nullopt;
   }
   void on_timer(raftcs::Context& ctx, std::string seat) {
-    ctx.push(held[seat].second, "expired", seat);
+    ctx.push(held.at(seat).second, "expired", seat);
     held.erase(seat);
   }
   static constexpr std::tuple kMethods{raftcs::Method<&Seats::hold>("hold", "seat", "who", "ms"),

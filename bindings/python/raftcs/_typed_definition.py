@@ -138,16 +138,14 @@ class Task(Method):
         super().__init__(name, function, has_tables)
         self.name = name
         self._encoders = list(map(encoder_of, self.writers))
-        self._head = pack([name, *[None] * len(self.writers)])[:-len(self.writers) or None]
 
     def encode_call(self, values: Sequence[Any]) -> bytes:
         """Wrong arguments are a bug of the service, so they fail its call and do not refuse it."""
         try:
             if len(values) != len(self._encoders):
-                bound = self.parameters.bind(*values)
-                bound.apply_defaults()
-                values = bound.args
-            return self._head + b"".join(
+                self.parameters.bind(*values)  # The code that runs the task adds its defaults.
+            head = pack([self.name, *[None] * len(values)])[:-len(values) or None]
+            return head + b"".join(
                 [encode(value) for encode, value in zip(self._encoders, values)])
         except (TypeError, ValueError) as error:
             raise TypeError(f"cannot schedule a task with {self.wrong_arguments}: "

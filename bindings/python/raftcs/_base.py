@@ -254,7 +254,13 @@ class BaseClient:
         tag, op_id = next(self._tags), c_uint64()
         handle = self._handle()
         pending[tag] = entry
-        status = call(handle, name, word(tag), raw, word(len(raw)), byref(options), byref(op_id))
+        try:
+            status = call(handle, name, word(tag), raw, word(len(raw)), byref(options),
+                          byref(op_id))
+        except BaseException:  # Ctrl-C while this thread did the I/O
+            if op_id.value:
+                self._cancel(op_id.value)
+            raise
         return self._refused(pending, tag, status) if status else op_id.value
 
     def _start_admin(self, pending: Dict[int, Any], entry: Any, verb: str,

@@ -372,6 +372,7 @@ std::string Node::Impl::status_json() const {
          {"clocks", clocks},
          {"services", services},
          {"level", node_.cluster_level},
+         {"level_max", rsm::kLevelMax},
          {"sessions", sessions_.table.size()},
          {"connections", clients_.count()},
          {"state_hash", {{"index", node_.applied.value}, {"hash", hex_digits(state_hash_)}}},

@@ -212,8 +212,12 @@ class OneNode(unittest.TestCase):
         self.assertRegex(str(cluster.fault(1, 'plans')), 'level 9.*raftcs level raise')
         agenda.set_mode('the old code serves')
         self.assertEqual(cluster.timers('plans'), {})
+        advice = 'the feature level is 8, and every member supports 9'
+        self.assertIn(advice, cluster.cli('status').stderr)
+        self.assertIn(advice, cluster.cli('explain').stdout)
         cluster.must('level', 'raise', '--yes')
         await_runs(agenda, 'hourly')
+        self.assertNotIn('feature level', cluster.cli('status').stderr)
 
     def test_the_first_format_is_read(self) -> None:
         cluster = self.cluster

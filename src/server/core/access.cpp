@@ -38,10 +38,17 @@ bool Access::has(const CurveKey& key, config::Role role, const std::string& serv
   return grant != nullptr && grant->has(role, service);
 }
 
+static Status with_needed_role(const Status& refusal, const std::string& role) {
+  return {refusal.code(), refusal.text() + ". That needs the role " + role};
+}
+
 Status Access::to_use(const CurveKey& key, config::Role role, const std::string& service) {
   if (has(key, role, service)) return {};
   const char* what = role == config::Role::write ? "write to" : "read from";
-  return refuse(find(key), what + (" service '" + service.substr(0, 200) + "'"));
+  const std::string name = service.substr(0, 200);
+  const char* needed = role == config::Role::write ? "write" : "read";
+  return with_needed_role(refuse(find(key), what + (" service '" + name + "'")),
+                          needed + (" or " + (needed + (":" + name))));
 }
 
 Status Access::to_administer(const CurveKey& key, const std::string& verb, bool only_looks) {
@@ -50,7 +57,8 @@ Status Access::to_administer(const CurveKey& key, const std::string& verb, bool 
   if (grant != nullptr &&
       (grant->has(config::Role::admin) || (only_looks && grant->has(config::Role::read))))
     return {};
-  return refuse(grant, "do '" + verb.substr(0, 200) + "'");
+  return with_needed_role(refuse(grant, "do '" + verb.substr(0, 200) + "'"),
+                          only_looks ? "read or admin" : "admin");
 }
 
 Status Access::to_vouch(const CurveKey& key) {

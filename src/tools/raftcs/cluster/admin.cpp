@@ -90,7 +90,7 @@ void add_service_commands(CLI::App& app, Context& context) {
   create->callback([&context, name, type] {
     context.action = [&context, name, type] {
       Json answer = ask(context, {}, "service_create", {{"name", *name}, {"type", *type}});
-      std::string text = "service " + *name + " exists";
+      std::string text = "created service " + *name;
       if (const std::string silent = answer.value("not_asked", ""); !silent.empty())
         text += ". It cannot run on members that lack its plugin, and not all could be checked: " +
                 silent;

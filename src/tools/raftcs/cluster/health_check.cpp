@@ -357,6 +357,20 @@ std::string endurance_of(const std::vector<NodeAnswer>& nodes, const Json& leade
 
 Judgement judge(const std::vector<NodeAnswer>& nodes) { return Judge(nodes).judge(); }
 
+std::string level_advice(const std::vector<NodeAnswer>& nodes) {
+  const ClusterView view(nodes);
+  if (view.leader == nullptr || !field_or(view.leader->status, "serving", false)) return {};
+  const int level = field_or(view.leader->status, "level", 0);
+  int supported = field_or(view.leader->status, "level_max", 0);
+  for (const MemberView& member : view.members)
+    supported =
+        std::min(supported, member.answers() ? field_or(member.asked->status, "level_max", 0) : 0);
+  // A new cluster raises its level by itself, before it creates services.
+  if (supported <= level || view.leader->status.value("services", Json::array()).empty()) return {};
+  return "the feature level is " + std::to_string(level) + ", and every member supports " +
+         std::to_string(supported) + ". Once you need no downgrade, run: raftcs level raise";
+}
+
 std::string unlike_service(const std::vector<NodeAnswer>& nodes) {
   static const std::set<std::string> kinds{"service", "quarantined", "diverged"};
   for (const NodeAnswer& node : nodes) {

@@ -39,6 +39,9 @@ std::vector<CutLink> cut_links(const std::vector<NodeAnswer>& nodes,
 std::string endurance_of(const std::vector<NodeAnswer>& nodes,
                          const nlohmann::ordered_json& leader);
 
+// Empty unless every member answers, and supports a higher feature level than the cluster has.
+std::string level_advice(const std::vector<NodeAnswer>& nodes);
+
 Judgement judge(const std::vector<NodeAnswer>& nodes);
 
 // The state hash does not cover decoupled services. Describes a member on which one of them lags,

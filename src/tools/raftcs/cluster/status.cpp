@@ -196,6 +196,8 @@ int run_status(const Context& context, bool wait_converged) {
     for (const Json& lock : write_locks) print_write_lock(lock);
     print_unused_plugins(nodes);
     print_index_builds(nodes);
+    if (const std::string advice = level_advice(nodes); !advice.empty())
+      std::fprintf(stderr, "raftcs: %s\n", advice.c_str());
     if (is_relayed(nodes))
       std::fprintf(stderr, "raftcs: commands go to the leader through another member\n");
     for (const Node& node : nodes)

@@ -152,6 +152,8 @@ int run_explain(const Context& context, const Question& question) {
         facts.write_locks = find_write_locks(context, ClusterView(facts.nodes));
     }
     explanation = question.about.empty() ? what_is_wrong(facts) : why_session_waits(facts);
+    if (std::string advice = level_advice(facts.nodes); question.about.empty() && !advice.empty())
+      explanation.facts.push_back(std::move(advice));
   }
 
   if (context.json()) {

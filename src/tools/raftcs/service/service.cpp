@@ -63,6 +63,8 @@ int list_services(const Context& context) {
       row["phase"] = cell_of(row["phase"]) + " (" + cell_of(row["fault"]["code"]) + ")";
     if (row.contains("code")) row["code"] = cell_of(row["code"]["state"]);
     if (row.contains("timers")) row["timers"] = cell_of(row["timers"]["count"]);
+    if (row.contains("watches")) row["watches"] = cell_of(row["watches"]["watchers"]);
+    if (row.contains("indexes")) row["indexes"] = row["indexes"].size();
     if (row.contains("transfers")) row["transfers"] = transfers_cell(row["transfers"]);
   }
   write_out(table_of(rows, {"number", "name", "type", "version", "members", "phase", "lag",

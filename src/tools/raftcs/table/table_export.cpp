@@ -180,7 +180,7 @@ int export_tables(const Context& context, const TableTransfer& transfer) {
       stderr,
       "raftcs: if these rows hold values of ctx.index, import them with --advance-index %s\n",
       index.dump().c_str());
-  std::fprintf(stderr, "exported %s rows\n", std::to_string(end.rows).c_str());
+  std::fprintf(stderr, "exported %s rows as JSON Lines\n", std::to_string(end.rows).c_str());
   return kDone;
 }
 

@@ -581,7 +581,11 @@ class Client {
     event.check();
     return event;
   }
-  static raftcs_call_options_t raw_options(const CallOptions& options) noexcept {
+  static raftcs_call_options_t raw_options(const CallOptions& options) {
+    if (std::char_traits<char>::length(options.name.c_str()) > 128)
+      throw Error(RAFTCS_ERR_INVALID_ARGUMENT,
+                  "an idempotency key has 1 to 128 bytes; use a hash of a longer one",
+                  Outcome::kNotApplied);
     raftcs_call_options_t raw{};
     raw.struct_size = sizeof raw;
     raw.timeout_ms = options.timeout.count();

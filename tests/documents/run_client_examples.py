@@ -254,13 +254,15 @@ class Go(ClientPage):
         service, indexes, watch = (blocks('docs/extend/tables-go.md', heading, 'go')[0] for heading
                                    in ('Table services in Go', 'Indexes', 'Live queries'))
         call = self.first_call('go', 'raftcs for Go', 'go')
+        keyed = blocks('docs/extend/tables-go.md', 'Call it', 'go')[0]
+        call += 2 * f'{{\n{keyed}fmt.Println(balance, err)\n}}\n'
         self.write('main.go', service)
         self.write('tasks.go', 'package main\nimport ("time"; "raftcs/service")\n'
                    + blocks('docs/extend/tables-go.md', 'Tasks', 'go')[0])
         self.write('call.go', GO_CLIENT % (indexes, watch, call))
         self.build('go', 'build', '-o', 'page', '.')
         self.deploy('org.example.bank', f'{self.folder}/page')
-        self.says([f'{self.folder}/page', 'call'], '500 <nil>')
+        self.says([f'{self.folder}/page', 'call'], '500 <nil>', '505 <nil>', '505 <nil>')
 
     def test_page(self):
         first, work = self.programs('go', 'go', GO)

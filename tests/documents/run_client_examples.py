@@ -344,13 +344,16 @@ class Java(ClientPage):
             blocks('docs/extend/tables-java.md', heading, 'java')[0]
             for heading in ('Table services in Java', 'Tasks', 'Indexes', 'Live queries'))
         call = self.first_call('java', 'raftcs for the JVM', 'java')
+        keyed = blocks('docs/extend/tables-java.md', 'Call it', 'java')[0]
+        call += 2 * (f'try (Client client = new Client("{self.endpoint}")) {{\n'
+                     f'{keyed}System.out.println("balance " + balance);\n}}\n')
         classes = f'{BUILD}/raftcs.jar:{self.folder}'
         self.build('javac', '-J-XX:TieredStopAtLevel=1', '-cp', classes,
                    self.write('Bank.java', service),
                    self.write('Call.java', JAVA_CLIENT % (tasks + indexes, watch, call)))
         java = ['java', '-XX:TieredStopAtLevel=1', '-cp', classes]
         self.deploy('org.example.bank', *java, 'Bank')
-        self.says([*java, 'Call'], 'balance 500')
+        self.says([*java, 'Call'], 'balance 500', 'balance 505', 'balance 505')
 
 
 if __name__ == '__main__':

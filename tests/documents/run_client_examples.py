@@ -307,9 +307,10 @@ class Rust(ClientPage):
         # A test of its own would compile the binding again.
         service = blocks('docs/extend/tables-rust.md', 'Table services in Rust', 'rust')[0]
         call = self.first_call('rust', 'raftcs for Rust', 'rust')
+        call += blocks('docs/extend/tables-rust.md', 'Call it', 'rust')[0] + 'println!("paid");'
         program = self.program(service + RUST_CLIENT % call)
         self.deploy('org.example.theatre.seats', program)
-        self.says([program, 'call'], 'Some("ann")')
+        self.says([program, 'call'], 'Some("ann")', 'paid')
 
     @unittest.skipUnless(os.path.exists(os.path.join(os.environ['RAFTCS_PLUGINS_DIR'], 'sql.so')),
                          'needs SQLite')

@@ -111,6 +111,12 @@ NODE = '''const endpoints = 'tcp://127.0.0.1:7001';
 const send = async (payload) => console.log('sent', String(payload));
 %s
 '''
+TYPESCRIPT_CLIENT = '''import { Client } from 'raftcs';
+import Bank from './bank';
+
+export async function call(client: Client) {
+%s}
+'''
 
 JAVA = '''import java.sql.*;
 import java.time.Duration;
@@ -227,9 +233,10 @@ class Node(ClientPage):
         for name, heading in (('bank.ts', 'Write the service'), ('unit.ts', 'Test it'),
                               ('embed.ts', 'Deploy or embed it')):
             self.write(name, blocks(page, heading, 'ts')[0])
+        self.write('keyed.ts', TYPESCRIPT_CLIENT % blocks(page, 'Call it', 'ts')[0])
         compile_bank = blocks(page, 'Deploy or embed it', 'sh')[0].splitlines()[0]
         self.build(*compile_bank.removeprefix('npx ').split(), '--skipLibCheck', 'unit.ts',
-                   'embed.ts')
+                   'embed.ts', 'keyed.ts')
         self.says(['node', 'unit.js'], '300')
         self.says(['node', 'embed.js'], "{ owner: 'ann', cents: 300 }")
         self.deploy('org.example.bank', 'node', f'{self.folder}/bank.js')

@@ -92,6 +92,11 @@ class CPages(Page):
             self.assertEqual(Path(ROOT, 'examples', name).read_text(),
                              blocks(page, heading, 'c')[0])
 
+    def test_the_call_with_an_idempotency_key_compiles(self) -> None:
+        call = blocks(SERVICE, 'Call it', 'c')[0]
+        self.write('pay.c', f'#include <raftcs_call.h>\nvoid pay(raftcs_call_t* call) {{{call}}}\n')
+        self.shell('cc -std=c99 -fsyntax-only $(pkg-config --cflags raftcs) pay.c')
+
     def test_the_harness_runs_the_bank(self):
         self.write('bank.c', blocks(SERVICE, 'A bank', 'c')[0])
         source = blocks('docs/extend/testing-services.md', 'In C', 'c')[0]

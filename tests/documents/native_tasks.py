@@ -1,4 +1,4 @@
-"""native_tasks.py: runs the work queue and the lookup of the C page, and the tasks in C++."""
+"""native_tasks.py: runs the work queue and the lookup of the C page, and the C++ page."""
 import os
 import subprocess
 import unittest
@@ -47,6 +47,12 @@ static const raftcs_table_method_t methods[] = {
     {"command add(name: str)", add}, {"query due(before: int) -> list[int]", due_jobs},
     {"query id(name: str) -> int", job_id}, {NULL, NULL}};
 RAFTCS_TABLE_PLUGIN("jobs", "1", "org.test.jobs", .tables = tables, .methods = methods)
+'''
+CPP_CLIENT = '''#include <iostream>
+#include <raftcs_proxy.hpp>
+%s
+void follow(raftcs::Client& client) {
+%s%s}
 '''
 MISTAKES = '''#include <raftcs_harness.hpp>
 struct Sum {
@@ -110,6 +116,12 @@ class NativeTasks(Page):
     def test_the_harness_runs_the_seats(self) -> None:
         source = ''.join(blocks(CPP_PAGE, 'Tasks and capabilities', 'cpp'))
         self.assertEqual(self.output_of([CXX, '-std=c++20'], 'main.cpp', source), [])
+
+    def test_the_jobs_and_their_client_compile(self) -> None:
+        source = CPP_CLIENT % tuple(blocks(CPP_PAGE, heading, 'cpp')[0] for heading in (
+            'Table services in C++', 'Call it', 'Live queries'))
+        subprocess.run([CXX, '-std=c++20', '-fsyntax-only', *FLAGS, self.write('jobs.cpp', source)],
+                       check=True)
 
     def test_the_compiler_explains_mistakes(self) -> None:
         source = blocks(CPP_PAGE, 'Tasks and capabilities', 'cpp')[0] + MISTAKES

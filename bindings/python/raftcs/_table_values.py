@@ -1,4 +1,4 @@
-"""The types of a table service, derived from annotations (docs/extend/table-reference.md)."""
+"""The types of a table service, derived from annotations (docs/extend/tables-python.md)."""
 from __future__ import annotations
 
 import collections
@@ -533,7 +533,7 @@ class _Reflection:
                      or _class(origin, self._role, self._takes_enum_values))
         if found is None:
             raise TypeError(f"{annotation!r} is not supported: use a dataclass, or another of the "
-                            "types in docs/extend/table-reference.md")
+                            "types in docs/extend/tables-python.md")
         return found
 
     def _inside(self, named: Any) -> _Reflection:

@@ -535,6 +535,10 @@ func (c *Client) start(ctx context.Context, service string, payload []byte, know
 	status := C.start(c.handle, isQuery, service, known.name, same, C.size_t(len(known.same)),
 		C.uint64_t(tag), unsafe.Pointer(&bytes[0]), C.size_t(len(payload)), timeout, consistency,
 		maxAge, minIndex, &opID, nil, declared.In(ctx))
+	if status == C.RAFTCS_ERR_INVALID_ARGUMENT && len(known.name) > 128 {
+		return 0, refusal(status,
+			"an idempotency key has 1 to 128 bytes; replace a longer one with its hash in hex")
+	}
 	return opID, refusal(status, "")
 }
 

@@ -51,6 +51,16 @@ func TestContextEndsACallAndTheOutcomeIsTold(t *testing.T) {
 	}
 }
 
+func TestALongIdempotencyKeyIsExplained(t *testing.T) {
+	for _, size := range []int{129, 300} {
+		key := strings.Repeat("k", size)
+		_, err := open(t, nil).SubmitNamed(context.Background(), key, "any", []byte("echo x"))
+		if !errors.Is(err, InvalidArgument) || !strings.Contains(err.Error(), "1 to 128 bytes") {
+			t.Error(size, " bytes: ", err)
+		}
+	}
+}
+
 func TestServersAreThoseGivenOrOfTheEnvironment(t *testing.T) {
 	t.Setenv("RAFTCS_ENDPOINTS", "")
 	if _, err := Dial(); !errors.Is(err, InvalidArgument) {

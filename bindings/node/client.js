@@ -23,6 +23,7 @@ const { proxyOf, syncProxyOf } = require('./service_proxy.js');
 const { onAbort } = require('./signals.js');
 
 const OK = 0;
+const INVALID_ARGUMENT = -1;
 const BAD_HANDLE = -2;
 const BUSY = -200;
 const CANCELLED = -204;
@@ -79,6 +80,13 @@ function bounds(maxAge, minIndex) {
 /** The error of a call that was not accepted. The handle is gone after close(). */
 function refusal(status, sentence = '') {
   return new RaftcsError(status === BAD_HANDLE ? CLOSED : status, sentence);
+}
+
+/** Explains a refused idempotency key, because the library gives only a status. */
+function keyAdvice(status, { isQuery, name }) {
+  if (status !== INVALID_ARGUMENT || isQuery || typeof name !== 'string') return '';
+  if (name !== '' && Buffer.byteLength(name) <= 128) return '';
+  return 'an idempotency key has 1 to 128 bytes; replace a longer one with its hash in hex';
 }
 
 function check(status) {
@@ -273,7 +281,7 @@ class Client {
       call.id = id;
       this.#pending.set(tag, call);
     } else {
-      this.#settle(call, refusal(id));
+      this.#settle(call, refusal(id, keyAdvice(id, call)));
     }
     return true;
   }

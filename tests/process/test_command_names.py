@@ -4,6 +4,7 @@ import unittest
 
 import suite
 import support
+from raftcs.errors import InvalidArgument
 from raftcs.queue import Queue
 
 
@@ -59,9 +60,12 @@ class CommandNames(unittest.TestCase):
                          str(queue.put('post', 'letter', priority=3, command_name='letter')))
 
     def test_invalid_idempotency_keys_are_refused(self):
+        client = self.enterContext(suite.raftcs.Client(f'tcp://{self.cluster.endpoints}'))
         for name in ('', 'n' * 129):
             self.assertIn('an idempotency key has 1 to 128 bytes',
                           self.cli('kv', 'incr', 'n', '--name', name, code=2))
+            with self.assertRaisesRegex(InvalidArgument, '1 to 128 bytes.*hash'):
+                client.submit('kv', b'x', name=name)
         self.assertIn('--name is for commands', self.cli('call', 'kv', 'x', '--query', '--name',
                                                          'x', code=2))
 

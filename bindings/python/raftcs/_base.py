@@ -134,6 +134,15 @@ def _options(timeout: Optional[float], stale: bool) -> _ffi.CallOptions:
 _SETTING = (_options(None, False), _options(None, True))
 
 
+def refusal(status: int, key: Optional[bytes]) -> errors.RaftcsError:
+    """The error of a call that the library did not accept. It gives a status, but no reason."""
+    sentence = ""
+    if status == _ffi.ERR_INVALID_ARGUMENT and key is not None and not 1 <= len(key) <= 128:
+        sentence = ("an idempotency key has 1 to 128 bytes; "
+                    "replace a longer one with its hash in hex")
+    return errors.make(status, sentence, _ffi.OUTCOME_NOT_APPLIED)
+
+
 def name_of_part(name: Optional[str], number: int) -> Optional[str]:
     """Of a command that is one of several of a call with a name; `number` is from 1."""
     return name if name is None or number == 1 else f"{name}/{number}"
@@ -261,7 +270,7 @@ class BaseClient:
             if op_id.value:
                 self._cancel(op_id.value)
             raise
-        return self._refused(pending, tag, status) if status else op_id.value
+        return self._refused(pending, tag, status, options.name) if status else op_id.value
 
     def _start_admin(self, pending: Dict[int, Any], entry: Any, verb: str,
                      arguments: Optional[Mapping[str, Any]], endpoint: Optional[str],
@@ -274,9 +283,10 @@ class BaseClient:
                                          byref(call_options(timeout)), byref(op_id))
         return op_id.value if status == _ffi.OK else self._refused(pending, tag, status)
 
-    def _refused(self, pending: Dict[int, Any], tag: int, status: int) -> NoReturn:
+    def _refused(self, pending: Dict[int, Any], tag: int, status: int,
+                 key: Optional[bytes] = None) -> NoReturn:
         pending.pop(tag, None)
-        raise errors.make(status, outcome=_ffi.OUTCOME_NOT_APPLIED)
+        raise refusal(status, key)
 
     def _expects_room(self) -> bool:
         """Whether a pending operation is sure to end. A watch may wait for ever."""

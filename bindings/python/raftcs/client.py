@@ -18,7 +18,7 @@ from typing import (Any, Callable, Deque, Dict, Iterator, List, Mapping, Optiona
 
 from . import _direct, _ffi, errors
 from ._base import (OPERATION_KINDS, STATE_KINDS, BaseClient, Bytes, Source, call_options,
-                    admin_words, document_of, json_text, name_of, payload_of, reply_of)
+                    admin_words, document_of, json_text, name_of, payload_of, refusal, reply_of)
 from ._declared import Declared
 from ._embedded import on_caller, query_on_caller
 from ._events import (Event, Mailbox, Reply, ServerRequest, StateEvent, copy_event, deadline,
@@ -232,14 +232,16 @@ class Client(BaseClient, BlockingServices):
     def _wait_in_c(self, call: Callable[..., int], service: str, payload: Bytes,
                    options: _ffi.CallOptions) -> Event:
         raw = payload_of(payload)
-        return self._event_of(call, name_of(service), raw, len(raw), byref(options))
+        return self._event_of(call, name_of(service), raw, len(raw), byref(options),
+                              key=options.name)
 
-    def _event_of(self, call: Callable[..., int], *arguments: Any) -> Event:
+    def _event_of(self, call: Callable[..., int], *arguments: Any,
+                  key: Optional[bytes] = None) -> Event:
         """Past the queue: for a signal handler on top of the code that takes events from it."""
         handle = c_void_p()
         status = call(self._handle(), *arguments, byref(handle))
         if status != _ffi.OK:
-            raise errors.make(status, outcome=_ffi.OUTCOME_NOT_APPLIED)
+            raise refusal(status, key)
         try:
             return copy_event(handle, _ffi.EventInfo())
         finally:

@@ -33,6 +33,17 @@ pub(crate) struct Operation {
 }
 
 impl Operation {
+    /// Explains a refused idempotency key, because the library gives only a status.
+    fn refusal(&self, status: i32) -> Error {
+        let text = match (status, self.name.as_ref().map(|name| name.as_bytes().len())) {
+            (sys::ERR_INVALID_ARGUMENT, Some(0 | 129..)) => {
+                "an idempotency key has 1 to 128 bytes; replace a longer one with its hash in hex"
+            }
+            _ => "",
+        };
+        Error::refusal(status, text)
+    }
+
     pub fn options(&self) -> sys::CallOptions {
         sys::CallOptions {
             struct_size: std::mem::size_of::<sys::CallOptions>() as u32,
@@ -123,7 +134,7 @@ impl Shared {
         match begun {
             Ok(()) => {}
             BUSY => waiting.push_back((operation, payload.to_owned())),
-            Err(status) => operation.slot.end(Err(Error::refusal(status, "")), Kept::none()),
+            Err(status) => operation.slot.end(Err(operation.refusal(status)), Kept::none()),
         }
     }
 
@@ -163,13 +174,13 @@ impl Shared {
             match self.begin(operation, payload) {
                 Ok(()) => {}
                 BUSY => break,
-                Err(status) => refused.push((operation.slot.clone(), status)),
+                Err(status) => refused.push((operation.slot.clone(), operation.refusal(status))),
             }
             waiting.pop_front();
         }
         drop(waiting); // before the wakers' code runs
-        for (slot, status) in refused {
-            slot.end(Err(Error::refusal(status, "")), Kept::none());
+        for (slot, error) in refused {
+            slot.end(Err(error), Kept::none());
         }
     }
 

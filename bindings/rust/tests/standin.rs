@@ -52,6 +52,16 @@ fn servers_are_those_given_or_of_the_environment() {
 }
 
 #[test]
+fn an_idempotency_key_of_a_wrong_length_is_explained() {
+    let client = open(1);
+    for size in [0, 129] {
+        let error = client.with_name(&"k".repeat(size)).submit("any", b"").wait().unwrap_err();
+        assert_eq!(error.status, status::ERR_INVALID_ARGUMENT);
+        assert!(error.text.contains("1 to 128 bytes"), "{}", error);
+    }
+}
+
+#[test]
 fn a_text_with_a_nul_is_refused() {
     let error = open(1).submit("a\0b", b"").wait().unwrap_err();
     assert_eq!((error.status, error.outcome), (status::ERR_INVALID_ARGUMENT, Outcome::NotApplied));

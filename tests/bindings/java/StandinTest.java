@@ -57,6 +57,13 @@ final class StandinTest {
                     () -> submit(client, "unknown").thenApply(Reply::appCode).join());
             Tests.equal("FROM_THE_FUTURE", Tests.fails(RaftcsException.class,
                     () -> submit(client, "future").join()).status().name());
+            for (String key : List.of("", "k".repeat(129))) {
+                CompletableFuture<Reply> call =
+                        client.submit("any", new byte[1], CallOptions.DEFAULTS.withName(key));
+                error = Tests.fails(RaftcsException.class, call::join);
+                Tests.equal(Status.INVALID_ARGUMENT, error.status());
+                Tests.isTrue(error.getMessage().contains("1 to 128 bytes"), "it names the limit");
+            }
         }
     }
 

@@ -40,6 +40,13 @@ test('bounds that cannot be are refused', () => withClient({}, async (client) =>
   assert.strictEqual(String(fine.data), 'x');
 }));
 
+test('an idempotency key of a wrong length is explained', () => withClient({}, async (client) => {
+  for (const name of ['', 'ö'.repeat(65)]) {
+    await assert.rejects(client.submit('any', 'echo x', { name }),
+      { code: 'INVALID_ARGUMENT', outcome: 'not_applied', message: /1 to 128 bytes.*hash/ });
+  }
+}));
+
 test('calls wait for room, in order, and can be given up meanwhile', () =>
   withClient({ 'standin.outstanding_max': 1 }, async (client) => {
     const held = client.submit('any', 'hold');

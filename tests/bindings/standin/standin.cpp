@@ -376,8 +376,10 @@ raftcs_status_t raftcs_client_wait_connected(raftcs_client_t* client, int64_t) {
   return client->state == RAFTCS_CLIENT_CONNECTED ? RAFTCS_OK : RAFTCS_ERR_TIMED_OUT;
 }
 raftcs_status_t raftcs_client_submit(raftcs_client_t* client, const char* service, uint64_t tag,
-                                     const void* command, size_t len, const raftcs_call_options_t*,
-                                     uint64_t* out_op) {
+                                     const void* command, size_t len,
+                                     const raftcs_call_options_t* options, uint64_t* out_op) {
+  const char* key = options == nullptr ? nullptr : options->name;
+  if (key && (*key == 0 || std::string(key).size() > 128)) return RAFTCS_ERR_INVALID_ARGUMENT;
   return start(client, RAFTCS_EVENT_REPLY, tag, text_for(service, command, len), out_op);
 }
 raftcs_status_t raftcs_client_query(raftcs_client_t* client, const char* service, uint64_t tag,

@@ -27,15 +27,17 @@ final class Call<T> extends CompletableFuture<T> implements Stoppable {
 
     private final Client client; // must stay reachable until the reply arrives
     private final Start start;
+    private final CallOptions options;
     private final Function<Reply, T> read;
     private long id; // 0 until the operation starts
     private volatile boolean isStopped;
     private boolean isLookedAt;
     private Cleaner.Cleanable event;
 
-    Call(Client client, Start start, Function<Reply, T> read) {
+    Call(Client client, Start start, CallOptions options, Function<Reply, T> read) {
         this.client = client;
         this.start = start;
+        this.options = options;
         this.read = read;
     }
 
@@ -59,7 +61,8 @@ final class Call<T> extends CompletableFuture<T> implements Stoppable {
     }
 
     void refuse(Status why) {
-        RaftcsException refusal = RaftcsException.refusal(why);
+        String advice = why == Status.INVALID_ARGUMENT ? options.keyAdvice() : "";
+        RaftcsException refusal = RaftcsException.of(why, Outcome.NOT_APPLIED, advice);
         client.link().run(() -> super.completeExceptionally(refusal));
     }
 

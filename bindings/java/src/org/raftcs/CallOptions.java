@@ -1,5 +1,6 @@
 package org.raftcs;
 
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import org.raftcs.internal.Native;
 
@@ -151,6 +152,16 @@ public final class CallOptions {
 
     long timeoutMs() {
         return timeoutMs;
+    }
+
+    /** Explains a refused idempotency key. It is empty if the key has a valid length. */
+    String keyAdvice() {
+        if (name == null) {
+            return "";
+        }
+        return name.isEmpty() || name.getBytes(StandardCharsets.UTF_8).length > 128
+                ? "an idempotency key has 1 to 128 bytes; replace a longer one with its hash in hex"
+                : "";
     }
 
     String name() {

@@ -256,7 +256,7 @@ public final class Client implements AutoCloseable {
 
     private <T> CompletableFuture<T> begin(
             Call.Start start, CallOptions with, Function<Reply, T> read) {
-        Call<T> call = new Call<>(this, start, read);
+        Call<T> call = new Call<>(this, start, with, read);
         link.begin(call, with.mayWait());
         return call;
     }

@@ -43,7 +43,7 @@ final class WatchSteps implements LiveQuery.Steps {
         long timeoutMs = timeout == null ? -1 : CallOptions.milliseconds(timeout);
         Call<Reply> call = new Call<>(
                 client, (handle, tag) -> Native.watchNext(handle, number, tag, timeoutMs),
-                Function.identity());
+                CallOptions.DEFAULTS, Function.identity());
         Step step = new Step(call);
         Semaphore permits = client.link().watchPermits();
         if (!permits.tryAcquire()) {

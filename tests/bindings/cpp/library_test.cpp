@@ -19,13 +19,14 @@ using raftcs::Outcome;
 Config nowhere() { return Config{{"client.endpoints", "tcp://127.0.0.1:1"}}; }
 
 template <class Call>
-void expect_error(Call call, raftcs_status_t status, Outcome outcome) {
+void expect_error(Call call, raftcs_status_t status, Outcome outcome, std::string_view text = {}) {
   try {
     call();
     ADD_FAILURE() << "no error";
   } catch (const Error& error) {
     EXPECT_EQ(error.status(), status) << error.what();
     EXPECT_EQ(error.outcome(), outcome) << error.what();
+    EXPECT_NE(error.text().find(text), text.npos) << error.what();
   }
 }
 
@@ -57,6 +58,16 @@ TEST(Library, TheServersOfTheVariableAreNoDefault) {
   EXPECT_EQ(Config().get("client.endpoints"), "tcp://127.0.0.1:1");
   EXPECT_EQ(Config::defaults().get("client.endpoints"), "");
   unsetenv("RAFTCS_ENDPOINTS");
+}
+
+TEST(Library, ALongIdempotencyKeyIsExplained) {
+  raftcs::Pump pump;
+  Client client(nowhere(), pump);
+  const CallOptions options{.name = std::string(129, 'k')};
+  const std::function<void()> calls[] = {[&] { client.submit("kv", "x", options); },
+                                         [&] { client.submit_wait("kv", "x", options); }};
+  for (const auto& call : calls)
+    expect_error(call, RAFTCS_ERR_INVALID_ARGUMENT, Outcome::kNotApplied, "1 to 128 bytes");
 }
 
 TEST(Library, SeveralServersAreAskedAtOnce) {

@@ -6,6 +6,7 @@
 #   slow        the tests with the label "release"
 #   sanitizers  ASan and UBSan also on plugins, services in C and the longest unit tests
 #   releases    mixed clusters, clients and plugins of every earlier release
+#   programs    the examples and service tests of releases since 0.5, with the present bindings
 #   compiler    each source changed since the last release, compiled alone by the newest g++
 #   mutants     shows that the tests find each known bug
 #   soak        40,000 simulator seeds; an interrupted run of the same commit continues
@@ -20,7 +21,8 @@ set -uo pipefail
 cd "$(dirname "$0")/.." || exit
 . scripts/common.sh
 
-all_stages=(slow sanitizers releases compiler mutants soak volume sql-suites packages platforms bare)
+all_stages=(slow sanitizers releases programs compiler mutants soak volume sql-suites packages
+  platforms bare)
 
 build() { scripts/test.sh --stage full-deps,full-build; }
 
@@ -32,6 +34,7 @@ run_stage() {
       local builds
       build && builds=$(scripts/build-earlier.sh) &&
         RAFTCS_EARLIER_BUILD=$builds scripts/test.sh --stage earlier-test ;;
+    programs) build && scripts/earlier-programs.sh ;;
     compiler) build && scripts/check-compiler.sh build/release --seconds inf ;;
     mutants) scripts/deps.sh test && scripts/mutants.sh ;;
     soak)

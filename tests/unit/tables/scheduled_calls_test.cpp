@@ -122,7 +122,8 @@ TEST_F(ScheduledCalls, KeepTheirRhythm) {
 TEST_F(ScheduledCalls, ADefaultMayHaveAFraction) {
   ASSERT_TRUE(deploy("task tax(a: float = 0.19, b: float = -2e3, c: float32 = 0.1) every 9"));
   std::string expected;
-  tables::Out(&expected).array(3).real(0.19).real(-2000).real(static_cast<double>(0.1F));
+  // The canonical form of a float32 is its shortest decimal.
+  tables::Out(&expected).array(3).real(0.19).real(-2000).real(0.1);
   EXPECT_EQ(after(0), std::vector{expected});
   EXPECT_FALSE(deploy("task tax(a: int = 0.19)"));
   EXPECT_FALSE(deploy("task tax(a: float = 1e999)"));

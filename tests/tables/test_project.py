@@ -43,6 +43,9 @@ class Project(unittest.TestCase):
                 try:
                     found = (re.search(r'RAFTCS_ENDPOINTS=(\S+)', line) for line in cluster.stdout)
                     environment['RAFTCS_ENDPOINTS'] = next(filter(None, found))[1]
+                    # On a busy machine, loading the program can outlast the default timeout.
+                    subprocess.run(['raftcs', '--timeout', '90000', 'service', 'describe',
+                                    'seat-map'], env=environment, check=True)
                     for command in commands[dev + 1:]:
                         subprocess.run(command, shell=True, env=environment, check=True)
                     owner = subprocess.run(['raftcs', 'invoke', 'seat-map', 'owner', 'A1'],

@@ -108,7 +108,7 @@ class Tasks(RowTest):
                  by: str = 'air') -> None:
             self.events[ctx.index] = f'{order.goods} {rate} {by}'
 
-        self.do(lambda it, ctx: ctx.schedule(HOUR, it.ship, Order(['a'])))
+        self.do(lambda it, ctx: ctx.schedule(HOUR, it.ship, Order(['a']), 0.19))
         with self.warns("task 'ship' is due, and waits"):
             self.harness.deploy(variant(ship=raftcs.task(unfit)))
             self.harness.advance(HOUR)

@@ -323,8 +323,7 @@ void TableServices::step_commands() {
   if (std::exchange(leader_and_level_, leader_and_level) != leader_and_level) wake_all();
   schedule_.begin_iteration(node_.now, [this](ServiceNum num) { return idle_until(num); });
   RCS_CHECK(schedule_.size() == services_.size());
-  ledger_.set_quota(quota_bytes_ +
-                    std::min(totals_.deployment_bytes, tables::kNoQuota - quota_bytes_));
+  ledger_.set_quota(quota_bytes_);
   const bool awaits_any_index = is_leading_ && node_.unserved_services() > 0 &&
                                 std::ranges::any_of(services_, [](const auto& each) {
                                   return each.second.member_code().may_await_index();

@@ -14,6 +14,7 @@
 #include "tables/admin/tool_import.hpp"
 #include "tables/admin/tool_indexes.hpp"
 #include "tables/deploy/argument_order.hpp"
+#include "tables/deploy/deployment_record.hpp"
 #include "tables/rows/deferred_hooks.hpp"
 #include "tables/rows/growth_meter.hpp"
 #include "tables/rows/index_build.hpp"
@@ -77,7 +78,7 @@ Evaluator::Evaluator(ServiceNum service, Pinned tables, const Limits& limits,
 // A pause is proposed alone, so each timer that was handed out is still waiting.
 void Evaluator::follow_tables() {
   const store::Tree tree = tables_->tree();
-  quota_.set_applied(tables_->data_bytes());
+  quota_.set_applied(tables_->data_bytes() - deployment_bytes(tree));
   needs_sweep_ = needs_sweep(tree);
   import_ = store::ImportState::of(tree);
   if (const std::string_view bytes = IndexCatalog::bytes_in(*tables_);

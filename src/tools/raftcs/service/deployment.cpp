@@ -101,7 +101,7 @@ std::string describe_vote(const Json& member) {
   if (member.at("had_active") == true) text += ", had the active file";
   if (member.at("changed") == true) text += ", changed its file";
   if (member.at("superseded") == true) text += ", file was superseded";
-  if (member.at("recorded") != member.at("digest") && member.at("recorded") != "")
+  if (member.at("recorded") != member.at("digest") && !member.value("recorded", "").empty())
     text += ", counts with " + shown_digest(member.at("recorded"));
   if (member.at("unserved_services") != 0)
     text += ", cannot serve " + cell_of(member.at("unserved_services")) + " service(s)";
@@ -111,7 +111,8 @@ std::string describe_vote(const Json& member) {
 std::string describe_next_step(const Json& all) {
   if (!all.contains("next")) return {};
   std::string text;
-  if (all.at("accepted") != "") text += "accepted: " + shown_digest(all.at("accepted")) + "\n";
+  if (!all.value("accepted", "").empty())
+    text += "accepted: " + shown_digest(all.at("accepted")) + "\n";
   if (all.at("shared") == false && all.at("members").size() > 1)
     text += "no two voters have shared a file yet\n";
   if (all.at("holds") == false) text += "hazardous code gets a warning instead of being held\n";

@@ -10,14 +10,10 @@
 #include "rsm/hash.hpp"
 #include "tables/admin/service_import.hpp"
 #include "tables/admin/timers.hpp"
-#include "tables/admin/tool_drop.hpp"
-#include "tables/admin/tool_import.hpp"
-#include "tables/admin/tool_indexes.hpp"
 #include "tables/deploy/argument_order.hpp"
 #include "tables/deploy/deployment_record.hpp"
 #include "tables/rows/deferred_hooks.hpp"
 #include "tables/rows/growth_meter.hpp"
-#include "tables/rows/index_build.hpp"
 #include "tables/rows/scheduled_calls.hpp"
 #include "tables/rows/sweep.hpp"
 #include "tables/types/batch.hpp"
@@ -33,8 +29,6 @@ constexpr DurationNs kFullForNs = 250 * kNsPerMs;  // then a push to the session
 // Cluster time can stand still, and the time of day can jump.
 constexpr int64_t kTimerWaitMaxMs = 1000;
 constexpr int64_t kRetrySearchMs = 100;  // while timers are held
-// A search for excess hooks reads all that are kept, so it waits until many may have changed.
-constexpr uint64_t kHooksSearchedPerEvent = 64;
 
 constexpr const char* kUnappliableText = "its writes exceed what members can store";
 
@@ -78,9 +72,16 @@ Evaluator::Evaluator(ServiceNum service, Pinned tables, const Limits& limits,
 // A pause is proposed alone, so each timer that was handed out is still waiting.
 void Evaluator::follow_tables() {
   const store::Tree tree = tables_->tree();
-  quota_.set_applied(tables_->data_bytes() - deployment_bytes(tree));
+  const store::ImportState before = std::exchange(import_, store::ImportState::of(tree));
+  // Only an import changes the deployment history without a new revision of the record.
+  if (const std::string_view record = tree.get(kDeploymentKey).value_or("");
+      record != deployment_record_ || before.stage != store::ImportStage::done ||
+      import_.stage != store::ImportStage::done) {
+    deployment_record_ = record;
+    deployment_bytes_ = deployment_bytes(tree);
+  }
+  quota_.set_applied(tables_->data_bytes() - deployment_bytes_);
   needs_sweep_ = needs_sweep(tree);
-  import_ = store::ImportState::of(tree);
   if (const std::string_view bytes = IndexCatalog::bytes_in(*tables_);
       bytes != indexes_.stored_bytes()) {
     indexes_ = IndexCatalog(bytes);
@@ -377,95 +378,6 @@ void Evaluator::reopen(const Conditions& conditions) {
   }
 }
 
-Bytes Evaluator::writes_for_code(const Conditions& conditions) const {
-  const store::Tree tree = tables_->tree();
-  const Definition& code = code_->definition;
-  const Result<Bytes> schema = deployment_writes(tree, code, limits_, conditions.cluster_level);
-  RCS_CHECK(schema.is_ok());  // the node chooses only code that fits
-  if (schema && !schema->empty()) return *schema;
-  Bytes writes = follow_periodic_tasks(tree, code, conditions.clocks.cluster_ms);
-  if (!writes.empty() || code.find(Method::Kind::session_start) == nullptr) return writes;
-  return resume_start_hooks(tree, upkeep_bytes_max(), [this](SessionNum session) {
-    return sessions_.is_open(aliases_.in_cluster(session));
-  });
-}
-
-uint64_t Evaluator::upkeep_bytes_max() const {
-  return std::min<uint64_t>(limits_.transaction_bytes / 2, kBatchBytesMax);
-}
-
-Mono Evaluator::background_step_at(const Conditions& conditions) const {
-  const bool has_work = needs_sweep_ || resumes_from_ || indexes_.next_to_build() != nullptr;
-  return has_work && conditions.has_disk_space ? pacer_.next_step_at() : Mono::never();
-}
-
-// Builds precede sweeps, because deployments and calls wait for them. But a sweep may make room.
-void Evaluator::start_background_step(const Conditions& conditions) {
-  const store::Tree tree = tables_->tree();
-  CallResult step;
-  if (resumes_from_)
-    step.writes =
-        resume_waiting_timers(tree, code_->definition, upkeep_bytes_max(), &resumes_from_);
-  else if (step = index_build_step(tree, limits_); step.writes.empty() || !quota_.admits(step))
-    step = {.writes = needs_sweep_ ? sweep_step(tree, limits_) : fail_build_at_quota(tree)};
-  const StoredIndex* building = indexes_.next_to_build();
-  const bool is_urgent = building != nullptr && build_progress_of(tree, *building).is_behind;
-  pacer_.step_proposed(conditions.now, is_urgent);
-  propose({.flow = kNodeFlow}, std::move(step));
-  phase_ = Phase::draining;
-}
-
-bool Evaluator::needs_upkeep(const Conditions& conditions) const {
-  return conditions.has_disk_space &&
-         (!failed_starts_.empty() || !unfit_timers_.empty() || is_hook_search_due() ||
-          can_finish_import() ||
-          have_imported_keys_expired(*tables_, conditions.clocks.cluster_ms));
-}
-
-bool Evaluator::can_finish_import() const {
-  return import_.stage == store::ImportStage::ending_sessions && code_ != nullptr &&
-         indexes_.next_to_build() == nullptr &&
-         have_exported_sessions_ended(tables_->tree(), aliases_);
-}
-
-Bytes Evaluator::upkeep_writes(Clocks now) {
-  const store::Tree applied = tables_->tree();
-  const uint64_t bytes_max = upkeep_bytes_max();
-  Overlay rows;
-  rows.rebase(applied, 0);
-  if (can_finish_import()) {
-    store::ImportState finished = import_;
-    finished.stage = store::ImportStage::done;
-    rows.set(store::kImportStateKey, finished.encode());
-  }
-  for (const SessionNum session : std::exchange(failed_starts_, {}))
-    if (rows.written_bytes() < bytes_max) abandon_start_hook(&rows, session);
-  for (const std::string& key : std::exchange(unfit_timers_, {}))
-    if (rows.written_bytes() < bytes_max && !can_take_timer(applied, code_->definition, key))
-      set_timer_aside(&rows, key);
-  if (is_hook_search_due()) {
-    HookSearch found;
-    if (quota_.is_beyond_headroom())
-      found = skip_unseen_sessions(applied, limits_.pending_hooks, bytes_max, &rows);
-    effects_.skipped_sessions = found.skipped_sessions;
-    owed_hooks_ = found.owed;
-    if (rows.written_bytes() < bytes_max) events_since_search_ = 0;
-  }
-  ByteWriter writes;
-  rows.commit(&writes);
-  if (have_imported_keys_expired(*tables_, now.cluster_ms)) drop_imported_keys(&writes);
-  return writes.take_bytes();
-}
-
-void Evaluator::count_hook_event() {
-  if (quota_.is_beyond_headroom() || owed_hooks_.failing + owed_hooks_.waiting > 0)
-    ++events_since_search_;
-}
-
-bool Evaluator::is_hook_search_due() const {
-  return events_since_search_ * kHooksSearchedPerEvent > limits_.pending_hooks;
-}
-
 bool Evaluator::exceeds_hook_limit(uint64_t hooks) const {
   return hooks >= limits_.pending_hooks && quota_.is_beyond_headroom();
 }
@@ -663,47 +575,6 @@ void Evaluator::start_batch(const Conditions& conditions) {
       .worker = kCommandWorker, .code = code_, .tables = tables_, .batch = std::move(batch)};
   stage_ = BatchStage::running;
   running_since_ = conditions.now;
-}
-
-// Only imports count against the quota, so that an admin can always make room or stop timers.
-CallResult Evaluator::tool_result(const Item& item, const Conditions& conditions) const {
-  const store::Tree tree = tables_->tree();
-  const std::string_view call = item.request.command.payload.view(), verb = tool_verb(call);
-  if (import_.stage == store::ImportStage::loading && verb != "load" && verb != "pause_timers")
-    return tool_refusal({RAFTCS_ERR_BUSY, std::string(kImportingText)});
-  if (is_timer_command(verb)) return run_timer_command(tree, call, conditions.cluster_level);
-  if (is_index_command(verb)) return run_index_command(tree, call);
-  if (verb == "advance")
-    return run_advance(tables_->head, call, conditions.clocks, conditions.cluster_level);
-  if (verb == "drop")
-    return run_drop(tree, call,
-                    {.code = code_ != nullptr ? &code_->definition : nullptr,
-                     .limits = limits_,
-                     .cluster_level = conditions.cluster_level});
-  const LoadConditions loading{.code = conditions.loaded_code,
-                               .deployed_digests = conditions.deployed_digests,
-                               .is_file_everywhere = conditions.is_file_everywhere,
-                               .limits = limits_,
-                               .cluster_ms = conditions.clocks.cluster_ms,
-                               .cluster_level = conditions.cluster_level};
-  CallResult result =
-      verb == "load" ? run_load(tree, call, loading) : run_tool_command(tree, call, limits_);
-  result.growth_bytes = growth_bytes_of(result.writes, tree);
-  if (const std::string_view refusal = refusal_of(item, result); !refusal.empty())
-    return failed_call("the import failed: " + std::string(refusal));
-  return result;
-}
-
-// Tools need no worker. They read the applied tables, and their writes are in no overlay, so they
-// run between two drained states. Those cost the other flows about a time slice.
-void Evaluator::run_tool(const Conditions& conditions) {
-  RCS_CHECK(proposed_.empty() && batch_.size() == 1);
-  CallResult result =
-      batch_.front().runs() ? tool_result(batch_.front(), conditions) : CallResult();
-  waiting_.charge(batch_, kBatchSliceNs);
-  propose(std::move(batch_.front()), std::move(result));
-  end_batch(1);
-  phase_ = Phase::draining;
 }
 
 }  // namespace raftcs::tables

@@ -182,6 +182,8 @@ class Evaluator {
   const store::SessionAliases aliases_;
   // These follow from `tables_`.
   store::ImportState import_;
+  std::optional<std::string> deployment_record_;
+  uint64_t deployment_bytes_ = 0;
   bool needs_sweep_ = false;
   bool holds_timers_ = false;
   IndexCatalog indexes_;

@@ -159,9 +159,11 @@ class Loop : public std::enable_shared_from_this<Loop> {
 
   void run_as_caller(const std::atomic<bool>& is_done, Mono limit = Mono::never()) {
     const pid_t pid = sys::process_id();  // a signal handler may fork
+    // Handlers run only during the sleep: one that calls exit() would wait for the iteration.
+    const sys::BlockedSignals blocked;
     caller_poller_.clear();
     while (const std::optional<Mono> until = turn_as_caller(is_done)) {
-      caller_poller_.wait(std::min(*until, limit));
+      caller_poller_.wait(std::min(*until, limit), &blocked.previous());
       if (is_done || pid != sys::process_id()) return;
       if (limit != Mono::never() && sys::mono_now() >= limit) return links_->wake();
     }
@@ -169,7 +171,6 @@ class Loop : public std::enable_shared_from_this<Loop> {
 
   // Returns how long to sleep on caller_poller_, or nullopt if the loop is the thread's again.
   std::optional<Mono> turn_as_caller(const std::atomic<bool>& is_done) {
-    const sys::BlockedSignals blocked;  // a handler that calls exit() would wait for this turn
     const std::unique_lock turn_hold(turn_lock_, std::try_to_lock);
     const bool has_turn = turn_hold && standby_.take_over();
     {

@@ -40,7 +40,7 @@ void Waker::drain() {
 
 void Poller::add(int fd) { items_.push_back({fd, POLLIN, 0}); }
 
-void Poller::wait(Mono deadline) {
+void Poller::wait(Mono deadline, const sigset_t* mask) {
   timespec timeout{};
   timespec* limit = nullptr;
   if (deadline != Mono::never()) {
@@ -49,7 +49,7 @@ void Poller::wait(Mono deadline) {
     timeout.tv_nsec = ns % kNsPerSecond;
     limit = &timeout;
   }
-  if (ppoll(items_.data(), items_.size(), limit, nullptr) < 0)
+  if (ppoll(items_.data(), items_.size(), limit, mask) < 0)
     for (pollfd& item : items_) item.revents = POLLIN;  // a signal: look at everything
 }
 

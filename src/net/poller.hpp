@@ -6,6 +6,7 @@
 #include <poll.h>
 
 #include <atomic>
+#include <csignal>
 #include <cstddef>
 #include <vector>
 
@@ -42,7 +43,7 @@ class Poller {
   void add(int fd);  // in the order that readable() counts
   size_t size() const { return items_.size(); }
   int fd(size_t i) const { return items_[i].fd; }
-  void wait(Mono deadline);
+  void wait(Mono deadline, const sigset_t* mask = nullptr);  // the signal mask while it sleeps
   bool readable(size_t i) const;
   bool has_found(int fd) const;  // it was waited for, and is readable
   bool readable_from(size_t i) const;  // any from there on

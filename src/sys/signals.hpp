@@ -29,6 +29,7 @@ class BlockedSignals {
   ~BlockedSignals() { pthread_sigmask(SIG_SETMASK, &previous_, nullptr); }
   BlockedSignals(const BlockedSignals&) = delete;
   BlockedSignals& operator=(const BlockedSignals&) = delete;
+  const sigset_t& previous() const { return previous_; }
 
  private:
   const sigset_t previous_;

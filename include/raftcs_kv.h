@@ -370,6 +370,9 @@ static inline raftcs_status_t raftcs_kv_call_(raftcs_kv_t* kv, const char* servi
   if (status != RAFTCS_OK) { /* nothing was sent */
     kv->outcome = is_query ? RAFTCS_OUTCOME_NONE : RAFTCS_OUTCOME_NOT_APPLIED;
     kv->text = raftcs_status_text(status);
+    if (status == RAFTCS_ERR_INVALID_ARGUMENT && options.name &&
+        (options.name[0] == 0 || strlen(options.name) > 128))
+      kv->text = "an idempotency key has 1 to 128 bytes; replace a longer one with its hash in hex";
   }
   return status;
 }

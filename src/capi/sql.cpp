@@ -8,6 +8,7 @@
 #include "capi/guard.hpp"
 #include "capi/sql_protocol.hpp"
 #include "sys/random.hpp"
+#include "wire/command_name.hpp"
 
 namespace raftcs::capi {
 namespace {
@@ -112,6 +113,12 @@ sql::Answer raftcs_sql::send(const sql::Turn& turn) {
   options.timeout_ms = timeout_ms;
   if (!is_command && is_stale && !protocol->in_transaction()) options.consistency = RAFTCS_STALE;
   if (!turn.same.empty() && !name.empty()) {
+    if (name.size() > raftcs::wire::kCommandNameBytesMax)
+      return {RAFTCS_ERR_INVALID_ARGUMENT,
+              RAFTCS_OUTCOME_NOT_APPLIED,
+              0,
+              {},
+              "an idempotency key has 1 to 128 bytes; replace a longer one with its hash in hex"};
     options.name = name.c_str();
     options.same = turn.same.data();
     options.same_len = turn.same.size();

@@ -316,6 +316,20 @@ static void mistakes(void** state) {
   raftcs_sql_close(NULL);
 }
 
+static void a_long_idempotency_key(void** state) {
+  raftcs_sql_t* db = database();
+  char key[130] = "";
+  (void)state;
+  memset(key, 'k', sizeof key - 1);
+  run(db, "create table keyed(a)");
+  assert_int_equal(raftcs_sql_name(db, key), RAFTCS_SQL_OK);
+  assert_int_equal(raftcs_sql_exec(db, "insert into keyed values (1)", NULL, NULL, NULL),
+                   RAFTCS_ERR_INVALID_ARGUMENT);
+  assert_non_null(strstr(raftcs_sql_errmsg(db), "1 to 128 bytes"));
+  assert_int_equal(number(db, "select count(*) from keyed"), 0);
+  raftcs_sql_close(db);
+}
+
 int main(void) {
   const struct CMUnitTest tests[] = {
       cmocka_unit_test(values),
@@ -329,6 +343,7 @@ int main(void) {
       cmocka_unit_test(servers_of_the_environment),
       cmocka_unit_test(changes_after_commit),
       cmocka_unit_test(mistakes),
+      cmocka_unit_test(a_long_idempotency_key),
   };
   return cmocka_run_group_tests(tests, start, stop);
 }

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "raftcs.hpp"
+#include "raftcs_kv.hpp"
 #include "raftcs_msgpack.hpp"
 
 namespace {
@@ -65,7 +66,8 @@ TEST(Library, ALongIdempotencyKeyIsExplained) {
   Client client(nowhere(), pump);
   const CallOptions options{.name = std::string(129, 'k')};
   const std::function<void()> calls[] = {[&] { client.submit("kv", "x", options); },
-                                         [&] { client.submit_wait("kv", "x", options); }};
+                                         [&] { client.submit_wait("kv", "x", options); },
+                                         [&] { raftcs::Kv(client, "kv", options).put("k", "v"); }};
   for (const auto& call : calls)
     expect_error(call, RAFTCS_ERR_INVALID_ARGUMENT, Outcome::kNotApplied, "1 to 128 bytes");
 }

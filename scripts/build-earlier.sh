@@ -39,9 +39,11 @@ build_release() (
   "$compiler" -std=c++20 -shared -fPIC -fvisibility=hidden -DSUM_VERSION=1 \
     -I"$work/source/include" -o "$work/out/sum.so" "$work/source/tests/plugin/sum.cpp"
   if [ -d "$work/source/tests/tables" ]; then
+    bank_cpp=$(find "$work/source/tests/tables" -name bank.cpp)  # the folders differ by release
+    bank_py=$(find "$work/source/tests/tables" -name bank.py)
     "$compiler" -std=c++20 -shared -fPIC -fvisibility=hidden -DBANK_VERSION=1 \
-      -I"$work/source/include" -o "$work/out/bank.so" "$work/source/tests/tables/bank.cpp"
-    sed '/# version 2$/d' "$work/source/tests/tables/bank.py" >"$work/out/bank.py"
+      -I"$work/source/include" -o "$work/out/bank.so" "$bank_cpp"
+    sed '/# version 2$/d' "$bank_py" >"$work/out/bank.py"
   fi
   mv -T "$work/out" "$out" || [ -d "$out" ]  # a concurrent run may have finished first
 )

@@ -50,6 +50,8 @@ check() {
   fi
 }
 
+# path_of FOLDER FILE: up to 0.6, the files of cpp/ and python/ were in tests/tables itself.
+path_of() { if [ -e "$1/$2" ]; then echo "$1/$2"; else echo "$2"; fi; }
 limited() { timeout --foreground 600 "$@"; }
 compile_c() { "${CC:-cc}" "$@" "${flags[@]}"; }
 compile_cpp() { "${CXX:-c++}" -std=c++20 "$@" "${flags[@]}"; }
@@ -119,7 +121,7 @@ cpp_examples() {
 
 test_cpp() {
   check cpp_examples cpp_examples
-  for file in {harness,proxy}_test.cpp; do check "$file" run_cpp "$file"; done
+  for file in {harness,proxy}_test.cpp; do check "$file" run_cpp "$(path_of cpp "$file")"; done
 }
 
 # Debian's pyzmq, msgpack and pydantic are for Debian's Python.
@@ -134,7 +136,8 @@ test_python() {
   check test_auction.py limited python3 -m unittest discover -s "$examples/auction"
   for file in test_python_{types,threads,rows,records,programs,source,pydantic,indexes,watches}.py
   do
-    [ ! -e "$file" ] || check "$file" limited /usr/bin/python3 "$file"
+    file=$(path_of python "$file")
+    [ ! -e "$file" ] || check "${file#*/}" limited /usr/bin/python3 "$file"
   done
 }
 

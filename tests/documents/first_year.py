@@ -123,7 +123,7 @@ class Harness(Steps):
 
 class Auction(Steps):
     def test_readme(self):
-        """tests/tables/test_python_mypy.py runs its type check."""
+        """tests/tables/python/test_python_mypy.py runs its type check."""
         page = 'examples/auction/README.md'
         shutil.copytree(Path(ROOT, page).parent, self.folder, dirs_exist_ok=True)
         self.assertIn('Ran 8 tests', self.shell(blocks(page, 'Test it', 'sh')[0].splitlines()[0]))

@@ -26,7 +26,7 @@ if(RAFTCS_SANITIZE MATCHES address)
   set_target_properties(tables_node PROPERTIES LINKER_LANGUAGE CXX)  # for the sanitizers' runtime
   add_custom_target(tables_c_sanitized DEPENDS tables_c_bank_1 tables_c_bank_2 tables_node
                     raftcs-server raftcs-plugin-host)
-  add_test(NAME tables_bank_c COMMAND Python3::Interpreter -B ${here}/../test_bank.py c)
+  add_test(NAME tables_bank_c COMMAND Python3::Interpreter -B ${here}/../languages/test_bank.py c)
   set_tests_properties(tables_bank_c PROPERTIES TIMEOUT 600 COST 100 LABELS tables_c_sanitized
     ENVIRONMENT "RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR}/../release;RAFTCS_SANITIZED_DIR=${PROJECT_BINARY_DIR}")
 endif()

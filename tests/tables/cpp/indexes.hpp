@@ -3,7 +3,7 @@
 
 #include <random>
 
-#include "../row_support.hpp"
+#include "row_support.hpp"
 
 namespace index_tests {
 

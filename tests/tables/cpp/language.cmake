@@ -8,11 +8,11 @@ add_executable(cpp_jobs_client cpp/jobs_client.cpp)
 target_compile_definitions(cpp_jobs_client PRIVATE JOBS_VERSION=2)
 target_link_libraries(cpp_jobs_client PRIVATE raftcs Threads::Threads)
 rcs_compile_quickly(cpp_jobs_client)
-rcs_tables_test(jobs cpp)
+rcs_tables_test(languages/jobs cpp)
 set_property(TEST tables_jobs_cpp APPEND PROPERTY LABELS full)
 
 # The plugin of test_tasks.py. task_cases.hpp is a part of tables_harness.
 raftcs_add_plugin(cpp_tasks cpp/tasks.cpp)
 rcs_compile_quickly(cpp_tasks)
-rcs_tables_test(tasks cpp)
+rcs_tables_test(languages/tasks cpp)
 set_property(TEST tables_tasks_cpp APPEND PROPERTY LABELS full)

@@ -1,7 +1,7 @@
 // task_cases.hpp: tasks and capabilities of C++ services in the harness.
 #pragma once
 
-#include "../row_support.hpp"
+#include "row_support.hpp"
 
 namespace task_tests {
 

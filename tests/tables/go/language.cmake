@@ -20,9 +20,9 @@ foreach(name bank_1 bank_2 values jobs_1 jobs_2 jobs_client ordinary tasks)
   rcs_tables_program(go_${name} "env SERVICE=${name} '${go_program}'")
 endforeach()
 rcs_tables_language(go)
-rcs_tables_test(jobs go)
-rcs_tables_test(tasks go)
-rcs_tables_test(compiled_programs go)
+rcs_tables_test(languages/jobs go)
+rcs_tables_test(languages/tasks go)
+rcs_tables_test(programs/compiled_programs go)
 set_property(TEST tables_jobs_go tables_tasks_go tables_compiled_programs_go
   APPEND PROPERTY LABELS full)
 

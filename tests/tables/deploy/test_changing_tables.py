@@ -1,0 +1,102 @@
+"""Table options in Python, and `raftcs table drop` in a cluster."""
+import json
+import sys
+import unittest
+from pathlib import Path
+from typing import Any, Literal
+
+sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
+from table_cluster import TableCluster, program, raftcs  # noqa: E402
+
+
+def users(version: int, field: str, table: str = 'users', options: str = '') -> bytes:
+    return program(f'''
+        @dataclass
+        class User:
+            name: str
+            {field}
+
+        @raftcs.service('org.test.app')
+        class Service:
+            {table} = raftcs.Table(int, User, {options})
+            {'notes = raftcs.Table(int, int)' if version == 1 else ''}
+
+            @raftcs.command
+            def fill(self, ctx: raftcs.Context) -> None:
+                for key in range(5000):
+                    self.users[key], self.notes[key] = User('ann'), key
+
+            @raftcs.command
+            def last(self, ctx: raftcs.Context) -> tuple[int, User]:
+                return {version}, self.{table}[4999]
+    ''')
+
+
+class ChangingTables(unittest.TestCase):
+    def test_a_renamed_table_skips_unreadable_rows(self) -> None:
+        @raftcs.service('org.test.shop')
+        class Old:
+            sales = raftcs.Table(int, Literal['open', 'sold'])
+
+            @raftcs.command
+            def fill(self, ctx: raftcs.Context) -> None:
+                self.sales.update({1: 'sold', 2: 'open'})
+
+        @raftcs.service('org.test.shop')
+        class New:
+            orders = raftcs.Table(int, Literal['open'], was='sales', skip_unreadable=True)
+
+            @raftcs.command
+            def drain(self, ctx: raftcs.Context) -> tuple[dict[int, str], int]:
+                readable = dict(self.orders.items())
+                assert self.orders.popitem() == (2, 'open')
+                self.orders.clear()
+                return readable, len(self.orders)
+
+        harness = raftcs.Harness(Old)
+        harness.service(Old).fill()
+        with self.assertWarnsRegex(RuntimeWarning, 'the enum lacks "sold"'):
+            harness.deploy(New)
+        self.assertEqual(harness.service(New).drain(), ({2: 'open'}, 0))
+
+    def test_a_drop_undoes_a_wrong_default(self) -> None:
+        with TableCluster(1) as cluster:
+            def last() -> Any:
+                return json.loads(cluster.cli('invoke', 'app', 'last').stdout or '[0]')
+
+            def deploy(version: int, *source: str) -> Any:
+                cluster.install(1, 'app.run', users(version, *source))
+                cluster.wait('the code', lambda: last()[0] == version)
+                return last()[1]
+
+            def drop(code: int, text: str, *words: str) -> None:
+                done = cluster.cli('table', 'drop', 'app', *words)
+                self.assertEqual(done.returncode, code, done.stderr)
+                self.assertIn(text, done.stderr)
+
+            cluster.install(1, 'app.run', users(1, 'admin: bool = True'))
+            cluster.found((1,))
+            cluster.connect().service('app').fill()
+            drop(1, 'the active code declares it', 'notes', '--yes')
+            self.assertEqual(deploy(2, ''), {'name': 'ann'})
+            drop(2, 'Pass --yes', 'notes')
+            drop(2, 'no such field', 'notes', '--field', '', '--yes')
+            drop(0, '(5000 rows)', 'notes', '--dry-run', '--yes')
+            drop(0, 'was dropped', 'notes', '--yes')
+            drop(0, 'ends the rollback', 'users', '--field', 'admin', '--yes')
+            self.assertEqual(deploy(3, 'admin: bool = False', 'people', "was='users'"),
+                             {'name': 'ann', 'admin': False})
+
+            cluster.servers[1].kill()
+            cluster.servers[1].start()
+            cluster.wait('the sweep', lambda: cluster.cli('table', 'list', 'app').stderr == '')
+            line = '{"table":"users","key":0,"row":{"name":"bob"}}'
+            cluster.must('table', 'import', 'app', stdin=line)
+            exported = cluster.cli('table', 'export', 'app').stdout.splitlines()
+            self.assertEqual(len(exported), 5000)
+            self.assertEqual(json.loads(exported[0]),
+                             {'table': 'people', 'key': 0, 'row': {'name': 'bob', 'admin': False}})
+
+
+if __name__ == '__main__':
+    unittest.main()

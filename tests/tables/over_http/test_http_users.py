@@ -1,0 +1,121 @@
+"""ctx.user: the token's name behind a gateway that vouches, and otherwise the caller."""
+import sys
+import unittest
+from pathlib import Path
+from typing import Any
+
+sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
+from table_cluster import TableCluster, program, raftcs, support  # noqa: E402
+
+from gateway import Gateway  # noqa: E402
+from raftcs.msgpack import pack, unpack  # noqa: E402
+
+NAMES = '''
+    @raftcs.service('org.test.names', timeout_ms=30_000)
+    class Service:
+        starters = raftcs.Table(int, str)
+
+        @raftcs.command
+        def write(self, ctx: raftcs.Context) -> list[str]:
+            assert self.starters[ctx.session] == ctx.caller
+            return [ctx.caller, ctx.user]
+
+        @raftcs.command(subscription=True)
+        def watch(self, ctx: raftcs.Context) -> list[str]:
+            return [ctx.caller, ctx.user]
+
+        @raftcs.query
+        def read(self, ctx: raftcs.Context) -> list[str]:
+            return [ctx.caller, ctx.user]
+
+        def on_session_start(self, ctx: raftcs.Context) -> None:
+            self.starters[ctx.session] = ctx.user
+'''
+KEYS = {'node': 'node peer', 'plain': 'web read,write,admin', 'vouching': 'web read,write,vouch',
+        'reader': 'viewer read:names,vouch'}
+
+
+def token_of(user: str) -> str:
+    return user * 8
+
+
+def post(gateway: Gateway, user: str, path: str, body: bytes = b'', **headers: str) -> Any:
+    return gateway.ask('POST', path, body, Authorization=f'Bearer {token_of(user)}', **headers)
+
+
+def invoke(gateway: Gateway, user: str, method: str, **headers: str) -> Any:
+    """The result, or the text of the problem."""
+    document = post(gateway, user, f'/v1/services/names/{method}', **headers).json()
+    return document.get('result') or document['detail']
+
+
+class Users(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.cluster = cls.enterClassContext(TableCluster(1))
+        cls.files = files = Path(cls.cluster.folder)
+        for key in KEYS:
+            support.cli('keygen', files / key)
+        (files / 'allow').write_text(''.join(
+            f'{(files / f"{key}.pub").read_text().strip()} {rest}\n' for key, rest in KEYS.items()))
+        (files / 'tokens').write_text(''.join(
+            f'{token_of(user)} {user} read,write\n' for user in ('ann', 'bob')))
+        cls.cluster.settings = [f'security.key={files}/node.key', f'security.allow={files}/allow']
+        cls.cluster.install(1, 'names.run', program(NAMES))
+        cls.cluster.found()
+        cls.connect('plain').service('names').write()
+
+    @classmethod
+    def connect(cls, key: str) -> raftcs.Client:
+        return cls.cluster.connect(**{'security.key': f'{cls.files}/{key}.key',
+                                      'security.server_keys': f'{cls.files}/node.pub'})
+
+    def start(self, key: str, *arguments: object) -> Gateway:
+        return self.enterContext(Gateway(
+            self.cluster.endpoints(), '--key', self.files / f'{key}.key', '--server-key',
+            self.files / 'node.pub', '--tokens', self.files / 'tokens', *arguments))
+
+    def test_each_token_is_a_user(self) -> None:
+        gateway = self.start('vouching', '--vouch')
+        for user in 'ann', 'bob':
+            for method in 'write', 'read', 'read?max_age_ms=1000':
+                self.assertEqual(invoke(gateway, user, method), ['web', user])
+            self.assertEqual(invoke(gateway, user, 'write', Idempotency_Key='same'), ['web', user])
+            for path, method in ('/v1/call/names', 'write'), ('/v1/query/names', 'read'):
+                answer = post(gateway, user, path, pack([method]))
+                self.assertEqual(unpack(answer.body), ['web', user])
+        self.assertEqual(post(gateway, 'ann', '/v1/kv/visits/incr').status, 200)
+        support.wait_until(lambda: gateway.ask('GET', '/health').status == 200, 'health')
+
+    def test_a_live_query_has_its_user(self) -> None:
+        gateway = self.start('reader', '--vouch')
+        for user in 'ann', 'bob':
+            events = self.enterContext(gateway.stream('/v1/services/names/read?watch=1',
+                                                      Authorization=f'Bearer {token_of(user)}'))
+            self.assertEqual(events.next()[1], {'result': ['viewer', user]})
+
+    def test_a_subscription_has_its_user(self) -> None:
+        gateway = self.start('reader', '--vouch')
+        self.assertEqual(invoke(gateway, 'ann', 'watch'), ['viewer', 'ann'])
+        self.assertIn('may not write', invoke(gateway, 'ann', 'write'))
+
+    def test_idempotency_keys_stay_valid_when_vouching_begins(self) -> None:
+        settings = self.files / 'gateway.toml'
+        for key, vouch in ('plain', 'false'), ('vouching', 'true'):
+            settings.write_text(f'vouch = {vouch}\n')
+            gateway = self.start(key, '--config', settings)
+            self.assertEqual(invoke(gateway, 'ann', 'write', Idempotency_Key='old'), ['web', 'web'])
+
+    def test_the_option_and_the_role_need_each_other(self) -> None:
+        for gateway, advice in ((self.start('plain', '--vouch'), 'needs the role vouch'),
+                                (self.start('vouching'), 'with --vouch')):
+            for path, method in ('/v1/call/names', 'write'), ('/v1/query/names', 'read'):
+                answer = post(gateway, 'bob', path, pack([method]))
+                self.assertEqual(answer.status, 403)
+                self.assertIn(advice, answer.json()['detail'])
+            answer = post(gateway, 'bob', '/v1/call/names%00ann', pack(['write']))
+            self.assertEqual(answer.status, 404)
+
+
+if __name__ == '__main__':
+    unittest.main()

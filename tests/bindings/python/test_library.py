@@ -14,8 +14,8 @@ import unittest
 import unittest.mock
 
 import raftcs
-from cluster import free_ports
-from raftcs import _events, _ffi, errors, kv
+from cluster import free_ports, wait_for
+from raftcs import _direct, _events, _ffi, errors, kv
 from raftcs._library import api
 
 
@@ -151,6 +151,30 @@ class WithoutServer(unittest.TestCase):
                     client.wait_connected(timeout)
                 self.assertLess(time.monotonic() - begun, 2)
                 timer.join()
+
+    def test_an_interrupt_cancels_a_blocking_call(self):
+        def interrupted(module, name):
+            """Python handles a signal that arrives in the library when the function returns."""
+            def call(*arguments, function=getattr(module, name)):
+                function(*arguments)
+                signal.raise_signal(signal.SIGINT)
+            return unittest.mock.patch.object(module, name, call)
+
+        def has_ended():
+            client.states()  # a call counts until its event is taken
+            return client.info().outstanding == 0
+
+        # A process that was started in the background ignores SIGINT.
+        self.addCleanup(signal.signal, signal.SIGINT,
+                        signal.signal(signal.SIGINT, signal.default_int_handler))
+        for method, module, name in (("query", _direct, "query_attended"),
+                                     ("query", _events, "next_batch"),
+                                     ("submit", _direct, "submit"),
+                                     ("submit", _events, "next_batch")):
+            with self.subTest(method=method, during=name), raftcs.Client(nowhere()) as client:
+                with interrupted(module, name), self.assertRaises(KeyboardInterrupt):
+                    getattr(client, method)("kv", b"x", timeout=math.inf)
+                self.assertTrue(wait_for(has_ended))
 
     def test_wait_connected_goes_on_after_what_one_server_says(self):
         answers = [_ffi.ERR_NO_LEADER, _ffi.ERR_WRONG_CLUSTER, _ffi.OK]

@@ -12,6 +12,7 @@ import math
 import time
 from collections import deque
 from ctypes import byref, c_void_p
+from functools import partial
 from types import TracebackType
 from typing import (Any, Callable, Deque, Dict, Iterator, List, Mapping, Optional, Tuple, Type,
                     TypeVar, Union)
@@ -30,6 +31,18 @@ from ._watch_source import BlockingSource
 STATES_KEPT = 256
 _ON_CALLER = [on_caller(call_options(None, stale)) for stale in (False, True)]
 Found = TypeVar("Found")
+
+
+class _Answer:
+    """Receives the event of a blocking query. It costs less than a Pending, with its finalizer."""
+
+    event: Any = None
+
+    def done(self) -> bool:
+        return self.event is not None
+
+    def keep(self, event: Event) -> None:
+        self.event = event
 
 
 class Pending:
@@ -103,7 +116,7 @@ class Client(BaseClient, BlockingServices):
         super().__init__(config, session, open)
 
     def _attach(self) -> None:
-        self._pending: Dict[int, Pending] = {}
+        self._pending: Dict[int, Union[Pending, _Answer]] = {}
         # Each with the number of its session.
         self._requests: Deque[Tuple[int, Union[ServerRequest, errors.RaftcsError]]] = deque()
         self._ended = 0  # operations
@@ -137,8 +150,10 @@ class Client(BaseClient, BlockingServices):
         """Submits and does not wait for the reply: for many commands under way at once. When there
         are client.request.outstanding_max it waits until one of them has ended, or raises Busy if
         the client was made with `wait_for_room=False`."""
-        return self._begin(_direct.submit, service, command,
-                           call_options(timeout, False, name, same, None, 0, _declared), timeout)
+        options = call_options(timeout, False, name, same, None, 0, _declared)
+        pending = Pending(self)
+        pending.op_id = self._begin(_direct.submit, pending, service, command, options, timeout)
+        return pending
 
     def submit(self, service: str, command: Bytes, *, timeout: Optional[float] = None,
                name: Optional[str] = None, same: Optional[bytes] = None,
@@ -181,7 +196,15 @@ class Client(BaseClient, BlockingServices):
         options = call_options(left, stale, None, None, max_age, min_index, _declared)
         if self._mail.is_below():
             return reply_of(self._wait_in_c(api.raftcs_client_query_wait, service, query, options))
-        return self._begin(_direct.query_attended, service, query, options, timeout).result()
+        answer = _Answer()
+        op_id = self._begin(_direct.query_attended, answer, service, query, options, timeout)
+        try:
+            self._mail.wait(answer.done)
+        except BaseException:
+            if answer.event is None:  # a forked child uses the numbers again
+                self._cancel(op_id)
+            raise
+        return reply_of(answer.event)
 
     def admin(self, verb: str, arguments: Optional[Mapping[str, Any]] = None, *,
               endpoint: Optional[str] = None, timeout: Optional[float] = None) -> Any:
@@ -199,19 +222,17 @@ class Client(BaseClient, BlockingServices):
                            options: _ffi.CallOptions) -> BlockingSource:
         return BlockingSource(self, service, call, options)
 
-    def _begin(self, call: Callable[..., int], service: str, payload: Bytes,
-               options: _ffi.CallOptions, timeout: Optional[float]) -> Pending:
-        pending = Pending(self)
+    def _begin(self, call: Callable[..., int], entry: Union[Pending, _Answer], service: str,
+               payload: Bytes, options: _ffi.CallOptions, timeout: Optional[float]) -> int:
         if not self._inheritance.is_due:
             try:
-                pending.op_id = self._start_bytes(call, self._pending, pending, service, payload,
-                                                  options)
-                return pending
+                return self._start_bytes(call, self._pending, entry, service, payload, options)
             except errors.Busy:
                 pass
-        pending.op_id = self._when_room(timeout, lambda: self._start_bytes(
-            call, self._pending, pending, service, payload, options))
-        return pending
+        self._adopt()  # it replaces self._pending
+        # A lambda's variables would slow down every call.
+        return self._when_room(timeout, partial(self._start_bytes, call, self._pending, entry,
+                                                service, payload, options))
 
     def _when_room(self, timeout: Optional[float], begin: Callable[[], Found]) -> Found:
         """An operation counts until its event is taken, which only those who wait do."""
@@ -310,7 +331,6 @@ class Client(BaseClient, BlockingServices):
         self._finished()
 
     def _on_event(self, event: Event) -> None:
-        self._life.see(event)
         if event.kind in OPERATION_KINDS:
             self._ended += 1
             pending = self._pending.get(event.tag)
@@ -328,6 +348,8 @@ class Client(BaseClient, BlockingServices):
                 self._sessions_lost += 1
             elif event.app_code not in (0, _ffi.CLIENT_DISCONNECTED):
                 self._replaced()
+        else:
+            self._life.see(event)
 
     def __enter__(self) -> "Client":
         return self

@@ -6,6 +6,7 @@ import dataclasses
 import datetime
 import decimal
 import enum
+import io
 import random
 import sys
 import unittest
@@ -17,7 +18,10 @@ import languages  # noqa: F401  (selects the library)
 from test_codec import SCALARS, outcome
 
 import raftcs
-from raftcs import _result_decoder, _typed_client as client
+from raftcs import _page_decoder, _result_decoder, _table, _table_codec, _table_service
+from raftcs import _typed_client as client
+from raftcs._table_ffi import FETCH_PICKLE
+from raftcs._typed_codec import decoder_of, encoder_of
 from raftcs._typed_definition import definition_of
 from raftcs.msgpack import pack, unpack
 
@@ -61,6 +65,7 @@ Wide = dataclasses.make_dataclass('Wide', [(f'f{i}', int) for i in range(16)])
 ANN = Account(70_000, 'änn')
 BASIC = [
     (Account, ANN), (list[Account], [ANN, ANN]), (Optional[Account], ANN), (Wide, Wide(*range(16))),
+    (list[Account], [ANN] * 16), (list[Wide], [Wide(*range(16))] * 16),
     (list[Optional[Account]], [ANN, None]), (dict[str, list[Account]], {'a': [ANN], 'b': []}),
     (dict[int, bool], dict.fromkeys(range(16), False)),
     (list[int], [each for each in SCALARS if type(each) is int and -1 << 63 <= each < 1 << 63]),
@@ -68,7 +73,8 @@ BASIC = [
     (list[bytes], [b'x' * size for size in (0, 256, 65536)])]
 RICH = [
     (Point, Point(-1, None)), (list[Pair], [{'left': 1}]), (frozenset[int], frozenset({1, 2})),
-    (tuple[int, ...], (1, 2)), (collections.Counter[str], collections.Counter('aab')),
+    (tuple[int, ...], (1, 2)), (list[Pair], [{'left': 1}] * 16),
+    (collections.Counter[str], collections.Counter('aab')),
     (tuple[Colour, Union[int, str], Any, bytearray, Annotated[int, raftcs.Format('uint64')]],
      (Colour.RED, 'a', {'k': [1]}, bytearray(b'b'), 5)),
     (tuple[datetime.datetime, datetime.timedelta, uuid.UUID, decimal.Decimal],
@@ -165,9 +171,80 @@ class Results(unittest.TestCase):
                                      outcome(lambda each: encode([], {'x': each}), value))
 
 
+def random_page(chance: random.Random) -> list[Account]:
+    return [Account(chance.randrange(-1 << 63, 1 << 63) >> chance.randrange(64),
+                    chance.choice('xé\0') * chance.randrange(40), chance.uniform(-9, 9),
+                    chance.random() < 0.5, chance.randbytes(chance.randrange(9)))
+            for _ in range(chance.randrange(16, 20))]
+
+
+class Pages(unittest.TestCase):
+    def test_decoding(self) -> None:
+        method = definition_of(service_of(list[Account], [])).methods[b'get']
+        fast, slow = client._declared('get', method).decode, decoder_of(method.result.read)
+        chance, beginning = random.Random(1), b'\x85\xa2id'
+        marker = pack(_page_decoder._MARKER)
+        for odd in [*STRANGERS, beginning, marker, _page_decoder._MARKER, b'x' * 9000]:
+            for name in vars(ANN):
+                rows = list(map(vars, random_page(chance)))
+                valid = pack(rows)
+                chance.choice(rows)[name] = odd
+                at = chance.randrange(len(valid))
+                for raw in (valid, pack(rows), pack(rows).replace(beginning, marker, 1), valid[:at],
+                            valid[:at] + chance.randbytes(1) + valid[at + 1:]):
+                    self.assertEqual(outcome(fast, raw), outcome(slow, raw), raw)
+
+    def test_usual_pages_are_read_by_column_with_the_extension(self) -> None:
+        for count in (16, 1 << 16):
+            method = definition_of(service_of(list[Pair], [])).methods[b'get']
+            rows = [{'left': 300}] * count
+            with mock.patch('io.BytesIO', wraps=io.BytesIO) as stream:
+                self.assertEqual(client._declared('get', method).decode(pack(rows)), rows)
+            self.assertEqual(stream.called, _result_decoder.extension is None)
+
+    def test_encoding(self) -> None:
+        def reply(harness: raftcs.Harness) -> Any:
+            try:
+                return harness.query('s', pack(['get']))[:2]
+            except raftcs.RaftcsError as error:
+                return str(error).splitlines()[0]
+
+        chance, rows = random.Random(1), []
+        fast = raftcs.Harness(service_of(list[Account], rows))
+        with mock.patch.object(_table_service, 'value_encoder_of',
+                               lambda kind: encoder_of(kind.write)):
+            slow = raftcs.Harness(service_of(list[Account], rows))
+        for odd in SCALARS:
+            for name in vars(ANN):
+                rows[:] = random_page(chance)[:5]
+                setattr(chance.choice(rows), name, odd)
+                self.assertEqual(reply(fast), reply(slow), name)
+
+    def test_a_scan_gives_the_rows_that_lookups_give(self) -> None:
+        cases = [(kind, [value] * 3) for kind, value in BASIC + RICH + UNSUPPORTED]
+        for kind, values in [(Account, random_page(random.Random(1))), *cases]:
+            @raftcs.service('org.test.s')
+            class Service:
+                rows = raftcs.Table(int, kind)
+
+                @raftcs.command
+                def fill(self, ctx: raftcs.Context) -> None:
+                    self.rows.update(enumerate(values))
+
+                @raftcs.query
+                def read(self, scans: bool) -> str:
+                    return repr(list(self.rows.scan()) if scans
+                                else [(key, self.rows[key]) for key in self.rows])
+
+            service = raftcs.Harness(Service).service(Service)
+            service.fill()
+            self.assertEqual(service.read(True), service.read(False))
+
+
 if __name__ == '__main__':
     if sys.argv[1:] != ['extension']:
-        _result_decoder.extension = None
+        _result_decoder.extension = _table_codec.extension = None
+        _table._SCAN_FLAGS |= FETCH_PICKLE
     elif _result_decoder.extension is None:
         sys.exit('the C extension of msgpack was not found')
     unittest.main(argv=sys.argv[:1])

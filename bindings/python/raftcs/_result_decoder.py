@@ -4,12 +4,14 @@ It accepts what a service of the same type sends: every field, in the declared o
 other input, and every error, to the general decoder."""
 from __future__ import annotations
 
+import io
 import itertools
 import math
 import struct
 from typing import Any, Callable, Dict, List, NamedTuple, Optional, Sequence, Tuple
 
-from ._table_codec import arguments_of, generate, listed
+from ._page_decoder import map_head, page_decoder
+from ._table_codec import arguments_of, generate, listed, takes_positions
 from ._table_formats import FORMATS
 from ._table_records import Record
 from ._table_values import Convert, TableValue
@@ -17,32 +19,34 @@ from ._typed_codec import Decoder, extension
 from .msgpack import pack
 
 _DEPTH_MAX = 16  # Python compiles at most 20 nested loops
-_NUMBERS = {name: struct.Struct(">x" + form).unpack_from for name, form in dict(
+_NUMBERS = {name: struct.Struct(">" + form).unpack for name, form in dict(
     u16="H", u32="I", i8="b", i16="h", i32="i", i64="q", f64="d").items()}
-# For each encoding: a condition on its first byte, its value, and its size unless that moves `at`.
+# For each encoding: a condition on its first byte, and its value.
 _SCALARS = {
-    "str": [("0xA0 <= code < 0xC0", "raw[at + 1:(at := at + (code - 0x9F))].decode()", 0),
-            ("code == 0xD9", "raw[at + 2:(at := at + 2 + raw[at + 1])].decode()", 0),
-            ("code == 0xDA", "raw[at + 3:(at := at + 3 + u16(raw, at)[0])].decode()", 0),
-            ("code == 0xDB", "raw[at + 5:(at := at + 5 + u32(raw, at)[0])].decode()", 0)],
-    "int": [("code < 0x80", "code", 1),
-            ("code == 0xCE", "u32(raw, at)[0]", 5),
-            ("code == 0xCD", "u16(raw, at)[0]", 3),
-            ("code == 0xCC", "raw[at + 1]", 2),
-            ("code == 0xCF and raw[at + 1] < 0x80 or code == 0xD3", "i64(raw, at)[0]", 9),
-            ("code >= 0xE0", "code - 256", 1),
-            ("code == 0xD0", "i8(raw, at)[0]", 2),
-            ("code == 0xD1", "i16(raw, at)[0]", 3),
-            ("code == 0xD2", "i32(raw, at)[0]", 5)],
-    "float": [("code == 0xCB and isfinite(number := f64(raw, at)[0])", "number", 9)],
-    "bool": [("code == 0xC2", "False", 1), ("code == 0xC3", "True", 1)],
-    "bytes": [("code == 0xC4", "raw[at + 2:(at := at + 2 + raw[at + 1])]", 0),
-              ("code == 0xC5", "raw[at + 3:(at := at + 3 + u16(raw, at)[0])]", 0),
-              ("code == 0xC6", "raw[at + 5:(at := at + 5 + u32(raw, at)[0])]", 0)]}
+    "str": [("code < 0xC0 and code >= 0xA0", "read(code - 0xA0).decode()"),
+            ("code == 0xD9", "read(read(1)[0]).decode()"),
+            ("code == 0xDA", "read(u16(read(2))[0]).decode()"),
+            ("code == 0xDB", "read(u32(read(4))[0]).decode()")],
+    "int": [("code < 0x80", "code"),
+            ("code == 0xCE", "u32(read(4))[0]"),
+            ("code == 0xCD", "u16(read(2))[0]"),
+            ("code == 0xCC", "read(1)[0]"),
+            ("code == 0xCF and (number := i64(read(8))[0]) >= 0", "number"),
+            ("code >= 0xE0", "code - 256"),
+            ("code == 0xD0", "i8(read(1))[0]"),
+            ("code == 0xD1", "i16(read(2))[0]"),
+            ("code == 0xD2", "i32(read(4))[0]"),
+            ("code == 0xD3", "i64(read(8))[0]")],
+    "float": [("code == 0xCB and isfinite(number := f64(read(8))[0])", "number")],
+    "bool": [("code == 0xC2", "False"), ("code == 0xC3", "True")],
+    "bytes": [("code == 0xC4", "read(read(1)[0])"),
+              ("code == 0xC5", "read(u16(read(2))[0])"),
+              ("code == 0xC6", "read(u32(read(4))[0])")]}
+_CLASSES = {cls.__name__: cls for cls in (str, int, float, bool, bytes)}
 _ANY_SCALAR = list(itertools.chain(*_SCALARS.values()))
-_COUNTS = {name: [(f"{short} <= code < {short + 16}", f"code - {short}", 1),
-                  (f"code == {long}", "u16(raw, at)[0]", 3),
-                  (f"code == {long + 1}", "u32(raw, at)[0]", 5)]
+_COUNTS = {name: [(f"{short} <= code < {short + 16}", f"code - {short}"),
+                  (f"code == {long}", "u16(read(2))[0]"),
+                  (f"code == {long + 1}", "u32(read(4))[0]")]
            for name, short, long in (("list", 0x90, 0xDC), ("map", 0x80, 0xDE))}
 
 
@@ -97,37 +101,40 @@ def _indented(lines: List[str]) -> List[str]:
     return ["    " + each for each in lines]
 
 
-def _choice(encodings: Sequence[Tuple[str, str, int]], target: str) -> List[str]:
-    return ["code = raw[at]",
-            *(f"{'elif' if i else 'if'} {test}: {target} = {value}" + f"; at += {size}" * (size > 0)
-              for i, (test, value, size) in enumerate(encodings)),
+def _choice(encodings: Sequence[Tuple[str, str]], target: str) -> List[str]:
+    return ["code = read(1)[0]",
+            *(f"{'elif' if i else 'if'} {test}: {target} = {value}"
+              for i, (test, value) in enumerate(encodings)),
             "else: raise ValueError"]
 
 
 def _expect(constant: bytes) -> str:
-    return f"if raw[at:(at := at + {len(constant)})] != {constant!r}: raise ValueError"
+    return f"if read({len(constant)}) != {constant!r}: raise ValueError"
 
 
 def _read_fields(layout: Layout, target: str, scope: Dict[str, Any]) -> List[str]:
     names = layout.names or [f"_{i}" for i in range(len(layout.parts))]
     values = [f"{target}_{i}" for i in range(len(names))]
-    head = bytes([0x80 + len(names)]) if len(names) < 16 else struct.pack(">BH", 0xDE, len(names))
+    head = map_head(len(names))
     lines = [] if names else [_expect(head)]
     for name, part, value in zip(names, layout.parts, values):
         lines += [_expect(head + pack(name)), *_read(part, value, scope)]
         head = b""
+    return [*lines, f"{target} = {_built(layout, values, target, scope)}"]
+
+
+def _built(layout: Layout, values: List[str], target: str, scope: Dict[str, Any]) -> str:
     if layout.record is not None:
         scope[f"class_{target}"] = layout.record.cls
-        built = f"class_{target}{arguments_of(layout.record, values)}"
-    elif layout.shape == "tuple":
-        built = listed(values)
-    else:  # The names may come from a server, so they appear only as literals.
-        built = "{" + ", ".join(f"{name!r}: {value}" for name, value in zip(names, values)) + "}"
-    return [*lines, f"{target} = {built}"]
+        return f"class_{target}{arguments_of(layout.record, values)}"
+    if layout.shape == "tuple":
+        return listed(values)
+    # The names may come from a server, so they appear only as literals.
+    return "{" + ", ".join(f"{name!r}: {value}" for name, value in zip(layout.names, values)) + "}"
 
 
 def _read(layout: Layout, target: str, scope: Dict[str, Any]) -> List[str]:
-    """Statements that assign the value at raw[at] to the variable `target`, and advance `at`.
+    """Statements that read the next value into the variable `target`.
     The variables of its parts are named target_0, target_1 and so on."""
     if target.count("_") > _DEPTH_MAX:
         raise Unsupported
@@ -136,7 +143,7 @@ def _read(layout: Layout, target: str, scope: Dict[str, Any]) -> List[str]:
     inner = _indented([line for i, part in enumerate(layout.parts)
                        for line in _read(part, f"{target}_{i}", scope)])
     if layout.shape == "optional":
-        lines = [f"if raw[at] == 0xC0: {target} = None; at += 1",
+        lines = [f"if raw[stream.tell()] == 0xC0: {target} = None; read(1)",
                  "else:", *inner, f"    {target} = {target}_0"]
     elif layout.shape == "list":
         lines = [*_choice(_COUNTS["list"], "count"), f"{target} = []",
@@ -155,39 +162,30 @@ def _read(layout: Layout, target: str, scope: Dict[str, Any]) -> List[str]:
 
 
 def _is_flat_page(layout: Layout) -> bool:
-    if layout.shape != "list" or layout.convert is not None or layout.parts[0].shape != "record":
+    if layout.shape != "list" or layout.convert is not None or not layout.parts[0].names:
         return False
     return all(each.shape in _SCALARS and each.convert is None for each in layout.parts[0].parts)
 
 
-def _unpack_page(row: Layout, scope: Dict[str, Any]) -> List[str]:
-    """The package msgpack parses faster, and leaves only the checks. The limit on a map's size
-    excludes a repeated field."""
-    scope.update(unpackb=extension.unpackb, cls=row.record and row.record.cls)
+def _builder(row: Layout) -> Any:
+    """A function of the fields, by position."""
+    if row.record is not None and takes_positions(row.record):
+        return row.record.cls
+    scope: Dict[str, Any] = {}
     values = [f"v{i}" for i in range(len(row.parts))]
-    limits = {"int": " and {} < 1 << 63", "float": " and isfinite({})"}
-    checks = [f"type({value} := row[{name!r}]) is {part.shape}"
-              + limits.get(part.shape, "").format(value)
-              for value, name, part in zip(values, row.names, row.parts)]
-    if row.record is None:  # a dict keeps the order of its keys
-        checks.append(f"tuple(row) == {tuple(row.names)!r}")
-    built = f"cls{arguments_of(row.record, values)}" if row.record else "row"
-    return [f"rows = unpackb(raw, max_map_len={len(values)})",
-            "if type(rows) is not list: raise ValueError",
-            "page = []",
-            "for row in rows:",
-            f"    if not ({' and '.join(['type(row) is dict', *checks])}): raise ValueError",
-            f"    page.append({built})",
-            "return page"]
+    return generate(", ".join(values), [f"return {_built(row, values, 'row', scope)}"], scope)
 
 
 def _generated(layout: Layout) -> Decoder:
-    scope: Dict[str, Any] = {**_NUMBERS, "isfinite": math.isfinite}
+    """Reading a stream is cheaper than slicing. A truncated value consumes the added last byte."""
+    scope: Dict[str, Any] = {**_NUMBERS, "isfinite": math.isfinite, "BytesIO": io.BytesIO}
+    lines = ["stream = BytesIO(raw + b'.')", "read = stream.read", *_read(layout, "v", scope),
+             "if read(2) != b'.': raise ValueError", "return v"]
     if extension is not None and _is_flat_page(layout):
-        lines = _unpack_page(layout.parts[0], scope)
-    else:
-        lines = ["at = 0", *_read(layout, "v", scope), "if at != len(raw): raise ValueError",
-                 "return v"]
+        row, = layout.parts
+        scope["decode_page"] = page_decoder(row.names, [_CLASSES[each.shape] for each in row.parts],
+                                            _builder(row))
+        lines.insert(0, "if page := decode_page(raw): return page")
     decode: Decoder = generate("raw", lines, scope)
     return decode
 

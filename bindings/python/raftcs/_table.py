@@ -6,6 +6,7 @@ import functools
 import struct
 import typing
 from ctypes import addressof, byref, c_uint64, sizeof, string_at
+from itertools import repeat, starmap
 from operator import itemgetter
 from pickle import loads
 from threading import get_ident
@@ -15,10 +16,11 @@ from typing import (Any, Callable, Dict, ItemsView, Iterator, MutableMapping, Op
 from . import _ffi
 from ._direct import MEMORY, WORDS, word
 from ._table_changes import Derived, check_row, is_simple, stale_fields_in, watcher_of
-from ._table_codec import key_encoders_of, loader_of, value_encoder_of
+from ._table_codec import key_encoders_of, load_batch, loader_of, plain_class_of, value_encoder_of
 from ._table_ffi import (FETCH_KEYS, FETCH_ONE, FETCH_PICKLE, FETCH_ROWS, ORIGIN_NONE,
                          ORIGIN_UNKNOWN, Range, RowBatch, Txn)
 from ._table_values import Role, table_key, table_value
+from ._typed_codec import extension
 from ._typed_values import checked_name, parse
 
 if typing.TYPE_CHECKING:
@@ -27,6 +29,7 @@ if typing.TYPE_CHECKING:
 K = TypeVar("K")
 V = TypeVar("V")
 _BATCH_ROWS_MAX = 128  # larger batches would start the garbage collector
+_SCAN_FLAGS = FETCH_KEYS | (FETCH_PICKLE if extension is None else 0)  # see load_batch()
 values_and_origin = struct.Struct("16xPN16xQ").unpack_from  # of a RowBatch
 
 
@@ -140,6 +143,7 @@ class Table(MutableMapping[K, V]):
         self._key_encoder, self._pack_key = key_encoders_of(self._key)
         self._row_encoder = value_encoder_of(self._row)
         self._load_key, self._load_row = loader_of(self._key), loader_of(self._row)
+        self._plain_class = plain_class_of(self._row)
         self._snapshot, self._is_unchanged, self._needs_check = watcher_of(self._row)
         self._is_tracked = self._row.is_mutable or (self._row.has_code and bool(self._row.parts))
         # Then comparing with a snapshot is cheaper than encoding a new row a second time.
@@ -304,7 +308,7 @@ class Table(MutableMapping[K, V]):
         call, number, versions = self._call, self._number, self._call.versions
         load_key, load_row, is_basic = self._load_key, self._load_row, self._key.is_basic
         wanted.struct_size = sizeof(wanted)
-        batch = RowBatch(sizeof(RowBatch), FETCH_PICKLE | FETCH_KEYS | FETCH_ROWS * with_rows, 2)
+        batch = RowBatch(sizeof(RowBatch), _SCAN_FLAGS | FETCH_ROWS * with_rows, 2)
         after = b""
         while True:
             txn = call.txn()
@@ -312,17 +316,17 @@ class Table(MutableMapping[K, V]):
                                               word(len(after)), byref(batch))):
                 return
             start, size, origin = values_and_origin(batch)
-            values = iter(loads(MEMORY[start:start + size]))
+            values = iter(load_batch(MEMORY[start:start + size], batch.count * (1 + with_rows)))
             version = versions.setdefault(number, object())
             is_watched = origin or (self._is_tracked and call.tracked is not None)
-            for key in values:
-                if not with_rows:
-                    row = None
-                elif is_watched:
-                    row = self._read(self._pack_key(key), next(values), origin)
+            rows, is_built = values if with_rows else repeat(None), not with_rows
+            if with_rows and not is_watched and self._plain_class is not None:
+                rows, is_built = starmap(self._plain_class, values), True
+            for key, row in zip(values, rows):  # keys and rows alternate in `values`
+                if not is_built:
+                    row = (self._read(self._pack_key(key), row, origin) if is_watched
+                           else load_row(row))
                     origin = origin and origin + 1
-                else:
-                    row = load_row(next(values))
                 yield key if is_basic else load_key(key), row
                 if versions.get(number) is not version:
                     batch.rows_max = 1

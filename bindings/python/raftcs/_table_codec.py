@@ -3,19 +3,25 @@
 They handle the usual values, and leave all others and every error to the type's own functions."""
 from __future__ import annotations
 
+import math
+import pickle
 import struct
 from itertools import groupby
 from keyword import iskeyword
-from typing import Any, Dict, Iterable, List, Tuple
+from typing import Any, Dict, Iterable, List, Optional, Tuple
 
 from ._table_records import Record
 from ._table_values import Convert, TableValue
-from ._typed_codec import Encoder, encoder_of
+from ._typed_codec import Encoder, encoder_of, extension
 from .msgpack import pack
 
 _head = struct.Struct(">BI").pack
 _STR_32, _ARRAY_32, _MAP_32, _INT_64 = 0xDB, 0xDD, 0xDF, 0xD3
 _TEXT_HEADS = [bytes([0xA0 + size] if size < 32 else [0xD9, size]) for size in range(256)]
+# The conditions on a value of each type that the package msgpack does not check.
+_CHECKS = {"bool": "", "str": "", "bytes": "", "int": " and {} < 1 << 63",
+           "float": " and isfinite({})"}
+_PAGE_ROWS_MIN = 4  # fewer do not pay for creating a Packer
 
 
 def generate(parameters: str, lines: List[str], scope: Dict[str, Any]) -> Any:
@@ -34,12 +40,34 @@ def variables(kind: TableValue) -> str:
     return listed(f"v{i}" for i in range(len(kind.parts)))
 
 
+def takes_positions(record: Record) -> bool:
+    """Whether a generated constructor takes exactly the fields, in their order."""
+    code = (record.cls.__new__ if issubclass(record.cls, tuple) else record.cls.__init__).__code__
+    return list(code.co_varnames[1:code.co_argcount]) == record.names
+
+
 def arguments_of(record: Record, values: List[str]) -> str:
     """The source of the arguments for a generated constructor. Positions are faster than names."""
-    code = (record.cls.__new__ if issubclass(record.cls, tuple) else record.cls.__init__).__code__
-    if list(code.co_varnames[1:code.co_argcount]) == record.names:
+    if takes_positions(record):
         return listed(values)
     return listed(f"{name}={value}" for name, value in zip(record.names, values))
+
+
+def load_batch(raw: bytes, count: int) -> Any:
+    """The values of a scan. The library pickles them only if the package msgpack is missing."""
+    if extension is None:
+        return pickle.loads(raw)
+    return extension.unpackb(_head(_ARRAY_32, count) + raw, strict_map_key=False,
+                             unicode_errors="surrogatepass")  # as pickle does
+
+
+def plain_class_of(kind: TableValue) -> Optional[type]:
+    """The class for which loader_of(kind) only does cls(*values), if there is one."""
+    record = kind.record
+    if record is None or record.has_code or issubclass(record.cls, dict):
+        return None
+    is_plain = takes_positions(record) and all(part.is_basic for part in kind.parts)
+    return record.cls if is_plain else None
 
 
 def loader_of(kind: TableValue) -> Convert:
@@ -79,10 +107,42 @@ def value_encoder_of(kind: TableValue) -> Encoder:
 
     if kind.shape == "optional":
         return lambda value: b"\xc0" if value is None else parts[0](value)
-    if kind.record and not (issubclass(kind.record.cls, dict)
-                            or any(map(iskeyword, kind.record.names))):
+    if _has_attributes(kind):
         return _record_encoder(kind, parts, general)
+    if extension is not None and kind.shape == "list" and _is_flat_record(kind.parts[0]):
+        return _page_encoder(kind.parts[0], encode_list)
     return {"list": encode_list, "map": encode_map}.get(kind.shape, general)
+
+
+def _has_attributes(kind: TableValue) -> bool:
+    return kind.record is not None and not (issubclass(kind.record.cls, dict)
+                                            or any(map(iskeyword, kind.record.names)))
+
+
+def _is_flat_record(kind: TableValue) -> bool:
+    return _has_attributes(kind) and not kind.has_code and all(
+        part.is_basic and part.text in _CHECKS for part in kind.parts)
+
+
+def _page_encoder(row: TableValue, general: Encoder) -> Encoder:
+    """For a list of flat records, which the package msgpack writes in one call."""
+    assert row.record is not None
+    checks = [f"type(v{i} := row.{name}) is {part.text}" + _CHECKS[part.text].format(f"v{i}")
+              for i, (name, part) in enumerate(zip(row.record.names, row.parts))]
+    encode: Encoder = generate("rows", [
+        f"if type(rows) is not list or len(rows) < {_PAGE_ROWS_MIN}: return general(rows)",
+        "page = []",
+        "try:",
+        "    for row in rows:",
+        f"        if not ({' and '.join(['type(row) is cls', *checks])}): raise ValueError",
+        f"        page.append({variables(row)})",
+        "    return Packer().pack(page)",
+        "except (AttributeError, OverflowError, ValueError):",
+        "    pass",
+        "return general(rows)"],
+        {"cls": row.record.cls, "general": general, "Packer": extension.Packer,
+         "isfinite": math.isfinite})
+    return encode
 
 
 def _array_source(kind: TableValue, parts: List[Encoder], scope: Dict[str, Any]) -> Tuple[str, str]:

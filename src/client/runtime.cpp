@@ -73,9 +73,12 @@ class Loop : public std::enable_shared_from_this<Loop> {
   }
 
   void post(QueuedCall&& call) {
-    std::lock_guard hold(inbox_lock_);
+    std::unique_lock hold(inbox_lock_);
     enqueue(std::move(call));
-    wake_for_calls();
+    if (!returns_.are_enough(inbox_.size()) || !std::exchange(sleeping_, false)) return;
+    const auto self = shared_from_this();  // whoever gets the reply may destroy the client
+    hold.unlock();  // first, because the woken thread often preempts this one and needs the lock
+    links_->wake();
   }
 
   void post_blocking(QueuedCall&& call) {

@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "tables/types/plain_values.hpp"
+
 namespace raftcs::tables {
 namespace {
 
@@ -145,9 +147,26 @@ bool holds_records(const Type& type) {
 
 bool next_lacks_fields(const Type* declared, In& in);
 
+// Skips up to `count` entries that are the first of `fields` and have plain values. Counts them.
+size_t skip_plain_fields(const std::vector<Field>& fields, size_t count, In& in) {
+  std::string_view rest = in.rest();
+  size_t skipped = 0;
+  for (const Field& field : fields) {
+    const std::string& name = field.packed_name;
+    if (skipped == count || name.empty() || !rest.starts_with(name)) break;
+    const size_t bytes = plain_size(field.type, rest.substr(name.size()));
+    if (bytes == 0) break;
+    rest.remove_prefix(name.size() + bytes);
+    ++skipped;
+  }
+  in.take(in.rest().size() - rest.size());
+  return skipped;
+}
+
 bool record_lacks_fields(const std::vector<Field>& fields, In& in) {
-  size_t known = 0;
-  for (uint32_t left = in.map(); left > 0 && !in.failed(); --left) {
+  const size_t count = in.map();
+  size_t known = skip_plain_fields(fields, count, in);
+  for (size_t left = count - known; left > 0 && !in.failed(); --left) {
     const std::string_view name = in.text();
     auto field = fields.begin() + static_cast<ptrdiff_t>(std::min(known, fields.size()));
     if (field == fields.end() || field->name != name)

@@ -12,7 +12,6 @@ import math
 import time
 from collections import deque
 from ctypes import byref, c_void_p
-from functools import partial
 from types import TracebackType
 from typing import (Any, Callable, Deque, Dict, Iterator, List, Mapping, Optional, Tuple, Type,
                     TypeVar, Union)
@@ -229,10 +228,13 @@ class Client(BaseClient, BlockingServices):
                 return self._start_bytes(call, self._pending, entry, service, payload, options)
             except errors.Busy:
                 pass
-        self._adopt()  # it replaces self._pending
-        # A lambda's variables would slow down every call.
-        return self._when_room(timeout, partial(self._start_bytes, call, self._pending, entry,
-                                                service, payload, options))
+        return self._begin_when_room(timeout, call, entry, service, payload, options)
+
+    def _begin_when_room(self, timeout: Optional[float], call: Callable[..., int],
+                         *arguments: Any) -> int:
+        """Each attempt reads self._pending, which a fork replaces. Inside _begin(), the lambda's
+        variables would slow down every call."""
+        return self._when_room(timeout, lambda: self._start_bytes(call, self._pending, *arguments))
 
     def _when_room(self, timeout: Optional[float], begin: Callable[[], Found]) -> Found:
         """An operation counts until its event is taken, which only those who wait do."""

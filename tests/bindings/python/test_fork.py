@@ -54,6 +54,21 @@ with raftcs.Client() as client:
             list(client.server_requests(0.1))
     print("counted", kv.Kv(client).incr("forks"))
 """
+NO_ROOM = PROGRAM + """
+def fork_as_a_handler(*_):
+    raftcs._events.next_batch = next_batch
+    if pid := os.fork():
+        os._exit(os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]))
+    signal.alarm(30)
+    client.info()  # the child gets its own session
+
+with raftcs.Client({"client.request.outstanding_max": 1, "client.expiry": "renew"}) as client:
+    store = kv.Kv(client)
+    store.incr("forks")
+    client.start_submit("kv", kv.incr("others").payload)  # it counts until its event is taken
+    next_batch, raftcs._events.next_batch = raftcs._events.next_batch, fork_as_a_handler
+    print("counted", store.incr("forks"))
+"""
 ASYNCIO = PROGRAM + """
 async def main():
     async with raftcs.AsyncClient() as client:
@@ -96,6 +111,9 @@ class ForkedChild(OneCluster, unittest.TestCase):
 
     def test_in_a_signal_handler(self):
         self.assertEqual(self.run_program(HANDLER), 10 * "child 7 True\n" + "counted 1\n")
+
+    def test_a_child_continues_a_call_that_waits_for_room(self):
+        self.assertEqual(self.run_program(NO_ROOM), "counted 2\n")
 
     @unittest.skipIf(sys.version_info >= (3, 14), "asyncio resumes no task in a forked child")
     def test_a_child_exit_leaves_the_asyncio_client_intact(self):

@@ -18,9 +18,8 @@ import languages  # noqa: F401  (selects the library)
 from test_codec import SCALARS, outcome
 
 import raftcs
-from raftcs import _page_decoder, _result_decoder, _table, _table_codec, _table_service
+from raftcs import _page_decoder, _result_decoder, _table_codec, _table_service
 from raftcs import _typed_client as client
-from raftcs._table_ffi import FETCH_PICKLE
 from raftcs._typed_codec import decoder_of, encoder_of
 from raftcs._typed_definition import definition_of
 from raftcs.msgpack import pack, unpack
@@ -240,11 +239,29 @@ class Pages(unittest.TestCase):
             service.fill()
             self.assertEqual(service.read(True), service.read(False))
 
+    def test_a_scan_interns_no_keys_because_python_3_12_never_frees_them(self) -> None:
+        name = sys.intern('order 4711')
+
+        @raftcs.service('org.test.s')
+        class Service:
+            rows = raftcs.Table(int, list[dict[str, int]])
+
+            @raftcs.command
+            def fill(self, ctx: raftcs.Context) -> None:
+                self.rows[1] = [{name: 1}]
+
+            @raftcs.query
+            def are_interned(self) -> list[bool]:
+                return [key is name for _, row in self.rows.scan() for key in row[0]]
+
+        service = raftcs.Harness(Service).service(Service)
+        service.fill()
+        self.assertEqual(service.are_interned(), [False])
+
 
 if __name__ == '__main__':
     if sys.argv[1:] != ['extension']:
         _result_decoder.extension = _table_codec.extension = None
-        _table._SCAN_FLAGS |= FETCH_PICKLE
     elif _result_decoder.extension is None:
         sys.exit('the C extension of msgpack was not found')
     unittest.main(argv=sys.argv[:1])

@@ -16,11 +16,11 @@ from typing import (Any, Callable, Dict, ItemsView, Iterator, MutableMapping, Op
 from . import _ffi
 from ._direct import MEMORY, WORDS, word
 from ._table_changes import Derived, check_row, is_simple, stale_fields_in, watcher_of
-from ._table_codec import key_encoders_of, load_batch, loader_of, plain_class_of, value_encoder_of
+from ._table_codec import (key_encoders_of, loader_of, needs_pickle, plain_class_of, unpack_batch,
+                           value_encoder_of)
 from ._table_ffi import (FETCH_KEYS, FETCH_ONE, FETCH_PICKLE, FETCH_ROWS, ORIGIN_NONE,
                          ORIGIN_UNKNOWN, Range, RowBatch, Txn)
 from ._table_values import Role, table_key, table_value
-from ._typed_codec import extension
 from ._typed_values import checked_name, parse
 
 if typing.TYPE_CHECKING:
@@ -29,7 +29,6 @@ if typing.TYPE_CHECKING:
 K = TypeVar("K")
 V = TypeVar("V")
 _BATCH_ROWS_MAX = 128  # larger batches would start the garbage collector
-_SCAN_FLAGS = FETCH_KEYS | (FETCH_PICKLE if extension is None else 0)  # see load_batch()
 values_and_origin = struct.Struct("16xPN16xQ").unpack_from  # of a RowBatch
 
 
@@ -144,6 +143,7 @@ class Table(MutableMapping[K, V]):
         self._row_encoder = value_encoder_of(self._row)
         self._load_key, self._load_row = loader_of(self._key), loader_of(self._row)
         self._plain_class = plain_class_of(self._row)
+        self._scan_flags = FETCH_KEYS | FETCH_PICKLE * needs_pickle(self._row)
         self._snapshot, self._is_unchanged, self._needs_check = watcher_of(self._row)
         self._is_tracked = self._row.is_mutable or (self._row.has_code and bool(self._row.parts))
         # Then comparing with a snapshot is cheaper than encoding a new row a second time.
@@ -308,7 +308,7 @@ class Table(MutableMapping[K, V]):
         call, number, versions = self._call, self._number, self._call.versions
         load_key, load_row, is_basic = self._load_key, self._load_row, self._key.is_basic
         wanted.struct_size = sizeof(wanted)
-        batch = RowBatch(sizeof(RowBatch), _SCAN_FLAGS | FETCH_ROWS * with_rows, 2)
+        batch = RowBatch(sizeof(RowBatch), self._scan_flags | FETCH_ROWS * with_rows, 2)
         after = b""
         while True:
             txn = call.txn()
@@ -316,7 +316,9 @@ class Table(MutableMapping[K, V]):
                                               word(len(after)), byref(batch))):
                 return
             start, size, origin = values_and_origin(batch)
-            values = iter(load_batch(MEMORY[start:start + size], batch.count * (1 + with_rows)))
+            raw = MEMORY[start:start + size]
+            values = iter(loads(raw) if self._scan_flags & FETCH_PICKLE
+                          else unpack_batch(raw, batch.count * (1 + with_rows)))
             version = versions.setdefault(number, object())
             is_watched = origin or (self._is_tracked and call.tracked is not None)
             rows, is_built = values if with_rows else repeat(None), not with_rows

@@ -4,7 +4,6 @@ They handle the usual values, and leave all others and every error to the type's
 from __future__ import annotations
 
 import math
-import pickle
 import struct
 from itertools import groupby
 from keyword import iskeyword
@@ -53,11 +52,14 @@ def arguments_of(record: Record, values: List[str]) -> str:
     return listed(f"{name}={value}" for name, value in zip(record.names, values))
 
 
-def load_batch(raw: bytes, count: int) -> Any:
-    """The values of a scan. The library pickles them only if the package msgpack is missing."""
-    if extension is None:
-        return pickle.loads(raw)
-    return extension.unpackb(_head(_ARRAY_32, count) + raw, strict_map_key=False,
+def needs_pickle(kind: TableValue) -> bool:
+    """For a scan. The package msgpack interns a map's keys, which Python 3.12 never frees."""
+    return extension is None or kind.shape == "map" or any(map(needs_pickle, kind.parts))
+
+
+def unpack_batch(raw: bytes, count: int) -> Any:
+    """The values of a scan that needs no pickle."""
+    return extension.unpackb(_head(_ARRAY_32, count) + raw,
                              unicode_errors="surrogatepass")  # as pickle does
 
 

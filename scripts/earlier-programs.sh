@@ -134,6 +134,9 @@ test_python() {
   check python_seats seats python3 "$examples/seats/seats.py"
   check python_tally python_tally
   check test_auction.py limited python3 -m unittest discover -s "$examples/auction"
+  # One test of 0.6 needs a lost session to stay lost. By default, its call races with the renewal.
+  [ "$release" != 27b97d5a ] ||
+    sed -i "s/'client.session_timeout_ms': 1000/&, 'client.expiry': 'report'/" test_python_watches.py
   for file in test_python_{types,threads,rows,records,programs,source,pydantic,indexes,watches}.py
   do
     file=$(path_of python "$file")

@@ -341,12 +341,19 @@ class DeploymentPlanner {
            (has_pending(StoredIndex::State::building) || has_pending(StoredIndex::State::failed));
   }
 
+  // A leader whose own file is due is only waiting, and the next leader would wait anew.
+  bool outranks_leaders_file(const std::string& digest) const {
+    if (view_.file == nullptr || !mandate_of(view_.file->digest)) return true;
+    return digest == record_.accepted && digest != view_.file->digest;
+  }
+
   std::vector<NodeId> activators() const {
     std::vector<NodeId> all;
     if (record_.cluster != view_.cluster) return all;
     for (const MemberView& member : view_.members)
       if (member.id != leader().id && member.is_voter && !member.is_down &&
           has_usable_file(member) && mandate_of(member.report->digest) &&
+          outranks_leaders_file(member.report->digest) &&
           !(is_being_indexed(member.report->digest) && has_predecessor(member)))
         all.push_back(member.id);
     return all;

@@ -26,7 +26,7 @@ class DeploymentPlan : public testing::Test {
   std::string settle(const std::string& files, size_t leader = 0, const std::string& accept = {}) {
     for (int step = 0; step < 5; ++step) {
       const tables::DeploymentRecord now = record();
-      tables::LeaderView view{.cluster = cluster, .accepted = accept};
+      tables::LeaderView view{.cluster = cluster, .accepted = accept, .awaits_any_index = awaits_any_index};
       for (size_t i = 0; i < files.size(); ++i) view.members.push_back(member(i, files[i], now));
       std::swap(view.members[0], view.members[leader]);
       const Letter file(files[leader]);
@@ -67,7 +67,7 @@ class DeploymentPlan : public testing::Test {
 
   std::unique_ptr<store::Store> rows = std::move(store::Store::create().value());
   std::string cluster = "first";
-  bool keeps_copies = true;
+  bool keeps_copies = true, awaits_any_index = false;
   std::map<size_t, std::string> disks, copies;
   tables::DeploymentPlan plan;
 };
@@ -87,6 +87,15 @@ TEST_F(DeploymentPlan, AnOutvotedLeaderNamesThoseThatCanActivate) {
   EXPECT_EQ(settle("ABB"), "A");
   EXPECT_EQ(plan.activators, (std::vector{NodeId(2), NodeId(3)}));
   EXPECT_EQ(settle("?B?", 1), "B");
+}
+
+TEST_F(DeploymentPlan, ALeaderThatWaitsForAReportKeepsLeading) {
+  keeps_copies = false;
+  awaits_any_index = true;
+  settle("AAA");
+  EXPECT_EQ(settle("BB?"), "A");
+  EXPECT_TRUE(plan.activators.empty());
+  EXPECT_EQ(settle("BB-"), "B");
 }
 
 TEST_F(DeploymentPlan, MembersThatHaveNotReportedYetAreNotOutvoted) {

@@ -34,6 +34,9 @@ enum class Pick : uint8_t {
   stop         // nothing may pass it
 };
 
+// Whether the calls that are charged have ended.
+enum class Charged : uint8_t { finished, still_running };
+
 // `Item` has a member `flow`, and a function `payload_bytes()`.
 template <class Item>
 class FairQueue {
@@ -128,7 +131,7 @@ class FairQueue {
 
   // These calls ran in this order, and took `elapsed_ns` together. A worker starts no call after
   // its slice, so all time beyond that belongs to the last one.
-  void charge(std::span<const Item> ran, DurationNs elapsed_ns) {
+  void charge(std::span<const Item> ran, DurationNs elapsed_ns, Charged state = Charged::finished) {
     if (ran.empty()) return;
     const DurationNs excess_ns = std::max<DurationNs>(elapsed_ns - kBatchSliceNs, 0);
     const DurationNs each_ns = std::max((elapsed_ns - excess_ns) / std::ssize(ran), kCallMinNs);
@@ -142,6 +145,10 @@ class FairQueue {
       latest_start_ns = std::max(latest_start_ns, flow->start_ns);
       flow->start_ns += charge_for(cost_ns);
       charged_ns += charge_for(cost_ns);
+      if (state == Charged::still_running) {  // The time so far is only a lower bound.
+        flow->call_ns = std::max(cost_ns / calls, flow->call_ns);
+        continue;
+      }
       flow->usual_ns = std::min(cost_ns / calls, flow->call_ns);
       flow->call_ns = std::max(cost_ns / calls, flow->call_ns / 2);
     }

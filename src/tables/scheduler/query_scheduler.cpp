@@ -101,7 +101,7 @@ void QueryScheduler::probed(WorkerId worker, std::optional<size_t> running_call,
   const auto slow = items.begin() + static_cast<ptrdiff_t>(*running_call);
   std::rotate(items.begin(), slow, slow + 1);
   put_back(&items, 1);
-  waiting_.charge(items, now - running.charged_until);
+  waiting_.charge(items, now - running.charged_until, Charged::still_running);
   running.charged_until = now;
 }
 

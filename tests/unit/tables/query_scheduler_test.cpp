@@ -23,6 +23,7 @@ class QuerySchedulerTest : public testing::Test {
     for (const Mono end = now_ + ms * kNsPerMs; now_ < end; now_ = now_ + 10 * kNsPerMs) {
       QueryScheduler::Effects effects = scheduler_.step({now_, code_, tables_, {}, {}});
       EXPECT_GT(scheduler_.next(), now_);
+      late_ += effects.late.size();
       dropped_ += effects.dropped.size();
       for (const BatchJob& job : effects.jobs) EXPECT_TRUE(jobs_.emplace(job.worker, job).second);
       for (const WorkerId worker : effects.probes)
@@ -64,7 +65,7 @@ class QuerySchedulerTest : public testing::Test {
   std::map<WorkerId, BatchJob> jobs_;
   std::set<WorkerId> started_;
   std::set<QueryId> answered_;
-  size_t dropped_ = 0;
+  size_t dropped_ = 0, late_ = 0;
 };
 
 TEST_F(QuerySchedulerTest, TheRestOfASlowCallsBatchRunsOnAWorkerThatLaterStops) {
@@ -91,6 +92,22 @@ TEST_F(QuerySchedulerTest, OneFlowLeavesAWorkerForOthersAndItsQueriesEndWithIt) 
   is_open_ = true;
   run_ms(100);
   EXPECT_EQ(dropped_, 61u);
+}
+
+TEST_F(QuerySchedulerTest, AProbeDoesNotMakeSlowQueriesLookQuick) {
+  for (QueryId id = 1; id <= 2; ++id) {
+    add(id, 1, "slow");
+    run_ms(1000);
+    is_open_ = true;
+    run_ms(10);
+    is_open_ = false;
+  }
+  add(3, 1, "slow");
+  run_ms(100);
+  for (QueryId id = 4; id <= 5; ++id)
+    scheduler_.add(id, 1, {.payload = Bytes::copy("slow")}, {.at = now_ + 900 * kNsPerMs});
+  run_ms(100);
+  EXPECT_EQ(late_, 2u);
 }
 
 TEST_F(QuerySchedulerTest, CodeWithoutConcurrentQueriesHasOneWorker) {

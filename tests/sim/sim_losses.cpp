@@ -170,8 +170,11 @@ void Cluster::opened_after_loss(SimNode& n, const Uuid& before, const raft::Boot
   const bool voted = image.hard_state.term > vote.term ||
                      (image.hard_state.term == vote.term && image.hard_state.vote == vote.vote);
   const raft::SnapshotMeta* covered = had->image.snapshot ? &*had->image.snapshot : nullptr;
+  // A snapshot can be ahead of a slow log. Only what the node knew to be durable was promised.
+  const bool has_covered = covered == nullptr || now.holds(covered->index, covered->term.value) ||
+                           (covered->index > n.lost_to && now.last_index() >= n.lost_to);
   const bool all =
-      voted && (covered == nullptr || now.holds(covered->index, covered->term.value)) &&
+      voted && has_covered &&
       std::all_of(had->image.entries.begin(), had->image.entries.end(),
                   [&](const raft::Entry& e) { return now.holds(e.index, e.term.value); });
   if (!all) return fail("node " + to_string(n.id) + " takes what its disk has left for whole");

@@ -35,6 +35,10 @@ enum class Frozen : uint8_t { no, down, paused, slow_disk, cut, unheard, deaf, s
 struct Left {  // of a disk, if the power went now
   Uuid disk;
   raft::BootImage image;
+  Index last_index() const {
+    if (!image.entries.empty()) return image.entries.back().index;
+    return image.snapshot ? image.snapshot->index : Index();
+  }
   bool holds(Index index, uint64_t term) const {
     if (image.snapshot && image.snapshot->index >= index) return true;
     return std::any_of(image.entries.begin(), image.entries.end(), [&](const raft::Entry& e) {

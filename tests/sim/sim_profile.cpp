@@ -364,8 +364,11 @@ void draw_tables(Profile* p) {
   p->imports = p->tables > 1 && r.chance(0.3);
   if (p->imports) p->pressure = 0;  // its scripts need both services open
   p->indexes = r.chance(p->code_changes ? 0.8 : 0.4);
-  if (p->pressure != 0 && !p->tiny_limits && r.chance(0.15))
+  if (p->pressure != 0 && !p->tiny_limits && r.chance(0.15)) {
     p->pressure = static_cast<uint32_t>(Pressure::spike);
+    // Less than the minimum of limits.inflight_bytes admits too few calls to keep a worker busy.
+    if (p->inflight_bytes > 0) p->inflight_bytes = 64 << 10;
+  }
 }
 
 // Few faults of other kinds, so that services get enough work for checkpoints and merges.

@@ -26,7 +26,8 @@ class DeploymentPlan : public testing::Test {
   std::string settle(const std::string& files, size_t leader = 0, const std::string& accept = {}) {
     for (int step = 0; step < 5; ++step) {
       const tables::DeploymentRecord now = record();
-      tables::LeaderView view{.cluster = cluster, .accepted = accept, .awaits_any_index = awaits_any_index};
+      tables::LeaderView view{
+          .cluster = cluster, .accepted = accept, .awaits_any_index = awaits_any_index};
       for (size_t i = 0; i < files.size(); ++i) view.members.push_back(member(i, files[i], now));
       std::swap(view.members[0], view.members[leader]);
       const Letter file(files[leader]);

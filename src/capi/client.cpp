@@ -3,6 +3,7 @@
 #include <new>
 #include <thread>
 
+#include "base/sha256.hpp"
 #include "capi/client_core.hpp"
 #include "capi/client_settings.hpp"
 #include "capi/config.hpp"
@@ -42,9 +43,21 @@ bool is_name(const char* s) {
   return strnlen(s, kNameBytesMax + 1) <= kNameBytesMax;
 }
 
+// Bindings append "/2", "/3" and so on to the idempotency key of a call that takes several
+// commands. Such endings do not count towards the limit, or the call would fail halfway.
 bool is_command_name(const raftcs_call_options_t& o) {
-  const size_t size = strnlen(o.name, wire::kCommandNameBytesMax + 1);
-  return size > 0 && size <= wire::kCommandNameBytesMax && (o.same || o.same_len == 0);
+  std::string_view key = o.name;
+  while (key.size() > wire::kCommandNameBytesMax) {
+    const size_t slash = key.find_last_not_of("0123456789");
+    if (slash >= key.size() - 1 || key[slash] != '/') return false;
+    key = key.substr(0, slash);
+  }
+  return !key.empty() && (o.same || o.same_len == 0);
+}
+
+// A retry may come from a later release, so this must never change.
+std::string key_within_limit(std::string_view key) {
+  return key.size() <= wire::kCommandNameBytesMax ? std::string(key) : sha256_hex(key);
 }
 
 // Programs of all releases give the same for the same. 0: the servers hash the payload themselves.
@@ -80,7 +93,8 @@ raftcs_status_t check_call(ClientCore& core, Call::Kind kind, const char* name, 
   }
   if (o.name != nullptr) {
     if (kind != Call::Kind::submit || !is_command_name(o)) return RAFTCS_ERR_INVALID_ARGUMENT;
-    out->service = wire::join_name(out->service, hash_of_same(o, out->payload), o.name);
+    out->service =
+        wire::join_name(out->service, hash_of_same(o, out->payload), key_within_limit(o.name));
   }
   if (o.consistency == RAFTCS_STALE) out->consistency = wire::Consistency::stale;
   out->max_age_ms = static_cast<uint64_t>(o.max_age_ms);

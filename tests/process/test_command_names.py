@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """A command with an idempotency key runs once, across processes, retries and leader changes."""
+import hashlib
 import unittest
 
 import suite
@@ -31,6 +32,17 @@ class CommandNames(unittest.TestCase):
         self.assertIn('this idempotency key was used for another command',
                       self.cli(*incr, '--by', '2', code=1))
         self.assertEqual(self.cli('kv', 'get', 'orders'), '2')
+
+    def test_only_part_numbers_may_exceed_the_length_of_a_key(self) -> None:
+        kv = suite.kv.Kv(self.enterContext(suite.raftcs.Client(
+            {'client.endpoints': f'tcp://{self.cluster.endpoints}'})))
+        longest = 'é' * 64
+        for count, key in enumerate((longest + '/2', longest + '/10', longest + '/2/2'), 1):
+            self.assertEqual(kv.incr('parts', name=key), count)
+            self.assertEqual(kv.incr('parts', name=hashlib.sha256(key.encode()).hexdigest()), count)
+        for key in (longest + '/', longest + '2', longest + '/x', longest + 'k/2', '1' * 129):
+            with self.subTest(key), self.assertRaises(InvalidArgument):
+                kv.incr('parts', name=key)
 
     def test_a_job_is_put_once(self):
         self.cli('queue', 'create', 'mail')

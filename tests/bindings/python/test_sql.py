@@ -106,6 +106,14 @@ class Statements(OneServer, unittest.TestCase):
             other.execute("delete from stock", name="tea-1")
         self.assertEqual(raised.exception.name, "MISUSE")
 
+    def test_a_batch_of_several_commands_takes_the_longest_idempotency_key(self):
+        many = [[letter, "x" * 300_000] for letter in "abc"]
+        for _ in range(2):
+            added = self.db.cursor().executemany("insert into stock values (?, length(?))", many,
+                                                 name="k" * 128)
+            self.assertEqual(added.rowcount, 3)
+        self.assertEqual(self.db.execute("select count(*) from stock").fetchone(), (3,))
+
     def test_a_script_with_an_idempotency_key_runs_once(self):
         other = self.connect(self.db.service)
         script = "insert into stock values ('a;b', 1); update stock set n = n + 1"

@@ -14,6 +14,7 @@ import time
 import unittest
 
 import support
+from suite import raftcs
 
 HANG = os.path.join(support.BUILD, 'plugins-hostile', 'hang.so')
 
@@ -38,6 +39,16 @@ class CommandLine(unittest.TestCase):
         result = self.cluster.cli(*arguments)
         self.assertEqual(result.returncode, 0, result.stderr)
         return result.stdout
+
+    def test_lists_have_no_json_in_their_columns(self) -> None:
+        with self.subTest('plugins'):
+            self.assertIn(' org.raftcs.kv ', self.cluster.cli('plugin', 'list').stdout)
+        with raftcs.Client({'client.endpoints': self.cluster.endpoints,
+                            'client.name': 'shop'}) as client:
+            client.wait_connected()
+            listed = self.cluster.cli('session', 'list').stdout
+        self.assertIn('name=shop', listed)
+        self.assertNotIn('{', listed)
 
     def test_what_was_done_is_not_told_as_failed_when_its_answer_is_lost(self):
         with open('/dev/full', 'w', encoding='utf-8') as full:

@@ -75,6 +75,17 @@ std::string cell_of(const Json& value) {
   return escape_controls(value.dump(-1, ' ', false, Json::error_handler_t::replace));
 }
 
+// Shows a list as "a, b" and an object as "a=1, b=2".
+static std::string flat_cell_of(const Json& value) {
+  if (!value.is_structured()) return cell_of(value);
+  std::vector<std::string> parts;
+  for (const auto& item : value.items()) {
+    const std::string label = value.is_object() ? escape_controls(item.key()) + "=" : "";
+    parts.push_back(label + flat_cell_of(item.value()));
+  }
+  return parts.empty() ? "-" : join(parts, ", ");
+}
+
 std::string table_of(const Json& list, const std::vector<std::string>& columns, bool only) {
   std::vector<std::string> keys;
   auto known = [&](const std::string& key) {
@@ -103,7 +114,7 @@ std::string table_of(const Json& list, const std::vector<std::string>& columns, 
     std::vector<std::string> cells;
     for (const std::string& key : keys) {
       bool has = object.is_object() && object.contains(key);
-      cells.push_back(has ? cell_of(object[key]) : "-");
+      cells.push_back(has ? flat_cell_of(object[key]) : "-");
     }
     table.row(std::move(cells));
   }

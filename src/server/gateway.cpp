@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "server/sessions/pending_calls.hpp"
 #include "server/tables/tool_access.hpp"
 #include "server/tables/user_access.hpp"
 #include "wire/command_name.hpp"
@@ -11,6 +12,14 @@ namespace raftcs::server {
 namespace {
 
 constexpr size_t kAdminCallsPerTurn = 64;
+
+// Does not wait for a service that is starting, because the answer only explains a refusal.
+bool is_known_subscription(const NodeState& node, const Requests& requests,
+                           const wire::Request& request) {
+  const auto service = node.services.find(request.service);
+  return service != node.services.end() &&
+         requests.subscribes(service->second, method_of(request.payload.view())).value_or(false);
+}
 
 bool is_urgent(const Bytes& frame) {
   using enum wire::MessageType;
@@ -168,7 +177,12 @@ void Gateway::on(Connection& c, wire::Request&& m, Mono now) {
     const bool may_subscribe = !name && node_.access.has(c.key, config::Role::read, m.service);
     const auto subscribes = may_subscribe ? sessions_.requests.is_subscription(c, *s, m) : false;
     if (!subscribes.has_value()) return;
-    if (!*subscribes) return deny(node_.access.to_use(c.key, config::Role::write, m.service));
+    if (!*subscribes) {
+      const bool needs_read =
+          !name && !may_subscribe && is_known_subscription(node_, sessions_.requests, m);
+      const config::Role role = needs_read ? config::Role::read : config::Role::write;
+      return deny(node_.access.to_use(c.key, role, m.service));
+    }
   }
   sessions_.requests.command(c, *s, m, name, user, now);
 }

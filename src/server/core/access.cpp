@@ -23,23 +23,24 @@ const std::string& Access::name_of(const CurveKey& key) const {
   return grant == nullptr ? kNobody : grant->name;
 }
 
+static Status with_needed_role(const Status& refusal, const std::string& role) {
+  return {refusal.code(), refusal.text() + ". That needs the role " + role};
+}
+
 Status Access::to_open(const CurveKey& key) {
   if (list_ == nullptr) return {};
   const config::Grant* grant = find(key);
   if (grant != nullptr && (!grant->services.empty() || grant->has(config::Role::read) ||
                            grant->has(config::Role::write) || grant->has(config::Role::admin)))
     return {};
-  return refuse(grant, "open a session");
+  return with_needed_role(refuse(grant, "open a session"),
+                          "read for queries, write for commands, or admin for administration");
 }
 
 bool Access::has(const CurveKey& key, config::Role role, const std::string& service) const {
   if (list_ == nullptr) return true;
   const config::Grant* grant = find(key);
   return grant != nullptr && grant->has(role, service);
-}
-
-static Status with_needed_role(const Status& refusal, const std::string& role) {
-  return {refusal.code(), refusal.text() + ". That needs the role " + role};
 }
 
 Status Access::to_use(const CurveKey& key, config::Role role, const std::string& service) {

@@ -52,7 +52,9 @@ void fail(const std::string& what, raftcs_status_t status, raftcs::Outcome outco
   const char* also = outcome == raftcs::Outcome::kUnknown
                          ? " (outcome unknown: it may have been applied, at most once)"
                          : "";
-  throw Failure(exit_code_of(status, outcome), what + ": " + describe(status, text) + also);
+  const std::string message = what + ": " + describe(status, text) + also;
+  if (status == RAFTCS_ERR_PERMISSION_DENIED) throw Denied(exit_code_of(status, outcome), message);
+  throw Failure(exit_code_of(status, outcome), message);
 }
 
 void expect_ok(const raftcs::Event& event, const std::string& what) {
@@ -177,6 +179,14 @@ std::string why_not_connected(raftcs::Client& client) {
     if (told->kind() == RAFTCS_EVENT_CLIENT_STATE && !told->text().empty()) text = told->text();
   return text.empty() ? text : text + ".";
 }
+
+// The wait for the session can end just before the event with the server's reason is queued.
+std::string why_rejected(raftcs::Client& client) {
+  constexpr raftcs::Milliseconds kWait{2'000};
+  while (const auto event = client.pump().queue().next(kWait))
+    if (event->kind() == RAFTCS_EVENT_SESSION_LOST) return std::string(event->text());
+  return {};
+}
 }  // namespace
 
 // A cluster that has no room for another session answers queries without one.
@@ -207,6 +217,9 @@ static void wait_for_cluster(raftcs::Client& client, const std::vector<std::stri
     lookout.check_hope();
   } catch (const raftcs::Error& error) {
     lookout.check_hope();
+    if (error.status() == RAFTCS_ERR_SESSION_REJECTED)
+      throw Denied(exit_code_of_refusal(error.status()),
+                   describe(error.status(), why_rejected(client)));
     std::string text = "no session with the cluster within " + std::to_string(timeout_ms) +
                        " ms: " + describe(error.status(), why_not_connected(client)) +
                        " To diagnose it: raftcs explain";

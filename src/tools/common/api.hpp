@@ -36,6 +36,12 @@ class Failure : public std::runtime_error {
   int exit_code_;
 };
 
+// A server refused what this key may not do. Neither a retry nor another option helps.
+class Denied : public Failure {
+ public:
+  using Failure::Failure;
+};
+
 // "NOT_LEADER: the sentence"
 std::string describe(raftcs_status_t status, std::string_view text = {});
 // Takes the error (may be NULL) and gives its sentence, or the status' own.

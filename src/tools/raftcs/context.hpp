@@ -24,6 +24,9 @@ struct Context {
   int64_t timeout_ms = 10'000;
   bool has_timeout = false;  // the user gave --timeout
   std::function<int()> action;
+  // Set by a command that needs more than its first request does, because the server's denial
+  // names only the role for that request.
+  std::string needed_role;
 
   // What is left of the timeout, for commands that ask several servers one after another. It runs
   // from the first call on: reading the input before takes as long as it takes.

@@ -144,7 +144,13 @@ int parse_and_run(int argc, char** argv) {
   if (!context.action) {
     throw tools::Failure(tools::kUsage, "a command is required; raftcs --help lists them");
   }
-  return context.action();
+  try {
+    return context.action();
+  } catch (const tools::Denied& denied) {
+    if (context.needed_role.empty()) throw;
+    throw tools::Failure(denied.exit_code(), "this command needs the role " + context.needed_role +
+                                                 ". One of its steps was denied: " + denied.what());
+  }
 }
 
 }  // namespace

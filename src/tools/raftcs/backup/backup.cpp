@@ -96,6 +96,7 @@ void add_backup_commands(CLI::App& app, Context& context) {
   backup->require_subcommand(0, 1);
   backup->callback([&context, file, follow, backup] {
     if (!backup->get_subcommands().empty()) return;
+    context.needed_role = "admin";
     if (!follow->directory.empty()) {
       context.action = [&context, follow] { return follow_log(context, *follow); };
       return;

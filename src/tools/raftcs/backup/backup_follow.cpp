@@ -66,6 +66,8 @@ class Follower {
       try {
         choose_source();
         follow();
+      } catch (const Denied&) {
+        throw;
       } catch (const Final&) {
         throw;
       } catch (const Failure& failure) {
@@ -80,7 +82,7 @@ class Follower {
   }
 
  private:
-  // An error that a retry cannot fix: the local disk, another cluster, or a key without the role.
+  // An error that a retry cannot fix: the local disk, or another cluster.
   struct Final : Failure {
     explicit Final(const std::string& text) : Failure(kFailed, text) {}
   };
@@ -208,8 +210,6 @@ class Follower {
     Json args{{"wall_time_ms", wall_ms()}, {"offset", 0}};
     if (last_ != 0) args["after"] = last_;
     const raftcs::Event reply = session_->admin(source_, "log_read", args.dump());
-    if (reply.status() == RAFTCS_ERR_PERMISSION_DENIED)
-      throw Final("log_read: " + describe(reply.status(), reply.text()));
     if (reply.status() == RAFTCS_ERR_COMPACTED || reply.status() == RAFTCS_ERR_TOO_LARGE) {
       lacks_next(std::string(reply.text()));
       return false;

@@ -104,7 +104,7 @@ class Judge {
         leaders_.push_back(&node);
     }
     if (answered_.empty()) {
-      say(Level::critical, "no server answers");
+      say(Level::critical, has_denial(nodes_) ? kStatusDenied : "no server answers");
       return result();
     }
     one_cluster();

@@ -117,6 +117,10 @@ void meet(const Context& context, Json& change, uint64_t id, const std::string& 
   try {
     Session session({with_scheme(client)}, std::min(context.left_ms() / 2, kJoinerPatienceMs));
     status = parse_reply(session.admin(with_scheme(client), "status"), "status");
+  } catch (const Denied&) {
+    std::fprintf(stderr, "raftcs: cannot check the node at %s: it denies this key\n",
+                 client.c_str());
+    return;
   } catch (const Failure&) {
     std::fprintf(stderr,
                  "raftcs: node %llu does not answer at %s yet; start it with raftcs-server --id "
@@ -297,6 +301,7 @@ void add_reseed(CLI::App* member, Context& context) {
       command->add_flag("--dry-run", o->dry_run, "show the effect without making the change");
   command->add_flag("--off", o->off, "cancel a pending reseed")->excludes(dry);
   command->callback([&context, o] {
+    if (!o->dry_run) context.needed_role = "admin";
     context.action = [&context, o] { return reseed(context, o->id, o->dry_run, o->off); };
   });
 }

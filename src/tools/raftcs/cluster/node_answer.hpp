@@ -1,10 +1,12 @@
 // node_answer.hpp: what an endpoint answered to the verb "status", and reading such answers.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <nlohmann/json.hpp>
 #include <string>
 #include <type_traits>
+#include <vector>
 
 namespace tools {
 
@@ -13,8 +15,16 @@ struct NodeAnswer {
   bool reachable = false;
   std::string error;  // of its own address
   nlohmann::ordered_json status = nlohmann::ordered_json::object();
-  bool relayed = false;  // reachable, but only through another member
+  bool relayed = false;    // reachable, but only through another member
+  bool is_denied = false;  // it runs, but does not show its status to this key
 };
+
+constexpr const char* kStatusDenied =
+    "this key may not see the status: give it the role read or admin in security.allow";
+
+inline bool has_denial(const std::vector<NodeAnswer>& nodes) {
+  return std::ranges::any_of(nodes, &NodeAnswer::is_denied);
+}
 
 // The field, or `otherwise` where an older server does not have it or it is of another type.
 template <class T>

@@ -57,7 +57,7 @@ void print_table(const std::vector<Node>& nodes) {
   for (const Node& node : nodes) {
     const Json& s = node.status;
     if (!node.reachable) {
-      table.row({"-", node.endpoint, "no answer"});
+      table.row({"-", node.endpoint, node.is_denied ? "denied" : "no answer"});
       std::fprintf(stderr, "raftcs: %s: %s\n", node.endpoint.c_str(),
                    escape_controls(node.error).c_str());
       continue;
@@ -208,6 +208,7 @@ int run_status(const Context& context, bool wait_converged) {
         std::fprintf(stderr, "raftcs: %s\n", escape_controls(finding.text).c_str());
   }
   if (!reachable(nodes)) {
+    if (has_denial(nodes)) throw Denied(kUnavailable, kStatusDenied);
     throw Failure(kUnavailable, "no server answers at " + join(endpoints, ", ") +
                                     "; start one, or give other addresses with -e");
   }
@@ -279,7 +280,7 @@ int run_top(const Context& context, const Top& top) {
                    per_second(s, last, "requests", seconds),
                    per_second(s, last, "queries", seconds), field(s, "health")});
       else
-        table.row({"-", node.endpoint, "no answer"});
+        table.row({"-", node.endpoint, node.is_denied ? "denied" : "no answer"});
       before[node.endpoint] = s;
     }
     write_out(home + judge(nodes).line() + "\n\n" + table.text());

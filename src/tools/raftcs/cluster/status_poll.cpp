@@ -29,6 +29,7 @@ std::vector<NodeAnswer> ask(Session& session, const std::vector<std::string>& en
       node.reachable = event.ok() && node.status.is_object();
       if (node.reachable) return;
       node.status = Json::object();
+      node.is_denied = event.status() == RAFTCS_ERR_PERMISSION_DENIED;
       node.error = describe(event.status(), event.text());
     };
     try {

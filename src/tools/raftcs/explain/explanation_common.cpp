@@ -84,9 +84,11 @@ Explanation explain_silence(const Facts& facts) {
   Explanation e;
   e.answer = say("no server is reachable: ", facts.nodes.size(), " of ", facts.nodes.size(),
                  facts.nodes.size() == 1 ? " address gives" : " addresses give", " no answer");
+  const bool is_denied = has_denial(facts.nodes);
+  if (is_denied) e.answer = kStatusDenied;
   for (const NodeAnswer& node : facts.nodes) {
     e.facts.push_back(say(cause_of(node, Others::silent)));
-    suggest_for_silence(e, node, Others::silent, node.endpoint);
+    if (node.is_denied || !is_denied) suggest_for_silence(e, node, Others::silent, node.endpoint);
   }
   return e;
 }

@@ -163,9 +163,11 @@ int print_method_reply(const Context& context, const ServiceMethod& method,
     if (probe.ok()) throw failure;
     if (probe.status() != RAFTCS_ERR_PERMISSION_DENIED) exit_code = kUnknown;
   }
-  throw Failure(exit_code, std::string(failure.what()) +
-                               ". An earlier call with this --name may have been applied, so keep "
-                               "the name when you retry");
+  const std::string text = std::string(failure.what()) +
+                           ". An earlier call with this --name may have been applied, so keep "
+                           "the name when you retry";
+  if (dynamic_cast<const Denied*>(&failure) != nullptr) throw Denied(exit_code, text);
+  throw Failure(exit_code, text);
 }
 
 Failure no_such_method(const Invocation& call) {
@@ -233,6 +235,7 @@ void add_invoke_command(CLI::App& app, Context& context) {
   add_name(command, &call->name);
   command->callback([&context, call, words] {
     call->words = words->results();  // CLI11 may convert "{}" or "" to no arguments
+    if (!call->is_watch) context.needed_role = "read, and also write unless the method is a query";
     context.action = [&context, call] { return invoke_method(context, *call); };
   });
 }

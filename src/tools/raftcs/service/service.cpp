@@ -179,6 +179,9 @@ int skip_entry(const Context& context, const std::string& name, uint64_t index, 
       const raftcs::Event reply =
           session.admin(member.value("client_address", ""), "service_skip", args.dump());
       if (reply.ok()) continue;
+      // After the first step, the advice is about what the other members have already done.
+      if (&step == steps && reply.status() == RAFTCS_ERR_PERMISSION_DENIED)
+        expect_ok(reply, "member " + cell_of(member["id"]));
       throw Failure(step.exit_code, "member " + cell_of(member["id"]) + ": " +
                                         describe(reply.status(), reply.text()) + ". " +
                                         step.failed);
@@ -205,6 +208,7 @@ void add_service_skip_command(CLI::App& service, Context& context) {
   auto force = std::make_shared<bool>(false);
   command->add_flag("--force", *force, "skip the commands even if a client may have seen them");
   command->callback([&context, name, index, force] {
+    context.needed_role = "admin";
     context.action = [&context, name, index, force] {
       return skip_entry(context, *name, *index, *force);
     };

@@ -100,6 +100,7 @@ void add_import(CLI::App& sql, Context& context, const std::shared_ptr<SqlOption
   command->add_flag("--no-header", options->no_header,
                     "the first line has values, not the names of the columns");
   command->callback([&context, options] {
+    context.needed_role = "read and the role write";
     options->import.csv.has_header = !options->no_header;
     context.action = [&context, options] {
       SqlService service(context, options->service);
@@ -117,6 +118,7 @@ void add_export(CLI::App& sql, Context& context, const std::shared_ptr<SqlOption
   command->add_flag("--salvage", options->to.salvages,
                     "As --checkpoint, but skip corrupt pages and report the incomplete tables.");
   command->callback([&context, options] {
+    context.needed_role = "admin";
     context.action = [&context, options] {
       return export_service(context, options->service, options->to);
     };

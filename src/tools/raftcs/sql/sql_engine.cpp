@@ -269,6 +269,7 @@ void add_upgrade_engine_command(CLI::App& sql, Context& context) {
   command->add_flag("--dry-run", options->dry_run, "Show the plan and change nothing.");
   command->add_flag("--yes", options->yes, "Do not ask for confirmation.");
   command->callback([&context, &sql, options] {
+    if (!options->dry_run) context.needed_role = "admin";
     context.action = [&context, options, has_service = sql.count("--service") > 0] {
       if (has_service) throw Failure(kUsage, "all SQL services move together: omit --service");
       return upgrade_engine(context, *options);

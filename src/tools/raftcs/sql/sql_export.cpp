@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <exception>
 #include <filesystem>
 
 #include "common/payload.hpp"
@@ -56,6 +57,8 @@ void check_type(const Context& context, const std::string& service) {
 Json export_current(const Context& context, const std::string& service, NewFile& file) {
   try {
     return fetch_state_file(context, service, "main.db", file);
+  } catch (const Denied&) {
+    throw;
   } catch (const LocalFailure&) {
     throw;
   } catch (const Failure& failure) {
@@ -91,6 +94,7 @@ Json export_checkpoint(const Context& context, const std::string& service, Backu
     const SqlReplica& replica = member.replicas.at(service);
     return std::pair(replica.fault != "diverged", replica.checkpoint_index);
   });
+  std::exception_ptr denial;  // each member has its own security.allow, so all are tried
   for (const SqlMember& member : members) {
     try {
       Json got = fetch_checkpoint_file(context, member.address, service, "main.db", file);
@@ -100,10 +104,12 @@ Json export_checkpoint(const Context& context, const std::string& service, Backu
       throw;
     } catch (const Failure& failure) {
       if (interrupted() || !file.restart()) throw;
+      if (dynamic_cast<const Denied*>(&failure) != nullptr) denial = std::current_exception();
       std::fprintf(stderr, "raftcs: %s: %s\n", member.label().c_str(),
                    escape_lines(failure.what()).c_str());
     }
   }
+  if (denial) std::rethrow_exception(denial);
   throw Failure(kFailed, "no reachable member has a readable checkpoint of an SQL service named " +
                              service + "; see: raftcs service list" +
                              (file.accepts_gaps() ? "" : ". If pages are corrupt, add --salvage"));

@@ -182,10 +182,13 @@ class TablePressure {
     const auto is_applied = [](const OpRecord& r) { return r.outcome == RAFTCS_OUTCOME_APPLIED; };
     const DurationNs goodput =
         100 * count(during, is_applied) * call_ns / (3 * timeout_ns * workers);
-    if (goodput < 80) judge("the goodput was " + std::to_string(goodput) + " %");
-    // With a tiny window, a command can reach the leader with less time than one call takes.
+    // With a tiny window, a command waits in its client. It can then reach the leader with less
+    // time than one call takes, and run in vain (seed 105912).
+    const bool has_tiny_window = cluster_.p_.requests_max < kQueued;
+    if (!has_tiny_window && goodput < 80)
+      judge("the goodput was " + std::to_string(goodput) + " %");
     const auto is_unknown = [](const OpRecord& r) { return r.outcome == RAFTCS_OUTCOME_UNKNOWN; };
-    if (cluster_.p_.requests_max >= kQueued && count(during, is_unknown) > 0)
+    if (!has_tiny_window && count(during, is_unknown) > 0)
       judge("the outcome of a command was unknown");
     if (count(after, std::not_fn(is_applied)) > 0) judge("a call failed after the spike");
 

@@ -25,7 +25,7 @@ configure() {
   local preset=$1 directory=$2 flags=${CXXFLAGS:-} compiler werror=OFF
   shift 2
   compiler=$("${CXX:-c++}" --version) || return
-  if [[ $preset == release && $compiler != *clang* ]]; then
+  if [[ $preset =~ ^(release|mutants)$ && $compiler != *clang* ]]; then
     flags+=' --param=ggc-min-heapsize=2097152'
   fi
   if [[ $compiler == *'(Debian 12.2.'* && $(uname -m) == x86_64 &&

@@ -6,6 +6,8 @@
 # Takes minutes once it is built, and ends with a count of what was exercised and found.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-cmake --preset mutants >/dev/null
-cmake --build --preset mutants -j "$(nproc)"
+. scripts/common.sh
+configure mutants build/mutants
+compile build/mutants unit_{raft,rsm,storage,state_files,server,tables} paper scenario \
+  raftcs-{explore,sim}
 exec tests/mutants/run.py build/mutants "$@"

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "raftcs.h"
+#include "server/upkeep/apply_feed.hpp"
 #include "sim/sim_world.hpp"
 #include "sim/spare_machine.hpp"
 
@@ -111,6 +112,12 @@ void Cluster::log_lane_done(SimNode& n, const std::vector<server::LogDone>& done
   for (const server::LogDone& d : done) {
     n.node->log_done(d, n.clock.local(now_));
     if (d.read && d.read->read.status.is_ok()) hit("entries were read from the disk");
+    // A node that cannot read what it is to apply stays out of service until it is restarted.
+    if (d.read && p_.disk_errors && !d.read->read.status.is_ok() &&
+        server::ApplyFeed::is_own(d.read->asked)) {
+      n.in_doubt = true;
+      somebody_restarts(n);
+    }
     if (d.status.is_ok()) continue;
     if (d.status.code() == RAFTCS_ERR_NO_SPACE) {
       hit("no space for a write");

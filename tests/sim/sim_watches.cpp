@@ -1,6 +1,8 @@
 // sim_watches.cpp: see sim_watches.hpp.
 #include "sim/sim_watches.hpp"
 
+#include <algorithm>
+
 #include "sim/chain_jobs.hpp"
 #include "sim/sim_world.hpp"
 
@@ -102,10 +104,19 @@ void SimWatches::check_result(Watcher& watcher, const client::Event& e) {
   watcher.result = result;
 }
 
+// A witness has no tables, and relays only for a session.
+bool SimWatches::is_cut_off(const Watcher& watcher) const {
+  return cluster_.clients_[watcher.client].zombie &&
+         std::ranges::all_of(cluster_.nodes_, [&](const auto& node) {
+           return node->id.value == cluster_.p_.witness ||
+                  cluster_.is_walled(watcher.client, node->id);
+         });
+}
+
 std::string SimWatches::unfinished() {
   for (const auto& [key, watcher] : watchers_) {
     const std::optional<uint64_t> current = expected_at(watcher, cluster_.model_.applied());
-    if (!is_stopped_ && is_alive(watcher) && current &&
+    if (!is_stopped_ && is_alive(watcher) && !is_cut_off(watcher) && current &&
         (!watcher.result || watcher.result->first != current))
       return " a watcher of session " + std::to_string(watcher.who) + " lacks the current result;";
   }

@@ -34,6 +34,7 @@ class SimWatches {
     std::optional<std::pair<uint64_t, uint64_t>> result{};  // nothing after an error
   };
 
+  bool is_cut_off(const Watcher& watcher) const;
   bool is_alive(const Watcher& watcher) const;
   void ask(Watcher& watcher);
   void check_result(Watcher& watcher, const client::Event& e);

@@ -13,8 +13,7 @@ bug the same commands must pass. Prints a table, then what was run and who found
 same bugs (--table checks only that). The page is README.md: there is what each needed when it
 was last measured, and --write puts what this run measured in its place.
 
-A run that does not end counts as found only where the table says that the bug is an endless loop:
-on a slow machine any bug would pass else.
+A simulation that does not end has found nothing, or any bug would pass on a slow machine.
 """
 import argparse
 import os
@@ -30,14 +29,13 @@ PAGE = os.path.join(HERE, 'README.md')
 PAGE_HEAD = '| bug | what it does | explorer: plan, states, broken | simulator: seed, what it says |'
 MEMORY_BYTES = 4 << 30  # a bug may also be an endless loop that allocates
 DIRECT_S, EXPLORE_S, SIM_S, CLEAN_S = 120, 240, 900, 3600
-ENDLESS_S = 60  # for a bug that is known to end only by this
 SLOWER = 5      # told when a bug needs so many times the seeds it needed when it was measured
-FOUND, ENDLESS = True, False  # by the simulator: by what fails, by a run that does not end
+FOUND = True    # by the simulator
 
 
 class Mutant:
-    """tests: (program, filter) pairs. plans: those of the explorer that find it. sim: FOUND or
-    ENDLESS, or the reason why the simulator cannot find it."""
+    """tests: (program, filter) pairs. plans: those of the explorer that find it. sim: FOUND, or
+    the reason why the simulator cannot find it."""
 
     def __init__(self, ident, what, tests, plans, sim=FOUND):
         self.ident, self.what, self.tests, self.plans, self.sim = ident, what, tests, plans, sim
@@ -71,6 +69,9 @@ NOT_BEFORE_SERVING = 'a whole node asks its core for that only when it serves: a
 # These bugs need a rare combination of faults, so their campaigns set it in every seed.
 WHOLE_DISKS = 'wipes=0 early_wipe=0 bit_rot=0 live_rot=0'
 FOCUS = {
+    'LR-11': 'slow_disks=1 transfers=1 leader_hops=1 partitions=1 tables=0 nodes=5 witness=0 churn=0 '
+             'fault_gap_ms=200 election_ms=150 disk_mean_ns=20000000 delay_mean_ns=2000000 '
+             'crashes=0 torn_writes=0',
     'CM-07': f'churn=1 spares=3 walls=0 {WHOLE_DISKS}',
     'WT-04': f'nodes=3 witness=1 slow_disks=1 pauses=1 tables=0 churn=0 {WHOLE_DISKS}',
     **dict.fromkeys(('T20', 'T21', 'T22', 'T23', 'T24'),
@@ -103,7 +104,7 @@ MUTANTS = [
     Mutant('LR-03', 'answers of an older term count', [unit('*LR_03*')], 'F'),
     Mutant('LR-04', 'match goes back when answers are reordered', [unit('*LR_04*')], ''),
     Mutant('LR-05', 'an empty append instead of a snapshot',
-           [('scenario', '*snapshot_to_late*'), ('paper', '*Section_5*')], 'C', ENDLESS),
+           [('scenario', '*snapshot_to_late*'), ('paper', '*Section_5*')], 'C'),
     Mutant('LR-06', 'unknown terms are 0', [unit('*LR_06*')], 'C'),
     Mutant('LR-07', 'what is committed is compared again', [unit('*LR_07*')], ''),
     Mutant('LR-08', 'the hint of a refusal does not go down', [unit('*LR_08*')], ''),
@@ -195,11 +196,11 @@ MUTANTS = [
            [overload(7)], ''),
     Mutant('T1-overlay', 'a new worker runs before earlier proposals are applied', [replay(2)], ''),
     Mutant('T2', 'a refused call keeps its writes', [replay(1)], ''),
-    Mutant('T4', "a command does not wait for its session's start hook", [replay(2)], ''),
+    Mutant('T4', "a command does not wait for its session's start hook", [replay(9)], ''),
     Mutant('T4-retry', 'a failed start hook is retried after a command of its session',
            [('unit_tables', 'HookUpkeep.*'),
             replay(1, ops=40, tables=1, hooks=1, method_faults=1)], ''),
-    Mutant('T5', 'all timers fire when one is due', [replay(1, field_drops=0)], ''),
+    Mutant('T5', 'all timers fire when one is due', [replay(2, field_drops=0)], ''),
     Mutant('T6', "a query's time comes from its member's clock",
            [replay(11, tables=1, code_changes=0, nodes=3)], ''),
     Mutant('T7', 'a full push window is never tried again',
@@ -221,12 +222,12 @@ MUTANTS = [
     Mutant('T14', 'a leader runs commands with code that is not active',
            [replay(40, tables=1, code_changes=1, nodes=3)], ''),
     Mutant('T20', 'code does not maintain an index that it lacks', [indexed(1)], ''),
-    Mutant('T21', 'a write does not look for duplicates in a pending index', [indexed(28)], ''),
+    Mutant('T21', 'a write does not look for duplicates in a pending index', [indexed(4)], ''),
     Mutant('T22', 'a write during the run of a watched query wakes nobody', [indexed(1)], ''),
     Mutant('T23', 'watchers share a result that depends on the caller', [indexed(1)], ''),
     Mutant('T24', 'a watch forgets the index of its last result', [indexed(11)], ''),
     Mutant('T25', 'an installed snapshot wakes no watcher',
-           [replay(380, nodes=3, partitions=1, snapshot_entries=20, tables=1, indexes=1)], ''),
+           [replay(15, **dict(field.split('=') for field in FOCUS['T25'].split()))], ''),
     Mutant('X11-cache', 'a command overtakes one that the reply cache refused',
            [('unit_rsm', 'RefusedRange.*'), overload(7)], ''),
     Mutant('X11-space', 'a command overtakes one that was refused for disk space',
@@ -318,11 +319,8 @@ class Runner:
         command = [self.program('raftcs-sim'), '--from', '1', '--seeds', str(self.arguments.seeds)]
         for field in FOCUS.get(mutant.ident, '').split():
             command += ['--set', field]
-        endless = mutant.sim is ENDLESS
-        failed, output, ended = self.run(command, mutant.ident, ENDLESS_S if endless else SIM_S)
-        if not ended:
-            return (0, 'does not end') if endless else None
-        if not failed:
+        failed, output, ended = self.run(command, mutant.ident, SIM_S)
+        if not ended or not failed:
             return None
         seed = re.search(r'--seed (\d+).* --verbose', output)
         reason = re.search(r'FAILED.*\n\s+(.*)', output)

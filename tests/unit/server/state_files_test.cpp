@@ -177,7 +177,7 @@ TEST_F(StateFilesTest, StayUntilThoseOfASnapshotAreHere) {
   note(40);
   snapshots();
   size_t old_ones = 0;
-  for (DurationNs time = 0; notes(leader()) != before; time += 3 * kMs) {
+  for (DurationNs time = 0; notes(leader()) != before; time += kMs) {
     c().start(away);
     c().run(time);
     c().kill(away);

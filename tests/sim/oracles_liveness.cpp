@@ -210,7 +210,7 @@ bool Cluster::clients_done() const {
     for (const WorkSession& s : c.sessions)
       if (c.mute || c.zombie)
         continue;
-      else if (s.closing || s.next < s.last || !s.open.empty())
+      else if (s.closing || (!s.lost && s.next < s.last) || !s.open.empty())
         return false;
   return true;
 }

@@ -396,8 +396,14 @@ void Cluster::session_lost(uint32_t c, WorkSession& s, const client::Event& e) {
   }
   if (e.status == RAFTCS_ERR_SESSION_EXPIRED && !s.id.is_zero() && !model_.has_ended(s.id))
     return fail(who + " was reported as expired and had not ended");
-  s.lost = client.mute;
-  if (client.mute) return;
+  // Each lost frame breaks a relay, and the client then tries the addresses behind its wall. If
+  // that repeats, it is out of reach for most of its timeout (seed 122185).
+  const bool was_out_of_reach =
+      !client.frail && e.status == RAFTCS_ERR_SESSION_EXPIRED && p_.loss > 0 &&
+      std::ranges::any_of(nodes_, [&](const auto& n) { return is_walled(c, n->id); }) &&
+      (faulty_ || now_ < awake_at_ + 15 * kNsPerSecond);
+  s.lost = client.mute || was_out_of_reach;
+  if (s.lost) return;
   s.id = Uuid();
   s.pushes = s.last_push_position = 0;
   if (!client.frail || e.status != RAFTCS_ERR_SESSION_EXPIRED)

@@ -178,6 +178,9 @@ void Requests::command(Connection& c, Session& s, const wire::Request& m,
                        : admission_.behind(s.refused_for, m.payload.size(), now));
   // A takeover closes the ids that a command has passed, so none may follow it in the log.
   if (opening_.is_taking_over(s.num)) return not_now({Verdict::accepted, kRetrySoonMs});
+  // A halted node cannot evaluate it, and lacks the tables of a service that it has just created.
+  if (num && service->second.tables && node_.has(Trouble::halted))
+    return not_now({Verdict::accepted, kRetrySoonMs});
   // If a service lags, the log may declare it stalled and reject the command permanently.
   if (is_new && node_.catching_up.contains(num)) return not_now({Verdict::accepted, kRetrySoonMs});
   if (is_new && now < node_.paused_until && num && !service->second.tables &&

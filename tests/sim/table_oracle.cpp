@@ -57,9 +57,11 @@ std::optional<LedgerOp> TableOracle::applied(const rsm::Transaction& op, Term te
     if (const std::string fault = service.indexes.applied(op, model_.applied(), hit_);
         !fault.empty())
       fail_(fault);
-  if (op.reply.view().ends_with(tables::kOverQuotaReason) || omits_reason(op) ||
-      op.writes.view().find(tables::kOverQuotaReason) != std::string_view::npos)
-    ++tallies_[{op.service, term}].unmarked;
+  const bool is_over_quota =
+      op.reply.view().ends_with(tables::kOverQuotaReason) || omits_reason(op) ||
+      op.writes.view().find(tables::kOverQuotaReason) != std::string_view::npos;
+  if (is_over_quota) ++tallies_[{op.service, term}].unmarked;
+  if (!op.command.session) service.was_last_task_over_quota = is_over_quota;
   const bool has_failed = op.result == rsm::Transaction::Result::failed;
   if ((has_failed || op.app_code != 0) && (!op.writes.empty() || !op.pushes.empty()))
     fail_("a failed or refused table command has effects");  // T2
@@ -301,7 +303,11 @@ ChainState TableOracle::state_at(ServiceNum service, Index index) {
 std::string TableOracle::pending_task() {
   for (const auto& [num, name] : model_.table_services()) {
     const Service& service = services_[num];
-    if (service.import.stage == store::ImportStage::ending_sessions) return "an exported hook";
+    // Hooks that exceed the quota hold up an import until an operator makes room.
+    if (service.import.stage == store::ImportStage::ending_sessions) {
+      if (service.was_last_task_over_quota) continue;
+      return "an exported hook";
+    }
     if (!service.deadlines_ms.empty() && !service.are_timers_paused)
       return "timer " + service.deadlines_ms.begin()->first;
     if (!service.with_dropped.empty()) return "a sweep";

@@ -61,6 +61,7 @@ class TableOracle final : public TransactionObserver {
     store::ImportState import{.stage = store::ImportStage::loading};  // only if it is imported
     std::set<std::string> exported_hooks;  // the rows of those that wait or fail
     std::set<SessionNum> start_tried, end_tried, started, ended, commanded;
+    bool was_last_task_over_quota = false;
   };
   struct Tally {  // of runs, and of the rejections and lost workers that excuse reruns
     uint64_t useful = 0, discarded = 0, undecided = 0, setbacks = 0;

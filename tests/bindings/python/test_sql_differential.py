@@ -422,6 +422,10 @@ class Counters(OneServer, unittest.TestCase):
                     totals.append(db.total_changes)
             return totals
 
+        with closing(self.connect()) as db:
+            version, = db.execute("select sqlite_version()").fetchone()
+        if version != sqlite3.sqlite_version:  # The counts include the modules' internal writes.
+            self.skipTest(f"the service has SQLite {version}, and Python {sqlite3.sqlite_version}")
         level: Any
         for module in ("fts4", "fts5"):
             for level in (None, ""):

@@ -105,7 +105,9 @@ void FileTransfers::took(ServiceNum service, Wanted&& wanted) {
     if (!wanted.least) corrupt_.erase(service);
     return replicas_.took_files(service, wanted.at, Bytes::adopt(std::move(wanted.rest)));
   }
-  if (!install_ || --install_->lacking > 0) return;
+  if (!install_) return;
+  install_->lacking.erase(service);
+  if (!install_->lacking.empty()) return fetch_next_lacking(wanted.from, node_.now);
   // A new leader may have sent the entries instead. The services then keep their own checkpoints,
   // so this snapshot must not replace the one that references those (SN-13).
   const raft::SnapshotMeta snapshot = install_->last.write.chunk.meta;
@@ -259,17 +261,22 @@ void FileTransfers::install(SnapshotWriteChunk&& last, const std::map<ServiceNum
   else
     end_install();
   std::erase_if(wanted_, [](const auto& each) { return each.second.is_exact; });
-  install_ = Install{std::move(last), std::move(states), lacks.size()};
+  install_ = Install{std::move(last), std::move(states), lacks};
   node_.log_line(RAFTCS_LOG_INFO, "received the snapshot at entry " +
                                       to_string(install_->last.write.chunk.meta.index) +
                                       "; fetching its state files");
-  for (const auto& [service, at] : lacks) {
-    Wanted& wanted = wanted_[service] = {};
-    wanted.is_exact = true;
-    wanted.from = install_->last.write.from;
-    wanted.at = at;
-    begin(service, wanted, now);
-  }
+  if (!lacks.empty()) fetch_next_lacking(install_->last.write.from, now);
+}
+
+// One service at a time: the sender has one thread for all reads. On a slow disk, parallel requests
+// would time out in its queue, and their retries would keep it full.
+void FileTransfers::fetch_next_lacking(NodeId from, Mono now) {
+  const auto [service, at] = *install_->lacking.begin();
+  Wanted& wanted = wanted_[service] = {};
+  wanted.is_exact = true;
+  wanted.from = from;
+  wanted.at = at;
+  begin(service, wanted, now);
 }
 
 void FileTransfers::installed(const raft::SnapshotMeta& snapshot, bool is_restored) {

@@ -57,7 +57,7 @@ class FileTransfers {
   void installed(const raft::SnapshotMeta& snapshot, bool is_restored);
   // True while the snapshot whose files have arrived is being stored. The log must not reach it
   // meanwhile: it would not be restored, and the services would delete its files.
-  bool is_completing_install() const { return install_ && install_->lacking == 0; }
+  bool is_completing_install() const { return install_ && install_->lacking.empty(); }
   // Holds the checkpoints of a snapshot that is being sent. False: they may be merged already.
   bool chunk_read(NodeId to, const std::map<ServiceNum, Index>& checkpoints, Mono now);
   // Holds or releases those of a backup or export. Fails the part if they may be merged already.
@@ -91,7 +91,7 @@ class FileTransfers {
   struct Install {
     SnapshotWriteChunk last;
     std::map<ServiceNum, Index> states;
-    size_t lacking = 0;
+    std::map<ServiceNum, Index> lacking;  // the first one is being fetched
     int unanswered = 0;
     bool is_of(const raft::SnapshotMeta& snapshot) const {
       return last.write.chunk.meta == snapshot;
@@ -110,6 +110,7 @@ class FileTransfers {
   NodeId next_member(NodeId after) const;
   void took(ServiceNum service, Wanted&& wanted);
   void give_up_install(const std::string& why, Mono now);
+  void fetch_next_lacking(NodeId from, Mono now);
   void end_install();
   void begin(ServiceNum service, Wanted& wanted, Mono now);
   void ask(ServiceNum service, Wanted& wanted, wire::FilesPart what, Bytes data, Mono now);

@@ -136,6 +136,36 @@ TEST_F(StateFilesTest, AreSentToReturningAndNewMembers) {
   expect_all_the_same();
 }
 
+TEST_F(StateFilesTest, OfManyServicesAreFetchedInOneAttempt) {
+  const uint64_t away = follower();
+  c().kill(away);
+  const std::string type = Pages::kType.id;
+  for (uint64_t id = 1; id <= 8; ++id) {
+    const std::string name = "more" + std::to_string(id);
+    ASSERT_TRUE(c().admin(leader(), "service_create", json{{"name", name}, {"type", type}}.dump())
+                    .status.is_ok());
+    client_->send(wire::Request{1, RequestId(id), RequestId(id), name, Bytes::copy("n")});
+    c().run(200 * kMs);
+  }
+  for (uint64_t id = 1; id <= c().size(); ++id) {
+    if (id == away) continue;
+    ASSERT_TRUE(c().admin(id, "snapshot", R"({"checkpoint":true})").status.is_ok());
+  }
+  const auto count_lines = [&](const char* start) {
+    return std::ranges::count_if(c().lines(away),
+                                 [&](const std::string& line) { return line.starts_with(start); });
+  };
+  c().start(away);
+  ASSERT_TRUE(
+      c().run_until([&] { return count_lines("received the snapshot") > 0; }, 5 * kNsPerSecond));
+  c().isolate(away);  // The first answers are lost.
+  c().run(kNsPerSecond);
+  c().isolate(away, false);
+  c().run(10 * kNsPerSecond);
+  EXPECT_EQ(count_lines("abandoned the snapshot"), 0);
+  EXPECT_EQ(status(away)["applied"], status(leader())["applied"]);
+}
+
 // The leader's snapshot arrives before the member's apply thread has done anything. That thread
 // resumes after the given milliseconds, and starts the service from a snapshot or from the log.
 class StateFilesAtTheStart : public StateFilesTest,

@@ -192,7 +192,8 @@ void Cluster::phase_ended() {
   // Where a leader is stopped in the middle of a replacement, the one that leaves may have to lead
   // until that is committed, and then somebody else does (seed 8901018).
   // Leadership also follows the reports about code, and those may be out of date (seed 100287).
-  const uint64_t asked = (p_.transfers || p_.drains || p_.churn ? 1 : 0) + (p_.code_changes ? 1 : 0);
+  const uint64_t asked =
+      (p_.transfers || p_.drains || p_.churn ? 1 : 0) + (p_.code_changes ? 1 : 0);
   // Each node that was still stopping may transfer leadership once (seed 234).
   const uint64_t terms =
       kTermsAfterHealing * (1 + asked + static_cast<uint64_t>(more)) + stops_pending_;

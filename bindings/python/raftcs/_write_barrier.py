@@ -192,7 +192,8 @@ class WriteBarrier:
         self.written.clear()
         while self._classes:
             with _lock:
-                _, users = _hooked[cls := self._classes.pop()]
+                cls = self._classes.pop()
+                _, users = _hooked[cls]
                 users.remove(self)
                 if not users:
                     _unhook(cls)

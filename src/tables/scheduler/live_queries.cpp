@@ -6,6 +6,7 @@
 
 #include "base/check.hpp"
 #include "base/mutant.hpp"
+#include "table_store/layout.hpp"
 
 namespace raftcs::tables {
 namespace {

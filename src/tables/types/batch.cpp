@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "raftcs_tables.h"
 #include "table_store/layout.hpp"
 #include "tables/types/type.hpp"
 

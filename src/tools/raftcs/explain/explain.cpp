@@ -11,6 +11,7 @@
 #include "common/msgpack.hpp"
 #include "common/payload.hpp"
 #include "raftcs/cluster/cluster_view.hpp"
+#include "raftcs/cluster/health_check.hpp"
 #include "raftcs/cluster/status_poll.hpp"
 #include "raftcs/context.hpp"
 #include "raftcs/explain/explanation.hpp"

@@ -341,7 +341,7 @@ class DeploymentPlanner {
            (has_pending(StoredIndex::State::building) || has_pending(StoredIndex::State::failed));
   }
 
-  // A leader whose own file is due is only waiting, and the next leader would wait anew.
+  // A leader whose own file is due is only waiting, and the next leader would wait again.
   bool outranks_leaders_file(const std::string& digest) const {
     if (view_.file == nullptr || !mandate_of(view_.file->digest)) return true;
     return digest == record_.accepted && digest != view_.file->digest;

@@ -36,13 +36,15 @@ RECORDED = HERE / 'caller_recorded.txt'
 SERVICES = {'c': 'accounts_c', 'python': 'accounts'}
 SAMPLES, KERNEL_SAMPLES = 9, 60
 PAUSE_S = 0.07  # longer than the time of a query may lag
+# A read starts this timer. By default it would end within every sample on a slow machine.
+SETTINGS = [*kernel.SETTINGS, 'raft.spare_interval_ms=100']
 NEVER_FREE = re.compile(r'\.(query|row|page|client|leader)\.')
 Counts = Iterator[tuple[str, int]]
 
 
 class AccountsCluster(TableCluster):
     def __init__(self, count: int, programs: Path) -> None:
-        super().__init__(count, kernel.SETTINGS)
+        super().__init__(count, SETTINGS)
         self.programs = programs  # not with the data, because /dev/shm may be mounted noexec
 
     def folder_of(self, node: int) -> Path:

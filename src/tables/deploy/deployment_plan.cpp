@@ -192,6 +192,15 @@ class DeploymentPlanner {
            }) == 0;
   }
 
+  // There is one build at a time. If a majority's code replaced that of accepted code, the two
+  // would restart each other with every change of leader.
+  bool yields_build(const std::string& digest) const {
+    return digest != record_.accepted && indexes_.pending_digest() == record_.accepted &&
+           count_voters([this](const MemberView& member) {
+             return !member.is_down && has_usable_file(member) && has(member, record_.accepted);
+           }) > 0;
+  }
+
   // Starts to build the new indexes of the code, if older code can serve meanwhile.
   bool waits_for_indexes(const Code& code) {
     if (code.definition.indexes.empty() || code.is_embedded ||
@@ -200,7 +209,7 @@ class DeploymentPlanner {
     const Definition bound = bound_to(applied_, code);
     if (!indexes_.delays(bound)) return false;
     if (!has_predecessor(leader())) return count_voters(is_undecided) > 0;
-    indexes_.set_pending(bound, code.digest);
+    if (!yields_build(code.digest)) indexes_.set_pending(bound, code.digest);
     return true;
   }
 
@@ -354,7 +363,8 @@ class DeploymentPlanner {
       if (member.id != leader().id && member.is_voter && !member.is_down &&
           has_usable_file(member) && mandate_of(member.report->digest) &&
           outranks_leaders_file(member.report->digest) &&
-          !(is_being_indexed(member.report->digest) && has_predecessor(member)))
+          !((is_being_indexed(member.report->digest) || yields_build(member.report->digest)) &&
+            has_predecessor(member)))
         all.push_back(member.id);
     return all;
   }
@@ -373,7 +383,7 @@ class DeploymentPlanner {
   // Requires: the plan has no writes.
   std::string next_step() const {
     for (const MemberView& member : view_.members) {
-      if (!has_usable_file(member)) continue;
+      if (!has_usable_file(member) || yields_build(member.report->digest)) continue;
       const std::string& digest = member.report->digest;
       if (is_being_indexed(digest))
         return short_digest(digest) + " becomes active when its indexes are built.";

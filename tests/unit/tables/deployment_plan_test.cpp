@@ -6,13 +6,20 @@
 #include <map>
 
 #include "base/prng.hpp"
+#include "tables/rows/index_catalog.hpp"
 
 namespace raftcs::test::TEST_FILE {
+
+const std::string kTable = "table t: int -> {I: int, J: int}";
 
 struct Letter final : tables::Code {
   explicit Letter(char letter) {
     digest = std::string(1, letter);
     is_identified = letter < 'a';
+    if (letter == 'I' || letter == 'J')  // each has an index of its own
+      definition = tables::parse_definition(kTable + "\ntable by: index t(" + digest + ")").value();
+    else if (letter == 'T')
+      definition = tables::parse_definition(kTable).value();
   }
   Result<std::unique_ptr<tables::Worker>> start_worker() override {
     return Status(RAFTCS_ERR_UNSUPPORTED, "planning starts no worker");
@@ -97,6 +104,21 @@ TEST_F(DeploymentPlan, ALeaderThatWaitsForAReportKeepsLeading) {
   EXPECT_EQ(settle("BB?"), "A");
   EXPECT_TRUE(plan.activators.empty());
   EXPECT_EQ(settle("BB-"), "B");
+}
+
+TEST_F(DeploymentPlan, AMajorityDoesNotRestartTheBuildOfAcceptedCode) {
+  const auto building = [&] { return tables::IndexCatalog::of(rows->tree()).pending_digest(); };
+  settle("TTTTT");
+  EXPECT_EQ(settle("IIIJT"), "T");
+  EXPECT_EQ(building(), "I");
+  settle("IIIJT", 3, "J");
+  for (const size_t leader : {3u, 0u, 4u}) {
+    EXPECT_EQ(settle("IIIJT", leader), "T");
+    EXPECT_EQ(building(), "J") << leader;
+    EXPECT_TRUE(plan.activators.empty()) << leader;
+  }
+  settle("III-T");
+  EXPECT_EQ(building(), "I");
 }
 
 TEST_F(DeploymentPlan, MembersThatHaveNotReportedYetAreNotOutvoted) {

@@ -407,6 +407,11 @@ void Node::snapshot_chunk_failed(NodeId peer, Index index, Mono now) {
   impl_->chunk_failed(peer, index);
 }
 
+void Node::snapshot_stage_reached(NodeId peer, uint64_t stage) {
+  InvariantGuard guard(*impl_);
+  impl_->stage_reached(peer, stage);
+}
+
 void Node::snapshot_chunk_written(NodeId from, const SnapshotMeta& meta, uint64_t next_offset,
                                   bool complete, Mono now) {
   InvariantGuard guard(*impl_);

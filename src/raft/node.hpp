@@ -251,6 +251,9 @@ class Node {
   void snapshot_chunk_read(NodeId peer, Index index, uint64_t offset, Bytes data, bool last,
                            Mono now);
   void snapshot_chunk_failed(NodeId peer, Index index, Mono now);  // could not be read
+  // A peer answers the last chunk only when it has fetched what the snapshot references. Each
+  // higher `stage` of that work counts as an answer, so a newer snapshot does not restart it.
+  void snapshot_stage_reached(NodeId peer, uint64_t stage);
   // The chunk is in the partial file; complete: the file is verified, durable, published.
   void snapshot_chunk_written(NodeId from, const SnapshotMeta& meta, uint64_t next_offset,
                               bool complete, Mono now);

@@ -277,6 +277,7 @@ struct Node::Impl {
   void retry_snapshot(Progress& peer);
   void chunk_read(NodeId peer, Index index, uint64_t offset, Bytes data, bool last);
   void chunk_failed(NodeId peer, Index index);
+  void stage_reached(NodeId peer, uint64_t stage);
   void on_chunk(const Message& message, SnapshotChunk& chunk);
   void chunk_written(NodeId from, const SnapshotMeta& meta, uint64_t next_offset, bool complete);
   void chunk_lost(const SnapshotMeta& meta);

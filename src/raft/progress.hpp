@@ -66,6 +66,7 @@ struct SnapshotSend {
   Mono retry_at;            // ask again then if nothing came back
   uint32_t unanswered = 0;  // tries since the last answer, while there is a newer snapshot
   uint64_t chunk_bytes = 0;  // maximum size of that chunk
+  uint64_t stage = 0;        // the highest one given to Node::snapshot_stage_reached()
 };
 
 // Of released entries, from the disk (evicted_entries.cpp).

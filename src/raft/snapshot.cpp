@@ -147,6 +147,14 @@ void Node::Impl::chunk_failed(NodeId to, Index index) {
   peer->snapshot.reading = false;  // tried again at retry_at
 }
 
+void Node::Impl::stage_reached(NodeId from, uint64_t stage) {
+  Leader* lead = leading();
+  Progress* peer = lead ? lead->find(from) : nullptr;
+  if (!peer || peer->mode != Progress::Mode::snapshot || stage <= peer->snapshot.stage) return;
+  peer->snapshot.stage = stage;
+  peer->snapshot.unanswered = 0;
+}
+
 void Node::Impl::on_chunk_response(const Message& message, const SnapshotChunkResponse& response) {
   Leader* lead = leading();
   Progress* peer = lead ? lead->find(message.from) : nullptr;

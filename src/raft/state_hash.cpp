@@ -104,6 +104,7 @@ void hash_peer(const Node::Impl& n, const Progress& p, Hasher* h) {
   h->add(p.snapshot.offset);
   h->add(p.snapshot.reading);
   h->add(p.snapshot.unanswered);
+  h->add(p.snapshot.stage);
   h->add(std::min(p.snapshot.chunk_bytes, p.snapshot.meta.size));
   h->add(left(n.now_, p.snapshot.retry_at));
 }

@@ -226,6 +226,9 @@ bool NodeHarness::run_lanes(Machine& m) {
   }
   worked = run_aparts(m) || worked;
   while (!m.snapshot_jobs.empty()) {
+    m.snapshot_job_ends_at = std::min(m.snapshot_job_ends_at, now_ + m.snapshot_job_ns);
+    if (now_ < m.snapshot_job_ends_at) break;
+    m.snapshot_job_ends_at = Mono::never();
     worked = true;
     server::SnapshotJob job = std::move(m.snapshot_jobs.front());
     m.snapshot_jobs.pop_front();
@@ -301,6 +304,7 @@ Mono NodeHarness::next_event() {
     next = std::min(next, m->node->next_deadline());
     if (!m->log_jobs.empty() && !m->hold_log) next = std::min(next, m->log_retry_at);
     if (!m->apply_jobs.empty() && !m->hold_apply) next = std::min(next, m->apply_retry_at);
+    if (!m->snapshot_jobs.empty()) next = std::min(next, m->snapshot_job_ends_at);
     for (const auto& [service, apart] : m->aparts)
       if (!apart.jobs.empty()) next = std::min(next, apart.retry_at);
   }

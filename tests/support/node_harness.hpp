@@ -67,6 +67,8 @@ class NodeHarness {
   void slow_log(uint64_t id, DurationNs takes) {
     at(id).log_takes = takes;
   }  // each run of the lane
+  // Each job of the snapshot lane, which also reads state files for other members, takes so long.
+  void slow_snapshots(uint64_t id, DurationNs job_ns) { at(id).snapshot_job_ns = job_ns; }
   // Frames to this node queue on one link.
   void limit_bandwidth(uint64_t id, uint64_t bytes_per_second) {
     at(id).link_bytes_per_second = bytes_per_second;
@@ -114,6 +116,8 @@ class NodeHarness {
     std::map<NodeId, std::string> routes;  // where it sends to whom
     Mono log_retry_at, apply_retry_at;
     DurationNs log_takes = 0, apart_takes = 0, run_ns = 0, save_ns = 0;
+    DurationNs snapshot_job_ns = 0;
+    Mono snapshot_job_ends_at = Mono::never();
     bool log_works = false;  // until log_retry_at
     bool hold_log = false, hold_apply = false, isolated = false, stopped = false;
     bool awaits_applied = false;

@@ -112,9 +112,12 @@ void FileTransfers::asked(const wire::PeerEnvelope& e, wire::PeerFiles&& f, Mono
     f.offset = offered->base.size();
   }
   if (!is_available({{f.service, f.index}})) return refuse(RAFTCS_ERR_NOT_FOUND);
-  const bool must_exist = offered
-                              ? references_files(offered->base)
-                              : holds_.has({f.service, f.index, HoldKind::snapshot, e.from.value});
+  const bool is_of_snapshot = holds_.has({f.service, f.index, HoldKind::snapshot, e.from.value});
+  // Services are fetched in ascending order. Pages are no stages: moving a long transfer to a newer
+  // snapshot loses none of them, and lets this node merge its layers.
+  if (is_of_snapshot && f.what == wire::FilesPart::state)
+    node_.raft.snapshot_stage_reached(e.from, f.service.value);
+  const bool must_exist = offered ? references_files(offered->base) : is_of_snapshot;
   auto& hold = holds_.renew({f.service, f.index, HoldKind::member, e.from.value}, now + kKeptNs);
   if (offered) hold.base = offered->base;
   update_pins(now);

@@ -148,6 +148,10 @@ void FileTransfers::begin(ServiceNum service, Wanted& wanted, Mono now) {
     if (install_->unanswered++ > 0) wanted.from = next_member({});
     return ask(service, wanted, wire::FilesPart::state, {}, now);
   }
+  if (is_queued(service)) {
+    wanted.again_at = now + kLaterNs;
+    return;
+  }
   wanted.from = next_member(wanted.from);
   wanted.at = replicas_.begins_at(service) + (wanted.is_later ? 1 : 0);
   if (const ServiceReplica* replica = replicas_.find(service))
@@ -157,9 +161,16 @@ void FileTransfers::begin(ServiceNum service, Wanted& wanted, Mono now) {
   ask(service, wanted, wire::FilesPart::begin, {}, now);
 }
 
+// The snapshot will bring this service's files. Requests for others would only delay its reads.
+bool FileTransfers::is_queued(ServiceNum service) const {
+  return install_ && install_->lacking.contains(service) && !wanted_.at(service).is_exact;
+}
+
 uint64_t FileTransfers::part_bytes() const {
-  return std::max<uint64_t>(in_flight_bytes_ / wanted_.size() / files::kPageBytes, 1) *
-         files::kPageBytes;
+  uint64_t active = 0;
+  for (const auto& [service, wanted] : wanted_) active += !is_queued(service);
+  const uint64_t share_bytes = in_flight_bytes_ / std::max<uint64_t>(active, 1);
+  return std::max<uint64_t>(share_bytes / files::kPageBytes, 1) * files::kPageBytes;
 }
 
 void FileTransfers::ask(ServiceNum service, Wanted& wanted, wire::FilesPart what, Bytes data,

@@ -116,6 +116,7 @@ class FileTransfers {
   void ask(ServiceNum service, Wanted& wanted, wire::FilesPart what, Bytes data, Mono now);
   void answered(ServiceNum service, Wanted& wanted, wire::PeerFiles&& files, Mono now);
   void go_on(ServiceNum service, Wanted& wanted, Mono now);
+  bool is_queued(ServiceNum service) const;  // requires: it is in wanted_
   uint64_t part_bytes() const;
   std::optional<ServiceNum> repair_due() const;
 

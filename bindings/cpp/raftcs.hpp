@@ -584,7 +584,8 @@ class Client {
   static raftcs_call_options_t raw_options(const CallOptions& options) {
     if (std::char_traits<char>::length(options.name.c_str()) > 128)
       throw Error(RAFTCS_ERR_INVALID_ARGUMENT,
-                  "an idempotency key has 1 to 128 bytes; use a hash of a longer one",
+                  "an idempotency key has 1 to 128 bytes; "
+                  "replace a longer one with its hash in hex",
                   Outcome::kNotApplied);
     raftcs_call_options_t raw{};
     raw.struct_size = sizeof raw;

@@ -297,7 +297,8 @@ ServiceFault MemberCode::why_no_commands(const std::string& name) const {
   if (!is_old) text += same_files_advice();
   text += ". Deploy the same code on every member";
   if (running_ || is_held)
-    text += ", or activate this code with: " + accept_command(name, report_.digest);
+    text += std::string(is_old ? ", or roll the cluster back to" : ", or activate") +
+            " this code with: " + accept_command(name, report_.digest);
   return code_fault(is_old ? FaultCode::code_superseded : FaultCode::code_inactive, text);
 }
 

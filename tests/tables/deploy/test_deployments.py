@@ -355,7 +355,9 @@ class Members(Case):
             self.assertNotIn('stars', cluster.must('-o', 'json', 'table', 'list', 'app').stdout)
 
             cluster.install(second, 'app.run', new)
-            self.assertIn(digest(new)[:12], cluster.await_fault(forgotten, 'code_superseded'))
+            fault = cluster.await_fault(forgotten, 'code_superseded')
+            self.assertIn(digest(new)[:12], fault)
+            self.assertIn('roll the cluster back to this code with', fault)
             self.assertEqual(cluster.call('version'), 2)
             self.assertIn('stars', cluster.must('-o', 'json', 'table', 'list', 'app').stdout)
             self.assertNotEqual(cluster.cli('status', '--check').returncode, 0)

@@ -70,6 +70,7 @@ asan_long_tests=(
   OneFlippedByteIsNeverSilent AreFetchedWhileCommandsContinue ABackupIsConsistentWhile
   SnapshotCompactRecycle KeepsDrainingCausesFewElections OneThatIsHoursAway RandomHistoriesMatch
   DoesNotMoveLeadershipToAndFro AnAbandonedBackupExpires SurvivesAPowerCutAtAnyMoment
+  SlowTransfers
 )
 
 any_of() { local IFS='|'; echo "($*)"; }

@@ -163,6 +163,11 @@ class Faults(Case):
             cluster.install(node, 'other.run', other(1))
         cluster.begin(*3 * [bank(1, fill)])
         self.assert_runs(cluster, bank(1, fill))
+        # A member's first recorded file is no vote, so the old one must be recorded first.
+        cluster.wait('the other service',
+                     lambda: cluster.cli('deployment', 'list', 'other').returncode == 0)
+        cluster.wait('its files', lambda: all(
+            each['had_active'] for each in cluster.listing('other')['members']))
         cluster.call('fill')
         for node in 1, 2:
             cluster.servers[node].stop()

@@ -113,8 +113,8 @@ void FileTransfers::asked(const wire::PeerEnvelope& e, wire::PeerFiles&& f, Mono
   }
   if (!is_available({{f.service, f.index}})) return refuse(RAFTCS_ERR_NOT_FOUND);
   const bool is_of_snapshot = holds_.has({f.service, f.index, HoldKind::snapshot, e.from.value});
-  // Services are fetched in ascending order. Pages are no stages: moving a long transfer to a newer
-  // snapshot loses none of them, and lets this node merge its layers.
+  // Services are fetched in ascending order. Pages do not count as stages, so that a long transfer
+  // can resume from a newer snapshot and this node can merge its layers.
   if (is_of_snapshot && f.what == wire::FilesPart::state)
     node_.raft.snapshot_stage_reached(e.from, f.service.value);
   const bool must_exist = offered ? references_files(offered->base) : is_of_snapshot;

@@ -47,7 +47,7 @@ Facts Node::Impl::facts(Mono now) {
     // The status omits this size, because released tools recognize an inline service by that.
     if (!service.size_bytes && info.snapshot_bytes)
       service.size_bytes = info.snapshot_bytes->load();
-    service.methods = sessions_.requests.meter.facts(service.num);
+    service.methods = sessions_.meter.facts(service.num);
     if (const TableService* hosted = services_.table_services.find(service.num))
       service.tables = hosted->table_facts();
   }
@@ -64,7 +64,7 @@ Facts Node::Impl::facts(Mono now) {
 }
 
 void Node::Impl::review_failing_calls() {
-  sessions_.requests.meter.update_health([this](ServiceNum service) {
+  sessions_.meter.update_health([this](ServiceNum service) {
     const TableService* hosted = services_.table_services.find(service);
     return hosted == nullptr ? std::string() : hosted->code_facts().running;
   });

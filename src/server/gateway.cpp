@@ -3,7 +3,6 @@
 
 #include <algorithm>
 
-#include "server/sessions/pending_calls.hpp"
 #include "server/tables/tool_access.hpp"
 #include "server/tables/user_access.hpp"
 #include "wire/command_name.hpp"
@@ -12,14 +11,6 @@ namespace raftcs::server {
 namespace {
 
 constexpr size_t kAdminCallsPerTurn = 64;
-
-// Does not wait for a service that is starting, because the answer only explains a refusal.
-bool is_known_subscription(const NodeState& node, const Requests& requests,
-                           const wire::Request& request) {
-  const auto service = node.services.find(request.service);
-  return service != node.services.end() &&
-         requests.subscribes(service->second, method_of(request.payload.view())).value_or(false);
-}
 
 bool is_urgent(const Bytes& frame) {
   using enum wire::MessageType;
@@ -159,10 +150,7 @@ void Gateway::on(Connection& c, wire::Request&& m, Mono now) {
   if (s == nullptr) return;
   sessions_.liveness.heard(*s, now);
   const auto name = take_name(c, &m.service);
-  const auto deny = [&](const Status& why) {
-    clients_.send(c, wire::RequestError{m.channel, m.id, why.code(), 0, why.text()});
-    s->order.refused(m.id);  // if the refusal is lost, a resent command may find new permissions
-  };
+  const auto deny = [&](const Status& why) { commands_.refuse(c, *s, m, why); };
   Bytes user;
   if (wire::has_user(m.service)) {
     Result<Bytes> vouched = take_vouched_user(node_.access, c.key, &m.service);
@@ -175,16 +163,16 @@ void Gateway::on(Connection& c, wire::Request&& m, Mono now) {
   } else if (!node_.access.has(c.key, config::Role::write, m.service)) {
     // Idempotency keys outlive the session and are limited, so a reader may store none.
     const bool may_subscribe = !name && node_.access.has(c.key, config::Role::read, m.service);
-    const auto subscribes = may_subscribe ? sessions_.requests.is_subscription(c, *s, m) : false;
-    if (!subscribes.has_value()) return;
-    if (!*subscribes) {
-      const bool needs_read =
-          !name && !may_subscribe && is_known_subscription(node_, sessions_.requests, m);
+    const std::optional<bool> subscribes = commands_.is_subscription(m);
+    if (may_subscribe && !subscribes.has_value())
+      return commands_.refuse(c, *s, m, Refusal::starting_service);
+    if (!may_subscribe || !*subscribes) {
+      const bool needs_read = !name && subscribes.value_or(false);
       const config::Role role = needs_read ? config::Role::read : config::Role::write;
       return deny(node_.access.to_use(c.key, role, m.service));
     }
   }
-  sessions_.requests.command(c, *s, m, name, user, now);
+  commands_.submit(c, *s, m, name, user, now);
 }
 
 void Gateway::on(Connection& c, wire::Query&& m, Mono now) {
@@ -201,7 +189,7 @@ void Gateway::on(Connection& c, wire::Query&& m, Mono now) {
     refusal.result = Bytes::copy(allowed.text());
     return clients_.send(c, refusal);
   }
-  sessions_.requests.query(c, m, *user, now);
+  queries_.route(c, m, *user, now);
 }
 
 void Gateway::on(Connection& c, wire::PushAck&& m, Mono now) {

@@ -10,6 +10,8 @@
 #include <vector>
 
 #include "server/core/client_gate.hpp"
+#include "server/requests/command_intake.hpp"
+#include "server/requests/query_router.hpp"
 #include "server/sessions/sessions.hpp"
 
 namespace raftcs::server {
@@ -18,8 +20,14 @@ class Gateway final : public ClientGate {
  public:
   using Admin = std::function<void(const AdminOrigin& origin, const std::string& verb,
                                    const std::string& args_json, Mono now)>;
-  Gateway(NodeState& node, Clients& clients, Sessions& sessions, Admin admin)
-      : node_(node), clients_(clients), sessions_(sessions), admin_(std::move(admin)) {}
+  Gateway(NodeState& node, Clients& clients, Sessions& sessions, TableServices& tables,
+          Index log_at_start, Admin admin)
+      : node_(node),
+        clients_(clients),
+        sessions_(sessions),
+        commands_(node, clients, sessions, tables),
+        queries_(node, sessions, tables, log_at_start),
+        admin_(std::move(admin)) {}
 
   void frame(net::ConnId conn, const CurveKey& key, const Bytes& frame, Mono now) override;
   void moves(net::ConnId conn, Mono now) override;
@@ -48,6 +56,8 @@ class Gateway final : public ClientGate {
   NodeState& node_;
   Clients& clients_;
   Sessions& sessions_;
+  CommandIntake commands_;
+  QueryRouter queries_;
   const Admin admin_;
   std::vector<std::pair<net::ConnId, Bytes>> rest_;  // this iteration's deferred frames
   std::vector<wire::ClientMessage> decoded_;

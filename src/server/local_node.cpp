@@ -33,19 +33,19 @@ void Node::local_news(const LocalNews& news, Mono now) {
     node.counters.queries += tally.count;
     sessions.admission.count_queries(tally.count);
     const DurationNs mean_ns = tally.total_ns / static_cast<DurationNs>(tally.count);
-    sessions.requests.meter.ended({tally.service, Mono{now.ns - mean_ns}, tally.method},
-                                  tally.ending, tally.count);
+    sessions.meter.ended({tally.service, Mono{now.ns - mean_ns}, tally.method}, tally.ending,
+                         tally.count);
   }
-  sessions.requests.meter.flush();
+  sessions.meter.flush();
   for (const LocalNews::Failure& failure : news.failures)
     impl_->services_.table_services.log_failure(failure.service, failure.reason);
-  if (news.ticket != 0) sessions.requests.want_read_index(news.ticket, news.wants_time, now);
+  if (news.ticket != 0) sessions.reads.want_read_index(news.ticket, news.wants_time, now);
 }
 
 // In place, so that an iteration allocates nothing for it.
 void Node::update_view(LocalView* view) const {
   const NodeState& node = impl_->node_;
-  const Requests& requests = impl_->sessions_.requests;
+  const ReadRounds& reads = impl_->sessions_.reads;
   // A rate limit is kept for each connection, so only the usual way can apply it.
   const bool may_read = node.can_take_part() && node.standstill().is_ok() && !node.is_restoring() &&
                         !node.has(Trouble::quarantined) && node.options.queries_per_second_max == 0;
@@ -63,15 +63,15 @@ void Node::update_view(LocalView* view) const {
     for (const auto& [name, info] : node.services)
       update_service_view(info.num, hosted.find(info.num), view);
   }
-  view->granted = requests.tickets.granted();
-  view->refused = requests.tickets.refused();
+  view->granted = reads.tickets.granted();
+  view->refused = reads.tickets.refused();
   if (view->services.empty()) return;
   view->access = node.access.list();
   view->cluster_level = node.cluster_level;
   view->result_bytes_max = node.wire_limits.payload_bytes_max;
   view->is_serving = node.serving();
   view->applied = node.applied;
-  view->fresh_as_of = requests.freshness.as_of();
+  view->fresh_as_of = reads.freshness.as_of();
   view->applied_time = node.applied_time;
 }
 

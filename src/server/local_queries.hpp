@@ -1,7 +1,7 @@
 // local_queries.hpp: runs a local client's query on the thread that calls it.
 //
 // Only the common case is served. In any other the caller sends the query as usual, so the reasons
-// for refusing one stay in sessions/requests.cpp alone.
+// for refusing one stay in requests/query_router.cpp alone.
 //
 // Threads: any. It may outlive its server, and then serves nothing.
 #pragma once

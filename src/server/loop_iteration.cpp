@@ -30,7 +30,7 @@ NodeEffects Node::Impl::take_effects(Mono now) {
   if (node_.can_take_part()) {
     roles_changed(now);  // before batches are proposed in a role that has ended
     run_early_admin_calls(now);
-    sessions_.requests.report_in_doubt();
+    sessions_.replies.report_in_doubt();
     services_.replicas.turn();
     services_.table_services.step_commands();
     services_.deployments.answer_accepted();
@@ -72,7 +72,7 @@ NodeEffects Node::Impl::take_effects(Mono now) {
     if (const auto* batch = std::get_if<ApplyEntries>(&job))
       code_changes_.committed(batch->entries);
   node_.out.awaits_applied =
-      node_.leads() || !caught_up_ || !sessions_.requests.questions.empty() || feed_.holds_jobs();
+      node_.leads() || !caught_up_ || !sessions_.reads.questions.empty() || feed_.holds_jobs();
   if (stop_if_check_failed()) return take_effects(now);  // collects the notices to clients
   return std::exchange(node_.out, {});
 }

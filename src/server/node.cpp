@@ -24,13 +24,13 @@ Node::Impl::Impl(const Options& options, const storage::Identity& identity,
     : node_(options, identity, image, environment, now),
       clients_(node_),
       members_(node_, clients_, image, now),
-      sessions_(node_, clients_, members_.transfer, last_entry(image), now),
+      sessions_(node_, clients_, members_.transfer, now),
       upkeep_(node_, clients_, members_, now),
       services_(node_, clients_, sessions_),
       checkpoints_(node_, clients_, sessions_.proposals, services_.replicas, upkeep_.snapshots),
       files_scrubbing_(node_, services_.replicas, upkeep_.scrubbing, now),
-      read_indexes_(node_, sessions_.requests, services_.offers),
-      gateway_(node_, clients_, sessions_,
+      read_indexes_(node_, sessions_.reads, services_.offers),
+      gateway_(node_, clients_, sessions_, services_.table_services, last_entry(image),
                [this](const AdminOrigin& origin, const std::string& verb, const std::string& args,
                       Mono at) { admin(origin, verb, args, at); }),
       relays_(node_, clients_, gateway_),
@@ -224,7 +224,7 @@ void Node::Impl::apply_done(ApplyDone&& done, Mono now) {
   state_hash_ = done.state_hash;
   node_.edit(Owner<Node>()).names = std::move(done.names);
   services_.replicas.early().drop_sent(&done.output.replies);
-  TimeBudget& budget = sessions_.requests.inline_budget;
+  TimeBudget& budget = sessions_.budgets.shared;
   const uint64_t calls_before = budget.calls();
   sessions_.applied(done, now);
   services_.applied(done, now);
@@ -256,13 +256,13 @@ void Node::Impl::read_beside(std::vector<QueryDone>&& done, Mono now) {
   node_.set_now(Owner<Node>(), now);
   services_.replicas.screen(done);
   services_.statuses.take_results(done);
-  sessions_.requests.answer_queries(done);
+  sessions_.replies.answer_queries(done);
 }
 
 void Node::Impl::service_done(ServiceNum service, ServiceDone&& done, Mono now) {
   if (node_.finished) return;
   node_.set_now(Owner<Node>(), now);
-  auto& budgets = sessions_.requests.decoupled_budgets;
+  auto& budgets = sessions_.budgets.decoupled;
   if (const auto budget = budgets.find(service); budget != budgets.end()) {
     uint64_t commands = 0;
     for (const rsm::Answers& each : done.answers) commands += each.replies.size();
@@ -367,7 +367,7 @@ void Node::Impl::tick(Mono now) {
   sessions_.tick(now);
   members_.tick(now);
   services_.tick(now);
-  if (now >= sessions_.requests.meter.next()) review_failing_calls();
+  if (now >= sessions_.meter.next()) review_failing_calls();
   members_.second_choice.look(now);
   files_scrubbing_.tick(now);
   const Upkeep::Wishes wishes = upkeep_.tick(now);
@@ -385,7 +385,7 @@ Mono Node::Impl::next_deadline() const {
   const Mono at = earliest(idle_sweep_at_, operations_at_, sessions_.next(), members_.next(),
                            services_.next(), files_scrubbing_.next(), relays_.next(),
                            upkeep_.next(), read_indexes_.next(), checkpoints_.next(),
-                           sessions_.requests.meter.next(), feed_.next());
+                           sessions_.meter.next(), feed_.next());
   return node_.can_take_part() ? std::min(at, node_.raft.next_deadline()) : at;
 }
 
@@ -461,7 +461,7 @@ void Node::snapshot_done(SnapshotDone&& done, Mono now) {
 void Node::admin(uint64_t token, const std::string& verb, const std::string& args_json, Mono now) {
   impl_->admin({true, 0, token}, verb, args_json, now);
 }
-void Node::read_clock(Mono reading) { impl_->sessions_.requests.freshness.read_clock(reading); }
+void Node::read_clock(Mono reading) { impl_->sessions_.reads.freshness.read_clock(reading); }
 void Node::begin_stop(Mono now) { impl_->begin_stop(now); }
 void Node::tick(Mono now) { impl_->tick(now); }
 Facts Node::facts(Mono now) { return impl_->facts(now); }

@@ -21,8 +21,8 @@ void ReadIndexes::send(NodeId to, const wire::PeerRead& read) {
 
 void ReadIndexes::take(const wire::PeerEnvelope& e, const wire::PeerRead& read) {
   if (read.answers) {
-    Freshness& freshness = requests_.freshness;
-    if (const auto asked = requests_.questions.answered(read.number, read.index))
+    Freshness& freshness = reads_.freshness;
+    if (const auto asked = reads_.questions.answered(read.number, read.index))
       freshness.confirmed(RCS_MUTANT("RD-07") ? freshness.clock(node_.now) : *asked, read.index);
     return;
   }
@@ -50,18 +50,18 @@ void ReadIndexes::round_ready(uint64_t token, Index index) {
 // --- the follower -------------------------------------------------------------------------------
 
 void ReadIndexes::turn(Mono now) {
-  ReadRequests& questions = requests_.questions;
-  requests_.freshness.applied(node_.applied);
-  requests_.tickets.applied(node_.applied);
+  ReadRequests& questions = reads_.questions;
+  reads_.freshness.applied(node_.applied);
+  reads_.tickets.applied(node_.applied);
   if (questions.empty()) return keep_fresh(now);
   if (now >= ask_leader_at_) leader_changed(now);
-  requests_.answer_here(questions.take_applied(node_.applied));
-  if (leader_ == Leader::does_not || !requests_.may_answer_here())
-    return requests_.refuse_here(questions.take_all());
-  requests_.refuse_here(questions.take_late(now));
+  reads_.answer_here(questions.take_applied(node_.applied));
+  if (leader_ == Leader::does_not || !reads_.may_answer_here())
+    return reads_.refuse_here(questions.take_all());
+  reads_.refuse_here(questions.take_late(now));
   if (leader_ == Leader::unknown) probe_leader_support(now);
   if (leader_ != Leader::answers) return questions.ask_again_at(Mono::never());
-  if (const auto number = questions.ask(now, requests_.freshness.clock(now)))
+  if (const auto number = questions.ask(now, reads_.freshness.clock(now)))
     send(node_.view.leader, {false, *number, {}, false, questions.needs_no_time()});
 }
 
@@ -71,11 +71,11 @@ void ReadIndexes::turn(Mono now) {
 void ReadIndexes::keep_fresh(Mono now) {
   if (now < refresh_at_) return;
   const bool is_known = leader_ == Leader::answers || node_.cluster_level >= rsm::kLevelWitness;
-  if (!is_known || node_.identity.witness || !requests_.may_answer_here()) return;
+  if (!is_known || node_.identity.witness || !reads_.may_answer_here()) return;
   refresh_at_ = now + kRefreshElectionTimeouts * node_.options.election_timeout_ns;
-  requests_.begin_questions();
-  const Mono clock = requests_.freshness.clock(now);
-  send(node_.view.leader, {false, requests_.questions.ask_anyway(clock), {}, true});
+  reads_.begin_questions();
+  const Mono clock = reads_.freshness.clock(now);
+  send(node_.view.leader, {false, reads_.questions.ask_anyway(clock), {}, true});
 }
 
 // A leader that does not reply runs a very old release, or is temporarily unreachable.
@@ -89,14 +89,14 @@ void ReadIndexes::probe_leader_support(Mono now) {
                     const bool answers = has_told && offers.front().has_type();
                     leader_ = answers ? Leader::answers : Leader::does_not;
                     if (has_told) ask_leader_at_ = Mono::never();
-                    requests_.questions.ask_again_at(at);
+                    reads_.questions.ask_again_at(at);
                   });
 }
 
 void ReadIndexes::leader_changed(Mono now) {
   leader_ = Leader::unknown;
   ask_leader_at_ = Mono::never();
-  requests_.questions.ask_again_at(now);
+  reads_.questions.ask_again_at(now);
 }
 
 }  // namespace raftcs::server

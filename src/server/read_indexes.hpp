@@ -5,15 +5,15 @@
 #include <map>
 
 #include "server/services/offers.hpp"
-#include "server/sessions/requests.hpp"
+#include "server/sessions/read_rounds.hpp"
 #include "wire/reads_codec.hpp"
 
 namespace raftcs::server {
 
 class ReadIndexes {
  public:
-  ReadIndexes(NodeState& node, Requests& requests, Offers& offers)
-      : node_(node), requests_(requests), offers_(offers) {}
+  ReadIndexes(NodeState& node, ReadRounds& reads, Offers& offers)
+      : node_(node), reads_(reads), offers_(offers) {}
 
   // Requires: the caller has checked that the sender's frames are accepted.
   void take(const wire::PeerEnvelope& envelope, const wire::PeerRead& read);
@@ -21,7 +21,7 @@ class ReadIndexes {
   // As a follower: requests read indexes for the queries that wait on this member.
   void turn(Mono now);
   void leader_changed(Mono now);
-  Mono next() const { return requests_.questions.next(); }
+  Mono next() const { return reads_.questions.next(); }
 
   // As the leader: the requests of followers wait for a read round, like its own queries.
   bool want_round() const { return !asked_.empty(); }
@@ -42,7 +42,7 @@ class ReadIndexes {
   void send(NodeId to, const wire::PeerRead& read);
 
   NodeState& node_;
-  Requests& requests_;
+  ReadRounds& reads_;
   Offers& offers_;
   Leader leader_ = Leader::unknown;     // whether this term's leader serves read indexes
   Mono ask_leader_at_ = Mono::never();  // when to ask a silent leader again

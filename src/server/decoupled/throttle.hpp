@@ -3,7 +3,7 @@
 // While one layer of dirty pages is saved and merged, the next grows, as does the backlog kept in
 // memory and in snapshots. If they grow too fast, each checkpoint takes longer than the last. So
 // each unit of work delays new commands, longer as dirty pages and backlog grow. Sessions that
-// seldom write are exempt (sessions/requests.cpp).
+// seldom write are exempt (requests/command_intake.cpp).
 #pragma once
 
 #include <algorithm>

@@ -34,15 +34,6 @@ ServiceManager::ServiceManager(NodeState& node, Clients& clients, Sessions& sess
   };
   catalog.describe_plugin = [this](PluginFile* plugin) { table_services.describe(plugin); };
   lists.service_facts = [this] { return facts(node_.now); };
-  sessions.requests.subscribes = [this](const rsm::ServiceInfo& service,
-                                        std::string_view method) -> std::optional<bool> {
-    if (!service.tables)
-      return node_.environment.is_subscription &&
-             node_.environment.is_subscription(service.type, method);
-    const TableService* hosted = table_services.find(service.num);
-    if (hosted == nullptr || hosted->is_loading()) return std::nullopt;
-    return hosted->has_code() && hosted->definition().is_subscription(method);
-  };
 }
 
 void ServiceManager::restored(const Restored& state) {
@@ -98,9 +89,9 @@ void ServiceManager::want_timers(Mono now) {
 
 void ServiceManager::reply(std::vector<QueryDone>& queries) {
   std::vector<rsm::Reply> replies = replicas.early().take_replies();
-  sessions_.requests.answer_replies(replies);
+  sessions_.replies.answer_commands(replies);
   statuses.take_results(queries);
-  sessions_.requests.answer_queries(queries);
+  sessions_.replies.answer_queries(queries);
 }
 
 void ServiceManager::began_serving() {

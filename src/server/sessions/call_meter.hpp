@@ -12,6 +12,7 @@
 
 #include "server/core/node_state.hpp"
 #include "server/core/usage_facts.hpp"
+#include "server/sessions/admission.hpp"
 #include "server/sessions/failing_calls.hpp"
 #include "server/sessions/overload.hpp"
 #include "server/sessions/pending_calls.hpp"
@@ -50,6 +51,12 @@ class CallMeter {
   void were_late(ServiceNum service, uint64_t count) {
     node_.counters.calls_shed += count;
     overload_.call_was_late(service, node_.now);
+  }
+  // The server cannot see whether a call that it refuses shortly before its deadline then fails.
+  void was_refused(Verdict verdict, ServiceNum service, Deadline deadline) {
+    if (verdict != Verdict::rate && deadline.is_set() &&
+        deadline.at - deadline.since < 4 * kReplyMarginNs)
+      were_late(service, 0);
   }
 
   std::vector<MethodFacts> facts(ServiceNum service) const;

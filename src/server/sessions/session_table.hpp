@@ -5,12 +5,14 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <unordered_map>
 
 #include "rsm/ring.hpp"
 #include "server/core/clients.hpp"
 #include "server/sessions/admission.hpp"
 #include "server/sessions/pending_calls.hpp"
+#include "server/sessions/refusal.hpp"
 #include "server/sessions/request_order.hpp"
 
 namespace raftcs::server {
@@ -30,7 +32,9 @@ struct Session {
   RequestId highest_evaluated;  // of its commands that this node has passed to table services
   RequestId last_after_gap;     // the latest of those that may have passed a lower id
   PendingCalls pending;         // admitted by this leader
-  bool may_renew = true;        // see wire::Response; of all services that have answered it here
+  // See Renewal. A subscription or a deterministic service makes a session followed.
+  bool is_followed = false;
+  std::set<ServiceNum> table_services;  // that have replied to its commands
 
   struct Use {
     bool has_written = false;  // it has sent a command that is not a subscription
@@ -49,7 +53,7 @@ struct Session {
   uint64_t epoch = 0;     // rises with every binding; fences fetched pushes
   uint32_t inflight = 0;  // requests accepted and not answered on this binding
   RequestOrder order;     // the rejected commands on this binding
-  Verdict refused_for = Verdict::accepted;  // last rejection; `accepted`: the service was not ready
+  Refusal refused_for = Refusal::behind_refused;  // the last refusal
   ServiceNum waits_for;  // the table service that has its unanswered commands; later ones wait
   bool closing = false;  // closing was proposed on this binding
 

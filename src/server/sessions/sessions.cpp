@@ -23,8 +23,7 @@ Admission::Limits admission_limits(const Options& o) {
 
 }  // namespace
 
-Sessions::Sessions(NodeState& node, Clients& clients, const LeadershipTransfer& transfer,
-                   Index log_at_start, Mono now)
+Sessions::Sessions(NodeState& node, Clients& clients, const LeadershipTransfer& transfer, Mono now)
     : admission(admission_limits(node.options)),
       table(node, clients),
       proposals(node, admission),
@@ -33,8 +32,9 @@ Sessions::Sessions(NodeState& node, Clients& clients, const LeadershipTransfer& 
       liveness(node, table, proposals, now),
       timers(node, clients, table, proposals),
       opening(node, clients, transfer, table, proposals, admission, pushes, liveness, revocation),
-      requests(node, clients, transfer, table, proposals, admission, opening, revocation,
-               log_at_start),
+      meter(node),
+      replies(node, clients, transfer, table, admission, renewal, meter, budgets),
+      reads(node, table, replies),
       node_(node) {}
 
 void Sessions::tick(Mono now) {
@@ -65,8 +65,8 @@ void Sessions::lost_leadership() {
   table.close_all(wire::CloseReason::not_leader);
   opening.refuse_creates();
   opening.refuse_takeovers();
-  requests.refuse_reads();
-  requests.lost_leadership();
+  reads.refuse_reads();
+  replies.lost_leadership();
   opening.refuse_continues();
   pushes.drop_acks();
   timers.lost();
@@ -89,11 +89,11 @@ void Sessions::applied(ApplyDone& done, Mono now) {
   for (const auto& writer : done.output.writers)
     if (Session* s = table.find(writer.session)) s->writes_to.emplace(writer.service, writer.name);
   for (const auto& taken : done.output.takeovers) opening.taken(taken, now);
-  requests.answer_replies(done.output.replies);
+  replies.answer_commands(done.output.replies);
   for (auto& push : done.output.pushes) pushes.deliver(push);
   for (auto& fetched : done.pushes_fetched) pushes.fetched(fetched);
   for (const auto& ended : done.output.sessions_ended) {
-    requests.session_ended(ended.num);
+    replies.session_ended(ended.num);
     opening.ended(ended);
   }
   for (const auto& change : done.output.presence) timers.presence_changed(change);

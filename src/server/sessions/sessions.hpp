@@ -6,7 +6,8 @@
 #include "server/sessions/opening.hpp"
 #include "server/sessions/proposals.hpp"
 #include "server/sessions/pushes.hpp"
-#include "server/sessions/requests.hpp"
+#include "server/sessions/read_rounds.hpp"
+#include "server/sessions/replies.hpp"
 #include "server/sessions/revocation.hpp"
 #include "server/sessions/session_facts.hpp"
 #include "server/sessions/session_table.hpp"
@@ -15,9 +16,7 @@
 namespace raftcs::server {
 
 struct Sessions {
-  // `log_at_start` is the last log index at startup.
-  Sessions(NodeState& node, Clients& clients, const LeadershipTransfer& transfer,
-           Index log_at_start, Mono now);
+  Sessions(NodeState& node, Clients& clients, const LeadershipTransfer& transfer, Mono now);
 
   void tick(Mono now);
   Mono next() const;
@@ -29,18 +28,18 @@ struct Sessions {
     proposals.flush(now);
   }
   // Rounds in which a majority confirms that this node leads: reads and continuations wait for one.
-  bool want_round() const { return requests.want_round() || opening.want_round(); }
+  bool want_round() const { return reads.want_round() || opening.want_round(); }
   void round_begins(uint64_t token) {
-    requests.round_begins(token);
+    reads.round_begins(token);
     opening.round_begins(token);
   }
   void round_ready(uint64_t token, Index index) {
     opening.round_ready(token, index);
-    requests.round_ready(token, index);
+    reads.round_ready(token, index);
   }
   void round_failed(uint64_t token) {
     opening.round_failed(token);
-    requests.round_failed(token);
+    reads.round_failed(token);
   }
 
   void began_serving(Mono now) {
@@ -52,7 +51,7 @@ struct Sessions {
   // Rejects the requests whose read rounds are in progress, when this node can answer none of them.
   void refuse_rounds() {
     opening.refuse_rounds();
-    requests.refuse_rounds();
+    reads.refuse_rounds();
   }
   void restored(const Restored& restored);
   // Processes the results of the apply thread.
@@ -66,7 +65,11 @@ struct Sessions {
   Liveness liveness;
   Timers timers;
   Opening opening;
-  Requests requests;
+  Renewal renewal;
+  CallMeter meter;
+  TimeBudgets budgets;
+  Replies replies;
+  ReadRounds reads;
 
  private:
   NodeState& node_;

@@ -10,8 +10,10 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
+#include <map>
 
 #include "base/deadline.hpp"
+#include "base/strong_id.hpp"
 
 namespace raftcs::server {
 
@@ -46,6 +48,11 @@ class TimeBudget {
 
   std::array<DurationNs, 3> samples_ns_{};
   DurationNs call_ns_ = 0;
+};
+
+struct TimeBudgets {
+  TimeBudget shared;                           // of all inline services
+  std::map<ServiceNum, TimeBudget> decoupled;  // pending calls point into this
 };
 
 }  // namespace raftcs::server

@@ -96,7 +96,7 @@ std::vector<std::string> TableQueries::ran(TablesRan&& done) {
       answer.result.data = std::move(result.reply);
     }
   }
-  sessions_.requests.answer_queries(answers);
+  sessions_.replies.answer_queries(answers);
   return failures;
 }
 
@@ -128,7 +128,7 @@ void TableQueries::step(const std::shared_ptr<tables::Code>& code, const tables:
   std::vector<QueryDone> answers;
   answers.reserve(effects.late.size());
   for (const tables::QueryId id : effects.late) answers.push_back(QueryDone::too_late(take(id)));
-  sessions_.requests.answer_queries(answers);
+  sessions_.replies.answer_queries(answers);
 }
 
 void TableQueries::refuse_new(QueryItem&& item, const Status& why) {
@@ -163,7 +163,7 @@ void TableQueries::refuse(const std::vector<tables::QueryId>& ids, const Status&
     answer.result.status = why;
     answer.applied = node_.applied;
   }
-  sessions_.requests.answer_queries(answers);
+  sessions_.replies.answer_queries(answers);
 }
 
 }  // namespace raftcs::server

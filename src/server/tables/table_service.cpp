@@ -49,6 +49,7 @@ std::vector<tables::Request> TableService::close() {
   add_table_job(&node_.out.tables, service_,
                 CloseTables{tables_ != nullptr ? tables_->memory : nullptr});
   node_.set_service_fault(Owner<TableService>(), service_, std::nullopt);
+  sessions_.renewal.service_dropped(service_);
   queries_.close({RAFTCS_ERR_NOT_FOUND, "the service was dropped"});
   return evaluator_ ? evaluator_->take_unanswered() : std::vector<tables::Request>();
 }
@@ -80,6 +81,8 @@ void TableService::set_tables(tables::Pinned applied) {
   tables_ = std::move(applied);
   data_bytes_ = tables_->data_bytes();
   if (evaluator_) evaluator_->set_tables(tables_);
+  if (code_ == nullptr || is_superseded_)
+    sessions_.renewal.set_table_service(service_, has_session_hooks());
   const store::Tree tree = tables_->tree();
   const auto has_rows = [this](store::Space space) { return tables_->space_bytes(space) != 0; };
   has_timers_ =
@@ -136,6 +139,7 @@ void TableService::code_changed() {
   }
   is_superseded_ = code_ != nullptr && !report.can_run_commands &&
                    tables::is_superseded(tables_->tree(), code_->digest);
+  sessions_.renewal.set_table_service(service_, has_session_hooks());
   publish_health();
 }
 
@@ -430,7 +434,7 @@ void TableService::ask(QueryItem&& item) {
 // Otherwise its watchers would keep an old result without knowing.
 void TableService::refuse_watches_if_cut_off() {
   const bool is_in_touch =
-      node_.serving() ? node_.standstill().is_ok() : sessions_.requests.may_answer_here();
+      node_.serving() ? node_.standstill().is_ok() : sessions_.reads.may_answer_here();
   if (!is_in_touch || (is_superseded_ && !node_.leads()))
     queries_.watches().refuse_all({RAFTCS_ERR_NOT_LEADER, {}});
   else if (is_superseded_)

@@ -23,22 +23,16 @@ TableServices::TableServices(NodeState& node, Clients& clients, Sessions& sessio
       ledger_(node.options.bounds.quota_headroom_bytes_min),
       clock_(node, sessions.proposals),
       leadership_(node),
-      audit_(node, clients.audit) {
-  sessions_.requests.to_tables = [this](Session& session, tables::Request&& request) {
-    command(session, std::move(request));
-  };
-  sessions_.requests.ignores_sessions = [this](ServiceNum num) {
-    const TableService* service = find(num);
-    return service != nullptr && !service->has_session_hooks();
-  };
-  sessions_.requests.ignores_time = [this](ServiceNum num, std::string_view method) {
-    const auto found = services_.find(num);
-    return found != services_.end() && found->second.queries().time_use().is_ignored_by(method);
-  };
-  sessions_.requests.is_importing = [this](ServiceNum num) {
-    const TableService* service = find(num);
-    return service != nullptr && service->is_importing();
-  };
+      audit_(node, clients.audit) {}
+
+bool TableServices::ignores_time(ServiceNum service, std::string_view method) {
+  const auto found = services_.find(service);
+  return found != services_.end() && found->second.queries().time_use().is_ignored_by(method);
+}
+
+bool TableServices::is_importing(ServiceNum service) const {
+  const TableService* found = find(service);
+  return found != nullptr && found->is_importing();
 }
 
 const TableService* TableServices::find(ServiceNum service) const {
@@ -167,7 +161,7 @@ void TableServices::applied(ApplyDone& done) {
     // The tables may not have been pinned again. The retry is redirected to another member.
     std::vector<QueryDone> refusal{
         {std::move(item), {{RAFTCS_ERR_BUSY, done.halted.text()}, 0, {}}, {}}};
-    sessions_.requests.answer_queries(refusal);
+    sessions_.replies.answer_queries(refusal);
   }
   if (done.restored || !done.output.services_renamed.empty()) {
     ++name_changes_;
@@ -349,12 +343,12 @@ void TableServices::ask(QueryItem&& item, const rsm::NamesView* idempotency_keys
   if (service == nullptr) {
     std::vector<QueryDone> refusal{
         {std::move(item), {{RAFTCS_ERR_NOT_FOUND, "the service was dropped"}, 0, {}}, {}}};
-    return sessions_.requests.answer_queries(refusal);
+    return sessions_.replies.answer_queries(refusal);
   }
   if (tables::is_tool_call(item.payload.view())) {
     const Connection* connection = clients_.find(item.conn);
     // Without a caller to log, it must not pin a state that another connection could read.
-    if (connection == nullptr) return sessions_.requests.settle(item);
+    if (connection == nullptr) return sessions_.replies.settle(item);
     const auto open_sessions = [this] {
       tables::SessionKeys all;
       sessions_.table.for_each(
@@ -373,19 +367,19 @@ void TableServices::ask(QueryItem&& item, const rsm::NamesView* idempotency_keys
                    result);
     std::vector<QueryDone> answer{
         {std::move(item), {{}, result.app_code, result.reply}, node_.applied}};
-    return sessions_.requests.answer_queries(answer);
+    return sessions_.replies.answer_queries(answer);
   }
   service->ask(std::move(item));
 }
 
 void TableServices::step_clock(bool has_follower_reads) {
   if (services_.empty() && !clock_.holds_round()) return;
-  const std::vector<QueryItem>& reads = sessions_.requests.next_reads();
+  const std::vector<QueryItem>& reads = sessions_.reads.next_reads();
   const auto is_method = [this](const QueryItem& item) {
     return !item.skips_clock && services_.contains(item.service) && item.watch.id == 0 &&
            !tables::is_tool_call(item.payload.view());
   };
-  clock_.step(has_follower_reads || sessions_.requests.next_ticket_wants_time() ||
+  clock_.step(has_follower_reads || sessions_.reads.next_ticket_wants_time() ||
               std::any_of(reads.begin(), reads.end(), is_method));
 }
 

@@ -28,6 +28,8 @@ class TableServices {
   Deployer* deployer(ServiceNum service);
   bool watches(const std::string& file) const;
   void describe(PluginFile* plugin) const;  // if a service refuses or holds that file
+  bool ignores_time(ServiceNum service, std::string_view method);
+  bool is_importing(ServiceNum service) const;
   bool have_timers() const { return totals_.with_timers != 0; }
   bool empty() const { return services_.empty(); }
   // Of all applied tables, as the quota counts them.
@@ -38,6 +40,8 @@ class TableServices {
   void set_quota(uint64_t bytes) { quota_bytes_ = bytes; }
   void set_key_bytes(uint64_t bytes) { ledger_.set_key_bytes(bytes); }
 
+  // Takes the commands to table services, and those that must wait for such commands.
+  void command(Session& session, tables::Request&& request);
   void unpin(ServiceNum service);  // applied() must follow at once, with new tables
   void applied(ApplyDone& done);   // after NodeState::services is up to date
   void done(TableDone&& done);
@@ -72,7 +76,6 @@ class TableServices {
   void wake_all();
   std::optional<Mono> idle_until(ServiceNum service) const;
   void set_tables(ServiceNum service, tables::Pinned applied);
-  void command(Session& session, tables::Request&& request);
   void release(Session& session);
   void settle(const SessionOrder& order, const tables::Request& request);
   void session_ended(SessionNum session);

@@ -17,7 +17,7 @@ TableWatches::TableWatches(NodeState& node, Clients& clients, Sessions& sessions
                            ServiceNum service)
     : node_(node),
       clients_(clients),
-      requests_(sessions.requests),
+      replies_(sessions.replies),
       service_(service),
       live_(node.options.bounds.watch_bytes_max) {}
 
@@ -38,7 +38,7 @@ tables::LiveQueries& TableWatches::live() {
 }
 
 void TableWatches::add(QueryItem&& item, tables::Call call) {
-  requests_.settle(item);
+  replies_.settle(item);
   arrival_bytes_ += kWatchAnswerHeadBytes + item.payload.size();
   arrivals_.emplace_back(std::move(item), std::move(call));
   while (arrival_bytes_ > bytes_max() / 4) take_arrival();
@@ -112,7 +112,7 @@ void TableWatches::send(const tables::LiveQueries::Answer& answer, const std::st
   Connection* connection = clients_.find(item->conn);
   if (connection == nullptr) return;
   if (const Status allowed = check_permission(*connection, *item, service); !allowed.is_ok())
-    return requests_.refuse(*item, allowed.code(), 0, allowed.text());
+    return replies_.refuse(*item, allowed.code(), 0, allowed.text());
   using Kind = tables::LiveQueries::Answer::Kind;
   if (answer.kind == Kind::no_room) return refuse_for_lack_of_room(*item);
   wire::QueryResponse response;
@@ -139,7 +139,7 @@ void TableWatches::send(const tables::LiveQueries::Answer& answer, const std::st
 }
 
 void TableWatches::refuse_for_lack_of_room(const QueryItem& item) {
-  requests_.refuse(
+  replies_.refuse(
       item, RAFTCS_ERR_RESOURCE_LIMIT, 0,
       "this member has reached its limit for the service: " + std::to_string(watchers_max()) +
           " watchers, or " + std::to_string(bytes_max() >> 20) +
@@ -148,11 +148,11 @@ void TableWatches::refuse_for_lack_of_room(const QueryItem& item) {
 
 void TableWatches::refuse_all(const Status& why) {
   for (; !arrivals_.empty(); arrivals_.pop_front())
-    requests_.refuse(arrivals_.front().first, why.code(), 0, why.text());
+    replies_.refuse(arrivals_.front().first, why.code(), 0, why.text());
   arrival_bytes_ = 0;
   while (!waiting_.empty())
     if (const std::optional<QueryItem> item = take(waiting_.begin()->first))
-      requests_.refuse(*item, why.code(), 0, why.text());
+      replies_.refuse(*item, why.code(), 0, why.text());
 }
 
 }  // namespace raftcs::server

@@ -44,7 +44,7 @@ class TableWatches {
 
   NodeState& node_;
   Clients& clients_;
-  Requests& requests_;
+  Replies& replies_;
   const ServiceNum service_;
   std::string missing_index_;
   tables::LiveQueries live_;

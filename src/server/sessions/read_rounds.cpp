@@ -1,0 +1,124 @@
+// read_rounds.cpp: see read_rounds.hpp.
+#include "server/sessions/read_rounds.hpp"
+
+#include "server/sessions/missing_service.hpp"
+
+namespace raftcs::server {
+
+void ReadRounds::want_read_index(uint64_t ticket, bool wants_time, Mono now) {
+  if (node_.serving()) {
+    ticket_wants_time_ = wants_time || next_ticket_wants_time();
+    next_ticket_ = ticket;
+    return;
+  }
+  if (!may_answer_here()) return tickets.refuse(ticket);
+  begin_questions();
+  QueryItem none;
+  none.skips_clock = !wants_time;
+  questions.add({none, {}, now + node_.options.election_timeout_ns, 0, {}, ticket});
+}
+
+// A round that runs only for other members also bounds the staleness of the local state.
+void ReadRounds::round_begins(uint64_t token) {
+  waiting_[token] = {freshness.clock(node_.now), std::exchange(reads_, {}),
+                     std::exchange(next_ticket_, 0)};
+}
+
+void ReadRounds::round_ready(uint64_t token, Index index) {
+  auto round = waiting_.extract(token);
+  if (!round) return;
+  freshness.confirmed(round.mapped().asked, index);
+  tickets.confirm(round.mapped().ticket, index);
+  std::vector<QueryItem>& items = round.mapped().items;
+  std::erase_if(items, [&](const QueryItem& item) { return !sees_index(item, index); });
+  if (!items.empty()) node_.out.apply.push_back(ApplyQueries{std::move(items)});
+}
+
+void ReadRounds::round_failed(uint64_t token) {
+  const auto round = waiting_.extract(token);
+  if (!round) return;
+  tickets.refuse(round.mapped().ticket);
+  for (const QueryItem& item : round.mapped().items)
+    replies_.refuse_accepted(item, RAFTCS_ERR_NOT_LEADER);
+}
+
+// Any index that this cluster has returned to a client is committed, so a higher minimum index is
+// invalid. Returns false if it has rejected the query.
+bool ReadRounds::sees_index(const QueryItem& item, Index committed) {
+  if (item.min_index <= committed) return true;
+  replies_.refuse_accepted(item, RAFTCS_ERR_INVALID_ARGUMENT,
+                           "the query requires index " + to_string(item.min_index) +
+                               ", but the cluster has only reached " + to_string(committed) +
+                               ": take the index from an event of this cluster");
+  return false;
+}
+
+void ReadRounds::refuse_reads() {
+  tickets.refuse(std::exchange(next_ticket_, 0));
+  for (const QueryItem& item : std::exchange(reads_, {}))
+    replies_.refuse_accepted(item, RAFTCS_ERR_NOT_LEADER);
+}
+
+void ReadRounds::refuse_rounds() {
+  for (auto& [token, round] : std::exchange(waiting_, {})) {
+    tickets.refuse(round.ticket);
+    for (const QueryItem& item : round.items) replies_.refuse_accepted(item, RAFTCS_ERR_NO_LEADER);
+  }
+  refuse_here(questions.take_all());
+}
+
+// --- at a member that does not lead -------------------------------------------------------------
+
+bool ReadRounds::may_answer_here() const {
+  return node_.can_take_part() && !node_.leads() && node_.view.leader && node_.self() != nullptr &&
+         node_.standstill().is_ok() && !node_.has(Trouble::quarantined) &&
+         !node_.has(Trouble::contradicted);
+}
+
+void ReadRounds::begin_questions() {
+  if (!questions.has_begun())
+    questions.begin(node_.environment.random != nullptr ? node_.environment.random->next_u64() : 0);
+}
+
+void ReadRounds::ask_leader(QueryItem&& item, const std::string& service, Mono now) {
+  begin_questions();
+  item.elsewhere = true;
+  questions.add({std::move(item), service, now + node_.options.election_timeout_ns});
+}
+
+void ReadRounds::answer_here(std::vector<WaitingRead>&& reads) {
+  ApplyQueries job;
+  for (WaitingRead& read : reads) {
+    if (read.ticket != 0) {
+      tickets.confirm(read.ticket, read.index);
+      tickets.applied(node_.applied);
+      continue;
+    }
+    if (!sees_index(read.item, read.index)) continue;
+    const auto service = node_.services.find(read.service);
+    if (service == node_.services.end()) {
+      const bool is_early = awaits_bootstrap(node_, read.service);
+      replies_.refuse_accepted(read.item, is_early ? RAFTCS_ERR_NO_LEADER : RAFTCS_ERR_NOT_FOUND,
+                               missing_service_text(node_, sessions_, read.service));
+      continue;
+    }
+    if (node_.has_diverged_replica(service->second.num)) {  // it diverged while the query waited
+      replies_.refuse_accepted(read.item, RAFTCS_ERR_NOT_LEADER);
+      continue;
+    }
+    read.item.service = service->second.num;
+    job.items.push_back(std::move(read.item));
+  }
+  if (!job.items.empty()) node_.out.apply.push_back(std::move(job));
+}
+
+void ReadRounds::refuse_here(std::vector<WaitingRead>&& reads) {
+  for (const WaitingRead& read : reads) {
+    if (read.ticket != 0)
+      tickets.refuse(read.ticket);
+    else
+      replies_.refuse_accepted(read.item, RAFTCS_ERR_NOT_LEADER);
+  }
+}
+
+}  // namespace raftcs::server

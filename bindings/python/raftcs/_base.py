@@ -356,7 +356,6 @@ class BaseClient:
         """The session as a token for Client(config, session=token). Secret. A process that resumes
         with it and submits the same commands in the same order collects the original replies."""
         handle = self._handle()
-        self._queue.settle()
         needed = c_size_t()
         errors.check(api.raftcs_client_export_session(handle, None, 0, byref(needed)))
         while True:

@@ -4,7 +4,7 @@ Few calls per event, as a call through ctypes costs more than what it does: one 
 to BATCH events, one event_info for each, one destroy_batch for all.
 
 Who takes events does so for others, so the library is told when these have theirs: by destroying the
-event, many at once. Until then an exported session names the command.
+event. Until then an exported session names the command.
 
 What must hold
  1 A finaliser only closes (never waits). What it leaves is destroyed later, by whoever next makes
@@ -20,9 +20,8 @@ import math
 import struct
 import threading
 import time
-from collections import deque
 from ctypes import byref, c_int, c_size_t, c_void_p, sizeof
-from typing import Any, Callable, Deque, Dict, List, NamedTuple, Optional, TypeVar
+from typing import Any, Callable, Dict, List, NamedTuple, Optional, TypeVar
 
 from . import _ffi, errors
 from ._callback import is_in_signal_handler
@@ -31,7 +30,6 @@ from ._fork import HasLock
 from ._library import api, text
 
 BATCH = 256
-LARGE = 1 << 16  # bytes that are not kept until the next batch
 SLICE_MS = 100  # a blocked main thread looks for signals this often
 LONGEST_MS = 1 << 40  # the library's own limit; ctypes would cut more than 64 bits silently
 
@@ -123,7 +121,6 @@ class Queue:
         options.flags = _ffi.QUEUE_GIVEN_WHEN_DESTROYED
         errors.check(api.raftcs_queue_create(byref(options), byref(self.handle)))
         self._events: Any = (c_void_p * BATCH)()
-        self._given: Deque[int] = deque()
         self._count = c_size_t()
         self._to_events, self._to_count = byref(self._events), byref(self._count)
         self._done = 0
@@ -141,8 +138,6 @@ class Queue:
 
     def fetch(self, timeout_ms: int) -> None:
         if self._count.value == 0:
-            if self._given:
-                self.settle()
             status = next_batch(self.handle, word(timeout_ms), self._to_events, WORDS[BATCH],
                                 self._to_count)
             if not status:
@@ -176,32 +171,11 @@ class Queue:
         handle, events[at] = events[at], None
         return handle or 0
 
-    def give(self, handle: int, size: int) -> None:
-        """Somebody has the event, which had `size` bytes."""
-        if size < LARGE:
-            self._given.append(handle)
-        else:
-            api.raftcs_event_destroy(handle)
-
-    def settle(self) -> None:
-        """The library learns what was given."""
-        if len(self._given) == 1:  # after each command of a lone caller
-            try:
-                event_destroy(word(self._given.popleft()))
-            except IndexError:  # another thread was quicker
-                pass
-        while self._given:
-            events, count = (c_void_p * BATCH)(), 0
-            try:
-                while count < BATCH:
-                    events[count] = self._given.popleft()
-                    count += 1
-            except IndexError:  # no more, or another thread was quicker
-                pass
-            api.raftcs_event_destroy_batch(events, count)
+    def give(self, handle: int) -> None:
+        """The program has the event. Without delay, or an idle client's reply would stay cached."""
+        event_destroy(word(handle))
 
     def destroy(self) -> None:
-        self.settle()
         handle, self.handle = self.handle, c_void_p()
         api.raftcs_queue_destroy(handle)
 

@@ -55,23 +55,23 @@ class _Answer(asyncio.Future):  # type: ignore[type-arg]
 
     def result(self) -> Event:
         event: Event = super().result()
-        self._give(len(event.data))
+        self._give()
         return event
 
     def __await__(self) -> Generator[Any, None, Event]:
         event: Event = yield from super().__await__()
-        self._give(len(event.data))
+        self._give()
         return event
 
     __iter__ = __await__
 
-    def _give(self, size: int) -> None:
+    def _give(self) -> None:
         if self._kept:
             handle, self._kept = self._kept, 0
-            self._queue.give(handle, size)
+            self._queue.give(handle)
 
     def __del__(self) -> None:
-        self._give(0)
+        self._give()
         super().__del__()
 
 
@@ -218,7 +218,7 @@ class AsyncClient(BaseClient, AsyncServices):
         finally:
             one.queue = None
             if one.kept:
-                self._queue.give(one.kept, len(one.future.result().data))
+                self._queue.give(one.kept)
 
     def _open_watch_source(self, service: str, call: bytes,
                            options: _ffi.CallOptions) -> AsyncSource:

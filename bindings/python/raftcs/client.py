@@ -85,7 +85,7 @@ class Pending:
             handle = self._kept.pop()
         except IndexError:  # another thread has asked
             return
-        self._client._queue.give(handle, len(self.event.data) if self.event else 0)
+        self._client._queue.give(handle)
 
     def __del__(self) -> None:
         if self._kept:

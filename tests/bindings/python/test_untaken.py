@@ -6,7 +6,6 @@ import unittest
 import raftcs
 from cluster import OneCluster, wait_for
 from raftcs import kv
-from raftcs._events import LARGE
 
 ENTRY = 9  # token bytes for each listed command, if their ids are consecutive
 MANY = 40
@@ -31,17 +30,6 @@ class Untaken(OneCluster, unittest.IsolatedAsyncioTestCase):
             pending[1].result()
             pending[1].result()
             self.assertEqual(self.named(client), 0)
-
-    def test_a_large_answer_is_freed_when_it_is_given(self):
-        with raftcs.Client(self.cluster.endpoints) as client:
-            store = kv.Kv(client.wait_connected())
-            for size, waiting in ((LARGE, 0), (LARGE - 100, 1)):
-                store.put('large', b'x' * size)
-                client._queue.settle()
-                # A failed cas returns the current value, which makes the reply large.
-                command = kv.cas('large', 'other', 'new')
-                self.assertGreater(len(client.submit('kv', command.payload).data), size)
-                self.assertEqual(len(client._queue._given), waiting)
 
     async def test_what_the_event_loop_took(self):
         async with raftcs.AsyncClient(self.cluster.endpoints) as client:

@@ -51,7 +51,7 @@ elif [ "${1-}" = indexes ]; then
 elif [ "${1-}" = spike ]; then
   shift
   program=spike/run.py
-  targets=(bench_spike raftcs-gateway)
+  targets=(bench_spike raftcs-gateway nemesis_shim)
   packages=(python3)
 elif [ "${1-}" = loop ]; then
   shift

@@ -18,7 +18,7 @@ from typing import Any
 
 HERE = Path(__file__).resolve().parent
 sys.path.insert(1, str(HERE.parents[1] / 'tables'))
-from table_cluster import TableCluster  # noqa: E402
+from table_cluster import TableCluster, program  # noqa: E402
 
 import probe  # noqa: E402
 from customers import SPIKE_FACTOR, Customers, Plan  # noqa: E402
@@ -28,6 +28,7 @@ from ports import free_ports  # noqa: E402
 from raftcs.errors import RaftcsError  # noqa: E402
 from shop import ITEMS, Shop  # noqa: E402
 from verdict import NODES, judge  # noqa: E402
+from web_server import VISITS, serve_pages  # noqa: E402
 
 PATIENCE_S = 180
 SOURCE = (HERE / 'shop.py').read_bytes()
@@ -144,7 +145,7 @@ class Day:
             background = [tasks.create_task(each) for each in (
                 *map(self.sample, NODES), customers.archive(office),
                 *(customers.watch(shop, item) for item, shop in enumerate([office, *self.shops])))]
-            await asyncio.gather(self.events(), customers.visitors(),
+            await asyncio.gather(self.events(), customers.visitors(), serve_pages(customers),
                                  customers.offer(self.shops, self.plan.rate, self.plan.day_s))
             await asyncio.sleep(self.plan.hold_ms / 1000)
             await self.wait('the last timers and results', self.is_drained)
@@ -164,6 +165,8 @@ def record(path: Path, day_s: float, rate: float) -> None:
     tempfile.tempdir = str(path.parent)
     with ShopCluster(path.parent) as cluster:
         cluster.install_shop(1)
+        for node in NODES:
+            cluster.install(node, 'visits.run', program(VISITS))
         cluster.found(NODES)
         cluster.wait('the shop', lambda: cluster.cli('invoke', 'shop', 'version').returncode == 0)
         cluster.must('service', 'keys', 'shop', '--keep', f'{plan.keep_s}s')

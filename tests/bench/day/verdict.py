@@ -57,6 +57,20 @@ def orders(records: Records) -> Iterator[Check]:
                f'ending with {results[-1:]} for {totals[item]} orders')
 
 
+def pages(records: Records) -> Iterator[Check]:
+    for end in records['pages']:
+        served = [each['indexes'] for each in records['page'] if each['way'] == end['way']]
+        for place, service in (0, 'visits'), (2, 'kv'):
+            done = sum(isinstance(each[place], int) for each in served)
+            unknown = sum(each[place] == 'unknown' for each in served)
+            yield (0 < done <= end[service] <= done + unknown,
+                   f'shared client with {end["way"]}: {service} counts {end[service]}, for {done} '
+                   f'acknowledged and {unknown} unknown of {len(served)}')
+        if end['way'] == 'asyncio':  # threads submit in any order
+            indexes = [index for each in served for index in each if isinstance(index, int)]
+            yield indexes == sorted(indexes), 'the shared client keeps its order'
+
+
 def with_fewest_workers(samples: list[Record]) -> list[Record]:
     """A busy machine starts query workers for a minute. One that stays still counts as growth."""
     fewest = min(each['plugins'] for each in samples)
@@ -113,6 +127,7 @@ def judge(records: Records) -> Iterator[Check]:
         yield False, 'the run did not finish'
         return
     yield from orders(records)
+    yield from pages(records)
     yield (any(each['at_s'] > LATE[0] * plan['day_s'] for each in records['visit'])
            and any(each['receipts'] and each['due_s'] > LATE[0] * plan['day_s']
                    for each in records['order']), 'the shop serves at the end of the day')

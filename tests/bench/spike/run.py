@@ -3,10 +3,13 @@
 
     scripts/bench.sh spike DIR [--seconds S] [--ms N...] [--factors N...]
                                [--ways W...] [--kinds K...]
+    scripts/bench.sh spike DIR --shared [--seconds S]
 
 Three nodes with default settings. Four clients call a method that sleeps, with a timeout of 1 s and
 two retries: at 40 % of its capacity, then at a multiple of it, then at 40 % again. Meanwhile one
 client calls it at 5 %, and one calls another service. Those two connect directly and never retry.
+
+With --shared, one client calls two table services and kv in turn, on slow disks.
 """
 import argparse
 import itertools
@@ -23,6 +26,7 @@ os.environ.setdefault('RAFTCS_BUILD_DIR', str(ROOT / 'build/release'))
 sys.path.insert(0, str(ROOT / 'tests/tables'))
 from table_cluster import BUILD, TableCluster, program  # noqa: E402
 
+import shared  # noqa: E402
 from gateway import Gateway  # noqa: E402
 
 BEFORE_S, AFTER_S, SETTLING_S = 2, 5, 1
@@ -33,7 +37,8 @@ SERVICE = '''
 
         @raftcs.command
         def work(self, ctx: raftcs.Context, ms: int) -> None:
-            time.sleep(ms / 1000)
+            if ms:
+                time.sleep(ms / 1000)
             self.rows[0] = ms
 
         @raftcs.query
@@ -93,15 +98,18 @@ def main():
     parser.add_argument('--factors', type=int, nargs='+', default=(2, 10))
     parser.add_argument('--ways', nargs='+', default=('direct', 'http'), choices=('direct', 'http'))
     parser.add_argument('--kinds', nargs='+', default=('command', 'query'), choices=KINDS)
+    parser.add_argument('--shared', action='store_true')
     options = parser.parse_args()
     tempfile.tempdir = options.directory
     resource.setrlimit(resource.RLIMIT_NOFILE, resource.getrlimit(resource.RLIMIT_NOFILE)[1:] * 2)
-    with TableCluster(3) as cluster:
+    with (shared.SlowDisks if options.shared else TableCluster)(3) as cluster:
         for node, (name, state) in itertools.product((1, 2, 3), STATES.items()):
             cluster.install(node, f'{name}.run', program(SERVICE % (name, state)))
         cluster.found((1, 2, 3))
         for name in STATES:
             cluster.connect().service(name).work(0)
+        if options.shared:
+            return shared.report(cluster, options.seconds)
         print('| kind | way | ms | load | goodput | timed out | last failure after '
               '| failures within a share | of another service |\n' + '|---' * 9 + '|')
         with Gateway(cluster.endpoints(), '--timeout', 1000) as gateway:

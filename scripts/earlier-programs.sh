@@ -2,7 +2,7 @@
 # earlier-programs.sh: runs the examples and service tests of earlier releases, from git history,
 # with the headers, library and bindings of this checkout.
 #
-#   earlier-programs.sh [LANGUAGE...]     by default: c cpp python node go java rust
+#   earlier-programs.sh [--latest] [LANGUAGE...]     by default: c cpp python node go java rust
 #
 # Exactly the tests in tests/released/outdated_tests.txt must fail. Needs the release build, or the
 # one in RAFTCS_BUILD_DIR. The logs are in build/earlier-programs.
@@ -184,6 +184,11 @@ test_rust() {
     --config rust/debian-crates.toml
 }
 
+releases=("${earlier_releases[@]:2}")  # table services began with the third, 0.5
+if [ "${1-}" = --latest ]; then
+  releases=("${earlier_releases[-1]}")
+  shift
+fi
 [ $# -gt 0 ] || set -- c cpp python node go java rust
 for language; do
   case $language in
@@ -194,7 +199,7 @@ for language; do
   esac
 done
 
-for release in "${earlier_releases[@]:2}"; do  # table services began with the third, 0.5
+for release in "${releases[@]}"; do
   cd "$root" || exit
   if ! git cat-file -e "$release^{commit}" 2>/dev/null; then
     echo "earlier-programs.sh: this checkout lacks commit $release; run git fetch --unshallow" >&2

@@ -165,7 +165,8 @@ class Cache(unittest.TestCase):
                        f'os.environ["RAFTCS_LIBRARY"] = "{release}/libraftcs.so"\nimport raftcs')
             self.deploy(NEW.replace(b'import raftcs', prelude.encode()))
             self.assertEqual(call(gateway, 'moved', MOVED), 2)
-            self.assertNotIn(b'digest', gateway.ask('GET', '/v1/services/app').body)
+            self.assertEqual(b'digest' in gateway.ask('GET', '/v1/services/app').body,
+                             support.release_of(release)[1] >= 9)
 
 
 if __name__ == '__main__':

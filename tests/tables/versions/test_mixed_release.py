@@ -84,11 +84,12 @@ class MixedRelease(unittest.TestCase):
                 self.client.submit(bank, pack(['open', name, 1]), name=name)
 
     def share_the_quota(self):
-        """The fixed limits stay until an admin sets the quota."""
+        """The fixed limits of a cluster from below level 9 stay until an admin sets the quota."""
         quota = self.client.admin('table_quota')
-        self.assertFalse(quota['shared'])
+        self.assertEqual(quota['shared'], LEVELS[self.release] >= 9)
         limits = [quota['parts'][part]['limit_bytes'] for part in ('keys', 'replies', 'pushes')]
-        self.assertEqual(limits, [512 << 20, 4 << 30, 4 << 30])
+        if not quota['shared']:
+            self.assertEqual(limits, [512 << 20, 4 << 30, 4 << 30])
         quota = json.loads(self.cluster.must('-o', 'json', 'table', 'quota', 'auto').stdout)
         self.assertTrue(quota['shared'])
         self.assertEqual(quota['parts']['keys']['limit_bytes'], (quota['quota_bytes'] + 1) // 2)

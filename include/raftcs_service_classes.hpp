@@ -139,6 +139,8 @@ class TimerQueue final : public Timers {
 class Context {
  public:
   const uint64_t index;    // of the log entry, which several commands can share; 0 in hooks
+  // A table service that stores the session must declare on_session_end. Otherwise a client may
+  // silently renew a lost session under a new number.
   const uint64_t session;  // 0 in a task and in on_timer
   const int64_t now_ms;    // cluster time, not the time of day
   const uint32_t version;  // the behaviour version in force

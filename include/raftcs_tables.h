@@ -120,6 +120,8 @@ struct raftcs_txn {
   void* host;
   void* context;      /* raftcs_table_service_t.context */
   uint64_t index;     /* rises with each transaction, also across restores; 0 in a query */
+  /* A service that stores `session` must declare "session_end". Otherwise a client may silently
+   * renew a lost session under a new number. */
   uint64_t session;   /* of the caller, or the one that starts or ends; otherwise 0 */
   int64_t now_ms;     /* cluster time, not the time of day */
   const char* caller; /* the name of the caller's key; empty without keys, and in a timer */

@@ -1,7 +1,8 @@
 // deadline.hpp: when a call that waits in a queue is no longer worth starting.
 //
 // A queue that drops only expired calls starts each one just before its deadline, and so finishes
-// none in time. Every queue therefore gives up earlier, by this one rule.
+// none in time. Every queue therefore gives up earlier, if a call is_too_late() and the work
+// of its queue does not fit.
 #pragma once
 
 #include <algorithm>
@@ -14,6 +15,9 @@ namespace raftcs {
 
 // Covers a commit, the way to the client, and a busy machine.
 constexpr DurationNs kReplyMarginNs = 250 * kNsPerMs;
+
+// The part of that margin which a node cannot measure: the way from and to the client.
+constexpr DurationNs kClientTripNs = 20 * kNsPerMs;
 
 constexpr std::string_view kTooLateText =
     "the service is overloaded, so the call could not start in time and has not run. Retry later, "
@@ -38,6 +42,7 @@ struct Deadline {
   bool is_too_late(Mono now, DurationNs expected_ns) const {
     return is_set() && at - now <= std::min(kReplyMarginNs + 2 * expected_ns, (at - since) / 2);
   }
+  bool fits(Mono now, DurationNs work_ns) const { return now + work_ns + kClientTripNs < at; }
 };
 
 }  // namespace raftcs

@@ -47,14 +47,15 @@ void Core::flush_ack(Session& s, Mono now) {
   const auto up_to = s.pushes.take_due();
   if (!up_to) return;
   out_.send(*s.link, wire::PushAck{s.channel, *up_to});
-  s.contact.sent(now);
+  s.sent_other_than_command(now);
 }
 
 // Requires: bound.
 void Core::look_at_keep_alive(Session& s, Mono now) {
   if (s.contact.keep_alive_at(s.commands.answered_at()) > now) return;
   if (!s.contact.awaits_echo()) {
-    out_.send(*s.link, wire::KeepAlive{s.channel, s.contact.ask(now)});
+    const RequestId lowest(s.commands.has_sent() ? s.commands.lowest_pending() : 0);
+    out_.send(*s.link, wire::KeepAlive{s.channel, s.contact.ask(now), lowest});
     out_.expect(*s.link, now);
     return;
   }
@@ -66,6 +67,7 @@ void Core::look_at_keep_alive(Session& s, Mono now) {
 void Core::on_keep_alive_reply(Session& s, const wire::KeepAliveReply& m, Mono now) {
   if (!s.bound() || !s.contact.is_echo(m.timestamp)) return;
   s.link->answered();
+  if (m.is_followed) s.rely_on();
   s.contact.ask_no_more();
   s.contact.heard(now);
   const int64_t rtt_us = (now.ns - static_cast<int64_t>(m.timestamp)) / 1'000;

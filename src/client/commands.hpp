@@ -69,6 +69,8 @@ class Commands {
   template <class Out>
   void flush(uint64_t server_window, uint32_t on_link, Mono now, Out&& out);
   bool has_more() const { return !pending_.queue.empty() || cursor_ < pending_.sent.end(); }
+  bool has_sent() const { return pending_.sent.end() > 1; }
+  uint64_t lowest_pending() { return pending_.lowest(); }
 
   // --- replies
   // Returns the command that is in flight under `id` on this binding, or null.

@@ -121,7 +121,7 @@ void Queries::release(Session& s, RefusedQueries& refused, Mono now) {
     const PendingCall& c = calls_.at(slot);
     const Deadline deadline{c.query.submitted_at, c.deadline};
     if (waiting.size() > 1 && s.is_too_late(deadline, refused.latency_ns, now)) {
-      Event& e = end(s, slot, RAFTCS_ERR_BUSY, kNotApplied, std::string(kTooLateText));
+      Event& e = end(s, slot, RAFTCS_ERR_BUSY, kNotApplied, given_up_text(c.last_refusal.view()));
       mark_too_late(&e, deadline.at, now);
       continue;
     }
@@ -206,7 +206,7 @@ void Queries::send_query(Session& s, Link& link, uint32_t slot, Mono now) {
     ++link.users;
   } else {
     if (s.queries.inflight++ == 0) s.queries.answered_at = now;
-    s.contact.sent(now);
+    s.sent_other_than_command(now);
   }
   c.query.retry_at = Mono::never();
   if (!is_outside && !s.nearby.is_used()) return;

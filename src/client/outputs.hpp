@@ -19,6 +19,12 @@ inline void mark_too_late(Event* event, Mono deadline, Mono now) {
       std::min<uint64_t>(Deadline{now, deadline}.remaining_ms(now) + 1, INT32_MAX));
 }
 
+inline std::string given_up_text(std::string_view last_refusal) {
+  if (last_refusal.empty()) return std::string(kTooLateText);
+  return "the call could not start in time and has not run; the last refusal was: " +
+         std::string(last_refusal);
+}
+
 class Outputs {
  public:
   Outputs(Links& links, Timers& timers) : links_(links), timers_(timers) {}

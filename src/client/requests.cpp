@@ -118,7 +118,7 @@ struct Core::CommandsOut {
     if (!s.is_too_late({c.submitted_at, c.deadline}, s.counters.latency_us * 1'000, now))
       return false;
     mark_too_late(&core.fail_command(s, c.op_id, c.tag, kNotApplied, 0, RAFTCS_ERR_BUSY,
-                                     std::string(kTooLateText)),
+                                     given_up_text(s.refusal_of(c))),
                   c.deadline, now);
     return true;
   }
@@ -171,12 +171,14 @@ void Core::on_request_error(Session& s, const wire::RequestError& m, Mono now) {
   // earlier attempt that may have been applied.
   const bool ask_again = m.status == RAFTCS_ERR_NO_SPACE && c->unsettled > 1;
   if (ask_again || is_retriable(m)) {
+    s.last_refusal = m.text;
     s.commands.send_again(id, m.status != RAFTCS_ERR_DROPPED);
     s.link->answered();
     const bool is_full = m.status == RAFTCS_ERR_BUSY || m.status == RAFTCS_ERR_RESOURCE_LIMIT;
     if (is_full && s.commands_held_until == Mono::never()) s.commands.narrow();
     if (m.status == RAFTCS_ERR_RESOURCE_LIMIT) s.commands.make_room(now);
     s.hold(&s.commands_held_until, m.retry_after_ms, random_, now);
+    s.refused_until = s.commands_held_until;
     out_.arm(s);
     return;
   }
@@ -245,6 +247,13 @@ void Core::expire_commands(Session& s, Mono now, Mono* earliest) {
     if (c.deadline > now) *earliest = std::min(*earliest, c.deadline);
     return c.deadline <= now;
   };
+  if (s.bound() && !s.last_refusal.empty()) {
+    const auto was_refused = [&](const Command& c) {
+      return c.deadline <= now && !s.refusal_of(c).empty();
+    };
+    end_commands(s, was_refused, RAFTCS_ERR_TIMED_OUT,
+                 "the deadline has passed; the last refusal was: " + s.last_refusal);
+  }
   end_commands(s, is_late, RAFTCS_ERR_TIMED_OUT, late_text(s));
 }
 

@@ -118,6 +118,8 @@ struct Session {
 
   Backoff pause;                             // after BUSY and NO_LEADER
   Mono commands_held_until = Mono::never();  // after BUSY
+  std::string last_refusal;                  // of a command; it also delays the later ones
+  Mono refused_until;                        // the end of the pause that it has caused
   Mono attempt_until = Mono::never();        // deadline of the phases linking and asking
   DurationNs attempt_rest_ns = 0;            // extra time for the phase asking
   Mono deadline_at = Mono::never();          // no operation's deadline is earlier
@@ -137,6 +139,10 @@ struct Session {
   }
   // Pauses for the server's retry delay or the backoff, whichever is longer.
   void hold(Mono* until, uint64_t retry_after_ms, Random& random, Mono now);
+  // The last refusal that has delayed the command, or an empty string.
+  std::string_view refusal_of(const Command& c) const {
+    return c.submitted_at <= refused_until ? last_refusal : std::string_view();
+  }
   void set_timeout(uint64_t ms) {
     contact.timeout_ms = ms;
     commands.set_patience(contact.timeout_ns());
@@ -170,6 +176,11 @@ struct Session {
   bool is_too_late(Deadline deadline, DurationNs latency_ns, Mono now) const {
     deadline.since = std::max(deadline.since, bound_since);
     return now < deadline.at && deadline.is_too_late(now, std::max(latency_ns, kReplyMarginNs / 2));
+  }
+  // Only commands and keep-alives release replies and report new session hooks. So once a command
+  // has been sent, other messages do not replace a keep-alive.
+  void sent_other_than_command(Mono now) {
+    if (!commands.has_sent()) contact.sent(now);
   }
   void rely_on() const { options.use->raise_to(SessionUse::Level::relied_on); }
   bool bound() const { return phase == Phase::bound; }

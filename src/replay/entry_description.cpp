@@ -32,7 +32,7 @@ const char* outcome_text(rsm::ReplyKind kind) {
     case rsm::ReplyKind::too_many_names:
       return "not run: the limit of idempotency keys was reached";
     case rsm::ReplyKind::failed:
-      return "not applied: the method failed";
+      return "not applied: the method failed, or could not start in time";
     case rsm::ReplyKind::too_many_replies:
       return "not run: the session must collect replies first";
   }
@@ -52,9 +52,12 @@ void for_each_command(const AppliedEntry& told, F&& each) {
   if (told.entry.type != raft::EntryType::ops) return;
   rsm::OpsReader ops(told.entry.payload);
   size_t place = 0;
+  auto ordered = told.out.ordered_commands.begin();
   for (rsm::Op op; ops.next(&op);) {
     const auto* command = std::get_if<rsm::Command>(&op);
     if (command == nullptr) continue;
+    if (command->after && (ordered == told.out.ordered_commands.end() || ordered++->is_ignored))
+      continue;
     // Transactions of table services have replies too.
     while (place < told.out.replies.size() &&
            (told.out.replies[place].session != command->session ||

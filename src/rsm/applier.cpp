@@ -68,13 +68,7 @@ Status Applier::apply_ops(const raft::Entry& entry) {
     }
     if (!reader.next(&op)) break;
     if (const auto* c = std::get_if<Command>(&op)) {
-      CommandView one{c->session,
-                      c->id,
-                      c->lowest_pending,
-                      c->service,
-                      {c->payload.data(), c->payload.size()},
-                      c->name.get()};
-      RCS_TRY(commands({&one, 1}));
+      RCS_TRY(single_command(*c));
     } else if (Status status = apply_op(op, entry.payload.data() + at, reader.position() - at);
                !status.is_ok()) {
       return stop_at(at, std::move(status));

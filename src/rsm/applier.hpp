@@ -71,6 +71,10 @@ class Applier {
   Status command(const CommandView& op, Session* session);
   [[gnu::noinline]] void answer_again(const CachedReply& cached, const CommandView& op);
   bool has_room(const ReplyCache& replies, RequestId id) const;
+  Status single_command(const Command& op);
+  bool is_too_early(const Command& op);
+  void fail_as_late(const CommandView& op, Session* session);
+  bool are_all_caches_full() const { return reply_bytes_before_ >= s_.all_reply_bytes_max(); }
   [[gnu::noinline]] static bool is_held_back(RequestId id, Session* session);
   [[gnu::noinline]] void refuse_for_now(const CommandView& op, Session* session);
   Status count(ReplyCache& replies);
@@ -123,6 +127,7 @@ class Applier {
   Status on(const Presence& op, uint64_t* outcome);
   Status set_connected(SessionNum num, bool connected, uint64_t* outcome);
   Status on(const TakeOver& op, uint64_t* outcome);
+  Status on(const ReleaseReplies& op, uint64_t* outcome);
   Status on(const NoteWriter& op, uint64_t* outcome);
   Status on(const Command&, uint64_t*) { return Status::ok(); }  // goes to commands()
   Status end_session(SessionNum num, int32_t reason);

@@ -10,8 +10,9 @@
 //                             get the same answer meanwhile (refused_range.hpp)
 //   6. unknown service        refused, and remembered like a reply: "not applied" stays true
 //                             even if the service exists when a copy of the request arrives
-//   7. its name is known      the reply that the name has (idempotent_commands.cpp)
-//   8. run
+//   7. it is late             fails, and that is remembered too
+//   8. its name is known      the reply that the name has (idempotent_commands.cpp)
+//   9. run
 #include <algorithm>
 #include <optional>
 
@@ -45,6 +46,31 @@ Status Applier::commands(std::span<CommandView> all) {
     RCS_TRY(command(op, session));
   }
   return Status::ok();
+}
+
+Status Applier::single_command(const Command& op) {
+  if (op.after) {
+    const bool is_ignored = is_too_early(op);
+    out_->ordered_commands.push_back({op.session, op.id, is_ignored});
+    if (is_ignored) return Status::ok();
+  }
+  CommandView one{.session = op.session,
+                  .id = op.id,
+                  .lowest_pending = op.lowest_pending,
+                  .service = op.service,
+                  .payload = {op.payload.data(), op.payload.size()},
+                  .name = op.name.get(),
+                  .is_late = op.is_late};
+  return commands({&one, 1});
+}
+
+// X11. Once the predecessor has had any answer, this stays false. If that answer was a temporary
+// refusal, the session's RefusedRange holds the command back instead.
+bool Applier::is_too_early(const Command& op) {
+  Session* session = s_.sessions.find(op.session);
+  if (session == nullptr || RCS_MUTANT("X11-ignored")) return false;
+  return op.after >= std::max(session->replies.floor(), session->overtaken_below) &&
+         session->replies.find(op.after) == nullptr && !session->refused.contains(op.after);
 }
 
 // Null: there is no such session.
@@ -84,6 +110,9 @@ Status Applier::command(const CommandView& op, Session* session) {
   // A machine of one keeps no replies, so its batches have no bound by session.
   if (!s_.alone) {
     RCS_TRY(count(replies));
+    // The allowance is small, so every earlier reply must count.
+    if (are_all_caches_full() && s_.level >= kLevelIdleReplies && replies.running() > 0)
+      RCS_TRY(flush());
     if ((session->refused.first && is_held_back(op.id, session)) || !has_room(replies, op.id)) {
       refuse_for_now(op, session);
       return Status::ok();
@@ -99,6 +128,10 @@ Status Applier::command(const CommandView& op, Session* session) {
     add_reply(op, ReplyKind::unknown_service, 0, {}, index_);
     return Status::ok();
   }
+  if (op.is_late) {
+    fail_as_late(op, session);
+    return Status::ok();
+  }
   uint64_t name = 0;
   if (op.name != nullptr && s_.level >= kLevelNames) {
     RCS_ASSIGN(is_known, knows(op, session, &name));
@@ -111,9 +144,17 @@ Status Applier::command(const CommandView& op, Session* session) {
   return Status::ok();
 }
 
+// The failure is cached, so that no copy of the command can run later.
+void Applier::fail_as_late(const CommandView& op, Session* session) {
+  const int32_t code = op.name != nullptr ? kFailedAsLateCopy : kFailedAsLate;
+  session->highest_request = std::max(session->highest_request, op.id);
+  *session->replies.reserve(op.id) = {CachedReply::State::failed, code, op.digest, index_, {}};
+  add_reply(op, ReplyKind::failed, code, {}, index_);
+}
+
 bool Applier::has_room(const ReplyCache& replies, RequestId id) const {
-  const bool all_are_full = reply_bytes_before_ >= s_.all_reply_bytes_max() &&
-                            s_.level >= kLevelServices && id != replies.floor();
+  const bool all_are_full = are_all_caches_full() && s_.level >= kLevelServices &&
+                            id != replies.floor() && !s_.is_within_allowance(replies.bytes());
   return !all_are_full && id - replies.floor() < s_.limits.replies_max &&
          replies.has_room(id, s_.limits.reply_bytes_max);
 }

@@ -47,7 +47,7 @@ class SessionForecast {
   bool has_room(const State& state, RequestId id) const {
     if (id == floor_) return true;
     return id - floor_ < state.limits.replies_max && bytes_ < state.limits.reply_bytes_max &&
-           state.reply_bytes < state.all_reply_bytes_max();
+           (state.reply_bytes < state.all_reply_bytes_max() || state.is_within_allowance(bytes_));
   }
 
   ReplyCache& replies_;

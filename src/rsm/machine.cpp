@@ -101,6 +101,8 @@ void ApplyOutput::clear() {
   written_keys.clear();
   refusals_in_vain.clear();
   transactions.clear();
+  ordered_commands.clear();
+  first_table_uses.clear();
   quota_changes.clear();
   retentions_set.clear();
 }

@@ -248,6 +248,12 @@ struct TransactionEnded {
   TransactionFate fate = TransactionFate::accepted;
   std::vector<SessionNum> full_sessions{};  // ignored, because these cannot take its pushes
   bool will_be_resent = false;              // its command was refused only for now
+  SessionNum session{};                     // of its command
+};
+struct OrderedCommandEnded {  // a command with Command::after, outside a transaction
+  SessionNum session;
+  RequestId id;
+  bool is_ignored = false;
 };
 
 // What one or more entries brought about, in order within each list.
@@ -271,6 +277,8 @@ struct ApplyOutput {
   std::vector<std::pair<ServiceNum, std::string>> written_keys;  // see store::list_key()
   std::vector<ServiceNum> refusals_in_vain;  // their entry was not the next to be answered
   std::vector<TransactionEnded> transactions;
+  std::vector<OrderedCommandEnded> ordered_commands;
+  std::vector<std::pair<SessionNum, ServiceNum>> first_table_uses;
   std::vector<TableQuota> quota_changes;  // the state after each
   std::vector<std::pair<SetKeyRetention, uint64_t>> retentions_set;  // with the keys that ended
   void clear();
@@ -297,6 +305,7 @@ struct SessionInfo {
   uint64_t replies_cached = 0;
   Capabilities capabilities;
   std::map<ServiceNum, std::string> writes_to{};  // see NoteWriter
+  std::set<ServiceNum> table_services{};
 };
 struct SilentSession {
   SessionNum num;

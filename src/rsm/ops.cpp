@@ -27,13 +27,16 @@
 //  24 CreateService   as 7, of a table service
 //  25 Transaction     service number writes count (session payload)* session, and unless that is 0:
 //                     id lowest_pending digest[8] result(u8) app_code reply, then, if it has an
-//                     idempotency key: keep_ms same[8] owner name
+//                     idempotency key: keep_ms same[8] owner name. If 128 is added to the
+//                     result, `after` follows it
 //  26 SetQuota        mode(u8) fixed_bytes
 //  27 SetMemoryLimit  member bytes
 //  28 CreateService   name type apply_version id head next_session, of an imported table service
 //  29 NoteWriter      session service name
 //  30 SetMemoryBudget key_bytes reply_bytes push_bytes
 //  31 SetKeyRetention service keep_ms
+//  32 Command         after flags(u8: 1 late, 2 keyed), then as 17 if it is keyed, or else as 3
+//  33 ReleaseReplies  count (session lowest_pending)*
 //
 //  In the work of a service apart only:
 // 200 MeetSessions    are_all(u8) count (session connected(u8) pushes count (name value)*)*
@@ -52,6 +55,9 @@
 
 namespace raftcs::rsm {
 namespace {
+
+constexpr uint8_t kResultHasAfter = 128;
+constexpr uint8_t kCommandIsLate = 1, kCommandIsKeyed = 2;
 
 enum class Kind : uint8_t {  // stored: do not renumber
   create_session = 1,
@@ -82,6 +88,8 @@ enum class Kind : uint8_t {  // stored: do not renumber
   note_writer = 29,
   set_memory_budget = 30,
   set_key_retention = 31,
+  ordered_command = 32,
+  release_replies = 33,
   meet_sessions = 200,
   part_session = 201,
   take_pushes = 202,
@@ -273,7 +281,8 @@ void put_tail(const Transaction& op, ByteWriter* out) {
   out->varint(op.command.id.value);
   out->varint(op.command.lowest_pending.value);
   out->u64(op.digest);
-  out->u8(static_cast<uint8_t>(op.result));
+  out->u8(static_cast<uint8_t>(op.result) | (op.command.after ? kResultHasAfter : 0));
+  if (op.command.after) out->varint(op.command.after.value);
   out->varint(static_cast<uint32_t>(op.app_code));
   out->blob(op.reply);
   if (op.command.name != nullptr) put_name(*op.command.name, out);
@@ -282,6 +291,14 @@ Kind body_of(const Transaction& op, ByteWriter* out) {
   put_head(op, out);
   put_tail(op, out);
   return Kind::transaction;
+}
+Kind body_of(const ReleaseReplies& op, ByteWriter* out) {
+  out->varint(op.lowest_pending.size());
+  for (const auto& [session, id] : op.lowest_pending) {
+    out->varint(session.value);
+    out->varint(id.value);
+  }
+  return Kind::release_replies;
 }
 Kind body_of(const SetQuota& op, ByteWriter* out) {
   out->u8(static_cast<uint8_t>(op.setting.mode));
@@ -408,7 +425,9 @@ void get_transaction(ByteReader* in, Transaction& op, bool* ok) {
     op.command.id = RequestId(in->varint());
     op.command.lowest_pending = RequestId(in->varint());
     op.digest = in->u64();
-    op.result = static_cast<Transaction::Result>(in->u8());
+    const uint8_t result = in->u8();
+    op.result = static_cast<Transaction::Result>(result & ~kResultHasAfter);
+    op.command.after = RequestId((result & kResultHasAfter) != 0 ? in->varint() : 0);
     op.app_code = static_cast<int32_t>(get_u32(in, ok));
     op.reply = in->blob();
     op.command.name = in->remaining() != 0 ? get_name(in) : nullptr;
@@ -434,10 +453,24 @@ bool decode(Kind kind, Bytes body, Op* op) {
     case Kind::close_session:
       *op = CloseSession{SessionNum(in.varint())};
       break;
+    case Kind::release_replies: {
+      auto& released = op->emplace<ReleaseReplies>().lowest_pending;
+      for (uint64_t n = in.varint(); n > 0 && !in.failed(); --n)
+        released.push_back({SessionNum(in.varint()), RequestId(in.varint())});
+      break;
+    }
+    case Kind::ordered_command:
     case Kind::named_command:
     case Kind::command: {
       Command c;
-      if (kind == Kind::named_command) c.name = get_name(&in);
+      uint8_t flags = kind == Kind::named_command ? kCommandIsKeyed : 0;
+      if (kind == Kind::ordered_command) {
+        c.after = RequestId(in.varint());
+        flags = in.u8();
+        ok = flags <= (kCommandIsLate | kCommandIsKeyed);
+      }
+      c.is_late = (flags & kCommandIsLate) != 0;
+      if ((flags & kCommandIsKeyed) != 0) c.name = get_name(&in);
       c.session = SessionNum(in.varint());
       c.id = RequestId(in.varint());
       c.lowest_pending = RequestId(in.varint());
@@ -589,6 +622,7 @@ std::optional<EngineChange> engine_change_of(Index at, const Bytes& work) {
 void Transaction::set_command(const Command& whole) {
   const Bytes& payload = whole.payload;
   command = {whole.session, whole.id, whole.lowest_pending, whole.service, {}, whole.name};
+  command.after = whole.after;
   digest = hash64(whole.service.value, payload.data(), payload.size());
   if (whole.name == nullptr || whole.name->same != 0) return;
   const auto name = std::make_shared<CommandName>(*whole.name);
@@ -598,7 +632,7 @@ void Transaction::set_command(const Command& whole) {
 
 void OpsWriter::add(const Op& op) {
   if (const auto* c = std::get_if<Command>(&op)) {
-    if (c->name != nullptr) return add_named(*c);
+    if (c->name != nullptr || c->after || c->is_late) return add_extended(*c);
     add_command(c->session, c->id, c->lowest_pending, c->service, c->payload.data(),
                 c->payload.size());
     return;
@@ -641,15 +675,20 @@ void OpsWriter::add_command(SessionNum session, RequestId id, RequestId lowest_p
   out_.raw(payload, size);
 }
 
-void OpsWriter::add_named(const Command& op) {
-  ByteWriter body(op.payload.size() + op.name->name.size() + 64);
-  put_name(*op.name, &body);
+void OpsWriter::add_extended(const Command& op) {
+  const bool is_ordered = op.after || op.is_late, is_keyed = op.name != nullptr;
+  ByteWriter body(op.payload.size() + (is_keyed ? op.name->name.size() : 0) + 64);
+  if (is_ordered) {
+    body.varint(op.after.value);
+    body.u8((op.is_late ? kCommandIsLate : 0) | (is_keyed ? kCommandIsKeyed : 0));
+  }
+  if (is_keyed) put_name(*op.name, &body);
   body.varint(op.session.value);
   body.varint(op.id.value);
   body.varint(op.lowest_pending.value);
   body.varint(op.service.value);
   body.raw(op.payload.data(), op.payload.size());
-  out_.u8(static_cast<uint8_t>(Kind::named_command));
+  out_.u8(static_cast<uint8_t>(is_ordered ? Kind::ordered_command : Kind::named_command));
   out_.blob(body.data(), body.size());
 }
 

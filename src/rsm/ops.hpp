@@ -59,6 +59,10 @@ struct Command {
   ServiceNum service;
   Bytes payload;
   std::shared_ptr<const CommandName> name{};  // null: it has none
+  // These two require kLevelPipelining. The log ignores the command unless it has answered the
+  // session's command `after`. A late command fails without running.
+  RequestId after{};
+  bool is_late = false;
 };
 struct Transaction;
 // A command while it is applied. It owns nothing.
@@ -71,6 +75,11 @@ struct CommandView {
   const CommandName* name = nullptr;
   uint64_t digest = 0;  // of service and payload (SE-12)
   const Transaction* transaction = nullptr;  // its result, if it has run on the leader
+  bool is_late = false;
+};
+// Frees the cached replies that idle clients have collected. Requires kLevelIdleReplies.
+struct ReleaseReplies {
+  std::vector<std::pair<SessionNum, RequestId>> lowest_pending;
 };
 struct Acknowledge {  // cumulative: server-started requests up to here are done
   SessionNum session;
@@ -162,7 +171,10 @@ constexpr uint32_t kLevelHeadFloor = 9;  // store::kHeadFloorKey
 constexpr uint32_t kLevelPermissions = 9;  // NoteWriter
 constexpr uint32_t kLevelDeadlines = 9;    // every member sheds late calls
 constexpr uint32_t kLevelKeyStore = 9;     // key_store.hpp, and the MemoryBudget
-constexpr uint32_t kLevelMax = 9;
+constexpr uint32_t kLevelPipelining = 10;   // Command::after and Command::is_late
+constexpr uint32_t kLevelIdleReplies = 10;  // ReleaseReplies, and kReplyAllowanceBytes
+constexpr uint32_t kLevelTableUse = 10;     // Session::table_services; snapshots have format 10
+constexpr uint32_t kLevelMax = 10;
 
 // The codes with which a table service refuses a call before any method runs.
 constexpr int32_t kNoSuchMethod = 1'000'001, kWrongArguments = 1'000'002;
@@ -171,7 +183,7 @@ constexpr int32_t kOverQuota = 1'000'004;
 // The code of a failed transaction that would have violated a unique index.
 constexpr int32_t kFailedAsDuplicate = 1;
 constexpr int32_t kFailedAsLate = 2;  // it has not run, because its deadline was near
-constexpr int32_t kFailedAsLateCopy = 3;  // likewise, while another with its idempotency key waits
+constexpr int32_t kFailedAsLateCopy = 3;  // likewise, but its idempotency key may be in use
 // Members tell the levels that they know as the versions of this type.
 constexpr const char* kLevelType = "raftcs.level";
 
@@ -291,7 +303,8 @@ using Op = std::variant<CreateSession, CloseSession, Command, Acknowledge, Touch
                         CreateService, RaiseVersion, Tick, Presence, TakeOver, RaiseLevel,
                         DropService, RenameService, Answers, MeetSessions, PartSession, TakePushes,
                         LeapNumbers, SetReplyMode, ChangeEngine, Transaction, SetQuota,
-                        SetMemoryLimit, NoteWriter, SetMemoryBudget, SetKeyRetention>;
+                        SetMemoryLimit, NoteWriter, SetMemoryBudget, SetKeyRetention,
+                        ReleaseReplies>;
 
 // Appends operations to one payload. `command` takes the payload as a slice: this is the
 // one copy a command's bytes make on a leader.
@@ -313,7 +326,7 @@ class OpsWriter {
   }
 
  private:
-  void add_named(const Command& op);
+  void add_extended(const Command& op);
 
   ByteWriter out_;
   ByteWriter tail_;  // what follows the writes of the latest transaction

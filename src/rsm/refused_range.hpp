@@ -20,6 +20,7 @@ constexpr std::string_view kOvertakenText =
 struct RefusedRange {
   RequestId first{}, last{};  // zeros: none
 
+  bool contains(RequestId id) const { return first <= id && id <= last; }
   void add(RequestId id) {
     first = first ? std::min(first, id) : id;
     last = std::max(last, id);

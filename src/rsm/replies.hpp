@@ -47,6 +47,9 @@ struct CachedReply {
 // smaller is smaller batches for plugins.
 constexpr uint32_t kUncountedMax = 8;
 
+// A session that holds less may continue although the caches of all sessions together are full.
+constexpr uint64_t kReplyAllowanceBytes = 16 << 10;
+
 class ReplyCache {
  public:
   RequestId floor() const { return floor_; }

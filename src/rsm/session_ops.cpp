@@ -177,6 +177,18 @@ Status Applier::on(const TakeOver& op, uint64_t* outcome) {
   return Status::ok();
 }
 
+Status Applier::on(const ReleaseReplies& op, uint64_t* outcome) {
+  if (s_.level < kLevelIdleReplies) return Status::ok();
+  for (const auto& [num, lowest] : op.lowest_pending) {
+    Session* session = s_.sessions.find(num);
+    if (session == nullptr) continue;
+    session->replies.enter(index_);
+    s_.reply_bytes -= session->replies.raise_floor(lowest);
+    *outcome = mix(*outcome, session->replies.floor().value);
+  }
+  return Status::ok();
+}
+
 Status Applier::on(const NoteWriter& op, uint64_t* outcome) {
   Session* session = s_.sessions.find(op.session);
   if (session == nullptr || s_.level < kLevelPermissions) return Status::ok();

@@ -64,6 +64,7 @@ SessionInfo Session::info() const {
   i.replies_cached = replies.count();
   i.capabilities = capabilities;
   i.writes_to = writes_to;
+  i.table_services = table_services;
   return i;
 }
 

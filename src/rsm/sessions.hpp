@@ -8,6 +8,7 @@
 
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -50,6 +51,7 @@ struct Session {
   // given up, and a process that resumes the session must not run it out of order (X11).
   RequestId overtaken_below{};
   std::map<ServiceNum, std::string> writes_to{};  // see NoteWriter
+  std::set<ServiceNum> table_services{};  // that have replied to its commands, from kLevelTableUse
 
   PushId last_push() const { return acked_push + pushes.size(); }
   bool silent_at(LogTime now) const;

@@ -309,6 +309,9 @@ void encode(const Session& session, uint32_t version, ByteWriter* out) {
     out->varint(service.value);
     out->text(name);
   }
+  if (version < 10) return;
+  out->varint(session.table_services.size());
+  for (const ServiceNum service : session.table_services) out->varint(service.value);
 }
 
 std::unique_ptr<Session> decode_session(ChunkReader* in, const SnapshotHead& head) {
@@ -346,6 +349,8 @@ std::unique_ptr<Session> decode_session(ChunkReader* in, const SnapshotHead& hea
   if (in->version() >= 8) session->refused = get_refused(in);
   for (uint64_t n = in->version() >= 9 ? in->varint() : 0; n > 0 && in->ok(); --n)
     session->writes_to.insert({ServiceNum(in->varint()), in->blob().str()});
+  for (uint64_t n = in->version() >= 10 ? in->varint() : 0; n > 0 && in->ok(); --n)
+    session->table_services.emplace(in->varint());
   if (in->ok() && session->num >= head.next_session) in->fail("a session's number is invalid");
   return in->ok() ? std::move(session) : nullptr;
 }

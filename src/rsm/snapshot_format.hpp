@@ -31,7 +31,7 @@ constexpr uint32_t kSnapshotMagic = 0x4D534352;  // "RCSM"
 // head has the quota of tables, and sessions have their refused ids. 9: sessions list the services
 // that they write to, the head has the memory budget, and idempotency keys are hashed.
 // Lower levels are written as 2 to 8, which the releases before read.
-constexpr uint32_t kSnapshotVersion = 9;
+constexpr uint32_t kSnapshotVersion = 10;
 constexpr uint32_t kSnapshotVersionMin = 1;
 constexpr size_t kSnapshotChunk = 64 * 1024;
 
@@ -109,6 +109,7 @@ struct SnapshotHead {
   TableQuota table_quota{};  // from format 8 on
 
   uint32_t version() const {
+    if (level >= kLevelTableUse) return 10;
     // The checkpoint of a decoupled service has a low level, but may have a budget.
     if (level >= kLevelKeyStore || table_quota.budget != MemoryBudget()) return 9;
     if (level >= kLevelQuota) return 8;

@@ -56,6 +56,9 @@ struct State {
     const uint64_t bytes_max = table_quota.budget.reply_bytes;
     return bytes_max != 0 ? bytes_max : limits.all_reply_bytes_max;
   }
+  bool is_within_allowance(uint64_t session_reply_bytes) const {
+    return level >= kLevelIdleReplies && session_reply_bytes < kReplyAllowanceBytes;
+  }
   // What the service may still push to a session that has so many bytes. Under a budget they count
   // twice, so that a session which does not read leaves room for the others.
   uint64_t push_room_bytes(const Service& from, uint64_t session_bytes) const {

@@ -1,7 +1,8 @@
 // table_ops.cpp: applies the transactions of table services (docs/internals/table-services.md).
 //
 // A transaction has read the state that its predecessor left. So it is ignored unless its number
-// follows the store's head. Otherwise the checks of commands.cpp decide, as for any command.
+// follows the store's head, and the log has answered the command that it must follow. Otherwise the
+// checks of commands.cpp decide, as for any command.
 #include <algorithm>
 #include <map>
 #include <utility>
@@ -33,10 +34,10 @@ Status Applier::on(const Transaction& op, uint64_t* outcome) {
   if (service == nullptr || !service->has_tables) return Status::ok();
   store::Store& tables = store_of(*service);
   s_.changed_tables.insert(op.service);
-  TransactionEnded ended{op.service, op.number};
-  if (op.number == tables.head() + 1 && !op.pushes.empty())
-    ended.full_sessions = full_sessions(*service, op);
-  const bool is_next = op.number == tables.head() + 1 || RCS_MUTANT("T1");
+  TransactionEnded ended{.service = op.service, .number = op.number, .session = op.command.session};
+  const bool is_next = (op.number == tables.head() + 1 || RCS_MUTANT("T1")) &&
+                       !(op.command.after && is_too_early(op.command));
+  if (is_next && !op.pushes.empty()) ended.full_sessions = full_sessions(*service, op);
   if (!is_next || !ended.full_sessions.empty()) {
     ended.fate = TransactionFate::ignored;
   } else if (!op.command.session) {
@@ -110,6 +111,9 @@ Status Applier::commit(const CommandView& op, Session* session, Service& service
   }
   RCS_TRY(write_tables(service, *done));
   const bool has_failed = done->result == Transaction::Result::failed;
+  if (!has_failed && s_.level >= kLevelTableUse &&
+      session->table_services.insert(service.num).second)
+    out_->first_table_uses.emplace_back(session->num, service.num);
   // A copy, or the cache would keep the whole log entry.
   const Bytes reply = reply_copies_.copy(done->reply.data(), done->reply.size());
   session->highest_request = std::max(session->highest_request, op.id);

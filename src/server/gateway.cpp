@@ -126,9 +126,11 @@ void Gateway::on(Connection& c, wire::KeepAlive&& m, Mono now) {
   Session* s = sessions_.table.on(c, m.channel);
   if (s == nullptr) return;
   sessions_.liveness.heard(*s, now);
+  if (!sessions_.opening.is_taking_over(s->num)) s->collected_below = m.lowest_pending;
+  const bool is_followed = m.lowest_pending && !sessions_.renewal.is_harmless(*s);
   // Only a leader that knows itself followed vouches for the session (KAL-13).
   if (node_.raft.has_quorum_contact(now))
-    clients_.send(c, wire::KeepAliveReply{m.channel, m.timestamp});
+    clients_.send(c, wire::KeepAliveReply{m.channel, m.timestamp, is_followed});
 }
 
 // A name belongs to whose key it came with, as a session does.

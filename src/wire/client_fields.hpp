@@ -75,6 +75,15 @@ struct Fields<KeepAlive> {
     io.channel("channel", m.channel);
     io.u64("timestamp", m.timestamp);
   }
+  static constexpr uint32_t kMore = 1;
+  template <class M>
+  static bool has_more(const M& m) {
+    return static_cast<bool>(m.lowest_pending);
+  }
+  template <class Io, class M>
+  static void walk_more(Io& io, M& m) {
+    io.id_or_zero("lowest_pending", m.lowest_pending);
+  }
 };
 
 template <>

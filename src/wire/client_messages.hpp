@@ -130,6 +130,7 @@ struct ContinueSession {
 struct KeepAlive {
   Channel channel = 0;
   uint64_t timestamp = 0;  // opaque, echoed
+  RequestId lowest_pending{};  // as in a request; 0: the session has sent no command
   bool operator==(const KeepAlive&) const = default;
 };
 struct RequestHints {
@@ -241,6 +242,7 @@ struct SessionClosed {
 struct KeepAliveReply {
   Channel channel = 0;
   uint64_t timestamp = 0;
+  bool is_followed = false;  // as a response without may_renew
   bool operator==(const KeepAliveReply&) const = default;
 };
 struct Response {

@@ -103,6 +103,15 @@ struct Fields<KeepAliveReply> {
     io.channel("channel", m.channel);
     io.u64("timestamp", m.timestamp);
   }
+  static constexpr uint32_t kMore = 1;
+  template <class M>
+  static bool has_more(const M& m) {
+    return m.is_followed;
+  }
+  template <class Io, class M>
+  static void walk_more(Io& io, M& m) {
+    io.flag("is_followed", m.is_followed);
+  }
 };
 
 template <>

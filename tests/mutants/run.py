@@ -81,6 +81,8 @@ FOCUS = {
     'X11-space': 'nodes=1 witness=0 window=8 client_cuts=1 disk_full=1 disk_reserve=65536 '
                  f'takeovers=0 tables=0 {WHOLE_DISKS}',
 }
+SHARED_CLIENT = {'nodes': 1, 'witness': 0, 'tables': 2, 'window': 8, 'tiny_limits': 1,
+                 'pressure': 0, 'takeovers': 0}
 
 MUTANTS = [
     Mutant('EL-01', 'a vote is granted before it is durable', [unit('*EL_01*')], 'A'),
@@ -230,6 +232,8 @@ MUTANTS = [
            [replay(15, **dict(field.split('=') for field in FOCUS['T25'].split()))], ''),
     Mutant('X11-cache', 'a command overtakes one that the reply cache refused',
            [('unit_rsm', 'RefusedRange.*'), overload(7)], ''),
+    Mutant('X11-ignored', 'a command overtakes a transaction that the log ignored',
+           [('unit_rsm', 'Pipelining.*'), replay(2, **SHARED_CLIENT)], ''),
     Mutant('X11-space', 'a command overtakes one that was refused for disk space',
            [('unit_server', 'LittleSpace.*'),
             replay(2, nodes=1, window=8, client_cuts=1, disk_full=1, takeovers=0,

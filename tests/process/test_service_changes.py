@@ -25,8 +25,8 @@ class ServiceChanges(suite.Suite):
         return [s['name'] for s in json.loads(self.must('-o', 'json', 'service', 'list'))]
 
     def test_a_service_can_be_renamed_and_dropped(self):
-        suite.wait_for(lambda: self.must('level', 'show') == '9\n', 'the level of a new cluster')
-        self.assertIn('at level 9 already', self.must('level', 'raise'))
+        suite.wait_for(lambda: self.must('level', 'show') == '10\n', 'the level of a new cluster')
+        self.assertIn('at level 10 already', self.must('level', 'raise'))
         self.must('service', 'create', 'notes', 'org.raftcs.kv')
         client = self.connected()
         notes = kv.Kv(client, service='notes')

@@ -11,7 +11,8 @@ if(TARGET rcs_test_support OR EXISTS ${PROJECT_SOURCE_DIR}/tests/support/sim_dis
     sim_bounds.cpp sim_loads.cpp sim_islands.cpp sim_replay.cpp sim_shrink.cpp session_model.cpp
     chain_export.cpp chain_jobs.cpp index_oracle.cpp sim_watches.cpp
     session_model_tables.cpp chain_service.cpp table_oracle.cpp sim_tables.cpp sim_table_workers.cpp
-    sim_table_pressure.cpp sim_deployments.cpp session_model_cache.cpp)
+    sim_table_pressure.cpp sim_deployments.cpp session_model_cache.cpp sim_access.cpp
+    sim_shared_client.cpp)
   set_source_files_properties(
     ${PROJECT_SOURCE_DIR}/src/tools/raftcs-plugin-check/fake_environment.cpp PROPERTIES
     SKIP_UNITY_BUILD_INCLUSION ON COMPILE_OPTIONS -U_FORTIFY_SOURCE)  # as for that tool
@@ -29,7 +30,7 @@ if(TARGET rcs_test_support OR EXISTS ${PROJECT_SOURCE_DIR}/tests/support/sim_dis
     return()
   endif()
   add_executable(sim_session_time session_time_test.cpp session_ids_test.cpp ledger_bytes_test.cpp
-    scenario.cpp shrink_test.cpp)
+    scenario.cpp shrink_test.cpp scripts_test.cpp)
   target_link_libraries(sim_session_time PRIVATE rcs_sim GTest::gtest_main)
   rcs_compile_quickly(sim_session_time)
   gtest_discover_tests(sim_session_time DISCOVERY_MODE PRE_TEST

@@ -185,8 +185,10 @@ class ChainMethod {
 
   void push() {
     const std::string mark = mark_of(run_);
+    if (world_.bystander) txn_->push(txn_, world_.bystander.value, mark.data(), mark.size());
+    const SessionNum receiver = world_.listener ? world_.listener : run_.session;
     for (uint32_t i = 0; i < call_.pushes; ++i) {
-      if (txn_->push(txn_, run_.session.value, mark.data(), mark.size()) == RAFTCS_OK)
+      if (txn_->push(txn_, receiver.value, mark.data(), mark.size()) == RAFTCS_OK)
         ++run_.pushes;
       else
         ++run_.refused_pushes;

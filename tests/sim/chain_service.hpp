@@ -86,6 +86,8 @@ struct ChainWorld {
   double start_failure_chance = 0;
   bool writes_extra_field = false;  // if the code has it
   uint32_t hook_cost_ms = 0;
+  SessionNum listener{};         // gets all pushes instead of the caller
+  SessionNum bystander{};        // gets a push from every command, which must not reach the log
   bool has_extra_field = false;  // the code of the running batch
   bool has_task = false;         // that code
   ChainIndexes indexes{};        // of that code

@@ -246,7 +246,12 @@ std::vector<std::string> SessionModel::spares() const {
 void SessionModel::on(const rsm::Tick&) {}
 void SessionModel::on(const rsm::Presence&) {}
 
-void SessionModel::on(const rsm::Command& op) { answer(op, nullptr); }
+void SessionModel::on(const rsm::Command& op) {
+  if (is_too_early(op))
+    ++kinds_["a command was ignored with its predecessor"];
+  else
+    answer(op, nullptr);
+}
 
 void SessionModel::answer(const rsm::Command& op, const rsm::Transaction* done) {
   rsm::Reply reply;
@@ -284,9 +289,7 @@ void SessionModel::answer(const rsm::Command& op, const rsm::Transaction* done) 
 rsm::Reply SessionModel::decide(Session& s, const rsm::Command& op, const rsm::Transaction* done) {
   rsm::Reply reply;
   heard(s);
-  s.floor = std::max(s.floor, std::min(op.lowest_pending, op.id).value);  // W-M6
-  s.replies.erase(s.replies.begin(), s.replies.lower_bound(s.floor));
-  s.info.replies_cached = s.replies.size();
+  raise_floor(s, std::min(op.lowest_pending, op.id));  // W-M6
   if (op.id.value < s.floor) {  // X4
     reply.kind = rsm::ReplyKind::evicted;
     return reply;
@@ -317,6 +320,12 @@ rsm::Reply SessionModel::decide(Session& s, const rsm::Command& op, const rsm::T
   Service* const asked = service(op.service);
   if (asked == nullptr) {
     reply.kind = rsm::ReplyKind::unknown_service;
+  } else if (op.is_late) {
+    if (level_ < rsm::kLevelPipelining) broken_ = "an operation came before its level";
+    ++kinds_["a held command was shed"];
+    s.info.highest_request = std::max(s.info.highest_request, op.id);
+    reply.kind = rsm::ReplyKind::failed;
+    reply.app_code = op.name != nullptr ? rsm::kFailedAsLateCopy : rsm::kFailedAsLate;
   } else if (op.name != nullptr && knows_name(op, &reply)) {
     if (reply.kind == rsm::ReplyKind::duplicate) {
       s.info.highest_request = std::max(s.info.highest_request, op.id);

@@ -57,6 +57,7 @@ class SessionModel {
   static uint64_t digest_of(const std::vector<rsm::SessionInfo>& sessions);
   // Whether a session with this id has begun and ended.
   bool has_ended(const Uuid& id) const { return ended_.contains(id); }
+  uint32_t level() const { return level_; }
   uint64_t expired() const { return expired_; }
   size_t sessions() const { return sessions_.size(); }
   bool is_live(const Uuid& id) const;
@@ -135,6 +136,9 @@ class SessionModel {
   void on(const rsm::TakeOver& op);
   void on(const rsm::SetQuota&) {}  // only the leader enforces the quota
   void on(const rsm::SetMemoryLimit&) {}
+  void on(const rsm::ReleaseReplies& op);
+  bool is_too_early(const rsm::Command& op);
+  static void raise_floor(Session& s, RequestId lowest);
   void on(const rsm::NoteWriter&) {}
   void on(const rsm::SetMemoryBudget& op) { key_bytes_max_ = op.budget.key_bytes; }
   void on(const rsm::SetKeyRetention&) { broken_ = "a retention was set that nobody asked for"; }

@@ -31,6 +31,29 @@ bool SessionModel::overtakes(Session& s, RequestId id) {
   return s.refused_from <= s.refused_to && s.refused_from < id.value;
 }
 
+// X11: the predecessor has had no answer of any kind.
+bool SessionModel::is_too_early(const rsm::Command& op) {
+  const Session* s = find(op.session);
+  if (!op.after || s == nullptr) return false;
+  if (level_ < rsm::kLevelPipelining) broken_ = "an operation came before its level";
+  const uint64_t id = op.after.value;
+  const bool is_refused = s->refused_from <= id && id <= s->refused_to;
+  return id >= s->floor && id >= s->overtaken_below && !s->replies.contains(id) && !is_refused;
+}
+
+void SessionModel::raise_floor(Session& s, RequestId lowest) {
+  s.floor = std::max(s.floor, lowest.value);
+  s.replies.erase(s.replies.begin(), s.replies.lower_bound(s.floor));
+  s.info.replies_cached = s.replies.size();
+}
+
+void SessionModel::on(const rsm::ReleaseReplies& op) {
+  if (level_ < rsm::kLevelIdleReplies) broken_ = "an operation came before its level";
+  ++kinds_["a keep-alive released replies"];
+  for (const auto& [num, lowest] : op.lowest_pending)
+    if (Session* s = find(num)) raise_floor(*s, lowest);
+}
+
 rsm::Reply SessionModel::refuse_for_now(Session& s, RequestId id) {
   if (level_ < rsm::kLevelOrder) {
     promises_order_ = false;

@@ -13,7 +13,9 @@ void SessionModel::on(const rsm::Transaction& op) {
   command.service = op.service;
   const bool is_next = op.number == asked->head + 1;
   const size_t replies = expected_.back().replies.size();
-  if (is_next && !pushes_fit(op))
+  if (is_next && is_too_early(command))
+    ++kinds_["a transaction was ignored with its predecessor"];
+  else if (is_next && !pushes_fit(op))
     ++kinds_["a transaction's pushes found no room"];
   else if (is_next && op.command.session)
     answer(command, &op);

@@ -389,7 +389,7 @@ void Cluster::session_lost(uint32_t c, WorkSession& s, const client::Event& e) {
   for (const auto& [op, record] : s.open)
     if (records_[record].begun < now_ && !client.frail)
       return fail(who + " was lost with work outstanding");
-  if (client.zombie) {
+  if (client.zombie || client.awaits_loss) {
     s.lost = true;
     if (e.status == RAFTCS_ERR_SESSION_TAKEN) hit("a session was taken over");
     return;

@@ -26,7 +26,9 @@ namespace raftcs::sim {
 
 // What overloads a table service after healing (sim_table_pressure.cpp).
 enum class Pressure : uint8_t {
-  none, commands, queries, timers, hooks, arguments, waiting, replies, keys, pushes, spike
+  none, commands, queries, timers, hooks, arguments, waiting, replies, keys, pushes, spike,
+  access,        // sim_access.cpp
+  shared_client  // sim_shared_client.cpp; never drawn, because it needs ordinary limits
 };
 constexpr uint32_t kTinyReplyBytes = 300, kTinyInflightBytes = 5000;
 

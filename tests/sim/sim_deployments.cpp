@@ -115,6 +115,13 @@ void SimTables::deploy_everywhere() {
   for (const auto& n : cluster_.nodes_) install(*n, wanted_);
 }
 
+void SimTables::deploy_hooks() {
+  releases_.push_back(releases_.at(wanted_));
+  releases_.back().has_hooks = true;
+  wanted_ = releases_.size() - 1;
+  for (const auto& n : cluster_.nodes_) install(*n, wanted_);
+}
+
 // T16
 std::string SimTables::undeployed() {
   const std::string prefix = "release-" + std::to_string(wanted_) + ".";

@@ -369,6 +369,8 @@ void draw_tables(Profile* p) {
     // Less than the minimum of limits.inflight_bytes admits too few calls to keep a worker busy.
     if (p->inflight_bytes > 0) p->inflight_bytes = 64 << 10;
   }
+  if (p->pressure != 0 && !p->hooks && !p->code_changes && r.chance(0.5))
+    p->pressure = static_cast<uint32_t>(Pressure::access);
 }
 
 // Few faults of other kinds, so that services get enough work for checkpoints and merges.

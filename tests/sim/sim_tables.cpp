@@ -191,7 +191,8 @@ void SimTables::check_run(const SimNode& n, const ChainRun& run) {
                   std::to_string(run.op.what) + ", now_ms " + std::to_string(run.now_ms) + ")");
   if (run.refused_pushes == 0) return;
   cluster_.hit("a method's push was refused");
-  const std::optional<Index> emptied = cluster_.model_.window_empty_since(run.session);
+  const std::optional<Index> emptied =
+      cluster_.model_.window_empty_since(world_.listener ? world_.listener : run.session);
   if (!emptied) return;
   const std::map<Index, Mono>& applied_at = hosts_[n.id].applied_at;
   const auto known = applied_at.lower_bound(*emptied);

@@ -29,6 +29,7 @@ class SimTables {
   // Faults, and their end.
   void change_code(SimNode& n);
   void heal();
+  void deploy_hooks();       // on every member
   std::string unfinished();  // empty: all tasks have run, and all workers have started
   void end_workload();       // the phases that follow expect no watches or duplicates
   void check_end();

@@ -86,6 +86,8 @@ struct SimClient {
   std::vector<client::Event> untaken;
   bool frail = false;    // has a short session timeout, and may lose its session and renew it
   bool is_scripted = false;  // it reaches all nodes, and does nothing by itself
+  bool awaits_loss = false;  // its script has caused the end of its session
+  CurveKey key;
   int64_t second = 0;    // of virtual time, and the connections opened in it
   uint64_t opened = 0;
   SimClock clock;
@@ -152,6 +154,9 @@ class Cluster {
   friend class SimTables;
   friend class SimWatches;
   friend class TablePressure;
+  friend class ScriptedClients;
+  friend class SharedClient;
+  friend class AccessChanges;
 
   struct Item {
     Mono at;
@@ -492,6 +497,8 @@ class Cluster {
   SimNode* known_leader();
   bool is_undisturbed();
   void apply_pressure();
+  void share_a_client();                           // sim_shared_client.cpp
+  void change_access(const std::string& service);  // sim_access.cpp
   void stay_calm();
   static double touches_per_second(const SimNode& leader);
   void check_bounds();

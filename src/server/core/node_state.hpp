@@ -40,6 +40,7 @@ enum class Trouble : uint8_t {
   table_service,     // a table service serves, but has a warning
   table_quota,       // the tables are near their memory quota
   idempotency_keys,  // they are near their limit
+  reply_cache,       // the cached replies of all sessions have reached their limit
   low_memory,        // this node is near a memory limit
   changed_code,      // has replayed commands after a crash (upkeep/code_changes.hpp)
   service,           // a decoupled or table service is unhealthy
@@ -52,7 +53,7 @@ enum class Trouble : uint8_t {
   halted,            // the apply thread has halted at an entry
   failed,            // storage has failed; this is permanent
 };
-constexpr size_t kTroubles = 26;
+constexpr size_t kTroubles = 27;
 
 constexpr uint64_t kRetrySoonMs = 20;  // during an election or the leader's first apply
 // A member repeats a status report at the first interval while the condition lasts. The receiver

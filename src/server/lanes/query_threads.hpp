@@ -46,6 +46,10 @@ class QueryThreads {
     end();
     for (std::thread& thread : std::exchange(threads_, {})) thread.join();
   }
+  size_t size() const {
+    const std::lock_guard lock(mutex_);
+    return queue_.size();
+  }
   bool is_idle() const {
     const std::lock_guard lock(mutex_);
     return busy_ == 0 && queue_.empty();

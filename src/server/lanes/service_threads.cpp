@@ -100,9 +100,13 @@ void ServiceThreads::run(ServiceNum service, Threads& threads, std::vector<Servi
     ServiceDone done;
     const Mono begun = sys::mono_now();
     threads.report_at = begun + env_.report_ns;
+    size_t waiting = 0;
+    for (const ServiceJob& job : *jobs)
+      if (const auto* queries = std::get_if<ApplyQueries>(&job)) waiting += queries->items.size();
     for (ServiceJob& job : *jobs)
       if (auto* queries = std::get_if<ApplyQueries>(&job))
-        std::erase_if(queries->items, [&](QueryItem& item) { return shed(threads, item, begun); });
+        std::erase_if(queries->items,
+                      [&](QueryItem& item) { return shed(threads, item, waiting, begun); });
     threads.executor->run(jobs, &done);
     done.took_ns = sys::mono_now() - begun;
     if (!done.queries.empty()) {
@@ -130,8 +134,11 @@ void ServiceThreads::write(std::vector<WriteCheckpoint>* jobs) {
 }
 
 // Returns true if it has answered the query.
-bool ServiceThreads::shed(const Threads& threads, QueryItem& item, Mono now) {
-  if (!Deadline{item.since, item.deadline}.is_too_late(now, threads.query_run_ns)) return false;
+bool ServiceThreads::shed(const Threads& threads, QueryItem& item, size_t waiting, Mono now) {
+  const Deadline deadline{item.since, item.deadline};
+  const DurationNs run_ns = threads.query_run_ns;
+  if (!deadline.is_too_late(now, run_ns)) return false;
+  if (deadline.fits(now, static_cast<DurationNs>(waiting) * run_ns)) return false;
   env_.outbox.post(
       [&](Handed& o) { o.read_beside.push_back(QueryDone::too_late(std::move(item))); });
   return true;
@@ -141,7 +148,8 @@ void ServiceThreads::run_queries(ServiceNum service, Threads& threads,
                                  std::vector<ReadBeside>&& jobs, const std::atomic<bool>& is_over) {
   const DurationNs timeout_ns = env_.options.query_timeout_ns;
   const Mono begun = sys::mono_now(), until = begun + timeout_ns;
-  std::erase_if(jobs, [&](ReadBeside& job) { return shed(threads, job.item, begun); });
+  const size_t waiting = jobs.size() + threads.queries->size();
+  std::erase_if(jobs, [&](ReadBeside& job) { return shed(threads, job.item, waiting, begun); });
   if (jobs.empty()) return;
   const rsm::Patience patience{timeout_ns,
                                [&] { return env_.ends || is_over || sys::mono_now() >= until; },

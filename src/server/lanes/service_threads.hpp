@@ -63,7 +63,7 @@ class ServiceThreads {
   void refuse(ServiceNum service, Threads& threads, ServiceJob&& job, const Status& why);
   void run(ServiceNum service, Threads& threads, std::vector<ServiceJob>* jobs);
   void write(std::vector<WriteCheckpoint>* jobs);
-  bool shed(const Threads& threads, QueryItem& item, Mono now);
+  bool shed(const Threads& threads, QueryItem& item, size_t waiting, Mono now);
   void run_queries(ServiceNum service, Threads& threads, std::vector<ReadBeside>&& jobs,
                    const std::atomic<bool>& is_over);
 

@@ -14,12 +14,13 @@ const TroubleKind& kind_of(Trouble trouble) {
       {"contradicted", Severity::critical},    {"lost_end", Severity::warning},
       {"failing_calls", Severity::warning},    {"plugin_file", Severity::warning},
       {"table_service", Severity::warning},    {"table_quota", Severity::warning},
-      {"idempotency_keys", Severity::warning}, {"low_memory", Severity::warning},
-      {"changed_code", Severity::warning},     {"service", Severity::critical},
-      {"no_snapshot", Severity::warning},      {"no_space", Severity::critical},
-      {"damaged", Severity::warning},          {"quarantined", Severity::critical},
-      {"diverged", Severity::critical},        {"stalled", Severity::critical},
-      {"halted", Severity::critical},          {"failed", Severity::critical},
+      {"idempotency_keys", Severity::warning}, {"reply_cache", Severity::warning},
+      {"low_memory", Severity::warning},       {"changed_code", Severity::warning},
+      {"service", Severity::critical},         {"no_snapshot", Severity::warning},
+      {"no_space", Severity::critical},        {"damaged", Severity::warning},
+      {"quarantined", Severity::critical},     {"diverged", Severity::critical},
+      {"stalled", Severity::critical},         {"halted", Severity::critical},
+      {"failed", Severity::critical},
   };
   return kKinds[static_cast<size_t>(trouble)];
 }
@@ -30,7 +31,8 @@ std::string public_text(const NodeState& node, Trouble trouble) {
       Trouble::standing,      Trouble::no_newcomers, Trouble::nameless,
       Trouble::contradicted,  Trouble::lost_end,     Trouble::no_space,
       Trouble::diverged,      Trouble::table_quota,  Trouble::idempotency_keys,
-      Trouble::failing_calls, Trouble::low_memory,   Trouble::overload};
+      Trouble::failing_calls, Trouble::low_memory,   Trouble::overload,
+      Trouble::reply_cache};
   if (std::ranges::count(kWithoutPluginText, trouble) > 0) return node.why(trouble).text();
   const std::string what = trouble == Trouble::service
                                ? "a service is unhealthy on this node"

@@ -43,7 +43,7 @@ void CommandIntake::submit(Connection& c, Session& s, const wire::Request& m,
 
   const ServiceNum waits_for = !s.waits_for && call.has_tables ? call.num : s.waits_for;
   TimeBudget* budget = nullptr;
-  if (service != nullptr && !waits_for)
+  if (service != nullptr && !call.has_tables)
     budget = service->apart ? &sessions_.budgets.decoupled[call.num] : &sessions_.budgets.shared;
   if (const Decision load = check_load(call, waits_for, budget); !load.accepted()) {
     sessions_.meter.was_refused(load.verdict, call.num, call.deadline());
@@ -55,11 +55,12 @@ void CommandIntake::submit(Connection& c, Session& s, const wire::Request& m,
 
   s.order.accepted(m.id);
   ++s.inflight;
-  s.pending.add(m.id, {call.num, now, MethodName(method_of(m.payload.view())), budget});
+  s.pending.add(
+      m.id, {call.num, now, MethodName(method_of(m.payload.view())), waits_for ? nullptr : budget});
   s.last_command = now;
   if (service != nullptr) note_use(call);
   if (waits_for)
-    pass_to_tables(call);
+    pass_to_tables(call, budget);
   else
     pass_to_log(call);
 }
@@ -123,7 +124,7 @@ std::optional<Refusal> CommandIntake::check_readiness(const Arrival& call, bool 
 Decision CommandIntake::check_load(const Arrival& call, ServiceNum waits_for,
                                    const TimeBudget* budget) {
   const Session& s = call.session;
-  if (budget != nullptr &&
+  if (budget != nullptr && !waits_for &&
       !budget->admits(call.deadline(), s.inflight, node_.options.queue_delay_ns))
     return sessions_.admission.behind(Verdict::delay, 0, call.now);
   return sessions_.admission.command(Admission::asker(s.num), s.inflight,
@@ -143,7 +144,7 @@ void CommandIntake::note_use(const Arrival& call) {
 }
 
 // The command may reach the log much later, so it is no sign of life there.
-void CommandIntake::pass_to_tables(const Arrival& call) {
+void CommandIntake::pass_to_tables(const Arrival& call, TimeBudget* budget) {
   Session& s = call.session;
   const wire::Request& m = call.request;
   if (RCS_MUTANT("T10")) s.last_logged = call.now;
@@ -151,12 +152,13 @@ void CommandIntake::pass_to_tables(const Arrival& call) {
   if (m.id > std::max(s.highest_request, s.highest_evaluated) + 1) s.last_after_gap = m.id;
   s.highest_evaluated = std::max(s.highest_evaluated, m.id);
   const bool may_shed = !may_be_known && !tables::is_tool_call(m.payload.view());
-  tables_.command(s, {.command = {s.num, m.id, m.lowest_pending, call.num, m.payload, call.key},
-                      .caller = Bytes::copy(s.key_name),
-                      .since = call.now,
-                      .may_be_known = may_be_known,
-                      .user = call.user,
-                      .deadline = may_shed ? call.deadline().at : Mono::never()});
+  tables_.command(s, budget,
+                  {.command = {s.num, m.id, m.lowest_pending, call.num, m.payload, call.key},
+                   .caller = Bytes::copy(s.key_name),
+                   .since = call.now,
+                   .may_be_known = may_be_known,
+                   .user = call.user,
+                   .deadline = may_shed ? call.deadline().at : Mono::never()});
 }
 
 void CommandIntake::pass_to_log(const Arrival& call) {

@@ -51,7 +51,7 @@ class CommandIntake {
   std::optional<Refusal> check_readiness(const Arrival& call, bool is_next) const;
   Decision check_load(const Arrival& call, ServiceNum waits_for, const TimeBudget* budget);
   void note_use(const Arrival& call);
-  void pass_to_tables(const Arrival& call);
+  void pass_to_tables(const Arrival& call, TimeBudget* budget);
   void pass_to_log(const Arrival& call);
   std::optional<bool> subscribes(const rsm::ServiceInfo& service, const wire::Request& m) const;
   void send_refusal(Connection& c, Session& s, const wire::Request& m, Refusal why,

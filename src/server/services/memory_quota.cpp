@@ -101,8 +101,26 @@ void MemoryQuota::applied(const rsm::ApplyOutput& output, rsm::SessionBytes of_s
       clients_.answer(call.origin, Status::ok(), text_of(to_json()));
   }
   if (warning_percent(facts_, warned_percent_) != warned_percent_) update_health();
+  watch_reply_cache();
   const bool is_polling = poll_at_ != Mono::never();
   if (needs_limits() && (!is_polling || !output.levels_raised.empty())) tick();
+}
+
+// The warning stays until a tenth of the cache is free, so that it does not flap.
+void MemoryQuota::watch_reply_cache() {
+  const uint64_t budget_bytes = replicated_.budget.reply_bytes;
+  const uint64_t limit_bytes = budget_bytes != 0 ? budget_bytes : rsm::Limits().all_reply_bytes_max;
+  const bool was_full = node_.has(Trouble::reply_cache);
+  const bool is_full = of_sessions_.replies >= limit_bytes - (was_full ? limit_bytes / 10 : 0);
+  if (is_full == was_full) return;
+  const Status warning(RAFTCS_ERR_RESOURCE_LIMIT,
+                       "the cached replies of commands have reached their limit of " +
+                           quota_size_text(limit_bytes) +
+                           ", so some sessions run only one command at a time. Return large "
+                           "results from queries. Idle clients release their replies from release "
+                           "0.8 and feature level 10 on; close or upgrade older ones");
+  node_.set_warning(Trouble::reply_cache, is_full ? warning : Status(),
+                    "the reply cache has room again");
 }
 
 void MemoryQuota::members_changed() {

@@ -52,6 +52,7 @@ class MemoryQuota {
   void update_budget();
   nlohmann::json parts_json() const;
   void update_health();
+  void watch_reply_cache();
   std::string warning() const;
 
   NodeState& node_;

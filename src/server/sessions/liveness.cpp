@@ -32,6 +32,14 @@ DurationNs interval_of(uint64_t timeout_ms) {
   auto interval = static_cast<DurationNs>(timeout_ms) * kNsPerMs / kTouchesPerTimeout;
   return std::clamp(interval, kIntervalMinNs, kIntervalMaxNs);
 }
+
+// The floor must not move between the commands that CommandOrder has in progress.
+void release_collected(Session& s, rsm::ReleaseReplies* release) {
+  const RequestId lowest = std::min(s.collected_below, s.highest_request.next());
+  if (s.waits_for || lowest <= s.released_below) return;
+  s.released_below = lowest;
+  release->lowest_pending.emplace_back(s.num, lowest);
+}
 }  // namespace
 
 Liveness::Liveness(NodeState& node, SessionTable& sessions, Proposals& proposals, Mono now)
@@ -105,6 +113,7 @@ void Liveness::flush_touches(Mono now) {
   if (proposals_.are_held_up())
     return;  // consensus takes nothing at the moment: one touch later will do
   rsm::Touch touch;
+  rsm::ReleaseReplies release;
   std::erase_if(heard_, [&](SessionNum num) {
     Session* s = sessions_.find(num);
     if (s == nullptr) return true;
@@ -112,11 +121,13 @@ void Liveness::flush_touches(Mono now) {
     const bool news = !logged || s->last_logged < s->last_heard;
     if (news && logged && now - s->last_logged < s->timeout_ns() / kTouchesPerTimeout) return false;
     s->heard = false;
+    if (node_.cluster_level >= rsm::kLevelIdleReplies) release_collected(*s, &release);
     if (!news) return true;
     s->last_logged = now;
     touch.sessions.push_back(s->num);
     return true;
   });
+  if (!release.lowest_pending.empty()) proposals_.add(std::move(release));
   // Cluster time is what the log has of it. An idle log would let a leader that falls take the age
   // of silent sessions with it, so time passes in the log while there are sessions (W-S7).
   const DurationNs idle = misses_some ? pause / 2 : pause;

@@ -149,6 +149,8 @@ void Opening::create(Connection& c, wire::CreateSession&& m, Mono now) {
     std::sort(m.capabilities.begin(), m.capabilities.end());
   }
   if (Session* known = sessions_.find_proof(m.proof)) return create_known(c, m, *known, now);
+  if (const Status allowed = revocation_.admit_opening(m.capabilities, c.key); !allowed.is_ok())
+    return clients_.reject(c, m.channel, m.nonce, RejectReason::invalid, allowed.text());
   if (is_log_full(now)) return reject_log_full({c.id, m.channel, m.nonce});
   if (auto pending = creates_.find(m.proof); pending != creates_.end()) {
     if (m.nonce >= pending->second.nonce) pending->second = {c.id, m.channel, m.nonce};

@@ -85,7 +85,7 @@ void Proposals::flush(Mono now) {
     last_at_ = now;
     last_time_ = node_.raft.entry(index)->time;
     gathering_.proposed(sealed_.front().waiting, now);
-    proposals_.push_back({index, std::move(sealed_.front().bill)});
+    proposals_.push_back({index, std::move(sealed_.front().bill), now});
     sealed_.pop_front();
   }
 }
@@ -93,6 +93,7 @@ void Proposals::flush(Mono now) {
 void Proposals::committed(Index commit, Mono now) {
   const size_t before = committed_;
   while (committed_ < proposals_.size() && proposals_[committed_].index <= commit) ++committed_;
+  if (committed_ != before) commit_ns_ = now - proposals_[before].at;
   if (committed_ != before && committed_ == proposals_.size())
     gathering_.committed(waiting_.clients, now);
 }

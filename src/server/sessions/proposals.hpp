@@ -30,6 +30,8 @@ class Proposals {
   bool are_held_up() const { return !sealed_.empty(); }  // Raft has not accepted a full batch yet
   Mono last_at() const { return last_at_; }              // when the last entry was proposed
   LogTime last_time() const { return last_time_; }       // the cluster time of that entry
+  // How long a new operation is expected to take. It may have to wait for the previous entry.
+  DurationNs expected_commit_ns() const { return 2 * commit_ns_; }
 
   void flush(Mono now);                  // proposes as many batches as Raft accepts
   Mono next() const { return due_at_; }  // the deadline for the next flush()
@@ -41,6 +43,7 @@ class Proposals {
   struct Proposal {  // an entry of ours that has not been applied yet
     Index index;
     Admission::Bill bill;  // of the requests in it
+    Mono at;
   };
   struct Sealed {  // complete, not accepted by consensus yet
     Bytes payload;
@@ -63,6 +66,7 @@ class Proposals {
   std::deque<Proposal> proposals_;
   size_t committed_ = 0;  // prefix of proposals_ that is committed
   Mono last_at_;
+  DurationNs commit_ns_ = 0;  // of the last committed entry
   LogTime last_time_;
   GroupCommit gathering_;
   Mono due_at_ = Mono::never();

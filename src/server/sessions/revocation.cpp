@@ -7,11 +7,12 @@
 namespace raftcs::server {
 namespace {
 
-// The role write may send any command, including subscriptions. An administrator's tools open
-// sessions with table services, whose hooks may push to every session.
-bool may_receive_pushes(const config::Grant& grant, const std::string& service, bool has_tables) {
-  return grant.has(config::Role::read, service) || grant.has(config::Role::write, service) ||
-         (has_tables && grant.has(config::Role::admin));
+constexpr std::string_view kQueueType = "org.raftcs.queue";
+constexpr std::string_view kQueueWorkerCapability = "queue.worker";
+
+bool is_queue_worker(const rsm::Capabilities& capabilities) {
+  return std::ranges::any_of(capabilities,
+                             [](const auto& each) { return each.first == kQueueWorkerCapability; });
 }
 
 // Finds the grant under which a session runs.
@@ -41,14 +42,24 @@ class SessionGrants {
 
 }  // namespace
 
+// The role write may send any command, including subscriptions. An administrator's tools open
+// sessions with table services, whose hooks may push to every session. A queue's push hands over a
+// job, which only a command can finish.
+bool Revocation::Sender::may_push_to(const config::Grant& grant) const {
+  return grant.has(config::Role::write, name) ||
+         (!is_queue && grant.has(config::Role::read, name)) ||
+         (has_tables && grant.has(config::Role::admin));
+}
+
 void Revocation::restored(const Restored& restored) {
   for (const rsm::ServiceInfo& each : restored.services)
-    senders_[each.num] = {each.name, each.tables};
+    senders_[each.num] = {each.name, each.tables, each.type == kQueueType};
 }
 
 void Revocation::applied(const rsm::ApplyOutput& output) {
   for (const rsm::ServiceCreated& each : output.services_created)
-    if (each.num) senders_.try_emplace(each.num, Sender{each.name, each.tables});
+    if (each.num)
+      senders_.try_emplace(each.num, Sender{each.name, each.tables, each.type == kQueueType});
   for (const rsm::ServiceRenamed& each : output.services_renamed)
     senders_[each.num].name = each.name;
 }
@@ -63,9 +74,23 @@ void Revocation::admitted(Session& s, const rsm::ServiceInfo& service, Session::
     proposals_.add(rsm::NoteWriter{.session = s.num, .service = service.num, .name = service.name});
 }
 
+// A queue gives jobs to a worker's session from its start, without a command.
+Status Revocation::admit_opening(const rsm::Capabilities& capabilities, const CurveKey& key) {
+  if (!is_queue_worker(capabilities)) return Status::ok();
+  const std::string* denied = nullptr;
+  for (const auto& [name, service] : node_.services) {
+    if (service.type != kQueueType) continue;
+    if (node_.access.has(key, config::Role::write, name)) return Status::ok();
+    denied = &name;
+  }
+  return denied == nullptr ? Status::ok() : node_.access.to_use(key, config::Role::write, *denied);
+}
+
 // The list may have changed while this node was down or did not lead.
 bool Revocation::admit_binding(Session& s, const CurveKey& key) {
   if (node_.access.name_of(key) != s.key_name) return !s.is_revoked;
+  if (!s.is_revoked && !admit_opening(s.capabilities, key).is_ok())
+    end(s, "may no longer take jobs");
   for (const auto& [num, former_name] : s.writes_to) {
     const auto service = node_.services.find(senders_[num].name);
     if (s.is_revoked || service == node_.services.end() || service->second.num != num) continue;
@@ -83,7 +108,7 @@ bool Revocation::admit_push(Session& s, const CurveKey& key, ServiceNum service)
   if (list == nullptr) return true;
   const Sender& sender = senders_[service];
   const auto listed = list->find(key);
-  if (listed != list->end() && may_receive_pushes(listed->second, sender.name, sender.has_tables)) {
+  if (listed != list->end() && sender.may_push_to(listed->second)) {
     s.uses.try_emplace(service);
     return true;
   }
@@ -94,16 +119,26 @@ bool Revocation::admit_push(Session& s, const CurveKey& key, ServiceNum service)
   return false;
 }
 
-bool Revocation::is_bystander(SessionNum session, ServiceNum service) const {
+bool Revocation::is_bystander(SessionNum session, ServiceNum service) {
   const Access::List& list = node_.access.list();
   const Session* s = list != nullptr ? sessions_.find(session) : nullptr;
-  if (s == nullptr || s->opened_here_in != node_.view.term || s->uses.contains(service))
+  if (s == nullptr || s->uses.contains(service) || s->table_services.contains(service) ||
+      s->writes_to.contains(service))
     return false;
-  const auto sender = senders_.find(service);
-  const Connection* connection = s->bound ? clients_.find(s->conn) : nullptr;
-  const auto listed = connection != nullptr ? list->find(connection->key) : list->end();
-  return sender != senders_.end() && listed != list->end() &&
-         !may_receive_pushes(listed->second, sender->second.name, sender->second.has_tables);
+  const Sender& sender = senders_[service];
+  if (const Connection* connection = s->bound ? clients_.find(s->conn) : nullptr) {
+    const auto listed = list->find(connection->key);
+    return listed == list->end() || !sender.may_push_to(listed->second);
+  }
+  if (std::exchange(indexed_list_, list) != list) {
+    grants_by_name_.clear();
+    for (const auto& [key, grant] : *list) grants_by_name_.emplace(grant.name, &grant);
+  }
+  // Any key of its name may continue the session.
+  const auto [first, end] = grants_by_name_.equal_range(s->key_name);
+  return first == end || std::any_of(first, end, [&](const auto& each) {
+           return !sender.may_push_to(*each.second);
+         });
 }
 
 void Revocation::access_changed(const Access::List& before) {
@@ -130,8 +165,9 @@ std::string Revocation::lost_permission(const Session& s, const config::Grant& b
   for (const auto& [name, service] : node_.services) {
     const auto use = s.uses.find(service.num);
     const bool is_used = use != s.uses.end();
-    if (is_used && may_receive_pushes(before, name, service.tables) &&
-        !may_receive_pushes(after, name, service.tables))
+    const Sender sender{name, service.tables, service.type == kQueueType};
+    const bool awaits_pushes = is_used || (sender.is_queue && is_queue_worker(s.capabilities));
+    if (awaits_pushes && sender.may_push_to(before) && !sender.may_push_to(after))
       return "use service '" + name + "'";
     const Session::Use how = is_used ? use->second : Session::Use();
     if ((is_inherited || how.has_written) && before.has(Role::write, name) &&

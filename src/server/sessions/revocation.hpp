@@ -28,17 +28,21 @@ class Revocation {
   // Call before a command is proposed or run.
   void admitted(Session& s, const rsm::ServiceInfo& service, Session::Use how);
 
+  Status admit_opening(const rsm::Capabilities& capabilities, const CurveKey& key);
   // Both return false if the session has been ended instead.
   bool admit_binding(Session& s, const CurveKey& key);
   bool admit_push(Session& s, const CurveKey& key, ServiceNum service);
   // The session has never used the service, and a push from it would end the session.
-  bool is_bystander(SessionNum session, ServiceNum service) const;
+  bool is_bystander(SessionNum session, ServiceNum service);
   void access_changed(const Access::List& before);
 
  private:
   struct Sender {
     std::string name;
     bool has_tables = false;
+    bool is_queue = false;
+
+    bool may_push_to(const config::Grant& grant) const;
   };
 
   // Returns the permission that the session relies on and has lost, or an empty string.
@@ -53,7 +57,9 @@ class Revocation {
   // NodeState::services is updated only after the pushes, and lacks the dropped services, whose
   // stored pushes are still delivered.
   std::map<ServiceNum, Sender> senders_;
-  Repeats logged_;  // by key name
+  Access::List indexed_list_;
+  std::multimap<std::string_view, const config::Grant*> grants_by_name_;  // of that list
+  Repeats logged_;                                                        // by key name
 };
 
 }  // namespace raftcs::server

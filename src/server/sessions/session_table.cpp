@@ -64,6 +64,7 @@ void SessionTable::restore(const std::vector<rsm::SessionInfo>& sessions) {
     s.connected = info.connected;
     s.holder = info.holder;
     s.writes_to = info.writes_to;
+    s.table_services = info.table_services;
     s.key_name = key_name_in(info.capabilities);
     s.capabilities = info.capabilities;
   }
@@ -79,6 +80,7 @@ void SessionTable::bind(Connection& c, wire::Channel channel, Session& s) {
   s.epoch = ++epochs_;
   s.inflight = 0;
   s.order = {};
+  s.collected_below = s.released_below = {};
   s.closing = false;
   c.channels[channel] = &s;
 }

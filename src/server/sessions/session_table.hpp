@@ -32,6 +32,8 @@ struct Session {
   RequestId highest_evaluated;  // of its commands that this node has passed to table services
   RequestId last_after_gap;     // the latest of those that may have passed a lower id
   PendingCalls pending;         // admitted by this leader
+  RequestId collected_below;    // lowest_pending of the last keep-alive
+  RequestId released_below;     // the highest such id that was proposed on this binding
   // See Renewal. A subscription or a deterministic service makes a session followed.
   bool is_followed = false;
   std::set<ServiceNum> table_services;  // that have replied to its commands

@@ -30,6 +30,7 @@ class TimeBudget {
     call_ns_ = std::clamp(third, std::min(first, second), std::max(first, second));
   }
 
+  DurationNs call_ns() const { return call_ns_; }
   DurationNs wait_ns() const { return static_cast<DurationNs>(calls()) * call_ns_; }
   bool is_nearly_idle(DurationNs target_ns) const { return wait_ns() <= target_ns / kSmallShares; }
 

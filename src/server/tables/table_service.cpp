@@ -31,9 +31,11 @@ tables::Limits table_limits(const Options& o) {
 }  // namespace
 
 TableService::TableService(NodeState& node, Clients& clients, Sessions& sessions,
-                           const rsm::ServiceInfo& info, tables::Pinned applied)
+                           CommandOrder& order, const rsm::ServiceInfo& info,
+                           tables::Pinned applied)
     : node_(node),
       sessions_(sessions),
+      order_(order),
       service_(info.num),
       type_(info.type),
       limits_(table_limits(node.options)),
@@ -382,11 +384,14 @@ void TableService::step_commands(std::span<const std::string> deployed_digests) 
        .deployment_record = is_loading_rows ? Bytes() : deployer_.writes(),
        .loaded_code = code_.get(),
        .deployed_digests = deployed_digests,
-       .is_file_everywhere = is_loading_rows ? deployer_.is_file_everywhere() : std::nullopt});
+       .is_file_everywhere = is_loading_rows ? deployer_.is_file_everywhere() : std::nullopt,
+       .commit_ns = sessions_.proposals.expected_commit_ns()});
   refused_tasks_ += effects.refused_tasks;
   next_ = std::min(evaluator_->next(), fails_at > node_.now ? fails_at : Mono::never());
-  for (const rsm::Transaction& transaction : effects.proposals)
+  for (rsm::Transaction& transaction : effects.proposals) {
+    order_.proposing(&transaction.command, evaluator_->has_doubtful_proposals());
     sessions_.proposals.add(transaction);
+  }
   if (effects.batch) {
     command_worker_.begin_batch(node_.now);
     post(epoch_, std::move(*effects.batch));

@@ -12,6 +12,7 @@
 #include "server/core/repeated_logs.hpp"
 #include "server/core/usage_facts.hpp"
 #include "server/sessions/sessions.hpp"
+#include "server/tables/command_order.hpp"
 #include "server/tables/deployer.hpp"
 #include "server/tables/table_queries.hpp"
 #include "tables/scheduler/evaluator.hpp"
@@ -20,8 +21,8 @@ namespace raftcs::server {
 
 class TableService final : private tables::SessionView {
  public:
-  TableService(NodeState& node, Clients& clients, Sessions& sessions, const rsm::ServiceInfo& info,
-               tables::Pinned applied);
+  TableService(NodeState& node, Clients& clients, Sessions& sessions, CommandOrder& order,
+               const rsm::ServiceInfo& info, tables::Pinned applied);
   std::vector<tables::Request> close();  // returns the commands without an answer
 
   void set_tables(tables::Pinned applied);
@@ -76,6 +77,10 @@ class TableService final : private tables::SessionView {
   bool has_unacknowledged_pushes(SessionNum session) const override;
   rsm::Capabilities capabilities_of(SessionNum session) const override;
   bool is_bystander(SessionNum session, ServiceNum service) const override;
+  bool has_turn(const rsm::Command& command) const override { return order_.has_turn(command); }
+  std::optional<DurationNs> held_work_ns(SessionNum session) const override {
+    return order_.held_work_ns(session);
+  }
 
   void code_changed();
   void log_deployment();
@@ -94,6 +99,7 @@ class TableService final : private tables::SessionView {
 
   NodeState& node_;
   Sessions& sessions_;
+  CommandOrder& order_;
   const ServiceNum service_;
   const std::string type_;
   const tables::Limits limits_;

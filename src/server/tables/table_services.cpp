@@ -20,6 +20,7 @@ TableServices::TableServices(NodeState& node, Clients& clients, Sessions& sessio
     : node_(node),
       clients_(clients),
       sessions_(sessions),
+      order_(node, sessions, *this),
       ledger_(node.options.bounds.quota_headroom_bytes_min),
       clock_(node, sessions.proposals),
       leadership_(node),
@@ -108,7 +109,8 @@ void TableServices::set_tables(ServiceNum num, tables::Pinned applied) {
     const auto info = std::ranges::find_if(
         node_.services, [num](const auto& each) { return each.second.num == num; });
     if (info == node_.services.end()) return;
-    at = services_.try_emplace(num, node_, clients_, sessions_, info->second, applied).first;
+    at =
+        services_.try_emplace(num, node_, clients_, sessions_, order_, info->second, applied).first;
     if (is_leading_) at->second.begin_leading(ledger_);
   } else if (at->second.applied() == applied) {
     return;
@@ -136,15 +138,19 @@ void TableServices::applied(ApplyDone& done) {
   for (const rsm::TransactionEnded& ended : done.output.transactions) {
     TableService* service = is_leading_ ? wake(ended.service) : nullptr;
     if (service == nullptr) continue;
-    const auto request = service->evaluator()->transaction_ended(ended, node_.now);
+    if (ended.fate == rsm::TransactionFate::ignored || ended.will_be_resent)
+      order_.doubt(ended.session);
+    auto request = service->evaluator()->transaction_ended(ended, node_.now);
     if (!request) continue;
     // Its id has a cached reply, so the log answers the command without running it.
-    const rsm::Command& call = request->command;
+    rsm::Command& call = request->command;
+    call.after = {};
     if (undecided.contains({call.session, call.id})) sessions_.proposals.add(call);
     if (tables::is_tool_call(call.payload.view()))
       audit_.answered(service->name(), *request, done.output.replies);
-    answered(*request);
+    order_.answered(*request);
   }
+  for (const rsm::OrderedCommandEnded& ended : done.output.ordered_commands) order_.ended(ended);
   const auto info_of = [this](ServiceNum num) {
     return std::find_if(node_.services.begin(), node_.services.end(),
                         [num](const auto& each) { return each.second.num == num; });
@@ -176,10 +182,7 @@ void TableServices::applied(ApplyDone& done) {
     schedule_.remove(dropped.key());
     totals_.remove(dropped.mapped());
     ++name_changes_;
-    // The log refuses them, or finds that they were applied before.
-    const std::vector<tables::Request> unanswered = dropped.mapped().close();
-    for (const tables::Request& request : unanswered) sessions_.proposals.add(request.command);
-    for (const tables::Request& request : unanswered) answered(request);
+    order_.service_dropped(dropped.mapped().close());
   }
 }
 
@@ -233,65 +236,19 @@ void TableServices::began_serving() {
   for (auto& [num, service] : services_) service.begin_leading(ledger_);
 }
 
-// Clients send their commands again to the next leader.
 void TableServices::lost_leadership() {
   is_leading_ = false;
   audit_.lost_leadership();
   wake_all();
   for (auto& [num, service] : services_) service.stop_leading();
-  for (const auto& [num, order] : std::exchange(orders_, {}))
-    if (Session* session = sessions_.table.find(num)) session->waits_for = {};
+  order_.lost_leadership();
 }
 
 // --- commands -----------------------------------------------------------------------------------
 
-void TableServices::command(Session& session, tables::Request&& request) {
-  SessionOrder& order = orders_[session.num];
-  RCS_CHECK(order.service == session.waits_for);
-  if (!order.service) order.service = session.waits_for = request.command.service;
-  order.held.push_back(std::move(request));
-  release(session);
-}
-
-void TableServices::release(Session& session) {
-  SessionOrder& order = orders_.at(session.num);
-  for (; !order.held.empty(); order.held.pop_front()) {
-    tables::Request& request = order.held.front();
-    const ServiceNum to = request.command.service;
-    if (order.evaluating > 0 && to != order.service) return;
-    TableService* service = wake(to);
-    if (service == nullptr || service->evaluator() == nullptr) {
-      sessions_.proposals.add(request.command);
-      settle(order, request);
-      continue;
-    }
-    if (to != order.service) {
-      sessions_.admission.move(Admission::asker(session.num), order.service, to);
-      order.service = session.waits_for = to;
-    }
-    ++order.evaluating;
-    service->evaluator()->submit(std::move(request));
-  }
-  if (order.evaluating > 0) return;
-  orders_.erase(session.num);
-  session.waits_for = {};
-}
-
-void TableServices::settle(const SessionOrder& order, const tables::Request& request) {
-  sessions_.admission.settle(order.service, Admission::asker(request.command.session),
-                             request.command.payload.size(), request.since, node_.now);
-}
-
-void TableServices::answered(const tables::Request& request) {
-  const auto found = orders_.find(request.command.session);
-  if (found == orders_.end()) return;  // the session has ended
-  SessionOrder& order = found->second;
-  RCS_CHECK(order.evaluating > 0 && order.service == request.command.service);
-  settle(order, request);
-  if (--order.evaluating > 0) return;
-  Session* session = sessions_.table.find(request.command.session);
-  RCS_CHECK(session != nullptr);
-  if (session != nullptr) release(*session);
+tables::Evaluator* TableServices::wake_evaluator(ServiceNum service) {
+  TableService* found = wake(service);
+  return found == nullptr ? nullptr : found->evaluator();
 }
 
 // The log would refuse its commands, so they need not run.
@@ -299,8 +256,7 @@ void TableServices::session_ended(SessionNum session) {
   if (!is_leading_) return;
   audit_.session_ended(session);
   for (auto& [num, service] : services_) service.evaluator()->session_ended(session);
-  if (const auto order = orders_.extract(session))
-    sessions_.admission.move(Admission::asker(session), order.mapped().service, {});
+  order_.session_ended(session);
 }
 
 std::vector<std::string> TableServices::deployed_digests(const std::string& type) const {
@@ -309,6 +265,11 @@ std::vector<std::string> TableServices::deployed_digests(const std::string& type
     if (service.type() == type && service.code_facts().is_protected)
       digests.push_back(service.code_facts().active);
   return digests;
+}
+
+void TableServices::step_commands(TableService& service) {
+  service.step_commands(service.is_importing() ? deployed_digests(service.type())
+                                               : std::vector<std::string>());
 }
 
 void TableServices::step_commands() {
@@ -327,12 +288,13 @@ void TableServices::step_commands() {
   for (const auto& [num, state] : schedule_.awake()) {
     TableService& service = services_.at(num);
     service.deployer().set_awaits_any_index(awaits_any_index);
-    service.step_commands(service.is_importing() ? deployed_digests(service.type())
-                                                 : std::vector<std::string>());
+    step_commands(service);
     for (const Successor& each : service.deployer().successors()) successors.push_back(each);
     starts_build = starts_build || (service.member_code().may_await_index() &&
                                     !service.deployer().writes().empty());
   }
+  for (auto next = order_.release_followers(); !next.empty(); next = order_.release_followers())
+    for (const ServiceNum num : next) step_commands(services_.at(num));
   if (!successors.empty() && !starts_build) leadership_.consider(successors);
 }
 

@@ -1,17 +1,12 @@
-// table_services.hpp: this member's table services. Routes the node's events to them, and keeps the
-// commands of a session in order across services.
-//
-// A command to a table service reaches the log only after it has run, and may have to run again.
-// So the session's commands to other services wait here until it is answered.
+// table_services.hpp: this member's table services. Routes the node's events to them.
 //
 // Threads: none.
 #pragma once
 
-#include <deque>
 #include <map>
-#include <unordered_map>
 
 #include "server/tables/code_leadership.hpp"
+#include "server/tables/command_order.hpp"
 #include "server/tables/query_clock.hpp"
 #include "server/tables/step_schedule.hpp"
 #include "server/tables/table_service.hpp"
@@ -20,7 +15,7 @@
 
 namespace raftcs::server {
 
-class TableServices {
+class TableServices final : private Evaluators {
  public:
   TableServices(NodeState& node, Clients& clients, Sessions& sessions);
 
@@ -41,7 +36,9 @@ class TableServices {
   void set_key_bytes(uint64_t bytes) { ledger_.set_key_bytes(bytes); }
 
   // Takes the commands to table services, and those that must wait for such commands.
-  void command(Session& session, tables::Request&& request);
+  void command(Session& session, TimeBudget* budget, tables::Request&& request) {
+    order_.submit(session, budget, std::move(request));
+  }
   void unpin(ServiceNum service);  // applied() must follow at once, with new tables
   void applied(ApplyDone& done);   // after NodeState::services is up to date
   void done(TableDone&& done);
@@ -56,12 +53,6 @@ class TableServices {
   Mono next() const;
 
  private:
-  struct SessionOrder {
-    ServiceNum service;  // evaluates the session's commands, and its budget pays for the held ones
-    size_t evaluating = 0;
-    std::deque<tables::Request> held;
-  };
-
   struct Totals {
     uint64_t data_bytes = 0;
     uint64_t deployment_bytes = 0;  // the part of those that the quota does not count
@@ -76,10 +67,9 @@ class TableServices {
   void wake_all();
   std::optional<Mono> idle_until(ServiceNum service) const;
   void set_tables(ServiceNum service, tables::Pinned applied);
-  void release(Session& session);
-  void settle(const SessionOrder& order, const tables::Request& request);
+  tables::Evaluator* wake_evaluator(ServiceNum service) override;
+  void step_commands(TableService& service);
   void session_ended(SessionNum session);
-  void answered(const tables::Request& request);
   std::vector<std::string> deployed_digests(const std::string& type) const;
   void wake_watchers(ApplyDone& done);
   void ask(QueryItem&& item, const rsm::NamesView* idempotency_keys);
@@ -87,6 +77,7 @@ class TableServices {
   NodeState& node_;
   Clients& clients_;
   Sessions& sessions_;
+  CommandOrder order_;
   uint64_t quota_bytes_ = tables::kNoQuota;
   tables::QuotaLedger ledger_;  // outlives the evaluators in `services_`
   std::map<ServiceNum, TableService> services_;
@@ -99,7 +90,6 @@ class TableServices {
   CodeLeadership leadership_;
   ToolAudit audit_;
   bool is_leading_ = false;
-  std::unordered_map<SessionNum, SessionOrder> orders_;  // sessions with a command in progress
 };
 
 }  // namespace raftcs::server

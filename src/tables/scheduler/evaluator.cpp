@@ -26,6 +26,7 @@ constexpr uint64_t kProposedBytesMax = 32 << 20;  // also bounds the worker's ov
 constexpr size_t kWindowFirst = 16;
 constexpr DurationNs kShedPauseMaxNs = kReplyMarginNs / 4;
 constexpr DurationNs kFullForNs = 250 * kNsPerMs;  // then a push to the session is tried again
+constexpr DurationNs kCrowdedForNs = 10 * kNsPerSecond;
 // Cluster time can stand still, and the time of day can jump.
 constexpr int64_t kTimerWaitMaxMs = 1000;
 constexpr int64_t kRetrySearchMs = 100;  // while timers are held
@@ -170,6 +171,11 @@ void Evaluator::batch_done(BatchResult&& done, Mono now) {
     checks_deadlines_after_ = now + std::min(4 * (now - deadlines_checked_at_), kShedPauseMaxNs);
   else if (!RCS_MUTANT("T8"))
     waiting_.charge(std::span(batch_).first(done.results.size()), now - running_since_);
+  if (!done.results.empty())
+    if (const Item& last = batch_[done.results.size() - 1];
+        last.runs() && !last.is_shed && !last.is_task())
+      times_.batch_ran(last.request.command.payload.view(), std::ssize(done.results),
+                       now - running_since_);
   if (phase_ == Phase::broken) return end_batch(0);
   effects_.proposals.reserve(effects_.proposals.size() + done.results.size());
   size_t count = 0;
@@ -258,6 +264,8 @@ void Evaluator::propose(Item&& item, CallResult&& result) {
     std::erase_if(made.pushes, [this](const rsm::Answers::Push& push) {
       return sessions_.is_bystander(push.session, service_);
     });
+  for (const rsm::Answers::Push& push : made.pushes)
+    if (crowded_sessions_.contains(push.session)) doubtful_number_ = made.number;
   if (!item.is_task()) {
     made.set_command(item.request.command);
     // The lookup has found its key unused. Below level 9, even a failure would take a key's place.
@@ -290,7 +298,10 @@ std::optional<Request> Evaluator::transaction_ended(const rsm::TransactionEnded&
   }
   Item& item = proposed_.front();
   if (!ended.full_sessions.empty()) {
-    for (const SessionNum session : ended.full_sessions) full_sessions_[session] = now + kFullForNs;
+    for (const SessionNum session : ended.full_sessions) {
+      full_sessions_[session] = now + kFullForNs;
+      crowded_sessions_[session] = now + kCrowdedForNs;
+    }
     push_retry_ = {.flow = item.flow, .attempts = push_retry_ ? push_retry_->attempts + 1 : 1};
   }
   if (ended.fate == rsm::TransactionFate::ignored) return std::nullopt;
@@ -357,7 +368,7 @@ void Evaluator::reopen(const Conditions& conditions) {
   for (; !proposed_.empty(); proposed_.pop_back()) put_back(std::move(proposed_.back()));
   proposed_bytes_ = 0;
   next_number_ = tables_->head + 1;
-  overlay_end_ = 0;
+  overlay_end_ = doubtful_number_ = 0;
   phase_ = Phase::open;
   // The first retry may have waited for a slow batch. Later ones keep the list, so that they end.
   if (push_retry_ && push_retry_->attempts == 1)
@@ -419,7 +430,7 @@ void Evaluator::queue_tasks(const Conditions& conditions) {
 
 // A failure has no writes, so it needs no worker. The log still answers duplicates as such.
 void Evaluator::fail_waiting(const std::string& reason) {
-  const auto is_method = [](const Item& item) { return !item.is_tool(); };
+  const auto is_method = [this](const Item& item) { return !item.is_tool() && has_turn(item); };
   for (Item& item : waiting_.commands.take_while(is_method))
     propose(std::move(item), failed_call(reason));
 }
@@ -449,7 +460,7 @@ void Evaluator::choose_batch(const Conditions& conditions) {
   };
   const auto choose = [&](const Item& item) {
     if (push_retry_ && item.flow != push_retry_->flow) return Pick::skip_flow;
-    if (running_alone.contains(item.session())) return Pick::skip_flow;
+    if (running_alone.contains(item.session()) || !has_turn(item)) return Pick::skip_flow;
     if (item.awaited_catalog == catalog_version_) return Pick::skip_flow;
     if (item.is_tool()) return proposed_.empty() ? Pick::take_alone : Pick::stop;
     if (!has_worker || (may_shed && item.request.deadline <= deadlines_checked_at_))
@@ -463,7 +474,7 @@ void Evaluator::choose_batch(const Conditions& conditions) {
     return item.crashes != 0 ? Pick::take_alone : Pick::take;
   };
   const size_t calls_max = std::min(window_ - proposed_.size(), kBatchCallsMax);
-  if (!may_shed || !choose_late_calls(calls_max, conditions.now))
+  if (!may_shed || !choose_late_calls(calls_max, conditions))
     batch_ = waiting_.take_batch(calls_max, choose);
   if (batch_.empty() && push_retry_) {  // that call cannot run now, and must not stop the others
     push_retry_.reset();
@@ -477,28 +488,6 @@ void Evaluator::choose_batch(const Conditions& conditions) {
     start_lookup();
   else
     start_batch(conditions);
-}
-
-// They fail through the log, which answers a duplicate as such, and keeps a resent one from running
-// out of order. They get a batch of their own, so that their callers wait for no method.
-bool Evaluator::choose_late_calls(size_t calls_max, Mono now) {
-  // More calls become late during each such batch. Most of the time must be left for the others.
-  if (now > checks_deadlines_after_) deadlines_checked_at_ = now;
-  batch_ = waiting_.commands.take_late(deadlines_checked_at_, calls_max);
-  std::multimap<std::string_view, Item*> keyed;
-  for (Item& item : batch_) {
-    item.is_shed = true;
-    item.app_code = rsm::kFailedAsLate;
-    if (const auto& key = item.request.command.name) keyed.emplace(key->name.view(), &item);
-  }
-  if (!keyed.empty())
-    waiting_.commands.for_each([&keyed](const Item& other) {
-      if (other.request.command.name == nullptr) return;
-      for (auto [at, end] = keyed.equal_range(other.request.command.name->name.view()); at != end;
-           ++at)
-        at->second->app_code = rsm::kFailedAsLateCopy;
-    });
-  return !batch_.empty();
 }
 
 bool Evaluator::needs_lookup(const Item& item) const {
@@ -555,6 +544,7 @@ void Evaluator::start_batch(const Conditions& conditions) {
   if (!can_run_methods(conditions)) return end_batch(0);
   if (!push_retry_ && !RCS_MUTANT("T7"))
     std::erase_if(full_sessions_, [&](const auto& each) { return conditions.now > each.second; });
+  std::erase_if(crowded_sessions_, [&](const auto& each) { return conditions.now > each.second; });
 
   // A worker drops its overlay only if nothing is proposed. So no proposal may bypass the worker
   // between two batches, or the second could read discarded writes.

@@ -23,6 +23,7 @@
 #include "tables/rows/index_catalog.hpp"
 #include "tables/rows/quota.hpp"
 #include "tables/scheduler/command_queue.hpp"
+#include "tables/scheduler/method_times.hpp"
 #include "tables/scheduler/step_pacer.hpp"
 #include "tables/scheduler/task_feed.hpp"
 #include "tables/worker/worker_state.hpp"
@@ -51,6 +52,10 @@ class SessionView {
   virtual rsm::Capabilities capabilities_of(SessionNum /*session*/) const { return {}; }
   // It has never called the service, and its key may not use it.
   virtual bool is_bystander(SessionNum /*session*/, ServiceNum /*service*/) const { return false; }
+  // For a command with Command::after. False: the log would ignore it, so it must not run yet.
+  virtual bool has_turn(const rsm::Command& /*command*/) const { return true; }
+  // The expected time of the session's commands that no evaluator has yet; nullopt: there are none.
+  virtual std::optional<DurationNs> held_work_ns(SessionNum /*session*/) const { return {}; }
 };
 
 class Evaluator {
@@ -65,6 +70,7 @@ class Evaluator {
     const Code* loaded_code = nullptr;                // this member's, even if it is not active
     std::span<const std::string> deployed_digests{};  // see LoadConditions
     std::optional<bool> is_file_everywhere = true;    // see LoadConditions
+    DurationNs commit_ns = 0;                         // what a commit is expected to take
   };
   struct Effects {
     std::vector<rsm::Transaction> proposals;
@@ -99,6 +105,12 @@ class Evaluator {
     return phase_ == Phase::open && waiting_.size() == 0 && batch_.empty() && proposed_.empty();
   }
   int64_t lateness_ms(Clocks now) const { return holds_timers_ ? 0 : tasks_.lateness_ms(now); }
+  // Is there a known reason why the log may ignore the latest proposals?
+  bool has_doubtful_proposals() const { return doubtful_number_ + undecided_ >= next_number_; }
+  DurationNs expected_ns(const Request& request) const {
+    return times_.expected_ns(request.command.payload.view());
+  }
+  DurationNs backlog_ns() const;           // the expected time until all waiting commands have run
   std::vector<Request> take_unanswered();  // the service was dropped
 
  private:
@@ -166,7 +178,10 @@ class Evaluator {
   void queue_tasks(const Conditions& conditions);
   void fail_waiting(const std::string& reason);
   void choose_batch(const Conditions& conditions);
-  bool choose_late_calls(size_t calls_max, Mono now);
+  bool has_turn(const Item& item) const {
+    return !item.request.command.after || sessions_.has_turn(item.request.command);
+  }
+  bool choose_late_calls(size_t calls_max, const Conditions& conditions);
   bool can_run_methods(const Conditions& conditions) const;
   bool needs_lookup(const Item& item) const;
   void start_lookup();
@@ -197,6 +212,7 @@ class Evaluator {
 
   Phase phase_ = Phase::draining;
   CommandQueue<Item> waiting_;
+  MethodTimes times_;
   std::vector<Item> batch_;
   BatchStage stage_ = BatchStage::none;
   Mono running_since_;
@@ -214,7 +230,9 @@ class Evaluator {
   // The last id that the log has refused for a session's full reply cache. Its commands up to that
   // one run one at a time, because each reply may fill the cache again.
   std::map<SessionNum, RequestId> refused_up_to_;
-  std::map<SessionNum, Mono> full_sessions_;  // pushes to them are refused until then
+  std::map<SessionNum, Mono> full_sessions_;     // pushes to them are refused until then
+  std::map<SessionNum, Mono> crowded_sessions_;  // pushes to them are doubtful until then
+  uint64_t doubtful_number_ = 0;                 // the last transaction with such a push
   std::optional<PushRetry> push_retry_;
   std::set<SessionNum> failed_starts_;  // their commands wait until their hooks are abandoned
   std::set<std::string> unfit_timers_;  // the code cannot take their calls, so they are set aside

@@ -79,19 +79,40 @@ class FairQueue {
     return taken;
   }
 
-  // Removes and returns the first calls of each flow, as long as their `deadline()` is too near.
-  // The only waiting call delays no other, so it has all of its time.
-  std::vector<Item> take_late(Mono now, size_t calls_max) {
+  // Removes and returns the first calls of each flow, as long as their `deadline()` is near and
+  // `cannot_finish` is true for them.
+  template <class CannotFinish>
+  std::vector<Item> take_late(Mono now, size_t calls_max, const CannotFinish& cannot_finish) {
     std::vector<Item> taken;
     for (Flow* flow : listed_) {
       while (!flow->items.empty() && taken.size() < calls_max) {
-        const Deadline deadline = flow->items.front().deadline();
-        const bool is_alone = size_ == 1 && taken.empty();
-        if (is_alone ? now < deadline.at : !deadline.is_too_late(now, flow->usual_ns)) break;
+        const Item& item = flow->items.front();
+        if (!item.deadline().is_too_late(now, flow->usual_ns) || !cannot_finish(item)) break;
         taken.push_back(pop(*flow));
       }
     }
     return taken;
+  }
+
+  // The expected time of all waiting calls. The first calls of a long flow stand for the others.
+  template <class ExpectedNs>
+  DurationNs work_ns(const ExpectedNs& expected_ns) const {
+    constexpr size_t kSampleMax = 32;
+    DurationNs total_ns = 0;
+    for (const Flow* flow : listed_) {
+      const size_t count = std::min(flow->items.size(), kSampleMax);
+      DurationNs sample_ns = 0;
+      for (size_t i = 0; i < count; ++i) sample_ns += expected_ns(flow->items[i]);
+      if (count > 0)
+        total_ns += sample_ns * std::ssize(flow->items) / static_cast<DurationNs>(count);
+    }
+    return total_ns;
+  }
+  // The same, if all calls of a flow are alike.
+  DurationNs work_ns() const {
+    DurationNs total_ns = 0;
+    for (const Flow* flow : listed_) total_ns += flow->usual_ns * std::ssize(flow->items);
+    return total_ns;
   }
 
   // Removes and returns the next calls, for about `batch_ns`. Results return by the batch, so

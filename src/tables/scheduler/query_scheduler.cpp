@@ -190,7 +190,12 @@ bool QueryScheduler::must_leave_last_worker(FlowId flow, Mono now) const {
 void QueryScheduler::start_batch(WorkerId worker, const Conditions& conditions, Effects* effects) {
   for (const Item& item : waiting_.take_while([this](const Item& i) { return !has_caller_(i.id); }))
     effects->dropped.push_back(item.id);
-  for (const Item& item : waiting_.take_late(conditions.now, SIZE_MAX))
+  // The only waiting call delays no other, so it has all of its time.
+  const auto cannot_finish = [now = conditions.now, is_alone = waiting_.size() == 1,
+                              work_ns = waiting_.work_ns()](const Item& item) {
+    return is_alone ? now >= item.deadline().at : !item.deadline().fits(now, work_ns);
+  };
+  for (const Item& item : waiting_.take_late(conditions.now, SIZE_MAX, cannot_finish))
     effects->late.push_back(item.id);
   std::vector<Item> items = waiting_.take_batch(kBatchCallsMax, [&](const Item& item) {
     if (slots_.size() > 1 && must_leave_last_worker(item.flow, conditions.now))

@@ -41,6 +41,11 @@ NEWS = '''
         def latest(self) -> str:
             return self.texts.get(0, '')
 
+        @raftcs.command
+        def broadcast(self, ctx: raftcs.Context) -> None:
+            for session in range(1, ctx.session):
+                ctx.push(session, 'news', 'secret')
+
         def on_session_start(self, ctx: raftcs.Context) -> None:
             if ctx.caller in ('operator', 'bystander'):
                 ctx.push(ctx.session, 'news', 'welcome')
@@ -231,6 +236,33 @@ class Keys(Scene):
         kv.Kv(client).watch('a')
         self.assertIn(b'public', next_push(client))
 
+    def test_a_broadcast_spares_a_key_of_other_services_under_a_new_leader(self) -> None:
+        self.start({'ann': 'read:kv,write:kv', 'listener': 'read'}, nodes=3)
+        connected, absent, listener = (self.connect(key).wait_connected(WAIT_S)
+                                       for key in ('ann', 'ann', 'listener'))
+        for key, client in ('connected', connected), ('absent', absent):
+            kv.Kv(client).put(key, 'here', bound=True)
+        tokens = [client.export_session() for client in (absent, listener)]
+        for client in absent, listener:
+            client.close(keep_session=True)
+        self.cluster.must('leader', 'transfer')
+        self.connect('root').service('news').broadcast()
+        self.assert_delivered([self.connect('listener', tokens[1])])
+        for key, client in ('connected', connected), ('absent', self.connect('ann', tokens[0])):
+            kv.Kv(client).watch(key)
+            self.assertIn(b'here', next_push(client))
+
+    def test_a_worker_that_may_only_read_takes_no_job(self) -> None:
+        self.start({'ann': 'read,write'}, plugins=('queue.so',))
+        self.cluster.must('queue', 'create', 'mail')
+        running = self.follow('ann', 'working', 'queue', 'work', 'mail')
+        self.reload({'ann': 'ann read'})
+        self.await_text(running, "'ann' may not")
+        self.cluster.must('queue', 'put', 'mail', 'secret')
+        self.follow('ann', "'ann' may not", 'queue', 'work', 'mail')
+        done = self.follow('root', 'secret', 'queue', 'work', 'mail').read_text().splitlines()[-1]
+        self.assertEqual(json.loads(done)['attempt'], 1)
+
     def test_workers_get_no_more_jobs(self) -> None:
         self.start(dict.fromkeys(REVOKED | KEPT, 'read,write'), plugins=('queue.so',))
         self.cluster.must('queue', 'create', 'mail')
@@ -238,7 +270,7 @@ class Keys(Scene):
         self.reload(REVOKED)
         self.cluster.must('queue', 'put', 'mail', 'secret')
         began = time.monotonic()
-        self.await_text(outputs[-1], 'continuing in a new one')
+        self.await_text(outputs[-1], "'narrowed' may not write")
         done = self.follow('kept', 'secret', 'queue', 'work', 'mail').read_text().splitlines()[-1]
         self.assertLess(json.loads(done)['attempt'], 5 + 2 * (time.monotonic() - began),
                         'revoked workers reopen their sessions in a tight loop')

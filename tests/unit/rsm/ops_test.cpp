@@ -31,6 +31,7 @@ std::vector<Op> all_kinds() {
           SetMemoryLimit{NodeId(2), 1 << 20},
           SetMemoryBudget{{1, 2, 3}},
           SetKeyRetention{ServiceNum(2), 1000},
+          ReleaseReplies{{{SessionNum(3), RequestId(300)}}},
           NoteWriter{SessionNum(3), ServiceNum(1), "kv"},
           DropService{ServiceNum(300)},
           RenameService{ServiceNum(2), "other"},

@@ -95,7 +95,7 @@ M any_message() {
     if (any<bool>()) Fields<M>::walk_more(filler, m);
   if constexpr (requires { Fields<M>::kLast; })
     if (any<bool>()) Fields<M>::walk_last(filler, m);
-  if constexpr (requires { m.lowest_pending; })
+  if constexpr (requires { m.lowest_pending <= m.id; })
     m.lowest_pending = std::min(m.lowest_pending, m.id);
   return m;
 }

@@ -83,6 +83,7 @@ void add_client_messages(Table& t) {
            {ContinueSession{1, 80, kSession, kProof, PushId(), HolderId()},
             ContinueSession{2, 81, uuid(0x21), uuid(0x31), PushId(1), HolderId()}});
   t.client("keep_alive", {KeepAlive{1, 1'700'000'000'000'000'000}});
+  t.client("keep_alive_releasing", {KeepAlive{1, 2, RequestId(7)}});
   t.client("request",
            {Request{1, RequestId(5), RequestId(3), "kv", bytes("\x93\xa3put\xa1\x61\xa1\x31")}});
   t.client("request_batch", {Request{1, RequestId(1), RequestId(1), "kv", bytes("get a")},
@@ -130,6 +131,7 @@ void add_server_messages(Table& t) {
     t.server(std::string("session_closed_") + closings[i - 1], {m});
   }
   t.server("keep_alive_reply", {KeepAliveReply{1, 1'700'000'000'000'000'000}});
+  t.server("keep_alive_reply_followed", {KeepAliveReply{1, 2, true}});
   t.server("response", {Response{1, RequestId(5), 0, bytes("\x91\xcd\x04\xd2"), Index(1234)}});
   t.server("response_batch", {Response{1, RequestId(1), -7, Bytes{}, Index(70'000)},
                               Response{2, RequestId(300), INT32_MIN, bytes("x"), Index(70'000)},

@@ -58,6 +58,7 @@ constexpr Remedy kRemedies[] = {
     {"low_memory", kAddMemory, nullptr},
     {"table_quota", nullptr, "table quota"},
     {"idempotency_keys", nullptr, "table quota"},
+    {"reply_cache", nullptr, "session list"},
     {"slow_disk", "iostat -x 1 5", nullptr},
     {"standing", nullptr, "member replace N N", kOtherDisk},
 };

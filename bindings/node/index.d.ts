@@ -503,7 +503,7 @@ type Checked<C> = [MisspeltIn<C>] extends [never] ? unknown : { unknownType: Mis
 export interface ServiceClass<S = object> {
   new (): S;
   service: { id: string; version?: number; snapshotVersion?: number; compare?: boolean;
-    earlyReplies?: boolean; timeoutMs?: number; doc?: string };
+    earlyReplies?: boolean; timeoutMs?: number; doc?: string; strictFields?: boolean };
   commands?: WidenedMethods;
   queries?: WidenedMethods;
 }

@@ -44,8 +44,9 @@ function recordDecoderOf(fields) {
 class Encoding extends Writer {
   defaults = []; // { record, member, item, isNull } for each omitted field
 
-  constructor(isRow) {
+  constructor(isRow, strictFields) {
     super(true, isRow ? 256 : 32);
+    this.strictFields = strictFields;
   }
 }
 
@@ -63,6 +64,13 @@ function namedEncoderOf(type) {
   };
 }
 
+/** With strictFields, a required field gets its default only if the record lacks the property. */
+function checkOmitted(record, { name, type }) {
+  if (type[0] === 'optional' || !(name in record) || (record[name] ?? null) !== null) return;
+  throw new TypeError(`${name}: a required field cannot be ${record[name]}. Assign a value, ` +
+    'leave the property out, or declare the field optional');
+}
+
 function recordEncoderOf(type) {
   const fields = type[1];
   const encoders = fields.map((member) => encoderOf(member.type));
@@ -73,6 +81,7 @@ function recordEncoderOf(type) {
       const member = fields[i];
       let item = fieldOf(record, member.name);
       if ((item === undefined || isStrayNull(member, item)) && canOmit(member)) {
+        if (out.strictFields) checkOmitted(record, member);
         const isNull = item === null;
         item = defaultOf(member);
         out.defaults.push({ record, member, item, isNull });
@@ -113,18 +122,20 @@ function encoderOf(type) {
 class Codec {
   #encoder;
   #isRow;
+  #strictFields;
 
   /** `place` begins each error message. */
-  constructor(type, place, { isRow = false } = {}) {
+  constructor(type, place, { isRow = false, strictFields = false } = {}) {
     this.type = type;
     this.place = place;
     this.decode = decoderOf(type);
     this.#encoder = encoderOf(type);
     this.#isRow = isRow;
+    this.#strictFields = strictFields;
   }
 
   encode(value) {
-    const out = new Encoding(this.#isRow);
+    const out = new Encoding(this.#isRow, this.#strictFields);
     try {
       this.#encoder(out, value);
     } catch (error) {

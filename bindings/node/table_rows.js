@@ -16,11 +16,11 @@ const isObject = (value) => typeof value === 'object' && value !== null;
 const note = (text) => txn.note(Buffer.from(text));
 
 /** What all calls share about a table. */
-function layoutOf(name, number, { key, row }) {
+function layoutOf(name, number, { key, row }, strictFields) {
   return { name, number,
     indexes: new Map(), // Index -> IndexLayout
     key: new Codec(key, `a key of table '${name}'`),
-    row: new Codec(row, `a row of table '${name}'`, { isRow: true }),
+    row: new Codec(row, `a row of table '${name}'`, { isRow: true, strictFields }),
     // The library encodes some values, such as JSON numerals, differently.
     hasOtherForms: /\b(json|set)\b/.test(spell(row)),
     // Two different values may be the same key.

@@ -103,10 +103,11 @@ function declareMethod({ keyword, name, arguments: members, result, everyMs, doc
 }
 
 function tableDefinitionOf(Class, instance) {
-  const { id, timeoutMs = 0, doc = '', ...unknown } = Class.service;
-  if (Object.keys(unknown).length > 0 || timeoutMs !== timeoutMs >>> 0) {
-    throw new TypeError(`${id}: a table service takes static service = { id, timeoutMs, doc }, ` +
-      'with a whole number of milliseconds');
+  const { id, timeoutMs = 0, doc = '', strictFields = false, ...unknown } = Class.service;
+  if (Object.keys(unknown).length > 0 || timeoutMs !== timeoutMs >>> 0 ||
+      typeof strictFields !== 'boolean') {
+    throw new TypeError(`${id}: a table service takes static service = { id, timeoutMs, doc, ` +
+      'strictFields }, with a whole number of milliseconds and a boolean for strictFields');
   }
   const methods = methodsOf(instance).filter((each) => !isTask(each));
   const tasks = methodsOf(instance).filter(isTask);
@@ -121,7 +122,7 @@ function tableDefinitionOf(Class, instance) {
     [...methodTexts, ...hooksOf(instance).map((name) => HOOKS[name])]];
   const codeId = codeIdOf(Class, declarations);
   return { methods: new Map(methods.map((method) => [method.name, method])), tasks, codeId,
-    declarations: [...declarations, codeId] };
+    strictFields, declarations: [...declarations, codeId] };
 }
 
 /** The definition of either kind of service. Only a table service has `declarations`. */
@@ -183,10 +184,10 @@ class Runner {
   #tasks; // by what task() has returned
   #methods; // in the order of the declarations
 
-  constructor({ Class, methods, tasks }) {
+  constructor({ Class, methods, tasks, strictFields }) {
     this.#instance = lock(new Class());
-    this.#layouts = new Map(tablesOf(this.#instance)
-      .map(([name, table], number) => [table, layoutOf(name, number, tableTypes.get(table))]));
+    this.#layouts = new Map(tablesOf(this.#instance).map(([name, table], number) =>
+      [table, layoutOf(name, number, tableTypes.get(table), strictFields)]));
     addIndexLayouts(this.#instance, this.#layouts, tablesOf(this.#instance).length);
     this.#tasks = new Map(tasks.map((each) => [this.#instance[each.name], each]));
     this.#methods = [...methods.values(), ...tasks]

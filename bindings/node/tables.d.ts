@@ -312,7 +312,13 @@ export type IndexedCalls<P> = {
 
 export interface TableServiceClass<S> {
   new (): S;
-  service: { id: string; timeoutMs?: number; doc?: string };
+  service: {
+    id: string;
+    timeoutMs?: number;
+    doc?: string;
+    /** `null` or `undefined` in a required field of a row fails the call, despite a default. */
+    strictFields?: boolean;
+  };
 }
 
 /** Runs a table service on this thread, without a cluster. A failed call throws a RaftcsError. */

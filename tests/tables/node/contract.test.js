@@ -31,11 +31,11 @@ function warns(action, pattern) {
 }
 
 /** A function that runs its argument as a command with two tables. `t` starts with `rows`. */
-function using(type, ...rows) {
+function usingWith(options, type, ...rows) {
   let action;
   let result;
   const build = (row) => class {
-    static service = { id: 'org.test.contract' };
+    static service = { id: 'org.test.contract', ...options };
     t = table('int', row);
     u = table('int', row);
     seen = [];
@@ -59,6 +59,8 @@ function using(type, ...rows) {
   return run;
 }
 
+const using = (...given) => usingWith({}, ...given);
+const strictly = (...given) => usingWith({ strictFields: true }, ...given);
 const bank = () => using(Row, { name: 'ann', n: 500 }, { name: 'bob', n: 7 });
 const upTo = (count) => [...Array(count).keys()];
 
@@ -311,6 +313,29 @@ test('a blank field stores its default, however it is assigned', () => {
   const run = using({ note: ['optional', 'str'] }, { note: 'x' });
   run((t) => { t.at(0).note = undefined; });
   assert.deepEqual(run.column('note'), [null]);
+});
+
+test('with strictFields, a blank required field fails the call, however it is assigned', () => {
+  const run = strictly(Row, { name: 'ann', n: 500 }, { name: 'bob' });
+  const nested = strictly({ id: ID, rows: ['map', 'str', ['list', Row]] },
+    { rows: { a: [{ name: 'ann' }] } });
+  for (const n of [null, undefined]) {
+    const message = new RegExp(`table 't': .*n: a required field cannot be ${n}`);
+    for (const write of [(t) => Object.assign(t.at(0), { n }), (t) => { t.at(1).n = n; },
+      (t) => t.set(0, { ...t.at(0), n }), (t) => t.set(2, { name: '', n }),
+      (t) => t.set(2, new Map([['name', ''], ['n', n]])), ([[, row]]) => { row.n = n; }]) {
+      run.fails(write, message);
+    }
+    nested.fails((t) => { t.at(0).rows.get('a')[0].n = n; }, message);
+    nested.fails((t) => { t.at(0).id = n; }, /id: a required field/);
+  }
+});
+
+test('strictFields accepts omitted fields, blank optional ones and the null of JSON', () => {
+  const run = strictly({ n: Row.n, valueOf: Row.n, note: ['optional', 'str'],
+    json: field('json', { default: 1 }) }, { note: undefined }, { note: null, json: null });
+  assert.deepEqual(run.rows(), [1, null].map((json) => ({ n: 0, valueOf: 0, note: null, json })));
+  assert.throws(() => usingWith({ strictFields: 'no' }, Row), /a boolean for strictFields/);
 });
 
 test('null stands for the default in a new row', () => {

@@ -575,7 +575,14 @@ export class Refused extends Error {
 /** A push of a typed service. */
 export function readPush(request: Request): [name: string, ...values: unknown[]];
 
-/** Runs this program as the plugin NAME.run. */
+/**
+ * Runs this program as the plugin NAME.run, and returns. The event loop then runs the calls of a
+ * table service; a deterministic service blocks the loop. Call it once, with all classes.
+ */
+export function startServing<C extends ServiceClass[]>(
+  ...classes: C & { [I in keyof C]: Checked<C[I]> }): void;
+
+/** Like startServing(), but it never returns, and it can discard queued promise callbacks. */
 export function serve<C extends ServiceClass[]>(...classes: C & { [I in keyof C]: Checked<C[I]> }):
   never;
 

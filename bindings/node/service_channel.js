@@ -25,6 +25,8 @@ const EARLY_REPLIES = 32;
 const TABLES = 64;
 const DIGEST_KIND = 4n << 32n;
 
+let hasStarted = false; // whether the program has called startServing()
+
 function unwrap(result) {
   if (Array.isArray(result)) throw new RaftcsError(...result);
   return result;
@@ -127,37 +129,63 @@ function withBlockedWarning(run) {
   return (...call) => {
     if (!hasWarned) {
       console.error('raftcs: timers and I/O callbacks never run in this worker, because serve() ' +
-        'was called from a callback, from a thread or with async hooks enabled. Call it at the ' +
-        'top level of the program, before you enable any hooks');
+        'was called from a callback, from a thread or with async hooks enabled. Call ' +
+        'startServing() instead');
     }
     hasWarned = true;
     return run(...call);
   };
 }
 
-/** Returns only if the node has not started this process for tables. */
-function serveTables(address, tabled, version, loadsFiles) {
-  const run = canUnwind() ? runnerOf(tabled) : withBlockedWarning(runnerOf(tabled));
+/** Checks the services of this plugin, and prepares the process for them. */
+function preparePlugin(classes) {
+  const services = servicesOf(classes);
+  writeOutputDirectly();
+  return { ...services, address: process.argv[2] ?? '',
+    ...(services.tabled.length > 0 && inspectPlugin(classes)) };
+}
+
+/**
+ * Returns false if the node has not started this process for tables. Otherwise the event loop runs
+ * the calls or, with `blocks`, this function does and never returns.
+ */
+function serveTables({ address, tabled, version, loadsFiles }, run, blocks) {
+  if (tabled.length === 0) return false;
   const declarations = tabled.map((each) => [...each.declarations, loadsFiles]);
-  const blocks = !tables.canStep() || !canUnwind();
   const worker = tables.openWorker(address, declarations, version, run, Number(blocks));
-  if (worker[0] === UNSUPPORTED) return;
+  if (worker[0] === UNSUPPORTED) return false;
   unwrap(worker);
   if (blocks) process.exit(0);
   tables.onBatch(worker, () => exitIfEnded(tables.step(worker, run)));
   surviveLateErrors(() => tables.reportLateError(worker));
-  tables.unwind();
-  for (;;); // V8 leaves this loop for the event loop
+  return true;
 }
+
+const connect = ({ address, all, version }) =>
+  unwrap(native.connect(address, helloOf(all, version)));
 
 /** Runs this program as the plugin NAME.run. The node ends the process. */
 function serve(...classes) {
-  const { all, tabled, deterministic } = servicesOf(classes);
-  const address = process.argv[2] ?? '';
-  writeOutputDirectly();
-  const { version, loadsFiles } = tabled.length > 0 ? inspectPlugin(classes) : {};
-  if (tabled.length > 0) serveTables(address, tabled, version, loadsFiles);
-  serveChannel(unwrap(native.connect(address, helloOf(all, version))), deterministic);
+  const plugin = preparePlugin(classes);
+  const run = runnerOf(plugin.tabled);
+  const blocks = !tables.canStep() || !tables.canUnwind() || !canUnwind();
+  if (serveTables(plugin, canUnwind() ? run : withBlockedWarning(run), blocks)) {
+    tables.unwind();
+    for (;;); // V8 leaves this loop for the event loop
+  }
+  serveChannel(connect(plugin), plugin.deterministic);
 }
 
-module.exports = { helloOf, serve, serveChannel, servicesOf, unwrap, versionOf };
+/** Like serve(), but it returns, and the event loop runs the calls. */
+function startServing(...classes) {
+  if (hasStarted) throw new Error('startServing() was called twice. Pass all classes to one call');
+  if (!tables.canStep()) {
+    throw new Error('startServing() needs raftcs 0.7 or later. Upgrade the node, or call serve()');
+  }
+  const plugin = preparePlugin(classes);
+  hasStarted = true;
+  if (serveTables(plugin, runnerOf(plugin.tabled), false)) return;
+  setImmediate(serveChannel, connect(plugin), plugin.deterministic);
+}
+
+module.exports = { helloOf, serve, serveChannel, servicesOf, startServing, unwrap, versionOf };

@@ -68,6 +68,12 @@ static napi_value worker_report_late_error(napi_env env, napi_value* in) {
   return NULL;
 }
 
+// canStep(): 1 if the library supports the functions above.
+static napi_value worker_can_step(napi_env env, napi_value* in) {
+  (void)in;
+  return number(env, api.raftcs_worker_open != NULL);
+}
+
 // Public methods of v8::Isolate, for which Node-API has no equivalent.
 static struct {
   void* (*current)(void);
@@ -76,8 +82,8 @@ static struct {
   void (*after_microtasks)(void* isolate, void (*callback)(void*, void*), void* data);
 } v8;
 
-// canStep(): 1 if the library and the runtime support the other functions of this file.
-static napi_value worker_can_step(napi_env env, napi_value* in) {
+// canUnwind(): 1 if the runtime supports unwind(), which only serve() needs.
+static napi_value worker_can_unwind(napi_env env, napi_value* in) {
   (void)in;
   void* program = dlopen(NULL, RTLD_NOW);
   *(void**)&v8.current = dlsym(program, "_ZN2v87Isolate10GetCurrentEv");
@@ -85,8 +91,7 @@ static napi_value worker_can_step(napi_env env, napi_value* in) {
   *(void**)&v8.resume = dlsym(program, "_ZN2v87Isolate24CancelTerminateExecutionEv");
   *(void**)&v8.after_microtasks =
       dlsym(program, "_ZN2v87Isolate30AddMicrotasksCompletedCallbackEPFvPS0_PvES2_");
-  return number(env, api.raftcs_worker_open && v8.current && v8.terminate && v8.resume &&
-                         v8.after_microtasks);
+  return number(env, v8.current && v8.terminate && v8.resume && v8.after_microtasks);
 }
 
 // Unwinding ends at the microtask queue, so the code of Node.js that ran the queue continues.
@@ -115,6 +120,7 @@ static napi_value worker_unwind(napi_env env, napi_value* in) {
 
 const export_t table_worker_exports[] = {
     {.name = "canStep", .run = worker_can_step},
+    {.name = "canUnwind", .run = worker_can_unwind},
     {.name = "unwind", .run = worker_unwind},
     {.name = "onBatch", .run = worker_on_batch},
     {.name = "step", .run = worker_step},

@@ -68,6 +68,31 @@ CALLERS = {
     })().catch(() => process.exit(4));''',
     'callback': REQUIRE + CALLER + 'setImmediate(main);',
 }
+STARTER = '''
+const steps = [];
+async function load() {
+  await 0;
+  await new Promise((resolve) => setTimeout(resolve));
+  steps.push('loaded');
+}
+function main() {
+  load();
+  raftcs.startServing(class {
+    static service = { id: 'org.test.NAME' };
+    steps = raftcs.command({ result: ['list', 'str'] }, () => steps);
+  });
+  try { raftcs.startServing(); } catch (error) { steps.push(error.message.split('.')[0]); }
+}
+'''
+STARTERS = {
+    'top': REQUIRE + STARTER + 'main();',
+    'module': "import * as raftcs from 'raftcs';" + STARTER + 'main();',
+    'hooked': REQUIRE + STARTER + '''
+      new (require('async_hooks').AsyncLocalStorage)().run(1, () => setImmediate(main));''',
+    'deterministic': REQUIRE + CLASSES['deterministic'] + '''
+      raftcs.startServing(Service);
+      const say = () => 'returned';''',
+}
 OLDER = '''#!/usr/bin/env node
 process.env.RAFTCS_LIBRARY = 'BUILD/libraftcs.so';
 const { Harness, query, serve } = require('raftcs');
@@ -135,6 +160,21 @@ class Plugins(unittest.TestCase):
                 self.assertIsNone(cluster.fault(1, name))
             lines = [line for line in log().splitlines() if warning in line]
             self.assertEqual(len(lines), 1, lines)
+
+    def test_start_serving_returns_and_background_work_finishes(self) -> None:
+        with TableCluster(1) as cluster:
+            for name, code in STARTERS.items():
+                cluster.install(1, f'{name}.run',
+                                f'#!/usr/bin/env node\n{code}'.replace('NAME', name).encode())
+            client = start(cluster, 'module', ())
+            support.wait_until(lambda: set(STARTERS) <= {
+                each['name'] for each in cluster.status(1).get('services', [])}, 'the services')
+            self.assertEqual(client.service('deterministic').run(0), 'returned')
+            for name in ('top', 'module', 'hooked'):
+                steps = client.service(name).steps
+                support.wait_until(lambda steps=steps: 'loaded' in steps(), f'the load of {name}')
+                self.assertEqual(steps(), ['startServing() was called twice', 'loaded'])
+                self.assertIsNone(cluster.fault(1, name))
 
     @unittest.skipUnless(support.EARLIER_BUILD, support.NO_EARLIER_BUILD)
     def test_a_harness_and_a_worker_run_on_the_library_of_0_6(self) -> None:

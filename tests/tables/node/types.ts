@@ -1,6 +1,6 @@
 // types.ts: what `tsc --strict` infers, and what it rejects. This file is not run.
 import { Client, Context, Harness, IndexedResult, Json, Methods, ServiceProxy, SyncQueries,
-  TableContext, Value, command, field, index, query, serve, table,
+  TableContext, Value, command, field, index, query, serve, startServing, table,
   task } from '../../../bindings/node';
 
 type Same<A, B> =
@@ -183,4 +183,7 @@ class Misspelt {
 client.service(Misspelt);
 // @ts-expect-error: no such type
 export const misspelt = () => serve(Seats, Misspelt);
+// @ts-expect-error: no such type
+startServing(Seats, Misspelt);
+is<void>()(startServing(Bank, Seats, Constant));
 serve(Bank, Seats, Constant);

@@ -5,7 +5,7 @@ import { addDays, format } from 'date-fns';
 import throttle from 'lodash/throttle';
 import { LRUCache } from 'lru-cache';
 import pino from 'pino';
-import { Refused, command, query, serve, table } from 'raftcs';
+import { Refused, command, query, startServing, table } from 'raftcs';
 import winston from 'winston';
 import { z } from 'zod';
 
@@ -50,4 +50,4 @@ export default class Shop {
   count = query({ result: 'int' }, () => this.orders.size);
 }
 
-if (require.main === module) serve(Shop);
+if (require.main === module) startServing(Shop);

@@ -201,6 +201,10 @@ export interface QueryContext {
   readonly caller: string;
   /** The user for whom a gateway vouches; otherwise the caller. */
   readonly user: string;
+  /**
+   * A service that stores this number must declare onSessionEnd. Otherwise the client library may
+   * silently renew a lost session under a new number.
+   */
   readonly session: number;
   /** Rises with each transaction, also across restores; 0 in a query. */
   readonly index: number;

@@ -159,6 +159,20 @@ new Harness(Timed).service.prune();
 // @ts-expect-error: a task is synchronous
 task({}, async () => {});
 
+// The manual's form of a mock, with the members of release 0.6.
+const mockContext = (members: Partial<TableContext>) => members as TableContext;
+class MockContext implements Partial<TableContext> {
+  caller = ''; user = ''; session = 1; index = 1; nowMs = 0;
+  after() {}
+  at() {}
+  cancel() {}
+  push() { return true; }
+}
+new Timed().onSessionStart(mockContext(new MockContext()));
+mockContext({ cancel: (name) => is<string>()(name) });
+// @ts-expect-error: the members are still checked
+mockContext({ session: 'one' });
+
 // A deterministic service as in release 0.4, and with checked declarations.
 class Seats {
   static service = { id: 'org.test.seats' };

@@ -5,6 +5,7 @@ const { createHash } = require('node:crypto');
 const fs = require('node:fs');
 const { createRequire } = require('node:module');
 const path = require('node:path');
+const { recordSource } = require('./code_origin.js');
 
 const PLUGIN_DESCRIPTOR = 3; // the node passes the plugin's file
 const IMPORT = /\b(?:from|import|require)[\s(]*['"`]([^'"`\s]+)['"`]/g;
@@ -47,12 +48,22 @@ function readsBesideItself(source) {
     .some((line) => OWN_PATH.test(line));
 }
 
+function mainFile() {
+  const named = path.resolve(process.argv[1] ?? '');
+  return fs.existsSync(named) ? fs.realpathSync(named) : named;
+}
+
+/** A node may run its own copy of a replaced file. A script that starts Node.js has no class. */
+function recordPluginSource(classes) {
+  const source = readPluginFile().toString();
+  if (classes.some((Class) => source.includes(String(Class)))) recordSource(mainFile(), source);
+}
+
 /** A hash of the user's own code, and whether any of that is outside the plugin's file. */
 function inspectPlugin(classes) {
   const bytes = readPluginFile();
   const source = bytes.toString();
-  const named = path.resolve(process.argv[1] ?? '');
-  const main = fs.existsSync(named) ? fs.realpathSync(named) : named;
+  const main = mainFile();
   const files = new Set([...Object.keys(require.cache), ...importedFiles(source, main)]);
   const outside = [
     ...classes.map(String).filter((text) => !source.includes(text)),
@@ -64,4 +75,4 @@ function inspectPlugin(classes) {
     loadsFiles: outside.length > 0 || readsBesideItself(source) };
 }
 
-module.exports = { inspectPlugin };
+module.exports = { inspectPlugin, recordPluginSource };

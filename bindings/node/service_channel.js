@@ -10,7 +10,7 @@ const { RaftcsError } = require('./errors.js');
 const { writeOutputDirectly } = require('./service_output.js');
 const { Replica } = require('./service_replica.js');
 const { encode, parse } = require('./msgpack.js');
-const { inspectPlugin } = require('./plugin_code.js');
+const { inspectPlugin, recordPluginSource } = require('./plugin_code.js');
 const { surviveLateErrors } = require('./table_late.js');
 const { refuseTasks, runnerOf, serviceOf, usesTables } = require('./table_service.js');
 
@@ -139,6 +139,7 @@ function withBlockedWarning(run) {
 
 /** Checks the services of this plugin, and prepares the process for them. */
 function preparePlugin(classes) {
+  recordPluginSource(classes);
   const services = servicesOf(classes);
   writeOutputDirectly();
   return { ...services, address: process.argv[2] ?? '',

@@ -8,6 +8,7 @@ const fs = require('node:fs');
 const Module = require('node:module');
 const { fileURLToPath, pathToFileURL } = require('node:url');
 const { MessageChannel, receiveMessageOnPort } = require('node:worker_threads');
+const { recordSource } = require('./code_origin.js');
 
 const HOOKS = pathToFileURL(require.resolve('./service_module_hooks.js'));
 
@@ -72,6 +73,8 @@ async function loadClasses(urls) {
 async function reloadClasses(code) {
   interceptRequire(code, false);
   const { urls, imports, modules, needsImport } = code;
+  modules.forEach(({ source }, url) => recordSource(url, Buffer.from(source).toString()));
+  code.sources.forEach((source, file) => recordSource(file, source)); // replaces any facade
   if (!needsImport) { // saves the thread that hooks need
     return urls.map((url) => classOf(require(fileURLToPath(imports.get(url).url)), url));
   }

@@ -6,12 +6,15 @@
 
 const { inspect } = require('node:util');
 const { promiseHooks } = require('node:v8');
+const { isWaitInDependency } = require('./code_origin.js');
 
 const HOOK_FRAME = /node:(internal\/)?(async_hooks|promise_hooks)/;
 // These only wait. Code that uses their result needs an await or then() of its own.
 const PASSIVE_FRAME = /at (Promise|Function)\.(all|allSettled) \(<anonymous>\)/;
 const ADVICE = 'A command is a transaction, so all of its work must be synchronous. For later ' +
   'work, use ctx.after()';
+const DEPENDENCY_ADVICE = '. If this code is a bundled dependency, give esbuild ' +
+  '--sourcemap=inline, or call the dependency from setImmediate()';
 
 let started; // the promises of the command on this thread
 let hasHook = false;
@@ -37,15 +40,15 @@ function catchUnwatched(handler) {
   }
 }
 
-/** Only await and then() create a promise with a parent. */
+/** Only await and then() create a promise with a parent. A dependency may use both. */
 function onPromise(promise, parent) {
   if (!started) return;
-  started.push({ promise, frames: parent && framesAbove(onPromise) });
+  started.push({ promise, frames: parent && !isWaitInDependency() && framesAbove(onPromise) });
   Object.defineProperty(promise, 'catch', { value: catchUnwatched, writable: true });
 }
 
-function failure(what, frames) {
-  const error = new TypeError(`${what}. ${ADVICE}`);
+function failure(what, frames, moreAdvice = '') {
+  const error = new TypeError(`${what}. ${ADVICE}${moreAdvice}`);
   error.stack = [String(error), ...frames].join('\n');
   return error;
 }
@@ -61,7 +64,8 @@ function checkPromises(promises) {
   }
   for (const { frames } of promises) {
     if (frames && !frames.slice(0, 2).some((frame) => PASSIVE_FRAME.test(frame))) {
-      throw failure('the code after an await or in then() would miss the transaction', frames);
+      throw failure('the code after an await or in then() would miss the transaction', frames,
+        DEPENDENCY_ADVICE);
     }
   }
 }

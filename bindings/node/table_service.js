@@ -6,6 +6,7 @@ const path = require('node:path');
 const { inspect, types: { isAsyncFunction, isGeneratorObject, isNativeError, isPromise } } =
   require('node:util');
 const { txn } = require('./library.js');
+const { recordOwnCaller } = require('./code_origin.js');
 const { Refused, checkName, definitionOf, isSubscription } = require('./service_types.js');
 const { STATE_DEPTH_MAX, parse } = require('./msgpack.js');
 const { Call, TableContext, tableTypes } = require('./table.js');
@@ -35,6 +36,7 @@ function declare(kind, { args = {}, result, doc = '', subscription, ...unknown }
     throw new TypeError(`${computed.name}: only a field of a record can have a computed default. ` +
       'Make the argument optional, and compute it in the method');
   }
+  recordOwnCaller();
   function method(...given) {
     return body.apply(this, given);
   }

@@ -42,7 +42,11 @@ if(RAFTCS_TSC AND RAFTCS_NPM AND RAFTCS_ESBUILD AND RAFTCS_NODE_TYPES)
     --target es2022 --lib es2022 --module node16 --typeRoots ${RAFTCS_NODE_TYPES}/.. --types node
     ${node_here}/types.ts)
   set_tests_properties(tables_types_typescript PROPERTIES TIMEOUT 600)
-  list(APPEND node_tests tables_project_typescript tables_types_typescript)
+  add_test(NAME tables_origins_node
+    COMMAND ${RAFTCS_NODE} ${node_here}/origins.test.js ${RAFTCS_ESBUILD})
+  set_tests_properties(tables_origins_node PROPERTIES TIMEOUT 600 LABELS process ENVIRONMENT
+    "RAFTCS_LIBRARY=$<TARGET_FILE:raftcs>")
+  list(APPEND node_tests tables_project_typescript tables_types_typescript tables_origins_node)
 else()
   rcs_skip(tables_typescript "needs node-typescript, npm, esbuild and @types/node")
 endif()

@@ -71,12 +71,23 @@ class Libraries(unittest.TestCase):
                 runs += [f'order {order}', f'due {order}']
             # The workers are idle from here on.
             node.says(f'reached order {ORDERS}', f'forgot order {ORDERS}')
-            for name in ('pino.log', 'winston.log'):
+            for name in ('log4js.log', 'pino.log', 'winston.log'):
                 log = Path(cluster.folder, name)
                 support.wait_until(lambda log=log: len(runs_in(log)) >= len(runs), name)
                 self.assertEqual(runs_in(log), sorted(runs))
             self.assertIsNone(cluster.fault(1, 'shop'))
             self.assertNotRegex(node.text(), r'(?i)(warn|error).*shop|shop.*(warn|error|fail)')
+
+    def test_the_copy_of_a_replaced_bundle_keeps_its_source_map(self) -> None:
+        with TableCluster(1) as cluster:
+            self.start(cluster)
+            cluster.install(1, 'shop.run', b'#!/usr/bin/env node\nhalf written (')
+            support.wait_until(lambda: cluster.fault(1, 'shop'), 'the refusal')
+            cluster.servers[1].stop()
+            cluster.servers[1].start()
+            shop = cluster.connect().service('shop')
+            shop.order(1, 'ann@example.org')
+            self.assertEqual(shop.count(), 1)
 
     def test_express_continues_after_a_pause_and_a_leader_kill(self) -> None:
         with TableCluster(3) as cluster:

@@ -3,6 +3,7 @@
 import { TZDate } from '@date-fns/tz';
 import { addDays, format } from 'date-fns';
 import throttle from 'lodash/throttle';
+import log4js from 'log4js';
 import { LRUCache } from 'lru-cache';
 import pino from 'pino';
 import { Refused, command, query, startServing, table } from 'raftcs';
@@ -11,6 +12,8 @@ import { z } from 'zod';
 
 const folder = process.env.SHOP_LOGS;
 const audit = pino(pino.destination({ dest: `${folder}/pino.log`, sync: false }));
+log4js.configure({ appenders: { file: { type: 'file', filename: `${folder}/log4js.log` } },
+  categories: { default: { appenders: ['file'], level: 'info' } } });
 const output = pino();
 const progress = throttle((id: number) => output.info(`reached order ${id}`), 100);
 
@@ -28,6 +31,7 @@ export default class Shop {
 
   #record(run: string): void {
     audit.info({ run });
+    log4js.getLogger().info(JSON.stringify({ run }));
     this.log.debug('ran', { run });
   }
 

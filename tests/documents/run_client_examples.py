@@ -44,7 +44,7 @@ import ("context"; "fmt"; "log"; "os"; "raftcs"; "raftcs/service")
 type Job struct { Name, State string; Due int64 }
 type NextUpArgs struct { Count int }
 
-var Jobs = &service.TableService{ID: "org.example.jobs"}
+var Jobs = &service.TableService{ID: "org.example.jobs", PointersKeepOldRow: true}
 var NextUp = service.TableQuery[NextUpArgs, []string](Jobs, "next_up", nil)
 %s
 func follow(ctx context.Context, client *raftcs.Client, show func([]string, error)) error {

@@ -141,6 +141,16 @@ func (tx *Tx) storedIndexed(row *trackedRow) {
 	}
 }
 
+// replacedIndexed keeps the row's position, so that a scan still skips a row that it has yielded.
+func (tx *Tx) replacedIndexed(old, next *trackedRow) {
+	for _, x := range tx.indexed {
+		if at, isKnown := x.positions[old]; isKnown {
+			delete(x.positions, old)
+			x.all[at].trackedRow, x.positions[next] = next, at
+		}
+	}
+}
+
 func (tx *Tx) deletedIndexed(row *trackedRow) {
 	for _, x := range tx.indexed {
 		x.remove(row)

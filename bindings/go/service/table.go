@@ -68,8 +68,8 @@ func (t *Table[K, V]) Get(tx *Tx, key K) *V {
 // Has reports whether there is such a row, without reading it.
 func (t *Table[K, V]) Has(tx *Tx, key K) bool { return tx.has(t.number, t.encodeKey(tx, key)) }
 
-// Put adds or replaces a row. An earlier pointer from Get or Scan then shows the new row, unless
-// that equals another row which the command has read: see TableService.PointersFollowPut.
+// Put adds or replaces a row. An earlier pointer from Get or Scan keeps the old row if the service
+// sets PointersKeepOldRow. Otherwise see TableService.PointersFollowPut.
 func (t *Table[K, V]) Put(tx *Tx, key K, row V) {
 	tx.store(t.untypedTable, t.encodeKey(tx, key), reflect.ValueOf(&row).Elem())
 }

@@ -29,9 +29,12 @@ type TableService struct {
 	Doc string
 	// Timeout is the deadline of each command, query and hook: 2 seconds by default.
 	Timeout time.Duration
+	// PointersKeepOldRow makes pointers from Get and Scan always keep the old row after Put. Set it
+	// in new services. It excludes PointersFollowPut.
+	PointersKeepOldRow bool
 	// PointersFollowPut makes pointers from Get and Scan always show the new row after Put, so a
-	// swap needs Table.Swap or copies. Without it, they keep the old row if the new one equals
-	// another row that the command has read, with a warning.
+	// swap needs Table.Swap or copies. With neither option, they keep the old row only if the new
+	// one equals another row that the command has read, with a warning.
 	PointersFollowPut bool
 
 	OnTimer        func(tx *Tx, name string) error

@@ -81,13 +81,18 @@ func (r *trackedRow) writeBack(tx *Tx) {
 	}
 }
 
-// store lets earlier pointers show the new row, unless this may be a part of a swap.
+// store by default lets earlier pointers show the new row, unless this may be a part of a swap.
 func (tx *Tx) store(t *untypedTable, key []byte, value reflect.Value) {
 	encoded := t.encodeRow(tx, value)
 	tx.put(t.number, key, encoded, originUnknown)
 	id := t.identify(tx, key)
-	row := tx.rows[id]
-	if row == nil || row.isHeld && tx.detaches(row, rowContent{value.Type(), view(encoded)}) {
+	row, next := tx.rows[id], rowContent{value.Type(), view(encoded)}
+	if row != nil && row.isHeld && tx.service.PointersKeepOldRow {
+		old := row
+		row = &trackedRow{rowID: id, value: value}
+		tx.detach(old)
+		tx.replacedIndexed(old, row)
+	} else if row == nil || row.isHeld && tx.detaches(row, next) {
 		row = &trackedRow{rowID: id, value: value}
 	}
 	if tx.putSince != nil {
@@ -128,13 +133,17 @@ func (tx *Tx) detaches(row *trackedRow, next rowContent) bool {
 		return false
 	}
 	tx.warnOfEqualRow(row.table, "keep the old row")
+	tx.detach(row)
+	return true
+}
+
+func (tx *Tx) detach(row *trackedRow) {
 	if tx.putSince == nil {
 		tx.putSince = map[string]bool{}
 	}
-	snapshot := reflect.New(next.rowType).Elem()
+	snapshot := reflect.New(row.value.Type()).Elem()
 	snapshot.Set(row.value)
 	tx.detached = append(tx.detached, detachedRow{row, snapshot})
-	return true
 }
 
 // checkDetached fails a command whose assignment through a pointer has reached no table.
@@ -142,6 +151,11 @@ func (tx *Tx) checkDetached() {
 	for _, old := range tx.detached {
 		unchanged, _ := old.table.rows.Append(nil, old.snapshot, nil)
 		if now := old.peek(tx); !bytes.Equal(now, unchanged) && !tx.putSince[string(now)] {
+			if tx.service.PointersKeepOldRow {
+				tx.abort(fmt.Errorf("it changes a row of table '%s' that Put has replaced, so the "+
+					"change would be lost. Call Get again after Put, or change a copy",
+					old.table.name))
+			}
 			tx.abort(fmt.Errorf("it changes a row of table '%s' that Put has replaced, as in a swap, "+
 				"so the change would be lost. Call Get again after Put, or set PointersFollowPut "+
 				"in the TableService", old.table.name))
@@ -162,7 +176,7 @@ func (tx *Tx) holds(content rowContent) bool {
 func (tx *Tx) warnOfEqualRow(t *untypedTable, effect string) {
 	tx.warn(fmt.Sprintf("it puts a value into table '%s' that equals another row which it has read, "+
 		"as in a swap, and earlier pointers %s. Use Swap, change the row in place, or set "+
-		"PointersFollowPut in the TableService", t.name, effect))
+		"PointersKeepOldRow or PointersFollowPut in the TableService", t.name, effect))
 }
 
 func (tx *Tx) trackDelete(id rowID) {

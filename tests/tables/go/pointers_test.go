@@ -5,6 +5,7 @@ package main
 import (
 	"fmt"
 	"math/rand"
+	"strings"
 	"testing"
 
 	"raftcs/service"
@@ -158,6 +159,48 @@ func TestAServiceCanDeclareThatPointersFollowPut(t *testing.T) {
 		row := f.a.Get(tx, 1)
 		f.a.Put(tx, 1, *f.a.Get(tx, 2))
 		equal(t, *row, 2)
+	})
+}
+
+func TestAServiceCanDeclareThatPointersKeepTheOldRow(t *testing.T) {
+	f := newFixture(t, 1, 2)
+	f.PointersKeepOldRow = true
+	f.do(func(tx tx) {
+		for _, next := range []int{1, 5, 7} {
+			old := f.a.Get(tx, 1)
+			before := *old
+			f.a.Put(tx, 1, next)
+			*f.a.Get(tx, 1)++
+			equal(t, *old, before)
+		}
+		first, second := f.a.Get(tx, 1), f.a.Get(tx, 2)
+		f.a.Put(tx, 1, *second)
+		*first++
+		f.a.Put(tx, 2, *first)
+	})
+	f.holds("1:2 2:9")
+	f.fails("Call Get again after Put, or change a copy", func(tx tx) {
+		row := f.a.Get(tx, 1)
+		f.a.Put(tx, 1, *row)
+		*row++
+	})
+	f.PointersFollowPut = true
+	_, err := service.NewHarness(f.TableService)
+	equal(t, strings.Contains(fmt.Sprint(err), "sets both"), true)
+}
+
+func TestAnIndexHasTheNewRowWhilePointersKeepTheOld(t *testing.T) {
+	s := newScript()
+	s.PointersKeepOldRow = true
+	table := service.NewTable[int, job](s.TableService, "table")
+	byOwner := service.NewUniqueIndex(table, "by_owner", "owner")
+	s.open(t).do(func(tx tx) {
+		table.Put(tx, 1, job{"ann"})
+		_, old := byOwner.Get(tx, "ann")
+		table.Put(tx, 1, job{"bob"})
+		table.Get(tx, 1).Owner = "cy"
+		_, found := byOwner.Get(tx, "cy")
+		equal(t, []*job{old, found}, []*job{{"ann"}, {"cy"}})
 	})
 }
 

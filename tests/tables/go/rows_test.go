@@ -172,7 +172,7 @@ func (m *model) step(tx tx, depth int) {
 	switch choice := m.random.Intn(9); {
 	case choice < 3:
 		m.a.Put(tx, key, []int{m.serial})
-		if row == nil {
+		if row == nil || m.PointersKeepOldRow {
 			m.rows[key] = new([]int)
 		}
 		*m.rows[key] = []int{m.serial}
@@ -227,10 +227,10 @@ func (m *model) runCommand(tx tx) {
 }
 
 func TestRandomProgramsMatchAMap(t *testing.T) {
-	for seed := int64(0); seed < 20; seed++ {
+	for seed := int64(0); seed < 30; seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			m := &model{fixture: newFixture[[]int](t), rows: map[int]*[]int{}}
-			m.PointersFollowPut = seed%2 == 0
+			m.PointersFollowPut, m.PointersKeepOldRow = seed < 20 && seed%2 == 0, seed >= 20
 			for i := int64(0); i < 15 && !t.Failed(); i++ {
 				m.random = rand.New(rand.NewSource(seed*100 + i))
 				m.do(m.runCommand)

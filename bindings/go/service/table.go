@@ -23,6 +23,7 @@ type untypedTable struct {
 	keys, rows        *values.Codec
 	// The decimals 1.5 and 1.50 are one key, so only the library knows which keys are equal.
 	hasDecimalKey bool
+	mayPoint      bool // a row can point into another
 }
 
 // NewTable adds a table. It panics if K or V is not supported.
@@ -33,7 +34,7 @@ func NewTable[K, V any](s *TableService, name string) *Table[K, V] {
 	s.warn(values.Warnings(typeOf[V](), false))
 	table := &untypedTable{owner: s, name: name, declaration: declaration, number: len(s.tables),
 		keys: values.NewCodec(typeOf[K]()), rows: values.NewCodec(typeOf[V]()),
-		hasDecimalKey: strings.Contains(key, "decimal")}
+		hasDecimalKey: strings.Contains(key, "decimal"), mayPoint: values.MayPoint(typeOf[V]())}
 	s.tables = append(s.tables, table)
 	return &Table[K, V]{table}
 }

@@ -25,6 +25,10 @@ type trackedRow struct {
 	heldAt      int    // its latest position in commandRows.held
 	unusedReads int    // how often it has got that pointer, less the calls of Put
 	isReplaced  bool   // since it was last read
+
+	links         rowLinks
+	linkedFrom    []*trackedRow // the rows whose links may have this one as a target
+	isOverwritten bool          // Put has changed what its pointers show
 }
 
 type rowContent struct {
@@ -49,6 +53,9 @@ type commandRows struct {
 	putSince     map[string]bool // the rows that Put has stored since the first detached one
 	indexed      []*indexedRows
 	writeCounts  map[int]int // by table; a scan discards its batch when the count changes
+
+	heldMemory     heldMemory
+	hasOverwritten bool
 }
 
 func (tx *Tx) beginCommand() {
@@ -77,6 +84,7 @@ func (r *trackedRow) writeBack(tx *Tx) {
 	if !bytes.Equal(encoded, r.table.encodeRow(tx, original)) {
 		tx.put(r.table.number, []byte(r.key), encoded, originUnknown)
 		r.stored = encoded
+		tx.warnOfUnseenLinks(r)
 		tx.storedIndexed(r)
 	}
 }
@@ -97,6 +105,12 @@ func (tx *Tx) store(t *untypedTable, key []byte, value reflect.Value) {
 	}
 	if tx.putSince != nil {
 		tx.putSince[view(encoded)] = true
+	}
+	if !tx.service.PointersKeepOldRow && !tx.service.PointersFollowPut {
+		tx.noteLinks(row, value)
+		if row.isReplaced && (row.linkedFrom == nil || !bytes.Equal(row.peek(tx), encoded)) {
+			tx.beforeOverwrite(row, value)
+		}
 	}
 	row.value.Set(value)
 	row.stored, tx.rows[id] = encoded, row

@@ -15,6 +15,15 @@ final class TaskCases {
         @Query int capabilityCount();
     }
 
+    // These three have the members that kotlinc 1.3 generates for TaskCall.of(this::ship, ...).
+    record KotlinClass(Class<?> getJClass) {}
+
+    record KotlinReference(Object getBoundReceiver, KotlinClass getOwner, String getSignature) {}
+
+    record Kotlin$sam$0(Object function) implements TaskCall.Method2<Order, Long> {
+        public void run(Order order, Long price) { throw new AssertionError("it must not run"); }
+    }
+
     /** Inherits two tasks, of which one is private. */
     static final class Code extends Tasks.Code implements Orders {
         public void order(String how) {
@@ -27,8 +36,16 @@ final class TaskCases {
                 case "count" -> TaskCall.byName("ship");
                 case "command" -> TaskCall.of(this::keep, "A1");
                 case "lambda" -> TaskCall.of(() -> release("A1", 1));
+                case "kotlin" -> TaskCall.of(shipIn(Code.class), order, 1L);
+                case "kotlin extension" -> TaskCall.of(shipIn(TaskCases.class), order, 1L);
+                case "kotlin lambda" -> TaskCall.of(new Kotlin$sam$0(new Object()), order, 1L);
                 default -> TaskCall.of(how::length);
             });
+        }
+
+        private Kotlin$sam$0 shipIn(Class<?> owner) {
+            return new Kotlin$sam$0(
+                    new KotlinReference(this, new KotlinClass(owner), "ship(LTaskCases$Order;J)V"));
         }
 
         public int capabilityCount() { return context().capabilities().size(); }
@@ -64,6 +81,14 @@ final class TaskCases {
         Tests.equal(0L, orders.count("A2"));
         harness.advance(SECOND);
         Tests.equal(707L, orders.count("A2"));
+    }
+
+    private static void kotlin() {
+        orders.order("kotlin");
+        harness.advance(SECOND);
+        Tests.equal(7L, orders.count("A2"));
+        HarnessTest.failsWith("Use TaskCall.byName", () -> orders.order("kotlin extension"));
+        HarnessTest.failsWith("Use TaskCall.byName", () -> orders.order("kotlin lambda"));
     }
 
     private static void names() {
@@ -135,6 +160,7 @@ final class TaskCases {
 
     static void testAll() {
         test("a task takes records and defaults", TaskCases::arguments);
+        test("a Kotlin reference names its task", TaskCases::kotlin);
         test("a name replaces and cancels a task", TaskCases::names);
         test("a periodic task runs at once, and can be scheduled", TaskCases::periods);
         test("a wrong task fails the call that schedules it", TaskCases::wrongCalls);

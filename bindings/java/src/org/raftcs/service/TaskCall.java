@@ -2,6 +2,7 @@ package org.raftcs.service;
 
 import java.io.Serializable;
 import java.lang.invoke.SerializedLambda;
+import java.lang.reflect.Field;
 import java.lang.reflect.Method;
 
 /** A {@link TableTask} with its arguments, such as {@code TaskCall.of(this::release, seat)}. */
@@ -33,7 +34,11 @@ public final class TaskCall {
 
     private static final String NEEDS_REFERENCE =
             "cannot schedule this function, because a timer stores only a task's name and"
-                    + " arguments. Pass a reference such as this::release, or use TaskCall.byName";
+                    + " arguments. Pass a reference such as this::release, directly and with all"
+                    + " of its arguments, or use TaskCall.byName";
+    private static final String NEEDS_NAME =
+            "cannot schedule this function, because its compiled form does not name a method of"
+                    + " the service. Use TaskCall.byName(\"release\", arguments...)";
 
     final String task;
     final Object[] arguments;
@@ -85,8 +90,36 @@ public final class TaskCall {
                 return target.getImplMethodName();
             }
             throw new IllegalArgumentException(NEEDS_REFERENCE);
+        } catch (NoSuchMethodException ordinaryClass) {
+            return nameInKotlinAdapter(reference);
         } catch (ReflectiveOperationException error) {
             throw new IllegalArgumentException(NEEDS_REFERENCE, error);
         }
+    }
+
+    /** Older Kotlin compilers wrap a kotlin.jvm.internal.FunctionReference in an adapter class. */
+    private static String nameInKotlinAdapter(Object adapter) {
+        try {
+            if (adapter.getClass().getName().contains("$sam$")) {
+                Field field = adapter.getClass().getDeclaredField("function");
+                field.setAccessible(true);
+                Object function = field.get(adapter);
+                if (call(function, "getBoundReceiver") instanceof TableService service
+                        && call(call(function, "getOwner"), "getJClass") instanceof Class<?> owner
+                        && owner.isInstance(service) // unlike that of an extension function
+                        && call(function, "getSignature") instanceof String signature) {
+                    return signature.substring(0, signature.indexOf('(')); // respects @JvmName
+                }
+            }
+            throw new IllegalArgumentException(NEEDS_NAME);
+        } catch (ReflectiveOperationException error) {
+            throw new IllegalArgumentException(NEEDS_NAME, error);
+        }
+    }
+
+    private static Object call(Object target, String getter) throws ReflectiveOperationException {
+        Method method = target.getClass().getMethod(getter);
+        method.setAccessible(true);
+        return method.invoke(target);
     }
 }

@@ -27,6 +27,8 @@
   X(raftcs_config_get)            \
   X(raftcs_config_destroy)        \
   X(raftcs_queue_create)          \
+  X(raftcs_queue_interrupt)       \
+  X(raftcs_queue_destroy)         \
   X(raftcs_queue_next_batch)      \
   X(raftcs_event_info)            \
   X(raftcs_event_destroy)         \
@@ -165,6 +167,14 @@ NATIVE(jlong, createQueue) {
   raftcs_queue_t* queue = NULL;
   raftcs_status_t status = api.raftcs_queue_create(&options, &queue);
   return status == RAFTCS_OK ? NUMBER(queue) : status;
+}
+
+NATIVE(void, interruptQueue, jlong queue) {
+  api.raftcs_queue_interrupt(POINTER(raftcs_queue_t, queue));
+}
+
+NATIVE(void, destroyQueue, jlong queue) {
+  api.raftcs_queue_destroy(POINTER(raftcs_queue_t, queue));
 }
 
 static raftcs_status_t set_all(JNIEnv* env, raftcs_config_t* config, jobjectArray settings,

@@ -5,7 +5,6 @@
 // An older library lacks them, and still serves clients.
 #define SERVER_FUNCTIONS(X)         \
   X(raftcs_setting_at)              \
-  X(raftcs_queue_destroy)           \
   X(raftcs_status_outcome)          \
   X(raftcs_server_create)           \
   X(raftcs_server_register_program) \
@@ -138,7 +137,7 @@ SERVER(jbyteArray, nextEvent, jlong queue, jlongArray out) {
   return check(env, declaring, status, NULL) ? consume(env, declaring, event, out) : NULL;
 }
 
-SERVER(void, destroyQueue, jlong queue) { server_api.raftcs_queue_destroy(HANDLE(queue)); }
+SERVER(void, destroyQueue, jlong queue) { api.raftcs_queue_destroy(HANDLE(queue)); }
 
 SERVER(jlong, create, jlong config, jlong queue) {
   raftcs_server_t* server = NULL;

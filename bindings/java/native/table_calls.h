@@ -7,7 +7,7 @@ typedef struct {
   raftcs_sm_type_t type;  // first, so that its address is that of the struct
   raftcs_table_service_t service;
   JavaVM* vm;
-  jobject runner;  // the TableType
+  jobject runner;  // the TableType; weak, so that its class loader can be collected
   jmethodID run;
 } table_type_t;
 
@@ -39,14 +39,19 @@ static raftcs_status_t run_method(raftcs_txn_t* txn) {
   const table_type_t* self = txn->context;
   JNIEnv* env = attach(self->vm);
   if (env == NULL) return RAFTCS_ERR_NO_MEMORY;
-  if ((*env)->PushLocalFrame(env, 3) == JNI_OK) {
+  if ((*env)->PushLocalFrame(env, 4) == JNI_OK) {
+    jobject runner = (*env)->NewLocalRef(env, self->runner);
+    if (runner == NULL) {  // an abandoned call of an application that was unloaded
+      (*env)->PopLocalFrame(env, NULL);
+      return RAFTCS_ERR_CLOSED;
+    }
     jbyteArray caller = text_from(env, txn->caller);
     jbyteArray user = caller ? text_from(env, txn->user) : NULL;
     jbyteArray arguments =
         user ? bytes_from(env, txn->argument_array.data, txn->argument_array.len) : NULL;
     if (arguments != NULL) {
       const jint ignored = (*env)->CallIntMethod(
-          env, self->runner, self->run, NUMBER(txn), (jint)txn->method, (jlong)txn->index,
+          env, runner, self->run, NUMBER(txn), (jint)txn->method, (jlong)txn->index,
           (jlong)txn->session, (jlong)txn->now_ms, caller, user, arguments);
       txn->ignores_caller = (ignored & 1) != 0;
       if ((ignored & 2) != 0) raftcs_ignore_time(txn);
@@ -105,13 +110,13 @@ SERVER(jlong, offer, jobject runner, jbyteArray texts, jint table_count, jint me
     methods[i] = (raftcs_table_method_t){next_text(&rest), run_method};
   (*env)->GetJavaVM(env, &self->vm);
   self->run = run;
-  self->runner = (*env)->NewGlobalRef(env, runner);
+  self->runner = (*env)->NewWeakGlobalRef(env, runner);
   return NUMBER(self);
 }
 
 SERVER(void, release, jlong type) {
   table_type_t* self = HANDLE(type);
-  (*env)->DeleteGlobalRef(env, self->runner);
+  (*env)->DeleteWeakGlobalRef(env, self->runner);
   free(self);
 }
 

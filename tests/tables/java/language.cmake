@@ -38,7 +38,7 @@ foreach(path ${java_tests})
   set_property(TEST tables_${test}_java APPEND PROPERTY LABELS full)
 endforeach()
 
-foreach(class HarnessTest IdiomsTest EmbeddedTest NegativeSessionTest)
+foreach(class HarnessTest IdiomsTest EmbeddedTest NegativeSessionTest RedeploymentTest)
   add_test(NAME tables_java_${class} COMMAND ${java_command} -Xcheck:jni ${class})
   set_tests_properties(tables_java_${class} PROPERTIES TIMEOUT 600 LABELS full
     FAIL_REGULAR_EXPRESSION "WARNING in native method" ENVIRONMENT

@@ -3,7 +3,6 @@ package org.raftcs;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 
 /**
@@ -55,10 +54,7 @@ final class Attempt {
     }
 
     private static void endAfter(Duration limit, CompletableFuture<?> granted) {
-        CompletableFuture<Void> timer = new CompletableFuture<>();
-        timer.completeOnTimeout(null, CallOptions.milliseconds(limit), TimeUnit.MILLISECONDS)
-                .thenRun(() -> granted.completeExceptionally(notInTime()));
-        granted.whenComplete((value, error) -> timer.cancel(false));
+        Threads.onTimeout(granted, limit, () -> granted.completeExceptionally(notInTime()));
     }
 
     private static RaftcsException notInTime() {

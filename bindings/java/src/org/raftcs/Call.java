@@ -6,6 +6,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Function;
+import org.raftcs.internal.Cleanups;
 import org.raftcs.internal.Native;
 import org.raftcs.internal.Stoppable;
 
@@ -18,8 +19,6 @@ import org.raftcs.internal.Stoppable;
  * adds a stage to it, or until the future is unreachable.
  */
 final class Call<T> extends CompletableFuture<T> implements Stoppable {
-    private static final Cleaner CLEANER = Cleaner.create();
-
     /** Submits an operation to the library, and returns its id or a negative status. */
     interface Start {
         long with(long handle, long tag);
@@ -108,7 +107,7 @@ final class Call<T> extends CompletableFuture<T> implements Stoppable {
         if (isLookedAt || isDone() || getNumberOfDependents() > 0) {
             Native.destroyEvent(handle);
         } else {
-            event = CLEANER.register(this, () -> Native.destroyEvent(handle));
+            event = Cleanups.register(this, () -> Native.destroyEvent(handle));
         }
     }
 

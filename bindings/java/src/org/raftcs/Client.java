@@ -1,6 +1,5 @@
 package org.raftcs;
 
-import java.lang.ref.Cleaner;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Objects;
@@ -9,6 +8,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Flow;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
+import org.raftcs.internal.Cleanups;
 import org.raftcs.internal.LiveQuery;
 import org.raftcs.internal.Native;
 
@@ -29,7 +29,6 @@ import org.raftcs.internal.Native;
  * garbage collector, unless it holds a lock or an ephemeral key.
  */
 public final class Client implements AutoCloseable {
-    private static final Cleaner CLEANER = Cleaner.create();
     // Statuses after which connecting continues. The second set may come from a single server.
     private static final Set<Status> GOES_ON =
             Set.of(Status.TIMED_OUT, Status.BUSY, Status.NO_LEADER, Status.UNREACHABLE,
@@ -118,7 +117,7 @@ public final class Client implements AutoCloseable {
         this.options = options;
         link = new Link(options);
         Link own = link;
-        CLEANER.register(this, () -> own.close(false));
+        Cleanups.register(this, () -> own.close(false));
     }
 
     /**
@@ -128,10 +127,7 @@ public final class Client implements AutoCloseable {
     public CompletableFuture<Void> connected(Duration timeout) {
         CompletableFuture<Void> found = new CompletableFuture<>();
         link.lookOut(() -> look(found, false), found);
-        CompletableFuture<Void> timer = new CompletableFuture<>();
-        timer.completeOnTimeout(null, CallOptions.milliseconds(timeout), TimeUnit.MILLISECONDS)
-                .thenRun(() -> look(found, true));
-        found.whenComplete((value, error) -> timer.cancel(false));
+        Threads.onTimeout(found, timeout, () -> look(found, true));
         return found;
     }
 

@@ -3,29 +3,58 @@ package org.raftcs;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
+import org.raftcs.internal.Cleanups;
 import org.raftcs.internal.Native;
 
 /**
  * Dispatches the events of all clients in this process, with one queue of the library and one
- * thread. That thread never runs application code, which might block.
+ * thread. That thread never runs application code, which might block. It exits after the last
+ * client, so that a server such as Tomcat can unload the application.
  */
 final class Events {
     private static final Map<Long, Call<?>> CALLS = new ConcurrentHashMap<>();
     private static final Map<Long, Link> LINKS = new ConcurrentHashMap<>();
     private static final AtomicLong LAST_TAG = new AtomicLong();
 
-    static final long QUEUE = Native.createQueue();
+    private static Events current; // null without a client; the class's lock guards it
 
-    static {
-        if (QUEUE < 0) {
-            throw RaftcsException.refusal(Status.of((int) QUEUE));
+    final long queue = Native.createQueue();
+    private final Thread cleaner = Threads.daemon("raftcs-cleaner", Cleanups::run);
+    private int clients; // guarded like current
+
+    private Events() {
+        if (queue < 0) {
+            throw RaftcsException.refusal(Status.of((int) queue));
         }
-        Thread thread = new Thread(Events::run, "raftcs-events");
-        thread.setDaemon(true);
-        thread.start();
     }
 
-    private Events() {}
+    /** Adds a client, which must call {@link #release} once when it expects no more events. */
+    static synchronized Events acquire() {
+        if (current == null) {
+            Events started = new Events();
+            Threads.daemon("raftcs-events", started::run).start();
+            started.cleaner.start();
+            current = started;
+        }
+        current.clients++;
+        return current;
+    }
+
+    void release() {
+        synchronized (Events.class) {
+            if (--clients == 0) {
+                current = null;
+                cleaner.interrupt();
+                Native.interruptQueue(queue);
+            }
+        }
+    }
+
+    private boolean hasClients() {
+        synchronized (Events.class) {
+            return clients > 0;
+        }
+    }
 
     static long newTag() {
         return LAST_TAG.incrementAndGet();
@@ -45,11 +74,11 @@ final class Events {
         LINKS.remove(tag);
     }
 
-    private static void run() {
+    private void run() {
         long[] rows = new long[Native.BATCH * Native.COLUMNS];
         byte[][] bytes = new byte[2 * Native.BATCH][];
-        while (true) {
-            int count = Native.take(QUEUE, rows, bytes);
+        while (hasClients()) {
+            int count = Native.take(queue, rows, bytes);
             for (int i = 0; i < count; i++) {
                 try {
                     pass(Event.of(rows, bytes, i));
@@ -59,6 +88,7 @@ final class Events {
                 }
             }
         }
+        Native.destroyQueue(queue);
     }
 
     private static void pass(Event event) {

@@ -21,6 +21,7 @@ import org.raftcs.internal.Native;
  */
 final class Link {
     private final ClientOptions options;
+    private final Events events;
     private final Gate gate;
     private final Semaphore watchPermits;
     private final Inbox inbox = new Inbox();
@@ -37,17 +38,20 @@ final class Link {
 
     Link(ClientOptions options) {
         this.options = options;
+        byte[][] settings = packed(options);
+        events = Events.acquire();
         long tag = Events.newTag();
         Events.expect(tag, this);
         long[] made = new long[3];
         byte[][] why = new byte[1][];
-        int status = Native.create(packed(options), Events.QUEUE, tag, made, why);
+        int status = Native.create(settings, events.queue, tag, made, why);
         if (status == Status.OK.code()) {
             status = Native.open(made[0], options.session().orElse(null));
         }
         if (status != Status.OK.code()) {
             Events.forget(tag);
             Native.destroy(made[0]);
+            events.release();
             String sentence = why[0] == null ? "" : new String(why[0], UTF_8);
             throw RaftcsException.of(Status.of(status), Outcome.NOT_APPLIED, sentence);
         }
@@ -178,6 +182,7 @@ final class Link {
         } finally {
             life.writeLock().unlock();
         }
+        events.release();
         pinned = null;
         inbox.end();
         run(() -> closed.complete(null));

@@ -1,9 +1,9 @@
 package org.raftcs;
 
-import java.lang.ref.Cleaner;
 import java.lang.ref.Reference;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
+import org.raftcs.internal.Cleanups;
 
 /**
  * Does the I/O for one of the library's watcher and lock state machines (raftcs_kv_recipes.h), in a
@@ -25,8 +25,6 @@ final class Recipe {
     static final int PUT = 5;
     static final int DELETE = 6;
 
-    private static final Cleaner CLEANER = Cleaner.create();
-
     private final long handle;
     private final boolean isLock;
     private final Kv<?, ?> kv;
@@ -44,7 +42,7 @@ final class Recipe {
 
     private Recipe(Kv<?, ?> of, long made, boolean isLock) {
         check(made);
-        CLEANER.register(this, () -> destroy(made));
+        Cleanups.register(this, () -> destroy(made));
         this.handle = made;
         this.isLock = isLock;
         this.kv = of.over(of.client().link().companion());

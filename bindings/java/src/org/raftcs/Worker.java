@@ -19,7 +19,7 @@ import java.util.concurrent.TimeUnit;
 public final class Worker implements AutoCloseable {
     private static final Duration RETRY = Duration.ofSeconds(1);
     private static final ScheduledExecutorService KEEPER = // shared by all workers
-            Executors.newSingleThreadScheduledExecutor(Worker::thread);
+            Threads.scheduler("raftcs-worker");
 
     private final Client client;
     private final WorkQueue queue;
@@ -44,9 +44,7 @@ public final class Worker implements AutoCloseable {
     }
 
     private static Thread thread(Runnable work) {
-        Thread thread = new Thread(work, "raftcs-worker");
-        thread.setDaemon(true);
-        return thread;
+        return Threads.daemon("raftcs-worker", work);
     }
 
     /** Ends when no more jobs come: after {@link #close}, with its client, or by an error. */

@@ -43,6 +43,10 @@ public final class Native {
 
     public static native long createQueue();
 
+    public static native void interruptQueue(long queue);
+
+    public static native void destroyQueue(long queue);
+
     public static native int create(
             byte[][] settings, long queue, long tag, long[] out, byte[][] why);
 

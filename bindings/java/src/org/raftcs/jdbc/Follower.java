@@ -20,6 +20,7 @@ import org.raftcs.Reader;
 import org.raftcs.Reply;
 import org.raftcs.Request;
 import org.raftcs.Status;
+import org.raftcs.internal.Cleanups;
 import org.raftcs.internal.Native;
 import org.raftcs.internal.Packer;
 
@@ -45,7 +46,6 @@ public final class Follower implements AutoCloseable {
     private static final int CHANGES = 4;
     private static final int FAILED = 5;
     private static final long FROM_NOW_ON = -1;
-    private static final Cleaner CLEANER = Cleaner.create();
 
     private final Client client;
     private final String service;
@@ -64,7 +64,7 @@ public final class Follower implements AutoCloseable {
             throw failure(Status.of((int) made), "");
         }
         handle = made;
-        life = CLEANER.register(this, () -> Native.sqlFollowEnd(made));
+        life = Cleanups.register(this, () -> Native.sqlFollowEnd(made));
         client = protocol.client().companion();
         requests = new Reader<>(client.requests());
     }

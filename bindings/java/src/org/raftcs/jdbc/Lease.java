@@ -1,13 +1,11 @@
 package org.raftcs.jdbc;
 
-import java.lang.ref.Cleaner;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
+import org.raftcs.internal.Cleanups;
 
 /** The client of a connection, which is given back once: also when the program forgets to close. */
 final class Lease implements Runnable {
-    private static final Cleaner CLEANER = Cleaner.create();
-
     private final Supplier<CompletableFuture<Void>> giveBack;
     private CompletableFuture<Void> ended;
 
@@ -18,7 +16,7 @@ final class Lease implements Runnable {
     /** For as long as {@code user} is not forgotten. */
     static Lease of(Object user, Supplier<CompletableFuture<Void>> giveBack) {
         Lease lease = new Lease(giveBack);
-        CLEANER.register(user, lease);
+        Cleanups.register(user, lease);
         return lease;
     }
 

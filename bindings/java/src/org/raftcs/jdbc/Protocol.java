@@ -12,6 +12,7 @@ import org.raftcs.Outcome;
 import org.raftcs.RaftcsException;
 import org.raftcs.Reply;
 import org.raftcs.Status;
+import org.raftcs.internal.Cleanups;
 import org.raftcs.internal.Native;
 import org.raftcs.internal.Stoppable;
 
@@ -39,7 +40,6 @@ final class Protocol {
     static final int MODE_ATOMIC = 0;
     static final int MODE_IMPLICIT = 3;
 
-    private static final Cleaner CLEANER = Cleaner.create();
     private static final CallOptions FOR_OTHERS =
             CallOptions.DEFAULTS.withTimeout(Duration.ofSeconds(1));
 
@@ -62,7 +62,7 @@ final class Protocol {
             throw Errors.refusal((int) made, "no memory for a connection");
         }
         handle = made;
-        life = CLEANER.register(this, () -> Native.sqlDestroy(made));
+        life = Cleanups.register(this, () -> Native.sqlDestroy(made));
     }
 
     Client client() {

@@ -55,7 +55,7 @@ public final class Harness implements AutoCloseable {
             unused = previous;
         } finally {
             if (unused != 0) {
-                ServerNative.release(unused);
+                TableType.release(unused);
             }
         }
     }
@@ -217,7 +217,7 @@ public final class Harness implements AutoCloseable {
     private synchronized void free() {
         if (handle != 0) {
             ServerNative.closeHarness(handle);
-            ServerNative.release(code);
+            TableType.release(code);
             handle = 0;
         }
     }

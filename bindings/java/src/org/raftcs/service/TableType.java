@@ -12,6 +12,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Queue;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -24,6 +25,9 @@ final class TableType {
                     "onTimer", "timer",
                     "onSessionStart", "session_start",
                     "onSessionEnd", "session_end");
+
+    // By handle. The native code has only weak references.
+    private static final Map<Long, TableType> OFFERED = new ConcurrentHashMap<>();
 
     private record Entry(Method method, boolean isQuery, List<Shape> arguments) {}
 
@@ -141,12 +145,19 @@ final class TableType {
         return declarations;
     }
 
-    /** A new raftcs_sm_type_t, which {@link ServerNative#release} frees. */
+    /** A new raftcs_sm_type_t, which {@link #release} frees. */
     long offer() {
         Wire.require(texts.stream().noneMatch(t -> t.contains("\0")), "a @Doc contains a NUL");
         byte[] joined = Wire.utf8(String.join("\0", texts) + "\0");
         int tableCount = tables.size() + indexes.size();
-        return ServerNative.offer(this, joined, tableCount, entries.size(), timeoutMs);
+        long handle = ServerNative.offer(this, joined, tableCount, entries.size(), timeoutMs);
+        OFFERED.put(handle, this);
+        return handle;
+    }
+
+    static void release(long handle) {
+        OFFERED.remove(handle);
+        ServerNative.release(handle);
     }
 
     /** For nodes. It is never freed, because an abandoned method may outlive its node. */

@@ -253,6 +253,9 @@ func serveTables(address string, types []AnyType) error {
 
 // Tx is one call of a table service's method or hook. Use it only on the goroutine that runs the
 // method, until the method returns. Another goroutine that uses it ends, and the call fails.
+//
+// A service that stores Session must declare OnSessionEnd. Otherwise a client may silently renew a
+// lost session under a new number.
 type Tx struct {
 	Index   uint64 // rises with each transaction, also across restores; 0 in a query
 	Session uint64 // of the caller, or the one that starts or ends; 0 in a task and in OnTimer

@@ -54,7 +54,10 @@ class Context:
 
     `index` is that of the log entry, which several commands can share, and 0 in hooks. `session`
     is 0 in on_timer. `now_ms` is cluster time, not the time of day. `version` is the behaviour
-    version in force."""
+    version in force.
+
+    A table service that stores `session` must declare on_session_end. Otherwise a client may
+    silently renew a lost session under a new number."""
 
     __slots__ = ("index", "session", "now_ms", "version", "_replica")
 

@@ -19,6 +19,8 @@ raftcs::table_service! {
 
 impl TableService for Seats {
     const ID: &'static str = "org.example.theatre.seats";
+    // A service that stores ctx.session declares this hook.
+    const ON_SESSION_END: SessionHook<Self> = Some(|_, _| Ok(()));
 }
 
 impl Seats {

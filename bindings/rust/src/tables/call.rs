@@ -95,7 +95,9 @@ impl Transaction {
 pub struct Context {
     /// Rises with each transaction, also across restores; 0 in a query.
     pub index: u64,
-    /// Of the caller, or the one that starts or ends; 0 in a timer.
+    /// Of the caller, or the one that starts or ends; 0 in a timer. A service that stores it must
+    /// declare `ON_SESSION_END`. Otherwise a client may silently renew a lost session under a new
+    /// number.
     pub session: u64,
     /// Cluster time, not the time of day.
     pub now_ms: i64,

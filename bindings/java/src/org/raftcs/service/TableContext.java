@@ -163,7 +163,11 @@ public final class TableContext {
         return index;
     }
 
-    /** The session of the caller, or the one that starts or ends; 0 in a timer. */
+    /**
+     * The session of the caller, or the one that starts or ends; 0 in a timer. A service that
+     * stores it must declare {@link TableService#onSessionEnd}. Otherwise a client may silently
+     * renew a lost session under a new number.
+     */
     public long session() {
         hasSeenCaller = true;
         return session;

@@ -63,6 +63,16 @@ Result<std::vector<CurveKey>> read_file_of_keys(const std::string& path) {
   return keys;
 }
 
+// Makes the name of the open file durable. On failure, errno has the reason.
+bool sync_key_name(const std::string& path, int file) {
+  const std::string folder = path.substr(0, path.rfind('/') + 1) + ".";
+  const int fd = ::open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  if (fd < 0) return ::syncfs(file) == 0;  // the directory may be writable but not readable
+  const bool is_synced = ::fsync(fd) == 0 || errno == EINVAL;  // not all file systems can do it
+  ::close(fd);
+  return is_synced;
+}
+
 Status write_file(const std::string& path, const std::string& text, mode_t mode) {
   const int fd = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
   const auto failed = [&](int error) -> Status {
@@ -73,7 +83,7 @@ Status write_file(const std::string& path, const std::string& text, mode_t mode)
   if (fd < 0) return failed(errno);
   const bool is_written =
       ::write(fd, text.data(), text.size()) == static_cast<ssize_t>(text.size()) &&
-      ::fsync(fd) == 0;
+      ::fsync(fd) == 0 && sync_key_name(path, fd);
   const int error = errno;
   ::close(fd);
   if (is_written) return {};

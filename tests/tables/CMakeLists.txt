@@ -107,6 +107,8 @@ rcs_tables_test(environment/memfd_noexec)
 rcs_tables_test(environment/chdir)
 rcs_tables_test(tools/key_mismatch)
 rcs_tables_test(tools/tool_development)
+rcs_tables_test(tools/tool_durability)
+set_property(TEST tables_tool_durability APPEND PROPERTY LABELS full)  # needs strace
 rcs_tables_test(tools/tool_formats)
 rcs_tables_test(tools/tool_import)
 rcs_tables_test(tools/tool_repeats)

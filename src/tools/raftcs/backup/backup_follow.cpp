@@ -102,7 +102,9 @@ class Follower {
   // --- the directory ---------------------------------------------------------------------------
 
   void open_directory() {
-    if (::mkdir(options_.directory.c_str(), 0700) != 0 && errno != EEXIST)
+    if (::mkdir(options_.directory.c_str(), 0700) == 0)
+      sync_directory_of(std::filesystem::canonical(options_.directory));
+    else if (errno != EEXIST)
       fail("cannot create " + options_.directory);
     directory_fd_ = ::open(options_.directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (directory_fd_ < 0) fail("cannot open " + options_.directory);

@@ -148,8 +148,12 @@ void Stream::end() {
 void sync_directory_of(const std::string& path) {
   const size_t slash = path.rfind('/');
   const std::string folder = slash == std::string::npos ? "." : path.substr(0, slash + 1);
-  const int fd = ::open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  const bool synced = fd >= 0 && ::fsync(fd) == 0;
+  int fd = ::open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  const bool is_unreadable = fd < 0 && errno == EACCES;  // then its whole file system is synced
+  if (is_unreadable) fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  // EINVAL: the file system cannot sync directories.
+  const bool synced =
+      fd >= 0 && ((is_unreadable ? ::syncfs(fd) : ::fsync(fd)) == 0 || errno == EINVAL);
   if (fd >= 0) ::close(fd);
   if (!synced) fail_with_errno("cannot sync the directory of " + path);
 }

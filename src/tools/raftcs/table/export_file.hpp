@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "common/api.hpp"
+#include "raftcs/backup/backup_target.hpp"
 
 namespace tools {
 
@@ -42,6 +43,21 @@ class ExportFile {
   }
   void truncate(uint64_t size) const { check(ftruncate(fd_, static_cast<off_t>(size)) == 0); }
   void sync() const { check(fdatasync(fd_) == 0); }
+
+  // Gives the complete file its final name, durably.
+  void publish(const std::string& path) const {
+    sync();
+    std::filesystem::rename(path_, path);
+    sync_directory_of(path);
+  }
+  // A link may lead to a regular file, which the export may have created.
+  void end_stream() const {
+    std::error_code no_file;
+    const std::filesystem::path target = std::filesystem::canonical(path_, no_file);
+    if (!std::filesystem::is_regular_file(target, no_file)) return;
+    sync();
+    sync_directory_of(target);
+  }
 
  private:
   void check(bool is_done) const {

@@ -106,8 +106,7 @@ Json write_service_file(const Context& context, const ServiceTransfer& given) {
     const ExportFile file(partial, O_CREAT | O_TRUNC | O_NOFOLLOW);
     try {
       Json head = write_service(context, given.service, &file);
-      file.sync();
-      std::filesystem::rename(partial, given.file);
+      file.publish(given.file);
       return head;
     } catch (const Failure& failure) {
       std::filesystem::remove(partial);
@@ -128,6 +127,7 @@ int export_service(const Context& context, const ServiceTransfer& given) {
   if (is_stream && !given.file.empty()) stream.emplace(given.file, O_CREAT | O_TRUNC);
   const Json head = is_stream ? write_service(context, given.service, stream ? &*stream : nullptr)
                               : write_service_file(context, given);
+  if (stream) stream->end_stream();
   if (context.json() && !is_stream)
     print_json({{"rows", head.at("rows")}, {"timers", head.at("timers")}});
   std::fprintf(stderr, "exported %s, with the idempotency keys and without the code\n",

@@ -105,7 +105,7 @@ class ResumableExport {
       file.sync();
       save(*place);
     });
-    std::filesystem::rename(partial_, transfer_.file);
+    file.publish(transfer_.file);
     std::filesystem::remove(notes_);
     client_.release(place->holder);
     return *place;
@@ -157,6 +157,7 @@ ExportPlace export_to_stream(TableClient& client, const TableTransfer& transfer)
   try {
     export_from(client, transfer.table, &place,
                 [&](const std::string& lines) { file ? file->append(lines) : write_out(lines); });
+    if (file) file->end_stream();
   } catch (const Failure& failure) {
     if (failure.exit_code() != kUnavailable) client.release(place.holder);
     throw Failure(failure.exit_code(), std::string(failure.what()) +

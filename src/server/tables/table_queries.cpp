@@ -7,6 +7,7 @@
 #include "base/check.hpp"
 #include "base/mutant.hpp"
 #include "rsm/hash.hpp"
+#include "server/tables/user_access.hpp"
 
 namespace raftcs::server {
 namespace {
@@ -35,8 +36,9 @@ TableQueries::TableQueries(NodeState& node, Clients& clients, Sessions& sessions
 void TableQueries::add(QueryItem&& item, const store::SessionAliases& aliases) {
   const Connection* connection = clients_.find(item.conn);
   if (connection != nullptr && item.user.empty()) {
-    if (const Status allowed = node_.access.to_omit_user(connection->key); !allowed.is_ok())
-      return refuse_new(std::move(item), allowed);
+    const Status allowed =
+        authorize_query_without_user(node_.access, connection->key, item.payload);
+    if (!allowed.is_ok()) return refuse_new(std::move(item), allowed);
   }
   tables::Call call{
       .session = aliases.in_service(item.session),

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/tables/user_access.hpp"
+
 namespace raftcs::server {
 namespace {
 
@@ -102,8 +104,9 @@ std::vector<tables::LiveQueries::Run> TableWatches::step() {
 Status TableWatches::check_permission(const Connection& connection, const QueryItem& item,
                                       const std::string& service) {
   RCS_TRY(node_.access.to_use(connection.key, config::Role::read, service));
-  return item.user.empty() ? node_.access.to_omit_user(connection.key)
-                           : node_.access.to_vouch(connection.key);
+  return item.user.empty()
+             ? authorize_query_without_user(node_.access, connection.key, item.payload)
+             : node_.access.to_vouch(connection.key);
 }
 
 void TableWatches::send(const tables::LiveQueries::Answer& answer, const std::string& service) {

@@ -5,6 +5,7 @@
 
 #include "base/bytes.hpp"
 #include "server/core/access.hpp"
+#include "tables/types/description_reader.hpp"
 #include "tables/types/user_name.hpp"
 #include "wire/call_user.hpp"
 
@@ -17,6 +18,13 @@ inline Result<Bytes> take_vouched_user(Access& access, const CurveKey& key, std:
   RCS_TRY(access.to_vouch(key));
   RCS_TRY(tables::check_user_name(*user));
   return Bytes::copy(*user);
+}
+
+// Typed clients fetch the description before they know a user. That query runs no method, and its
+// reply is the same for all users.
+inline Status authorize_query_without_user(Access& access, const CurveKey& key,
+                                           const Bytes& payload) {
+  return payload.view() == tables::kDescribeQuery ? Status::ok() : access.to_omit_user(key);
 }
 
 }  // namespace raftcs::server

@@ -243,6 +243,26 @@ class Keys(unittest.TestCase):
             self.be()
             self.done(cluster.cli('kv', 'get', 'counter-0', timeout_ms=2000), 4)
 
+    def test_idempotent_commands_are_settled_before_the_switch(self):
+        """Follows "Secure a running cluster". The counter shows how many commands have run."""
+        self.make('node1', 'shop', 'other')
+        self.allow(shop='read,write', other='read,write')
+        with support.Cluster(1) as cluster:
+            def order(number):
+                return int(self.done(cluster.cli('kv', 'incr', 'n', '--name', f'order-{number}')))
+
+            self.assertEqual(order(17), 1)
+            self.restart_all(cluster, 'prepare')
+            self.be('shop', ['node1'], 'prepare')
+            self.assertEqual([order(17), order(18), order(18)], [1, 2, 2])  # the last retries
+            self.restart_all(cluster, 'switch')
+            self.assertEqual(order(19), 3)
+            self.restart_all(cluster, 'done')
+            self.be('shop', ['node1'])
+            self.assertEqual(order(19), 3)
+            self.be('other', ['node1'])
+            self.assertEqual([order(17), order(19)], [4, 5], "another client's replies")
+
     def test_replayed_frames_do_nothing(self):
         self.make('node', 'alice')
         self.allow(alice='read,write')

@@ -18,7 +18,7 @@ namespace {
 
 constexpr DurationNs kPauseNs = kNsPerSecond, kPauseMaxNs = 60 * kNsPerSecond;
 constexpr DurationNs kInspectMinNs = 5 * kNsPerSecond;
-constexpr int kPausePerTimeSpent = 20;  // a hanging file blocks the apply thread on each try
+constexpr int kPausePerTimeSpent = 20;  // a hanging file blocks the rescan on each try
 
 bool ends_with(const std::string& text, std::string_view end) {
   return text.size() > end.size() && text.compare(text.size() - end.size(), end.size(), end) == 0;
@@ -67,17 +67,14 @@ Result<plugin::LoadedPlugin> Loader::load_for(Purpose purpose, const std::string
                                               const plugin::AcceptType& accept,
                                               std::shared_ptr<sys::Descriptor> opened) {
   RCS_ASSIGN(mark, opened ? plugin::check_file(*opened) : plugin::check_file(path));
-  const auto before = refused_.find(path);
-  if (before != refused_.end() && before->second.mark == mark &&
-      sys::mono_now() < before->second.again)
-    return before->second.why;
+  plugin::RefusedFiles::Refusal refused = refused_.last(path);
+  if (refused.mark == mark && sys::mono_now() < refused.again) return refused.why;
   const Mono begun = sys::mono_now();
   Result<plugin::LoadedPlugin> loaded = run(purpose, path, mark, host, accept, std::move(opened));
   if (loaded || loaded.status().code() == RAFTCS_ERR_UNSUPPORTED) {
     refused_.erase(path);
     return loaded;
   }
-  Refused& refused = refused_[path];
   const bool changed = refused.mark != mark;
   refused.mark = mark;
   refused.why = loaded.status();
@@ -85,6 +82,7 @@ Result<plugin::LoadedPlugin> Loader::load_for(Purpose purpose, const std::string
   const Mono now = sys::mono_now();
   const bool has_hung = purpose == Purpose::inspect && now - begun >= kInspectMinNs;
   refused.again = now + (has_hung ? kPausePerTimeSpent * (now - begun) : refused.pause_ns);
+  refused_.set(path, std::move(refused));
   return loaded;
 }
 

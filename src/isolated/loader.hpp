@@ -5,17 +5,17 @@
 // run once to discover its contents. A file that fails is retried when it changes, or after a
 // backoff that doubles each time.
 //
-// Threads: calls are serialised by the caller (plugin::Registry).
+// Threads: any. Files can load concurrently.
 #pragma once
 
 #include <atomic>
-#include <map>
 #include <memory>
 #include <string>
 #include <vector>
 
 #include "isolated/instance.hpp"
 #include "plugin/loader.hpp"
+#include "plugin/refused_files.hpp"
 
 namespace raftcs::isolated {
 
@@ -35,12 +35,6 @@ class Loader final : public plugin::ApartLoader {
 
  private:
   enum class Purpose { run, inspect };
-  struct Refused {
-    plugin::FileMark mark;
-    Status why;
-    DurationNs pause_ns = 0;
-    Mono again;
-  };
   Result<plugin::LoadedPlugin> load_for(Purpose purpose, const std::string& path,
                                         const raftcs_host_t* host, const plugin::AcceptType& accept,
                                         std::shared_ptr<sys::Descriptor> opened);
@@ -50,7 +44,7 @@ class Loader final : public plugin::ApartLoader {
                                    std::shared_ptr<sys::Descriptor> opened);
   const Options options_;
   const std::shared_ptr<std::atomic<bool>> is_cancelled_ = std::make_shared<std::atomic<bool>>();
-  std::map<std::string, Refused> refused_;  // by path
+  plugin::RefusedFiles refused_;
 };
 
 }  // namespace raftcs::isolated

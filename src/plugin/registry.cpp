@@ -224,41 +224,61 @@ void Registry::forget_table_plugins() {
     first_.insert(plugin->file);  // or a copy of the old file could take over its types
     plugin->outdated = true;
     plugin->opened.reset();
+    forgotten_.push_back(plugin.get());
   }
 }
 
 Result<size_t> Registry::rescan() {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const std::lock_guard<std::mutex> scanning(scan_mutex_);
+  std::unique_lock<std::mutex> lock(mutex_);
   if (directory_.empty()) return size_t{0};
   std::error_code error;
   if (const fs::path now = fs::canonical(configured_directory_, error); !error) directory_ = now;
   forget_table_plugins();
-  RCS_ASSIGN(names, plugin_files());
+  const Result<std::vector<std::string>> names = plugin_files();
+  if (!names) {
+    forgotten_.clear();
+    return names.status();
+  }
   const size_t before = plugins_.size();
   std::map<std::string, Status> refused;
-  for (const std::string& name : names) {
+  for (const std::string& name : *names) {
     if (is_in_former_directory(name)) continue;
     if (is_untried(name)) {
       refused.insert(refused_.extract(name));
       continue;
     }
     const Result<std::string> path = resolve_plugin_file((fs::path(directory_) / name).string());
-    const Status status = path ? load_locked(*path).status() : path.status();
+    const Status status = path ? load_once(*path, lock).status() : path.status();
     if (status.is_ok()) continue;
     if (refused_[name].text() != status.text())
       log(RAFTCS_LOG_WARNING, "plugin file " + name + " is refused: " + status.text());
     refused[name] = status;
   }
   refused_ = std::move(refused);
+  forgotten_.clear();
   return plugins_.size() - before;
 }
 
-Result<const LoadedPlugin*> Registry::load_locked(const std::string& canonical) {
+// Releases the lock while the file runs, because the apply thread looks up types for each entry.
+Result<const LoadedPlugin*> Registry::load_once(const std::string& canonical,
+                                                std::unique_lock<std::mutex>& lock) {
   for (const auto& plugin : plugins_)
     if (plugin->path == canonical && !plugin->outdated)
       return static_cast<const LoadedPlugin*>(plugin.get());
-  RCS_ASSIGN(plugin, load(canonical, [this](const std::string& id) { return accept(id); }));
-  plugins_.push_back(std::make_unique<Held>(Held{std::move(plugin)}));
+  lock.unlock();
+  Result<LoadedPlugin> plugin = load(canonical, [this](const std::string& id) {
+    const std::lock_guard<std::mutex> accepting(mutex_);
+    return accept(id);
+  });
+  lock.lock();
+  if (!plugin) return plugin.status();
+  for (const raftcs_sm_type_t* type : plugin->types) {
+    const Status accepted = accept(type->id);  // load_newer() may have added it meanwhile
+    if (!accepted.is_ok()) unload_plugin(*plugin);
+    RCS_TRY(accepted);
+  }
+  plugins_.push_back(std::make_unique<Held>(Held{std::move(*plugin)}));
   const LoadedPlugin* loaded = plugins_.back().get();
   log(RAFTCS_LOG_INFO, "plugin " + loaded->name + " " + loaded->version + " loaded from " +
                            loaded->file + " with " + std::to_string(loaded->types.size()) +
@@ -267,11 +287,12 @@ Result<const LoadedPlugin*> Registry::load_locked(const std::string& canonical) 
 }
 
 Result<const LoadedPlugin*> Registry::load_file(const std::string& path) {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const std::lock_guard<std::mutex> scanning(scan_mutex_);
+  std::unique_lock<std::mutex> lock(mutex_);
   std::error_code ec;
   const fs::path canonical = fs::canonical(path, ec);
   if (ec) return Status(RAFTCS_ERR_PLUGIN_LOAD, path + ": it cannot be opened: " + ec.message());
-  Result<const LoadedPlugin*> loaded = load_locked(canonical.string());
+  Result<const LoadedPlugin*> loaded = load_once(canonical.string(), lock);
   if (!loaded.is_ok()) return loaded.status().with_context(path);
   return loaded;
 }
@@ -319,11 +340,24 @@ Registry::Held* Registry::holder_of(const std::string& type_id,
   return nullptr;
 }
 
+// A type does not vanish while a rescan runs the new version of its file.
+const Registry::Held* Registry::last_holder_of(const std::string& type_id,
+                                               const raftcs_sm_type_t** found) const {
+  if (const Held* const held = holder_of(type_id, found)) return held;
+  for (const Held* plugin : forgotten_)
+    for (const raftcs_sm_type_t* type : plugin->types) {
+      if (type_id != type->id) continue;
+      *found = type;
+      return plugin;
+    }
+  return nullptr;
+}
+
 const raftcs_sm_type_t* Registry::find_locked(const std::string& type_id) const {
   const raftcs_sm_type_t* found = nullptr;
   for (const raftcs_sm_type_t* type : own_types_)
     if (type_id == type->id) return type;
-  holder_of(type_id, &found);
+  last_holder_of(type_id, &found);
   return found;
 }
 
@@ -429,7 +463,7 @@ std::string Registry::ApartTypes::why_none(const std::string& type_id) {
 rsm::TypeOrigin Registry::origin(const std::string& type_id) {
   const std::lock_guard<std::mutex> lock(mutex_);
   const raftcs_sm_type_t* type = nullptr;
-  if (const Held* const held = holder_of(type_id, &type))
+  if (const Held* const held = last_holder_of(type_id, &type))
     return {held->file, held->version, number_of(held->mark)};
   const auto own = own_origins_.find(type_id);
   return own == own_origins_.end() ? rsm::TypeOrigin() : own->second;

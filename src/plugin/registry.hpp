@@ -16,8 +16,8 @@
 // initializer does no harm. This process loads it only for an inline service: until find_for() asks
 // for a type, find() returns its out-of-process form.
 //
-// Threads: [any]; calls are serialised inside. The log function is called with the lock
-// held: it must not call back. Machines must be gone before the registry.
+// Threads: [any]; calls are serialised inside, but no lookup waits for a file that rescan() runs.
+// The log function must not call back. Machines must be gone before the registry.
 #pragma once
 
 #include <functional>
@@ -78,7 +78,7 @@ class Registry : public rsm::TypeSource {
   // failure: see list().
   Status set_directory(const std::string& directory);
   // A table service tries each version of its file on its own thread. A rescan runs only the
-  // version `tried`, because one that hangs would block the apply thread. These two never wait.
+  // version `tried`, because one that hangs would block all rescans. These two never wait.
   void set_watched(const std::string& file, const FileMark& tried);
   void unwatch(const std::string& file);
   // Loads what is new. Gives the number of plugins that were added.
@@ -123,9 +123,11 @@ class Registry : public rsm::TypeSource {
   bool runs_in_process(const LoadedPlugin& plugin) const;
   Result<LoadedPlugin> load_in_process(const LoadedPlugin& inspected, const AcceptType& accept);
   const raftcs_sm_type_t* find_inline(const std::string& type_id);
-  Result<const LoadedPlugin*> load_locked(const std::string& canonical);
+  Result<const LoadedPlugin*> load_once(const std::string& canonical,
+                                        std::unique_lock<std::mutex>& lock);
   const raftcs_sm_type_t* find_locked(const std::string& type_id) const;
   Held* holder_of(const std::string& type_id, const raftcs_sm_type_t** type) const;
+  const Held* last_holder_of(const std::string& type_id, const raftcs_sm_type_t** type) const;
   void load_newer(Held* held);
   bool is_in_former_directory(const std::string& file) const;
   bool is_untried(const std::string& file) const;
@@ -136,6 +138,7 @@ class Registry : public rsm::TypeSource {
 
   mutable std::mutex watched_mutex_;
   std::map<std::string, FileMark> watched_;
+  std::mutex scan_mutex_;  // held throughout rescan() and load_file(); taken before mutex_
   mutable std::mutex mutex_;
   LogFn log_;
   raftcs_host_t host_{};
@@ -145,6 +148,7 @@ class Registry : public rsm::TypeSource {
   std::string configured_directory_, directory_;  // the second has its links resolved
   std::set<std::string> first_;
   std::vector<std::unique_ptr<Held>> plugins_;
+  std::vector<const Held*> forgotten_;  // by the rescan in progress
   std::vector<const raftcs_sm_type_t*> own_types_;
   std::map<std::string, rsm::TypeOrigin> own_origins_;  // by type id
   std::map<std::string, std::optional<HostWith>> contexts_;  // by extension id

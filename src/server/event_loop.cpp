@@ -43,6 +43,12 @@ void RealServer::start_service_lanes() {
         return trim_tables_while_idle();
       },
       kApplyEveryMs);
+  if (!options_.plugins_dir.empty())
+    scan_worker_ = std::make_unique<Worker<ApplyJob>>(
+        "rcs-scan", 0, false, [this](std::vector<ApplyJob>* jobs) {
+          if (!end_lanes_) plugins_.find_new();
+          apply_worker_->post(std::exchange(*jobs, {}));
+        });
   snapshot_worker_ = std::make_unique<Worker<SnapshotJob>>(
       "rcs-snap", kWorkerRetryMs, false, [this](std::vector<SnapshotJob>* jobs) {
         for (SnapshotJob& job : *jobs) {
@@ -89,7 +95,6 @@ void RealServer::start_lanes() {
 // Large results are handed over in parts. The next part is produced only when the outbox has room.
 void RealServer::run_apply(std::vector<ApplyJob>* jobs) {
   const bool from_files = !options_.plugins_dir.empty();
-  if (from_files && ApplyLane::wants_plugins(*jobs)) plugins_.find_new();
   bool halted = false;
   while (!jobs->empty() && !halted && outbox_.wait_for_room()) {
     const bool only_entries = ApplyLane::only_entries(*jobs);
@@ -131,6 +136,15 @@ bool RealServer::trim_tables_while_idle() {
     outbox_.post([&](Handed& o) { o.apply.push_back(std::move(done)); });
   }
   return trimmed.has_more;
+}
+
+// A scan starts each new file, which can take seconds. Entries must not queue behind that.
+void RealServer::divert_to_scan(std::vector<ApplyJob>* jobs) {
+  if (!scan_worker_) return;
+  std::vector<ApplyJob> diverted;
+  std::ranges::copy_if(*jobs, std::back_inserter(diverted), ApplyLane::wants_plugins);
+  std::erase_if(*jobs, ApplyLane::wants_plugins);
+  scan_worker_->post(std::move(diverted));
 }
 
 // Usually no caller waits for a follower to apply entries, and waking the apply thread or the core
@@ -239,6 +253,7 @@ bool RealServer::turn(std::vector<net::ServerInput>* inputs) {
     const bool is_awaited = effects.awaits_applied;
     carry_out(std::move(effects));
     if (!runs_services_) break;
+    divert_to_scan(&jobs);
     has_applied = !jobs.empty() && !finished_ && apply_in_loop(&jobs, is_awaited);
     post_apply(std::move(jobs), is_awaited);
     if (has_applied) now = sys::mono_now();
@@ -354,6 +369,7 @@ void RealServer::end_core() {
   outbox_.end_lanes();
   log_worker_->stop();
   if (runs_services_) {
+    if (scan_worker_) scan_worker_->stop();
     apply_worker_->stop();
     snapshot_worker_->stop();
     service_threads_->stop();

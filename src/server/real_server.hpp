@@ -1,9 +1,10 @@
 // real_server.hpp: a node's I/O layer: its threads, the sockets and the disk. server.cpp starts it,
-// and event_loop.cpp has the loops of the four fixed threads.
+// and event_loop.cpp has the loops of the fixed threads.
 //
 //   rcs-core   polls the sockets, feeds the node, carries out its effects; never waits for
 //              anything else
 //   rcs-log    LogLane        rcs-apply   ApplyLane        rcs-snap   SnapshotLane
+//   rcs-scan   loads new plugin files for the jobs that need them, and passes those to rcs-apply
 //
 // A witness runs no services, and has no more than the first two of these threads.
 //
@@ -112,6 +113,7 @@ class RealServer final : public Server {
   void trim_tables_while_busy();
   bool trim_tables_while_idle();
   bool apply_in_loop(std::vector<ApplyJob>* jobs, bool is_awaited);
+  void divert_to_scan(std::vector<ApplyJob>* jobs);
   void post_apply(std::vector<ApplyJob>&& jobs, bool awaits_applied);
   void read_again(std::vector<std::pair<ServiceNum, QueryItem>>&& items, Mono now);
 
@@ -136,6 +138,7 @@ class RealServer final : public Server {
   std::unique_ptr<SnapshotLane> snapshot_lane_;
   std::unique_ptr<Worker<LogJob>> log_worker_;
   std::unique_ptr<Worker<ApplyJob>> apply_worker_;
+  std::unique_ptr<Worker<ApplyJob>> scan_worker_;  // null without a plugins directory
   std::unique_ptr<Worker<SnapshotJob>> snapshot_worker_;
   std::atomic<bool> end_lanes_{false};
   std::atomic<bool> awaits_applied_{false};  // the node's latest NodeEffects::awaits_applied

@@ -59,11 +59,9 @@ bool ApplyLane::only_entries(const std::vector<ApplyJob>& jobs) {
                      [](const ApplyJob& job) { return std::holds_alternative<ApplyEntries>(job); });
 }
 
-bool ApplyLane::wants_plugins(const std::vector<ApplyJob>& jobs) {
-  return std::any_of(jobs.begin(), jobs.end(), [](const ApplyJob& job) {
-    return std::holds_alternative<ApplyTryServices>(job) ||
-           std::holds_alternative<ApplyFindOffers>(job);
-  });
+bool ApplyLane::wants_plugins(const ApplyJob& job) {
+  return std::holds_alternative<ApplyTryServices>(job) ||
+         std::holds_alternative<ApplyFindOffers>(job);
 }
 
 ServicesTried try_services_in(const rsm::Machine& machine, ApplyTryServices&& job) {

@@ -45,8 +45,8 @@ class ApplyLane {
   rsm::TablesTrimmed trim_tables() { return machine_.trim_tables(); }
   const rsm::Machine& machine() const { return machine_; }
   static bool only_entries(const std::vector<ApplyJob>& jobs);
-  // Is there a job before which new plugin files are looked for?
-  static bool wants_plugins(const std::vector<ApplyJob>& jobs);
+  // Must the plugins directory be scanned before this job? Such a job depends on no other.
+  static bool wants_plugins(const ApplyJob& job);
 
  private:
   ApplyLane(storage::DataDir& dir, rsm::TypeSource& types, ApplyWatch* watch,

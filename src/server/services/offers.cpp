@@ -2,8 +2,8 @@
 //
 // A round ends when every member of the current configuration has replied: new members are asked
 // too, removed ones are ignored, and one that returns with a new disk is asked again. Messages may
-// be lost, so requests are retried. The apply thread replies, ahead of queued entries: it scans for
-// new files, and a node whose state machine is waiting for a plugin must still be able to reply.
+// be lost, so requests are retried. The apply thread replies, after a scan for new files and ahead
+// of queued entries: a node whose state machine is waiting for a plugin must still reply.
 #include "server/services/offers.hpp"
 
 #include <algorithm>

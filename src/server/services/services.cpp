@@ -538,7 +538,7 @@ void Services::skip(const AdminOrigin& origin, const nlohmann::json& args) {
   clients_.answer(origin, node_.environment.calls->skip(name, index, wish), "{}");
 }
 
-// The apply thread first scans for new files. If it is stalled, the reply lists the known ones.
+// A scan for new files comes first. If applying is stalled, the reply lists the known ones.
 void Services::list_plugins(const AdminOrigin& origin) {
   if (node_.has(Trouble::stalled)) return clients_.answer(origin, Status::ok(), plugins_json());
   if (const uint64_t token = lists_.add(origin); token != 0)

@@ -141,6 +141,7 @@ std::vector<PluginFile> Plugins::list() const {
 }
 
 bool Plugins::find_new() {
+  const std::lock_guard lock(rescan_mutex_);
   const auto found = registry_.rescan();
   if (!found && found.status().text() != rescan_failed_)
     log_(RAFTCS_LOG_WARNING, found.status().text());
@@ -150,6 +151,7 @@ bool Plugins::find_new() {
 }
 
 void Plugins::look_again() {
+  const std::lock_guard lock(rescan_mutex_);
   if (!options_.plugins_dir.empty() && registry_.rescan()) refresh();
 }
 

@@ -1,7 +1,7 @@
 // plugins.hpp: a server's plugins, either built in or loaded from a directory.
 //
-// Threads: list() any; load() before other threads start; find_new() the apply thread; look_again()
-// any worker thread.
+// Threads: list() any; load() before other threads start; find_new() and look_again() any worker
+// thread that can wait for a plugin to start.
 #pragma once
 
 #include <functional>
@@ -69,6 +69,7 @@ class Plugins {
   plugin::Registry registry_;
   std::map<std::string, std::string> embedded_files_;  // by type
   std::optional<CodeRecord> code_record_;
+  std::mutex rescan_mutex_;    // keeps refresh() from copying the state of an unfinished rescan
   std::string rescan_failed_;  // the last rescan error, which is logged only once
   mutable std::mutex mutex_;   // guards the members below
   std::vector<PluginFile> list_;

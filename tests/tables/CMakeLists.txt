@@ -59,6 +59,7 @@ rcs_tables_test(limits/shared_client)
 rcs_tables_test(deploy/changing_tables)
 rcs_tables_test(deploy/deployments OneMember)
 rcs_tables_test(deploy/deployments Members)
+rcs_tables_test(deploy/changed_modules)
 rcs_tables_test(deploy/incidents)
 rcs_tables_test(deploy/embedded_indexes)
 set_property(TEST tables_deployments_Members tables_incidents tables_embedded_indexes

@@ -25,6 +25,9 @@ struct KeepCode {  // gets a CodeKept
   bool is_restored = false;              // that deployment comes from another cluster
   bool wants_copy = true;                // false: only find the file that the label names
 };
+struct CheckCode {  // gets a CodeChecked, unless a later one replaces it
+  uint64_t check = 0;
+};
 struct RunTables {  // a worker has one at a time, and each gets a TablesRan
   uint64_t epoch = 0;
   tables::BatchJob job;
@@ -34,7 +37,7 @@ struct ProbeWorker {  // gets a WorkerProbed at once, even if the worker hangs
 };
 struct TableJob {
   ServiceNum service;
-  std::variant<OpenTables, CloseTables, KeepCode, RunTables, ProbeWorker> what;
+  std::variant<OpenTables, CloseTables, KeepCode, RunTables, ProbeWorker, CheckCode> what;
 };
 
 // In place, because g++ 12 warns wrongly about moving the variant.
@@ -62,7 +65,10 @@ struct CodeKept {
   Status status{};
   std::shared_ptr<tables::Code> code{};
 };
-using CodeEvent = std::variant<CodeLoaded, CodeLoading, CodeFiles, CodeKept>;
+struct CodeChecked {  // the last CodeLoaded is about the file as it is now
+  uint64_t check = 0;
+};
+using CodeEvent = std::variant<CodeLoaded, CodeLoading, CodeFiles, CodeKept, CodeChecked>;
 
 struct TablesRan {
   uint64_t epoch = 0;

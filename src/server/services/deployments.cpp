@@ -36,6 +36,7 @@ Result<ServiceNum> Deployments::table_service_named(const nlohmann::json& args) 
 void Deployments::list(const AdminOrigin& origin, const nlohmann::json& args) {
   const Result<ServiceNum> service = table_service_named(args);
   if (!service) return clients_.answer(origin, service.status());
+  if (flag_arg(args, "check")) services_.deployer(*service)->begin_check();
   clients_.answer(origin, Status::ok(), text_of(services_.deployer(*service)->to_json()));
 }
 

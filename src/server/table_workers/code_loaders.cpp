@@ -29,6 +29,7 @@ class CodeLoaders::Loader {
 
   // Returns false once it can be destroyed.
   bool step(bool has_directory_changed) {
+    watcher_->answer_check();
     if (has_directory_changed && !watcher_->is_cancelled()) post(nullptr);
     if (settled_after_ == posted_) {
       thread_.reset();

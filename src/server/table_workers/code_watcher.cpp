@@ -45,9 +45,32 @@ std::string CodeWatcher::path_of(const std::string& file) const {
   return (error ? directory : resolved) + "/" + file;
 }
 
-std::optional<FileStamp> CodeWatcher::stamp() const {
-  if (file_.empty()) return std::nullopt;
-  return stamp_of(environment_.options.plugins_dir + "/" + file_);
+std::optional<FileStamp> CodeWatcher::stamp_of_file(const std::string& file) const {
+  if (file.empty()) return std::nullopt;
+  return stamp_of(environment_.options.plugins_dir + "/" + file);
+}
+
+void CodeWatcher::publish_tried() {
+  const std::lock_guard lock(check_mutex_);
+  check_.file = file_;
+  check_.stamp = tried_;
+}
+
+void CodeWatcher::request_check(uint64_t check) {
+  const std::lock_guard lock(check_mutex_);
+  check_.requested = check;
+}
+
+// The core takes the lock too, so it is not held while the disk is used.
+void CodeWatcher::answer_check() {
+  std::unique_lock lock(check_mutex_);
+  if (check_.requested == 0) return;
+  const Check check = check_;
+  lock.unlock();
+  if (stamp_of_file(check.file) != check.stamp) return;
+  report_(CodeChecked{check.requested});
+  lock.lock();
+  if (check_.requested == check.requested) check_.requested = 0;
 }
 
 void CodeWatcher::open() {
@@ -121,10 +144,12 @@ void CodeWatcher::poll() {
   const bool has_changed = is_steady && now != tried_;
   // A new owner or hard link changes the inode just as `cp -p` does.
   if (has_changed && code && now && tried_ && now->mark == tried_->mark &&
-      digest_of_file(path_of(file_)) == code->digest)
+      digest_of_file(path_of(file_)) == code->digest) {
     tried_ = now;
-  else if (has_changed || sys::mono_now() >= retry_at_ || (code && code->is_outdated()))
+    publish_tried();
+  } else if (has_changed || sys::mono_now() >= retry_at_ || (code && code->is_outdated())) {
     reload(has_changed);
+  }
 }
 
 void CodeWatcher::reload(bool has_changed) {
@@ -147,6 +172,7 @@ void CodeWatcher::reload(bool has_changed) {
   list_others_at_ = {};
   report_files();
   report_(std::move(result));
+  publish_tried();
   // This lets `plugin list` show the new file. One that hangs would hold up this thread.
   if (loaded && !is_embedded_ && !*setup_.is_cancelled) environment_.plugins.look_again();
 }

@@ -6,6 +6,7 @@
 
 #include <functional>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 
@@ -33,9 +34,21 @@ class CodeWatcher {
   void keep(const KeepCode& request);
   void drop();  // the service was dropped
 
+  // [any thread] Neither waits for code to load. See CheckCode.
+  void request_check(uint64_t check);
+  void answer_check();  // does nothing until the present file has been tried
+
  private:
+  struct Check {
+    uint64_t requested = 0;  // 0: none is unanswered
+    std::string file;        // the subject of the last CodeLoaded
+    std::optional<FileStamp> stamp;
+  };
+
   std::string path_of(const std::string& file) const;
-  std::optional<FileStamp> stamp() const;
+  std::optional<FileStamp> stamp_of_file(const std::string& file) const;
+  std::optional<FileStamp> stamp() const { return stamp_of_file(file_); }
+  void publish_tried();
   bool change_to(const std::string& file);
   bool change_to_deployed_file(const std::string& file);
   bool is_leftover(const std::string& file) const;
@@ -61,6 +74,9 @@ class CodeWatcher {
   std::weak_ptr<LoadedCode> code_;
   DurationNs retry_ns_ = 0;
   Mono retry_at_;
+
+  std::mutex check_mutex_;
+  Check check_;
 };
 
 }  // namespace raftcs::server

@@ -85,6 +85,7 @@ class TableThreads::Service {
       if (request.code != nullptr || !watcher.is_cancelled()) watcher.keep(request);
     });
   }
+  void check(const CheckCode& wanted) { watcher_->request_check(wanted.check); }
   void drop() {
     close();
     owner_.loaders_.post(watcher_, &CodeWatcher::drop);
@@ -147,6 +148,8 @@ void TableThreads::post(TableJob&& job) {
     services_[job.service] = std::make_unique<Service>(*this, job.service, open->type);
   } else if (auto* keep = std::get_if<KeepCode>(&job.what)) {
     services_.at(job.service)->keep(std::move(*keep));
+  } else if (const auto* check = std::get_if<CheckCode>(&job.what)) {
+    services_.at(job.service)->check(*check);
   } else if (const auto* probe = std::get_if<ProbeWorker>(&job.what)) {
     services_.at(job.service)->probe(probe->worker);
   } else {

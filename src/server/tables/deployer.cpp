@@ -48,7 +48,12 @@ Deployer::Peer& Deployer::peer(NodeId id) {
 
 // A report can arrive before the leader serves.
 void Deployer::heard(const wire::PeerEnvelope& from, tables::CodeReport report) {
-  if (!node_.leads()) return;
+  if (!node_.leads()) {
+    if (report.check && *report.check != 0 && from.from == node_.view.leader)
+      add_table_job(&node_.out.tables, service_, CheckCode{*report.check});
+    return;
+  }
+  if (lacks_check(report)) request_check(from.from);  // the request may have been lost
   peer(from.from) = {node_.now, node_.now, node_.now, from.incarnation.hex(), std::move(report)};
   next_ = node_.now;
 }
@@ -67,10 +72,32 @@ void Deployer::step() {
   if (node_.cluster_level < rsm::kLevelDeployments) return;
   next_ = node_.now + (kReportIntervalNs - node_.now.ns % kReportStepNs);
   if (is_leading_) return lead();
-  if (reported_to_ && !node_.leads())
-    node_.send_contact(reported_to_, reported_to_,
-                       {node_.own.peer_address, wire::ContactReason::code, Index(service_.value),
-                        tables::encode_report(own_report())});
+  if (reported_to_ && !node_.leads()) send(reported_to_, own_report());
+}
+
+void Deployer::send(NodeId to, const tables::CodeReport& report) {
+  node_.send_contact(to, to,
+                     {node_.own.peer_address, wire::ContactReason::code, Index(service_.value),
+                      tables::encode_report(report)});
+}
+
+// The clock makes the number differ from those of earlier leaders.
+void Deployer::begin_check() {
+  term_.check = std::max(term_.check + 1, static_cast<uint64_t>(node_.now.ns));
+  add_table_job(&node_.out.tables, service_, CheckCode{term_.check});
+  for (const tables::MemberView& member : survey())
+    if (member.id != node_.identity.node) request_check(member.id);
+}
+
+bool Deployer::lacks_check(const tables::CodeReport& report) const {
+  return term_.check != 0 && report.check && *report.check != term_.check;
+}
+
+// The request has the form of a report, which followers of earlier releases ignore.
+void Deployer::request_check(NodeId member) {
+  tables::CodeReport request = own_report();
+  request.check = term_.check;
+  send(member, request);
 }
 
 // A delayed report could look like a change back to older code. But recording a change raises the
@@ -234,6 +261,11 @@ nlohmann::json Deployer::to_json() {
            {"next", plan_for(survey()).next},
            {"history", std::move(history)},
            {"members", std::move(members)}};
+  if (term_.check != 0) {
+    all["unchecked"] = json::array();
+    for (const tables::MemberView& member : views)
+      if (member.report && lacks_check(*member.report)) all["unchecked"].push_back(member.id.value);
+  }
   if (record.protection == tables::Protection::own_builds)
     all["unprotected"] = "no two voters have the same file. Build it once, and copy it";
   if (record.protection == tables::Protection::unidentified)

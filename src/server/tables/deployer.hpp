@@ -1,6 +1,10 @@
 // deployer.hpp: one table service's part in deployments. On a follower it reports the member's
 // code. On the leader it collects those reports, and has tables/deploy/deployment_plan.hpp decide.
 //
+// A report can be older than the member's file, and after a `touch` its digest does not show that.
+// So the leader can begin a check: it sends a new number, which each member repeats in its reports
+// once it has tried the file that it has then.
+//
 // Threads: none.
 #pragma once
 
@@ -42,6 +46,7 @@ class Deployer {
   Result<std::string> accept(const std::string& digest_prefix);  // returns the whole digest
   bool is_accepting() const { return !term_.accepted.empty(); }
   std::optional<bool> is_file_everywhere();  // see LoadConditions
+  void begin_check();
   nlohmann::json to_json();
 
  private:
@@ -55,6 +60,7 @@ class Deployer {
     std::map<NodeId, Peer> peers{};
     std::string accepted{};
     bool awaits_any_index = false;
+    uint64_t check = 0;  // the latest; 0: none has begun
     std::optional<std::vector<tables::MemberView>> planned_for{};
     tables::DeploymentPlan plan{};
     Mono outvoted_since = Mono::never();
@@ -62,6 +68,9 @@ class Deployer {
   };
 
   tables::CodeReport own_report() const;
+  void send(NodeId to, const tables::CodeReport& report);
+  bool lacks_check(const tables::CodeReport& report) const;
+  void request_check(NodeId member);
   Peer& peer(NodeId id);
   std::vector<tables::MemberView> survey();
   tables::DeploymentPlan plan_for(const std::vector<tables::MemberView>& members) const;

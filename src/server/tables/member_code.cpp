@@ -74,6 +74,8 @@ void MemberCode::take(CodeEvent&& event) {
     file_name_ = std::move(files->watched);
     rivals_ = std::move(files->rivals);
     other_files_ = std::move(files->others);
+  } else if (const auto* checked = std::get_if<CodeChecked>(&event)) {
+    check_ = checked->check;
   } else if (stage_ == FileStage::tried) {
     stage_ = FileStage::reload;
   }
@@ -175,7 +177,8 @@ void MemberCode::choose(const Code& kept) {
                  running_ && (!is_recorded() ||
                               tables::may_run_commands(applied_->tree(), record_,
                                                        node_.identity.node, running_->digest)),
-             .other_files = other_files_};
+             .other_files = other_files_,
+             .check = check_};
   RCS_CHECK(for_commands_ == nullptr || report_.can_run_commands || is_free);
 }
 

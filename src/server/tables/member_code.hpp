@@ -104,6 +104,7 @@ class MemberCode {
 
   FileStage stage_ = FileStage::first_load;
   CodeLoaded file_;
+  uint64_t check_ = 0;  // of the last CodeChecked
   std::string file_name_, other_files_;
   std::vector<std::string> rivals_;
   Copy copy_;

@@ -155,6 +155,7 @@ std::string encode_report(const CodeReport& report) {
   out.u8(report.can_run_commands ? 1 : 0);
   out.varint(report.unserved);
   out.text(message_of(report.other_files, kReportFilesBytesMax));
+  if (report.check) out.varint(*report.check);
   return out.take_bytes().str();
 }
 
@@ -170,6 +171,7 @@ std::optional<CodeReport> decode_report(std::string_view bytes) {
                     .can_run_commands = in.u8() != 0,
                     .unserved = in.varint(),
                     .other_files = in.text()};
+  if (!in.at_end()) report.check = in.varint();
   if (in.failed() || report.verdict > CodeReport::Verdict::fits ||
       report.digest.size() > kDigestBytesMax)
     return std::nullopt;

@@ -72,6 +72,9 @@ struct CodeReport {
   bool can_run_commands = false;
   uint64_t unserved = 0;      // the number of services that it could not serve as leader
   std::string other_files{};  // in its plugins directory; the digest does not cover them
+  // The leader's last check that this report satisfies (server/tables/deployer.hpp), or 0. Releases
+  // before 0.8 send none.
+  std::optional<uint64_t> check{};
   bool operator==(const CodeReport&) const = default;
 
   bool has_loaded() const { return verdict == Verdict::held || verdict == Verdict::fits; }

@@ -127,6 +127,15 @@ bool is_serving(const Json& all, const std::string& digest) {
   return false;
 }
 
+// The digest of unprotected code omits its modules, so the leader may still run their old versions.
+bool may_serve_old_modules(const Json& all, const std::string& digest) {
+  if (!all.contains("unprotected")) return false;
+  for (const Json& member : all.at("members"))
+    if (member.value("leads", false) && member.at("digest") == digest)
+      return member.at("state") != "active";
+  return false;
+}
+
 class DeploymentClient {
  public:
   DeploymentClient(const Context& context, std::string service)
@@ -164,13 +173,14 @@ class DeploymentClient {
 
   int wait(const std::string& digest, bool is_active_enough) {
     while (true) {
-      const Json all = ask("deployments"), status = ask("status");
+      const Json all = checked_deployments(), status = ask("status");
       const Json indexes = follow_builds(status);
       // Code without a predecessor is active before its indexes are ready.
       const bool is_active = is_serving(all, digest);
       if (is_active && find_index(indexes, "active", "failed") != nullptr)
         throw Failure(kFailed, shown_digest(digest) + " is active, but an index has failed");
-      if (is_active && is_active_enough) return print_active(all, After::kAsking);
+      if (is_active && is_active_enough && !may_serve_old_modules(all, digest))
+        return print_active(all, After::kAsking);
       if (!is_active_enough || !is_usable_somewhere(all, digest))
         check_members(all, digest, status);
       std::string missing;
@@ -181,16 +191,17 @@ class DeploymentClient {
       if (building != nullptr) missing += "; " + describe_index_state(service_, *building);
       if (missing.empty() && is_active) return print_active(all, After::kAsking);
       if (pause()) continue;
-      throw Failure(kFailed, shown_digest(digest) +
-                                 (is_active ? " is active, but" : " is not active, and") +
-                                 " does not run on every member yet" + missing + ". " +
-                                 (is_active ? "To wait only until it is active, add --active"
-                                            : all.value("next", "")));
+      throw Failure(
+          kFailed,
+          shown_digest(digest) + (is_active ? " is active, but" : " is not active, and") +
+              " does not run on every member yet" + missing + ". " +
+              (is_active && !is_active_enough ? "To wait only until it is active, add --active"
+                                              : all.value("next", "")));
     }
   }
 
   int accept(const std::string& prefix) {
-    const Json digest = ask("deployment_accept", prefix).at("digest");
+    const Json digest = ask("deployment_accept", {{"digest", prefix}}).at("digest");
     bool is_building = false;
     do {
       const Json all = ask("deployments");
@@ -209,6 +220,18 @@ class DeploymentClient {
   }
 
  private:
+  // A member counts as loading until it has looked at its file after the first of these calls. A
+  // new leader knows no check, so it is asked to begin another.
+  Json checked_deployments() {
+    Json all = has_begun_check_ ? ask("deployments") : Json::object();
+    if (!all.contains("unchecked")) all = ask("deployments", {{"check", true}});
+    has_begun_check_ = all.contains("unchecked");  // never before release 0.8
+    for (const Json& id : all.value("unchecked", Json::array()))
+      for (Json& member : all.at("members"))
+        if (member.at("id") == id) member["state"] = "loading";
+    return all;
+  }
+
   // Returns the indexes. A build can take far longer than the default timeout.
   Json follow_builds(const Json& status) {
     Json indexes = indexes_of_service(status, service_);
@@ -264,10 +287,8 @@ class DeploymentClient {
   }
 
   // All these verbs can be repeated, and a deployment may move the leadership.
-  Json ask(const std::string& verb, const std::string& digest = {}) {
-    Json args = Json::object();
+  Json ask(const std::string& verb, Json args = Json::object()) {
     if (verb != "status") args["name"] = service_;
-    if (!digest.empty()) args["digest"] = digest;
     const std::string text = args.dump(-1, ' ', false, Json::error_handler_t::replace);
     while (true) {
       const raftcs::Event reply = session_.admin({}, verb, text);
@@ -292,6 +313,7 @@ class DeploymentClient {
   Session session_;
   BuildReporter builds_{service_};
   std::optional<int64_t> refused_since_ms_;
+  bool has_begun_check_ = false;
 };
 
 int retry_indexes(const Context& context, const std::string& service) {

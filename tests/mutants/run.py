@@ -69,6 +69,8 @@ NOT_BEFORE_SERVING = 'a whole node asks its core for that only when it serves: a
 # These bugs need a rare combination of faults, so their campaigns set it in every seed.
 WHOLE_DISKS = 'wipes=0 early_wipe=0 bit_rot=0 live_rot=0'
 FOCUS = {
+    'X11-ignored': 'nodes=1 witness=0 tables=2 window=8 tiny_limits=1 pressure=0 takeovers=0 '
+                   f'indexes=0 imports=0 {WHOLE_DISKS}',
     'LR-11': 'slow_disks=1 transfers=1 leader_hops=1 partitions=1 tables=0 nodes=5 witness=0 churn=0 '
              'fault_gap_ms=200 election_ms=150 disk_mean_ns=20000000 delay_mean_ns=2000000 '
              'crashes=0 torn_writes=0',
@@ -81,8 +83,6 @@ FOCUS = {
     'X11-space': 'nodes=1 witness=0 window=8 client_cuts=1 disk_full=1 disk_reserve=65536 '
                  f'takeovers=0 tables=0 {WHOLE_DISKS}',
 }
-SHARED_CLIENT = {'nodes': 1, 'witness': 0, 'tables': 2, 'window': 8, 'tiny_limits': 1,
-                 'pressure': 0, 'takeovers': 0}
 
 MUTANTS = [
     Mutant('EL-01', 'a vote is granted before it is durable', [unit('*EL_01*')], 'A'),
@@ -233,7 +233,8 @@ MUTANTS = [
     Mutant('X11-cache', 'a command overtakes one that the reply cache refused',
            [('unit_rsm', 'RefusedRange.*'), overload(7)], ''),
     Mutant('X11-ignored', 'a command overtakes a transaction that the log ignored',
-           [('unit_rsm', 'Pipelining.*'), replay(2, **SHARED_CLIENT)], ''),
+           [('unit_rsm', 'Pipelining.*'),
+            replay(2, **dict(field.split('=') for field in FOCUS['X11-ignored'].split()))], ''),
     Mutant('X11-space', 'a command overtakes one that was refused for disk space',
            [('unit_server', 'LittleSpace.*'),
             replay(2, nodes=1, window=8, client_cuts=1, disk_full=1, takeovers=0,

@@ -141,7 +141,8 @@ rcs_default_tier(
   EXCEPT sim_seeds sim_regress sim_replicas raftcs-bench plugin_check_sql
   # These use builds of earlier releases. CI has only the latest one.
   EARLIER process_late_member process_mixed_release process_numbers tables_mixed_release
-    tables_program_library tables_python_04 tables_quota_earlier
+    tables_program_library tables_python_04 tables_quota_earlier tables_plugins_node
+    tables_http_cache
   # Only scripts/release-check.sh runs these. They need an older release, or are slow and rarely fail.
   RELEASE tables_python_04 tables_quota_earlier plugin_check_sql tidy_headers
     install_client_alone install_debian install_from_source install_other_flags

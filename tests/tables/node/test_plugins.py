@@ -177,8 +177,8 @@ class Plugins(unittest.TestCase):
                 self.assertIsNone(cluster.fault(1, name))
 
     @unittest.skipUnless(support.EARLIER_BUILD, support.NO_EARLIER_BUILD)
-    def test_a_harness_and_a_worker_run_on_the_library_of_0_6(self) -> None:
-        build, = (each for each in support.EARLIER_BUILDS if support.release_of(each)[0] == '0.6')
+    def test_a_harness_and_a_worker_run_on_an_earlier_library(self) -> None:
+        build = next(each for each in support.EARLIER_BUILDS if support.release_of(each)[1] >= 8)
         with TableCluster(1) as cluster:
             cluster.install(1, 'older.run', OLDER.replace('BUILD', build).encode())
             older = start(cluster, 'commonjs', ()).service('older')

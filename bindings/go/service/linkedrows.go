@@ -87,7 +87,7 @@ func (tx *Tx) beforeOverwrite(target *trackedRow, next reflect.Value) {
 		}
 		for _, path := range row.links.paths[target] {
 			if tx.rows[row.rowID] == row && target.contains(path.Address(value)) {
-				row.links.copies.Unshare(value, path)
+				row.links.copies.Unshare(value, path, row.isHeld && row != target)
 			}
 		}
 		delete(row.links.paths, target)

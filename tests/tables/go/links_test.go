@@ -132,3 +132,17 @@ func TestLoggingChangesStaysLinear(t *testing.T) {
 	}
 	equal(t, allocations(400) < 5*allocations(100), true)
 }
+
+func TestARowThatWasReadStaysWritableAfterItGetsACopy(t *testing.T) {
+	f := newChangeLog[[]purseChange](t)
+	f.do(func(tx tx) {
+		f.changes.Put(tx, 1, []purseChange{{Before: f.a.Get(tx, 1)}})
+		change := &(*f.changes.Get(tx, 1))[0]
+		f.a.Put(tx, 1, purse{Cents: 7})
+		change.After = 7
+	})
+	f.do(func(tx tx) {
+		change := (*f.changes.Get(tx, 1))[0]
+		equal(t, []int{change.Before.Cents, change.After}, []int{5, 7})
+	})
+}

@@ -119,11 +119,12 @@ func (p Path) Address(row reflect.Value) uintptr {
 type Copies map[unsafe.Pointer]bool
 
 // Unshare takes a path that has an Address. It also copies the maps, slices and pointers along that
-// path, because the method's variables and other rows may share them.
-func (c Copies) Unshare(v reflect.Value, path Path) {
+// path, because the method's variables and other rows may share them. A row that the method has
+// read keeps those, or a later change through them would be lost.
+func (c Copies) Unshare(v reflect.Value, path Path, isHeld bool) {
 	kind := v.Kind()
 	isReference := kind == reflect.Pointer || kind == reflect.Slice || kind == reflect.Map
-	if isReference && !c[v.UnsafePointer()] {
+	if isReference && (len(path) == 0 || !isHeld) && !c[v.UnsafePointer()] {
 		v.Set(shallowCopy(v))
 		c[v.UnsafePointer()] = true
 	}
@@ -134,7 +135,7 @@ func (c Copies) Unshare(v reflect.Value, path Path) {
 	if !part.CanAddr() {
 		part = unlocked(part)
 	}
-	c.Unshare(part, path[1:])
+	c.Unshare(part, path[1:], isHeld)
 	if kind == reflect.Map {
 		v.SetMapIndex(path[0].key, part)
 	} else if kind == reflect.Interface {

@@ -74,13 +74,14 @@ function recordOwnCaller() {
 
 /** In a promise hook: whether the await or then() that has triggered it is in a dependency. */
 function isWaitInDependency() {
+  let entry; // the outermost frame of the dependencies that the service has called
   for (const site of callSites()) {
     if (!isOfProgram(site)) continue;
     const name = packageAt(site);
-    if (name === undefined || ownPackages.has(name)) return false;
-    if (!COMPILER_HELPERS.test(name) && !THEN.test(site.getFunctionName())) return true;
+    if (name === undefined || ownPackages.has(name)) break;
+    if (!COMPILER_HELPERS.test(name)) entry = site;
   }
-  return false;
+  return entry !== undefined && !THEN.test(entry.getFunctionName());
 }
 
 module.exports = { isWaitInDependency, recordOwnCaller, recordSource };

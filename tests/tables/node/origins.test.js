@@ -13,7 +13,7 @@ const ESBUILD = process.argv[2] ?? 'esbuild';
 const COMMITS = ['logger.awaits()', 'logger.chains()', 'logger.reads()', 'logger.compiled()'];
 const FAILS = ['(async () => { await 0; })()', 'helper()', 'logger.awaits().then(() => {})',
   'logger.awaits().finally(() => {})', 'logger.span(async () => { await 0; })',
-  'logger.thenable.then(() => {})', 'awaiter(() => {})',
+  'logger.thenable.then(() => {})', 'logger.lazy.then(() => {})', 'awaiter(() => {})',
   'logger.span(new Function("Promise.resolve().then(() => {})"))',
   'require("fs").promises.stat(".")', 'logger.span(() => this.t.at("absent"))'];
 const FILES = {
@@ -24,6 +24,8 @@ const FILES = {
     exports.reads = () => require('fs').promises.stat('.');
     exports.compiled = () => require('tslib').awaiter(() => {});
     exports.span = async (work) => { await work(); };
+    const schedule = (rest) => Promise.resolve().then(rest);
+    exports.lazy = { then(rest) { return schedule(rest); } };
     exports.thenable = { then(rest) { return Promise.resolve().then(rest); } };`,
   'node_modules/@test/shop/helper.js': 'module.exports = async () => { await 0; };',
   'node_modules/@test/shop/index.js': `

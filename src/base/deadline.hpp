@@ -42,7 +42,9 @@ struct Deadline {
   bool is_too_late(Mono now, DurationNs expected_ns) const {
     return is_set() && at - now <= std::min(kReplyMarginNs + 2 * expected_ns, (at - since) / 2);
   }
-  bool fits(Mono now, DurationNs work_ns) const { return now + work_ns + kClientTripNs < at; }
+  bool fits(Mono now, DurationNs work_ns) const {
+    return now + work_ns + std::min(kClientTripNs, (at - since) / 10) < at;
+  }
 };
 
 }  // namespace raftcs

@@ -12,6 +12,7 @@ class SharedClient : ScriptedClients {
     other_ = connect(1);
     no_wait_between_services();
     quick_calls_behind_slow_ones();
+    quick_call_between_slow_ones();
     spike();
     full_push_window();
     close(shared_);
@@ -47,6 +48,18 @@ class SharedClient : ScriptedClients {
       if (count_from(first, RAFTCS_OUTCOME_APPLIED) != 5)
         judge("a call was shed although it could finish");
     }
+  }
+
+  void quick_call_between_slow_ones() {
+    flood(shared_, 2, Target::command, {.cost_ms = 600});
+    await_replies(shared_);
+    const size_t first = cluster_.records_.size();
+    submit(shared_, 0, Target::command, {.cost_ms = 600});
+    submit(shared_, 0, Target::second_service, {}, 800 * kNsPerMs);
+    submit(shared_, 0, Target::command, {.cost_ms = 600});
+    await_replies(shared_);
+    if (count_from(first, RAFTCS_OUTCOME_APPLIED) != 3)
+      judge("a quick call was shed for a slow one behind it");
   }
 
   // A method of 100 ms gets three times its capacity for six seconds.

@@ -24,10 +24,10 @@ bool CommandOrder::has_turn(const rsm::Command& command) const {
   return place == 0 || found->second.groups[place - 1].stage == Stage::proposed;
 }
 
-std::optional<DurationNs> CommandOrder::held_work_ns(SessionNum session) const {
+std::optional<DurationNs> CommandOrder::held_work_ns(SessionNum session, DurationNs call_ns) const {
   const auto found = orders_.find(session);
   if (found == orders_.end() || found->second.held.empty()) return std::nullopt;
-  return found->second.held_ns;
+  return std::min(found->second.held_ns, call_ns * std::ssize(found->second.held));
 }
 
 // --- events -------------------------------------------------------------------------------------
@@ -45,8 +45,6 @@ void CommandOrder::submit(Session& session, TimeBudget* budget, tables::Request&
   if (const tables::Evaluator* evaluator =
           evaluators_.wake_evaluator(next.request.command.service)) {
     next.expected_ns = evaluator->expected_ns(next.request);
-    if (node_.cluster_level < rsm::kLevelPipelining)
-      next.expected_ns += sessions_.proposals.expected_commit_ns();
   }
   order.held_ns += next.expected_ns;
   order.held.push_back(std::move(next));
@@ -198,17 +196,16 @@ bool CommandOrder::is_late(const Order& order, const Held& next,
   const bool has_budget = next.budget != nullptr && node_.options.queue_delay_ns > 0;
   const Mono start = node_.now + (has_budget ? next.budget->wait_ns() : 0);
   if (order.held.size() <= 1 && start == node_.now) return start >= deadline.at;
-  const DurationNs commit_ns = sessions_.proposals.expected_commit_ns();
   if (evaluator == nullptr) {
     const DurationNs call_ns = has_budget ? next.budget->call_ns() : 0;
-    // That forecast is rough, so it needs a reserve.
+    // That forecast is rough, so it needs a reserve. A failure would need the same commit.
     const DurationNs reserve_ns = std::min(start - node_.now, kReplyMarginNs);
-    return deadline.is_too_late(start, call_ns) &&
-           !deadline.fits(start, call_ns + commit_ns + reserve_ns);
+    return deadline.is_too_late(start, call_ns) && !deadline.fits(start, call_ns + reserve_ns);
   }
   const DurationNs call_ns = evaluator->expected_ns(next.request);
   if (!deadline.is_too_late(start, call_ns)) return false;
-  const DurationNs own_ns = call_ns + order.held_ns - next.expected_ns + commit_ns;
+  const DurationNs own_ns = std::max(call_ns, held_work_ns(order.session, call_ns).value_or(0)) +
+                            sessions_.proposals.expected_commit_ns();
   return !deadline.fits(start, own_ns) || !deadline.fits(start, own_ns + evaluator->backlog_ns());
 }
 

@@ -44,7 +44,7 @@ class CommandOrder {
   // `budget` is that of a deterministic service, or else null.
   void submit(Session& session, TimeBudget* budget, tables::Request&& request);
   bool has_turn(const rsm::Command& command) const;  // see tables::SessionView
-  std::optional<DurationNs> held_work_ns(SessionNum session) const;
+  std::optional<DurationNs> held_work_ns(SessionNum session, DurationNs call_ns) const;
 
   // Call before the command's transaction is proposed.
   void proposing(rsm::Command* command, bool is_doubtful);

@@ -78,8 +78,8 @@ class TableService final : private tables::SessionView {
   rsm::Capabilities capabilities_of(SessionNum session) const override;
   bool is_bystander(SessionNum session, ServiceNum service) const override;
   bool has_turn(const rsm::Command& command) const override { return order_.has_turn(command); }
-  std::optional<DurationNs> held_work_ns(SessionNum session) const override {
-    return order_.held_work_ns(session);
+  std::optional<DurationNs> held_work_ns(SessionNum session, DurationNs call_ns) const override {
+    return order_.held_work_ns(session, call_ns);
   }
 
   void code_changed();

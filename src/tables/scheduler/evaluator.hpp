@@ -55,7 +55,11 @@ class SessionView {
   // For a command with Command::after. False: the log would ignore it, so it must not run yet.
   virtual bool has_turn(const rsm::Command& /*command*/) const { return true; }
   // The expected time of the session's commands that no evaluator has yet; nullopt: there are none.
-  virtual std::optional<DurationNs> held_work_ns(SessionNum /*session*/) const { return {}; }
+  // Shedding a quick call does not help slow ones, so on average they count as at most `call_ns`.
+  virtual std::optional<DurationNs> held_work_ns(SessionNum /*session*/,
+                                                 DurationNs /*call_ns*/) const {
+    return {};
+  }
 };
 
 class Evaluator {

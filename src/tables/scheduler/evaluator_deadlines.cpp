@@ -23,7 +23,8 @@ bool Evaluator::choose_late_calls(size_t calls_max, const Conditions& conditions
   std::optional<DurationNs> queue_ns;  // computed only if a deadline is near
   batch_ = waiting_.commands.take_late(deadlines_checked_at_, calls_max, [&](const Item& item) {
     if (!has_turn(item)) return false;
-    const std::optional<DurationNs> held_ns = sessions_.held_work_ns(item.session());
+    const std::optional<DurationNs> held_ns =
+        sessions_.held_work_ns(item.session(), expected_ns(item.request));
     // The only waiting call delays no other, so it has all of its time.
     if (is_only_call && !held_ns) return deadlines_checked_at_ >= item.request.deadline;
     if (!queue_ns) queue_ns = backlog_ns();

@@ -136,7 +136,11 @@ class Client(BaseClient, BlockingServices):
         while True:
             left = end - time.monotonic()
             wait_ms = slice_ms(left)
-            status = self._progress(wait_ms)
+            try:
+                status = self._progress(wait_ms)
+            except errors.SessionRejected:  # only its event has the reason
+                self._mail.wait(lambda: self._lost, 1)
+                status = self._progress(0)
             if status == _ffi.OK:
                 return self
             self._mail.wait(lambda: False, 0)  # it tells whom it waits for

@@ -53,6 +53,7 @@ void Pushes::deliver(rsm::Push& push) {
     if (has_room(s)) fetch(s);
     return;
   }
+  if (revocation_.is_bystander(s.num, push.service)) return withhold(s, push.id);
   Connection* conn = clients_.find(s.conn);
   if (conn == nullptr || !revocation_.admit_push(s, conn->key, push.service)) return;
   s.pushes.sent = push.id;
@@ -61,6 +62,17 @@ void Pushes::deliver(rsm::Push& push) {
   ++node_.counters.pushes;
   clients_.send(*conn, wire::Push{s.channel, push.id, std::move(push.payload),
                                   static_cast<uint64_t>(push.created.ns)});
+}
+
+// The push got its number while the session's key was not known. Skipping it acknowledges all
+// earlier pushes, so the client must have done that first.
+void Pushes::withhold(Session& s, PushId id) {
+  if (!s.pushes.unacked_sizes.empty()) {
+    s.pushes.behind = true;
+    return;
+  }
+  skip(s, id);
+  acked(s, id, node_.now);
 }
 
 // Skips the pushes that an earlier holder of the session acknowledged, and that this client never

@@ -34,6 +34,7 @@ class Pushes {
 
  private:
   bool has_room(const Session& s) const;
+  void withhold(Session& s, PushId id);
   void skip(Session& s, PushId acked);
   void acknowledged(Session& s, PushId up_to);
 

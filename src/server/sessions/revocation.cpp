@@ -126,6 +126,7 @@ bool Revocation::is_bystander(SessionNum session, ServiceNum service) {
       s->writes_to.contains(service))
     return false;
   const Sender& sender = senders_[service];
+  if (!sender.has_tables) return false;
   if (const Connection* connection = s->bound ? clients_.find(s->conn) : nullptr) {
     const auto listed = list->find(connection->key);
     return listed == list->end() || !sender.may_push_to(listed->second);
@@ -136,8 +137,8 @@ bool Revocation::is_bystander(SessionNum session, ServiceNum service) {
   }
   // Any key of its name may continue the session.
   const auto [first, end] = grants_by_name_.equal_range(s->key_name);
-  return first == end || std::any_of(first, end, [&](const auto& each) {
-           return !sender.may_push_to(*each.second);
+  return first != end && std::none_of(first, end, [&](const auto& each) {
+           return sender.may_push_to(*each.second);
          });
 }
 

@@ -32,7 +32,7 @@ class Revocation {
   // Both return false if the session has been ended instead.
   bool admit_binding(Session& s, const CurveKey& key);
   bool admit_push(Session& s, const CurveKey& key, ServiceNum service);
-  // The session has never used the service, and a push from it would end the session.
+  // The session has never used this table service, and certainly may not receive its pushes.
   bool is_bystander(SessionNum session, ServiceNum service);
   void access_changed(const Access::List& before);
 

@@ -15,7 +15,7 @@ sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
 from table_cluster import TableCluster, program, raftcs, support  # noqa: E402
 
 from gateway import Events, Gateway  # noqa: E402
-from raftcs import errors, kv  # noqa: E402
+from raftcs import errors, kv, queue  # noqa: E402
 
 NEWS = '''
     @raftcs.service('org.test.news', timeout_ms=30_000)
@@ -252,6 +252,21 @@ class Keys(Scene):
             kv.Kv(client).watch(key)
             self.assertIn(b'here', next_push(client))
 
+    def test_a_broadcast_to_absent_sessions_of_two_keys_with_one_name(self) -> None:
+        self.start({'wide': 'read', 'narrow': 'read:kv'})
+        self.reload({'narrow': 'wide read:kv'})
+        tokens = {}
+        for key in 'wide', 'narrow':
+            client = self.connect(key).wait_connected(WAIT_S)
+            tokens[key] = client.export_session()
+            client.close(keep_session=True)
+        for _ in range(2):
+            self.connect('root').service('news').broadcast()
+        self.assert_delivered([self.connect('wide', tokens['wide'])])
+        narrow = self.connect('narrow', tokens['narrow'])
+        kv.Kv(narrow).watch('a')
+        self.assertIn(b'public', next_push(narrow))
+
     def test_a_worker_that_may_only_read_takes_no_job(self) -> None:
         self.start({'ann': 'read,write'}, plugins=('queue.so',))
         self.cluster.must('queue', 'create', 'mail')
@@ -260,6 +275,8 @@ class Keys(Scene):
         self.await_text(running, "'ann' may not")
         self.cluster.must('queue', 'put', 'mail', 'secret')
         self.follow('ann', "'ann' may not", 'queue', 'work', 'mail')
+        with self.assertRaisesRegex(errors.SessionRejected, "'ann' may not write"):
+            queue.worker(self.settings('ann'), 'mail')
         done = self.follow('root', 'secret', 'queue', 'work', 'mail').read_text().splitlines()[-1]
         self.assertEqual(json.loads(done)['attempt'], 1)
 

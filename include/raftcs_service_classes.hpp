@@ -138,7 +138,7 @@ class TimerQueue final : public Timers {
 // What a command or a hook knows and may do. Valid during that call only.
 class Context {
  public:
-  const uint64_t index;    // of the log entry, which several commands can share; 0 in hooks
+  const uint64_t index;  // of the log entry, which several commands can share; 0 in hooks
   // A table service that stores the session must declare on_session_end. Otherwise a client may
   // silently renew a lost session under a new number.
   const uint64_t session;  // 0 in a task and in on_timer

@@ -118,8 +118,8 @@ struct raftcs_txn {
   uint32_t struct_size;
   uint32_t method; /* an index into raftcs_table_service_t.methods */
   void* host;
-  void* context;      /* raftcs_table_service_t.context */
-  uint64_t index;     /* rises with each transaction, also across restores; 0 in a query */
+  void* context;  /* raftcs_table_service_t.context */
+  uint64_t index; /* rises with each transaction, also across restores; 0 in a query */
   /* A service that stores `session` must declare "session_end". Otherwise a client may silently
    * renew a lost session under a new number. */
   uint64_t session;   /* of the caller, or the one that starts or ends; otherwise 0 */

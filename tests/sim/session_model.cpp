@@ -295,6 +295,11 @@ rsm::Reply SessionModel::decide(Session& s, const rsm::Command& op, const rsm::T
     return reply;
   }
   std::string payload = identity_of(op, done);
+  if (const Service* of = service(op.service); op.is_late && of != nullptr && of->tables) {
+    rsm::Transaction copy;  // a resent table command arrives in this form
+    copy.set_command(op);
+    payload = identity_of(op, &copy);
+  }
   if (auto it = s.replies.find(op.id.value); it != s.replies.end()) {
     if (!is_copy(it->second, op, payload)) {  // X12
       reply.kind = rsm::ReplyKind::misuse;

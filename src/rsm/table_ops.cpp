@@ -111,9 +111,10 @@ Status Applier::commit(const CommandView& op, Session* session, Service& service
   }
   RCS_TRY(write_tables(service, *done));
   const bool has_failed = done->result == Transaction::Result::failed;
-  if (!has_failed && s_.level >= kLevelTableUse &&
-      session->table_services.insert(service.num).second)
+  if (!has_failed && s_.level >= kLevelTableUse && !session->table_services.contains(service.num)) {
+    session->table_services.insert(service.num);
     out_->first_table_uses.emplace_back(session->num, service.num);
+  }
   // A copy, or the cache would keep the whole log entry.
   const Bytes reply = reply_copies_.copy(done->reply.data(), done->reply.size());
   session->highest_request = std::max(session->highest_request, op.id);

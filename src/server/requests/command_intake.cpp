@@ -18,6 +18,7 @@ constexpr DurationNs kSeldomNs = kNsPerSecond;
 
 }  // namespace
 
+// Every command takes these steps, so they are inlined.
 void CommandIntake::submit(Connection& c, Session& s, const wire::Request& m,
                            const std::shared_ptr<const rsm::CommandName>& key, const Bytes& user,
                            Mono now) {
@@ -65,7 +66,7 @@ void CommandIntake::submit(Connection& c, Session& s, const wire::Request& m,
     pass_to_log(call);
 }
 
-Status CommandIntake::check_request(const Arrival& call) {
+[[gnu::always_inline]] inline Status CommandIntake::check_request(const Arrival& call) {
   const wire::Request& m = call.request;
   if (m.payload.size() > node_.options.payload_bytes_max) {
     ++node_.counters.too_large;
@@ -92,7 +93,8 @@ Status CommandIntake::check_request(const Arrival& call) {
 }
 
 // Final refusals come first, or a pipeline of them would end at one command per retry.
-std::optional<Refusal> CommandIntake::check_readiness(const Arrival& call, bool is_next) const {
+[[gnu::always_inline]] inline std::optional<Refusal> CommandIntake::check_readiness(
+    const Arrival& call, bool is_next) const {
   const Session& s = call.session;
   if (call.service == nullptr && node_.is_creating_service(call.request.service))
     return Refusal::creating_service;
@@ -121,8 +123,9 @@ std::optional<Refusal> CommandIntake::check_readiness(const Arrival& call, bool 
   return std::nullopt;
 }
 
-Decision CommandIntake::check_load(const Arrival& call, ServiceNum waits_for,
-                                   const TimeBudget* budget) {
+[[gnu::always_inline]] inline Decision CommandIntake::check_load(const Arrival& call,
+                                                                 ServiceNum waits_for,
+                                                                 const TimeBudget* budget) {
   const Session& s = call.session;
   if (budget != nullptr && !waits_for &&
       !budget->admits(call.deadline(), s.inflight, node_.options.queue_delay_ns))
@@ -131,7 +134,7 @@ Decision CommandIntake::check_load(const Arrival& call, ServiceNum waits_for,
                                      call.request.payload.size(), call.now, waits_for);
 }
 
-void CommandIntake::note_use(const Arrival& call) {
+[[gnu::always_inline]] inline void CommandIntake::note_use(const Arrival& call) {
   Session& s = call.session;
   const auto is_subscribing = [&] {
     return subscribes(*call.service, call.request).value_or(false);
@@ -144,7 +147,8 @@ void CommandIntake::note_use(const Arrival& call) {
 }
 
 // The command may reach the log much later, so it is no sign of life there.
-void CommandIntake::pass_to_tables(const Arrival& call, TimeBudget* budget) {
+[[gnu::always_inline]] inline void CommandIntake::pass_to_tables(const Arrival& call,
+                                                                 TimeBudget* budget) {
   Session& s = call.session;
   const wire::Request& m = call.request;
   if (RCS_MUTANT("T10")) s.last_logged = call.now;
@@ -161,7 +165,7 @@ void CommandIntake::pass_to_tables(const Arrival& call, TimeBudget* budget) {
                    .deadline = may_shed ? call.deadline().at : Mono::never()});
 }
 
-void CommandIntake::pass_to_log(const Arrival& call) {
+[[gnu::always_inline]] inline void CommandIntake::pass_to_log(const Arrival& call) {
   Session& s = call.session;
   const wire::Request& m = call.request;
   s.last_logged = call.now;

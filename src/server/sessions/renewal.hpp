@@ -20,6 +20,7 @@ class Renewal {
 
   // The service has replied to a command of the session.
   void replied(Session& s, ServiceNum service) const {
+    if (s.table_services.contains(service)) return;
     if (has_hooks_.contains(service))
       s.table_services.insert(service);
     else

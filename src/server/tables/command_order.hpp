@@ -48,6 +48,7 @@ class CommandOrder {
 
   // Call before the command's transaction is proposed.
   void proposing(rsm::Command* command, bool is_doubtful);
+  bool has_followers() const { return !releasable_.empty(); }
   // Passes on the commands that have waited for those proposals. Returns who must evaluate them.
   std::set<ServiceNum> release_followers();
 

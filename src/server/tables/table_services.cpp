@@ -293,8 +293,8 @@ void TableServices::step_commands() {
     starts_build = starts_build || (service.member_code().may_await_index() &&
                                     !service.deployer().writes().empty());
   }
-  for (auto next = order_.release_followers(); !next.empty(); next = order_.release_followers())
-    for (const ServiceNum num : next) step_commands(services_.at(num));
+  while (order_.has_followers())
+    for (const ServiceNum num : order_.release_followers()) step_commands(services_.at(num));
   if (!successors.empty() && !starts_build) leadership_.consider(successors);
 }
 

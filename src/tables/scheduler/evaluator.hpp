@@ -133,11 +133,11 @@ class Evaluator {
     Request request{};  // of a task: no session, and the key of its row as the payload
     rsm::Transaction::Result result = rsm::Transaction::Result::replied;  // expected or proposed
     uint8_t crashes = 0;
+    bool is_shed = false;  // it passes through the worker without running, and then fails
+    int32_t app_code = 0;  // as proposed
     Bytes failure{};
     uint64_t proposed_bytes = 0;
-    int32_t app_code = 0;          // as proposed
     uint64_t awaited_catalog = 0;  // it needs an index that this version of `indexes_` is building
-    bool is_shed = false;          // it passes through the worker without running, and then fails
 
     SessionNum session() const { return request.command.session; }
     size_t payload_bytes() const { return request.command.payload.size(); }

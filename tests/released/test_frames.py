@@ -103,7 +103,7 @@ class OldServer:
         elif kind == ADMIN:
             yield REPLY, fields[:1] + self.first[REPLY][1:]
         elif kind == KEEP_ALIVE:
-            yield ALIVE, fields
+            yield ALIVE, fields[:2]  # the release ignores later fields
         elif kind == CLOSE:
             yield CLOSED, fields + self.first[CLOSED][1:]
         elif kind == ASK_TOPOLOGY:

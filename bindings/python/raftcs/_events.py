@@ -31,6 +31,7 @@ from ._library import api, text
 
 BATCH = 256
 SLICE_MS = 100  # a blocked main thread looks for signals this often
+LOST_WAKE_MS = 500  # a signal may interrupt the thread that was to wake the others
 LONGEST_MS = 1 << 40  # the library's own limit; ctypes would cut more than 64 bits silently
 
 Found = TypeVar("Found")
@@ -193,16 +194,18 @@ class Mailbox(HasLock):
     def __init__(self, queue: Queue, handler: Callable[[Event], None]) -> None:
         self._queue = queue
         self._handler = handler
-        self._changed = threading.Condition()
+        self._guard = threading.RLock()
         self._taker: Optional[int] = None  # the thread that takes events and hands them on
-        self._sleepers = 0  # at least the number of threads that wait for the taker
+        # The threads that wait for the taker, each with the test of whether to wake it.
+        self._sleepers: Dict[threading.Condition, Optional[Callable[[], object]]] = {}
         super().__init__()
 
     def _renew_lock(self) -> None:
-        if self._changed.acquire(blocking=False):  # free, or held below a signal handler that forks
-            self._changed.release()
+        if self._guard.acquire(blocking=False):  # free, or held below a signal handler that forks
+            self._guard.release()
         else:
-            self._changed = threading.Condition()
+            self._guard = threading.RLock()
+        self._sleepers.clear()
         if not self.is_below():
             self._taker = None
 
@@ -210,18 +213,22 @@ class Mailbox(HasLock):
         """Is this thread, below the signal handler that asks, the one that takes the events?"""
         return self._taker == threading.get_ident()
 
-    def wait(self, ready: Callable[[], Found], timeout: Optional[float] = None) -> Found:
+    def wait(self, ready: Callable[[], Found], timeout: Optional[float] = None,
+             is_pure: bool = False) -> Found:
         """What ready() gives when that is true, or when `timeout` seconds have passed. What waiters
-        share is taken by ready() itself: out here another thread may have been quicker."""
+        share is taken by ready() itself: out here another thread may have been quicker.
+
+        If ready() `is_pure`, the taker calls it too, and wakes this thread only when it is true.
+        Waking hundreds of threads for each reply would leave no time for anything else."""
         end = None if timeout is None else deadline(timeout)
-        self._changed.acquire()
+        self._guard.acquire()
         try:
             while True:
                 found = ready()
                 if found:
                     return found
                 if end is None:
-                    self._wait_once(SLICE_MS)
+                    self._wait_once(SLICE_MS, ready if is_pure else None)
                     continue
                 left = end - time.monotonic()
                 if left <= 0 and not self._poll():
@@ -229,13 +236,33 @@ class Mailbox(HasLock):
                 if left > 0:
                     self._wait_once(slice_ms(left))
         finally:
-            self._changed.release()  # in a child that was forked meanwhile it may be another
+            try:
+                if self._sleepers and self._taker is None:
+                    self._sleepers.popitem()[0].notify()  # it becomes the taker
+            finally:
+                self._guard.release()  # in a child that was forked meanwhile it may be another
 
     def between_events(self, step: Callable[[], None]) -> None:
         """Runs what must not wait, while no event is handled."""
-        with self._changed:
+        with self._guard:
             step()
-            self._changed.notify_all()
+            self._wake()
+
+    def _wake(self) -> None:
+        for sleeper, is_ready in list(self._sleepers.items()):
+            if is_ready is None or is_ready():
+                self._sleepers.pop(sleeper, None)
+                sleeper.notify()
+
+    def _sleep(self, ms: int, is_ready: Optional[Callable[[], object]]) -> None:
+        if is_ready is not None and threading.get_ident() != threading.main_thread().ident:
+            ms = LOST_WAKE_MS
+        sleeper = threading.Condition(self._guard)
+        try:
+            self._sleepers[sleeper] = is_ready
+            sleeper.wait(ms / 1000)
+        finally:
+            self._sleepers.pop(sleeper, None)
 
     def _poll(self) -> int:
         if self._taker is not None:
@@ -245,28 +272,28 @@ class Mailbox(HasLock):
             return self._queue.take(0, self._handler)
         finally:
             self._taker = None
+            if self._sleepers:
+                self._wake()
 
-    def _wait_once(self, ms: int) -> None:
+    def _wait_once(self, ms: int, is_ready: Optional[Callable[[], object]] = None) -> None:
         if self._taker is not None:
             if self.is_below():
                 raise RuntimeError("a signal handler cannot wait for a client that the interrupted "
                                    "code is waiting for; use submit(), query() or admin()")
-            self._sleepers += 1
-            self._changed.wait(ms / 1000)
-            self._sleepers -= 1
+            self._sleep(ms, is_ready)
             return
         try:
             self._taker = threading.get_ident()
-            self._changed.release()
+            self._guard.release()
             try:
                 self._queue.fetch(ms)
             finally:
-                self._changed.acquire()
+                self._guard.acquire()
             self._queue.hand_on(self._handler)
         finally:
             self._taker = None
             if self._sleepers:
-                self._changed.notify_all()
+                self._wake()
 
 
 def milliseconds(timeout: Optional[float]) -> int:

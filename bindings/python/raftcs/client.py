@@ -65,7 +65,7 @@ class Pending:
     def wait(self) -> Event:
         """The event that ends it, also when it tells of a failure: see Event.error()."""
         try:
-            self._client._mail.wait(self.done)
+            self._client._mail.wait(self.done, is_pure=True)
         except BaseException:
             self.cancel()
             raise
@@ -202,7 +202,7 @@ class Client(BaseClient, BlockingServices):
         answer = _Answer()
         op_id = self._begin(_direct.query_attended, answer, service, query, options, timeout)
         try:
-            self._mail.wait(answer.done)
+            self._mail.wait(answer.done, is_pure=True)
         except BaseException:
             if answer.event is None:  # a forked child uses the numbers again
                 self._cancel(op_id)

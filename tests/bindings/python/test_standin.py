@@ -334,6 +334,24 @@ class Blocking(unittest.TestCase):
         server._events.append(second)
         self.assertEqual(readers.after(2), [first, second])
 
+    def test_a_reply_wakes_only_its_own_thread(self):
+        count, woken, sleep = 20, [], _events.Mailbox._sleep
+        self.addCleanup(setattr, _events, "LOST_WAKE_MS", _events.LOST_WAKE_MS)
+        _events.LOST_WAKE_MS = 600_000
+        with client() as c:
+            c._mail._sleep = lambda *rest: woken.append(sleep(c._mail, *rest))
+            calls = [c.start_submit("s", b"never") for _ in range(count)]
+            threads = [threading.Thread(target=call.wait, daemon=True) for call in calls]
+            for thread in threads:
+                thread.start()
+            while len(c._mail._sleepers) < count - 1:
+                time.sleep(0.01)
+            for call, thread in zip(calls, threads):  # the taker leaves too, and is replaced
+                call.cancel()
+                thread.join(30)
+                self.assertFalse(thread.is_alive())
+            self.assertLessEqual(len(woken), 2 * count)
+
     def test_the_latest_states_are_kept(self):
         with client() as c:
             c.states()

@@ -30,7 +30,7 @@ if(TARGET rcs_test_support OR EXISTS ${PROJECT_SOURCE_DIR}/tests/support/sim_dis
     return()
   endif()
   add_executable(sim_session_time session_time_test.cpp session_ids_test.cpp ledger_bytes_test.cpp
-    scenario.cpp shrink_test.cpp scripts_test.cpp)
+    round_trips_test.cpp scenario.cpp shrink_test.cpp scripts_test.cpp)
   target_link_libraries(sim_session_time PRIVATE rcs_sim GTest::gtest_main)
   rcs_compile_quickly(sim_session_time)
   gtest_discover_tests(sim_session_time DISCOVERY_MODE PRE_TEST

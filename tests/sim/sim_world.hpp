@@ -170,7 +170,9 @@ class Cluster {
     std::push_heap(queue_.begin(), queue_.end());
   }
   void after(DurationNs d, std::function<void()> what) { at(now_ + d, std::move(what)); }
+  bool has_exact_delays_ = false;
   DurationNs delay(DurationNs mean) {
+    if (has_exact_delays_) return mean;
     return static_cast<DurationNs>(net_.below(static_cast<uint64_t>(mean) * 2)) + 10'000;
   }
   void trace(uint64_t a, uint64_t b = 0) {

@@ -62,6 +62,7 @@ void Proposals::seal() {
 
 Mono Proposals::due(Mono now) const {
   if (replied_ == batch_size_) return replied_since_ + node_.options.bounds.replied_wait_ns;
+  if (const auto interval_ns = pacing_.interval_ns()) return last_at_ + *interval_ns;
   return gathering_.due(waiting_, now);
 }
 
@@ -70,7 +71,10 @@ void Proposals::flush(Mono now) {
   while (true) {
     if (sealed_.empty()) {
       const size_t uncommitted = proposals_.size() - committed_;
-      if (batch_.empty() || uncommitted >= node_.options.bounds.pipelined_batches) return;
+      if (batch_.empty()) return;
+      const size_t entries_max = pacing_.interval_ns() ? CommitPacing::kEntriesMax
+                                                       : node_.options.bounds.pipelined_batches;
+      if (uncommitted >= entries_max) return;
       if (const Mono at = due(now); at > now) {
         due_at_ = at;
         return;
@@ -84,7 +88,7 @@ void Proposals::flush(Mono now) {
     if (refusal != raft::Refusal::none) return;  // transferring or too much uncommitted: keep
     last_at_ = now;
     last_time_ = node_.raft.entry(index)->time;
-    gathering_.proposed(sealed_.front().waiting, now);
+    if (!pacing_.interval_ns()) gathering_.proposed(sealed_.front().waiting, now);
     proposals_.push_back({index, std::move(sealed_.front().bill), now});
     sealed_.pop_front();
   }
@@ -93,8 +97,10 @@ void Proposals::flush(Mono now) {
 void Proposals::committed(Index commit, Mono now) {
   const size_t before = committed_;
   while (committed_ < proposals_.size() && proposals_[committed_].index <= commit) ++committed_;
-  if (committed_ != before) commit_ns_ = now - proposals_[before].at;
-  if (committed_ != before && committed_ == proposals_.size())
+  if (committed_ == before) return;
+  commit_ns_ = now - proposals_[before].at;
+  pacing_.committed(now - proposals_[committed_ - 1].at);
+  if (committed_ == proposals_.size() && !pacing_.interval_ns())
     gathering_.committed(waiting_.clients, now);
 }
 
@@ -121,6 +127,7 @@ void Proposals::lost() {
   proposals_.clear();
   committed_ = 0;
   gathering_.lost();
+  pacing_ = {};
   due_at_ = Mono::never();
 }
 

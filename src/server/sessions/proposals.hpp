@@ -2,6 +2,7 @@
 //
 // Operations from one event-loop iteration form one entry. While entries are uncommitted, further
 // operations accumulate (Bounds::pipelined_batches), so load increases entry size, not count.
+// Distant members have more entries in flight (commit_pacing.hpp).
 //
 // Invariant: an admitted operation is accounted for once, when applied or when leadership is lost.
 #pragma once
@@ -10,6 +11,7 @@
 
 #include "server/core/node_state.hpp"
 #include "server/sessions/admission.hpp"
+#include "server/sessions/commit_pacing.hpp"
 #include "server/sessions/group_commit.hpp"
 
 namespace raftcs::server {
@@ -38,6 +40,12 @@ class Proposals {
   void committed(Index commit, Mono now);
   void applied(Mono now);  // up to node.applied
   void lost();             // this node has lost leadership
+
+  bool want_round() const { return pacing_.wants_round(node_.now) && last_at_ != node_.now; }
+  void round_begins(uint64_t token) {
+    if (want_round()) pacing_.round_begins(token, node_.now);
+  }
+  void round_ready(uint64_t token) { pacing_.round_ready(token, node_.now); }
 
  private:
   struct Proposal {  // an entry of ours that has not been applied yet
@@ -69,6 +77,7 @@ class Proposals {
   DurationNs commit_ns_ = 0;  // of the last committed entry
   LogTime last_time_;
   GroupCommit gathering_;
+  CommitPacing pacing_;
   Mono due_at_ = Mono::never();
 };
 

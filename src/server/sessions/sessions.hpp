@@ -28,12 +28,16 @@ struct Sessions {
     proposals.flush(now);
   }
   // Rounds in which a majority confirms that this node leads: reads and continuations wait for one.
-  bool want_round() const { return reads.want_round() || opening.want_round(); }
+  bool want_round() const {
+    return reads.want_round() || opening.want_round() || proposals.want_round();
+  }
   void round_begins(uint64_t token) {
     reads.round_begins(token);
     opening.round_begins(token);
+    proposals.round_begins(token);
   }
   void round_ready(uint64_t token, Index index) {
+    proposals.round_ready(token);
     opening.round_ready(token, index);
     reads.round_ready(token, index);
   }

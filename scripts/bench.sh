@@ -10,6 +10,7 @@
 #   scripts/bench.sh spike DIR                    more calls than a service can run; see its --help
 #   scripts/bench.sh loop DIR [--only CASE...]    the longest iteration of the event loop
 #   scripts/bench.sh day DIR [--minutes 60] [--rate N] [--plot FILE]    a soak test of a shop
+#   scripts/bench.sh distance [raftcs] [etcd] SCENARIO...    delay, loss and slow syncs; as root
 #   scripts/bench.sh scan                         a scan in Python, beside sqlite3
 #   scripts/bench.sh embedded DIR [--rounds N] [--syncs]    beside Raft libraries; see its --help
 #
@@ -63,6 +64,11 @@ elif [ "${1-}" = day ]; then
   program=day/run.py
   targets=()
   packages=(python3)
+elif [ "${1-}" = distance ]; then
+  shift
+  program=distance/run.py
+  targets=(raftcs-gateway)
+  packages=(python3 iproute2 openssl etcd-server etcd-client golang-go golang-etcd-server-dev)
 elif [ "${1-}" = scan ]; then
   shift
   program=table_scan.py

@@ -41,11 +41,34 @@ void Admins::start_admin(uint32_t slot, Mono now) {
   link->admins.correlations.push_back(calls_.correlation(slot));
   c.link = link->id;
   c.stage = Stage::linking;
-  c.admin->attempt_until =
-      now + detours_.connect_ns(s, to, std::max(s.options.connect_timeout_ns, kNsPerMs), now);
-  s.admins.look_at = std::min(s.admins.look_at, c.admin->attempt_until);
+  c.admin->connect_ns =
+      detours_.connect_ns(s, to, std::max(s.options.connect_timeout_ns, kNsPerMs), now);
+  c.admin->attempt_until = now + c.admin->connect_ns;
+  if (c.admin->endpoint.empty()) c.admin->race.begin(s, *link, now);
+  s.admins.look_at = earliest(s.admins.look_at, c.admin->attempt_until, c.admin->race.due());
   if (link->ready) send_admin(slot, now);
   out_.arm(s);
+}
+
+// Requires: linking.
+void Admins::await_welcome(uint32_t slot, Mono now) {
+  const PendingCall& c = calls_.at(slot);
+  AdminCall& call = *c.admin;
+  Session& s = session(c.session);
+  const Link& link = *links_.find(c.link);
+  if (link.is_in_handshake())
+    call.attempt_until = std::max(call.attempt_until, link.handshake_at + call.connect_ns);
+  if (call.attempt_until <= now) {
+    const Way detour = cannot_ask(c, now);
+    release_admin(slot, now);
+    retry_admin(slot, detour, now);
+  } else if (const Link* winner = call.race.step(s, link, links_, out_, now)) {
+    call.route.target = winner->way();
+    release_admin(slot, now);
+    start_admin(slot, now);
+  } else {
+    s.admins.look_at = earliest(s.admins.look_at, call.attempt_until, call.race.due());
+  }
 }
 
 // Requires: linking, the link welcomed.
@@ -126,23 +149,28 @@ void Admins::tick(Session& s, Mono now) {
         s.admins.look_at = std::min(s.admins.look_at, c.admin->retry_at);
       }
     } else if (c.admin && c.stage == Stage::linking) {
-      if (c.admin->attempt_until <= now) {
-        const Way detour = cannot_ask(c, now);
-        release_admin(slot, now);
-        retry_admin(slot, detour, now);
-      } else {
-        s.admins.look_at = std::min(s.admins.look_at, c.admin->attempt_until);
-      }
+      await_welcome(slot, now);
     }
     slot = after;
   }
 }
 
-void Admins::end(Session& s, uint32_t slot, raftcs_status_t status, int32_t outcome,
-                 std::string text, Bytes data) {
-  out_.complete(s, calls_.at(slot), status, outcome, std::move(text)).data = std::move(data);
+Event& Admins::end(Session& s, uint32_t slot, raftcs_status_t status, int32_t outcome,
+                   std::string text, Bytes data) {
+  Event& event = out_.complete(s, calls_.at(slot), status, outcome, std::move(text));
+  event.data = std::move(data);
   const uint64_t correlation = calls_.correlation(slot);
   leave_link(calls_.take(&s.calls, slot), correlation, {});
+  return event;
+}
+
+// The hint lets a tool give up quickly on a silent server, and yet wait for a distant one.
+void Admins::time_out(Session& s, uint32_t slot, std::string text, Mono now) {
+  const PendingCall& c = calls_.at(slot);
+  const Link* link = c.stage == Stage::waiting ? nullptr : links_.find(c.link);
+  const bool was_connecting = link != nullptr && now - link->handshake_at < kNsPerSecond;
+  const int32_t outcome = may_be_done(c) ? kUnknown : kNotApplied;
+  end(s, slot, RAFTCS_ERR_TIMED_OUT, outcome, std::move(text)).retry_after_ms = was_connecting;
 }
 
 void Admins::restart(Session& s, uint32_t slot, const char* why, Mono now) {
@@ -173,6 +201,11 @@ void Admins::link_ready(const Link& link, Mono now) {
   for_each_on(link, [&](uint32_t slot, const PendingCall& c) {
     if (c.stage == Stage::linking) send_admin(slot, now);
   });
+  for (const auto& s : sessions_) {  // this link may have won the race of other calls
+    if (!s || s->admins.look_at == Mono::never()) continue;
+    s->admins.look_at = now;
+    out_.arm(*s);
+  }
 }
 
 void Admins::link_trouble(const Link& link, const std::string& text) {

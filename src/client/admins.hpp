@@ -25,8 +25,9 @@ class Admins {
         out_(out) {}
 
   void add(Session& s, Engine::Call&& call, Mono now);
-  void end(Session& s, uint32_t slot, raftcs_status_t status, int32_t outcome, std::string text,
-           Bytes data = {});
+  Event& end(Session& s, uint32_t slot, raftcs_status_t status, int32_t outcome, std::string text,
+             Bytes data = {});
+  void time_out(Session& s, uint32_t slot, std::string text, Mono now);
   void tick(Session& s, Mono now);  // when s.admins is due
   // All links were dropped. Ends the call with `why` if it was sent; otherwise retries it.
   void restart(Session& s, uint32_t slot, const char* why, Mono now);
@@ -45,6 +46,7 @@ class Admins {
   template <class Visit>
   void for_each_on(const Link& link, Visit&& visit);
   void start_admin(uint32_t slot, Mono now);
+  void await_welcome(uint32_t slot, Mono now);
   void send_admin(uint32_t slot, Mono now);
   void release_admin(uint32_t slot, Mono now);
   void leave_link(const PendingCall& c, uint64_t correlation, Mono now);

@@ -11,8 +11,10 @@
 #include <string>
 #include <vector>
 
+#include "client/endpoint_race.hpp"
 #include "client/engine.hpp"
 #include "client/route.hpp"
+#include "wire/client_messages.hpp"
 
 namespace raftcs::client {
 
@@ -25,6 +27,7 @@ class QueryCall {
 
   bool is_outside = false;  // sent to a nearby member, outside of the session
   bool may_retry_failure = true;
+  std::unique_ptr<wire::QueryResponse> early_reply;  // it waits until the session is open
   wire::Consistency consistency = wire::Consistency::linearizable;
   uint64_t max_age_ms = 0;
   Index min_index = {};
@@ -37,9 +40,11 @@ class AdminCall {
   friend class Admins;
   std::string endpoint;  // where it must go; empty: to the leader
   Route route;
+  EndpointRace race;
   bool hint_credit = true;  // may follow a hint at once
   Mono retry_at;            // waiting
   Mono attempt_until;       // linking
+  DurationNs connect_ns = 0;  // the silence that ends that stage
   DurationNs backoff_ns = 0;
 };
 

@@ -104,10 +104,9 @@ void Core::begin_attempt(Session& s, Mono now) {
   attach(s, out_.acquire(way, s, now), now);
   s.link->is_own_way = true;
   s.phase = Phase::linking;
-  const DurationNs full = s.attempt_ns();
-  const DurationNs connect = detours_.connect_ns(s, way, full, now);
-  s.attempt_until = now + connect;
-  s.attempt_rest_ns = full - connect;
+  s.connect_ns = detours_.connect_ns(s, way, s.attempt_ns(), now);
+  s.attempt_until = now + s.connect_ns;
+  s.search.race.begin(s, *s.link, now);
   if (s.link->ready) ask(s, now);
   out_.arm(s);
 }
@@ -115,7 +114,7 @@ void Core::begin_attempt(Session& s, Mono now) {
 // Requires: phase linking, the link welcomed.
 void Core::ask(Session& s, Mono now) {
   Link& link = *s.link;
-  s.attempt_until = s.attempt_until + std::exchange(s.attempt_rest_ns, 0);
+  s.attempt_until = now + s.attempt_ns();
   if (!link.usable) {
     refuse_server(s, RAFTCS_ERR_VERSION_MISMATCH, "no protocol version in common with the servers",
                   now);
@@ -224,7 +223,19 @@ void Core::refuse_server(Session& s, raftcs_status_t status, const char* text, M
   retry(s, {}, 0, now);
 }
 
+// Requires: phase linking.
+void Core::race_others(Session& s, Mono now) {
+  const Link* winner = s.search.race.step(s, *s.link, links_, out_, now);
+  if (winner == nullptr) return;
+  s.search.route.target = winner->way();
+  detach(s, Fate::released, now);
+  s.phase = Phase::waiting;
+  begin_attempt(s, now);
+}
+
 void Core::attempt_timed_out(Session& s, Mono now) {
+  if (s.link->is_in_handshake()) s.attempt_until = s.link->handshake_at + s.connect_ns;
+  if (s.attempt_until > now) return;
   const Way detour = no_answer(s, now);
   detach(s, Fate::abandoned, now);
   retry(s, detour, 0, now);

@@ -75,6 +75,7 @@ class Core {
   void receive(LinkId link, const Bytes& frame, Mono now);
   void drop_link(LinkId link, bool tell_transport, Mono now);
   void link_moves(LinkId link, Mono now);
+  void handshake_progressed(LinkId link, Mono at);
   void link_trouble(LinkId link, const std::string& text);
 
   // out_of_memory.cpp
@@ -110,6 +111,7 @@ class Core {
   void leave(Session& s, const Way& hint, Fate fate, Mono now);
   void refuse_server(Session& s, raftcs_status_t status, const char* text, Mono now);
   void bind(Session& s, uint64_t timeout_ms, Mono now);
+  void race_others(Session& s, Mono now);
   void attempt_timed_out(Session& s, Mono now);
   Way no_answer(Session& s, Mono now);  // gives a better way to the leader, if there is one
   bool is_said_to_lead(const Session& s) const;

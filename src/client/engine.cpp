@@ -75,6 +75,8 @@ void Core::on_session_timer(Session& s, Mono now) {
     begin_attempt(s, now);
   } else if ((s.phase == Phase::linking || s.phase == Phase::asking) && s.attempt_until <= now) {
     attempt_timed_out(s, now);
+  } else if (s.phase == Phase::linking) {
+    race_others(s, now);
   } else if (s.bound() && s.stalled_at() <= now) {
     leave(s, {}, Fate::abandoned, now);
   } else if (s.bound() && s.fetch_dropped_at() <= now) {
@@ -86,14 +88,14 @@ void Core::on_session_timer(Session& s, Mono now) {
 }
 
 void Core::on_link_timer(Link& link, Mono now) {
-  if (link.users == 0 && link.idle_since + kLinkGraceNs <= now) {
+  if (link.users == 0 && link.unused_until() <= now) {
     drop_link(link.id, true, now);
     return;
   }
   if (link.users > 0 && link.direct.due() <= now) try_straight(link, now);
   if (link.expected > 0) {
     const DurationNs silent = now - link.heard;
-    if (silent >= link.silence_ns) {
+    if (silent >= link.patience_ns()) {
       drop_link(link.id, true, now);
       return;
     }
@@ -265,6 +267,7 @@ void Engine::link_down(LinkId link, Mono now) {
 void Engine::link_moves(LinkId link, Mono now) {
   impl_->run(now, [&] { impl_->link_moves(link, now); });
 }
+void Engine::handshake_progressed(LinkId link, Mono at) { impl_->handshake_progressed(link, at); }
 void Engine::link_trouble(LinkId link, const std::string& text) {
   if (!impl_->was_interrupted) impl_->link_trouble(link, text);  // else the link is given up
 }

@@ -179,6 +179,7 @@ class Engine {
   void link_down(LinkId link, Mono now);  // the transport says the connection is gone
   // Bytes move on it, perhaps of a long frame.
   void link_moves(LinkId link, Mono now);
+  void handshake_progressed(LinkId link, Mono at);  // `at`: when the server last sent bytes
   // Why there is no connection (yet); told to whoever waits for the link.
   void link_trouble(LinkId link, const std::string& text);
 

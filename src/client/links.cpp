@@ -31,10 +31,18 @@ std::string Link::too_large_text(const Bytes& payload) const {
          std::to_string(welcome.payload_bytes_max);
 }
 
+DurationNs Link::patience_ns() const {
+  return is_in_handshake() ? std::max(silence_ns, kHandshakeSilenceNs) : silence_ns;
+}
+
+Mono Link::unused_until() const {
+  return std::max(idle_since, handshake_at) + (is_in_handshake() ? patience_ns() : kLinkGraceNs);
+}
+
 Mono Link::due() const {
   Mono at = Mono::never();
-  at = std::min(at, users == 0 ? idle_since + kLinkGraceNs : direct.due());
-  if (expected > 0) at = std::min(at, heard + (probed || !ready ? silence_ns : silence_ns / 2));
+  at = std::min(at, users == 0 ? unused_until() : direct.due());
+  if (expected > 0) at = std::min(at, heard + (probed || !ready ? patience_ns() : silence_ns / 2));
   if (ready) at = std::min(at, trip.due());
   return at;
 }

@@ -32,6 +32,8 @@ namespace raftcs::client {
 constexpr DurationNs kLinkGraceNs = 5 * kNsPerSecond;    // how long an unused link is kept
 constexpr DurationNs kChannelRestNs = 10 * kNsPerSecond;  // before another session may have it
 constexpr DurationNs kLinkSilenceNs = 2 * kNsPerSecond;  // least silence that means "down"
+// Restarting a handshake that the server has begun would only add to its load.
+constexpr DurationNs kHandshakeSilenceNs = 10 * kNsPerSecond;
 
 // The weight of RFC 6298; the first sample counts whole.
 inline void smooth(int64_t* average_us, int64_t sample_us) {
@@ -111,12 +113,16 @@ struct Link {
   OverdueQuery overdue;
   bool is_own_way = false;  // an address of a session; else one that only a call names
   Mono heard;       // last frame, or when `expected` left 0
+  Mono handshake_at;  // its last progress, or the welcome; Mono(): the server has sent nothing
   Mono idle_since;  // when users became 0
   Mono armed = Mono::never();
   DurationNs silence_ns = kLinkSilenceNs;
   DirectProbe direct;
 
   Way way() const { return {endpoint, for_leader}; }
+  bool is_in_handshake() const { return !ready && handshake_at != Mono(); }
+  DurationNs patience_ns() const;  // the silence after which it is down
+  Mono unused_until() const;       // when it is closed, if it has no users
   bool leads_nowhere() const { return for_leader && is_past; }
   bool is_relayed() const { return static_cast<bool>(welcome.relayed_by); }
   bool too_large(const Bytes& payload) const {

@@ -102,6 +102,8 @@ void Core::on_welcome(Link& link, wire::Welcome& m, Mono now) {
   }
   link.answered();
   link.ready = true;
+  link.handshake_at = now;
+  out_.arm(link);
   link.welcome = std::move(m);
   link.usable =
       link.welcome.version >= wire::kVersionMin && link.welcome.version <= wire::kVersionMax;
@@ -113,8 +115,17 @@ void Core::on_welcome(Link& link, wire::Welcome& m, Mono now) {
     Session* s = session_on(link, static_cast<wire::Channel>(i + 1));
     if (s != nullptr && s->phase == Phase::linking) ask(*s, now);
   }
+  for (const auto& s : sessions_)
+    if (s && s->phase == Phase::linking) race_others(*s, now);
   queries_.link_ready(link, now);
   admins_.link_ready(link, now);
+}
+
+void Core::handshake_progressed(LinkId id, Mono at) {
+  Link* link = links_.find(id);
+  if (link == nullptr || link->ready) return;
+  link->handshake_at = std::max(link->handshake_at, at);
+  link->heard = std::max(link->heard, at);
 }
 
 // A frame that takes long on its line is a sign of life: neither the server nor an answer is missed

@@ -30,6 +30,21 @@ bool Queries::goes_without_session(const Session& s, const PendingCall& c) {
          (c.query.needs_no_leader() || s.search.trouble() == RAFTCS_ERR_RESOURCE_LIMIT);
 }
 
+// A typed client begins by asking for the service's methods. They do not depend on the session, so
+// that query travels with the request to open it. Callers may take any reply as a sign that the
+// session is open, so the reply is held until then.
+bool Queries::may_go_early(const Session& s, const PendingCall& c) {
+  constexpr std::string_view kMethodsQuery = "\x91\xa8$methods";
+  return !s.was_bound && !c.watch && c.payload.view() == kMethodsQuery &&
+         !goes_without_session(s, c) && !s.nearby.is_used();
+}
+
+void Queries::deliver_early_reply(Session& s, uint32_t slot) {
+  const wire::QueryResponse m = *calls_.at(slot).query.early_reply;
+  Event& e = end(s, slot, RAFTCS_OK, kApplied, {}, m.result);
+  e.index = m.index.value;
+}
+
 void Queries::add(Session& s, Engine::Call&& call, Mono now) {
   if (call.watch) call.deadline = call.watch->begin(call.deadline, now);
   PendingCall c;
@@ -62,6 +77,10 @@ void Queries::send_ready(Session& s, Mono now) {
     if (c.watch && now < c.watch->paused_until()) {
       s.queries.look_at = std::min(s.queries.look_at, c.watch->paused_until());
       s.queries.ready[kept++] = correlation;
+      continue;
+    }
+    if (c.query.early_reply && s.bound()) {
+      deliver_early_reply(s, slot);
       continue;
     }
     Link* const link = link_for(s, c, near, now);
@@ -136,6 +155,7 @@ void Queries::release(Session& s, RefusedQueries& refused, Mono now) {
 Link* Queries::link_for(Session& s, const PendingCall& c, Link* near, Mono now) {
   if (near != nullptr || !s.options.reads_from.empty()) return near;
   if (s.bound()) return s.link;
+  if (s.phase == Phase::asking && c.link == 0 && may_go_early(s, c)) return s.link;
   if (!goes_without_session(s, c)) return nullptr;
   Link* const link = any_member(s, c, now);
   if (link != nullptr) s.who.cluster = link->welcome.cluster;
@@ -340,6 +360,12 @@ Queries::SessionNews Queries::on_response(Link& link, wire::QueryResponse& m, Mo
   const bool late = !c.watch && (c.query.backoff_ns != 0 || c.query.needs_no_leader());
   if (!here && !(late && m.status == RAFTCS_OK)) return {};
   Session& s = *sessions_[c.session - 1];
+  if (may_go_early(s, c)) {  // after any failure, it is asked again within the session
+    if (m.status == RAFTCS_OK && m.app_code == 0)
+      c.query.early_reply = std::make_unique<wire::QueryResponse>(std::move(m));
+    if (here) ask_again(s, slot);
+    return {};
+  }
   if (here && !c.query.is_outside) s.queries.answered_at = now;
   const bool is_put_off = m.status == RAFTCS_ERR_BUSY || m.status == RAFTCS_ERR_NOT_LEADER;
   c.last_refusal = is_put_off ? m.result : Bytes();

@@ -57,6 +57,8 @@ class Queries {
 
  private:
   static bool goes_without_session(const Session& s, const PendingCall& c);
+  static bool may_go_early(const Session& s, const PendingCall& c);
+  void deliver_early_reply(Session& s, uint32_t slot);
   void send_ready(Session& s, Mono now);
   static RefusedQueries* refused_like(Session& s, const PendingCall& c);  // null: none waits
   void wait_for_room(Session& s, uint32_t slot, uint64_t retry_after_ms, Mono now);

@@ -285,6 +285,8 @@ void Core::expire_calls(Session& s, Mono now, Mono* earliest) {
       end_call(s, slot, RAFTCS_ERR_UNREACHABLE, cut_off_text(s, c));
     } else if (c.watch) {
       end_call(s, slot, RAFTCS_ERR_TIMED_OUT, "the watch has had no new result within the timeout");
+    } else if (c.admin) {
+      admins_.time_out(s, slot, late_text(s, c), now);
     } else {
       end_call(s, slot, RAFTCS_ERR_TIMED_OUT, late_text(s, c));
     }

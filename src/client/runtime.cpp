@@ -301,6 +301,9 @@ class Loop : public std::enable_shared_from_this<Loop> {
         if (in.has_frame()) calls_.engine().receive(in.link, in.frame, now);
       }
       if (calls_.engine().next_deadline() <= now) {
+        std::vector<std::pair<LinkId, Mono>> handshakes;
+        links_->find_handshakes(&handshakes);
+        for (const auto& [link, at] : handshakes) calls_.engine().handshake_progressed(link, at);
         links_->find_moving(&moving_);
         for (LinkId link : std::exchange(moving_, {})) calls_.engine().link_moves(link, now);
         calls_.engine().tick(now);

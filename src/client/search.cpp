@@ -54,6 +54,7 @@ void Search::found(bool is_relayed) {
   has_credit_ = may_end_pause_ = true;
   route.arrived(is_relayed);
   route.target = {};
+  race = {};
   refused_.clear();
   foreign_since_ = Mono::never();
 }
@@ -66,6 +67,7 @@ void Search::left(DurationNs lasted, bool was_useful) {
 }
 
 void Search::over() {
+  race = {};
   wake_at_ = Mono::never();
   refused_.clear();
   foreign_since_ = Mono::never();

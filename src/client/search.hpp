@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "client/backoff.hpp"
+#include "client/endpoint_race.hpp"
 #include "client/engine.hpp"
 #include "client/route.hpp"
 
@@ -65,6 +66,7 @@ class Search {
   DurationNs longest_pause() const { return backoff_.longest(); }
 
   Route route;
+  EndpointRace race;
 
  private:
   Backoff backoff_;

@@ -121,7 +121,7 @@ struct Session {
   std::string last_refusal;                  // of a command; it also delays the later ones
   Mono refused_until;                        // the end of the pause that it has caused
   Mono attempt_until = Mono::never();        // deadline of the phases linking and asking
-  DurationNs attempt_rest_ns = 0;            // extra time for the phase asking
+  DurationNs connect_ns = 0;                 // the silence that ends the phase linking
   Mono deadline_at = Mono::never();          // no operation's deadline is earlier
   Mono close_until = Mono::never();
   Mono armed = Mono::never();
@@ -149,7 +149,7 @@ struct Session {
   }
   // If only servers that can never serve the session reply for this long, its cluster is gone.
   DurationNs foreign_only_ns() const { return std::max(contact.timeout_ns(), kForeignOnlyMinNs); }
-  // The timeout of one attempt, from hello to bound. It is short while an existing session may
+  // The timeout of each of the steps of one attempt. It is short while an existing session may
   // expire, and grows with each attempt, so that a slow network still works.
   DurationNs attempt_ns() const {
     const DurationNs full = std::max(options.connect_timeout_ns, kNsPerMs);
@@ -196,6 +196,7 @@ struct Session {
                        commands.claim_until(), close_until, risky_at());
     if (phase == Phase::waiting) at = std::min(at, search.wake_at());
     if (phase == Phase::linking || phase == Phase::asking) at = std::min(at, attempt_until);
+    if (phase == Phase::linking) at = std::min(at, search.race.due());
     if (!bound()) return at;
     return earliest(at, fetch_dropped_at(), stalled_at(), commands.widen_at(),
                     contact.keep_alive_at(commands.answered_at()));

@@ -45,6 +45,7 @@ struct Link {
   bool sought = false;                  // by the connector: there is no socket yet, and
   std::vector<Bytes> waiting;           // these wait for it
   std::optional<Socket::Traffic> seen;  // since the last frame
+  bool has_had_frame = false;
   bool sent_long = false;               // a long frame was sent since then
   bool was_taking = false;              // a frame was leaving when `seen` was taken
 };
@@ -169,6 +170,15 @@ class ZmqClientLinks final : public ClientLinks {
     }
   }
 
+  void find_handshakes(std::vector<std::pair<uint32_t, Mono>>* out) override {
+    for (const auto& [id, link] : links_) {
+      if (link.dead || link.local || link.has_had_frame) continue;
+      const Mono now = sys::mono_now();
+      const Mono at = link.sought ? connector_.heard_at(id, now) : link.socket.heard_at(now);
+      if (at != Mono()) out->emplace_back(id, at);
+    }
+  }
+
   void wake() override { waker_.wake(); }
 
  private:
@@ -234,6 +244,7 @@ class ZmqClientLinks final : public ClientLinks {
       bool more = false;
       if (receive_part(link.socket.handle(), &frame, &more) != Received::frame) return true;
       link.seen.reset();
+      link.has_had_frame = true;
       link.sent_long = link.was_taking = false;
       // One part per message; what claims more is foreign and its parts are dropped by the codec.
       out->push_back({id, false, std::move(frame), {}});

@@ -3,6 +3,8 @@
 
 #include <zmq.h>
 
+#include <algorithm>
+
 namespace raftcs::net {
 namespace {
 
@@ -52,36 +54,67 @@ void Connector::turn(Mono now, std::vector<News>* out) {
   carry_out(now, out);
 }
 
+Mono Connector::Attempt::heard_at(Mono now) const {
+  Mono at = key_refused_at;
+  for (const Handshake& each : handshakes) at = std::max(at, each.socket.heard_at(now));
+  return at;
+}
+
+Mono Connector::heard_at(uint32_t search, Mono now) const {
+  Mono at;
+  for (const auto& [id, attempt] : attempts_)
+    if (attempt.search == search) at = std::max(at, attempt.heard_at(now));
+  return at;
+}
+
 void Connector::hear(Mono now) {
   for (auto it = attempts_.begin(); it != attempts_.end();) {
-    auto& [id, attempt] = *it;
-    Socket::Event event;
-    bool is_over = false;
-    while (!is_over && attempt.socket.next_event(&event)) {
-      if (event.what == ZMQ_EVENT_CONNECTED) {
-        attempt.is_connected = true;
-      } else if (event.what == ZMQ_EVENT_HANDSHAKE_SUCCEEDED) {
-        dialer_.answered(id);
-        break;  // later events are for the socket's new owner
-      } else if (!try_other_key(attempt, event)) {
-        const bool is_unexplained =
-            event.what == ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL && attempt.credentials == nullptr;
-        dialer_.failed(
-            id, is_unexplained ? handshake_closed_text_ : why_refused(event, attempt.credentials),
-            now);
-        is_over = true;
-      }
-    }
-    it = is_over ? attempts_.erase(it) : std::next(it);
+    const std::optional<std::string> failure = advance(it->first, it->second, now);
+    if (failure) dialer_.failed(it->first, *failure, now);
+    it = failure ? attempts_.erase(it) : std::next(it);
   }
 }
 
+std::optional<std::string> Connector::advance(Dialer::AttemptId id, Attempt& attempt, Mono now) {
+  std::list<Handshake>& handshakes = attempt.handshakes;
+  for (auto each = handshakes.begin(); each != handshakes.end();) {
+    Socket::Event event;
+    if (!each->socket.next_event(&event)) {
+      ++each;
+    } else if (event.what == ZMQ_EVENT_CONNECTED) {
+      each->is_connected = true;
+    } else if (event.what == ZMQ_EVENT_HANDSHAKE_SUCCEEDED) {
+      handshakes.splice(handshakes.begin(), handshakes, each);
+      dialer_.answered(id);
+      return std::nullopt;  // later events are for the socket's new owner
+    } else if (has_other_keys(attempt, *each, event)) {
+      if (each->is_connected) attempt.key_refused_at = now;
+      each = handshakes.erase(each);
+    } else {
+      const bool is_unexplained =
+          event.what == ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL && attempt.credentials == nullptr;
+      return is_unexplained ? handshake_closed_text_ : why_refused(event, attempt.credentials);
+    }
+  }
+  const Mono heard = attempt.heard_at(now);
+  if (heard != Mono()) dialer_.progressed(id, heard);
+  if (const Status opened = open_next(attempt, heard != Mono(), now); !opened.is_ok())
+    return opened.text();
+  return std::nullopt;
+}
+
 // A server with a different key closes the connection without giving a reason.
-bool Connector::try_other_key(Attempt& attempt, const Socket::Event& event) {
-  if (!attempt.is_connected || event.what == ZMQ_EVENT_HANDSHAKE_FAILED_AUTH) return false;
-  if (event.what == ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL && !attempt.server.is_none())
-    std::erase_if(attempt.untried, [](const CurveKey& key) { return !key.is_none(); });
-  return !attempt.untried.empty() && open_next(attempt).is_ok();
+bool Connector::has_other_keys(Attempt& attempt, const Handshake& failed,
+                               const Socket::Event& event) {
+  if (event.what == ZMQ_EVENT_HANDSHAKE_FAILED_AUTH) {
+    known_[attempt.address] = failed.server;
+    return false;
+  }
+  if (!failed.is_connected && attempt.handshakes.size() == 1) return false;
+  if (event.what == ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL && !failed.server.is_none())
+    attempt.keys.server_has_no_key();
+  attempt.keys.failed();
+  return !attempt.keys.is_exhausted();
 }
 
 // If a socket cannot be created, its address counts as failed, which produces further steps.
@@ -93,7 +126,7 @@ void Connector::carry_out(Mono now, std::vector<News>* out) {
           finder_.ask(step.text);
           break;
         case Dialer::Do::open:
-          if (Status done = open(step.attempt, step.search, step.text); !done.is_ok())
+          if (Status done = open(step.attempt, step.search, step.text, now); !done.is_ok())
             dialer_.failed(step.attempt, done.text(), now);
           break;
         case Dialer::Do::close:
@@ -101,9 +134,10 @@ void Connector::carry_out(Mono now, std::vector<News>* out) {
           break;
         case Dialer::Do::connected: {
           Attempt attempt = std::move(attempts_.extract(step.attempt).mapped());
-          if (attempt.credentials != nullptr) known_[attempt.address] = attempt.server;
-          out->push_back({News::What::connected, step.search, std::move(attempt.socket),
-                          std::move(step.text), false, attempt.server});
+          Handshake& won = attempt.handshakes.front();
+          if (attempt.credentials != nullptr) known_[attempt.address] = won.server;
+          out->push_back({News::What::connected, step.search, std::move(won.socket),
+                          std::move(step.text), false, won.server});
           --searches_;
           credentials_.erase(step.search);
           break;
@@ -122,44 +156,41 @@ void Connector::carry_out(Mono now, std::vector<News>* out) {
   }
 }
 
-Status Connector::open(Dialer::AttemptId id, uint32_t search, const std::string& address) {
-  Attempt attempt;
-  attempt.address = address;
-  attempt.untried = {CurveKey()};
-  if (const auto found = credentials_.find(search); found != credentials_.end()) {
-    attempt.credentials = found->second;
-    const std::vector<CurveKey>& servers = found->second->servers;
-    if (!found->second->allows_keyless) attempt.untried.clear();
-    attempt.untried.insert(attempt.untried.end(), servers.rbegin(), servers.rend());
-    if (known_.size() > kKnownMax) known_.clear();
-    if (const auto known = known_.find(address); known != known_.end())
-      if (std::erase(attempt.untried, known->second) > 0) attempt.untried.push_back(known->second);
-  }
-  RCS_TRY(open_next(attempt));
-  attempts_[id] = std::move(attempt);
+Status Connector::open(Dialer::AttemptId id, uint32_t search, const std::string& address,
+                       Mono now) {
+  const auto found = credentials_.find(search);
+  const CredentialsPtr credentials = found != credentials_.end() ? found->second : nullptr;
+  if (known_.size() > kKnownMax) known_.clear();
+  Attempt attempt{search, address, credentials, KeySearch(credentials, known_, address)};
+  RCS_TRY(open_next(attempt, false, now));
+  attempts_.emplace(id, std::move(attempt));
   return Status::ok();
 }
 
-// Requires: attempt.untried is not empty.
-Status Connector::open_next(Attempt& attempt) {
-  attempt.server = attempt.untried.back();
-  attempt.untried.pop_back();
-  attempt.is_connected = false;
+Status Connector::open_next(Attempt& attempt, bool has_server_responded, Mono now) {
+  const std::optional<CurveKey> server = attempt.keys.next(has_server_responded, now);
+  if (!server) return Status::ok();
   RCS_ASSIGN(socket, make_());
-  if (!attempt.server.is_none()) RCS_TRY(socket.prove(attempt.credentials->own, attempt.server));
+  RCS_TRY(socket.set(ZMQ_HANDSHAKE_IVL, 0));  // libzmq's timeout would look like a wrong key
+  if (!server->is_none()) RCS_TRY(socket.prove(attempt.credentials->own, *server));
   RCS_TRY(socket.watch_connection());
   RCS_TRY(socket.connect(attempt.address));
   opened_ = true;
-  attempt.fd = socket.monitor_fd();
-  attempt.socket = std::move(socket);
+  const int fd = socket.monitor_fd();
+  attempt.handshakes.push_back({*server, std::move(socket), fd});
   return Status::ok();
 }
 
-Mono Connector::due() const { return opened_ ? Mono{} : dialer_.due(); }
+Mono Connector::due() const {
+  Mono at = opened_ ? Mono{} : dialer_.due();
+  for (const auto& [id, attempt] : attempts_) at = std::min(at, attempt.keys.due());
+  return at;
+}
 
 void Connector::watch(Poller* poller) const {
   if (searches_ > 0) poller->add(names_found_.fd());
-  for (const auto& [id, attempt] : attempts_) poller->add(attempt.fd);
+  for (const auto& [id, attempt] : attempts_)
+    for (const Handshake& each : attempt.handshakes) poller->add(each.fd);
 }
 
 }  // namespace raftcs::net

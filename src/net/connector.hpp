@@ -1,21 +1,23 @@
 // connector.hpp: establishes connections: runs the socket calls and lookups that a Dialer requests.
 //
 // Each candidate address has its own socket; the one that completes the handshake is returned and
-// the others are closed. So a listener with another protocol counts as unreachable. Only the
-// handshake shows which trusted key a server has, if any: the keys are tried in turn, starting with
-// the one that last worked there.
+// the others are closed. So a listener with another protocol counts as unreachable. With keys, an
+// address may have several handshakes at once (key_search.hpp).
 //
 // Threads: one at a time.
 #pragma once
 
 #include <functional>
+#include <list>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "net/context.hpp"
 #include "net/credentials.hpp"
 #include "net/dialer.hpp"
+#include "net/key_search.hpp"
 #include "net/poller.hpp"
 #include "sys/resolver.hpp"
 
@@ -52,35 +54,44 @@ class Connector {
   };
   // Appends the outcomes of the searches. Never blocks.
   void turn(Mono now, std::vector<News>* out);
+  Mono heard_at(uint32_t search, Mono now) const;  // as Socket::heard_at(), for any handshake
   bool idle() const { return searches_ == 0; }
   // When to call turn() even if no descriptor of watch() is readable.
   Mono due() const;
   void watch(Poller* poller) const;
 
  private:
-  struct Attempt {
-    std::string address;
-    CredentialsPtr credentials;
-    // Server keys to try, from the back; a none key means plain text.
-    std::vector<CurveKey> untried;
-    CurveKey server;            // the key being tried
-    bool is_connected = false;  // the TCP connection is established
+  struct Handshake {
+    CurveKey server;  // the key being tried
     Socket socket;
     int fd = -1;
+    bool is_connected = false;  // the TCP connection is established
+  };
+  struct Attempt {
+    Mono heard_at(Mono now) const;
+
+    uint32_t search = 0;
+    std::string address;
+    CredentialsPtr credentials;
+    KeySearch keys;
+    std::list<Handshake> handshakes{};  // one that has succeeded is the first
+    Mono key_refused_at{};
   };
 
   void hear(Mono now);
+  // Returns the reason if the attempt has failed.
+  std::optional<std::string> advance(Dialer::AttemptId id, Attempt& attempt, Mono now);
+  bool has_other_keys(Attempt& attempt, const Handshake& failed, const Socket::Event& event);
   void carry_out(Mono now, std::vector<News>* out);
-  Status open(Dialer::AttemptId id, uint32_t search, const std::string& address);
-  Status open_next(Attempt& attempt);
-  bool try_other_key(Attempt& attempt, const Socket::Event& event);
+  Status open(Dialer::AttemptId id, uint32_t search, const std::string& address, Mono now);
+  Status open_next(Attempt& attempt, bool has_server_responded, Mono now);
 
   MakeSocket make_;
   const std::string handshake_closed_text_;
   Dialer dialer_;
   std::map<Dialer::AttemptId, Attempt> attempts_;
   std::map<uint32_t, CredentialsPtr> credentials_;  // by search, if it has any
-  std::map<std::string, CurveKey> known_;           // by address: the key that last worked
+  KnownKeys known_;
   size_t searches_ = 0;
   bool opened_ = false;  // new sockets exist whose events were not read yet
   Waker names_found_;

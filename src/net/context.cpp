@@ -31,7 +31,7 @@ constexpr size_t kReceiveBufferBytes = 8192;
 
 // libzmq waits with these for a whole message: a frame that takes longer on its line ends the line,
 // each time that it is sent again. A mebibyte in a minute is a slow line; libzmq keeps no more than
-// 65 s. What is noticed as late as that is a line whose other end is up and forwards nothing.
+// 65 s. PeerLinks notices a silent connection sooner, because it looks at single bytes.
 constexpr int kHeartbeatIntervalMs = 1000;
 constexpr int kHeartbeatTimeoutMs = 60'000;
 // libzmq cancels a timer in linear time, so heartbeats cost the square of the number of
@@ -215,7 +215,12 @@ Socket::Traffic Socket::traffic() const {
   socklen_t size = sizeof info;
   if (line_ < 0 || ::getsockopt(line_, IPPROTO_TCP, TCP_INFO, &info, &size) != 0) return {};
   return {info.tcpi_bytes_received, info.tcpi_bytes_acked,
-          info.tcpi_unacked > 0 || info.tcpi_notsent_bytes > 0};
+          info.tcpi_unacked > 0 || info.tcpi_notsent_bytes > 0, info.tcpi_last_data_recv};
+}
+
+Mono Socket::heard_at(Mono now) const {
+  const Traffic seen = traffic();
+  return seen.received == 0 ? Mono() : now + -DurationNs{seen.quiet_ms} * kNsPerMs;
 }
 
 Status Socket::set(int option, int value) {

@@ -17,6 +17,7 @@
 #include "base/curve_key.hpp"
 #include "base/result.hpp"
 #include "base/time.hpp"
+#include "base/time.hpp"
 #include "net/local_routes.hpp"
 
 namespace raftcs::net {
@@ -100,10 +101,12 @@ class Socket {
   struct Traffic {
     uint64_t received = 0, delivered = 0;  // bytes; delivered to the machine there
     bool has_more = false;                 // something waits to be delivered
+    uint32_t quiet_ms = 0;                 // since the last bytes were received
   };
   // Of its connection. Requires that ZMQ_EVENT_CONNECTED is watched. When the connection is gone it
   // may be that of another one.
   Traffic traffic() const;
+  Mono heard_at(Mono now) const;  // when its connection last received bytes; Mono(): never
   // Readable when the socket may have something (see Poller); -1 when closed.
   int event_fd() const;
 

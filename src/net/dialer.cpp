@@ -160,6 +160,11 @@ Dialer::Attempt Dialer::take_attempt(AttemptId id) {
   return out;
 }
 
+void Dialer::progressed(AttemptId id, Mono at) {
+  if (const auto attempt = attempts_.find(id); attempt != attempts_.end())
+    attempt->second.until = at + kProgressNs;
+}
+
 void Dialer::answered(AttemptId id) {
   if (!attempts_.contains(id)) return;
   const Attempt attempt = take_attempt(id);

@@ -24,7 +24,8 @@
 namespace raftcs::net {
 
 constexpr DurationNs kNextAddressNs = 250 * kNsPerMs;
-constexpr DurationNs kAnswerNs = 5 * kNsPerSecond;  // timeout of one attempt
+constexpr DurationNs kAnswerNs = 5 * kNsPerSecond;  // timeout of an attempt that gets no response
+constexpr DurationNs kProgressNs = 10 * kNsPerSecond;  // timeout after a part of the handshake
 constexpr DurationNs kFreshNs = 1 * kNsPerSecond;
 constexpr DurationNs kNamePatienceNs = 300 * kNsPerMs;
 constexpr size_t kAddressesMax = 16;  // per name; further ones are not tried
@@ -58,6 +59,7 @@ class Dialer {
 
   using Addresses = std::vector<std::string>;
   void found(const std::string& name, const Result<Addresses>& addresses, Mono now);
+  void progressed(AttemptId attempt, Mono at);
   void answered(AttemptId attempt);
   void failed(AttemptId attempt, const std::string& why, Mono now);
 

@@ -14,6 +14,7 @@ namespace {
 constexpr DurationNs kReconnectNs = 20 * kNsPerMs;
 constexpr DurationNs kReconnectMaxNs = 200 * kNsPerMs;
 constexpr DurationNs kResolveAgainNs = 5 * kNsPerSecond;
+constexpr DurationNs kPeerSilenceNs = 5 * kNsPerSecond;
 constexpr int kPeerConnectTimeoutMs = 1000;
 
 Result<Socket> make_socket(uint64_t frame_bytes_max) {
@@ -85,6 +86,7 @@ void PeerLinks::reconnect_peer(uint32_t number, Peer& peer, Mono now) {
   if (peer.has_active_search()) connector_.end(number);
   peer.resolved.clear();
   peer.socket.close();
+  peer.silent_at = Mono::never();
   peer.searching_since = now;
   seek(number, peer, now);
 }
@@ -110,10 +112,19 @@ void PeerLinks::turn(Mono now) {
 void PeerLinks::handle_disconnects(Mono now) {
   for (auto& [number, peer] : peers_) {
     Socket::Event event;
-    if (peer.socket.handle() == nullptr || !peer.socket.next_event(&event)) continue;
+    if (peer.socket.handle() == nullptr) continue;
+    if (!peer.socket.next_event(&event) && !is_silent(peer, now)) continue;
     ended_.push_back(peer.id);
     reconnect_peer(number, peer, now);
   }
+}
+
+// The handshake has brought bytes, so a kernel that reports none does not count them.
+bool PeerLinks::is_silent(Peer& peer, Mono now) {
+  if (now < peer.silent_at) return false;
+  const Mono heard = peer.socket.heard_at(now);
+  peer.silent_at = heard == Mono() ? Mono::never() : heard + kPeerSilenceNs;
+  return now >= peer.silent_at;
 }
 
 void PeerLinks::take_news(Mono now) {
@@ -140,6 +151,7 @@ void PeerLinks::take_news(Mono now) {
         peer.pause = kReconnectNs;
         peer.socket = std::move(each.socket);
         peer.server = each.server;
+        peer.silent_at = now + kPeerSilenceNs;
         peer.events_fd = peer.socket.monitor_fd();
         if (is_name(split_endpoint(peer.address).host)) {
           peer.resolved = std::move(each.text);
@@ -173,6 +185,10 @@ void PeerLinks::watch(Poller* poller) const {
     if (peer.socket.handle() != nullptr) poller->add(peer.events_fd);
 }
 
-Mono PeerLinks::due() const { return connector_.due(); }
+Mono PeerLinks::due() const {
+  Mono at = connector_.due();
+  for (const auto& [number, peer] : peers_) at = std::min(at, peer.silent_at);
+  return at;
+}
 
 }  // namespace raftcs::net

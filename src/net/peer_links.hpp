@@ -9,6 +9,9 @@
 // cannot notice that. So the name of a connected peer is resolved again every few seconds. If it
 // has lost the address in use, the link moves as soon as a new address accepts a connection.
 //
+// A proxy may keep a connection open and forward nothing. The peer's libzmq sends a ping every
+// second, even while it receives a long frame. So a connection that brings no bytes is replaced.
+//
 // Threads: one.
 #pragma once
 
@@ -60,7 +63,8 @@ class PeerLinks {
     std::string trouble;
     CurveKey server;  // the peer's public key
     Mono searching_since;
-    std::string resolved{};  // the numeric endpoint of a connection to a name
+    std::string resolved{};          // the numeric endpoint of a connection to a name
+    Mono silent_at = Mono::never();  // unless bytes have arrived meanwhile
     bool has_active_search() const { return socket.handle() == nullptr || !resolved.empty(); }
   };
   using Peers = std::map<uint32_t, Peer>;  // by search id
@@ -69,6 +73,7 @@ class PeerLinks {
   void seek(uint32_t number, Peer& peer, Mono now);
   void watch_name(uint32_t number, const Peer& peer, Mono now);
   void handle_disconnects(Mono now);
+  static bool is_silent(Peer& peer, Mono now);
   void take_news(Mono now);
   void find_trouble();
 

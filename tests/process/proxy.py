@@ -122,6 +122,7 @@ class Link:
         self.name = name
         self.hold = False
         self.refuse = False
+        self.forgotten = set()  # connections that stay open and carry nothing
         self.drop = None
         self.delay_s = 0.0
         self.bytes_per_s = 0
@@ -197,6 +198,8 @@ class Relay:
                 chunk = await reader.read(65536)
                 if not chunk:
                     return
+                if state['ends'][0] in state['link'].forgotten:
+                    continue
                 await self.wait(state)
                 for raw, body in splitter.feed(chunk):
                     writer.write(raw if body is None else

@@ -1,6 +1,8 @@
 // join.cpp: hello to every endpoint; the first welcome names the cluster.
 #include "server/start/join.hpp"
 
+#include <set>
+
 #include "net/client_links.hpp"
 #include "net/poller.hpp"
 #include "sys/clock.hpp"
@@ -35,15 +37,13 @@ Result<Uuid> ask_cluster_id(const std::vector<std::string>& endpoints,
                             const net::CredentialsPtr& credentials, DurationNs patience_ns) {
   RCS_ASSIGN(links, net::ClientLinks::create(1 << 20));
   const Mono give_up = sys::mono_now() + patience_ns;
-  uint32_t next_link = 0;
+  std::set<uint32_t> open;  // by endpoint; a distant handshake outlasts several rounds
   std::string trouble;
   net::Poller poller;
   for (Mono now = sys::mono_now(); now < give_up; now = sys::mono_now()) {
-    std::vector<uint32_t> opened;
-    for (const std::string& endpoint : endpoints) {
-      RCS_TRY(links->open(++next_link, endpoint, credentials));
-      opened.push_back(next_link);
-      links->send(next_link, hello_frame());
+    for (uint32_t link = 0; link < endpoints.size(); ++link) {
+      if (open.insert(link).second) RCS_TRY(links->open(link, endpoints[link], credentials));
+      links->send(link, hello_frame());
     }
     const Mono again = std::min(give_up, now + kJoinAskAgainNs);
     std::vector<net::LinkInput> inputs;
@@ -57,11 +57,11 @@ Result<Uuid> ask_cluster_id(const std::vector<std::string>& endpoints,
       }
       for (const net::LinkInput& input : inputs) {
         if (!input.trouble.empty()) trouble = "; " + input.trouble;
+        if (input.down && open.erase(input.link) > 0) links->close(input.link);
         if (!input.has_frame()) continue;
         if (const Uuid cluster = cluster_in(input.frame); !cluster.is_zero()) return cluster;
       }
     }
-    for (uint32_t link : opened) links->close(link);
   }
   std::string list;
   for (const std::string& e : endpoints) list += (list.empty() ? "" : ", ") + e;

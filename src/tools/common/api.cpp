@@ -140,6 +140,15 @@ uint64_t mono_ns() {
 }
 int64_t mono_ms() { return static_cast<int64_t>(mono_ns() / 1'000'000); }
 
+bool was_still_connecting(const raftcs::Event& reply) {
+  try {
+    reply.check();
+  } catch (const raftcs::Error& error) {
+    return error.status() == RAFTCS_ERR_TIMED_OUT && error.retry_after().count() > 0;
+  }
+  return false;
+}
+
 std::string version_text() {
   const std::string commit = raftcs_version_commit();
   return std::to_string(RAFTCS_VERSION_MAJOR) + "." + std::to_string(RAFTCS_VERSION_MINOR) + "." +
@@ -234,13 +243,24 @@ void wait_connected(raftcs::Client& client, const std::vector<std::string>& endp
   wait_for_cluster(client, endpoints, timeout_ms, false);
 }
 
+static KeptConnections* kept_connections = nullptr;
+
+KeptConnections::KeptConnections() { kept_connections = this; }
+KeptConnections::~KeptConnections() { kept_connections = nullptr; }
+
 Session::Session(const std::vector<std::string>& endpoints, int64_t timeout_ms,
                  const std::vector<std::string>& settings)
     : timeout_ms_(timeout_ms),
       endpoints_(endpoints),
       client_(expect(kUsage, "", [&] {
         return raftcs::Client(client_config(endpoints, timeout_ms, settings), pump_);
-      })) {}
+      })) {
+  if (kept_connections == nullptr) return;
+  std::call_once(kept_connections->once_, [&] {
+    kept_connections->client_.emplace(client_config(endpoints, timeout_ms, settings),
+                                      kept_connections->pump_.emplace());
+  });
+}
 
 void Session::begin() {
   try {

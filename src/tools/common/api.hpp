@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <mutex>
 #include <optional>
 #include <stdexcept>
 #include <string>
@@ -128,6 +129,25 @@ class Session {
   raftcs::Pump pump_;
   raftcs::Client client_;
 };
+
+// Connections close with a process's last client. While this object lives, they outlast each
+// Session, so that a command of several steps connects to a distant cluster only once.
+class KeptConnections {
+ public:
+  KeptConnections();
+  ~KeptConnections();
+  KeptConnections(const KeptConnections&) = delete;
+  KeptConnections& operator=(const KeptConnections&) = delete;
+
+ private:
+  friend class Session;
+  std::once_flag once_;
+  std::optional<raftcs::Pump> pump_;
+  std::optional<raftcs::Client> client_;  // created with the first Session, and never opened
+};
+
+// Whether an admin call has spent its time on a handshake that progresses, so that a retry helps.
+bool was_still_connecting(const raftcs::Event& reply);
 
 int64_t mono_ms();
 // Of this program and of the library that it found: "0.4.0 (libraftcs 0.4.0, commit 0123456789ab)".

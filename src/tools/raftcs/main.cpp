@@ -145,6 +145,7 @@ int parse_and_run(int argc, char** argv) {
     throw tools::Failure(tools::kUsage, "a command is required; raftcs --help lists them");
   }
   try {
+    tools::KeptConnections kept;
     return context.action();
   } catch (const tools::Denied& denied) {
     if (context.needed_role.empty()) throw;

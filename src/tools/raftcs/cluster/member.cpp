@@ -113,10 +113,15 @@ Json with_addresses(Json change, const std::string& peer, const std::string& cli
 // wrong address or a witness by mistake is found before it is in the configuration.
 void meet(const Context& context, Json& change, uint64_t id, const std::string& client) {
   if (client.empty()) return;
+  Session cluster(context.endpoint_list(), context.left_ms());  // finds the leader meanwhile
+  cluster.client().admin("members", "{}", "", [](const raftcs::Event&) {});
   Json status;
   try {
     Session session({with_scheme(client)}, std::min(context.left_ms() / 2, kJoinerPatienceMs));
-    status = parse_reply(session.admin(with_scheme(client), "status"), "status");
+    raftcs::Event reply = session.admin(with_scheme(client), "status");
+    while (was_still_connecting(reply) && context.left_ms() > context.timeout_ms / 2)
+      reply = session.client().admin_event("status", "{}", with_scheme(client));
+    status = parse_reply(reply, "status");
   } catch (const Denied&) {
     std::fprintf(stderr, "raftcs: cannot check the node at %s: it denies this key\n",
                  client.c_str());

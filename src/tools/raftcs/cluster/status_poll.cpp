@@ -12,8 +12,8 @@ namespace {
 constexpr int64_t kDetourMs = 5'000;  // the straight way is tried first
 
 // Asks all endpoints at the same time.
-std::vector<NodeAnswer> ask(Session& session, const std::vector<std::string>& endpoints,
-                            int64_t timeout_ms) {
+std::vector<NodeAnswer> ask_once(Session& session, const std::vector<std::string>& endpoints,
+                                 int64_t timeout_ms) {
   struct Asked {
     std::vector<NodeAnswer> nodes;
     size_t waiting = 0;
@@ -30,6 +30,7 @@ std::vector<NodeAnswer> ask(Session& session, const std::vector<std::string>& en
       if (node.reachable) return;
       node.status = Json::object();
       node.is_denied = event.status() == RAFTCS_ERR_PERMISSION_DENIED;
+      node.is_connecting = was_still_connecting(event);
       node.error = describe(event.status(), event.text());
     };
     try {
@@ -44,6 +45,24 @@ std::vector<NodeAnswer> ask(Session& session, const std::vector<std::string>& en
   while (asked->waiting > 0 && mono_ms() < deadline)
     session.client().pump().run_once(raftcs::Milliseconds{200});
   return asked->nodes;
+}
+
+// A silent node gets `timeout_ms`. One whose handshake progresses gets the session's timeout.
+std::vector<NodeAnswer> ask(Session& session, const std::vector<std::string>& endpoints,
+                            int64_t timeout_ms) {
+  const int64_t end_ms = mono_ms() + session.timeout_ms();
+  std::vector<NodeAnswer> nodes = ask_once(session, endpoints, timeout_ms);
+  for (int64_t left_ms = 0; (left_ms = end_ms - mono_ms()) > 0;) {
+    std::vector<std::string> again;
+    for (const NodeAnswer& node : nodes)
+      if (node.is_connecting) again.push_back(node.endpoint);
+    if (again.empty()) break;
+    std::vector<NodeAnswer> answers = ask_once(session, again, std::min(timeout_ms, left_ms));
+    auto answer = answers.begin();
+    for (NodeAnswer& node : nodes)
+      if (node.is_connecting) node = std::move(*answer++);
+  }
+  return nodes;
 }
 
 // Reaches a leader that the others report but that does not respond directly. Only a session finds

@@ -61,9 +61,10 @@ Status Harness::run_timer(const std::string& key) {
   if (can_take_timer(tree, definition_, key))
     return run({.kind = Call::Kind::task, .payload = Bytes::copy(key)}).status();
   const std::string_view call = tree.get(key).value_or("");
-  add_message({.text = Bytes::adopt("task " + quoted_name(task_name_in(call)) +
-                                    " is due, and waits for other code: " +
-                                    match_call(definition_, call, nullptr).status().text())});
+  if (!is_periodic_call(call))
+    add_message({.text = Bytes::adopt("task " + quoted_name(task_name_in(call)) +
+                                      " is due, and waits for other code: " +
+                                      match_call(definition_, call, nullptr).status().text())});
   Overlay rows;
   rows.rebase(tree, 0);
   set_timer_aside(&rows, key);

@@ -55,7 +55,7 @@ class ChainMethod {
       read_arguments();
     else if (run_.kind == ChainRun::Kind::timer)
       read_timer_name();
-    else
+    else if (run_.kind != ChainRun::Kind::periodic)
       call_.cost_ms = world_.hook_cost_ms;
     draw_faults();
     uses_handles() ? read_handles() : read_rows();
@@ -234,6 +234,8 @@ struct ChainDeclarations {
                                            ? "task fire(name: str, is_task: bool, extra: int = 7)"
                                            : "task fire(name: str, is_task: bool)",
                                        &run_method<ChainRun::Kind::timer>});
+    if (version.has_periodic_task)
+      methods.insert(methods.begin(), {periodic.c_str(), &run_method<ChainRun::Kind::periodic>});
     tables.push_back(nullptr);
     service.struct_size = sizeof service;
     service.tables = tables.data();
@@ -241,6 +243,7 @@ struct ChainDeclarations {
     service.context = &world;
   }
 
+  const std::string periodic = "task beat() every " + std::to_string(kChainPeriodMs);
   ChainVersion version;
   std::vector<const char*> tables;
   std::vector<raftcs_table_method_t> methods;

@@ -19,6 +19,7 @@
 namespace raftcs::sim {
 
 constexpr DurationNs kChainDeadlineNs = 2 * kNsPerSecond;
+constexpr int64_t kChainPeriodMs = 3000;  // of the task `beat`
 constexpr uint32_t kLastTable = 0, kSlotsTable = 1;
 
 enum class Ending : uint8_t { returns, refuses, throws, crashes, hangs };
@@ -50,7 +51,7 @@ struct ChainState {
 };
 
 struct ChainRun {
-  enum class Kind : uint8_t { command, query, timer, session_start, session_end };
+  enum class Kind : uint8_t { command, query, timer, periodic, session_start, session_end };
   bool was_lost() const { return ending == Ending::crashes || ending == Ending::hangs; }
 
   uint64_t number = 0;
@@ -103,6 +104,7 @@ struct ChainVersion {
   Purge purge = Purge::absent;
   ChainIndexes indexes{};
   bool has_task = false;
+  bool has_periodic_task = false;
 };
 // Its workers run a batch at once, and leave the virtual time that it took in `world`.
 std::shared_ptr<tables::Code> make_chain_code(ChainWorld& world, ChainVersion version);

@@ -87,7 +87,8 @@ void SimTables::roll_out(SimNode& n) {
                          .has_extra_field = random.chance(0.5),
                          .purge = random.chance(0.2) ? Purge::reordered : Purge::first,
                          .indexes = draw_indexes(),
-                         .has_task = wanted_ % 2 == 0});
+                         .has_task = wanted_ % 2 == 0,
+                         .has_periodic_task = wanted_ % 3 != 0});
   } else if (random.chance(0.4)) {
     wanted_ = random.between(0, releases_.size() - 1);
   }
@@ -120,6 +121,17 @@ void SimTables::deploy_hooks() {
   releases_.back().has_hooks = true;
   wanted_ = releases_.size() - 1;
   for (const auto& n : cluster_.nodes_) install(*n, wanted_);
+}
+
+size_t SimTables::add_periodic_release() {
+  releases_.push_back(releases_.at(wanted_));
+  releases_.back().has_periodic_task = true;
+  return releases_.size() - 1;
+}
+
+size_t SimTables::deploy(size_t release) {
+  for (const auto& n : cluster_.nodes_) install(*n, release);
+  return std::exchange(wanted_, release);
 }
 
 // T16

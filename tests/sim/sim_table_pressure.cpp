@@ -28,6 +28,7 @@ class TablePressure : ScriptedClients {
         break;
       case Pressure::timers:
         slow_timers();
+        periodic_rollbacks();
         break;
       case Pressure::hooks:
         slow_hooks();
@@ -85,6 +86,30 @@ class TablePressure : ScriptedClients {
           {.timers = kQueued, .timer_after_ms = 1, .timer_cost_ms = kSlowMs});
     pass(round_trip_ns());
     expect_reply("a command behind slow timers", Target::command, 1);
+  }
+
+  // T5, which TableOracle judges. Random rollouts seldom bring a task back within its period.
+  void periodic_rollbacks() {
+    SimTables& tables = cluster_.tables_;
+    const auto deploy = [&](size_t release) {
+      const size_t before = tables.deploy(release);
+      await("a deployment", [&] { return tables.undeployed().empty(); });
+      return before;
+    };
+    const auto runs = [this] {
+      return std::ranges::count(world_.runs, ChainRun::Kind::periodic, &ChainRun::kind);
+    };
+    await("the slow timers", [&] { return tables.unfinished().empty(); });
+    const size_t periodic = tables.add_periodic_release();
+    for (int round = 0; round < 3; ++round) {
+      const auto runs_before = runs();
+      const size_t plain = deploy(periodic);
+      await("a periodic task", [&] { return runs() > runs_before; });
+      deploy(plain);
+      if (round == 1) transfer_leadership();
+    }
+    cluster_.hit("a periodic task returned after a rollback");
+    await("the end of a schedule", [&] { return tables.unfinished().empty(); });
   }
 
   void slow_hooks() {

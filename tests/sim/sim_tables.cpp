@@ -178,7 +178,8 @@ void SimTables::check_index_use(const SimNode& n, ServiceNum service,
 }
 
 void SimTables::check_run(const SimNode& n, const ChainRun& run) {
-  constexpr const char* kKinds[] = {"command", "query", "timer", "start hook", "end hook"};
+  constexpr const char* kKinds[] = {"command",       "query",      "timer",
+                                    "periodic task", "start hook", "end hook"};
   constexpr const char* kEndings[] = {"returned", "refused", "threw", "crashed", "hung"};
   const std::string event = std::string("a table ") + kKinds[static_cast<size_t>(run.kind)] + " " +
                             kEndings[static_cast<size_t>(run.ending)];

@@ -29,7 +29,10 @@ class SimTables {
   // Faults, and their end.
   void change_code(SimNode& n);
   void heal();
-  void deploy_hooks();       // on every member
+  void deploy_hooks();            // on every member
+  size_t add_periodic_release();  // the wanted one with a periodic task
+  size_t deploy(size_t release);  // on every member; returns the release before it
+  std::string undeployed();
   std::string unfinished();  // empty: all tasks have run, and all workers have started
   void end_workload();       // the phases that follow expect no watches or duplicates
   void check_end();
@@ -74,7 +77,6 @@ class SimTables {
   void install(SimNode& n, std::optional<size_t> release);
   void roll_out(SimNode& n);
   void deploy_everywhere();
-  std::string undeployed();
   void load_code(SimNode& n, ServiceNum service);
 
   ChainIndexes draw_indexes();

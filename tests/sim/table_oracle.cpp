@@ -121,12 +121,21 @@ uint64_t TableOracle::data_bytes() {
 // The first attempt of a hook deletes its row, even if it fails.
 void TableOracle::note_writes(Service& service, const rsm::Transaction& op) {
   const std::string hooks = store::key_in(store::Space::hooks);
+  const std::string periodic = tables::task_prefix(store::TaskKind::timer) + "$every:beat";
   store::for_each_write(op.writes, [&](std::string_view key, std::optional<std::string_view> row) {
     const uint64_t bytes = row ? key.size() + row->size() + store::kRowOverheadBytes : 0;
     if (key >= store::key_in(store::Space::first_table))
       service.row_bytes[std::string(key)] = bytes;
     if (row && key.starts_with(tables::due_prefix(tables::kWaitsForCode)))
       hit_("a task waited for code that declares it");
+    if (key == periodic && row) {
+      const tables::Timer timer = tables::timer_of({key, *row});
+      if (timer.waits_for_code) fail_("a periodic task waits for code");
+      service.periodic_timer_ms = timer.deadline_ms - service.import.clock_offset_ms;
+    } else if (key == periodic) {
+      hit_("the schedule of an undeclared periodic task ended");
+      service.periodic_timer_ms.reset();
+    }
     if (key == store::kHooksKey) service.has_hooks = true;
     if (!key.starts_with(hooks)) return true;
     const SessionNum session = model_.session_seen_as(
@@ -274,6 +283,18 @@ void TableOracle::check_command(Service& service, const ChainRun& run, const rsm
   ran_on = op.service;
 }
 
+// T5. The end of a period outlives the timer, so no deployment can excuse a second run.
+void TableOracle::check_period(Service& service, const ChainRun& run) {
+  if (service.are_timers_paused) fail_("a periodic task ran during a pause");  // T19
+  const int64_t end_ms = service.periodic_timer_ms.value_or(0);
+  const int64_t start_ms = end_ms - kChainPeriodMs;
+  if (run.now_ms < start_ms || run.now_ms >= end_ms)
+    fail_("a periodic task is not due again within one period");
+  if (start_ms < service.period_end_ms.value_or(start_ms))
+    fail_("a periodic task ran twice in a period");
+  service.period_end_ms = end_ms;
+}
+
 // T4, T5
 void TableOracle::check_task(Service& service, const ChainRun& run) {
   if (run.kind == ChainRun::Kind::timer) {
@@ -285,6 +306,8 @@ void TableOracle::check_task(Service& service, const ChainRun& run) {
       fail_("a timer fired early");
     else if (run.is_task != service.is_task[timer.key()])
       fail_("a task reached the method for timers, or a timer reached a task");
+  } else if (run.kind == ChainRun::Kind::periodic) {
+    check_period(service, run);
   } else if (run.kind == ChainRun::Kind::session_start) {
     if (!service.started.insert(run.session).second || service.end_tried.contains(run.session))
       fail_("a start hook ran twice, or after the end hook");
@@ -310,6 +333,8 @@ std::string TableOracle::pending_task() {
     }
     if (!service.deadlines_ms.empty() && !service.are_timers_paused)
       return "timer " + service.deadlines_ms.begin()->first;
+    // The last release has no periodic task, so that the cluster becomes idle.
+    if (service.periodic_timer_ms && !service.are_timers_paused) return "the end of a schedule";
     if (!service.with_dropped.empty()) return "a sweep";
     if (!service.indexes.is_settled()) return "the build or the sweep of an index";
     if (!service.has_hooks) continue;

@@ -53,6 +53,8 @@ class TableOracle final : public TransactionObserver {
     std::map<std::string, int64_t> deadlines_ms;  // by timer
     std::map<std::string, bool> is_task;          // by timer
     std::map<std::string, uint64_t> row_bytes;    // of the declared tables, by key
+    std::optional<int64_t> periodic_timer_ms;     // the deadline in its row
+    std::optional<int64_t> period_end_ms;  // of the period in which that task last took effect
     IndexOracle indexes;
     tables::DeploymentRecord record;
     std::set<std::string> superseded;
@@ -76,6 +78,7 @@ class TableOracle final : public TransactionObserver {
   void check_import(Service& service, const rsm::Transaction& op);
   void check_command(Service& service, const ChainRun& run, const rsm::Transaction& op);
   uint64_t data_bytes();
+  void check_period(Service& service, const ChainRun& run);
   void check_task(Service& service, const ChainRun& run);
 
   ChainWorld& world_;

@@ -4,6 +4,7 @@
 // the array of arguments, or the cluster time at which a periodic run was due.
 #include "tables/rows/scheduled_calls.hpp"
 
+#include "base/mutant.hpp"
 #include "tables/types/arguments.hpp"
 
 namespace raftcs::tables {
@@ -122,9 +123,11 @@ void schedule_period(Overlay* tables, const Method& method, int64_t deadline_ms)
   schedule(tables, timer, RAFTCS_TIMER_AFTER, deadline_ms);
 }
 
+bool is_periodic_call(std::string_view stored) { return StoredCall(stored).due_ms.has_value(); }
+
 bool is_periodic_timer(const store::Tree& applied, std::string_view key) {
   const std::optional<std::string_view> place = applied.get(key);
-  return place && StoredCall(applied.get(due_key_of({key, *place})).value_or("")).due_ms;
+  return place && is_periodic_call(applied.get(due_key_of({key, *place})).value_or(""));
 }
 
 Bytes follow_periodic_tasks(const store::Tree& applied, const Definition& code,
@@ -132,12 +135,11 @@ Bytes follow_periodic_tasks(const store::Tree& applied, const Definition& code,
   Overlay rows;
   rows.rebase(applied, 0);
   const std::string prefix = task_prefix(store::TaskKind::timer).append(kPeriodicPrefix);
-  visit_prefix(applied, prefix, [&](const store::Row& row) {
-    const Method* method = code.find(Method::Kind::task, row.key.substr(prefix.size()));
-    if ((method == nullptr || method->period_ms == 0) && is_periodic_timer(applied, row.key))
-      unschedule(&rows, scheduled_task_of(row));
-    return true;
-  });
+  if (RCS_MUTANT("T5-period"))
+    visit_prefix(applied, prefix, [&](const store::Row& row) {
+      return code.find(Method::Kind::task, row.key.substr(prefix.size())) != nullptr ||
+             unschedule(&rows, scheduled_task_of(row));
+    });
   for (const Method& method : code.methods) {
     if (method.period_ms == 0) continue;
     const std::string key = prefix + method.name;
@@ -157,7 +159,10 @@ bool can_take_timer(const store::Tree& applied, const Definition& code, std::str
 }
 
 void set_timer_aside(Overlay* tables, std::string_view key) {
-  shift_timer_clock(tables, key, kWaitsForCode);
+  if (is_periodic_call(tables->get(key).value_or("")))
+    take_task(tables, key);
+  else
+    shift_timer_clock(tables, key, kWaitsForCode);
 }
 
 Bytes resume_waiting_timers(const store::Tree& applied, const Definition& code, uint64_t bytes_max,

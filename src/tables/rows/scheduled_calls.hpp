@@ -22,13 +22,15 @@ Result<const Method*> match_call(const Definition& code, std::string_view stored
 std::optional<int64_t> next_period_ms(const Method& method, std::string_view stored,
                                       int64_t cluster_ms);
 void schedule_period(Overlay* tables, const Method& method, int64_t deadline_ms);
+bool is_periodic_call(std::string_view stored);
 bool is_periodic_timer(const store::Tree& applied, std::string_view key);  // in `tasks`
-// Gives exactly the code's periodic tasks a timer. Returns the writes.
+// Gives each of the code's periodic tasks a timer, and returns the writes. The timers of other
+// periodic tasks stay until they are due, so a task that returns does not run twice in a period.
 Bytes follow_periodic_tasks(const store::Tree& applied, const Definition& code, int64_t cluster_ms);
 
 // These take a key in `due`.
 bool can_take_timer(const store::Tree& applied, const Definition& code, std::string_view key);
-void set_timer_aside(Overlay* tables, std::string_view key);
+void set_timer_aside(Overlay* tables, std::string_view key);  // deletes that of a periodic task
 
 // Makes some waiting timers due again, if the code takes their calls. `from` is empty at first, and
 // is nothing once all have been tried. Returns the writes.

@@ -119,6 +119,22 @@ TEST_F(ScheduledCalls, KeepTheirRhythm) {
   EXPECT_EQ(times_ms, (std::vector<int64_t>{0, 10'000, 11'000, 20'000, 20'600, 21'650}));
 }
 
+TEST_F(ScheduledCalls, KeepTheirScheduleThroughARollbackUntilTheyAreDue) {
+  for (const char* rolled_back : {"task tick()", "task other()"}) {
+    ASSERT_TRUE(deploy("task tick() every 1000"));
+    after(100);
+    ASSERT_TRUE(deploy(rolled_back));
+    after(100);
+  }
+  ASSERT_TRUE(deploy("task tick() every 1000"));
+  after(600);
+  ASSERT_TRUE(deploy(nullptr));
+  after(1900);
+  ASSERT_TRUE(deploy("task tick() every 1000"));
+  after(1000);
+  EXPECT_EQ(times_ms, (std::vector<int64_t>{0, 1000, 2900, 3900}));
+}
+
 TEST_F(ScheduledCalls, ADefaultMayHaveAFraction) {
   ASSERT_TRUE(deploy("task tax(a: float = 0.19, b: float = -2e3, c: float32 = 0.1) every 9"));
   std::string expected;

@@ -32,8 +32,8 @@ const char* describe_tool_command(std::string_view call, nlohmann::json* args) {
     return in->read_bool("") ? nullptr : "index_drop";
   }
   if (verb == "retry_indexes") return "deployment_retry";
-  if (verb == "cancel_timer") {
-    (*args)["timer"] = in.text();
+  if (verb == "cancel_timer" || verb == "cancel_calls") {
+    (*args)[verb == "cancel_timer" ? "timer" : "task"] = in.text();
     return "timer_cancel";
   }
   if (verb == "pause_timers") return "timer_pause";

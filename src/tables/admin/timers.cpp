@@ -9,6 +9,7 @@ namespace raftcs::tables {
 namespace {
 
 constexpr size_t kListedTimersMax = 2000, kListedTimerBytesMax = 256 << 10;
+constexpr size_t kCancelledCallsMax = 1000, kCancelWriteBytesMax = 512 << 10;
 
 // Gives `visit` the lateness of each, from the highest, until it returns false for that clock.
 template <class Visit>
@@ -18,6 +19,27 @@ void visit_overdue_timers(const store::Tree& tree, Clocks now, const Visit& visi
       const int64_t late_ms = now.of(clock) - deadline_in(row.key);
       return late_ms >= 0 && (kind_of_task(row.key) != store::TaskKind::timer || visit(late_ms));
     });
+}
+
+// Since the names were listed, a timer may have run, or have been replaced by one of another task.
+CallResult cancel_calls(const store::Tree& applied, In* in, Overlay* rows) {
+  const std::string_view task = in->text();
+  const size_t names = in->array();
+  if (task.empty() || names > kCancelledCallsMax) return tool_refusal(malformed_tool_call());
+  uint64_t count = 0;
+  for (size_t i = 0; i < names; ++i) {
+    const Task timer{.name = std::string(in->text())};
+    const std::string key = store::key_in(store::Space::tasks, timer.id());
+    const std::optional<std::string_view> place = applied.get(key);
+    if (!place) continue;
+    const std::string_view call = applied.get(due_key_of({key, *place})).value_or("");
+    if (task_name_in(call) == task && !is_periodic_call(call) && unschedule(rows, timer)) ++count;
+  }
+  if (in->failed() || !(*in)->at_end() || rows->written_bytes() > kCancelWriteBytesMax)
+    return tool_refusal(malformed_tool_call());
+  ByteWriter writes;
+  rows->commit(&writes);
+  return tool_count(count, writes.take_bytes());
 }
 
 }  // namespace
@@ -87,7 +109,8 @@ Status list_timers(const store::Tree& tree, Clocks now, In* arguments, Out* out)
 }
 
 bool is_timer_command(std::string_view verb) {
-  return verb == "pause_timers" || verb == "resume_timers" || verb == "cancel_timer";
+  return verb == "pause_timers" || verb == "resume_timers" || verb == "cancel_timer" ||
+         verb == "cancel_calls";
 }
 
 CallResult run_timer_command(const store::Tree& applied, std::string_view tool_call,
@@ -102,11 +125,12 @@ CallResult run_timer_command(const store::Tree& applied, std::string_view tool_c
   Overlay rows;
   rows.rebase(applied, 0);
   rows.begin(1);
+  if (verb == "cancel_calls") return cancel_calls(applied, &in, &rows);
   const Task timer{.name = std::string(verb == "cancel_timer" ? in.text() : "")};
   if (is_periodic_timer(applied, store::key_in(store::Space::tasks, timer.id())))
     return tool_refusal({RAFTCS_ERR_BAD_STATE,
                          "that timer belongs to a periodic task. Pause the timers, or deploy code "
-                         "without the task"});
+                         "without the task. The timer then ends at its deadline without running"});
   if (verb == "cancel_timer")
     unschedule(&rows, timer);
   else if (const bool pauses = verb == "pause_timers"; pauses != are_timers_paused(applied))

@@ -23,7 +23,9 @@ int64_t timer_lateness_ms(const store::Tree& tree, Clocks now);  // of the most 
 Status list_timers(const store::Tree& tree, Clocks now, In* arguments, Out* out);
 
 // The calls are [pause_timers], [resume_timers] and [cancel_timer, name]. The reply is 1 if the
-// call changes anything, and otherwise 0. `applied` must include every earlier transaction.
+// call changes anything, and otherwise 0. [cancel_calls, task, names] cancels those of the
+// named timers that run the task once, and replies with their number.
+// `applied` must include every earlier transaction.
 bool is_timer_command(std::string_view verb);
 CallResult run_timer_command(const store::Tree& applied, std::string_view tool_call,
                              uint32_t cluster_level);

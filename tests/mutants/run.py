@@ -78,6 +78,7 @@ FOCUS = {
     'WT-04': f'nodes=3 witness=1 slow_disks=1 pauses=1 tables=0 churn=0 {WHOLE_DISKS}',
     **dict.fromkeys(('T20', 'T21', 'T22', 'T23', 'T24'),
                     'tables=1 indexes=1 code_changes=1 nodes=3 imports=0'),
+    'T5-period': 'tables=1 pressure=3 imports=0 quota_bytes=0',
     'T25': 'tables=1 indexes=1 code_changes=0 nodes=3 imports=0 nearest_reads=1 partitions=1 '
            'snapshot_entries=20 trailing_entries=0 field_drops=0',
     'X11-space': 'nodes=1 witness=0 window=8 client_cuts=1 disk_full=1 disk_reserve=65536 '
@@ -203,6 +204,8 @@ MUTANTS = [
            [('unit_tables', 'HookUpkeep.*'),
             replay(1, ops=40, tables=1, hooks=1, method_faults=1)], ''),
     Mutant('T5', 'all timers fire when one is due', [replay(2, field_drops=0)], ''),
+    Mutant('T5-period', 'a rollback deletes the schedule of a periodic task',
+           [('unit_tables', 'ScheduledCalls.*'), overload(3)], ''),
     Mutant('T6', "a query's time comes from its member's clock",
            [replay(11, tables=1, code_changes=0, nodes=3)], ''),
     Mutant('T7', 'a full push window is never tried again',
@@ -211,6 +214,8 @@ MUTANTS = [
     Mutant('T8-queries', 'no further query worker starts',
            [('unit_tables', 'QuerySchedulerTest.*'), overload(2)], ''),
     Mutant('T8-budget', 'one service uses the admission budget of all', [overload(5)], ''),
+    Mutant('T8-tasks', 'a failing task shares the queue of all timers',
+           [('unit_tables', 'FailingTasks.*')], '', 'no simulated task fails after healing'),
     Mutant('T9', 'the commands of an ended session run', [overload(6)], ''),
     Mutant('T10', 'a waiting command counts as activity in the log', [overload(6)], ''),
     Mutant('T11-replies', 'commands run on although the reply cache is full',

@@ -27,9 +27,6 @@ constexpr size_t kWindowFirst = 16;
 constexpr DurationNs kShedPauseMaxNs = kReplyMarginNs / 4;
 constexpr DurationNs kFullForNs = 250 * kNsPerMs;  // then a push to the session is tried again
 constexpr DurationNs kCrowdedForNs = 10 * kNsPerSecond;
-// Cluster time can stand still, and the time of day can jump.
-constexpr int64_t kTimerWaitMaxMs = 1000;
-constexpr int64_t kRetrySearchMs = 100;  // while timers are held
 
 constexpr const char* kUnappliableText = "its writes exceed what members can store";
 
@@ -89,9 +86,7 @@ void Evaluator::follow_tables() {
     ++catalog_version_;
   }
   const bool holds = are_timers_paused(tree) || import_.stage != store::ImportStage::done;
-  if (std::exchange(holds_timers_, holds) == holds || !holds) return;
-  for (size_t left = waiting_.tasks.size(kTimerFlow); left > 0; --left) tasks_.timer_done();
-  if (waiting_.tasks.size(kTimerFlow) > 0) waiting_.tasks.take_flow(kTimerFlow);
+  if (!std::exchange(holds_timers_, holds) && holds) drop_waiting_timers();
 }
 
 void Evaluator::check_invariants() const {
@@ -167,6 +162,7 @@ void Evaluator::batch_done(BatchResult&& done, Mono now) {
   RCS_CHECK(stage_ == BatchStage::running && done.results.size() <= batch_.size() &&
             done.culprit.value_or(0) < batch_.size());
   if (done.loss != BatchResult::Loss::none) return worker_lost(done, now);
+  if (batch_.front().is_task()) note_timer_results(done.results, now);
   if (batch_.front().is_shed)
     checks_deadlines_after_ = now + std::min(4 * (now - deadlines_checked_at_), kShedPauseMaxNs);
   else if (!RCS_MUTANT("T8"))
@@ -218,6 +214,11 @@ void Evaluator::worker_lost(const BatchResult& lost, Mono now) {
     Item& culprit = batch_[lost.culprit.value_or(0)];
     if (phase_ != Phase::broken) culprit.failure = failure_after(lost, &culprit.crashes);
     culprit.request.deadline = Mono::never();  // its failure must be reported
+    if (culprit.is_timer()) {
+      note_timer_failure(culprit);
+      tasks_.groups().yield_after(running_since_, now);
+      restart_flow_ = culprit.flow;
+    }
     waiting_.charge({&culprit, 1}, now - running_since_ + kWorkerRestartNs);
     window_ = 1;
   }
@@ -241,6 +242,7 @@ void Evaluator::put_back(Item&& item) {
   if (!item.is_task() && !sessions_.is_open(item.session())) return;
   item.result = rsm::Transaction::Result::replied;
   item.is_shed = false;
+  item.writes = {};
   waiting_.put_back(std::move(item));
 }
 
@@ -256,6 +258,7 @@ void Evaluator::propose(Item&& item, CallResult&& result) {
   rsm::Transaction& made = effects_.proposals.emplace_back();
   made.service = service_;
   made.number = next_number_++;
+  item.writes = result.writes;
   made.writes = std::move(result.writes);
   made.pushes = std::move(result.pushes);
   for (rsm::Answers::Push& push : made.pushes) push.session = aliases_.in_cluster(push.session);
@@ -316,7 +319,8 @@ std::optional<Request> Evaluator::transaction_ended(const rsm::TransactionEnded&
 void Evaluator::note_answer(const Item& item, const rsm::TransactionEnded& ended) {
   push_retry_.reset();
   if (item.is_task() && item.app_code != 0) ++effects_.refused_tasks;
-  if (item.flow == kTimerFlow) tasks_.timer_done();
+  tasks_.groups().follow_writes(item.writes);
+  if (item.is_timer()) tasks_.groups().done(item.timer_group(), 1);
   if (item.flow == kHookFlow) tasks_.hook_done();
   if (item.flow == kAwaitedHookFlow) tasks_.awaited_done();
   if (item.is_task() && item.flow != kNodeFlow) count_hook_event();
@@ -410,24 +414,6 @@ bool Evaluator::waits_for_start_hook(SessionNum session) {
   return hook != StartHook::settled;
 }
 
-void Evaluator::queue_tasks(const Conditions& conditions) {
-  const auto queue = [this](FlowId flow, const std::vector<std::string>& keys) {
-    for (const std::string& key : keys) {
-      Item item{.flow = flow};
-      item.request.command.payload = Bytes::copy(key);
-      waiting_.tasks.push(std::move(item));
-    }
-  };
-  queue(kHookFlow, tasks_.take_hooks());
-  queue(kAwaitedHookFlow, tasks_.take_awaited());
-  queue(kTimerFlow, holds_timers_ ? tasks_.take_retries(conditions.clocks)
-                                  : tasks_.take_timers(conditions.clocks));
-  const int64_t wait_min_ms = holds_timers_ ? kRetrySearchMs : 1;
-  if (const std::optional<int64_t> due_in_ms = tasks_.next_timer_in_ms(conditions.clocks))
-    next_ =
-        conditions.now + std::clamp<int64_t>(*due_in_ms, wait_min_ms, kTimerWaitMaxMs) * kNsPerMs;
-}
-
 // A failure has no writes, so it needs no worker. The log still answers duplicates as such.
 void Evaluator::fail_waiting(const std::string& reason) {
   const auto is_method = [this](const Item& item) { return !item.is_tool() && has_turn(item); };
@@ -458,7 +444,13 @@ void Evaluator::choose_batch(const Conditions& conditions) {
     if (is_importing) return !item.is_task() && !item.is_tool();
     return is_closed && is_from_unseen_session(item);
   };
+  FlowId restart_flow = has_worker ? std::exchange(restart_flow_, 0) : 0;
+  const auto must_yield = [&](const Item& timer) {
+    if (restart_flow != 0) return timer.flow != restart_flow;
+    return tasks_.groups().must_yield(timer.timer_group(), conditions.now);
+  };
   const auto choose = [&](const Item& item) {
+    if (item.is_timer() && !push_retry_ && must_yield(item)) return Pick::skip_flow;
     if (push_retry_ && item.flow != push_retry_->flow) return Pick::skip_flow;
     if (running_alone.contains(item.session()) || !has_turn(item)) return Pick::skip_flow;
     if (item.awaited_catalog == catalog_version_) return Pick::skip_flow;
@@ -476,7 +468,9 @@ void Evaluator::choose_batch(const Conditions& conditions) {
   const size_t calls_max = std::min(window_ - proposed_.size(), kBatchCallsMax);
   if (!may_shed || !choose_late_calls(calls_max, conditions))
     batch_ = waiting_.take_batch(calls_max, choose);
-  if (batch_.empty() && push_retry_) {  // that call cannot run now, and must not stop the others
+  if (batch_.empty() && (push_retry_ || restart_flow != 0)) {
+    // That call cannot run now, and must not stop the others.
+    restart_flow = 0;
     push_retry_.reset();
     batch_ = waiting_.take_batch(calls_max, choose);
   }
@@ -524,7 +518,7 @@ Call Evaluator::call_of(const Item& item) {
   if (item.is_start_hook()) {
     const SessionNum session = aliases_.in_cluster(SessionNum(session_of_hook(payload.view())));
     call.user = pack_capabilities(sessions_.capabilities_of(session));
-  } else if (item.flow == kTimerFlow &&
+  } else if (item.is_timer() &&
              !can_take_timer(tables_->tree(), code_->definition, payload.view())) {
     call.kind = Call::Kind::duplicate;
     unfit_timers_.insert(payload.str());

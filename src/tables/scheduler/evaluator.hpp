@@ -119,8 +119,9 @@ class Evaluator {
 
  private:
   // The flow of a command is its session's number. Writes of kNodeFlow never wait in the queue.
-  static constexpr FlowId kNodeFlow = UINT64_MAX, kTimerFlow = kNodeFlow - 1,
-                          kHookFlow = kNodeFlow - 2, kAwaitedHookFlow = kNodeFlow - 3;
+  // The flow of a timer is kTimerFlow minus the number of its group.
+  static constexpr FlowId kNodeFlow = UINT64_MAX, kHookFlow = kNodeFlow - 1,
+                          kAwaitedHookFlow = kNodeFlow - 2, kTimerFlow = kNodeFlow - 3;
 
   enum class Phase : uint8_t {
     open,      // the worker's overlay has exactly the proposed transactions
@@ -136,6 +137,7 @@ class Evaluator {
     bool is_shed = false;  // it passes through the worker without running, and then fails
     int32_t app_code = 0;  // as proposed
     Bytes failure{};
+    Bytes writes{};  // as proposed
     uint64_t proposed_bytes = 0;
     uint64_t awaited_catalog = 0;  // it needs an index that this version of `indexes_` is building
 
@@ -144,6 +146,8 @@ class Evaluator {
     Deadline deadline() const { return {.since = request.since, .at = request.deadline}; }
     bool runs() const { return result != rsm::Transaction::Result::not_run; }
     bool is_task() const { return !session(); }
+    bool is_timer() const { return is_task() && flow <= kTimerFlow; }  // or the retry of a hook
+    TimerGroupId timer_group() const { return kTimerFlow - flow; }
     bool is_start_hook() const {
       return is_task() &&
              kind_of_task(request.command.payload.view()) == store::TaskKind::session_start;
@@ -180,6 +184,9 @@ class Evaluator {
   bool is_from_unseen_session(const Item& item) const;
   bool waits_for_start_hook(SessionNum session);
   void queue_tasks(const Conditions& conditions);
+  void drop_waiting_timers();
+  void note_timer_results(std::span<const CallResult> results, Mono now);
+  void note_timer_failure(const Item& failed);
   void fail_waiting(const std::string& reason);
   void choose_batch(const Conditions& conditions);
   bool has_turn(const Item& item) const {
@@ -238,6 +245,8 @@ class Evaluator {
   std::map<SessionNum, Mono> crowded_sessions_;  // pushes to them are doubtful until then
   uint64_t doubtful_number_ = 0;                 // the last transaction with such a push
   std::optional<PushRetry> push_retry_;
+  // Its timer has lost the worker. It precedes other timers, so that it pays for the restart.
+  FlowId restart_flow_ = 0;
   std::set<SessionNum> failed_starts_;  // their commands wait until their hooks are abandoned
   std::set<std::string> unfit_timers_;  // the code cannot take their calls, so they are set aside
   std::optional<std::string> resumes_from_;  // the next waiting timer to try with this code

@@ -10,7 +10,7 @@
 namespace raftcs::tables {
 namespace {
 
-constexpr size_t kTimersAtOnce = 256, kHooksAtOnce = 4096;
+constexpr size_t kHooksAtOnce = 4096;
 constexpr size_t kAwaitedAtOnce = 4;  // these still run if their sessions end
 
 bool has_tasks(const store::Version& tables) {
@@ -67,19 +67,22 @@ bool TaskFeed::is_starting(SessionNum session) const {
 }
 
 std::optional<int64_t> TaskFeed::next_timer_in_ms(Clocks now) const {
-  return timers_ == 0 ? summary_.next_due_in_ms(now) : std::nullopt;
+  return groups_.is_split() ? groups_.next_in_ms(tables_->tree(), now) : next_retry_in_ms(now);
 }
 
-std::vector<std::string> TaskFeed::take_timers(Clocks now) {
-  if (next_timer_in_ms(now).value_or(1) > 0) return {};
-  std::vector<std::string> keys = due_tasks(tables_->tree(), now, kTimersAtOnce);
-  timers_ = keys.size();
-  return keys;
+std::optional<int64_t> TaskFeed::next_retry_in_ms(Clocks now) const {
+  const std::optional<int64_t> in_ms = summary_.next_due_in_ms(now);
+  return in_ms && groups_.handed_out(kSharedTimers) == 0 ? in_ms : std::nullopt;
+}
+
+std::vector<DueTimer> TaskFeed::take_timers(Clocks now) {
+  if (!groups_.is_split() && summary_.next_due_in_ms(now).value_or(1) > 0) return {};
+  return groups_.take(tables_->tree(), now);
 }
 
 // By deadline, the hooks could be behind millions of overdue timers. By name they come first.
 std::vector<std::string> TaskFeed::take_retries(Clocks now) {
-  if (next_timer_in_ms(now).value_or(1) > 0) return {};
+  if (next_retry_in_ms(now).value_or(1) > 0) return {};
   const std::string from =
       std::max(std::exchange(retries_from_, {}), store::key_in(store::Space::tasks));
   const std::string end = task_prefix(store::TaskKind::timer);
@@ -93,7 +96,7 @@ std::vector<std::string> TaskFeed::take_retries(Clocks now) {
       keys.push_back(due_key_of(row));
     return retries_from_.empty();
   });
-  timers_ = keys.size();
+  groups_.hand_out(kSharedTimers, keys.size());
   return keys;
 }
 
@@ -131,11 +134,6 @@ void TaskFeed::awaited_done() {
 void TaskFeed::session_ended(SessionNum session) {
   start_keys_.erase(session);
   awaited_.erase(session);
-}
-
-void TaskFeed::timer_done() {
-  RCS_CHECK(timers_ > 0);
-  --timers_;
 }
 
 // The rest of a partly applied entry can add a row below the last one, so the search starts over.

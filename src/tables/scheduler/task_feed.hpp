@@ -12,6 +12,7 @@
 
 #include "tables/rows/hook_upkeep.hpp"
 #include "tables/rows/tasks.hpp"
+#include "tables/scheduler/timer_groups.hpp"
 #include "tables/worker/worker.hpp"
 
 namespace raftcs::tables {
@@ -22,12 +23,13 @@ class TaskFeed {
   void set_tables(const Pinned& tables);
   void unpin() { tables_.reset(); }  // see Evaluator
 
-  // Both return the keys of rows. Call the matching function below when the log has accepted one.
-  std::vector<std::string> take_timers(Clocks now);
+  // Both return the keys of rows. When the log has accepted one, call groups().done() or
+  // hook_done().
+  std::vector<DueTimer> take_timers(Clocks now);
   std::vector<std::string> take_hooks();
   // In the place of take_timers(), while timers must not run: only the retries of hooks.
   std::vector<std::string> take_retries(Clocks now);
-  void timer_done();
+  TimerGroups& groups() { return groups_; }
   void hook_done();
 
   // A command waits for this session's start hook. So that it waits neither for the hooks of other
@@ -40,8 +42,9 @@ class TaskFeed {
   void find_resumed_starts();  // after resume_start_hooks(), and before any further command
   void session_ended(SessionNum session);
 
-  // When take_timers() will next return any. Nothing: not before the tables change.
+  // When take_timers() may next return any. Nothing: not before the tables change.
   std::optional<int64_t> next_timer_in_ms(Clocks now) const;
+  std::optional<int64_t> next_retry_in_ms(Clocks now) const;  // the same for take_retries()
   // Of the most overdue timer or retry; 0 or less if none is due.
   int64_t lateness_ms(Clocks now) const { return -summary_.next_due_in_ms(now).value_or(0); }
   // The first attempt of the session's start hook is not applied yet.
@@ -54,10 +57,11 @@ class TaskFeed {
  private:
   void find_starts();
 
+  TimerGroups groups_;
   Pinned tables_;
   bool has_tasks_;                                // in those tables
   TaskSummary summary_;                           // every event-loop iteration steps every service
-  size_t timers_ = 0, hooks_ = 0;                 // handed out and not done
+  size_t hooks_ = 0;                              // handed out and not done
   std::string last_hook_;                         // the key of the last one that was handed out
   std::string searched_to_;                       // the key from which find_starts() continues
   std::string retries_from_;                      // the key from which take_retries() continues

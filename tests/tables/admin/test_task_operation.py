@@ -55,6 +55,19 @@ NEWER = '''
         def on_session_start(self, ctx: raftcs.Context) -> None:
             self.note(ctx, ctx.capabilities.get('zone', 'no zone'))
 '''
+BROKEN = '''
+        @raftcs.command
+        def flood(self, ctx: raftcs.Context, count: int) -> None:
+            for _ in range(count):
+                ctx.schedule(timedelta(0), self.broken)
+            ctx.schedule(timedelta(milliseconds=2), self.note, 'passed')
+
+        @raftcs.task(every=timedelta(hours=1))
+        def broken(self, ctx: raftcs.Context) -> None:
+            import time
+            time.sleep(0.1)
+            raise ValueError('it always fails')
+'''
 HOURLY = '''
         @raftcs.task(every=timedelta(hours=1))
         def hourly(self, ctx: raftcs.Context) -> None:
@@ -158,7 +171,7 @@ class OneNode(unittest.TestCase):
             self.assertEqual((service.times('cancelled'), len(service.times('hourly'))), ([], 1))
             self.assertEqual(list(cluster.timers(name)), ['$every:hourly'])
 
-    def test_a_rollback_lets_tasks_wait_and_ends_periodic_ones(self) -> None:
+    def test_a_rollback_lets_tasks_wait_and_keeps_the_schedule_of_periodic_ones(self) -> None:
         cluster = self.cluster
         agenda = cluster.begin(NEWER, HOURLY)
         await_runs(agenda, 'hourly')
@@ -172,11 +185,37 @@ class OneNode(unittest.TestCase):
         self.assertIn("task 'newer' is due", cluster.cli('status', '--check').stdout)
         self.assertIn('waits for code', cluster.must('timer', 'list', 'agenda').stdout)
         cluster.must('timer', 'cancel', 'agenda', 'a')
-        self.assertEqual(list(cluster.timers()), ['b'])
+        self.assertEqual(list(cluster.timers()), ['$every:hourly', 'b'])
         cluster.deploy(NEWER, HOURLY)
-        self.assertEqual((await_runs(agenda, 'b'), await_runs(agenda, 'hourly', 2)), (1, 2))
+        agenda.plan('note', 'last')
+        self.assertEqual([await_runs(agenda, text) for text in ('b', 'last', 'hourly')], [1, 1, 1])
         self.assertEqual(agenda.times('a'), [])
         cluster.await_fault(None)
+
+    def test_a_failing_task_is_passed_listed_and_cancelled(self) -> None:
+        def timer(*arguments: str) -> Any:
+            return json.loads(cluster.must('-o', 'json', 'timer', *arguments).stdout)
+
+        def listed(task: str, limit: int) -> tuple[list[str], bool]:
+            reply = timer('list', 'agenda', '--task', task, '--limit', str(limit))
+            return [each['task'] for each in reply['timers']], reply['more']
+
+        cluster = self.cluster
+        agenda = cluster.begin(BROKEN)
+        agenda.plan('note', 'kept', HOUR_MS)
+        agenda.plan('note', '', HOUR_MS)
+        agenda.flood(2100)  # more than a page
+        await_runs(agenda, 'passed')
+        self.assertEqual(listed('broken', 3), (['broken'] * 3, True))
+        self.assertEqual(listed('note', 2), (['note'] * 2, False))
+        for wrong in [], ['--task', ''], ['kept', '--task', 'broken']:
+            self.assertEqual(cluster.cli('timer', 'cancel', 'agenda', *wrong).returncode, 2)
+        self.assertEqual(timer('cancel', 'agenda', ''), {'cancelled': ''})
+        for count in 2100, 0:
+            self.assertEqual(timer('cancel', 'agenda', '--task', 'broken'),
+                             {'task': 'broken', 'count': count})
+        self.assertEqual(list(cluster.timers()), ['$every:broken', 'kept'])
+        self.assertRegex(cluster.servers[1].text(), 'timer_cancel.*"task":"broken"')
 
     def test_a_periodic_task_outlasts_a_pause_a_failure_and_a_refusal(self) -> None:
         cluster = self.cluster

@@ -104,6 +104,14 @@ function declareMethod({ keyword, name, arguments: members, result, everyMs, doc
   return `${keyword} ${name}(${spellFields(members)}) -> ${spell(result)}${period}${spellDoc(doc)}`;
 }
 
+/** A task with several names has one schedule. The first alias, a former name, keeps it. */
+function tasksOf(instance) {
+  return methodsOf(instance).filter(isTask).map((each, _, all) => {
+    const [own, alias = own] = all.filter(({ name }) => instance[name] === instance[each.name]);
+    return each === alias ? each : { ...each, everyMs: undefined };
+  });
+}
+
 function tableDefinitionOf(Class, instance) {
   const { id, timeoutMs = 0, doc = '', strictFields = false, ...unknown } = Class.service;
   if (Object.keys(unknown).length > 0 || timeoutMs !== timeoutMs >>> 0 ||
@@ -112,7 +120,7 @@ function tableDefinitionOf(Class, instance) {
       'strictFields }, with a whole number of milliseconds and a boolean for strictFields');
   }
   const methods = methodsOf(instance).filter((each) => !isTask(each));
-  const tasks = methodsOf(instance).filter(isTask);
+  const tasks = tasksOf(instance);
   const methodTexts = [...methods, ...tasks].map(declareMethod);
   for (const each of methods) { // A client sends no trailing defaults, so none may be dropped.
     const sent = spellFields(each.arguments.map((one) => ({ ...one, default: undefined })));

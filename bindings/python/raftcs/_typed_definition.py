@@ -64,9 +64,9 @@ class Method:
     description: Dict[str, Any]  # in a deterministic service
     declaration: str  # in a table service, which the library describes
 
-    def __init__(self, name: str, function: Any, has_tables: bool) -> None:
-        self.function = function
-        self._keyword, self.since, self._period_ms = function.__raftcs_method__
+    def __init__(self, name: str, function: Any, has_tables: bool, period_ms: int = 0) -> None:
+        self.function, self._period_ms = function, period_ms
+        self._keyword, self.since, _ = function.__raftcs_method__
         self.is_query = self._keyword == "query"
         self.is_subscription = self._keyword == "subscription"
         parameters = list(inspect.signature(function).parameters.values())
@@ -131,11 +131,11 @@ class Method:
 class Task(Method):
     """A command that only a timer runs."""
 
-    def __init__(self, name: str, function: Any, has_tables: bool) -> None:
+    def __init__(self, name: str, function: Any, has_tables: bool, period_ms: int) -> None:
         if not has_tables:
             raise TypeError("only a table service has tasks. Declare a raftcs.Table, or use "
                             "ctx.after() and on_timer")
-        super().__init__(name, function, has_tables)
+        super().__init__(name, function, has_tables, period_ms)
         self.name = name
         self._encoders = list(map(encoder_of, self.writers))
 
@@ -222,13 +222,22 @@ query: Query = _query
 task: TaskDecorator = _task
 
 
+def _period_ms_of(cls: type, name: str) -> int:
+    """A task with several names has one schedule. The first alias, a former name, keeps it."""
+    function = getattr(cls, name)
+    period_ms: int = function.__raftcs_method__.period_ms
+    aliases = (each for base in reversed(cls.__mro__) for each in vars(base)
+               if getattr(cls, each, None) is function and each != function.__name__)
+    return period_ms if period_ms and next(aliases, name) == name else 0
+
+
 def _methods_of(cls: type, has_tables: bool) -> Dict[bytes, Method]:
     methods = {}
     for name, member in inspect.getmembers(cls):
         try:
             if hasattr(member, "__raftcs_method__"):
                 kind = Task if member.__raftcs_method__.keyword == "task" else Method
-                methods[name.encode()] = kind(name, member, has_tables)
+                methods[name.encode()] = kind(name, member, has_tables, _period_ms_of(cls, name))
             elif isinstance(member, (dict, list, set, deque)) and not (
                     has_tables or name.isupper() or name.startswith("__")):
                 raise TypeError("a class attribute is not replicated. Set it in __init__, or write "

@@ -8,9 +8,10 @@ import threading
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
-from datetime import timedelta
+from datetime import date, datetime, timedelta
 from pathlib import Path
 from typing import Any
+from unittest import mock
 
 sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
 from table_cluster import ROOT, TableCluster, program, raftcs, support  # noqa: E402
@@ -83,6 +84,39 @@ class OnTheHarness(unittest.TestCase):
         for expected in [lost], []:
             self.harness.advance(MINUTE)
             self.assertEqual(deliver(), expected)
+
+    def start_books(self, now: str) -> Any:
+        self.now = datetime.fromisoformat(now + '+00:00')
+        with mock.patch('time.time', self.now.timestamp):
+            return self.start(PAGE['Books'])
+
+    def check_closing(self, books: Any, utc: str) -> None:
+        due, before = datetime.fromisoformat(utc + '+00:00'), books.closed_days()
+        self.harness.advance(due - self.now - timedelta(milliseconds=1))
+        self.assertEqual(books.closed_days(), before)
+        self.harness.advance(1)
+        self.assertEqual(books.closed_days(), [*before, due.date()])
+        self.now = due
+
+    def test_a_daily_task_follows_summer_time(self) -> None:
+        for runs in (('2030-03-30 02:00', '2030-03-31 01:00', '2030-04-01 01:00'),
+                     ('2030-10-26 01:00', '2030-10-27 02:00', '2030-10-28 02:00')):
+            books = self.start_books(runs[0][:10] + ' 00:00')
+            first = self.now.date()
+            for utc in runs:
+                books.start(first)  # Only the first call has an effect.
+                self.check_closing(books, utc)
+
+    def test_a_daily_task_catches_up_after_an_outage(self) -> None:
+        books = self.start_books('2030-03-29 00:00')
+        books.start(self.now.date())
+        self.check_closing(books, '2030-03-29 02:00')
+        # In an outage the time of day passes, while cluster time stands still and nothing runs.
+        self.now += timedelta(days=2, hours=12)
+        self.harness._run('set_time', int(self.now.timestamp() * 1000))
+        self.harness.advance(0)
+        self.assertEqual(books.closed_days(), [date(2030, 3, day) for day in (29, 30, 31)])
+        self.check_closing(books, '2030-04-01 01:00')
 
 
 class Migration(unittest.TestCase):

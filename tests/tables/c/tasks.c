@@ -39,7 +39,7 @@ static raftcs_status_t release(raftcs_txn_t* txn) {
   return add(txn, seat_of(txn), raftcs_get_int(raftcs_arguments(txn), "amount"));
 }
 
-static raftcs_status_t tick(raftcs_txn_t* txn) { return add(txn, "tick", 1); }
+static raftcs_status_t count_hour(raftcs_txn_t* txn) { return add(txn, "tick", 1); }
 
 static raftcs_status_t count(raftcs_txn_t* txn) {
   const char* key = raftcs_get_str(raftcs_arguments(txn), "key");
@@ -64,7 +64,7 @@ static const raftcs_table_method_t methods[] = {{"command hold(seat: str, ms: in
                                                 {"command tip(seat: str, unix_ms: int)", tip},
                                                 {"command keep(seat: str)", keep},
                                                 {"task release(seat: str, amount: int)", release},
-                                                {"task tick() every 3600000", tick},
+                                                {"task tick() every 3600000", count_hour},
                                                 {"query count(key: str) -> int", count},
                                                 {"query clock() -> int", read_clock},
                                                 {"session_start", count_zone},

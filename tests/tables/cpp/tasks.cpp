@@ -19,7 +19,7 @@ struct Seats {
   void release(raftcs::Context&, const std::string& seat, int64_t amount) {
     counts[seat] += amount;
   }
-  void tick(raftcs::Context&) { ++counts["tick"]; }
+  void count_hour(raftcs::Context&) { ++counts["tick"]; }
   int64_t count(const std::string& key) const { return counts.get(key).value_or(0); }
   int64_t clock(const raftcs::Context& ctx) const { return ctx.now_ms; }
   void on_session_start(raftcs::Context& ctx) {
@@ -32,7 +32,7 @@ struct Seats {
       raftcs::Method<&Seats::tip>("tip", "seat", "unix_ms"),
       raftcs::Method<&Seats::keep>("keep", "seat"),
       raftcs::TaskMethod<&Seats::release>("release", "seat", "amount"),
-      raftcs::TaskMethod<&Seats::tick>("tick").every(std::chrono::hours(1)),
+      raftcs::TaskMethod<&Seats::count_hour>("tick").every(std::chrono::hours(1)),
       raftcs::Method<&Seats::count>("count", "key"),
       raftcs::Method<&Seats::clock>("clock")};
 };

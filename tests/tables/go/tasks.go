@@ -35,10 +35,11 @@ func seats() *service.TableService {
 		add(tx, a.Seat, a.Amount)
 		return nil
 	})
-	service.TableTask(s, "tick", func(tx tx, _ none) error {
+	countHour := func(tx tx, _ none) error {
 		add(tx, "tick", 1)
 		return nil
-	}).Every(time.Hour)
+	}
+	service.TableTask(s, "tick", countHour).Every(time.Hour)
 	service.TableCommand(s, "hold", func(tx tx, a holdArgs) (none, error) {
 		release.Named(a.Seat).Schedule(tx, time.Duration(a.Ms)*time.Millisecond, releaseArgs{a.Seat, 1})
 		return none{}, nil

@@ -31,7 +31,9 @@ interface Tasks {
 
         @TableTask(every = "PT1H")
         @Doc("Counts hours.")
-        private void tick() { release("tick", 1); }
+        private void tick() { countHour(); }
+
+        private void countHour() { release("tick", 1); }
 
         public void onSessionStart() {
             String zone = context().capabilities().get("zone");

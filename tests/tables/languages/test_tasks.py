@@ -6,7 +6,7 @@ The service `org.test.seats` has the table `counts: str -> int`, where a missing
     command tip(seat, unix_ms)    schedules release(seat, 10) at that time, without a name
     command keep(seat)            cancels `seat`
     task release(seat, amount)    adds to counts[seat]
-    task tick(), every hour       adds 1 to counts["tick"]
+    task tick(), every hour       adds 1 to counts["tick"]; renamed as in docs/extend/tasks.md
     query count(key) -> int       ignores the time
     query clock() -> int          now_ms
     session start                 with the capability "zone", adds 1 to counts["zone:" + its value]
@@ -30,7 +30,9 @@ FILE = 'seats' + (SUFFIX or '.run')
 HOUR_MS = 3_600_000
 PAUSE_S = 0.12  # more than twice the age that the time of a linearizable query may have
 SETTINGS = ['raft.election_timeout_ms=10000']  # a read waits half of that for a current time
-WITHOUT_TASKS = program('''
+WITHOUT_TASKS = '''
+    from datetime import timedelta
+
     @raftcs.service('org.test.seats', timeout_ms=30_000)
     class Service:
         counts = raftcs.Table(str, int)
@@ -41,7 +43,12 @@ WITHOUT_TASKS = program('''
 
         def on_timer(self, ctx: raftcs.Context, name: str) -> None:
             self.counts['consumed'] = 1
-''')
+'''
+BEFORE_THE_RENAME = WITHOUT_TASKS + '''
+        @raftcs.task(every=timedelta(hours=1))
+        def tick(self, ctx: raftcs.Context) -> None:
+            self.counts['tick'] += 1
+'''
 
 
 class Tasks(unittest.TestCase):
@@ -56,7 +63,7 @@ class Tasks(unittest.TestCase):
     def deploy(self, file: str, code: bytes) -> None:
         folder = self.cluster.folder_of(1)
         for other in {FILE, 'seats.run'} - {file}:
-            (folder / other).unlink()
+            (folder / other).unlink(missing_ok=True)
         self.cluster.install(1, file, code)
         self.cluster.must('deployment', 'wait', 'seats', folder / file, timeout_ms=90_000)
 
@@ -72,7 +79,7 @@ class Tasks(unittest.TestCase):
             self.check_times_of_day()
             self.check_capabilities()
             self.check_the_time_of_queries()
-            self.check_a_rollback()
+            self.check_a_rollback_and_a_rename()
 
     def check_due_in_an_hour(self, timer: dict[str, Any], task: str, clock: str) -> None:
         self.assertEqual((timer['task'], timer['clock']), (task, clock))
@@ -133,17 +140,19 @@ class Tasks(unittest.TestCase):
             self.assertGreater(now_ms, before_ms)
             before_ms = now_ms
 
-    def check_a_rollback(self) -> None:
+    def check_a_rollback_and_a_rename(self) -> None:
         self.cluster.must('timer', 'pause', 'seats')
         self.seats.hold('d', 1)
-        self.deploy('seats.run', WITHOUT_TASKS)
+        self.deploy('seats.run', program(WITHOUT_TASKS))
         self.cluster.must('timer', 'resume', 'seats')
         support.wait_until(lambda: self.timers()['d']['waiting'], 'the task to wait')
-        self.assertNotIn('$every:tick', self.timers())
+        self.assertFalse(self.timers()['$every:tick']['waiting'])
         self.assertEqual((self.seats.count('d'), self.seats.count('consumed')), (0, 0))
+        self.deploy('seats.run', program(BEFORE_THE_RENAME))
         self.deploy(FILE, PLUGIN.read_bytes())
         self.await_count('d', 1)
-        self.await_count('tick', 2)
+        self.check_the_periodic_task()
+        self.assertEqual([name for name in self.timers() if '$every' in name], ['$every:tick'])
         self.assertNotIn('d', self.timers())
 
 

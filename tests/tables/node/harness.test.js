@@ -220,6 +220,22 @@ test('a periodic task schedules itself', () => {
   assert.deepEqual(harness.pushes().flatMap(({ values }) => values), [0, 10, 20, 100]);
 });
 
+test('the alias of a periodic task keeps its only schedule', () => {
+  const periodic = () => task({ everyMs: 100 }, (ctx) => { ctx.push(1, 'fee', ctx.nowMs); });
+  const harness = new Harness(class {
+    static service = { id: 'org.test.fees' };
+    charge = periodic();
+  });
+  harness.advance(50);
+  harness.deploy(class {
+    static service = { id: 'org.test.fees' };
+    chargeFee = periodic();
+    charge = this.chargeFee;
+  });
+  harness.advance(150);
+  assert.deepEqual(harness.pushes().flatMap(({ values }) => values), [0, 100, 200]);
+});
+
 test('a wrong schedule fails the call', () => {
   const run = using('str', 'int');
   const schedule = (ms, name, ...rest) => () =>

@@ -10,7 +10,8 @@ class Seats {
 
   release = task({ args: { seat: 'str', amount: 'int' } },
     (ctx, { seat, amount }) => this.#add(seat, amount));
-  tick = task({ everyMs: 3600e3 }, () => this.#add('tick', 1));
+  countHour = task({}, () => this.#add('tick', 1));
+  tick = task({ everyMs: 3600e3 }, (ctx) => this.countHour(ctx, {}));
 
   hold = command({ args: { seat: 'str', ms: 'int' } },
     (ctx, { seat, ms }) => ctx.schedule(ms, this.release, { seat, amount: 1 }, { name: seat }));

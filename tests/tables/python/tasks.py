@@ -27,6 +27,10 @@ class Seats:
 
     @raftcs.task(every=timedelta(hours=1))
     def tick(self, ctx: raftcs.Context) -> None:
+        self.count_hour(ctx)
+
+    @raftcs.task
+    def count_hour(self, ctx: raftcs.Context) -> None:
         self.release(ctx, 'tick', 1)
 
     @raftcs.query

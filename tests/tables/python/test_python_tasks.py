@@ -127,6 +127,20 @@ class Tasks(RowTest):
         self.harness.advance(HOUR)
         self.assertEqual(len(self.shop.history()), 1)
 
+    def test_the_alias_of_a_periodic_task_keeps_its_only_schedule(self) -> None:
+        @raftcs.task(every=HOUR)
+        def charge_fee(self: Base, ctx: raftcs.Context) -> None:
+            self.events[ctx.index] = str(timedelta(milliseconds=ctx.now_ms))
+
+        for names in ['charge'], ['charge_fee', 'charge'], ['charge_fee', 'charge', 'bill']:
+            self.harness.deploy(variant(ship=Shop.ship, **dict.fromkeys(names, charge_fee)))
+            self.harness.advance(HOUR * 0.7)
+        self.assertEqual(self.shop.history(), ['0:00:00', '1:00:00', '2:00:00'])
+        with self.warns('charge'):
+            self.harness.deploy(Shop)
+        self.harness.advance(HOUR)  # The schedule ends without a warning.
+        self.assertEqual(len(self.shop.history()), 3)
+
     def test_a_periodic_task_can_also_be_scheduled(self) -> None:
         @raftcs.task(every=HOUR)
         def tick(self: Base, ctx: raftcs.Context, cause: str = 'period') -> None:

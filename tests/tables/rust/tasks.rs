@@ -61,6 +61,10 @@ impl Seats {
     }
 
     fn tick(&mut self, ctx: &mut Context) -> Answer {
+        self.count_hour(ctx)
+    }
+
+    fn count_hour(&mut self, ctx: &mut Context) -> Answer {
         self.release(ctx, "tick".into(), 1)
     }
 

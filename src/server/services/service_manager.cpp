@@ -84,7 +84,7 @@ void ServiceManager::want_timers(Mono now) {
   Wishes all = replicas.with(inline_wishes_);
   if (table_services.have_timers())
     all.next_timer = std::min(all.next_timer, LogTime::never() + -1);
-  sessions_.timers.want(all, now);
+  sessions_.timers.want(all, !table_services.empty(), now);
 }
 
 void ServiceManager::reply(std::vector<QueryDone>& queries) {

@@ -7,7 +7,9 @@
 // machine asks for it (decision 0019).
 //
 // The next leader continues from the time of the last entry. So while a timer is pending, an
-// otherwise idle log gets an empty entry every second.
+// otherwise idle log gets an empty entry every second. It gets one every five seconds while a table
+// service exists, whose methods measure ages, or while health warns about idempotency keys, whose
+// rate and expiry follow the log's time.
 #include "server/sessions/timers.hpp"
 
 #include <algorithm>
@@ -17,6 +19,7 @@ namespace {
 constexpr DurationNs kTickSpacingNs = 10 * kNsPerMs;
 constexpr DurationNs kTimerWaitMaxNs = 3600 * kNsPerSecond;
 constexpr DurationNs kLogTimeEveryNs = kNsPerSecond;
+constexpr DurationNs kLogQuietTimeEveryNs = 5 * kNsPerSecond;
 constexpr DurationNs kPresenceIntervalNs = 200 * kNsPerMs;
 constexpr DurationNs kPresenceManyNs = kNsPerSecond;  // with so many sessions that a walk costs
 constexpr DurationNs kGoneAfterNs = 500 * kNsPerMs;   // shorter absences do not show
@@ -33,7 +36,8 @@ void Timers::lost() {
   timer_at_ = Mono::never();
 }
 
-void Timers::want(const Wishes& wishes, Mono now) {
+void Timers::want(const Wishes& wishes, bool has_tables, Mono now) {
+  has_tables_ = has_tables;
   next_timer_ = wishes.next_timer;
   if (wishes.presence && !wants_presence_) presence_begins(now);
   wants_presence_ = wishes.presence;
@@ -51,13 +55,18 @@ Mono Timers::next() const {
 }
 
 Mono Timers::log_time_at() const {
-  if (next_timer_ == LogTime::never() || !node_.serving()) return Mono::never();
-  return std::max(proposals_.last_at(), time_logged_at_) + kLogTimeEveryNs;
+  const bool has_timer = next_timer_ != LogTime::never();
+  const bool needs_time = has_timer || has_tables_ || node_.has(Trouble::idempotency_keys);
+  if (!needs_time || !node_.serving()) return Mono::never();
+  const Mono logged_at = std::max(proposals_.last_at(), time_logged_at_);
+  return has_timer ? logged_at + kLogTimeEveryNs
+                   : std::max(logged_at, node_.serving_since) + kLogQuietTimeEveryNs;
 }
 
 // Not a Tick, which would grow the backlog of every decoupled service.
 void Timers::log_time(Mono now) {
   time_logged_at_ = now;
+  if (next_timer_ == LogTime::never() && !node_.majority_has_space(now)) return;
   if (proposals_.empty() && node_.raft.has_quorum_contact(now)) proposals_.add(rsm::Touch{});
 }
 

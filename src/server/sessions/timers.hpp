@@ -14,7 +14,7 @@ class Timers {
   void began(Mono now);  // this node has become the serving leader
   void lost();
   void ticked() { tick_asked_ = false; }
-  void want(const Wishes& wishes, Mono now);
+  void want(const Wishes& wishes, bool has_tables, Mono now);
   void presence_changed(const rsm::PresenceChanged& change);
   void tick(Mono now);
   Mono next() const;
@@ -35,6 +35,7 @@ class Timers {
   Mono timer_at_ = Mono::never();          // when to check next_timer_
   Mono tick_proposed_at_;
   Mono time_logged_at_;
+  bool has_tables_ = false;
   bool tick_asked_ = false;
   bool wants_presence_ = false;
   Mono presence_at_;

@@ -1,4 +1,4 @@
-// table_services_test.cpp: a command is resent after its table service has been replaced.
+// table_services_test.cpp: what a node does for a table service, without running its code.
 #include <gtest/gtest.h>
 
 #include "support/node_harness.hpp"
@@ -36,6 +36,26 @@ TEST(TableServices, ARetryGetsItsFirstReplyAfterTheServiceWasReplaced) {
   create_without_code(cluster);
   EXPECT_EQ(status_of("first"), RAFTCS_ERR_PLUGIN_FAILED);
   EXPECT_EQ(status_of("other"), RAFTCS_ERR_MISUSE);
+}
+
+TEST(TableServices, AQuietClusterLogsTheTimeWhileItHasOneAndDiskSpace) {
+  NodeHarness cluster(1, [](server::Options& o) { o.disk_reserve_bytes = 4 << 20; });
+  ASSERT_EQ(cluster.wait_for_leader(), 1u);
+  const auto entries_in_20_s = [&] {
+    cluster.run(12 * kNsPerSecond);  // to notice the disk's state
+    const Index before = cluster.node(1).info().commit;
+    cluster.run(20 * kNsPerSecond);
+    return cluster.node(1).info().commit - before;
+  };
+  EXPECT_EQ(entries_in_20_s(), 0u);
+  create_without_code(cluster);
+  EXPECT_EQ(entries_in_20_s(), 4u);
+  cluster.disk(1).set_capacity(cluster.disk(1).used_bytes() + (10 << 10));
+  EXPECT_EQ(entries_in_20_s(), 0u);
+  cluster.disk(1).set_capacity(std::nullopt);
+  EXPECT_EQ(entries_in_20_s(), 4u);
+  ASSERT_TRUE(cluster.admin(1, "service_drop", R"({"name":"t","dry_run":false})").status.is_ok());
+  EXPECT_EQ(entries_in_20_s(), 0u);
 }
 
 }  // namespace raftcs::test::TEST_FILE

@@ -14,6 +14,21 @@ uint64_t ms_between(LogTime from, LogTime to) {
   return static_cast<uint64_t>(std::max<DurationNs>(to - from, 0) / kNsPerMs);
 }
 
+// A burst can touch two periods, but not all three.
+uint64_t lasting_bytes_per_second(const ServiceKeys<KeyQueue>& keys, LogTime now) {
+  constexpr int64_t kPeriods = 3, kPeriodS = 300;
+  uint64_t least_bytes = UINT64_MAX, newer_bytes = 0;
+  for (int64_t period = 1; period <= kPeriods && least_bytes != 0; ++period) {
+    const LogTime since{now.ns - period * kPeriodS * kNsPerSecond};
+    uint64_t bytes = 0;
+    for (const auto& [lifetime, queue] : keys.queues)
+      if (lifetime.keep_ms != 0) bytes += queue.bytes_since(since).first;
+    least_bytes = std::min(least_bytes, bytes - newer_bytes);
+    newer_bytes = bytes;
+  }
+  return least_bytes / kPeriodS;
+}
+
 }  // namespace
 
 LogTime time_after(LogTime time, uint64_t ms) {
@@ -43,6 +58,7 @@ std::vector<KeyUsage> KeyStore::usage(LogTime now) const {
           1000 * added_bytes /
           std::max(ms_between(since, now), std::min(lifetime.keep_ms, kKeyRatePeriodMinMs));
     }
+    one.lasting_bytes_per_second = lasting_bytes_per_second(keys, now);
     all.push_back(one);
   }
   return all;

@@ -16,7 +16,8 @@ struct KeyUsage {
   uint64_t count = 0, bytes = 0;
   uint64_t keep_ms = 0;  // as an admin has set it; 0: the default
   uint64_t oldest_age_ms = 0;
-  uint64_t bytes_per_second = 0;  // added in the last minutes
+  uint64_t bytes_per_second = 0;          // added in the last minutes
+  uint64_t lasting_bytes_per_second = 0;  // the lowest rate of three periods of five minutes
 };
 
 }  // namespace raftcs::rsm

@@ -158,10 +158,14 @@ std::string Cluster::unhealthy_replica() {
     if (!counts(*n) || !n->up) continue;
     if (first == nullptr) first = n.get();
     const Status health = n->node->info().health;
-    // With room for a dozen idempotency keys, the forecast rightly warns.
-    const bool lacks_keys = health.code() == RAFTCS_ERR_RESOURCE_LIMIT &&
-                            limits_of(p_).names_max < rsm::Limits().names_max;
-    if (!health.is_ok() && !lacks_keys)
+    // With room for a dozen idempotency keys, health rightly warns once they are nearly all taken.
+    const auto lacks_only_keys = [&] {
+      const server::Facts facts = n->node->facts(n->clock.local(now_));
+      return facts.troubles[static_cast<size_t>(server::Trouble::idempotency_keys)] &&
+             std::ranges::count(facts.troubles, true) == 1 &&
+             facts.names.count * 100 >= limits_of(p_).names_max * rsm::kKeysScarcePercent;
+    };
+    if (!health.is_ok() && !(health.code() == RAFTCS_ERR_RESOURCE_LIMIT && lacks_only_keys()))
       return " node " + to_string(n->id) + " is unhealthy: " + health.text();
     for (uint64_t i = 0; i < model_.spares().size(); ++i) {
       const std::string& result = probed_[{n->id, i}];

@@ -19,8 +19,9 @@ std::optional<KeyShortage> forecast_keys(const rsm::NamesInfo& keys, uint64_t de
   // Old keys may expire meanwhile, but no service exceeds what its rate brings within its
   // retention.
   const auto bytes_after = [&](const rsm::KeyUsage& of, uint64_t hours) {
-    return std::max(of.bytes, std::min(of.bytes + of.bytes_per_second * hours * kForecastHourS,
-                                       of.bytes_per_second * keep_s(of)));
+    const uint64_t rate = of.lasting_bytes_per_second;
+    return std::max(of.bytes,
+                    std::min(of.bytes + rate * hours * kForecastHourS, rate * keep_s(of)));
   };
   const auto total_after = [&](uint64_t hours) {
     uint64_t sum = 0;
@@ -42,7 +43,9 @@ std::optional<KeyShortage> forecast_keys(const rsm::NamesInfo& keys, uint64_t de
   const uint64_t age_s =
       largest.oldest_age_ms != 0 ? largest.oldest_age_ms / 1000 : keep_s(largest);
   const uint64_t past_rate = largest.bytes > share_bytes ? largest.bytes / (age_s + 1) : 0;
-  const uint64_t safe_s = share_bytes / (std::max(largest.bytes_per_second, past_rate) + 1);
+  const uint64_t safe_s =
+      share_bytes /
+      (std::max({largest.bytes_per_second, largest.lasting_bytes_per_second, past_rate}) + 1);
   return KeyShortage{
       .service = largest.service,
       .within_hours = hours,

@@ -13,7 +13,7 @@ struct KeyShortage {
   uint64_t safe_keep_s = 0;   // with this retention, it would leave enough room
 };
 
-// Looks twelve hours ahead. `percent` of the room counts as all of it.
+// Looks twelve hours ahead at the lasting rates. `percent` of the room counts as all of it.
 std::optional<KeyShortage> forecast_keys(const rsm::NamesInfo& keys, uint64_t default_keep_ms,
                                          uint64_t percent);
 

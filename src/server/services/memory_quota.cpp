@@ -18,6 +18,7 @@ constexpr size_t kQuotaChangesMax = 64;
 constexpr std::array kQuotaModeNames{"warn", "auto", "fixed", "off"};  // by rsm::QuotaMode
 
 constexpr std::array<uint64_t, 2> kWarningPercents{80, 95};
+constexpr uint64_t kNotableKeysPercent = 10;  // of the used bytes
 constexpr uint64_t kWarningHysteresisPercent = 3;
 
 bool holds_tables(const raft::Member& member) {
@@ -290,18 +291,21 @@ nlohmann::json MemoryQuota::parts_json() const {
 
 // The text omits the present size, because each new text is logged and published.
 std::string MemoryQuota::warning() const {
-  std::string text = "the tables have reached " + std::to_string(warned_percent_) +
+  const bool names_keys =
+      replicated_.is_shared && node_.names.bytes * 100 >= facts_.used_bytes * kNotableKeysPercent;
+  std::string text = std::string(names_keys ? "the tables and idempotency keys" : "the tables") +
+                     " have reached " + std::to_string(warned_percent_) +
                      "% of their memory quota of " +
                      quota_size_text(facts_.quota_bytes.value_or(0));
   if (replicated_.setting.mode != rsm::QuotaMode::fixed)
     text += ", which follows the memory of member " + to_string(facts_.smallest_member);
-  if (facts_.is_enforced && replicated_.setting.mode == rsm::QuotaMode::fixed)
-    return text +
-           ". Calls that would exceed it fail. Delete rows, or raise it with 'raftcs table quota'";
-  if (facts_.is_enforced)
-    return text +
-           ". Calls that would exceed it fail. Delete rows, or add memory and see 'raftcs table "
-           "quota'";
+  if (facts_.is_enforced) {
+    text += ". Calls that would exceed it fail. Delete rows, ";
+    if (names_keys) text += "shorten the retention of keys with 'raftcs service keys', ";
+    return text + (replicated_.setting.mode == rsm::QuotaMode::fixed
+                       ? "or raise the quota with 'raftcs table quota'"
+                       : "or add memory and see 'raftcs table quota'");
+  }
   return text +
          ". It is not enforced, so members can run out of memory. Delete rows or add memory, and "
          "run 'raftcs table quota auto'";

@@ -98,16 +98,17 @@ class Keys(SmallQuota):
         support.wait_until(lambda: self.receipt('order') != first, 'the expiry')
         self.assertEqual(cluster.keys('shop', '--keep', 'default')['keep_ms'], 86_400_000)
 
-    def test_health_warns_ahead_and_its_command_ends_the_warning(self) -> None:
+    def test_health_warns_near_the_limit_and_its_command_ends_the_warning(self) -> None:
         cluster = self.cluster
-        self.assertEqual(cluster.troubles(1), {})
         self.receipt('order')
+        self.assertEqual(cluster.troubles(1), {})
+        fill_keys(self.shop, 10_000)
         support.wait_until(lambda: 'idempotency_keys' in cluster.troubles(1), 'the warning')
         warning = cluster.troubles(1)['idempotency_keys']
-        self.assertRegex(warning, r"within \d+ h .* service 'shop'")
+        self.assertRegex(warning, "near their limit, so service 'shop'")
         cluster.must(*warning.split('run: raftcs ')[1].split())
         support.wait_until(lambda: not cluster.troubles(1), 'the end of the warning')
-        self.assertEqual(cluster.keys('shop')['keys'], 1)
+        self.receipt('new')
 
     def test_the_largest_service_is_refused_first_and_dropping_it_frees_its_keys(self) -> None:
         cluster, replies = self.cluster, fill_keys(self.shop, 10_000)
@@ -123,6 +124,8 @@ class Keys(SmallQuota):
         cluster.must('kv', 'incr', 'visits', '--name', 'new')
         self.assertEqual([self.receipt(str(key)) for key in range(len(replies))], replies)
         self.assertEqual(fill_table(self.shop, QUOTA_BYTES // 5), 2)
+        self.assertRegex(cluster.troubles(1)['table_quota'],
+                         'tables and idempotency keys .*raftcs service keys')
         cluster.must('service', 'drop', 'shop', '--yes')
         self.assertEqual(cluster.quota()['used_bytes'], cluster.keys('kv')['bytes'])
 

@@ -114,7 +114,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: The tables of {{ $labels.job }} are near their memory quota.
+          summary: The tables and idempotency keys of {{ $labels.job }} are near their memory quota.
       - alert: RaftcsCodeDiffers
         expr: >-
           max by (job, instance, service)
@@ -163,7 +163,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The clock of member {{ $labels.member }} of {{ $labels.job }} is {{ $value | humanizeDuration }} off."
+          summary: "The clock of member {{ $labels.member }} of {{ $labels.job }} is {{ $value | humanizeDuration }} off. While it leads, tasks can run at the wrong time."
       - alert: RaftcsFewDescriptors
         expr: process_open_fds / process_max_fds > 0.9 and on (instance) raftcs_node_id
         for: 5m

@@ -87,7 +87,8 @@ tests:
         alertname: RaftcsTablesNearQuota
         exp_alerts:
           - exp_labels: {severity: warning, job: raftcs}
-            exp_annotations: {summary: The tables of raftcs are near their memory quota.}
+            exp_annotations:
+              summary: The tables and idempotency keys of raftcs are near their memory quota.
       - eval_time: 9m
         alertname: RaftcsCodeDiffers
         exp_alerts:
@@ -233,7 +234,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: raftcs, member: '2'}
             exp_annotations:
-              summary: The clock of member 2 of raftcs is 5m 0s off.
+              summary: The clock of member 2 of raftcs is 5m 0s off. While it leads, tasks can run at the wrong time.
 
   - name: two followers cannot connect to one another, and a third member is down
     interval: 1m

@@ -12,6 +12,7 @@
 
 #include "rsm/ops.hpp"
 #include "server/core/effects.hpp"
+#include "server/core/majority_clock.hpp"
 #include "server/core/options.hpp"
 #include "server/core/replay_time.hpp"
 #include "wire/codec.hpp"
@@ -19,6 +20,7 @@
 namespace raftcs::server {
 
 class Checkpoints;
+class Clocks;
 class Comparison;
 class Contacts;
 class LeadershipTransfer;
@@ -75,6 +77,11 @@ struct FieldsOf<Contacts> {
   Place own;                            // this node's advertised addresses
   std::map<NodeId, Mono> little_space;  // when each peer last reported low disk space
   SecondChoiceReports second_choices;   // see members/leader_priority.hpp
+};
+
+template <>
+struct FieldsOf<Clocks> {
+  MajorityClock majority_clock;
 };
 
 template <>
@@ -148,6 +155,7 @@ struct FieldsOf<Comparison> {
 
 struct NodeFields : FieldsOf<Node>,
                     FieldsOf<Contacts>,
+                    FieldsOf<Clocks>,
                     FieldsOf<LeadershipTransfer>,
                     FieldsOf<Liveness>,
                     FieldsOf<ServiceChanges>,

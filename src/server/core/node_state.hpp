@@ -194,6 +194,7 @@ struct NodeState {
   const Place& own = fields_.own;
   const std::map<NodeId, Mono>& little_space = fields_.little_space;
   const SecondChoiceReports& second_choices = fields_.second_choices;
+  const MajorityClock& majority_clock = fields_.majority_clock;
   const bool& draining = fields_.draining;
   const bool& stopping = fields_.stopping;
   const Mono& serving_since = fields_.serving_since;

@@ -1,10 +1,16 @@
-// clocks.hpp: detects members with wall-clock skew, on the leader.
+// clocks.hpp: detects members with wall-clock skew, and gives them the majority's time.
 //
-// The cluster does not depend on wall clocks, but comparing members' logs and point-in-time restore
-// do. Each member periodically reports its time, and the leader compares it with the median.
+// Consensus does not depend on wall clocks, but timers for a time of day and point-in-time restore
+// do. Each member periodically reports its time, and the leader compares it with the median. The
+// leader answers every report with the majority's time, so a member has that before it leads, and
+// before its clock jumps.
+//
+// Both messages are `time_of_day` contacts. The answer has the index 1. Followers before release
+// 0.8 ignore it.
 #pragma once
 
 #include <map>
+#include <vector>
 
 #include "server/core/node_state.hpp"
 #include "wire/codec.hpp"
@@ -26,13 +32,16 @@ class Clocks {
 
  private:
   struct Clock {
-    int64_t ahead_ms = 0;   // relative to this node's clock
+    int64_t epoch_ms = 0;   // its time less this node's monotonic time, which never jumps
     bool is_fresh = false;  // reported since the last comparison
     bool was_far = false;   // far from the median at the last comparison
     int64_t off_ms = 0;     // offset from the median, once confirmed; else 0
     bool is_told = false;   // a warning has been logged
   };
+  void send_time(NodeId to, Index kind, int64_t wall_ms);
+  void record(NodeId id, int64_t wall_ms);
   void compare();
+  void update_majority_clock(const std::vector<int64_t>& epochs_ms, int64_t median_ms);
 
   NodeState& node_;
   Mono look_at_ = Mono::never();

@@ -68,8 +68,9 @@ std::string TableService::label() const {
 }
 
 tables::Clocks TableService::clocks() const {
+  const int64_t wall_ms = node_.environment.wall_ms ? node_.environment.wall_ms() : 0;
   return {node_.raft.cluster_time(node_.now).ns / kNsPerMs + clock_offset_ms(),
-          node_.environment.wall_ms ? node_.environment.wall_ms() : 0};
+          node_.majority_clock.timer_wall_ms(wall_ms, node_.now)};
 }
 
 void TableService::post(uint64_t epoch, tables::BatchJob&& job) {

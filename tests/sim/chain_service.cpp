@@ -167,6 +167,7 @@ class ChainMethod {
 
   void set_timers() {
     const int32_t clock = call_.timer_after_ms > 0 ? RAFTCS_TIMER_AFTER : RAFTCS_TIMER_AT;
+    const int64_t when_ms = call_.timer_after_ms > 0 ? call_.timer_after_ms : world_.timer_at_ms;
     run_.deadline_ms = run_.now_ms + call_.timer_after_ms;
     for (uint32_t i = 0; i < call_.timers; ++i) {
       const std::string name = to_string(run_.session) + "/" + std::to_string(call_.timer_cost_ms) +
@@ -175,10 +176,9 @@ class ChainMethod {
       Out(&task).array(3).text("fire").text(name).boolean(true);
       run_.is_task = world_.has_task && run_.number % 3 != 0;
       if (run_.is_task)
-        txn_->schedule(txn_, name.data(), name.size(), clock, call_.timer_after_ms, task.data(),
-                       task.size());
+        txn_->schedule(txn_, name.data(), name.size(), clock, when_ms, task.data(), task.size());
       else
-        txn_->set_timer(txn_, name.data(), name.size(), clock, call_.timer_after_ms);
+        txn_->set_timer(txn_, name.data(), name.size(), clock, when_ms);
       run_.timers.push_back(name);
     }
   }

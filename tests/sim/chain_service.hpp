@@ -31,7 +31,7 @@ struct ChainCall {
   uint32_t row_bytes = 0;  // 0: it deletes a row
   uint32_t pushes = 0;
   uint32_t timers = 0;
-  uint32_t timer_after_ms = 0;  // 0: at a time of day that has passed
+  uint32_t timer_after_ms = 0;  // 0: at ChainWorld::timer_at_ms
   uint32_t timer_cost_ms = 0;
   uint32_t padding_bytes = 0;
 };
@@ -84,6 +84,7 @@ struct ChainWorld {
   Prng random;
   double fault_chance = 0;  // scales how often methods are slow or fail
   double start_failure_chance = 0;
+  int64_t timer_at_ms = 0;          // a time of day
   bool writes_extra_field = false;  // if the code has it
   uint32_t hook_cost_ms = 0;
   SessionNum listener{};         // gets all pushes instead of the caller

@@ -302,7 +302,11 @@ SimNode* Cluster::known_leader() {
 
 // Sessions that are there are touched eight times in the shortest of their timeouts.
 double Cluster::touches_per_second(const SimNode& leader) {
-  double most = 0;
+  // The time is logged every five seconds, and the replicas are compared after each entry.
+  const bool logs_time =
+      !model_.table_services().empty() ||
+      leader.apply_lane->machine().names().used_percent >= rsm::kKeysScarcePercent;
+  double most = logs_time ? 0.3 : 0;
   for (const rsm::SessionInfo& s : leader.apply_lane->machine().sessions())
     most = std::max(most, 8e3 / static_cast<double>(s.timeout_ms));
   return std::min(most, 20.0);
@@ -325,7 +329,7 @@ bool Cluster::is_undisturbed() {
 }
 
 // L1, L7, L9: with nothing to do the leader stays, terms stand still, and what is said is
-// heartbeats.
+// heartbeats and the time.
 void Cluster::stay_calm() {
   if (!is_undisturbed()) return;
   SimNode* leader = serving_leader();

@@ -1,4 +1,5 @@
-// scripts_test.cpp: runs the scripts for a shared client and for access on clusters without faults.
+// scripts_test.cpp: runs the scripts for a shared client, access and time on clusters without
+// faults.
 #include <gtest/gtest.h>
 
 #include "sim/sim_cluster.hpp"
@@ -33,6 +34,22 @@ TEST(Scripts, RevocationAndRenewalOutlastALeader) {
     const Report report = run_script(Pressure::access, seed);
     EXPECT_TRUE(report.ok) << seed << ": " << report.failure;
     EXPECT_TRUE(report.hits.contains("session hooks were deployed after a client's last command"));
+  }
+}
+
+TEST(Scripts, AQuietClusterKeepsItsTime) {
+  for (const uint64_t seed : {2, 3}) {
+    const Report report = run_script(Pressure::quiet_time, seed);
+    EXPECT_TRUE(report.ok) << seed << ": " << report.failure;
+    EXPECT_TRUE(report.hits.contains("a quiet cluster lost its leader"));
+  }
+}
+
+TEST(Scripts, AWrongClockFiresNoTimerEarly) {
+  for (const uint64_t seed : {2, 3}) {
+    const Report report = run_script(Pressure::wrong_clock, seed);
+    EXPECT_TRUE(report.ok) << seed << ": " << report.failure;
+    EXPECT_TRUE(report.hits.contains("the leader's clock jumped"));
   }
 }
 

@@ -102,7 +102,7 @@ void Cluster::start(SimNode& n) {
   if (faulty_ && p_.plugin_faults && n.life > 0 && faults_.chance(0.2))
     n.types->faults().restores = static_cast<uint32_t>(faults_.between(1, 3));
   server::NodeEnvironment environment;
-  environment.wall_ms = [this, &n] { return n.clock.local(now_).ns / kNsPerMs; };
+  environment.wall_ms = [this, &n] { return n.clock.local(now_).ns / kNsPerMs + n.wall_offset_ms; };
   environment.list_plugins = [this] { return plugin_files(); };
   environment.runs_apart = is_spare;
   if (p_.tables > 0 && p_.quota_bytes > 0)  // the quota is a tenth of the smallest limit

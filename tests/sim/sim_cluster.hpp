@@ -28,7 +28,8 @@ namespace raftcs::sim {
 enum class Pressure : uint8_t {
   none, commands, queries, timers, hooks, arguments, waiting, replies, keys, pushes, spike,
   access,        // sim_access.cpp
-  shared_client  // sim_shared_client.cpp; never drawn, because it needs ordinary limits
+  shared_client,  // sim_shared_client.cpp; never drawn, because it needs ordinary limits
+  quiet_time, wrong_clock  // sim_time.cpp; never drawn, because they need clocks without drift
 };
 constexpr uint32_t kTinyReplyBytes = 300, kTinyInflightBytes = 5000;
 

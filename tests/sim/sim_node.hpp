@@ -50,6 +50,7 @@ struct Left {  // of a disk, if the power went now
 struct SimNode : test::NodeProcess {
   NodeId id;
   SimClock clock;
+  int64_t wall_offset_ms = 0;  // its time of day, less `clock`
 
   // The process; gone while crashed.
   bool up = false;

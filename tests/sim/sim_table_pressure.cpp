@@ -19,6 +19,8 @@ class TablePressure : ScriptedClients {
       case Pressure::none:
       case Pressure::shared_client:
       case Pressure::access:
+      case Pressure::quiet_time:
+      case Pressure::wrong_clock:
         break;
       case Pressure::commands:
         slow_commands();
@@ -233,6 +235,9 @@ void Cluster::apply_pressure() {
   if (p_.pressure == static_cast<uint32_t>(Pressure::access))
     return change_access(services.begin()->second);
   if (p_.pressure == static_cast<uint32_t>(Pressure::shared_client)) return share_a_client();
+  if (p_.pressure == static_cast<uint32_t>(Pressure::quiet_time) ||
+      p_.pressure == static_cast<uint32_t>(Pressure::wrong_clock))
+    return check_timekeeping(services.begin()->second);
   TablePressure(*this, services.begin()->second).run();
 }
 

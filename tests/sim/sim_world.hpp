@@ -157,6 +157,7 @@ class Cluster {
   friend class ScriptedClients;
   friend class SharedClient;
   friend class AccessChanges;
+  friend class Timekeeping;
 
   struct Item {
     Mono at;
@@ -498,9 +499,10 @@ class Cluster {
   bool is_undisturbed();
   void apply_pressure();
   void share_a_client();                           // sim_shared_client.cpp
+  void check_timekeeping(const std::string& service);  // sim_time.cpp
   void change_access(const std::string& service);  // sim_access.cpp
   void stay_calm();
-  static double touches_per_second(const SimNode& leader);
+  double touches_per_second(const SimNode& leader);
   void check_bounds();
   void check_replay();
   void check_program_order();

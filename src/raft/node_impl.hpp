@@ -115,6 +115,8 @@ struct SnapshotReceive {
   SnapshotMeta meta;
   uint64_t next_offset = 0;
   bool writing = false;
+  uint64_t end = 0;                            // while writing: of the last accepted chunk
+  std::vector<Effects::WriteChunk> waiting{};  // they follow the chunk that is being written
 };
 
 struct Node::Impl {
@@ -273,7 +275,8 @@ struct Node::Impl {
   void compact();
   void cut_log(bool later);
   void start_snapshot(Progress& peer);
-  void ask_for_chunk(Progress& peer);
+  void ask_for_chunk(Progress& peer, uint64_t offset, uint64_t bytes);
+  void fill_chunk_window(Progress& peer);
   void retry_snapshot(Progress& peer);
   void chunk_read(NodeId peer, Index index, uint64_t offset, Bytes data, bool last);
   void chunk_failed(NodeId peer, Index index);

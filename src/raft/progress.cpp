@@ -38,7 +38,7 @@ void Progress::to_snapshot(const SnapshotMeta& meta, Mono now) {
   probe_sent = false;
   notice_sent = false;
   commit_sent = Index();
-  snapshot = SnapshotSend{meta, 0, false, now};
+  snapshot = SnapshotSend{meta, {}, {}, {}, now};
   next = std::max(meta.index.next(), match.next());
 }
 

@@ -10,15 +10,17 @@
 //   messages and in bytes. A full window never silences a peer: heartbeats are sent anyway
 //   at prev = next - 1, and their answers (a match, or a refusal if something got lost)
 //   open it again (LR-12).
-// snapshot: a stream of chunks, one unanswered at a time.
+// snapshot: a stream of chunks, several of them in flight (chunk_window.hpp).
 //
 // What must hold: match < next; match never decreases in one leadership (S12, LR-04).
 #pragma once
 
 #include <cstdint>
 #include <deque>
+#include <optional>
 #include <vector>
 
+#include "raft/chunk_window.hpp"
 #include "raft/types.hpp"
 
 namespace raftcs::raft {
@@ -61,12 +63,13 @@ class Inflights {
 
 struct SnapshotSend {
   SnapshotMeta meta;
-  uint64_t offset = 0;      // of the chunk being read or unanswered
-  bool reading = false;     // the driver was asked for it
+  ChunkWindow window;
+  std::optional<uint64_t> reading;    // the offset that the driver was asked for
+  std::optional<uint64_t> retry_end;  // of the bytes that were sent again since the last progress
   Mono retry_at;            // ask again then if nothing came back
   uint32_t unanswered = 0;  // tries since the last answer, while there is a newer snapshot
-  uint64_t chunk_bytes = 0;  // maximum size of that chunk
-  uint64_t stage = 0;        // the highest one given to Node::snapshot_stage_reached()
+  uint32_t losses = 0;      // how often the peer has missed one of several chunks in flight
+  uint64_t stage = 0;       // the highest one given to Node::snapshot_stage_reached()
 };
 
 // Of released entries, from the disk (evicted_entries.cpp).

@@ -1,7 +1,7 @@
 // snapshot.cpp: compaction, and bringing a peer up by a snapshot (thesis 5).
 //
-// Sending: one chunk is read and unanswered at a time. The peer's answer says where to go
-// on (resume, start again), and its round trip sets the size of the next chunk. After an election
+// Sending: one chunk is read at a time, and several are in flight (chunk_window.hpp). The peer's
+// answer acknowledges chunks, or says where to continue (resume, start again). After an election
 // timeout without an answer only the first bytes are sent again: the chunk may still be on a slow
 // link, or the peer may be fetching state files over that link.
 //
@@ -18,14 +18,26 @@
 
 #include "base/check.hpp"
 #include "base/mutant.hpp"
-#include "base/part_size.hpp"
 #include "raft/node_impl.hpp"
 
 namespace raftcs::raft {
 namespace {
 constexpr uint32_t kChunkTriesMax = 20;  // an election timeout each
 constexpr uint64_t kRetryChunkBytes = 4 << 10;
+// Up to release 0.7, a receiver drops the chunks that arrive while it writes. Each loss costs an
+// election timeout, so after this many the transfer continues with one chunk at a time.
+constexpr uint32_t kChunkLossesMax = 2;
+
+void queue_chunk(SnapshotReceive* receiving, NodeId from, SnapshotChunk&& chunk) {
+  const uint64_t end = chunk.offset + chunk.data.size();
+  if (chunk.offset != receiving->end || chunk.data.empty() ||
+      receiving->waiting.size() == ChunkWindow::kChunksMax ||
+      end - receiving->next_offset > ChunkWindow::kBytesMax)
+    return;
+  receiving->end = end;
+  receiving->waiting.push_back({from, std::move(chunk)});
 }
+}  // namespace
 
 // --- own snapshots ----------------------------------------------------------------------
 
@@ -100,16 +112,24 @@ void Node::Impl::cut_log(bool later) {
 void Node::Impl::start_snapshot(Progress& peer) {
   RCS_CHECK(snapshot_.index >= log_.base().index && snapshot_.index > Index());
   peer.to_snapshot(snapshot_, now_);
-  peer.snapshot.chunk_bytes = kSmallestPartBytes;
-  ask_for_chunk(peer);
+  peer.snapshot.window = ChunkWindow(0, options_.snapshot_chunk_bytes);
+  fill_chunk_window(peer);
 }
 
-void Node::Impl::ask_for_chunk(Progress& peer) {
+void Node::Impl::ask_for_chunk(Progress& peer, uint64_t offset, uint64_t bytes) {
   SnapshotSend& s = peer.snapshot;
-  s.reading = true;
+  s.reading = offset;
   s.retry_at = now_ + options_.election_timeout_ns;
-  s.chunk_bytes = std::min(s.chunk_bytes, options_.snapshot_chunk_bytes);
-  out_.read_chunks.push_back({peer.id, s.meta.index, s.offset, s.chunk_bytes});
+  out_.read_chunks.push_back({peer.id, s.meta.index, offset, bytes});
+}
+
+void Node::Impl::fill_chunk_window(Progress& peer) {
+  const SnapshotSend& s = peer.snapshot;
+  const bool is_alone = s.losses >= kChunkLossesMax;
+  const bool may_add = s.window.end() < s.meta.size && !is_alone && !s.retry_end;
+  if (s.reading || (s.window.count() > 0 && !may_add)) return;
+  if (const uint64_t bytes = s.window.room_bytes(is_alone))
+    ask_for_chunk(peer, s.window.end(), bytes);
 }
 
 void Node::Impl::retry_snapshot(Progress& peer) {
@@ -123,8 +143,7 @@ void Node::Impl::retry_snapshot(Progress& peer) {
   SnapshotSend& s = peer.snapshot;
   if (s.meta.index != snapshot_.index && ++s.unanswered >= kChunkTriesMax)
     return start_snapshot(peer);
-  s.chunk_bytes = kRetryChunkBytes;
-  ask_for_chunk(peer);
+  ask_for_chunk(peer, s.window.begin(), std::min(kRetryChunkBytes, options_.snapshot_chunk_bytes));
 }
 
 void Node::Impl::chunk_read(NodeId to, Index index, uint64_t offset, Bytes data, bool last) {
@@ -132,10 +151,17 @@ void Node::Impl::chunk_read(NodeId to, Index index, uint64_t offset, Bytes data,
   Progress* peer = lead ? lead->find(to) : nullptr;
   if (!peer || peer->mode != Progress::Mode::snapshot) return;
   SnapshotSend& s = peer->snapshot;
-  if (!s.reading || s.meta.index != index || s.offset != offset) return;
-  s.reading = false;
+  if (s.reading != offset || s.meta.index != index) return;
+  s.reading.reset();
+  if (offset == s.window.end())
+    s.window.add(data.size(), now_);
+  else if (offset == s.window.begin())
+    s.retry_end = offset + data.size();
+  else
+    return fill_chunk_window(*peer);  // the window has moved during the read
   s.retry_at = now_ + options_.election_timeout_ns;
   send(to, SnapshotChunk{s.meta, offset, std::move(data), last});
+  fill_chunk_window(*peer);
 }
 
 void Node::Impl::chunk_failed(NodeId to, Index index) {
@@ -144,7 +170,7 @@ void Node::Impl::chunk_failed(NodeId to, Index index) {
   if (!peer || peer->mode != Progress::Mode::snapshot) return;
   if (peer->snapshot.meta.index != index) return;
   if (snapshot_.index > index) return start_snapshot(*peer);
-  peer->snapshot.reading = false;  // tried again at retry_at
+  peer->snapshot.reading.reset();  // tried again at retry_at
 }
 
 void Node::Impl::stage_reached(NodeId from, uint64_t stage) {
@@ -177,15 +203,22 @@ void Node::Impl::on_chunk_response(const Message& message, const SnapshotChunkRe
   SnapshotSend& s = peer->snapshot;
   if (s.meta.index != response.index) return;
   s.unanswered = 0;
-  if (s.reading) return;
+  const uint64_t offset = std::min(response.next_offset, s.meta.size);
+  const bool has_several = s.window.count() > 1;
+  // This answer may have been overtaken, or the peer's disk is full. The next retry decides.
+  if (offset <= s.window.begin() && (s.reading || (has_several && !s.retry_end))) return;
   // It has nothing of it (any more): the newest then, which may be the one that is not damaged.
   if (response.next_offset == 0 && s.meta.index != snapshot_.index) return start_snapshot(*peer);
   // A duplicate. Answering it would double every later chunk.
-  if (response.next_offset == s.offset) return;
-  const DurationNs timeout_ns = options_.election_timeout_ns;
-  s.chunk_bytes = next_part_bytes(s.chunk_bytes, now_ + timeout_ns - s.retry_at, timeout_ns);
-  s.offset = std::min(response.next_offset, s.meta.size);
-  ask_for_chunk(*peer);
+  if (offset == s.window.begin()) return;
+  // If the peer has needed the retry, it has also refused the chunks after the missing one.
+  const bool is_loss = has_several && s.retry_end == offset;
+  if (is_loss) ++s.losses;
+  if (is_loss || !s.window.acknowledge(offset, now_, options_.election_timeout_ns))
+    s.window = ChunkWindow(offset, options_.snapshot_chunk_bytes);
+  s.retry_end.reset();
+  s.retry_at = now_ + options_.election_timeout_ns;
+  fill_chunk_window(*peer);
 }
 
 // --- receiving --------------------------------------------------------------------------
@@ -219,12 +252,14 @@ void Node::Impl::on_chunk(const Message& message, SnapshotChunk& chunk) {
       return send(message.from, SnapshotChunkResponse{meta.index, false, 0}, hard_write());
     receiving_ = SnapshotReceive{meta, 0, false};
   }
-  if (receiving_->writing) return;  // answered when it is written
+  if (receiving_->writing)  // answered when it is written
+    return queue_chunk(&*receiving_, message.from, std::move(chunk));
   if (chunk.offset != receiving_->next_offset) {
     const SnapshotChunkResponse resume{meta.index, false, receiving_->next_offset};
     return send(message.from, resume, hard_write());
   }
   receiving_->writing = true;
+  receiving_->end = chunk.offset + chunk.data.size();
   out_.write_chunks.push_back({message.from, std::move(chunk)});
 }
 
@@ -237,7 +272,10 @@ void Node::Impl::chunk_written(NodeId from, const SnapshotMeta& meta, uint64_t n
     return;
   }
   if (!receiving_ || receiving_->meta != meta) return;
-  receiving_->writing = false;
+  auto& waiting = receiving_->waiting;
+  receiving_->writing = !waiting.empty() && waiting.front().chunk.offset == next_offset;
+  if (receiving_->writing) out_.write_chunks.push_back(std::move(waiting.front()));
+  waiting.erase(waiting.begin(), receiving_->writing ? waiting.begin() + 1 : waiting.end());
   receiving_->next_offset = next_offset;
   send(from, SnapshotChunkResponse{meta.index, false, next_offset}, hard_write());
 }

@@ -101,11 +101,14 @@ void hash_peer(const Node::Impl& n, const Progress& p, Hasher* h) {
   }
   if (p.mode != Progress::Mode::snapshot) return;
   h->add(p.snapshot.meta);
-  h->add(p.snapshot.offset);
-  h->add(p.snapshot.reading);
+  h->add(p.snapshot.window.begin());
+  h->add(p.snapshot.window.end());
+  h->add(p.snapshot.reading.value_or(UINT64_MAX));
   h->add(p.snapshot.unanswered);
   h->add(p.snapshot.stage);
-  h->add(std::min(p.snapshot.chunk_bytes, p.snapshot.meta.size));
+  h->add(p.snapshot.losses);
+  h->add(std::min(p.snapshot.window.room_bytes(), p.snapshot.meta.size));
+  if (p.snapshot.window.count() > 1) h->add(p.snapshot.retry_end.value_or(0));
   h->add(left(n.now_, p.snapshot.retry_at));
 }
 
@@ -227,6 +230,7 @@ uint64_t state_hash(const Node::Impl& n) {
     h.add(n.receiving_->meta);
     h.add(n.receiving_->next_offset);
     h.add(n.receiving_->writing);
+    if (n.receiving_->writing) h.add(n.receiving_->end);
   }
   return h.value();
 }

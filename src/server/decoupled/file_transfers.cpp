@@ -197,9 +197,12 @@ void FileTransfers::answered(ServiceNum service, Wanted& wanted, wire::PeerFiles
     wanted.again_at = now + kLaterNs;
     return;
   }
+  const DurationNs took_ns = now - wanted.asked_at;
+  const bool is_first = f.what == wire::FilesPart::state || f.what == wire::FilesPart::begin;
+  wanted.latency_ns = is_first ? took_ns : std::min(wanted.latency_ns, took_ns);
   if (f.data.size() >= part_bytes())  // a short part says nothing about the link
     in_flight_bytes_ =
-        std::min(kPartBytesMax, next_part_bytes(in_flight_bytes_, now - wanted.asked_at,
+        std::min(kPartBytesMax, next_part_bytes(in_flight_bytes_, took_ns, wanted.latency_ns,
                                                 node_.options.election_timeout_ns));
   if (f.what == wire::FilesPart::state) {
     wanted.list = std::move(f.data);

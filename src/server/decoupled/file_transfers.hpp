@@ -77,6 +77,7 @@ class FileTransfers {
     bool is_exact = false;          // a snapshot needs exactly the checkpoint `at`
     Mono again_at = Mono::never();  // retry time; never while the worker thread has a part
     Mono asked_at;
+    DurationNs latency_ns = 0;          // the shortest round trip of this round
     DurationNs timeout_ns = kAnswerNs;  // then another member is asked
     std::optional<Checkpoint> own;      // the local checkpoint that is being repaired
     Index least;                        // not 0: the backlog up to here has overflowed

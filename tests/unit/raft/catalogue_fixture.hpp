@@ -25,7 +25,10 @@ inline Membership three() {
 // Node 1 of {1, 2, 3}, with a driver that persists when told.
 class Catalogue : public testing::Test {
  protected:
-  Catalogue() { boot({1}); }
+  Catalogue() {
+    options_.snapshot_chunk_bytes = 4;
+    boot({1});
+  }
   ~Catalogue() override { EXPECT_EQ(check_failures(), checks_before_); }
 
   // The log: entry k has terms[k - 1]; entry 1 is the configuration.
@@ -39,7 +42,6 @@ class Catalogue : public testing::Test {
       image.hard_state.term = std::max(hard.term, Term(terms.back()));
     }
     options_.id = NodeId(1);
-    options_.snapshot_chunk_bytes = 4;
     node_.emplace(options_, std::move(image), now_);
     node_->set_invariant_checks(true);
     flush();

@@ -308,6 +308,7 @@ struct BackupRead {  // for a client (upkeep/backups.hpp)
   std::string engine_plugin;    // its version on this node
   uint64_t reader = 0;          // chosen by the client
   bool releases = false;        // the client reads no more
+  bool is_raw = false;          // the client takes the data without base64
 };
 struct FilesRead {  // state files of a service apart, for another member
   uint64_t token = 0;

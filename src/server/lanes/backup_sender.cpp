@@ -13,10 +13,13 @@ namespace {
 constexpr size_t kOpenedMax = 16;  // snapshots that backups may read concurrently
 
 // Builds the JSON by hand, because the JSON library would scan every byte again.
-void put_part(const Bytes& data, bool is_last, BackupPart* out) {
+void put_part(const BackupRead& job, const Bytes& data, bool is_last, BackupPart* out) {
   if (is_last) out->step = BackupPart::Step::last;
-  out->json = "{\"last\":" + std::string(is_last ? "true" : "false") + ",\"data\":\"" +
-              to_base64(data) + "\"}";
+  out->json = "{\"last\":" + std::string(is_last ? "true" : "false");
+  if (job.is_raw)
+    out->json.append("}\n").append(data.view());
+  else
+    out->json.append(",\"data\":\"").append(to_base64(data)).append("\"}");
 }
 
 }  // namespace
@@ -34,7 +37,7 @@ BackupPart BackupSender::read_once(const BackupRead& job) {
   part.reader = job.reader;
   if (job.bytes_max == 0) part.step = BackupPart::Step::first;
   if (job.releases)
-    put_part({}, true, &part);
+    put_part(job, {}, true, &part);
   else if (job.service)
     part.status = read_service(job, &part);
   else
@@ -148,7 +151,7 @@ Status BackupSender::read_service(const BackupRead& job, BackupPart* out) {
   if (job.bytes_max > 0) {
     const uint64_t all = files::bytes_of(one.list);
     RCS_ASSIGN(data, read_files({0, {std::move(one)}}, job.offset, job.bytes_max, out));
-    put_part(data, job.offset + data.size() == all, out);
+    put_part(job, data, job.offset + data.size() == all, out);
     return Status::ok();
   }
   nlohmann::json list = nlohmann::json::array();
@@ -169,7 +172,7 @@ Status BackupSender::read_part(const BackupRead& job, BackupPart* out) {
     RCS_ASSIGN(part, read_files(*opened, job.offset - opened->bytes, job.bytes_max, out));
     data = std::move(part);
   }
-  put_part(data, job.offset + data.size() == all, out);
+  put_part(job, data, job.offset + data.size() == all, out);
   return Status::ok();
 }
 

@@ -206,6 +206,7 @@ void Backups::tick(Mono now) {
 
 void Backups::ask(const AdminOrigin& origin, const json& args, BackupRead job) {
   job.reader = number_arg(args, "reader");
+  job.is_raw = flag_arg(args, "raw");
   if (!node_.can_take_part()) return clients_.answer(origin, node_.why(Trouble::failed));
   job.token = reads_.add(origin);
   if (job.token != 0) node_.out.snapshot.push_back(std::move(job));

@@ -30,13 +30,27 @@ raftcs_range_t take_range(In* in) {
   return range;
 }
 
+struct PageRequest {
+  bool is_reverse = false;
+  std::string after{};
+  uint64_t limit = kPageRowsMax;
+};
+
+PageRequest take_page_request(In* in) {
+  return {.is_reverse = (*in)->read_bool(""),
+          .after = std::string(in->text()),
+          .limit = std::clamp<uint64_t>((*in)->read_uint("", UINT64_MAX), 1, kPageRowsMax)};
+}
+
+using NextPageKey = std::optional<std::string>;
+
 // The reply has [key, row] for each row, and the stored key to continue after, or nil at the end.
 // `range` has rows of the table, or entries of one of its indexes.
-Status read_page(const store::Tree& tree, const Table& table, KeyRange range, In* in, Out* out) {
+Result<NextPageKey> read_page(const store::Tree& tree, const Table& table, KeyRange range,
+                              PageRequest request, Out* out) {
   const std::string space = store::key_in(table.space);
-  const bool is_reverse = (*in)->read_bool("");
-  std::string after(in->text()), rows;
-  const uint64_t limit = std::clamp<uint64_t>((*in)->read_uint("", UINT64_MAX), 1, kPageRowsMax);
+  auto& [is_reverse, after, limit] = request;
+  std::string rows;
   Out page(&rows);
   for (size_t count = 0;; ++count) {
     if (!after.empty() && is_reverse) range.high = std::min(range.high, after);
@@ -46,7 +60,7 @@ Status read_page(const store::Tree& tree, const Table& table, KeyRange range, In
     if (has_ended || count == limit || rows.size() >= kPageBytesMax) {
       out->array(2).array(count).raw(rows);
       has_ended ? out->raw(kNil) : out->bytes(after);
-      return Status::ok();
+      return has_ended ? NextPageKey() : NextPageKey(after);
     }
     after = row->key;
     const bool is_entry = !after.starts_with(space);
@@ -58,18 +72,18 @@ Status read_page(const store::Tree& tree, const Table& table, KeyRange range, In
   }
 }
 
-Status read_table_page(const store::Tree& tree, In* in, Out* out) {
+Result<NextPageKey> read_table_page(const store::Tree& tree, In* in, Out* out) {
   RCS_ASSIGN(tables, stored_tables(tree));
   RCS_ASSIGN(table, find_table(tables, in->text()));
   RCS_ASSIGN(range, key_range_of(*table, take_range(in)));
-  return read_page(tree, *table, std::move(range), in, out);
+  return read_page(tree, *table, std::move(range), take_page_request(in), out);
 }
 
-Status read_index_page(const store::Tree& tree, In* in, Out* out) {
+Result<NextPageKey> read_index_page(const store::Tree& tree, In* in, Out* out) {
   RCS_ASSIGN(tables, stored_tables(tree));
   RCS_ASSIGN(found, find_ready_index(tree, tables, in->text()));
   RCS_ASSIGN(range, index_range_of(*found.table, found.index, found.prefix, take_range(in)));
-  return read_page(tree, *found.table, std::move(range), in, out);
+  return read_page(tree, *found.table, std::move(range), take_page_request(in), out);
 }
 
 Status read_row(const store::Tree& tree, In* in, std::string* out) {
@@ -143,24 +157,51 @@ Status ToolReader::answer_for_holder(std::string_view verb, Pin present,
   if (verb == "read" || verb == "read_index") {
     RCS_ASSIGN(state,
                state_for(holder, (*in)->read_uint("", UINT64_MAX), present.session, present.seen));
-    return (verb == "read" ? read_table_page : read_index_page)(state->tree(), in, out);
+    RCS_ASSIGN(key, (verb == "read" ? read_table_page : read_index_page)(state->tree(), in, out));
+    if (pins_.contains(holder)) pins_.at(holder).next_key = std::move(key);
+    return Status::ok();
   }
-  if (verb == "read_export") return read_export(holder, in, out);
+  if (verb == "read_export" || verb == "read_next") {
+    RCS_ASSIGN(pin, pin_of(holder, in));
+    if (verb == "read_next") return read_next(pin, in->text(), out);
+    const uint64_t offset = (*in)->read_uint("", UINT64_MAX);
+    return read_export(pin, offset, in->text(), out);
+  }
   if (verb != "release") return malformed_tool_call();
   out->boolean(pins_.erase(holder) != 0);
   return Status::ok();
 }
 
 // A resent call may have pinned another state for the holder, so the head is checked.
-Status ToolReader::read_export(uint64_t holder, In* in, Out* out) const {
-  const uint64_t head = (*in)->read_uint("", UINT64_MAX), offset = (*in)->read_uint("", UINT64_MAX);
+Result<ToolReader::Pin*> ToolReader::pin_of(uint64_t holder, In* in) {
+  const uint64_t head = (*in)->read_uint("", UINT64_MAX);
   const auto found = pins_.find(holder);
-  if (found == pins_.end()) return state_is_gone();
-  const Pin& pin = found->second;
-  if (!pin.whole || pin.tables->head != head) return state_is_gone();
-  RCS_ASSIGN(page, pin.whole->read(pin.tables->tree(), offset, in->text()));
+  if (found == pins_.end() || found->second.tables->head != head) return state_is_gone();
+  return &found->second;
+}
+
+Status ToolReader::read_export(Pin* pin, uint64_t offset, std::string_view key, Out* out) {
+  if (!pin->whole) return state_is_gone();
+  RCS_ASSIGN(page, pin->whole->read(pin->tables->tree(), offset, key));
   out->array(2).bytes(page.bytes);
   page.next_key ? out->bytes(*page.next_key) : out->raw(kNil);
+  pin->next_offset = offset + page.bytes.size();
+  pin->next_key = std::move(page.next_key);
+  return Status::ok();
+}
+
+// A resent call skips a page, so the reply says where its page starts.
+Status ToolReader::read_next(Pin* pin, std::string_view table_name, Out* out) {
+  if (!pin->next_key) return {RAFTCS_ERR_NOT_FOUND, "no page follows the last one that was read"};
+  const std::string key = *pin->next_key;
+  out->array(3).natural(pin->next_offset).bytes(key);
+  if (table_name.empty()) return read_export(pin, pin->next_offset, key, out);
+  const store::Tree tree = pin->tables->tree();
+  RCS_ASSIGN(tables, stored_tables(tree));
+  RCS_ASSIGN(table, find_table(tables, table_name));
+  RCS_ASSIGN(range, key_range_of(*table, raftcs_range_t{}));
+  RCS_ASSIGN(next_key, read_page(tree, *table, std::move(range), {.after = key}, out));
+  pin->next_key = std::move(next_key);
   return Status::ok();
 }
 

@@ -43,12 +43,17 @@ class ToolReader {
     Mono seen;
     bool has_holder = true;  // its session is open
     std::optional<ServiceExport> whole{};
+    // Where the holder's last page has ended. Without a key, no page follows.
+    uint64_t next_offset = 0;
+    std::optional<std::string> next_key{};
   };
 
   Status answer_for_holder(std::string_view verb, Pin present, const Surroundings& cluster, In* in,
                            Out* out);
   Status hold(uint64_t holder, Pin pin);
-  Status read_export(uint64_t holder, In* in, Out* out) const;
+  Result<Pin*> pin_of(uint64_t holder, In* in);
+  static Status read_export(Pin* pin, uint64_t offset, std::string_view key, Out* out);
+  static Status read_next(Pin* pin, std::string_view table_name, Out* out);
   Status list(Out* out) const;
   Result<Pinned> state_for(uint64_t holder, uint64_t head, SessionNum session, Mono now);
 

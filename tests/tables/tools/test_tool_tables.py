@@ -140,6 +140,28 @@ class Tables(unittest.TestCase):
         self.assertEqual(running.returncode, 0)
         self.assertEqual(self.sizes()['counts'], 3001 + written)
 
+    def test_pages_are_read_ahead_from_the_end_of_the_last_one(self):
+        rows = counts('b', 4500)
+        self.table('import', 'counts', stdin=rows)
+        self.assertEqual(self.table('export', 'counts'), '{"key":["a",1],"row":1}\n' + rows)
+        client = self.cluster.connect()
+
+        def call(*words):
+            return unpack(client.query('shop', MARK + pack(list(words))).data)
+
+        state = call('list', 7)['state']
+        read = ('read', 7, state, 'counts', None, None, None, False)
+        key = call(*read, b'', 2000)[1]
+        second, third, refusal = (call('read_next', 7, state, 'counts') for _ in range(3))
+        self.assertEqual(second, [0, key, call(*read, key, 2000)])
+        self.assertEqual((third[1], len(third[2][0]), third[2][1]), (second[2][1], 501, None))
+        self.assertIn('no page follows', refusal[1])
+
+        call('export', 8)
+        first, key = call('read_export', 8, state, 0, b'')
+        self.assertEqual(call('read_next', 8, state, ''),
+                         [len(first), key, call('read_export', 8, state, len(first), key)])
+
     def test_an_interrupted_export_resumes_its_state(self):
         self.table('import', 'counts', stdin=counts('b', 4500))
         for restarts in (False, True):

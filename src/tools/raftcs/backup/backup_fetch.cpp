@@ -13,6 +13,7 @@
 
 #include "common/payload.hpp"
 #include "common/text.hpp"
+#include "raftcs/backup/part_reader.hpp"
 #include "raftcs/process/interrupt.hpp"
 
 namespace tools {
@@ -23,7 +24,7 @@ constexpr int64_t kPatienceMs = 3'600'000;  // a large state takes its time
 constexpr int kAskedMax = 20;               // retries for a lagging or unreachable member
 constexpr int kPauseMs = 100;
 constexpr int kReleaseMs = 1'000;
-constexpr uint64_t kPageBytes = 4096, kPartBytesMax = 1 << 30;
+constexpr uint64_t kPageBytes = 4096;
 
 Json status_of(const Context& context, const std::string& member) {
   Session session(context.endpoint_list(), context.timeout_ms);
@@ -67,22 +68,6 @@ void take_snapshot(const Context& context, const std::string& source, uint64_t l
     return;
   }
   throw Failure(kUnavailable, source + " is behind the leader");
-}
-
-// Reads are idempotent, so they are retried after a lost connection. Returns null for a gap.
-Json read_part(Session& session, const std::string& source, const std::string& verb,
-               const Json& which, bool accepts_gaps) {
-  raftcs::Event reply = session.admin(source, verb, which.dump());
-  const auto may_come = [&] {
-    return reply.status() == RAFTCS_ERR_UNREACHABLE || reply.status() == RAFTCS_ERR_BUSY;
-  };
-  for (int asked = 1; asked < kAskedMax && may_come(); ++asked) {
-    usleep(kPauseMs * 1'000);
-    reply = session.admin(source, verb, which.dump());
-  }
-  if (accepts_gaps && (reply.status() == RAFTCS_ERR_CORRUPT || reply.status() == RAFTCS_ERR_IO))
-    return nullptr;
-  return parse_reply(reply, verb);
 }
 
 void end_if_interrupted() {
@@ -140,24 +125,23 @@ void read_parts(const Context& context, const std::string& source, const std::st
   which["reader"] = hold.id();
   Session session(context.endpoint_list(), context.timeout_ms);
   Progress progress("reading", end - begin);
-  for (uint64_t at = begin; at < end;) {
+  PartReader reader(session, source, verb, std::move(which), end);
+  for (uint64_t at = begin, bytes_max = PartReader::kPartBytes; at < end;) {
     end_if_interrupted();
-    which["offset"] = at;
-    const Json part = read_part(session, source, verb, which, target.accepts_gaps());
+    const uint64_t asked = bytes_max;
+    const std::optional<PartReader::Part> part =
+        target.accepts_gaps() ? reader.read_if_intact(at, asked) : reader.read(at);
     // After a corrupt part, reads begin again with one page and then grow.
-    const uint64_t asked = which.value("size", kPartBytesMax);
-    which["size"] = part.is_null() ? kPageBytes : std::min(2 * asked, kPartBytesMax);
-    if (part.is_null()) {
+    bytes_max = part ? std::min(2 * asked, PartReader::kPartBytes) : kPageBytes;
+    if (!part) {
       if (asked > kPageBytes) continue;
       target.write_gap(std::min(kPageBytes, end - at));
       at += kPageBytes;
       continue;
     }
-    if (part.value("last", false)) hold.has_read_all();
-    const auto data = from_base64(part.value("data", ""));
-    if (!data || data->empty()) throw Failure(kFailed, source + " sent an invalid answer");
-    const size_t size = std::min<uint64_t>(data->size(), end - at);
-    target.write(std::string_view(*data).substr(0, size));
+    if (part->is_last) hold.has_read_all();
+    const size_t size = std::min<uint64_t>(part->data.size(), end - at);
+    target.write(std::string_view(part->data).substr(0, size));
     at += size;
     progress.update(at - begin);
   }
@@ -287,6 +271,9 @@ bool has_inline_plugin(const Json& leader) {
 // unhealthy service come after the leader.
 Json fetch_from_any(const Context& context, BackupTarget& target, bool has_inline_state,
                     const FetchFrom& fetch_from) {
+  // The clients of a process share their connections while one of them exists. That saves each
+  // step a handshake.
+  const Session keeps_connections(context.endpoint_list(), context.timeout_ms);
   const Json leader = leader_status(context);
   const uint64_t least = leader.value("commit", uint64_t{0});
   std::vector<std::string> sources = sources_of(leader);

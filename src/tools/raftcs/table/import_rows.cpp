@@ -58,6 +58,7 @@ void ImportRows::add_options_to_digest() {
 void ImportRows::rewind() {
   position_ = 0;
   ahead_.clear();
+  failure_ = nullptr;
   reader_ = open_records(text_, transfer_, listing_, nullptr);
 }
 
@@ -69,7 +70,13 @@ void ImportRows::advance(size_t count) {
 }
 
 const ImportRows::Row& ImportRows::at(size_t ahead) {
-  while (ahead_.size() <= ahead) ahead_.push_back(read_row());
+  if (failure_ && ahead_.size() <= ahead) std::rethrow_exception(failure_);
+  try {
+    while (ahead_.size() <= ahead) ahead_.push_back(read_row());
+  } catch (const Failure&) {
+    failure_ = std::current_exception();
+    throw;
+  }
   return ahead_[ahead];
 }
 

@@ -1,7 +1,8 @@
-// import_rows.hpp: the rows of an import, as a cursor that keeps one batch in memory.
+// import_rows.hpp: the rows of an import, as a cursor that keeps the batches in flight in memory.
 #pragma once
 
 #include <deque>
+#include <exception>
 #include <memory>
 #include <string>
 #include <vector>
@@ -58,7 +59,8 @@ class ImportRows {
 
   std::unique_ptr<RecordReader> reader_;
   size_t position_ = 0;
-  std::deque<Row> ahead_;  // the rows that have been read, from the position on
+  std::deque<Row> ahead_;       // the rows that have been read, from the position on
+  std::exception_ptr failure_;  // of the row after those; every attempt to read it throws this
 };
 
 }  // namespace tools

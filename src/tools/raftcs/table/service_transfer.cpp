@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdio>
+#include <deque>
 #include <memory>
 #include <thread>
 
@@ -13,6 +14,7 @@
 #include "raftcs/process/interrupt.hpp"
 #include "raftcs/table/export_file.hpp"
 #include "raftcs/table/index_builds.hpp"
+#include "raftcs/table/page_stream.hpp"
 #include "raftcs/table/service_file.hpp"
 #include "raftcs/table/table_client.hpp"
 
@@ -79,12 +81,15 @@ Json write_service(const Context& context, const std::string& service, const Exp
     Json head = pin_service(context, service, client, holder);
     add_retention(context, service, &head);
     write(head.dump());
+    const auto state = head.at("head").get<uint64_t>();
+    PageStream pages(client, holder, state);
     uint64_t offset = 0;
     for (std::optional<std::string> key = ""; key;) {
-      if (interrupted()) throw Failure(kFailed, "interrupted");
-      const Json page = client.query(
-          "read_export", {packed_number(holder), packed_number(head.at("head").get<uint64_t>()),
-                          packed_number(offset), packed_blob(*key)});
+      const std::string start = *key;
+      const Json page = pages.read(offset, start, [&] {
+        return client.query("read_export", {packed_number(holder), packed_number(state),
+                                            packed_number(offset), packed_blob(start)});
+      });
       const std::string block = unpacked_blob(page.at(0));
       if (!block.empty()) write(block);  // an empty one ends the file
       offset += block.size();
@@ -179,6 +184,12 @@ class ServiceImport {
   }
 
  private:
+  struct Piece {
+    uint64_t offset = 0;
+    std::string bytes;
+    uint64_t end() const { return offset + bytes.size(); }
+  };
+
   // Returns the state of the import, which an earlier run may have begun.
   Json create() {
     Json args = {{"name", given_.service}};
@@ -209,24 +220,59 @@ class ServiceImport {
     return true;
   }
 
-  void load(uint64_t wanted) {
+  void load(uint64_t stored_bytes) {
+    wanted_ = stored_bytes;
     uint64_t begin = 0;
-    for (std::string block; !(block = file_.next()).empty(); begin += block.size()) {
-      while (wanted < begin + block.size()) {
-        if (wanted < begin) throw Failure(kFailed, "another run has restarted this import");
-        wanted = send(wanted, std::string_view(block).substr(wanted - begin));
+    for (std::string block; !(block = next_block()).empty(); begin += block.size()) {
+      for (uint64_t at = std::max(begin, wanted_); at < begin + block.size();
+           at = std::max(at, wanted_)) {
+        pieces_.push_back({at, block.substr(at - begin, piece_bytes_)});
+        client_.start_command(calls_, "load", load_arguments(at, pieces_.back().bytes));
+        at = pieces_.back().end();
+        while (!calls_.has_room()) confirm_piece();
       }
     }
+    while (!calls_.empty()) confirm_piece();
+  }
+
+  // The blocks before a corrupt one are stored, so that a repeated import continues after them.
+  std::string next_block() {
+    try {
+      return file_.next();
+    } catch (const Failure&) {
+      while (!calls_.empty()) confirm_piece();
+      throw;
+    }
+  }
+
+  // The service ignores the pieces after one that it has not stored. They are sent again singly.
+  void confirm_piece() {
+    try {
+      wanted_ = client_.result_of(calls_.take()).get<uint64_t>();
+      if (wanted_ >= pieces_.front().end()) return pieces_.pop_front();
+    } catch (const TableRefusal& refusal) {
+      if (refusal.status != RAFTCS_ERR_TOO_LARGE && refusal.status != RAFTCS_ERR_BUSY) throw;
+    }
+    calls_.discard();
+    for (const Piece& piece : pieces_) {
+      while (wanted_ < piece.end()) {
+        if (wanted_ < piece.offset) throw Failure(kFailed, "another run has restarted this import");
+        wanted_ = send(wanted_, std::string_view(piece.bytes).substr(wanted_ - piece.offset));
+      }
+    }
+    pieces_.clear();
+  }
+
+  std::vector<std::string> load_arguments(uint64_t offset, std::string_view bytes) const {
+    return {packed_number(head_.at("id").get<uint64_t>()), packed_number(offset),
+            packed_blob(bytes.substr(0, piece_bytes_))};
   }
 
   // Sends some of the bytes, and returns the offset that the service wants next.
   uint64_t send(uint64_t offset, std::string_view bytes) {
     for (const int64_t since_ms = mono_ms();;) {
       try {
-        return client_
-            .command("load", {packed_number(head_.at("id").get<uint64_t>()), packed_number(offset),
-                              packed_blob(bytes.substr(0, piece_bytes_))})
-            .get<uint64_t>();
+        return client_.command("load", load_arguments(offset, bytes)).get<uint64_t>();
       } catch (const TableRefusal& refusal) {
         if (refusal.status == RAFTCS_ERR_TOO_LARGE && piece_bytes_ > 1)
           piece_bytes_ /= 2;
@@ -261,6 +307,9 @@ class ServiceImport {
   ServiceFileReader file_;
   const Json head_;
   TableClient client_;
+  CallWindow calls_ = client_.window(kImportCallsInFlightMax);
+  std::deque<Piece> pieces_;        // of those calls
+  uint64_t wanted_ = 0;             // the offset that the service has last asked for
   size_t piece_bytes_ = 128 << 10;  // the leader's event loop works on each
 };
 

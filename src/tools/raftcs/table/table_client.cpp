@@ -90,6 +90,16 @@ Json TableClient::command(const std::string& verb, const std::vector<std::string
   return result_of(session_.submit(service_, tool_call(verb, arguments)));
 }
 
+void TableClient::start_query(CallWindow& calls, const std::string& verb,
+                              const std::vector<std::string>& arguments) const {
+  calls.query(service_, tool_call(verb, arguments));
+}
+
+void TableClient::start_command(CallWindow& calls, const std::string& verb,
+                                const std::vector<std::string>& arguments) const {
+  calls.submit(service_, tool_call(verb, arguments));
+}
+
 Json TableClient::result_of(const raftcs::Event& reply) const {
   if (reply.status() == RAFTCS_ERR_TOO_LARGE)
     throw TableRefusal(RAFTCS_ERR_TOO_LARGE, 0, std::string(reply.text()));
@@ -115,14 +125,21 @@ TableListing TableClient::list(uint64_t holder) {
 TablePage TableClient::read(uint64_t holder, const TableListing& state, const StoredTable& table,
                             const TableRange& range, const std::string& after, uint64_t limit) {
   if (interrupted()) throw Failure(kFailed, "interrupted");
+  return page_of(table, read_reply(holder, state, table, range, after, limit));
+}
+
+Json TableClient::read_reply(uint64_t holder, const TableListing& state, const StoredTable& table,
+                             const TableRange& range, const std::string& after, uint64_t limit) {
   std::string last;
   put_blob(last, after);
   const bool is_index = !range.index.empty();
-  const Json reply =
-      query(is_index ? "read_index" : "read",
-            {packed_number(holder), msgpack_of_json(state.document.at("state")),
-             packed_text(is_index ? range.index : table.name), range.prefix, range.start,
-             range.stop, msgpack_of_json(range.is_reverse), last, packed_number(limit)});
+  return query(is_index ? "read_index" : "read",
+               {packed_number(holder), msgpack_of_json(state.document.at("state")),
+                packed_text(is_index ? range.index : table.name), range.prefix, range.start,
+                range.stop, msgpack_of_json(range.is_reverse), last, packed_number(limit)});
+}
+
+TablePage page_of(const StoredTable& table, const Json& reply) {
   TablePage page;
   for (const Json& each : reply.at(0))
     page.rows.emplace_back(escape_controls(json_text(table.key, each.at(0))),

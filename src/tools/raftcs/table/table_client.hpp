@@ -8,6 +8,7 @@
 
 #include "common/methods.hpp"
 #include "common/text.hpp"
+#include "raftcs/call_window.hpp"
 #include "raftcs/context.hpp"
 
 namespace tools {
@@ -53,6 +54,8 @@ struct TablePage {
   std::optional<std::string> after;                       // nothing: this is the last page
 };
 
+constexpr int64_t kImportCallsInFlightMax = 32;  // of 128 KiB each
+
 // Functions throw TableRefusal, or Failure if the cluster does not answer.
 class TableClient {
  public:
@@ -62,19 +65,28 @@ class TableClient {
   Json query(const std::string& verb, const std::vector<std::string>& arguments);
   Json command(const std::string& verb, const std::vector<std::string>& arguments);
 
+  // The same with several calls in flight.
+  CallWindow window(int64_t calls_max) { return {session_, calls_max}; }
+  void start_query(CallWindow& calls, const std::string& verb,
+                   const std::vector<std::string>& arguments) const;
+  void start_command(CallWindow& calls, const std::string& verb,
+                     const std::vector<std::string>& arguments) const;
+  Json result_of(const raftcs::Event& reply) const;
+
   // With a holder, the node keeps this state for that holder's reads.
   TableListing list(uint64_t holder = 0);
   TablePage read(uint64_t holder, const TableListing& state, const StoredTable& table,
                  const TableRange& range, const std::string& after, uint64_t limit);
+  Json read_reply(uint64_t holder, const TableListing& state, const StoredTable& table,
+                  const TableRange& range, const std::string& after, uint64_t limit);
   void release(uint64_t holder) noexcept;  // otherwise the node does so later
 
  private:
-  Json result_of(const raftcs::Event& reply) const;
-
   const std::string service_;
   Session session_;
 };
 
+TablePage page_of(const StoredTable& table, const Json& reply);
 uint64_t new_holder();
 std::string packed_number(uint64_t number);
 std::string packed_text(std::string_view text);

@@ -12,6 +12,7 @@
 
 #include "raftcs/process/interrupt.hpp"
 #include "raftcs/table/export_file.hpp"
+#include "raftcs/table/page_stream.hpp"
 #include "raftcs/table/table_client.hpp"
 #include "raftcs/table/table_transfer.hpp"
 
@@ -48,11 +49,18 @@ void export_from(TableClient& client, const std::string& only, ExportPlace* plac
   for (const StoredTable& table : state.tables)
     total += only.empty() || table.name == only ? table.rows : 0;
   RowProgress progress("exporting", total);
+  std::optional<PageStream> pages;
   while (place->table < state.tables.size()) {
     const StoredTable& table = state.tables[place->table];
+    const auto read_alone = [&] {
+      return client.read_reply(place->holder, state, table, {}, place->after, UINT64_MAX);
+    };
+    if (!pages)
+      pages.emplace(client, place->holder, state.document.at("state").get<uint64_t>(), table.name);
     TablePage page;
     if (only.empty() || table.name == only)
-      page = client.read(place->holder, state, table, {}, place->after, UINT64_MAX);
+      page = page_of(table, pages->read(0, place->after, read_alone));
+    if (!page.after) pages.reset();
     const std::string head = only.empty() ? R"({"table":")" + table.name + "\"," : "{";
     std::string lines;
     for (const auto& [key, row] : page.rows)

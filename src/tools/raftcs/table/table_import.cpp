@@ -7,6 +7,7 @@
 
 #include <csignal>
 #include <cstdio>
+#include <deque>
 #include <functional>
 #include <memory>
 
@@ -25,21 +26,55 @@ struct ImportDuplicate : Failure {
   explicit ImportDuplicate(const std::string& why) : Failure(kUsage, why) {}
 };
 
-// Gives the rows from the position up to `end` to `send`, in batches. It returns false if it has
-// moved the position itself.
-void send_row_batches(ImportRows& rows, size_t end, const char* label,
-                      const std::function<bool(const std::string& batch, size_t count)>& send) {
+struct RowBatch {
+  size_t first = 0, count = 0;
+  std::string packed{};
+};
+
+RowBatch pack_row_batch(ImportRows& rows, size_t first, size_t count_max) {
   constexpr size_t kImportBatchBytes = 128 << 10;  // the leader's event loop works on each
-  RowProgress progress(label, end);
+  const size_t ahead = first - rows.position();
+  RowBatch batch{.first = first, .count = 1};
+  std::string items = rows.packed(ahead);
+  while (batch.count < count_max &&
+         items.size() + rows.packed(ahead + batch.count).size() <= kImportBatchBytes)
+    items += rows.packed(ahead + batch.count++);
+  append_count(batch.packed, false, batch.count);
+  batch.packed += items;
+  return batch;
+}
+
+struct RowPass {
+  const char* label;
+  std::function<void(CallWindow&, const RowBatch&)> start;
+  // The position is at the batch. Returns false if the pass must continue at the position instead
+  // of after the batch.
+  std::function<bool(const raftcs::Event& reply, const RowBatch&)> finish;
+};
+
+// Sends the rows from the position up to `end`, with several batches in flight.
+void send_row_batches(TableClient& client, ImportRows& rows, size_t end, const RowPass& pass) {
+  RowProgress progress(pass.label, end);
+  CallWindow calls = client.window(kImportCallsInFlightMax);
+  std::deque<RowBatch> sent;
+  size_t next = rows.position();
   for (size_t count_max = 1000; rows.position() < end; progress.update(rows.position())) {
-    std::string items = rows.packed(0), batch;
-    size_t count = 1;
-    while (count < count_max && rows.position() + count < end &&
-           items.size() + rows.packed(count).size() <= kImportBatchBytes)
-      items += rows.packed(count++);
-    append_count(batch, false, count);
     try {
-      if (send(batch + items, count)) rows.advance(count);
+      for (; next < end && calls.has_room(); next += sent.back().count) {
+        RowBatch batch = pack_row_batch(rows, next, std::min(count_max, end - next));
+        pass.start(calls, batch);
+        sent.push_back(std::move(batch));
+      }
+    } catch (const Failure&) {
+      if (sent.empty()) throw;  // otherwise it recurs when the earlier rows are done
+    }
+    const size_t count = sent.front().count;
+    try {
+      if (pass.finish(calls.take(), sent.front())) {
+        sent.pop_front();
+        rows.advance(count);
+        continue;
+      }
     } catch (const TableRefusal& refusal) {
       if (refusal.status == RAFTCS_ERR_ALREADY_EXISTS)
         throw ImportDuplicate(rows.place(refusal.number) + ": " + refusal.what());
@@ -47,6 +82,9 @@ void send_row_batches(ImportRows& rows, size_t end, const char* label,
         throw Failure(kUsage, rows.place(refusal.number) + ": " + refusal.what());
       count_max = count / 2;
     }
+    calls.discard();  // the leader stores no batch that does not start at its stored progress
+    sent.clear();
+    next = rows.position();
   }
 }
 
@@ -64,11 +102,11 @@ class ImportCheck {
     RowRepeats::Findings found;
     try {
       rows_.rewind();
-      send_row_batches(rows_, rows_.size(), "checking",
-                       [this](const std::string& batch, size_t count) {
-                         add_batch(identify(batch, count));
-                         return true;
-                       });
+      const auto start = [this](CallWindow& calls, const RowBatch& batch) {
+        client_.start_query(calls, has_earlier_leader_ ? "check" : "identify", {batch.packed});
+      };
+      send_row_batches(client_, rows_, rows_.size(),
+                       {"checking", start, std::bind_front(&ImportCheck::finish, this)});
       found = repeats_.compare();
     } catch (const ImportDuplicate& duplicate) {
       found.refusal = duplicate.what();  // a warning may name the repair that has caused it
@@ -81,18 +119,24 @@ class ImportCheck {
  private:
   static uint64_t hash_of(const std::string& text) { return std::hash<std::string>()(text); }
 
-  Json identify(const std::string& batch, size_t count) {
+  bool finish(const raftcs::Event& reply, const RowBatch& batch) {
     try {
-      if (!has_earlier_leader_) return client_.query("identify", {batch});
+      const Json result = client_.result_of(reply);
+      add_batch(has_earlier_leader_ ? identify_locally(batch.count) : result);
+      return true;
     } catch (const TableRefusal& refusal) {
       // The hashes below cannot be compared with those of a leader.
-      if (refusal.status != RAFTCS_ERR_MALFORMED || rows_.position() > 0) throw;
+      if (refusal.status != RAFTCS_ERR_MALFORMED || rows_.position() > 0 || has_earlier_leader_)
+        throw;
       has_earlier_leader_ = true;
       print_import_warning(
           "the leader runs an earlier release, so the check may miss repeated unique values, and "
           "equal keys such as the decimals 1.0 and 1.00");
+      return false;
     }
-    client_.query("check", {batch});
+  }
+
+  Json identify_locally(size_t count) {
     Json identities = Json::array();
     for (size_t i = 0; i < count; ++i) {
       const std::string key = rows_.packed(i).substr(0, rows_.at(i).key_end);
@@ -165,14 +209,18 @@ struct ImportConflict : Failure {
 void check_stored_rows(TableClient& client, ImportRows& rows, size_t end) {
   uint64_t missing = 0;
   bool is_known = true;
-  send_row_batches(rows, end, "comparing", [&](const std::string& batch, size_t /*count*/) {
-    const Json count = client.query("check", {batch});
+  const auto start = [&client](CallWindow& calls, const RowBatch& batch) {
+    client.start_query(calls, "check", {batch.packed});
+  };
+  const auto finish = [&](const raftcs::Event& reply, const RowBatch& /*batch*/) {
+    const Json count = client.result_of(reply);
     if (count.is_null())
       is_known = false;
     else
       missing += count.get<uint64_t>();
     return true;
-  });
+  };
+  send_row_batches(client, rows, end, {"comparing", start, finish});
   if (missing > 0)
     throw ImportConflict("an interrupted run has stored " + std::to_string(end) + " rows, but " +
                          std::to_string(missing) +
@@ -188,10 +236,13 @@ void check_stored_rows(TableClient& client, ImportRows& rows, size_t end) {
 ImportCounts store_rows(TableClient& client, ImportRows& rows, const TableTransfer& transfer) {
   const std::string id = packed_number(rows.digest());
   ImportCounts counts;
-  const auto send = [&](const std::string& batch, size_t /*count*/) {
-    const size_t next = rows.position();
+  const auto start = [&](CallWindow& calls, const RowBatch& batch) {
+    client.start_command(calls, "import", {id, packed_number(batch.first), batch.packed});
+  };
+  const auto finish = [&](const raftcs::Event& reply, const RowBatch& batch) {
+    const size_t next = batch.first;
     try {
-      counts.replaced += client.command("import", {id, packed_number(next), batch}).get<uint64_t>();
+      counts.replaced += client.result_of(reply).get<uint64_t>();
       return true;
     } catch (const TableRefusal& refusal) {
       if (refusal.status != RAFTCS_ERR_BAD_STATE) throw;
@@ -215,7 +266,7 @@ ImportCounts store_rows(TableClient& client, ImportRows& rows, const TableTransf
   };
   try {
     rows.rewind();
-    send_row_batches(rows, rows.size(), "importing", send);
+    send_row_batches(client, rows, rows.size(), {"importing", start, finish});
   } catch (const ImportConflict&) {
     throw;
   } catch (const ImportDuplicate& duplicate) {

@@ -1,0 +1,37 @@
+// call_limit.hpp: how many large calls a transfer keeps in flight. No I/O or clock.
+//
+// More calls fill a long link. On a thin link or a busy server they only queue, ahead of
+// keep-alives and towards their timeout. So the limit follows the time that replies take.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+
+namespace tools {
+
+class CallLimit {
+ public:
+  CallLimit(int64_t calls_max, int64_t timeout_ms)
+      : calls_max_(calls_max), timeout_ms_(timeout_ms) {}
+
+  int64_t calls() const { return calls_; }
+
+  // `in_flight` counts the calls at the start of the answered one, including itself.
+  void answered(int64_t in_flight, int64_t took_ms) {
+    constexpr int64_t kQueuedMsMax = 750;
+    took_ms = std::max<int64_t>(took_ms, 1);
+    // A lone call that is slower shows that the route may have become longer.
+    shortest_ms_ = in_flight == 1 ? took_ms : std::min(shortest_ms_, took_ms);
+    const int64_t goal_ms =
+        std::min({3 * shortest_ms_, shortest_ms_ + kQueuedMsMax, timeout_ms_ / 4});
+    calls_ =
+        std::clamp<int64_t>(in_flight * goal_ms / took_ms, 1, std::min(calls_ + 2, calls_max_));
+  }
+  void restart() { calls_ = 1; }
+
+ private:
+  const int64_t calls_max_, timeout_ms_;
+  int64_t calls_ = 1, shortest_ms_ = INT64_MAX;
+};
+
+}  // namespace tools

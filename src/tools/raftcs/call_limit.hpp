@@ -18,14 +18,15 @@ class CallLimit {
 
   // `in_flight` counts the calls at the start of the answered one, including itself.
   void answered(int64_t in_flight, int64_t took_ms) {
-    constexpr int64_t kQueuedMsMax = 750;
+    constexpr int64_t kGoalMsMax = 2'500;  // well below the timeout of a session
+    const int64_t safe_ms = std::min(timeout_ms_ / 4, kGoalMsMax);
     took_ms = std::max<int64_t>(took_ms, 1);
     // A lone call that is slower shows that the route may have become longer.
     shortest_ms_ = in_flight == 1 ? took_ms : std::min(shortest_ms_, took_ms);
-    const int64_t goal_ms =
-        std::min({3 * shortest_ms_, shortest_ms_ + kQueuedMsMax, timeout_ms_ / 4});
-    calls_ =
-        std::clamp<int64_t>(in_flight * goal_ms / took_ms, 1, std::min(calls_ + 2, calls_max_));
+    const int64_t fitting = in_flight * std::min(3 * shortest_ms_, safe_ms) / took_ms;
+    // Between lone calls the link is idle, and TCP then loses packets in each burst.
+    const int64_t fewest = took_ms / in_flight <= safe_ms ? 2 : 1;
+    calls_ = std::min({std::max(fitting, fewest), calls_ + 2, calls_max_});
   }
   void restart() { calls_ = 1; }
 

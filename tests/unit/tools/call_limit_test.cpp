@@ -36,10 +36,12 @@ Times transfer(int64_t call_ms, int64_t round_trip_ms, int64_t timeout_ms = 10'0
 TEST(CallLimit, FillsALongLink) {
   EXPECT_LE(transfer(20, 80).all_ms, 200 * 20 + 3 * 80);
   EXPECT_LE(transfer(30, 300).all_ms, 200 * 30 + 4 * 300);
+  EXPECT_LE(transfer(1000, 300).all_ms, 200 * 1000 + 2 * 300);
 }
 
 TEST(CallLimit, QueuesLittleOnAThinLinkOrWithAShortTimeout) {
-  EXPECT_EQ(transfer(1000, 300).slowest_call_ms, 1300);
+  EXPECT_EQ(transfer(1000, 300).slowest_call_ms, 2300);
+  EXPECT_EQ(transfer(6000, 300).slowest_call_ms, 6300);
   EXPECT_LE(transfer(250, 80).slowest_call_ms, 1000);
   EXPECT_EQ(transfer(250, 80, 500).slowest_call_ms, 330);
 }

@@ -135,11 +135,15 @@ Bytes follow_periodic_tasks(const store::Tree& applied, const Definition& code,
   Overlay rows;
   rows.rebase(applied, 0);
   const std::string prefix = task_prefix(store::TaskKind::timer).append(kPeriodicPrefix);
-  if (RCS_MUTANT("T5-period"))
-    visit_prefix(applied, prefix, [&](const store::Row& row) {
-      return code.find(Method::Kind::task, row.key.substr(prefix.size())) != nullptr ||
-             unschedule(&rows, scheduled_task_of(row));
-    });
+  // A failed run is already due, and its warning must end with the task.
+  visit_prefix(applied, prefix, [&](const store::Row& row) {
+    const Method* method = code.find(Method::Kind::task, row.key.substr(prefix.size()));
+    const Task timer = scheduled_task_of(row);
+    if ((method == nullptr || method->period_ms == 0) && is_periodic_timer(applied, row.key) &&
+        (timer.attempts != 0 || RCS_MUTANT("T5-period")))
+      unschedule(&rows, timer);
+    return true;
+  });
   for (const Method& method : code.methods) {
     if (method.period_ms == 0) continue;
     const std::string key = prefix + method.name;

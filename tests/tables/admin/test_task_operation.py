@@ -216,6 +216,10 @@ class OneNode(unittest.TestCase):
                              {'task': 'broken', 'count': count})
         self.assertEqual(list(cluster.timers()), ['$every:broken', 'kept'])
         self.assertRegex(cluster.servers[1].text(), 'timer_cancel.*"task":"broken"')
+        cluster.await_fault('timer_failing')
+        cluster.must('timer', 'pause', 'agenda')
+        cluster.deploy()  # without the failing task
+        cluster.wait('the end of its timer', lambda: list(cluster.timers()) == ['kept'])
 
     def test_a_periodic_task_outlasts_a_pause_a_failure_and_a_refusal(self) -> None:
         cluster = self.cluster

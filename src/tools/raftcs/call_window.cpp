@@ -11,7 +11,7 @@ void CallWindow::start(
       std::make_shared<Call>(Call{.started_ms = mono_ms(), .in_flight = std::ssize(calls_) + 1});
   try {
     send([call](raftcs::Event reply) { call->reply.emplace(std::move(reply)); },
-         {raftcs::Milliseconds{session_.timeout_ms()}});
+         {raftcs::Milliseconds{session_.timeout_ms() * call->in_flight}});
   } catch (const raftcs::Error& refusal) {
     throw Failure(exit_code_of_refusal(refusal.status()),
                   std::string("cannot send the next part of the transfer: ") + refusal.what());
@@ -23,6 +23,7 @@ void CallWindow::submit(const std::string& service, std::string_view command) {
   start([&](raftcs::EventHandler done, const raftcs::CallOptions& options) {
     session_.client().submit(service, command, std::move(done), options);
   });
+  calls_.back()->is_command = true;
 }
 
 void CallWindow::query(const std::string& service, std::string_view query) {
@@ -42,7 +43,14 @@ raftcs::Event CallWindow::take() {
   const std::shared_ptr<Call> call = std::move(calls_.front());
   calls_.pop_front();
   std::optional<raftcs::Event>& reply = call->reply;
-  while (!reply) session_.client().pump().run_once(raftcs::Milliseconds{1'000});
+  // The time behind earlier calls does not count, because the link may have become slower.
+  for (const int64_t end_ms = mono_ms() + session_.timeout_ms(); !reply;) {
+    session_.client().pump().run_once(raftcs::Milliseconds{100});
+    if (!reply && call->in_flight > 1 && mono_ms() > end_ms)
+      throw Failure(call->is_command ? kUnknown : kUnavailable,
+                    describe(RAFTCS_ERR_TIMED_OUT,
+                             "the next part of the transfer got no answer within --timeout"));
+  }
   if (reply->ok())
     limit_.answered(call->in_flight, mono_ms() - call->started_ms);
   else

@@ -31,6 +31,7 @@ class CallWindow {
  private:
   struct Call {
     int64_t started_ms = 0, in_flight = 0;
+    bool is_command = false;
     std::optional<raftcs::Event> reply{};
   };
 

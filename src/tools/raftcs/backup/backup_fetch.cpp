@@ -271,9 +271,6 @@ bool has_inline_plugin(const Json& leader) {
 // unhealthy service come after the leader.
 Json fetch_from_any(const Context& context, BackupTarget& target, bool has_inline_state,
                     const FetchFrom& fetch_from) {
-  // The clients of a process share their connections while one of them exists. That saves each
-  // step a handshake.
-  const Session keeps_connections(context.endpoint_list(), context.timeout_ms);
   const Json leader = leader_status(context);
   const uint64_t least = leader.value("commit", uint64_t{0});
   std::vector<std::string> sources = sources_of(leader);

@@ -155,13 +155,11 @@ void Admins::tick(Session& s, Mono now) {
   }
 }
 
-Event& Admins::end(Session& s, uint32_t slot, raftcs_status_t status, int32_t outcome,
-                   std::string text, Bytes data) {
-  Event& event = out_.complete(s, calls_.at(slot), status, outcome, std::move(text));
-  event.data = std::move(data);
+void Admins::end(Session& s, uint32_t slot, raftcs_status_t status, int32_t outcome,
+                 std::string text, Bytes data) {
+  out_.complete(s, calls_.at(slot), status, outcome, std::move(text)).data = std::move(data);
   const uint64_t correlation = calls_.correlation(slot);
   leave_link(calls_.take(&s.calls, slot), correlation, {});
-  return event;
 }
 
 // The hint lets a tool give up quickly on a silent server, and yet wait for a distant one.
@@ -170,7 +168,8 @@ void Admins::time_out(Session& s, uint32_t slot, std::string text, Mono now) {
   const Link* link = c.stage == Stage::waiting ? nullptr : links_.find(c.link);
   const bool was_connecting = link != nullptr && now - link->handshake_at < kNsPerSecond;
   const int32_t outcome = may_be_done(c) ? kUnknown : kNotApplied;
-  end(s, slot, RAFTCS_ERR_TIMED_OUT, outcome, std::move(text)).retry_after_ms = was_connecting;
+  end(s, slot, RAFTCS_ERR_TIMED_OUT, outcome, std::move(text),
+      was_connecting ? Bytes::copy(R"({"connecting":true})") : Bytes());
 }
 
 void Admins::restart(Session& s, uint32_t slot, const char* why, Mono now) {

@@ -25,8 +25,8 @@ class Admins {
         out_(out) {}
 
   void add(Session& s, Engine::Call&& call, Mono now);
-  Event& end(Session& s, uint32_t slot, raftcs_status_t status, int32_t outcome, std::string text,
-             Bytes data = {});
+  void end(Session& s, uint32_t slot, raftcs_status_t status, int32_t outcome, std::string text,
+           Bytes data = {});
   void time_out(Session& s, uint32_t slot, std::string text, Mono now);
   void tick(Session& s, Mono now);  // when s.admins is due
   // All links were dropped. Ends the call with `why` if it was sent; otherwise retries it.

@@ -28,11 +28,10 @@ const Link* find_welcomed(const Session& s, const Links& links) {
 }  // namespace
 
 void EndpointRace::begin(const Session& s, const Link& tried, Mono now) {
-  if (state_ == State::decided) return;
-  const bool may_race = !tried.ready && !tried.for_leader && !is_led_from(s.cluster, tried);
-  state_ = may_race ? State::waiting : State::idle;
+  const bool may_race =
+      state_ == State::idle && !tried.ready && !tried.for_leader && !is_led_from(s.cluster, tried);
+  state_ = may_race ? State::waiting : State::decided;
   next_at_ = may_race ? now + kNextEndpointNs : Mono::never();
-  dialed_ = 0;
 }
 
 const Link* EndpointRace::step(const Session& s, const Link& tried, const Links& links,

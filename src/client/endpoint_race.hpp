@@ -6,8 +6,8 @@
 //   idle --begin--> waiting --silence--> racing --another server answers--> decided
 //
 // A server that responds slowly starts no race, and neither does a known leader. So a failover does
-// not multiply the handshakes. A search changes its server in this way only once, because the slow
-// one may be the only way to the leader.
+// not multiply the handshakes. Only the first attempt of a search races, because a slow
+// server may be the only way to the leader.
 #pragma once
 
 #include <cstddef>

@@ -17,7 +17,6 @@
 #include "base/curve_key.hpp"
 #include "base/result.hpp"
 #include "base/time.hpp"
-#include "base/time.hpp"
 #include "net/local_routes.hpp"
 
 namespace raftcs::net {

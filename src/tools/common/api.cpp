@@ -141,12 +141,7 @@ uint64_t mono_ns() {
 int64_t mono_ms() { return static_cast<int64_t>(mono_ns() / 1'000'000); }
 
 bool was_still_connecting(const raftcs::Event& reply) {
-  try {
-    reply.check();
-  } catch (const raftcs::Error& error) {
-    return error.status() == RAFTCS_ERR_TIMED_OUT && error.retry_after().count() > 0;
-  }
-  return false;
+  return reply.status() == RAFTCS_ERR_TIMED_OUT && reply.data() == R"({"connecting":true})";
 }
 
 std::string version_text() {

@@ -85,8 +85,8 @@ TEST_F(Distance, AnAdminCallReportsThatItWasStillConnecting) {
   admin(s, 1, kA, now + 2 * kNsPerSecond);
   admin(s, 2, kB, now + 3 * kNsPerSecond);
   shake_hands_for(link_to(kA), 3 * kNsPerSecond);
-  EXPECT_GT(event(EventKind::admin_reply).value().retry_after_ms, 0);
-  EXPECT_EQ(event(EventKind::admin_reply).value().retry_after_ms, 0);
+  EXPECT_EQ(event(EventKind::admin_reply).value().data.view(), R"({"connecting":true})");
+  EXPECT_EQ(event(EventKind::admin_reply).value().data.view(), "");
 }
 
 TEST_F(Distance, TheMethodsAreFetchedWhileTheSessionOpens) {

@@ -76,6 +76,7 @@ std::vector<std::string> Lookout::find_silent(int64_t each_ms) {
         client_.admin_event("status", "{}", endpoints_[i], {raftcs::Milliseconds{each_ms}});
     if (was_still_connecting(event)) return {};  // the cluster is too far for these short probes
     if (event.status() != RAFTCS_ERR_TIMED_OUT) continue;
+    if (event.outcome() == raftcs::Outcome::kUnknown) return {};  // it is connected, but far
     const size_t address = event.text().find(endpoints_[i]);  // skips the text about the deadline
     silent.push_back(address == std::string::npos ? endpoints_[i] + " does not answer"
                                                   : std::string(event.text().substr(address)));

@@ -208,6 +208,8 @@ class OneNode(unittest.TestCase):
         await_runs(agenda, 'passed')
         self.assertEqual(listed('broken', 3), (['broken'] * 3, True))
         self.assertEqual(listed('note', 2), (['note'] * 2, False))
+        self.assertIn("none of task 'typo'",
+                      cluster.must('timer', 'list', 'agenda', '--task', 'typo').stderr)
         for wrong in [], ['--task', ''], ['kept', '--task', 'broken']:
             self.assertEqual(cluster.cli('timer', 'cancel', 'agenda', *wrong).returncode, 2)
         self.assertEqual(timer('cancel', 'agenda', ''), {'cancelled': ''})

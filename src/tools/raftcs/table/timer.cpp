@@ -67,6 +67,8 @@ int list_service_timers(const Context& context, const TimerArguments& given) {
   if (page.at("paused") == true) summary += ", which are paused";
   if (page.at("lateness_ms") != 0)
     summary += "; the oldest deadline passed " + cell_of(page.at("lateness_ms")) + " ms ago";
+  if (is_filtered && timers.empty())
+    summary += "; found none of task '" + escape_controls(given.task) + "'";
   if (has_more) summary += "; raise --limit to list more";
   std::fprintf(stderr, "%s\n", summary.c_str());
   return kDone;

@@ -32,11 +32,12 @@ std::string Link::too_large_text(const Bytes& payload) const {
 }
 
 DurationNs Link::patience_ns() const {
-  return is_in_handshake() ? std::max(silence_ns, kHandshakeSilenceNs) : silence_ns;
+  return is_accepted && !ready ? std::max(silence_ns, kHandshakeSilenceNs) : silence_ns;
 }
 
 Mono Link::unused_until() const {
-  return std::max(idle_since, handshake_at) + (is_in_handshake() ? patience_ns() : kLinkGraceNs);
+  return std::max(idle_since, handshake_at) +
+         (is_accepted && !ready ? patience_ns() : kLinkGraceNs);
 }
 
 Mono Link::due() const {

@@ -32,7 +32,7 @@ namespace raftcs::client {
 constexpr DurationNs kLinkGraceNs = 5 * kNsPerSecond;    // how long an unused link is kept
 constexpr DurationNs kChannelRestNs = 10 * kNsPerSecond;  // before another session may have it
 constexpr DurationNs kLinkSilenceNs = 2 * kNsPerSecond;  // least silence that means "down"
-// Restarting a handshake that the server has begun would only add to its load.
+// Replacing a connection that waits for a starved server would only add to its load.
 constexpr DurationNs kHandshakeSilenceNs = 10 * kNsPerSecond;
 
 // The weight of RFC 6298; the first sample counts whole.
@@ -91,6 +91,7 @@ struct Link {
   std::string endpoint;
   bool for_leader = false;  // through the member there, if that passes things on
   net::CredentialsPtr credentials;
+  bool is_accepted = false;  // by the server's kernel; the server may not have seen it yet
   bool ready = false;  // welcomed
   bool usable = true;  // false: the welcome has no version in common
   bool is_dead_end = false;  // for the leader, and the member there passes nothing on

@@ -124,6 +124,7 @@ void Core::on_welcome(Link& link, wire::Welcome& m, Mono now) {
 void Core::handshake_progressed(LinkId id, Mono at) {
   Link* link = links_.find(id);
   if (link == nullptr || link->ready) return;
+  link->is_accepted = true;
   link->handshake_at = std::max(link->handshake_at, at);
   link->heard = std::max(link->heard, at);
 }

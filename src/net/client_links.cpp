@@ -45,7 +45,7 @@ struct Link {
   bool sought = false;                  // by the connector: there is no socket yet, and
   std::vector<Bytes> waiting;           // these wait for it
   std::optional<Socket::Traffic> seen;  // since the last frame
-  bool has_had_frame = false;
+  enum class Stage : uint8_t { dialing, handshake, open } stage = Stage::dialing;
   bool sent_long = false;               // a long frame was sent since then
   bool was_taking = false;              // a frame was leaving when `seen` was taken
 };
@@ -172,10 +172,11 @@ class ZmqClientLinks final : public ClientLinks {
 
   void find_handshakes(std::vector<std::pair<uint32_t, Mono>>* out) override {
     for (const auto& [id, link] : links_) {
-      if (link.dead || link.local || link.has_had_frame) continue;
-      const Mono now = sys::mono_now();
-      const Mono at = link.sought ? connector_.heard_at(id, now) : link.socket.heard_at(now);
-      if (at != Mono()) out->emplace_back(id, at);
+      if (link.dead) continue;
+      if (link.stage == Link::Stage::handshake)
+        out->emplace_back(id, link.socket.heard_at(sys::mono_now()));
+      if (!link.sought) continue;
+      if (const auto at = connector_.heard_at(id, sys::mono_now())) out->emplace_back(id, *at);
     }
   }
 
@@ -223,6 +224,7 @@ class ZmqClientLinks final : public ClientLinks {
       Link& link = links_[each.search];
       if (each.what == Connector::News::What::connected) {
         install(&link, std::move(each.socket));
+        link.stage = Link::Stage::handshake;
         for (const Bytes& frame : std::exchange(link.waiting, {}))
           send_part(link.socket.handle(), frame, false);
         drained_ = false;
@@ -244,7 +246,7 @@ class ZmqClientLinks final : public ClientLinks {
       bool more = false;
       if (receive_part(link.socket.handle(), &frame, &more) != Received::frame) return true;
       link.seen.reset();
-      link.has_had_frame = true;
+      link.stage = Link::Stage::open;
       link.sent_long = link.was_taking = false;
       // One part per message; what claims more is foreign and its parts are dropped by the codec.
       out->push_back({id, false, std::move(frame), {}});
@@ -257,6 +259,8 @@ class ZmqClientLinks final : public ClientLinks {
   static void drain_monitor(Link& link) {
     Socket::Event event;
     while (link.socket.next_event(&event)) {
+      if (event.what == ZMQ_EVENT_CONNECTED && link.stage == Link::Stage::dialing)
+        link.stage = Link::Stage::handshake;
       if (event.what == ZMQ_EVENT_CONNECTED || event.what == ZMQ_EVENT_HANDSHAKE_SUCCEEDED)
         continue;
       const bool may_bring_more = event.what == ZMQ_EVENT_DISCONNECTED;

@@ -62,7 +62,8 @@ class ClientLinks {
   // was asked before, much has moved, or the rest has left. A server that is stuck does not look
   // like that: its machine takes all at once, or nothing.
   virtual void find_moving(std::vector<uint32_t>* out) = 0;
-  // Appends the links whose server has sent bytes but no frame yet, with the time of the last ones.
+  // Appends the links that have a TCP connection but no frame yet. Each has the time of the
+  // server's last bytes, or Mono() if it has sent none.
   virtual void find_handshakes(std::vector<std::pair<uint32_t, Mono>>* out) = 0;
   virtual void wake() = 0;
 };

@@ -60,10 +60,14 @@ Mono Connector::Attempt::heard_at(Mono now) const {
   return at;
 }
 
-Mono Connector::heard_at(uint32_t search, Mono now) const {
-  Mono at;
-  for (const auto& [id, attempt] : attempts_)
-    if (attempt.search == search) at = std::max(at, attempt.heard_at(now));
+std::optional<Mono> Connector::heard_at(uint32_t search, Mono now) const {
+  std::optional<Mono> at;
+  for (const auto& [id, attempt] : attempts_) {
+    const bool was_accepted = attempt.key_refused_at != Mono() ||
+                              std::ranges::any_of(attempt.handshakes, &Handshake::is_connected);
+    if (attempt.search == search && was_accepted)
+      at = std::max(at.value_or(Mono()), attempt.heard_at(now));
+  }
   return at;
 }
 
@@ -83,6 +87,7 @@ std::optional<std::string> Connector::advance(Dialer::AttemptId id, Attempt& att
       ++each;
     } else if (event.what == ZMQ_EVENT_CONNECTED) {
       each->is_connected = true;
+      dialer_.progressed(id, now);
     } else if (event.what == ZMQ_EVENT_HANDSHAKE_SUCCEEDED) {
       handshakes.splice(handshakes.begin(), handshakes, each);
       dialer_.answered(id);

@@ -54,7 +54,8 @@ class Connector {
   };
   // Appends the outcomes of the searches. Never blocks.
   void turn(Mono now, std::vector<News>* out);
-  Mono heard_at(uint32_t search, Mono now) const;  // as Socket::heard_at(), for any handshake
+  // As Socket::heard_at(), for any of its handshakes. Nothing: it has had no TCP connection.
+  std::optional<Mono> heard_at(uint32_t search, Mono now) const;
   bool idle() const { return searches_ == 0; }
   // When to call turn() even if no descriptor of watch() is readable.
   Mono due() const;

@@ -162,7 +162,7 @@ Dialer::Attempt Dialer::take_attempt(AttemptId id) {
 
 void Dialer::progressed(AttemptId id, Mono at) {
   if (const auto attempt = attempts_.find(id); attempt != attempts_.end())
-    attempt->second.until = at + kProgressNs;
+    attempt->second.until = std::max(attempt->second.until, at + kProgressNs);
 }
 
 void Dialer::answered(AttemptId id) {

@@ -66,7 +66,7 @@ TEST_F(Distance, AHandshakeThatProgressesIsNeitherAbandonedNorMultiplied) {
 
 TEST_F(Distance, AStalledHandshakeStaysOpenWhileOthersAreTried) {
   const LinkId link = open();
-  engine.handshake_progressed(link, now);
+  engine.handshake_progressed(link, Mono());  // it waits in the accept queue
   run(9 * kNsPerSecond);
   EXPECT_GT(opened.size(), 1U);
   EXPECT_EQ(std::ranges::count(closed, link), 0);

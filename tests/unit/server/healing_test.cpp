@@ -71,8 +71,15 @@ class HealTest : public testing::Test {
     EXPECT_EQ(status(id)["standing"], "voter");
     EXPECT_EQ(status(id)["health"], "ok");
     // The leader logs the time now and then, and such an entry may be on its way.
-    c().run_until([&] { return status(id)["applied"] == status(leader())["applied"]; }, 20 * kMs);
-    EXPECT_EQ(status(id)["state_hash"], status(leader())["state_hash"]);
+    // Time passes during each status call, so the hashes that are compared must be the ones seen.
+    nlohmann::json own, leaders;
+    const auto have_same_index = [&] {
+      own = status(id)["state_hash"];
+      leaders = status(leader())["state_hash"];
+      return own["index"] == leaders["index"];
+    };
+    c().run_until(have_same_index, 2 * c().options(id).heartbeat_ns);
+    EXPECT_EQ(own, leaders);
   }
 
   std::optional<NodeHarness> cluster_;

@@ -242,7 +242,6 @@ void Evaluator::put_back(Item&& item) {
   if (!item.is_task() && !sessions_.is_open(item.session())) return;
   item.result = rsm::Transaction::Result::replied;
   item.is_shed = false;
-  item.writes = {};
   waiting_.put_back(std::move(item));
 }
 
@@ -258,7 +257,7 @@ void Evaluator::propose(Item&& item, CallResult&& result) {
   rsm::Transaction& made = effects_.proposals.emplace_back();
   made.service = service_;
   made.number = next_number_++;
-  item.writes = result.writes;
+  undecided_writes_.push_back(result.writes);
   made.writes = std::move(result.writes);
   made.pushes = std::move(result.pushes);
   for (rsm::Answers::Push& push : made.pushes) push.session = aliases_.in_cluster(push.session);
@@ -288,6 +287,8 @@ std::optional<Request> Evaluator::transaction_ended(const rsm::TransactionEnded&
   RCS_CHECK(undecided_ > 0 && ended.number == next_number_ - undecided_);
   if (undecided_ == 0) return std::nullopt;
   --undecided_;
+  const Bytes writes = std::move(undecided_writes_.front());
+  undecided_writes_.pop_front();
   quota_.oldest_proposal_ended();
   if (phase_ == Phase::broken) {
     RCS_CHECK(ended.fate == rsm::TransactionFate::ignored);
@@ -308,6 +309,7 @@ std::optional<Request> Evaluator::transaction_ended(const rsm::TransactionEnded&
     push_retry_ = {.flow = item.flow, .attempts = push_retry_ ? push_retry_->attempts + 1 : 1};
   }
   if (ended.fate == rsm::TransactionFate::ignored) return std::nullopt;
+  tasks_.groups().follow_writes(writes);
   note_answer(item, ended);
   std::optional<Request> answered;
   if (!item.is_task()) answered = std::move(item.request);
@@ -319,7 +321,6 @@ std::optional<Request> Evaluator::transaction_ended(const rsm::TransactionEnded&
 void Evaluator::note_answer(const Item& item, const rsm::TransactionEnded& ended) {
   push_retry_.reset();
   if (item.is_task() && item.app_code != 0) ++effects_.refused_tasks;
-  tasks_.groups().follow_writes(item.writes);
   if (item.is_timer()) tasks_.groups().done(item.timer_group(), 1);
   if (item.flow == kHookFlow) tasks_.hook_done();
   if (item.flow == kAwaitedHookFlow) tasks_.awaited_done();

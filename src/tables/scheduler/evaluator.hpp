@@ -137,7 +137,6 @@ class Evaluator {
     bool is_shed = false;  // it passes through the worker without running, and then fails
     int32_t app_code = 0;  // as proposed
     Bytes failure{};
-    Bytes writes{};  // as proposed
     uint64_t proposed_bytes = 0;
     uint64_t awaited_catalog = 0;  // it needs an index that this version of `indexes_` is building
 
@@ -230,6 +229,8 @@ class Evaluator {
   Mono deadlines_checked_at_, checks_deadlines_after_;
   std::deque<Item> proposed_;
   size_t undecided_ = 0;  // the transactions that the log has yet to report
+  // Not in Item, because a deque would then allocate for each one.
+  std::deque<Bytes> undecided_writes_;
   uint64_t proposed_bytes_ = 0;
   uint64_t next_number_ = 0;
   uint64_t overlay_end_ =

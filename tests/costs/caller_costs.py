@@ -130,6 +130,10 @@ def count_kernel_work(cluster: AccountsCluster) -> Counts:
         cluster.wait('idle nodes', lambda: all(map(has_no_service_threads, nodes)))
         leader = cluster.servers[cluster.leader()].process.pid
         kernel.confine_all(family(reader.process.pid, *nodes))
+        # A read asks both followers if they stored the last entry before the leader did. Only
+        # the fixed priorities make that order certain.
+        cluster.session.admin('log_timestamp')
+        cluster.must('status', '--converged')
         for part, pids in (('client', [reader.process.pid]), ('leader', family(leader))):
             yield from count_reads(reader, f'{part}.sleeps',
                                    partial(kernel.sleeps_of, kernel.threads_of(pids)))

@@ -82,7 +82,7 @@ if(RAFTCS_UNITY)
   target_sources(raftcs-cli PRIVATE ${PROJECT_BINARY_DIR}/queue_commands.cpp)
 endif()
 rcs_precompile(raftcs-cli <CLI/CLI.hpp> <nlohmann/json.hpp>)
-# The CLI reads SQLite files if SQLite can be linked, and finds it as the sql plugin does. Otherwise
+# The CLI uses SQLite files if SQLite can be linked, and finds it as the sql plugin does. Otherwise
 # it reports that the feature is missing.
 find_library(RAFTCS_SQLITE_STATIC libsqlite3.a)
 find_path(RAFTCS_SQLITE_INCLUDE sqlite3.h)
@@ -92,7 +92,7 @@ if(RAFTCS_SQLITE_STATIC AND RAFTCS_SQLITE_INCLUDE)
   set(not_compiled ${PROJECT_SOURCE_DIR}/src/tools/raftcs/sql/without_sqlite.cpp)
 else()
   target_compile_definitions(raftcs-cli PRIVATE RAFTCS_WITHOUT_SQLITE)
-  file(GLOB not_compiled ${PROJECT_SOURCE_DIR}/src/tools/raftcs/sql/sqlite_*.cpp)
+  file(GLOB not_compiled ${PROJECT_SOURCE_DIR}/src/tools/raftcs/*/sqlite_*.cpp)
 endif()
 set_source_files_properties(${not_compiled} PROPERTIES HEADER_FILE_ONLY ON)
 if(RAFTCS_BENCH OR RAFTCS_TESTS)

@@ -174,6 +174,7 @@ constexpr uint32_t kLevelKeyStore = 9;     // key_store.hpp, and the MemoryBudge
 constexpr uint32_t kLevelPipelining = 10;   // Command::after and Command::is_late
 constexpr uint32_t kLevelIdleReplies = 10;  // ReleaseReplies, and kReplyAllowanceBytes
 constexpr uint32_t kLevelTableUse = 10;     // Session::table_services; snapshots have format 10
+constexpr uint32_t kLevelFeeds = 10;        // table_store/feed.hpp
 constexpr uint32_t kLevelMax = 10;
 
 // The codes with which a table service refuses a call before any method runs.

@@ -10,6 +10,7 @@
 #include "base/mutant.hpp"
 #include "rsm/applier.hpp"
 #include "rsm/table_state.hpp"
+#include "table_store/feed.hpp"
 #include "table_store/imported.hpp"
 #include "table_store/layout.hpp"
 
@@ -131,6 +132,7 @@ Status Applier::commit(const CommandView& op, Session* session, Service& service
 Status Applier::write_tables(Service& service, const Transaction& op) {
   store::Store& tables = store_of(service);
   bool enables_hooks = false;
+  const bool may_have_feed = tables.space_bytes(store::Space::feed) != 0;
   uint64_t head = op.number;
   if (out_->written_keys.empty() || out_->written_keys.back().first != op.service)
     out_->written_keys.emplace_back(op.service, std::string());
@@ -139,9 +141,11 @@ Status Applier::write_tables(Service& service, const Transaction& op) {
     if (key == store::kHeadFloorKey && row && s_.level >= kLevelHeadFloor)
       head = std::max(head, std::min(store::number_in(*row), store::kHeadFloorMax));
     store::list_key(&out_->written_keys.back().second, key);
+    if (may_have_feed) return true;
     failed_ = row ? tables.put(key, *row) : tables.erase(key);
     return failed_.is_ok();
   });
+  if (may_have_feed) failed_ = store::write_with_feed(tables, op.number, op.writes);
   RCS_TRY(failed_);
   tables.set_head(head);
   const size_t first_push = out_->pushes.size();

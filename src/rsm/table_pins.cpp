@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "rsm/table_state.hpp"
+#include "table_store/feed.hpp"
 
 namespace raftcs::rsm {
 namespace {
@@ -17,6 +18,19 @@ bool are_keys_quick(const State& state, LogTime now, uint64_t commands) {
          (state.level >= kLevelKeyStore ||
           state.names.used_percent(limits.names_max, limits.name_bytes_max) + 1 <
               kKeysScarcePercent);
+}
+
+// Requires: the entries contain only transactions.
+[[gnu::noinline]] store::WriteSizes with_feed(store::WriteSizes sizes, ServiceNum service,
+                                              std::span<const raft::Entry> entries) {
+  ServiceNum num;
+  Bytes writes;
+  for (const raft::Entry& entry : entries) {
+    ByteReader in(Bytes::borrow(entry.payload.data(), entry.payload.size()));
+    while (!in.at_end() && skim_transaction(&in, &num, &writes))
+      if (num == service) store::add_feed_sizes(writes, &sizes);
+  }
+  return sizes;
 }
 
 }  // namespace
@@ -53,8 +67,8 @@ TablesTrimmed trim_changed(State& state) {
   store::WriteSizes sizes;
   const auto add = [&](std::string_view key, std::optional<std::string_view> value) {
     sizes.add(key, value);
-    // Enabling hooks writes a further row for each session.
-    return sizes.rows <= rows_max && key != store::kHooksKey;
+    // Enabling hooks or the feed causes further writes.
+    return sizes.rows <= rows_max && key != store::kHooksKey && key != store::kFeedKey;
   };
   uint64_t bytes = 0, transactions = 0;
   LogTime now = state.time;
@@ -74,7 +88,10 @@ TablesTrimmed trim_changed(State& state) {
   if (!are_keys_quick(state, now, transactions)) return {};
   for (const ServiceNum num : writers) {
     const Service* service = state.service(num);
-    if (service == nullptr || !service->has_tables || !store_of(*service).can_write_quickly(sizes))
+    if (service == nullptr || !service->has_tables) return {};
+    const store::Store& tables = store_of(*service);
+    const bool may_have_feed = tables.space_bytes(store::Space::feed) != 0;
+    if (!tables.can_write_quickly(may_have_feed ? with_feed(sizes, num, entries) : sizes))
       return {};
   }
   return writers;

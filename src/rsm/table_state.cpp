@@ -6,6 +6,7 @@
 
 #include <cstring>
 
+#include "table_store/feed.hpp"
 #include "table_store/layout.hpp"
 #include "table_store/verify.hpp"
 
@@ -76,12 +77,17 @@ raftcs_status_t restore_tables(void* sm, const raftcs_snapshot_info_t*,
   }
 }
 
+// Readers of the old feed may have seen changes that the new cluster lacks.
+raftcs_status_t jump_tables(void* sm, const raftcs_leap_t* to) {
+  store::Store& tables = as_store(sm);
+  tables.set_head(std::max(tables.head(), to->index));
+  const std::optional<store::Feed> feed = store::Feed::of(tables.tree());
+  if (!feed) return RAFTCS_OK;
+  return tables.put(store::kFeedKey, feed->restarted(tables.head(), to->index).encode()).code();
+}
+
 const void* table_extension(void*, const char* id) {
-  static const raftcs_leap_functions_t jump{
-      sizeof jump, 0, [](void* sm, const raftcs_leap_t* to) -> raftcs_status_t {
-        as_store(sm).set_head(std::max(as_store(sm).head(), to->index));
-        return RAFTCS_OK;
-      }};
+  static const raftcs_leap_functions_t jump{sizeof jump, 0, &jump_tables};
   return std::strcmp(id, RAFTCS_SM_LEAP_EXTENSION) == 0 ? &jump : nullptr;
 }
 

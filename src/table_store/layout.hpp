@@ -23,6 +23,7 @@ enum class Space : uint16_t {
   indexes = 6,        // the catalog, and an index -> the progress of its build
   index_entries = 7,  // tables/types/index_layout.hpp
   imported_keys = 8,  // imported_keys.hpp
+  feed = 9,           // feed.hpp
   first_table = 16
 };
 // A task is a timer or a session hook that waits for another attempt. It begins with its kind.
@@ -32,6 +33,8 @@ constexpr size_t kSpaceBytes = 2;
 constexpr std::string_view kSchemaKey("\0\0schema", 8);
 // Present once code with session hooks has run. From then on each member records session events.
 constexpr std::string_view kHooksKey("\0\0hooks", 7);
+// The prefix of the swept keys follows. The value is the next key to visit, without that prefix.
+constexpr std::string_view kSweepPrefix("\0\0sweep", 7);
 
 inline void append_number(std::string* key, uint64_t number, size_t bytes = 8) {
   while (bytes-- > 0) key->push_back(static_cast<char>(number >> 8 * bytes));

@@ -23,16 +23,16 @@ constexpr uint64_t kQuicklyHashedBytes = 16 << 20;  // about 2 ms
 
 static_assert(kPageBytes == kFrameBytes);
 
-bool is_spilled(std::string_view key, std::string_view value) {
-  return key.size() + value.size() > kInlineBytesMax && value.size() > sizeof(Spill);
+bool is_spilled(size_t key_bytes, size_t value_bytes) {
+  return key_bytes + value_bytes > kInlineBytesMax && value_bytes > sizeof(Spill);
 }
 
 }  // namespace
 
-void WriteSizes::add(std::string_view key, std::optional<std::string_view> value) {
+void WriteSizes::add(size_t key_bytes, size_t value_bytes) {
   ++rows;
-  if (value && is_spilled(key, *value))
-    run_bytes += Allocator::run_bytes_for(sizeof(uint64_t) + value->size());
+  if (is_spilled(key_bytes, value_bytes))
+    run_bytes += Allocator::run_bytes_for(sizeof(uint64_t) + value_bytes);
 }
 
 Result<std::unique_ptr<Store>> Store::create() {
@@ -201,7 +201,7 @@ Status Store::put(std::string_view key, std::string_view value) {
   RCS_CHECK(key.size() <= kKeyBytesMax && value.size() <= kValueBytesMax);
   Cell cell{key, value};
   Spill spill{};
-  if (is_spilled(key, value)) {
+  if (is_spilled(key.size(), value.size())) {
     const uint64_t bytes = sizeof version_ + value.size();
     longest_spill_bytes_ = std::max(longest_spill_bytes_, bytes);
     RCS_TRY(reserve(Allocator::run_bytes_for(bytes)));
@@ -214,7 +214,7 @@ Status Store::put(std::string_view key, std::string_view value) {
   ++rows_;
   row_hashes_ += row_hash(key, value);
   row_bytes_ += key.size() + value.size();
-  spaces_.of_key(key) += key.size() + value.size();
+  spaces_.add(key, value);
   root_ = root_ == 0 ? new_page(0, {}) : writable(root_);
   Page& root = page(root_);
   if (const std::optional<Split> split = insert(root, cell))
@@ -303,7 +303,7 @@ void Store::forget_row(const Cell& cell) {
   --rows_;
   row_hashes_ -= row_hash(cell.key, value);
   row_bytes_ -= cell.key.size() + value.size();
-  spaces_.of_key(cell.key) -= cell.key.size() + value.size();
+  spaces_.remove(cell.key, value);
   if (cell.is_spilled) retire(block_of(cell.spill()));
 }
 

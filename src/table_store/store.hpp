@@ -25,21 +25,35 @@ constexpr uint64_t kRowOverheadBytes = 10;
 // Without old pins, trim() brings a store's memory down to twice its data plus this.
 constexpr uint64_t kSettledSlackBytes = 8 << 20;
 
-// The bytes of keys and values in each key space.
+// The size of each key space.
 class SpaceBytes {
  public:
-  uint64_t of(Space space) const {
-    const auto i = static_cast<size_t>(space);
-    return i < bytes_.size() ? bytes_[i] : 0;
+  uint64_t of(Space space) const { return size_of(space).bytes; }  // of its keys and values
+  uint64_t data_bytes_of(Space space) const {
+    return size_of(space).bytes + kRowOverheadBytes * size_of(space).rows;
   }
-  uint64_t& of_key(std::string_view key) {
+  void add(std::string_view key, std::string_view value) {
     const size_t i = number_in(key.substr(0, kSpaceBytes));
-    if (i >= bytes_.size()) bytes_.resize(i + 1);
-    return bytes_[i];
+    if (i >= sizes_.size()) sizes_.resize(i + 1);
+    sizes_[i].bytes += key.size() + value.size();
+    ++sizes_[i].rows;
+  }
+  void remove(std::string_view key, std::string_view value) {  // Requires: it was added.
+    Size& size = sizes_[number_in(key.substr(0, kSpaceBytes))];
+    size.bytes -= key.size() + value.size();
+    --size.rows;
   }
 
  private:
-  std::vector<uint64_t> bytes_;
+  struct Size {
+    uint64_t bytes = 0, rows = 0;
+  };
+  Size size_of(Space space) const {
+    const auto i = static_cast<size_t>(space);
+    return i < sizes_.size() ? sizes_[i] : Size();
+  }
+
+  std::vector<Size> sizes_;
 };
 
 struct Version {
@@ -66,7 +80,10 @@ struct WriteSizes {
   uint64_t rows = 0;
   uint64_t run_bytes = 0;  // for the values that do not fit into a page
 
-  void add(std::string_view key, std::optional<std::string_view> value);
+  void add(std::string_view key, std::optional<std::string_view> value) {
+    add(key.size(), value ? value->size() : 0);
+  }
+  void add(size_t key_bytes, size_t value_bytes);
 };
 
 class Store {
@@ -98,6 +115,8 @@ class Store {
   uint64_t data_bytes() const { return row_bytes_ + kRowOverheadBytes * rows_; }
   uint64_t memory_bytes() const { return frames_->taken_bytes(); }  // without spare frames
   uint64_t space_bytes(Space space) const { return spaces_.of(space); }
+  uint64_t space_data_bytes(Space space) const { return spaces_.data_bytes_of(space); }
+  uint64_t rows() const { return rows_; }
 
  private:
   // One change takes up to three pages for each level of the tree.

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.hpp"
+#include "table_store/feed.hpp"
 #include "tables/admin/service_import.hpp"
 #include "tables/admin/timers.hpp"
 #include "tables/rows/scheduled_calls.hpp"
@@ -82,7 +83,7 @@ void TableService::post(uint64_t epoch, tables::BatchJob&& job) {
 void TableService::set_tables(tables::Pinned applied) {
   if (applied == tables_) return;
   tables_ = std::move(applied);
-  data_bytes_ = tables_->data_bytes();
+  data_bytes_ = store::charged_bytes(*tables_);
   if (evaluator_) evaluator_->set_tables(tables_);
   if (code_ == nullptr || is_superseded_)
     sessions_.renewal.set_table_service(service_, has_session_hooks());

@@ -9,6 +9,38 @@
 namespace raftcs::server {
 namespace {
 
+nlohmann::json audited_scalar(std::string_view packed) {
+  tables::In in(packed);
+  if (in.next_is_array() || in.next_is_map()) return nullptr;
+  nlohmann::json value = nlohmann::json::from_msgpack(packed, true, false);
+  return value.is_discarded() ? nullptr : value;
+}
+
+// The elements of a tuple, or the names of a record's fields. Deeper values are left out.
+nlohmann::json audited_items(std::string_view packed, bool wants_names) {
+  constexpr uint32_t kItemsMax = 64;
+  tables::In in(packed);
+  const bool is_map = in.next_is_map();
+  nlohmann::json items = nlohmann::json::array();
+  for (uint32_t left = std::min(is_map ? in.map() : in.array(), kItemsMax); left > 0; --left) {
+    const std::string_view first = in.value();
+    const std::string_view value = is_map ? in.value() : first;
+    items.push_back(audited_scalar(wants_names ? first : value));
+  }
+  return items;
+}
+
+// The log names the row and its changed fields. Their values may be secret.
+const char* describe_repair(bool is_set, tables::In* in, nlohmann::json* args) {
+  (*args)["table"] = in->text();
+  const std::string_view key = in->value();
+  const bool is_tuple = tables::In(key).next_is_array() || tables::In(key).next_is_map();
+  (*args)["key"] = is_tuple ? audited_items(key, false) : audited_scalar(key);
+  if ((*in)->read_bool("")) return nullptr;
+  if (is_set && in->next_is_map()) (*args)["fields"] = audited_items(in->value(), true);
+  return is_set ? "table_set" : "table_delete";
+}
+
 // Returns the name of the command in the log, or null if it changes no data.
 const char* describe_tool_command(std::string_view call, nlohmann::json* args) {
   const std::string_view verb = tables::tool_verb(call);
@@ -27,6 +59,11 @@ const char* describe_tool_command(std::string_view call, nlohmann::json* args) {
       (*args)["field"] = tables::In(field).text();
     return in->read_bool("") ? nullptr : "table_drop";
   }
+  if (verb == "set" || verb == "delete") return describe_repair(verb == "set", &in, args);
+  if (verb == "feed") {
+    (*args)["keep_bytes"] = in->read_uint("", UINT64_MAX);
+    return "table_feed";
+  }
   if (verb == "drop_index") {
     (*args)["index"] = in.text();
     return in->read_bool("") ? nullptr : "index_drop";
@@ -43,6 +80,7 @@ const char* describe_tool_command(std::string_view call, nlohmann::json* args) {
 // A listing with a holder pins the state whose rows are read next.
 const char* describe_tool_query(std::string_view call) {
   if (tables::begins_export(call)) return "service_export";
+  if (tables::tool_verb(call) == "changes") return "table_follow";
   if (tables::tool_verb(call) != "list") return nullptr;
   tables::In in(tables::tool_arguments(call));
   return in->read_uint("", UINT64_MAX) != 0 ? "table_read" : nullptr;
@@ -84,8 +122,23 @@ void ToolAudit::queried(const std::string& service, const std::string& caller,
                         std::string_view call, const tables::CallResult& result) {
   const char* verb = describe_tool_query(call);
   if (verb == nullptr) return;
+  if (tables::tool_verb(call) == "changes" &&
+      (result.app_code != 0 || !is_new_follower(service, caller)))
+    return;
   const uint64_t id = audit_.begin(caller, verb, text_of(nlohmann::json{{"name", service}}));
   node_.log_line(RAFTCS_LOG_INFO, audit_.end(id, outcome_of_tool(result.app_code, result.reply)));
+}
+
+bool ToolAudit::is_new_follower(const std::string& service, const std::string& caller) {
+  constexpr DurationNs kFollowerPauseNs = 60 * kNsPerSecond;
+  const auto has_paused = [this](const auto& each) {
+    return node_.now - each.second > kFollowerPauseNs;
+  };
+  const auto [at, is_unknown] = followers_.try_emplace({service, caller}, node_.now);
+  const bool is_new = is_unknown || has_paused(*at);
+  at->second = node_.now;
+  if (is_new) std::erase_if(followers_, has_paused);
+  return is_new;
 }
 
 }  // namespace raftcs::server

@@ -6,6 +6,7 @@
 
 #include "tables/admin/service_import.hpp"
 #include "tables/admin/timers.hpp"
+#include "tables/admin/tool_feed.hpp"
 #include "tables/admin/tool_import.hpp"
 #include "tables/admin/tool_indexes.hpp"
 #include "tables/rows/row_access.hpp"
@@ -134,6 +135,8 @@ CallResult ToolReader::answer(std::string_view payload, SessionNum session, Mono
     return identify_rows(tree, &in, {});
   else if (verb == "get")
     status = read_row(tree, &in, &reply);
+  else if (verb == "changes")
+    status = read_changes(*applied_, &in, &out);
   else if (verb == "timers")
     status = list_timers(tree, cluster.clocks, &in, &out);
   else
@@ -208,8 +211,9 @@ Status ToolReader::read_next(Pin* pin, std::string_view table_name, Out* out) {
 Status ToolReader::list(Out* out) const {
   const store::Tree tree = applied_->tree();
   RCS_ASSIGN(tables, stored_tables(tree));
-  out->map(6).text("state").natural(applied_->head).text("pins").natural(pins_.size());
+  out->map(8).text("state").natural(applied_->head).text("pins").natural(pins_.size());
   out->text("sweeping").boolean(needs_sweep(tree)).text("timers").natural(count_timers(tree));
+  describe_feed(*applied_, &out->text("schema").natural(schema_digest(tree)).text("feed"));
   list_indexes(tree, tables, &out->text("indexes"));
   out->text("tables").array(tables.size());
   for (const Table& table : tables) {

@@ -10,8 +10,8 @@
 namespace raftcs::tables {
 namespace {
 
-// The prefix of the swept keys follows. The value is the next key to visit, without that prefix.
-constexpr std::string_view kSweepPrefix("\0\0sweep", 7);
+using store::kSweepPrefix;
+
 // A step is made in the event loop, so it must take no longer than a batch of commands.
 constexpr uint64_t kSweptRowsMax = 2000, kSweptBytesMax = 256 << 10;
 constexpr uint64_t kWriteHeadBytesMax = 8;

@@ -8,6 +8,7 @@
 #include "base/check.hpp"
 #include "base/mutant.hpp"
 #include "rsm/hash.hpp"
+#include "table_store/feed.hpp"
 #include "tables/admin/service_import.hpp"
 #include "tables/admin/timers.hpp"
 #include "tables/deploy/argument_order.hpp"
@@ -78,8 +79,8 @@ void Evaluator::follow_tables() {
     deployment_record_ = record;
     deployment_bytes_ = deployment_bytes(tree);
   }
-  quota_.set_applied(tables_->data_bytes() - deployment_bytes_);
-  needs_sweep_ = needs_sweep(tree);
+  quota_.set_applied(store::charged_bytes(*tables_) - deployment_bytes_);
+  needs_sweep_ = needs_sweep(tree) || store::has_feed_excess(*tables_);
   if (const std::string_view bytes = IndexCatalog::bytes_in(*tables_);
       bytes != indexes_.stored_bytes()) {
     indexes_ = IndexCatalog(bytes);

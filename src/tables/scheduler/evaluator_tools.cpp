@@ -2,31 +2,51 @@
 #include <utility>
 
 #include "base/check.hpp"
+#include "rsm/hash.hpp"
 #include "tables/admin/service_import.hpp"
 #include "tables/admin/timers.hpp"
 #include "tables/admin/tool_drop.hpp"
+#include "tables/admin/tool_feed.hpp"
 #include "tables/admin/tool_import.hpp"
 #include "tables/admin/tool_indexes.hpp"
+#include "tables/admin/tool_repair.hpp"
 #include "tables/rows/growth_meter.hpp"
+#include "tables/rows/row_access.hpp"
 #include "tables/scheduler/evaluator.hpp"
 
 namespace raftcs::tables {
 
-// Only imports count against the quota, so that an admin can always make room or stop timers.
+// Only added rows and feeds count against the quota, so an admin can make room or stop timers.
 CallResult Evaluator::tool_result(const Item& item, const Conditions& conditions) const {
   const store::Tree tree = tables_->tree();
   const std::string_view call = item.request.command.payload.view(), verb = tool_verb(call);
-  if (import_.stage == store::ImportStage::loading && verb != "load" && verb != "pause_timers")
+  const bool is_part_of_import = verb == "load" || verb == "pause_timers" || verb == "feed";
+  if (import_.stage == store::ImportStage::loading && !is_part_of_import)
     return tool_refusal({RAFTCS_ERR_BUSY, std::string(kImportingText)});
   if (is_timer_command(verb)) return run_timer_command(tree, call, conditions.cluster_level);
   if (is_index_command(verb)) return run_index_command(tree, call);
   if (verb == "advance")
     return run_advance(tables_->head, call, conditions.clocks, conditions.cluster_level);
-  if (verb == "drop")
-    return run_drop(tree, call,
-                    {.code = code_ != nullptr ? &code_->definition : nullptr,
-                     .limits = limits_,
-                     .cluster_level = conditions.cluster_level});
+  if (is_repair_command(verb)) return repair_result(call);
+  // Other services and clusters must not get the same id for a feed.
+  const uint64_t entropy = rsm::mix(rsm::mix(tables_->digest, service_.value),
+                                    rsm::mix(static_cast<uint64_t>(conditions.clocks.wall_ms),
+                                             static_cast<uint64_t>(conditions.now.ns)));
+  if (verb == "feed") {
+    CallResult result = run_feed_command(*tables_, call, entropy, conditions.cluster_level);
+    if (quota_.admits(result)) return result;
+    return tool_refusal({RAFTCS_ERR_RESOURCE_LIMIT,
+                         "the change feed was not changed: the memory quota of the tables has no "
+                         "room for this size. Choose a smaller one, or see 'raftcs table quota'"});
+  }
+  if (verb == "drop") {
+    CallResult result = run_drop(tree, call,
+                                 {.code = code_ != nullptr ? &code_->definition : nullptr,
+                                  .limits = limits_,
+                                  .cluster_level = conditions.cluster_level});
+    if (!result.writes.empty()) restart_feed(*tables_, entropy, &result.writes);
+    return result;
+  }
   const LoadConditions loading{.code = conditions.loaded_code,
                                .deployed_digests = conditions.deployed_digests,
                                .is_file_everywhere = conditions.is_file_everywhere,
@@ -39,6 +59,19 @@ CallResult Evaluator::tool_result(const Item& item, const Conditions& conditions
   if (const std::string_view refusal = refusal_of(item, result); !refusal.empty())
     return failed_call("the import failed: " + std::string(refusal));
   return result;
+}
+
+// A repair adds no row, so like a command it may use the room beyond the quota.
+CallResult Evaluator::repair_result(std::string_view call) const {
+  auto [result, is_dry_run] = run_repair(tables_->tree(), call, limits_);
+  if (!can_be_applied(result, limits_))
+    return tool_refusal(too_large("the change and the row from before have", result.bytes(),
+                                  limits_.transaction_bytes));
+  if (!quota_.admits(result) && !quota_.admits_update(result))
+    return tool_refusal(
+        {RAFTCS_ERR_RESOURCE_LIMIT, "the row was not changed: " + std::string(kOverQuotaReason)});
+  if (is_dry_run) return {.app_code = result.app_code, .reply = std::move(result.reply)};
+  return std::move(result);
 }
 
 // Tools need no worker. They read the applied tables, and their writes are in no overlay, so they

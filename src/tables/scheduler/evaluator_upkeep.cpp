@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.hpp"
+#include "table_store/feed.hpp"
 #include "tables/admin/service_import.hpp"
 #include "tables/admin/timers.hpp"
 #include "tables/rows/deferred_hooks.hpp"
@@ -45,12 +46,16 @@ Mono Evaluator::background_step_at(const Conditions& conditions) const {
 // Builds precede sweeps, because deployments and calls wait for them. But a sweep may make room.
 void Evaluator::start_background_step(const Conditions& conditions) {
   const store::Tree tree = tables_->tree();
+  const auto sweep = [&] {
+    return needs_sweep(tree) ? sweep_step(tree, limits_)
+                             : store::free_feed_excess(*tables_, upkeep_bytes_max());
+  };
   CallResult step;
   if (resumes_from_)
     step.writes =
         resume_waiting_timers(tree, code_->definition, upkeep_bytes_max(), &resumes_from_);
   else if (step = index_build_step(tree, limits_); step.writes.empty() || !quota_.admits(step))
-    step = {.writes = needs_sweep_ ? sweep_step(tree, limits_) : fail_build_at_quota(tree)};
+    step = {.writes = needs_sweep_ ? sweep() : fail_build_at_quota(tree)};
   const StoredIndex* building = indexes_.next_to_build();
   const bool is_urgent = building != nullptr && build_progress_of(tree, *building).is_behind;
   pacer_.step_proposed(conditions.now, is_urgent);

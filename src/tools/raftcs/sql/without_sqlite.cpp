@@ -2,6 +2,7 @@
 #ifdef RAFTCS_WITHOUT_SQLITE
 #include "raftcs/sql/sqlite_import.hpp"
 #include "raftcs/sql/sqlite_salvage.hpp"
+#include "raftcs/table/sqlite_copy.hpp"
 
 namespace tools {
 
@@ -13,6 +14,10 @@ int import_sqlite(const Context&, SqlService& service, const std::string& path) 
 
 Salvaged salvage_sqlite(const std::string&, const std::vector<ByteRange>&, const std::string&) {
   throw Failure(kUsage, "this raftcs was built without SQLite, which --salvage needs");
+}
+
+int copy_tables(const Context&, const TableCopy&) {
+  throw Failure(kUsage, "this raftcs was built without SQLite; use 'raftcs table export' instead");
 }
 
 }  // namespace tools

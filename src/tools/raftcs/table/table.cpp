@@ -11,7 +11,9 @@
 #include "raftcs/table/index_builds.hpp"
 #include "raftcs/table/table_client.hpp"
 #include "raftcs/table/table_drop.hpp"
+#include "raftcs/table/table_feed.hpp"
 #include "raftcs/table/table_quota.hpp"
+#include "raftcs/table/table_repair.hpp"
 #include "raftcs/table/table_transfer.hpp"
 
 namespace tools {
@@ -24,27 +26,6 @@ struct TableLookup {
   uint64_t limit = UINT64_MAX;
   bool is_reverse = false, is_index = false;
 };
-
-// A word is JSON, as `scan` prints it. A string needs no quotes. A tuple that is only a bound may
-// lack trailing elements, and its first one needs no array.
-std::string packed_key(ValueType type, const std::string& word, bool is_bound) {
-  if (type.format == "tuple" && is_bound && !word.starts_with('['))
-    return packed_key(type.parts[0], word, false);
-  const bool is_word =
-      !word.starts_with('"') &&
-      (type.kind == ValueType::Kind::string || (type.format == "duration" && !Json::accept(word)) ||
-       (type.kind == ValueType::Kind::bytes && !word.starts_with('{')));
-  try {
-    Json key = is_word ? Json(word) : read_json(word);
-    if (is_bound && key.is_array() && key.size() < type.parts.size()) type.parts.resize(key.size());
-    ValueInput().convert(type, key, "the key");
-    return encode_value(type, key, "the key");
-  } catch (const BadJson&) {
-    throw Failure(kUsage, "the key " + word + " is not JSON of type " + type.text);
-  } catch (const WrongArguments& wrong) {
-    throw Failure(kUsage, wrong.what());
-  }
-}
 
 std::string packed_index_values(const std::vector<ValueType>& types, Json values) {
   if (values.size() > types.size())
@@ -261,8 +242,8 @@ void add_import_format(CLI::App& command, ImportFormat& format) {
 }  // namespace
 
 void add_table_commands(CLI::App& app, Context& context) {
-  CLI::App& table =
-      *app.add_subcommand("table", "read, export, import and drop the tables of a table service");
+  CLI::App& table = *app.add_subcommand(
+      "table", "read, follow, copy, import and repair the tables of a table service");
   table.require_subcommand(1);
   const auto lookup = std::make_shared<TableLookup>();
   add_lookup(table, context, "list", "list the tables with their sizes, types and indexes", lookup,
@@ -297,6 +278,8 @@ void add_table_commands(CLI::App& app, Context& context) {
   add_number(import, "--advance-index", transfer->used_index,
              "continue ctx.index above this number, which the export prints");
   add_import_format(*import, transfer->format);
+  add_table_repair_commands(table, context);
+  add_table_feed_commands(table, context);
   add_table_drop_command(table, context);
   add_table_quota_command(table, context);
 }

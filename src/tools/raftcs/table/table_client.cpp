@@ -8,9 +8,11 @@
 #include <random>
 #include <utility>
 
+#include "common/json_input.hpp"
 #include "common/msgpack.hpp"
 #include "common/packing.hpp"
 #include "common/payload.hpp"
+#include "common/value_input.hpp"
 #include "raftcs/process/interrupt.hpp"
 
 namespace tools {
@@ -23,6 +25,17 @@ std::string tool_call(const std::string& verb, const std::vector<std::string>& a
   put_text(call, verb);
   for (const std::string& argument : arguments) call += argument;
   return call;
+}
+
+template <class Kind, class Call>
+auto failing_as(const Call& call) {
+  try {
+    return call();
+  } catch (const Denied&) {
+    throw;
+  } catch (const Failure& failure) {
+    throw Kind(failure.exit_code(), failure.what());
+  }
 }
 
 }  // namespace
@@ -38,6 +51,36 @@ std::string packed_text(std::string_view text) {
   std::string packed;
   put_text(packed, text);
   return packed;
+}
+
+std::string packed_key(ValueType type, const std::string& word, bool is_bound) {
+  if (type.format == "tuple" && is_bound && !word.starts_with('['))
+    return packed_key(type.parts[0], word, false);
+  const bool is_word =
+      !word.starts_with('"') &&
+      (type.kind == ValueType::Kind::string || (type.format == "duration" && !Json::accept(word)) ||
+       (type.kind == ValueType::Kind::bytes && !word.starts_with('{')));
+  try {
+    Json key = is_word ? Json(word) : read_json(word);
+    if (is_bound && key.is_array() && key.size() < type.parts.size()) type.parts.resize(key.size());
+    ValueInput().convert(type, key, "the key");
+    return encode_value(type, key, "the key");
+  } catch (const BadJson&) {
+    throw Failure(kUsage, "the key " + word + " is not JSON of type " + type.text);
+  } catch (const WrongArguments& wrong) {
+    throw Failure(kUsage, wrong.what());
+  }
+}
+
+std::string feed_position_of(const Json& listing) {
+  const Json feed = listing.value("feed", Json());
+  return feed.is_null() ? "" : feed.at("position").get<std::string>();
+}
+
+void report_feed_position(const Json& listing, const std::string& service) {
+  if (const std::string position = feed_position_of(listing); !position.empty())
+    std::fprintf(stderr, "raftcs: for the later changes, run: raftcs table follow %s --from %s\n",
+                 service.c_str(), position.c_str());
 }
 
 TableListing::TableListing(Json reply) : document(std::move(reply)) {
@@ -83,7 +126,8 @@ TableClient::TableClient(const Context& context, std::string service)
 }
 
 Json TableClient::query(const std::string& verb, const std::vector<std::string>& arguments) {
-  return result_of(session_.query(service_, tool_call(verb, arguments)));
+  return result_of(
+      failing_as<Unanswered>([&] { return session_.query(service_, tool_call(verb, arguments)); }));
 }
 
 Json TableClient::command(const std::string& verb, const std::vector<std::string>& arguments) {
@@ -103,7 +147,9 @@ void TableClient::start_command(CallWindow& calls, const std::string& verb,
 Json TableClient::result_of(const raftcs::Event& reply) const {
   if (reply.status() == RAFTCS_ERR_TOO_LARGE)
     throw TableRefusal(RAFTCS_ERR_TOO_LARGE, 0, std::string(reply.text()));
-  expect_ok(reply, "the tables of " + service_);
+  const auto check = [&] { expect_ok(reply, "the tables of " + service_); };
+  if (reply.status() == RAFTCS_ERR_NOT_FOUND) failing_as<NoSuchService>(check);
+  reply.status() == RAFTCS_ERR_UNSUPPORTED ? check() : failing_as<Unanswered>(check);
   std::optional<Json> result = json_of_msgpack(reply.data(), BytesAs::object);
   if (result && reply.app_code() == 0) return std::move(*result);
   if (reply.app_code() == -RAFTCS_ERR_MALFORMED)
@@ -144,8 +190,13 @@ TablePage page_of(const StoredTable& table, const Json& reply) {
   for (const Json& each : reply.at(0))
     page.rows.emplace_back(escape_controls(json_text(table.key, each.at(0))),
                            escape_controls(json_text(table.row, each.at(1))));
-  if (!reply.at(1).is_null()) page.after = from_base64(reply[1].at("base64").get<std::string>());
+  page.after = key_after_page(reply);
   return page;
+}
+
+std::optional<std::string> key_after_page(const Json& reply) {
+  if (reply.at(1).is_null()) return std::nullopt;
+  return from_base64(reply[1].at("base64").get<std::string>());
 }
 
 void TableClient::release(uint64_t holder) noexcept {

@@ -24,6 +24,17 @@ class TableRefusal : public Failure {
   uint64_t number;  // the row at fault, or the progress of an import
 };
 
+class NoSuchService : public Failure {
+ public:
+  using Failure::Failure;
+};
+
+// The cluster has not answered the call, and may do so later.
+class Unanswered : public Failure {
+ public:
+  using Failure::Failure;
+};
+
 struct StoredTable {
   std::string name;
   uint64_t rows = 0;
@@ -87,9 +98,17 @@ class TableClient {
 };
 
 TablePage page_of(const StoredTable& table, const Json& reply);
+std::optional<std::string> key_after_page(const Json& reply);  // nothing: it is the last page
 uint64_t new_holder();
 std::string packed_number(uint64_t number);
 std::string packed_text(std::string_view text);
+// A word is JSON, as `scan` prints it. A string needs no quotes. A tuple that is only a bound may
+// lack trailing elements, and its first one needs no array.
+std::string packed_key(ValueType type, const std::string& word, bool is_bound);
+
+// Of the listed state. Empty if the service has no change feed.
+std::string feed_position_of(const Json& listing);
+void report_feed_position(const Json& listing, const std::string& service);  // on stderr
 
 // A bar on a terminal, and otherwise a line on stderr every few seconds.
 class RowProgress {

@@ -184,7 +184,12 @@ int export_tables(const Context& context, const TableTransfer& transfer) {
   const ExportPlace end =
       is_stream ? export_to_stream(client, transfer) : ResumableExport(client, transfer).run();
   const Json& index = end.listing.at("state");
-  if (context.json() && !is_stream) print_json({{"rows", end.rows}, {"ctx_index", index}});
+  Json summary = {{"rows", end.rows}, {"ctx_index", index}};
+  if (const std::string position = feed_position_of(end.listing); !position.empty())
+    summary["position"] = position;
+  if (context.json() && !is_stream) print_json(summary);
+  report_feed_position(end.listing,
+                       transfer.service + (transfer.table.empty() ? "" : " " + transfer.table));
   std::fprintf(
       stderr,
       "raftcs: if these rows hold values of ctx.index, import them with --advance-index %s\n",

@@ -1,0 +1,211 @@
+// tool_feed.cpp: see tool_feed.hpp.
+#include "tables/admin/tool_feed.hpp"
+
+#include <algorithm>
+#include <charconv>
+
+#include "rsm/hash.hpp"
+#include "table_store/feed.hpp"
+#include "tables/rows/row_access.hpp"
+
+namespace raftcs::tables {
+namespace {
+
+// A page is made in the event loop, so it must take no longer than a batch of commands.
+constexpr size_t kFeedPageChangesMax = 2000, kFeedPageBytesMax = 256 << 10;
+constexpr size_t kFeedIdDigits = 16;
+
+struct FeedPosition {
+  uint64_t id = 0, number = 0;
+
+  std::string text() const {
+    std::string digits(kFeedIdDigits, '0');
+    for (size_t i = 0; i < kFeedIdDigits; ++i)
+      digits[kFeedIdDigits - 1 - i] = "0123456789abcdef"[id >> 4 * i & 15];
+    return digits + ":" + std::to_string(number);
+  }
+};
+
+Result<FeedPosition> parse_feed_position(std::string_view text) {
+  FeedPosition position;
+  const auto parse = [](std::string_view digits, int base, uint64_t* number) {
+    const char* end = digits.data() + digits.size();
+    const auto [stop, error] = std::from_chars(digits.data(), end, *number, base);
+    return error == std::errc() && stop == end;
+  };
+  if (text.find(':') == kFeedIdDigits && parse(text.substr(0, kFeedIdDigits), 16, &position.id) &&
+      parse(text.substr(kFeedIdDigits + 1), 10, &position.number))
+    return position;
+  return {RAFTCS_ERR_INVALID_ARGUMENT,
+          quoted_name(text) +
+              " is not a position. Give one that 'raftcs table follow' or an export has printed, "
+              "such as 5f0a8d2c4b719e33:5120"};
+}
+
+Status check_feed_position(const FeedPosition& from, const std::optional<store::Feed>& feed,
+                           uint64_t head) {
+  const auto gone = [&from](const char* why) {
+    return Status(RAFTCS_ERR_EVICTED, "position " + from.text() + " is gone: " + why);
+  };
+  if (!feed) return gone("the change feed is off. Enable it, and read the tables again");
+  if (from.id != feed->id)
+    return gone(
+        "the service has another change feed now, as after a restore, a service import or a drop. "
+        "Read the tables again");
+  if (from.number < feed->floor)
+    return gone(
+        "the change feed has dropped the changes after it. Read the tables again, and consider a "
+        "larger 'raftcs table feed --keep'");
+  if (from.number > head)
+    return {RAFTCS_ERR_INVALID_ARGUMENT,
+            "position " + from.text() + " is after the last transaction, " + std::to_string(head) +
+                ". Check the position, and read with a linearizable query"};
+  return Status::ok();
+}
+
+class FeedPage {
+ public:
+  // Without `only`, it has the changes of all tables.
+  FeedPage(const std::vector<Table>& tables, const Table* only) : tables_(tables), only_(only) {}
+
+  Status add(uint64_t number, std::string_view part) {
+    visited_bytes_ += part.size();
+    while (const std::optional<store::FeedChange> change = store::take_feed_change(&part)) {
+      const auto space = static_cast<store::Space>(
+          store::number_in(change->row.key.substr(0, store::kSpaceBytes)));
+      if (only_ != nullptr && only_->space != space) continue;
+      // The tables are in the order of their spaces. A drop would have begun another feed.
+      const auto table = std::ranges::lower_bound(tables_, space, {}, &Table::space);
+      if (table == tables_.end() || table->space != space)
+        return {RAFTCS_ERR_CORRUPT, "the change feed has a row of an unknown table"};
+      RCS_TRY(append(number, *table, *change));
+    }
+    return Status::ok();
+  }
+  bool is_full() const {
+    return count_ >= kFeedPageChangesMax ||
+           std::max(visited_bytes_, changes_.size()) >= kFeedPageBytesMax;
+  }
+  void write_to(Out* out) const { out->array(count_).raw(changes_); }
+
+ private:
+  Status append(uint64_t number, const Table& table, const store::FeedChange& change) {
+    ++count_;
+    Out out(&changes_);
+    const bool is_deletion = change.kind == store::ChangeKind::erase;
+    const bool is_new = change.kind == store::ChangeKind::insert;
+    out.array(5).natural(number).text(is_deletion ? "delete" : is_new ? "insert" : "update");
+    decode_key(table, change.row.key, &out.text(table.name));
+    if (!is_deletion) return append_row(table, change.row, Layout::by_name, &changes_);
+    out.raw(kNil);
+    return Status::ok();
+  }
+
+  const std::vector<Table>& tables_;
+  const Table* const only_;
+  std::string changes_;
+  size_t count_ = 0, visited_bytes_ = 0;
+};
+
+void write_feed_description(const std::optional<store::Feed>& feed, uint64_t head,
+                            uint64_t used_bytes, Out* out) {
+  if (!feed) return void(out->raw(kNil));
+  out->map(4).text("keep_bytes").natural(feed->keep_bytes).text("used_bytes").natural(used_bytes);
+  out->text("oldest").text(FeedPosition{feed->id, feed->floor}.text());
+  out->text("position").text(FeedPosition{feed->id, head}.text());
+}
+
+}  // namespace
+
+CallResult run_feed_command(const store::Version& applied, std::string_view tool_call,
+                            uint64_t entropy, uint32_t cluster_level) {
+  In in(tool_arguments(tool_call));
+  const uint64_t keep_bytes = in->read_uint("", UINT64_MAX);
+  if (in.failed() || !in->at_end()) return tool_refusal(malformed_tool_call());
+  if (cluster_level < rsm::kLevelFeeds)
+    return tool_refusal(
+        {RAFTCS_ERR_UNSUPPORTED, "a change feed needs cluster feature level " +
+                                     std::to_string(rsm::kLevelFeeds) +
+                                     ". Upgrade all members, and run 'raftcs level raise'"});
+  if (keep_bytes != 0 &&
+      (keep_bytes < store::kFeedKeepBytesMin || keep_bytes > store::kFeedKeepBytesMax))
+    return tool_refusal({RAFTCS_ERR_INVALID_ARGUMENT,
+                         "the change feed was not changed: its size must be from 4 KiB to 64 GiB"});
+  const uint64_t number = applied.head + 1;
+  std::optional<store::Feed> feed;
+  if (keep_bytes != 0) {
+    feed = store::Feed::of(applied.tree()).value_or(store::Feed().restarted(number, entropy));
+    feed->keep_bytes = keep_bytes;
+  }
+  ByteWriter writes;
+  const std::string row = feed ? feed->encode() : "";
+  store::append_write(&writes, store::kFeedKey, feed ? Overlay::Value(row) : std::nullopt);
+  std::string reply;
+  Out out(&reply);
+  write_feed_description(feed, number, applied.spaces.data_bytes_of(store::Space::feed), &out);
+  return {.reply = Bytes::adopt(std::move(reply)),
+          .writes = writes.take_bytes(),
+          .growth_bytes = keep_bytes - std::min(keep_bytes, store::charged_feed_bytes(applied))};
+}
+
+void restart_feed(const store::Version& applied, uint64_t entropy, Bytes* writes) {
+  const std::optional<store::Feed> feed = store::Feed::of(applied.tree());
+  if (!feed) return;
+  ByteWriter all;
+  all.raw(writes->data(), writes->size());
+  store::append_write(&all, store::kFeedKey, feed->restarted(applied.head + 1, entropy).encode());
+  *writes = all.take_bytes();
+}
+
+Status read_changes(const store::Version& applied, In* in, Out* out) {
+  const auto optional_text = [in] {
+    return (*in)->take_nil() ? std::nullopt : std::optional(in->text());
+  };
+  const std::optional<std::string_view> given = optional_text();
+  const uint64_t first_part = (*in)->read_uint("", UINT32_MAX);
+  const std::optional<std::string_view> table_name = optional_text();
+  if (in->failed()) return malformed_tool_call();
+
+  const store::Tree tree = applied.tree();
+  const std::optional<store::Feed> feed = store::Feed::of(tree);
+  if (!given && !feed)
+    return {RAFTCS_ERR_BAD_STATE,
+            "the service has no change feed. Enable one with 'raftcs table feed SERVICE --keep "
+            "64MiB'"};
+  RCS_ASSIGN(from, given ? parse_feed_position(*given)
+                         : Result<FeedPosition>(FeedPosition{feed->id, applied.head}));
+  RCS_TRY(check_feed_position(from, feed, applied.head));
+  const std::string first_key = store::FeedPart{from.number + 1, first_part}.key();
+  if (first_part != 0 && !tree.get(first_key))
+    return {RAFTCS_ERR_INVALID_ARGUMENT,
+            "no such part follows the position; give both as one reply has returned them"};
+  RCS_ASSIGN(tables, stored_tables(tree));
+  RCS_ASSIGN(only, table_name ? find_table(tables, *table_name) : Result<const Table*>(nullptr));
+
+  FeedPage page(tables, only);
+  store::FeedPart next{applied.head + 1, 0};
+  Status status;
+  tree.for_each_from(first_key, [&](const store::Row& row) {
+    const std::optional<store::FeedPart> part = store::FeedPart::of_key(row.key);
+    if (part && page.is_full()) next = *part;
+    return part && !page.is_full() && (status = page.add(part->number, row.value)).is_ok();
+  });
+  RCS_TRY(status);
+  page.write_to(&out->map(5).text("changes"));
+  out->text("position").text(FeedPosition{from.id, next.number - 1}.text());
+  out->text("part").natural(next.part).text("more").boolean(next.number <= applied.head);
+  out->text("schema").natural(schema_digest(tree));
+  return Status::ok();
+}
+
+void describe_feed(const store::Version& applied, Out* out) {
+  write_feed_description(store::Feed::of(applied.tree()), applied.head,
+                         applied.spaces.data_bytes_of(store::Space::feed), out);
+}
+
+uint64_t schema_digest(const store::Tree& applied) {
+  const std::string_view schema = applied.get(store::kSchemaKey).value_or("");
+  return rsm::hash64(0, schema.data(), schema.size());
+}
+
+}  // namespace raftcs::tables

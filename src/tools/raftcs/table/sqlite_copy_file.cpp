@@ -1,0 +1,286 @@
+// sqlite_copy_file.cpp: see sqlite_copy_file.hpp.
+#include "raftcs/table/sqlite_copy_file.hpp"
+
+#include <fcntl.h>
+#include <sqlite3.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <cmath>
+#include <cstdio>
+#include <cstring>
+#include <filesystem>
+#include <limits>
+#include <set>
+
+#include "common/payload.hpp"
+#include "raftcs/backup/backup_target.hpp"
+#include "raftcs/process/interrupt.hpp"
+
+namespace tools {
+namespace {
+
+// SQLite keeps the application id at this place of the file's header.
+constexpr off_t kApplicationIdOffset = 68;
+constexpr std::string_view kCopyApplicationId = "RCSC";
+constexpr const char* kSetApplicationId = "PRAGMA application_id = 0x52435343";
+
+[[noreturn]] void fail_to_write(const std::string& path) {
+  throw Failure(kFailed, "cannot write " + path + ": " + std::strerror(errno));
+}
+
+bool is_directory_entry(const std::string& path) {
+  std::error_code missing;
+  return std::filesystem::exists(std::filesystem::symlink_status(path, missing));
+}
+
+// SQLite may change a file that it opens, so it must not see one that belongs to something else.
+bool is_copy_file(int fd) {
+  std::array<char, kCopyApplicationId.size()> id{};
+  return pread(fd, id.data(), id.size(), kApplicationIdOffset) == std::ssize(id) &&
+         std::string_view(id.data(), id.size()) == kCopyApplicationId;
+}
+
+int wait_for_other_writer(void*, int attempts) {
+  constexpr int kPauseMs = 20, kSilentAttempts = 100;
+  if (attempts == kSilentAttempts)
+    std::fputs("raftcs: waiting for another program to unlock the file\n", stderr);
+  sqlite3_sleep(kPauseMs);
+  return interrupted() ? 0 : 1;
+}
+
+}  // namespace
+
+void CopyFile::Close::operator()(sqlite3* db) const { sqlite3_close(db); }
+void CopyFile::Close::operator()(sqlite3_stmt* statement) const { sqlite3_finalize(statement); }
+
+CopyFile::Lock::Lock(const std::string& path)
+    : fd(open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK)) {
+  if (fd < 0) fail_to_write(path);
+}
+CopyFile::Lock::~Lock() { close(fd); }
+
+CopyFile::CopyFile(const std::string& path, const std::string& service) : path_(path) {
+  if (path.empty() || path == "-") throw Failure(kUsage, "the copy needs the name of a file");
+  if (!is_directory_entry(path)) create(service);
+  const int fd = lock_.emplace(path).fd;
+  if (!is_copy_file(fd))
+    throw Failure(kUsage, path +
+                              " exists, and 'raftcs table copy' has not made it, so it is left as "
+                              "it is. Choose another name, or remove the file");
+  if (flock(fd, LOCK_EX | LOCK_NB) != 0) {
+    if (errno != EWOULDBLOCK) fail_to_write(path);
+    throw Failure(kFailed, "another 'raftcs table copy' is writing " + path + "; end it first");
+  }
+  open_database(path);
+  const std::vector<std::string> row = run("SELECT service, position, schema FROM raftcs_copy");
+  if (row.empty())
+    throw Failure(kFailed, path + " has lost the row of its table raftcs_copy; remove the file");
+  if (row[0] != service)
+    throw Failure(kUsage, path + " is a copy of service " + escape_controls(row[0]) +
+                              ", so it is left as it is. Choose another name, or remove the file");
+  mark_ = {row[1], std::strtoull(row[2].c_str(), nullptr, 10)};
+  // Readers then never wait for the writer. A power cut can lose only whole transactions.
+  run("PRAGMA journal_mode = WAL");
+  run("PRAGMA synchronous = NORMAL");
+  run("PRAGMA journal_size_limit = 16777216");
+}
+
+// The file gets its name only once it is marked as a copy, and never replaces another.
+void CopyFile::create(const std::string& service) {
+  for (const char* ending : {"-wal", "-journal"})
+    if (is_directory_entry(path_ + ending))
+      throw Failure(kUsage, path_ + ending +
+                                " belongs to an earlier file of this name, and would corrupt the "
+                                "copy. Remove it, or choose another name");
+  std::string temporary = path_ + ".XXXXXX";
+  const int fd = mkstemp(temporary.data());  // private, because only an admin may read the rows
+  if (fd < 0) fail_to_write(path_);
+  close(fd);
+  try {
+    open_database(temporary);
+    run(kSetApplicationId);
+    run("CREATE TABLE raftcs_copy (service TEXT, position TEXT, schema TEXT, tables TEXT)");
+    run("INSERT INTO raftcs_copy VALUES (?, NULL, NULL, '[]')", {service});
+    db_.reset();
+    // Some file systems have no links.
+    if (link(temporary.c_str(), path_.c_str()) != 0 &&
+        (errno == EEXIST || rename(temporary.c_str(), path_.c_str()) != 0))
+      fail_to_write(path_);
+  } catch (const Failure&) {
+    unlink(temporary.c_str());
+    throw;
+  }
+  unlink(temporary.c_str());
+  sync_directory_of(path_);
+}
+
+// An absolute path cannot be taken for a URI or for ":memory:".
+void CopyFile::open_database(const std::string& path) {
+  sqlite3* db = nullptr;
+  const int code =
+      sqlite3_open_v2(std::filesystem::absolute(path).c_str(), &db, SQLITE_OPEN_READWRITE, nullptr);
+  db_.reset(db);
+  check(code);
+  sqlite3_busy_handler(db, wait_for_other_writer, nullptr);
+}
+
+void CopyFile::check(int code) const {
+  if (code == SQLITE_OK || code == SQLITE_ROW || code == SQLITE_DONE) return;
+  throw Failure(kFailed, "cannot write " + path_ + ": " + sqlite3_errmsg(db_.get()) +
+                             ". The file keeps its last complete state");
+}
+
+CopyFile::Statement CopyFile::prepare(const std::string& sql) const {
+  sqlite3_stmt* statement = nullptr;
+  check(sqlite3_prepare_v2(db_.get(), sql.c_str(), -1, &statement, nullptr));
+  return Statement(statement);
+}
+
+std::vector<std::string> CopyFile::run(const std::string& sql,
+                                       const std::vector<std::string>& texts) {
+  const Statement statement = prepare(sql);
+  int place = 0;
+  for (const std::string& text : texts)
+    check(sqlite3_bind_text(statement.get(), ++place, text.c_str(), -1, SQLITE_STATIC));
+  check(sqlite3_step(statement.get()));
+  std::vector<std::string> row;
+  for (int i = 0; i < sqlite3_data_count(statement.get()); ++i) {
+    const unsigned char* text = sqlite3_column_text(statement.get(), i);
+    row.emplace_back(text != nullptr ? reinterpret_cast<const char*>(text) : "");
+  }
+  return row;
+}
+
+void CopyFile::bind(sqlite3_stmt* statement, int place, const ValueType& type,
+                    const Json& value) const {
+  using Kind = ValueType::Kind;
+  const auto bind_text = [&](std::string_view text) {
+    check(sqlite3_bind_text64(statement, place, text.data(), text.size(), SQLITE_TRANSIENT,
+                              SQLITE_UTF8));
+  };
+  if (value.is_null()) return check(sqlite3_bind_null(statement, place));
+  switch (type.kind) {
+    case Kind::optional:
+      return bind(statement, place, type.parts[0], value);
+    case Kind::boolean:
+      return check(sqlite3_bind_int(statement, place, value.get<bool>() ? 1 : 0));
+    case Kind::integer:
+      if (value.is_number_unsigned() && value.get<uint64_t>() > INT64_MAX)
+        return bind_text(value.dump());
+      return check(sqlite3_bind_int64(statement, place, value.get<int64_t>()));
+    case Kind::real: {
+      constexpr double kInfinity = std::numeric_limits<double>::infinity();
+      const double number = !value.is_string()    ? value.get<double>()
+                            : value == "Infinity" ? kInfinity
+                                                  : -kInfinity;
+      if (std::isnan(number)) return bind_text("NaN");  // SQLite would store NULL
+      return check(sqlite3_bind_double(statement, place, number));
+    }
+    case Kind::string:
+      return bind_text(value.get_ref<const std::string&>());
+    case Kind::bytes: {
+      const std::string bytes = from_base64(value.at("base64").get<std::string>()).value_or("");
+      return check(
+          sqlite3_bind_blob64(statement, place, bytes.data(), bytes.size(), SQLITE_TRANSIENT));
+    }
+    default:
+      return bind_text(json_text(type, value));
+  }
+}
+
+// Returns the number of the key's columns.
+int CopyFile::bind_key(sqlite3_stmt* statement, const CopiedTable& table, const Json& key) const {
+  int place = 0;
+  auto element = key.begin();
+  for (const CopiedColumn& column : table.key)
+    bind(statement, ++place, column.type, table.has_tuple_key ? *element++ : key);
+  return place;
+}
+
+void CopyFile::execute(sqlite3_stmt* statement) const {
+  sqlite3_step(statement);
+  check(sqlite3_reset(statement));
+}
+
+bool CopyFile::has_table(const CopiedTable& table) {
+  return !run("SELECT 1 FROM sqlite_master WHERE sql = ?", {table.create_statement()}).empty();
+}
+
+void CopyFile::open_tables(const std::vector<CopiedTable>& layouts) {
+  tables_.clear();
+  for (const CopiedTable& table : layouts)
+    tables_.emplace(table.source, OpenTable{table, prepare(table.put_statement()),
+                                            prepare(table.erase_statement())});
+}
+
+bool CopyFile::adopt_tables(const TableListing& listing) {
+  const std::vector<CopiedTable> layouts = copied_tables(listing);
+  if (!std::ranges::all_of(layouts, [this](const CopiedTable& each) { return has_table(each); }))
+    return false;
+  open_tables(layouts);
+  return true;
+}
+
+void CopyFile::finish() {
+  sqlite3_busy_handler(db_.get(), nullptr, nullptr);
+  run("PRAGMA synchronous = FULL");
+  run("PRAGMA wal_checkpoint");
+  sqlite3_exec(db_.get(), "PRAGMA journal_mode = DELETE", nullptr, nullptr, nullptr);
+}
+
+CopyFile::Transaction::Transaction(CopyFile& file) : file_(file) { file_.run("BEGIN IMMEDIATE"); }
+
+CopyFile::Transaction::~Transaction() {
+  if (sqlite3_get_autocommit(file_.db_.get()) == 0)
+    sqlite3_exec(file_.db_.get(), "ROLLBACK", nullptr, nullptr, nullptr);
+}
+
+// A table whose columns stay is only emptied, so that it keeps the user's indexes and triggers.
+void CopyFile::Transaction::empty_tables(const TableListing& listing) {
+  const std::vector<CopiedTable> layouts = copied_tables(listing);
+  file_.tables_.clear();
+  std::set<std::string> kept;
+  for (const Json& earlier : Json::parse(file_.run("SELECT tables FROM raftcs_copy").at(0))) {
+    const auto name = earlier.get<std::string>();
+    const auto table = std::ranges::find(layouts, name, &CopiedTable::name);
+    const bool stays = table != layouts.end() && file_.has_table(*table);
+    file_.run((stays ? "DELETE FROM " : "DROP TABLE IF EXISTS ") + sqlite_identifier(name));
+    if (stays) kept.insert(name);
+  }
+  Json names = Json::array();
+  for (const CopiedTable& table : layouts) {
+    if (!kept.contains(table.name)) file_.run(table.create_statement());
+    for (const std::string& note : table.notes) std::fprintf(stderr, "raftcs: %s\n", note.c_str());
+    names.push_back(table.name);
+  }
+  file_.run("UPDATE raftcs_copy SET tables = ?", {names.dump()});
+  file_.open_tables(layouts);
+}
+
+void CopyFile::Transaction::put(const std::string& table, const Json& key, const Json& row) {
+  const OpenTable& target = file_.tables_.at(table);
+  int place = file_.bind_key(target.put.get(), target.layout, key);
+  auto field = row.begin();  // the node sends every field, in the order of the schema
+  for (const CopiedColumn& column : target.layout.values)
+    file_.bind(target.put.get(), ++place, column.type, target.layout.has_fields ? *field++ : row);
+  file_.execute(target.put.get());
+}
+
+void CopyFile::Transaction::erase(const std::string& table, const Json& key) {
+  const OpenTable& target = file_.tables_.at(table);
+  file_.bind_key(target.erase.get(), target.layout, key);
+  file_.execute(target.erase.get());
+}
+
+void CopyFile::Transaction::commit(const CopyMark& mark) {
+  file_.run("UPDATE raftcs_copy SET position = nullif(?, ''), schema = ?",
+            {mark.position, std::to_string(mark.schema)});
+  file_.run("COMMIT");
+  file_.mark_ = mark;
+}
+
+}  // namespace tools

@@ -88,7 +88,7 @@ Status make_feed_room(Store& store, Feed* feed, uint64_t added_bytes) {
     return freed_bytes < wanted_bytes;
   });
   for (const FeedPart& part : dropped) RCS_TRY(store.erase(part.key()));
-  if (!dropped.empty() && !RCS_MUTANT("T29"))
+  if (!dropped.empty() && !RCS_MUTANT("T32"))
     feed->floor = std::max(feed->floor, dropped.back().number);
   return Status::ok();
 }

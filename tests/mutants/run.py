@@ -47,7 +47,7 @@ def unit(pattern):
 
 def replay(seed, **fields):
     """One fixed run of the simulator, as a direct test."""
-    fields = {'indexes': 0, 'imports': 0, **fields}
+    fields = {'indexes': 0, 'imports': 0, 'feed': 0, **fields}
     sets = ''.join(f' --set {name}={value}' for name, value in fields.items())
     return ('raftcs-sim', f'--seed {seed}{sets}')
 
@@ -81,6 +81,7 @@ FOCUS = {
     'T5-period': 'tables=1 pressure=3 imports=0 quota_bytes=0',
     'T25': 'tables=1 indexes=1 code_changes=0 nodes=3 imports=0 nearest_reads=1 partitions=1 '
            'snapshot_entries=20 trailing_entries=0 field_drops=0',
+    'T32': 'tables=1 feed=1 quota_bytes=0',
     'X11-space': 'nodes=1 witness=0 window=8 client_cuts=1 disk_full=1 disk_reserve=65536 '
                  f'takeovers=0 tables=0 {WHOLE_DISKS}',
 }
@@ -235,6 +236,8 @@ MUTANTS = [
     Mutant('T24', 'a watch forgets the index of its last result', [indexed(11)], ''),
     Mutant('T25', 'an installed snapshot wakes no watcher',
            [replay(15, **dict(field.split('=') for field in FOCUS['T25'].split()))], ''),
+    Mutant('T32', 'a change feed forgets which changes it has dropped',
+           [('unit_tables', 'Feed.*')], ''),
     Mutant('X11-cache', 'a command overtakes one that the reply cache refused',
            [('unit_rsm', 'RefusedRange.*'), overload(7)], ''),
     Mutant('X11-ignored', 'a command overtakes a transaction that the log ignored',

@@ -335,7 +335,7 @@ void Cluster::on_event(uint32_t c, const client::Event& e) {
   switch (e.kind) {
     case client::EventKind::reply:
     case client::EventKind::query_reply: {
-      if (!tables_.watches().take(e)) end_op(c, *s, e);
+      if (!tables_.watches().take(e) && !tables_.feed().take(e)) end_op(c, *s, e);
       break;
     }
     case client::EventKind::push: {

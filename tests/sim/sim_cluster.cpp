@@ -273,6 +273,7 @@ Report Cluster::run() {
   if (p_.client_islands) schedule_islands();
   if (p_.replicas) begin_replicas();
   if (p_.tables > 0 && p_.indexes) tables_.watches().step();
+  if (p_.tables > 0 && p_.feed) tables_.feed().step();
   schedule_faults();
   heal_at_ = now_ + p_.fault_phase_ns;
   bool done = false;

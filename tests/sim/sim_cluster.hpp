@@ -137,6 +137,7 @@ struct Profile {
   bool worker_faults = false;  // workers fail to start
   bool code_changes = false;
   bool field_drops = false;
+  bool feed = false;
   bool imports = false;
   bool indexes = false;  // and watches
   bool tiny_limits = false;  // of the reply cache, idempotency keys and pushes

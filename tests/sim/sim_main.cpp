@@ -135,6 +135,8 @@ constexpr const char* kSometimes[] = {
     "an index of pending code became ready",
     "a watcher got a changed result",
     "a watcher was cut off",
+    "a change feed delivered changes",
+    "a position in a change feed was gone",
     "a table service got other code",
     "a deployment became active",
     "a member ran its copy of the active code",

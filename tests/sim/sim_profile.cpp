@@ -120,6 +120,7 @@ constexpr Field kFields[] = {
     {"worker_faults", &Profile::worker_faults},
     {"code_changes", &Profile::code_changes},
     {"field_drops", &Profile::field_drops},
+    {"feed", &Profile::feed},
     {"imports", &Profile::imports},
     {"indexes", &Profile::indexes},
     {"tiny_limits", &Profile::tiny_limits},
@@ -371,6 +372,7 @@ void draw_tables(Profile* p) {
   }
   if (p->pressure != 0 && !p->hooks && !p->code_changes && r.chance(0.5))
     p->pressure = static_cast<uint32_t>(Pressure::access);
+  p->feed = p->quota_bytes == 0 && r.chance(0.4);
 }
 
 // Few faults of other kinds, so that services get enough work for checkpoints and merges.

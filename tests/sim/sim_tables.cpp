@@ -80,6 +80,8 @@ void SimTables::redirect(OpRecord* r) {
     r->payload = encode_drop();
   if (world_.has_jobs && !r->is_query && world_.random.chance(0.05))
     r->payload = encode_index_command(world_.random);
+  if (cluster_.p_.feed && number == 0 && !r->is_query && world_.random.chance(0.08))
+    r->payload = feed_.draw_command();
   if (cluster_.p_.imports && number == 1 && !r->is_query) operate_second_service(r);
   if (tables::is_tool_call(r->payload.view())) oracle_.sent_tool_call(r->payload);
 }
@@ -233,11 +235,12 @@ std::string SimTables::unfinished() {
         if (number <= tables::kFirstQueryWorker && worker.has_failed_start)
           return " node " + to_string(id) + " has not started its table worker again;";
   }
-  return undeployed() + watches_.unfinished();
+  return undeployed() + watches_.unfinished() + feed_.unfinished();
 }
 
 void SimTables::end_workload() {
   watches_.stop();
+  feed_.stop();
   world_.works_on_jobs = false;
 }
 

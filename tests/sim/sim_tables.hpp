@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 
+#include "sim/sim_feed.hpp"
 #include "sim/sim_node.hpp"
 #include "sim/sim_watches.hpp"
 #include "sim/table_oracle.hpp"
@@ -43,6 +44,7 @@ class SimTables {
 
   ChainWorld& world() { return world_; }
   SimWatches& watches() { return watches_; }
+  SimFeed& feed() { return feed_; }
 
  private:
   struct Worker {
@@ -93,6 +95,7 @@ class SimTables {
   ChainWorld world_;
   TableOracle oracle_;
   SimWatches watches_{cluster_, oracle_, world_.random};
+  SimFeed feed_{cluster_, oracle_, world_};
   std::map<NodeId, Host> hosts_;
   std::map<NodeId, Machine> machines_;
   Packaging packaging_ = Packaging::one_file;

@@ -153,6 +153,7 @@ class Cluster {
  protected:
   friend class SimTables;
   friend class SimWatches;
+  friend class SimFeed;
   friend class TablePressure;
   friend class ScriptedClients;
   friend class SharedClient;

@@ -6,6 +6,7 @@
 
 #include "rsm/hash.hpp"
 #include "sim/chain_export.hpp"
+#include "table_store/feed.hpp"
 #include "table_store/layout.hpp"
 #include "tables/admin/timers.hpp"
 #include "tables/rows/tasks.hpp"
@@ -51,6 +52,7 @@ std::optional<LedgerOp> TableOracle::applied(const rsm::Transaction& op, Term te
     return std::ranges::count_if(of.row_bytes, [](const auto& row) { return row.second != 0; });
   };
   const auto rows_before = row_count(service);
+  note_changes(service, op);
   note_writes(service, op);
   check_deployment(service, op);
   if (world_.has_jobs)
@@ -93,7 +95,7 @@ std::optional<LedgerOp> TableOracle::applied(const rsm::Transaction& op, Term te
     fail_("a command made the tables grow beyond their quota");
   if (run->ending == Ending::returns) {
     if (op.pushes.size() != run->pushes) fail_("a transaction lacks a push that was accepted");
-    service.states[model_.applied()] = run->wrote;
+    service.states[model_.applied()] = service.states_by_number[op.number] = run->wrote;
     if (is_command) {
       for (const std::string& name : run->timers) {
         service.deadlines_ms[name] = run->deadline_ms;
@@ -116,6 +118,35 @@ uint64_t TableOracle::data_bytes() {
   for (const auto& [num, name] : model_.table_services())
     for (const auto& [key, bytes] : services_[num].row_bytes) sum += bytes;
   return sum;
+}
+
+// T32. A sweep changes nothing that a reader could see.
+void TableOracle::note_changes(Service& service, const rsm::Transaction& op) {
+  const std::string first_table = store::key_in(store::Space::first_table);
+  std::vector<RowChange> changes;
+  bool is_sweep = false;
+  store::for_each_write(op.writes, [&](std::string_view key, std::optional<std::string_view> row) {
+    if (key == store::kFeedKey) service.has_feed = row.has_value();
+    is_sweep |= key.starts_with(store::kSweepPrefix) &&
+                key.substr(store::kSweepPrefix.size()) >= first_table;
+    const auto before = service.row_bytes.find(std::string(key));
+    const bool existed = before != service.row_bytes.end() && before->second != 0;
+    if (key >= first_table && (row || existed))
+      changes.emplace_back(op.number, !row ? "delete" : existed ? "update" : "insert");
+    return true;
+  });
+  if (!is_sweep) service.changes.insert(service.changes.end(), changes.begin(), changes.end());
+}
+
+std::vector<TableOracle::RowChange> TableOracle::changes_between(ServiceNum service, uint64_t after,
+                                                                 uint64_t until) {
+  const std::vector<RowChange>& all = services_[service].changes;
+  return {std::ranges::upper_bound(all, after, {}, &RowChange::first),
+          std::ranges::upper_bound(all, until, {}, &RowChange::first)};
+}
+
+ChainState TableOracle::state_after(ServiceNum service, uint64_t transaction) {
+  return std::prev(services_[service].states_by_number.upper_bound(transaction))->second;
 }
 
 // The first attempt of a hook deletes its row, even if it fails.

@@ -1,6 +1,6 @@
 // table_oracle.hpp: checks the committed transactions of table services against the recorded runs.
 //
-// The codes T1 to T28 are those of docs/internals/invariants.md.
+// The codes T1 to T32 are those of docs/internals/invariants.md.
 #pragma once
 
 #include <functional>
@@ -28,6 +28,10 @@ class TableOracle final : public TransactionObserver {
   bool is_committed(const ChainRun& run) const { return committed_.contains(run.number); }
   bool has_applied(const LedgerOp& op) const { return commands_.contains({op.who, op.what}); }
   ChainState state_at(ServiceNum service, Index index);
+  ChainState state_after(ServiceNum service, uint64_t transaction);
+  using RowChange = std::pair<uint64_t, std::string>;  // its transaction, and its kind
+  std::vector<RowChange> changes_between(ServiceNum service, uint64_t after, uint64_t until);
+  bool has_feed(ServiceNum service) { return services_[service].has_feed; }
   std::string pending_task();  // empty: all timers and hooks have run
   void check_reruns();
   void failed_at_index(ServiceNum service, Term term) { ++tallies_[{service, term}].unmarked; }
@@ -49,6 +53,9 @@ class TableOracle final : public TransactionObserver {
  private:
   struct Service {
     std::map<Index, ChainState> states{{Index(), {}}};
+    std::map<uint64_t, ChainState> states_by_number{{0, {}}};
+    std::vector<RowChange> changes;
+    bool has_feed = false;
     int64_t now_ms = 0;
     std::map<std::string, int64_t> deadlines_ms;  // by timer
     std::map<std::string, bool> is_task;          // by timer
@@ -71,6 +78,7 @@ class TableOracle final : public TransactionObserver {
   };
   using Leadership = std::pair<ServiceNum, Term>;
 
+  void note_changes(Service& service, const rsm::Transaction& op);
   void note_writes(Service& service, const rsm::Transaction& op);
   void check_deployment(Service& service, const rsm::Transaction& op);
   bool check_drop(Service& service, const rsm::Transaction& op);

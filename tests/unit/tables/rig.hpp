@@ -102,6 +102,7 @@ class Rig {
     batch.calls.assign(calls, {.payload = Bytes::copy(V("[run]"))});
     return runtime_->run(batch, store->tree(), [](size_t) { return true; });
   }
+  void discard() { proposed_.clear(); }
   void apply() {
     for (const Bytes& writes : std::exchange(proposed_, {})) {
       EXPECT_TRUE(store::for_each_write(writes, [this](std::string_view key, auto value) {

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "raft/membership.hpp"
 #include "sim/chain_export.hpp"
 #include "sim/sim_world.hpp"
 #include "tables/scheduler/evaluator.hpp"

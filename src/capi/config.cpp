@@ -67,6 +67,19 @@ void read_limits(const config::Config& v, server::Options* o) {
   o->session_timeout_ms_max = u64(v, "session.timeout_max_ms");
 }
 
+class ConfiguredServerKeys final : public net::ServerKeyFiles {
+ public:
+  ConfiguredServerKeys(std::string setting, config::KeyList list)
+      : setting_(std::move(setting)), list_(std::move(list)) {}
+  const std::string& names() const override { return setting_; }
+  std::vector<CurveKey> keys() const override { return list_.keys(); }
+  void read_again() override { list_.read_again(); }
+
+ private:
+  const std::string setting_;
+  config::KeyList list_;
+};
+
 // Null: without keys.
 Result<net::CredentialsPtr> client_credentials(const config::Config& v) {
   const std::string key = v.text("security.key");
@@ -78,9 +91,10 @@ Result<net::CredentialsPtr> client_credentials(const config::Config& v) {
   RCS_ASSIGN(secret, config::read_key(key));
   const auto own = net::key_pair_of(secret);
   if (!own) return own.status().with_context(key);
-  RCS_ASSIGN(believed, config::read_keys(servers));
+  RCS_ASSIGN(list, config::KeyList::read(servers));
+  auto files = std::make_shared<ConfiguredServerKeys>(servers, std::move(list));
   return std::make_shared<const net::Credentials>(
-      net::Credentials{*own, std::move(believed), v.text("security.stage") != "done"});
+      net::Credentials{*own, files->keys(), v.text("security.stage") != "done", files});
 }
 
 // The name as a capability, so that it is in lists of sessions; cut between two letters.

@@ -48,6 +48,8 @@ Result<config::Config> local_client_settings(config::Config settings,
   std::string keys = security.to_peers->own.public_key.text();
   for (const CurveKey& key : security.to_peers->servers)
     if (key != security.to_peers->own.public_key) keys += "," + key.text();
+  // The client reads these files again when a member has a new key.
+  if (!options.security.server_keys.empty()) keys += "," + options.security.server_keys;
   RCS_TRY(settings.set("security.server_keys", keys));
   RCS_TRY(settings.set("security.stage", options.security.allows_keyless ? "prepare" : "done"));
   RCS_TRY(config::make_client_paths_absolute(&settings));

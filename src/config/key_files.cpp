@@ -100,17 +100,35 @@ Result<CurveKey> read_key(const std::string& path) {
 }
 
 Result<std::vector<CurveKey>> read_keys(std::string_view list) {
-  std::vector<CurveKey> keys;
+  RCS_ASSIGN(found, KeyList::read(list));
+  return found.keys();
+}
+
+Result<KeyList> KeyList::read(std::string_view list) {
+  KeyList all;
   for (const std::string& item : split_list(list)) {
     CurveKey key;
     if (CurveKey::parse(item, &key) && ::access(item.c_str(), F_OK) != 0) {
-      keys.push_back(key);
+      all.items_.push_back({"", {key}});
       continue;
     }
     RCS_ASSIGN(found, read_file_of_keys(item));
-    keys.insert(keys.end(), found.begin(), found.end());
+    all.items_.push_back({item, std::move(found)});
   }
-  return keys;
+  return all;
+}
+
+void KeyList::read_again() {
+  for (Item& item : items_) {
+    if (item.path.empty()) continue;
+    if (auto found = read_file_of_keys(item.path)) item.keys = std::move(*found);
+  }
+}
+
+std::vector<CurveKey> KeyList::keys() const {
+  std::vector<CurveKey> all;
+  for (const Item& item : items_) all.insert(all.end(), item.keys.begin(), item.keys.end());
+  return all;
 }
 
 Result<AllowList> read_allow_list(const std::string& path) {

@@ -19,6 +19,24 @@ Result<CurveKey> read_key(const std::string& path);
 Result<std::vector<CurveKey>> read_keys(std::string_view list);
 Result<AllowList> read_allow_list(const std::string& path);
 
+// The keys of such a list, for a program that runs while they are rotated.
+class KeyList {
+ public:
+  static Result<KeyList> read(std::string_view list);
+  // A file that is missing or malformed keeps its keys, because it may be in the middle of a
+  // change.
+  void read_again();
+  std::vector<CurveKey> keys() const;
+
+ private:
+  struct Item {
+    std::string path;  // empty: the list has the key itself
+    std::vector<CurveKey> keys;
+  };
+
+  std::vector<Item> items_;
+};
+
 // `what` is S_IROTH or S_IWOTH. Group access is never checked, because that is how a service reads
 // a key that root owns.
 bool is_world_accessible(mode_t what, const std::string& path);

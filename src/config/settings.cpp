@@ -174,7 +174,8 @@ constexpr Setting kSettings[] = {
      nullptr},
     {"security.server_keys", Type::text, "", "", "",
      "Comma-separated public keys of trusted servers, or files that contain them. A server also "
-     "trusts the keys with the role peer in security.allow.",
+     "trusts the keys with the role peer in security.allow. A client reads the files again after "
+     "a failed handshake.",
      nullptr},
     {"security.allow", Type::text, "", "", "",
      "Allow list file, with lines PUBLIC_KEY NAME ROLE[,ROLE...]. The roles are read, write, "

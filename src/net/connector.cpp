@@ -119,6 +119,11 @@ bool Connector::has_other_keys(Attempt& attempt, const Handshake& failed,
   if (event.what == ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL && !failed.server.is_none())
     attempt.keys.server_has_no_key();
   attempt.keys.failed();
+  // The server's key may have been rotated since the client last read its files.
+  if (attempt.keys.is_exhausted() && attempt.credentials && attempt.credentials->files) {
+    attempt.credentials->files->read_again();
+    attempt.keys.add_new(attempt.credentials->trusted_servers());
+  }
   return !attempt.keys.is_exhausted();
 }
 

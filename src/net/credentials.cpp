@@ -27,6 +27,13 @@ Status no_curve() {
 
 }  // namespace
 
+bool Credentials::operator==(const Credentials& other) const {
+  const bool has_same_files =
+      files && other.files ? files->names() == other.files->names() : files == other.files;
+  return own == other.own && servers == other.servers && allows_keyless == other.allows_keyless &&
+         has_same_files;
+}
+
 Result<KeyPair> make_key_pair() {
   Text public_key, secret_key;
   if (zmq_curve_keypair(public_key, secret_key) != 0) return no_curve();

@@ -18,8 +18,17 @@ KeySearch::KeySearch(const CredentialsPtr& credentials, const KnownKeys& known,
     if (here != known.end() && here->second == key) rank = Rank::remembered;
     untried_.emplace(rank, key);
   };
-  if (credentials != nullptr) std::ranges::for_each(credentials->servers, add);
+  if (credentials != nullptr) trusted_ = credentials->trusted_servers();
+  std::ranges::for_each(trusted_, add);
   if (credentials == nullptr || credentials->allows_keyless) add(CurveKey());
+}
+
+void KeySearch::add_new(const std::vector<CurveKey>& trusted) {
+  for (const CurveKey& key : trusted) {
+    if (std::ranges::count(trusted_, key) != 0) continue;
+    trusted_.push_back(key);
+    untried_.emplace(Rank::unseen, key);
+  }
 }
 
 Mono KeySearch::due() const {

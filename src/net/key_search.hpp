@@ -17,6 +17,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "base/time.hpp"
 #include "net/credentials.hpp"
@@ -35,6 +36,7 @@ class KeySearch {
   std::optional<CurveKey> next(bool has_server_responded, Mono now);
   void failed();
   void server_has_no_key();
+  void add_new(const std::vector<CurveKey>& trusted);  // skips the keys that the search knows
 
   bool is_exhausted() const { return running_ == 0 && untried_.empty(); }
   Mono due() const;
@@ -42,6 +44,7 @@ class KeySearch {
  private:
   enum class Rank : uint8_t { remembered, unseen, elsewhere, keyless };
 
+  std::vector<CurveKey> trusted_;  // tried or not
   std::multimap<Rank, CurveKey> untried_;
   Rank rank_ = Rank::remembered;  // of the running handshakes
   size_t running_ = 0;

@@ -243,6 +243,55 @@ class Keys(unittest.TestCase):
             self.be()
             self.done(cluster.cli('kv', 'get', 'counter-0', timeout_ms=2000), 4)
 
+    def test_a_running_client_reads_its_server_keys_again(self):
+        self.make('first', 'second', 'third', 'spare', 'shop')
+        self.allow(shop='read,write')
+        shutil.copy(self.path('first.pub'), self.path('servers.pub'))
+        cluster = support.Cluster(1)
+        server = cluster.servers[1]
+        self.give(server, 'first')
+        settings = {'client.endpoints': cluster.endpoints, 'security.key': self.path('shop.key'),
+                    'security.server_keys': f'{self.path("spare.pub")},{self.path("servers.pub")}'}
+
+        def restart_with(key):
+            server.stop()
+            self.give(server, key)
+            server.start()
+
+        with cluster, raftcs.Client(settings) as client:
+            self.assertEqual(client.admin('status', timeout=30)['id'], 1)
+            os.remove(self.path('spare.pub'))  # its key stays, and the other file is still read
+            shutil.copy(self.path('second.pub'), self.path('servers.pub'))
+            for key in ('second', 'spare'):
+                restart_with(key)
+                self.assertEqual(client.admin('status', timeout=30)['id'], 1)
+            for key in ('first', 'third'):  # the file has lost the one, and never had the other
+                restart_with(key)
+                with self.assertRaisesRegex(errors.RaftcsError, 'none of the keys'):
+                    client.admin('status', timeout=2)
+
+    def test_a_client_of_an_embedded_server_reads_them_again_too(self):
+        self.make('own', 'other', 'rotated')
+        self.allow(own='peer,read', other='peer')
+        shutil.copy(self.path('other.pub'), self.path('servers.pub'))
+        cluster = support.Cluster(2)
+        arguments, member = cluster.servers.pop(1).arguments, cluster.servers[2]
+        self.give(member, 'other')
+        settings = {'security.key': self.path('own.key'), 'security.allow': self.path('allow'),
+                    'security.server_keys': self.path('servers.pub')}
+        for option in ('id', 'data', 'client-listen', 'peer-listen', 'cluster'):
+            value = arguments[arguments.index('--' + option) + 1]
+            settings['server.' + option.replace('-', '_')] = value
+        with cluster, raftcs.Server(settings) as node, node.client() as client:
+            member.stop()
+            self.allow(rotated='peer', other=None)
+            shutil.copy(self.path('rotated.pub'), self.path('servers.pub'))
+            node.reload()
+            self.give(member, 'rotated')
+            member.start()
+            status = client.admin('status', endpoint=cluster.addresses[2], timeout=30)
+            self.assertEqual(status['id'], 2)
+
     def test_idempotent_commands_are_settled_before_the_switch(self):
         """Follows "Secure a running cluster". The counter shows how many commands have run."""
         self.make('node1', 'shop', 'other')

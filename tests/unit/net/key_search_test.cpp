@@ -33,6 +33,19 @@ TEST_F(KeySearchTest, KeysOverlapOnlyWhenTheServerResponds) {
   EXPECT_TRUE(keys.is_exhausted());
 }
 
+TEST_F(KeySearchTest, OnlyNewKeysContinueAnExhaustedSearch) {
+  KeySearch keys = search({});
+  while (keys.next(true, now)) keys.failed();
+  keys.add_new({a, c});
+  EXPECT_TRUE(keys.is_exhausted());
+  const CurveKey rotated = make_key_pair()->public_key;
+  keys.add_new({a, rotated, rotated});
+  EXPECT_EQ(keys.next(true, now), rotated);
+  keys.failed();
+  keys.add_new({a, rotated});
+  EXPECT_TRUE(keys.is_exhausted());
+}
+
 TEST_F(KeySearchTest, ARankStartsWhenTheOneBeforeHasFailed) {
   KeySearch keys = search({{"here", c}, {"there", a}}, true);
   for (const CurveKey& expected : {c, b, a, CurveKey()}) {

@@ -354,7 +354,7 @@ std::string Node::Impl::status_json() const {
          {"serving", node_.serving()},
          {"quorum",
           node_.leads() ? node_.raft.has_quorum_contact(node_.now) : node_.view.leader != NodeId()},
-         {"draining", node_.draining || node_.stopping},
+         {"draining", node_.is_draining() || node_.stopping},
          {"commit", s.commit.value},
          {"applied", node_.applied.value},
          {"first_index", s.first.value},

@@ -16,7 +16,7 @@ Facts Node::Impl::facts(Mono now) {
   f.leader = node_.view.leader;
   f.is_serving = node_.serving();
   f.has_quorum = node_.leads() ? node_.raft.has_quorum_contact(now) : node_.view.leader != NodeId();
-  f.is_draining = node_.draining || node_.stopping;
+  f.is_draining = node_.is_draining() || node_.stopping;
   f.has_failed = node_.has(Trouble::failed);
   f.is_caught_up = caught_up_;
   f.has_loaded_files = services_.plugin_advice.has_loaded_files();

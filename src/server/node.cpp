@@ -146,7 +146,9 @@ void Node::Impl::peer_contact(const wire::PeerEnvelope& e, const wire::PeerConta
   if (c.reason == wire::ContactReason::little_space) {
     if (members_.contacts.admits(e, now)) members_.contacts.note_little_space(e.from, now);
   } else if (c.reason == wire::ContactReason::second_choice) {
-    if (members_.contacts.admits(e, now)) members_.contacts.note_second_choice(e.from, c, now);
+    if (!members_.contacts.admits(e, now)) return;
+    members_.contacts.note_second_choice(e.from, c, now);
+    if (e.from == node_.view.leader) members_.transfer.leader_cannot_serve(c.index.value);
   } else if (c.reason == wire::ContactReason::time_of_day) {
     if (members_.contacts.admits(e, now)) members_.clocks.told(e.from, c);
   } else if (c.reason == wire::ContactReason::save_lags) {

@@ -84,9 +84,16 @@ struct FieldsOf<Clocks> {
   MajorityClock majority_clock;
 };
 
+enum class Drain : uint8_t {
+  off,
+  on,           // the node gives leadership away, and refuses it
+  needed,       // the leader has just asked it to take over, because the leader lacks active code
+  last_resort,  // it has done so, and leads until a voter that is not drained can serve as much
+};
+
 template <>
 struct FieldsOf<LeadershipTransfer> {
-  bool draining = false;
+  Drain drain = Drain::off;
   bool stopping = false;
 };
 

@@ -82,8 +82,8 @@ const Status& NodeState::standstill() const {
   return has(Trouble::halted) ? why(Trouble::halted) : why(Trouble::stalled);
 }
 
-bool NodeState::should_not_lead() const {
-  return draining || is_restoring() || !standstill().is_ok() || has(Trouble::quarantined);
+bool NodeState::is_unfit_to_lead() const {
+  return is_restoring() || !standstill().is_ok() || has(Trouble::quarantined);
 }
 
 bool NodeState::has_diverged_replica(ServiceNum service) const {

@@ -132,8 +132,10 @@ struct NodeState {
   bool is_healing() const { return environment.healing && !raft.disk_is_named(); }
   // Returns why the apply thread is halted or stalled, or OK (upkeep/stall_detector.hpp).
   const Status& standstill() const;
-  // True if the node is draining, has diverged, is halted or stalled, or is restoring a snapshot.
-  bool should_not_lead() const;
+  bool is_draining() const { return drain != Drain::off; }
+  // True if the node has diverged, is halted or stalled, or is restoring a snapshot.
+  bool is_unfit_to_lead() const;
+  bool should_not_lead() const { return drain == Drain::on || is_unfit_to_lead(); }
   // Whether this node's replica of the service is known to have diverged.
   bool has_diverged_replica(ServiceNum service) const;
 
@@ -195,7 +197,7 @@ struct NodeState {
   const std::map<NodeId, Mono>& little_space = fields_.little_space;
   const SecondChoiceReports& second_choices = fields_.second_choices;
   const MajorityClock& majority_clock = fields_.majority_clock;
-  const bool& draining = fields_.draining;
+  const Drain& drain = fields_.drain;
   const bool& stopping = fields_.stopping;
   const Mono& serving_since = fields_.serving_since;
   const Mono& attentive_since = fields_.attentive_since;

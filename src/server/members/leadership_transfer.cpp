@@ -8,6 +8,12 @@
 // redirected; they resend commands under the same ids, so none fails. A stopping node waits until
 // the new leader is known (to vote if needed, and to redirect clients) or its timeout expires.
 //
+// A drained node leads all the same if the leader lacks active code that only drained nodes have:
+//
+//   on --the leader asks--> needed --it begins to serve--> last_resort --it stops leading--> on
+//
+// The request lapses after kReportLifetimeNs. tables/code_leadership.hpp makes both transfers.
+//
 // Each attempt blocks proposals for up to an election timeout (LT-02). A requested transfer has its
 // own deadline, and the leader resumes work between attempts so that a lagging target can catch up.
 // The request completes when another leader is known or the deadline passes.
@@ -78,7 +84,13 @@ bool LeadershipTransfer::hand_over(Mono now) {
 }
 
 void LeadershipTransfer::began(Mono now) {
-  if (node_.draining) hand_over_at_ = now;
+  if (node_.drain == Drain::needed) {
+    set_drain(Drain::last_resort);
+    node_.log_line(RAFTCS_LOG_WARNING,
+                   "this node leads although it is drained, because the other voters lack the "
+                   "active code of a service. Install that code on them; see: raftcs status");
+  }
+  if (node_.drain == Drain::on) hand_over_at_ = now;
   prefer_at_ = now + kPreferNs;
 }
 
@@ -86,11 +98,13 @@ void LeadershipTransfer::lost() {
   handed_to_.clear();
   again_ = Mono();
   prefer_at_ = Mono::never();
+  if (node_.drain == Drain::last_resort) set_drain(Drain::on);
   if (!drain_is_open_) answer_drains(Status::ok());
 }
 
 void LeadershipTransfer::tick(Mono now) {
   if (now >= prefer_at_) prefer(now);
+  if (now >= review_at_) review_last_resort(now);
   if (now >= hand_over_at_) keep_handing_over(now);
   if (drain_is_open_ && now >= drains_until_) decide_drain(now);
 }
@@ -113,10 +127,29 @@ void LeadershipTransfer::keep_handing_over(Mono now) {
 
 // --- draining -----------------------------------------------------------------------------------
 
+void LeadershipTransfer::set_drain(Drain drain) {
+  node_.edit(Owner<LeadershipTransfer>()).drain = drain;
+  const bool is_temporary = drain == Drain::needed || drain == Drain::last_resort;
+  review_at_ = is_temporary ? node_.now + kReportLifetimeNs : Mono::never();
+  eligibility_.update();
+}
+
+void LeadershipTransfer::leader_cannot_serve(uint64_t services) {
+  const bool is_drained_follower = node_.drain == Drain::on || node_.drain == Drain::needed;
+  if (is_drained_follower && services > node_.unserved_services()) set_drain(Drain::needed);
+}
+
+// Without a table service, no code report would make this leader hand back.
+void LeadershipTransfer::review_last_resort(Mono now) {
+  const bool has_tables =
+      std::ranges::any_of(node_.services, [](const auto& each) { return each.second.tables; });
+  set_drain(node_.drain == Drain::last_resort && has_tables ? Drain::last_resort : Drain::on);
+  look_again(now);
+}
+
 void LeadershipTransfer::drain(const AdminOrigin& origin, bool on, Mono now) {
   if (!on) {
-    node_.edit(Owner<LeadershipTransfer>()).draining = false;
-    eligibility_.update();
+    set_drain(Drain::off);
     answer_drains({RAFTCS_ERR_CANCELLED, "the drain was cancelled"});
     return clients_.answer(origin, Status::ok(), "{\"draining\":false}");
   }
@@ -134,8 +167,7 @@ void LeadershipTransfer::decide_drain(Mono now) {
   if (leads && !best_successor())
     return answer_drains(
         {RAFTCS_ERR_BAD_STATE, "no other voting member is available to lead; see: raftcs status"});
-  node_.edit(Owner<LeadershipTransfer>()).draining = true;
-  eligibility_.update();
+  set_drain(Drain::on);
   if (!leads) return answer_drains(Status::ok());
   drains_until_ = now + kDrainWaitNs;
   keep_handing_over(now);
@@ -253,7 +285,7 @@ void LeadershipTransfer::end_transfer(const Status& status) {
 // because a voter that keeps returning leadership (it drains or flaps) costs an election each time.
 void LeadershipTransfer::prefer(Mono now) {
   prefer_at_ = now + kPreferNs;
-  if (!node_.serving() || node_.stopping || node_.draining || now < preferred_until_ || op_ ||
+  if (!node_.serving() || node_.stopping || node_.is_draining() || now < preferred_until_ || op_ ||
       changes_.running())
     return;
   const raft::Member* self = node_.self();

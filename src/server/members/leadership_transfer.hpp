@@ -34,12 +34,16 @@ class LeadershipTransfer {
   void drive(Mono now);  // called in each event-loop iteration
   bool running() const { return op_.has_value(); }
   Mono next() const {
-    return std::min({hand_over_at_, prefer_at_, drain_is_open_ ? drains_until_ : Mono::never()});
+    return std::min(
+        {hand_over_at_, prefer_at_, review_at_, drain_is_open_ ? drains_until_ : Mono::never()});
   }
 
   // Administration verbs.
   void asked(const AdminOrigin& origin, const nlohmann::json& args, Mono now);
   void drain(const AdminOrigin& origin, bool on, Mono now);
+
+  // The leader reports that it cannot serve so many services (tables/code_leadership.hpp).
+  void leader_cannot_serve(uint64_t services);
 
   void begin_stop(Mono now);
   bool may_stop(Mono now);  // true once a new leader is known or none can be in time
@@ -57,6 +61,8 @@ class LeadershipTransfer {
   };
 
   void keep_handing_over(Mono now);
+  void set_drain(Drain drain);
+  void review_last_resort(Mono now);
   void decide_drain(Mono now);
   void drive_transfer(Mono now);
   void prefer(Mono now);
@@ -76,8 +82,9 @@ class LeadershipTransfer {
   DurationNs prefer_pause_ns_ = 0;
   WaitingCalls<> drains_;  // answered when another member leads
   Mono drains_until_ = Mono::never();
-  bool drain_is_open_ = false;  // the drain waits until the leader is known
-  bool handing_over_ = false;   // a transfer was started in order to stop
+  Mono review_at_ = Mono::never();  // of Drain::needed and Drain::last_resort
+  bool drain_is_open_ = false;      // the drain waits until the leader is known
+  bool handing_over_ = false;       // a transfer was started in order to stop
   Mono stop_deadline_ = Mono::never();
 };
 

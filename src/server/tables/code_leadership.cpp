@@ -10,24 +10,32 @@ void CodeLeadership::consider(const std::vector<Successor>& successors) {
   constexpr DurationNs kPauseMaxNs = 30 * kNsPerSecond;
   if (!node_.serving() || node_.stopping || node_.now < attempt_.again_at) return;
   const uint64_t own = node_.unserved_services();
-  std::vector<std::tuple<bool, uint64_t, NodeId>> ranked;
+  const bool is_last_resort = node_.drain == Drain::last_resort;
+  std::vector<std::tuple<bool, uint64_t, bool, NodeId>> ranked;
   for (const Successor& one : successors) {
     uint64_t unserved = one.unserved;
     for (const Successor& each : successors)
       if (each.id == one.id && each.activates && each.lacks_active && unserved > 0) --unserved;
-    if ((unserved < own || (unserved == own && one.activates)) &&
-        node_.has_space(one.id, node_.now))
-      ranked.emplace_back(one.id == attempt_.target, unserved, one.id);
+    const bool wins_tie = one.activates || (is_last_resort && !one.is_drained);
+    if ((unserved < own || (unserved == own && wins_tie)) && node_.has_space(one.id, node_.now))
+      ranked.emplace_back(one.id == attempt_.target, unserved, one.is_drained, one.id);
   }
   if (ranked.empty()) return;
-  attempt_.target = std::get<NodeId>(std::ranges::min(ranked));
+  const auto [was_tried, unserved, is_drained, target] = std::ranges::min(ranked);
+  attempt_.target = target;
   attempt_.pause_ns =
       std::max(2 * node_.options.election_timeout_ns, std::min(2 * attempt_.pause_ns, kPauseMaxNs));
   attempt_.again_at = node_.now + attempt_.pause_ns;
   if (node_.raft.status().transfer_target) return;
-  node_.log_line(RAFTCS_LOG_WARNING, "transferring leadership to member " +
-                                         to_string(attempt_.target) +
-                                         ", which has the deployed code that this node lacks");
+  node_.log_line(RAFTCS_LOG_WARNING,
+                 "transferring leadership to member " + to_string(target) +
+                     (is_last_resort && unserved == own
+                          ? ", which has the deployed code and is not drained"
+                          : ", which has the deployed code that this node lacks"));
+  if (is_drained)  // it refuses leadership unless it knows that the leader serves less
+    node_.send_contact(
+        target, target,
+        {node_.own.peer_address, wire::ContactReason::second_choice, Index(own), ""});
   node_.raft.transfer_leadership(attempt_.target, node_.now);
 }
 

@@ -1,7 +1,8 @@
 // code_leadership.hpp: moves leadership to a voter that has better code for the table services.
 //
 // Each transfer either activates a deployment or lowers the number of services that the leader
-// cannot serve, and none raises that number. So leadership settles.
+// cannot serve, or keeps that number and relieves a drained leader. None raises that number, and a
+// drained voter takes over only if that lowers it. So leadership settles.
 //
 // Threads: none.
 #pragma once

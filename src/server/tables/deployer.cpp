@@ -18,6 +18,10 @@ constexpr DurationNs kUnsettledPlanNs = 200 * kNsPerMs;
 constexpr DurationNs kReportStepNs = 100 * kNsPerMs;
 constexpr size_t kDigestPrefixMin = 8;
 
+bool is_drained_member(const tables::MemberView& member) {
+  return member.report && member.report->unserved_as_last_resort;
+}
+
 }  // namespace
 
 void Deployer::code_changed() {
@@ -60,8 +64,12 @@ void Deployer::heard(const wire::PeerEnvelope& from, tables::CodeReport report) 
 
 tables::CodeReport Deployer::own_report() const {
   tables::CodeReport report = code_.report();
-  const bool may_lead = !node_.should_not_lead() && !node_.stopping;
-  report.unserved = may_lead ? node_.unserved_services() : tables::CodeReport::kMustNotLead;
+  report.unserved = tables::CodeReport::kMustNotLead;
+  if (node_.is_unfit_to_lead() || node_.stopping) return report;
+  if (node_.drain == Drain::off || node_.drain == Drain::last_resort)
+    report.unserved = node_.unserved_services();
+  else
+    report.unserved_as_last_resort = node_.unserved_services();
   return report;
 }
 
@@ -170,16 +178,31 @@ void Deployer::find_successors(const std::vector<tables::MemberView>& members) {
       activators.empty() ? Mono::never() : std::min(term_.outvoted_since, node_.now);
   const bool is_loading = own.verdict == tables::CodeReport::Verdict::loading;
   if (!term_.plan.writes.empty()) return;
-  if (own.can_run_commands &&
-      (is_loading || activators.empty() || node_.now - term_.outvoted_since < kOutvotedPatienceNs))
-    return;
+  const bool yields_to_activators =
+      !code_.is_loading() &&
+      (!own.can_run_commands || (!is_loading && !activators.empty() &&
+                                 node_.now - term_.outvoted_since >= kOutvotedPatienceNs));
+  const bool yields_to_active_code = !own.can_run_commands || node_.drain == Drain::last_resort;
   for (const tables::MemberView& member : members) {
-    if (!member.is_voter || member.is_down || !member.report) continue;
-    const bool activates = !code_.is_loading() && std::ranges::count(activators, member.id) > 0;
-    if (activates || (!own.can_run_commands && member.report->can_run_commands))
+    if (member.id == node_.identity.node || !member.is_voter || member.is_down || !member.report)
+      continue;
+    const bool activates = yields_to_activators && std::ranges::count(activators, member.id) > 0;
+    if (activates || (yields_to_active_code && member.report->can_run_commands))
       term_.successors.push_back(
           {member.id, member.report->unserved, activates, !member.report->can_run_commands});
   }
+  if (!own.can_run_commands && !code_.is_loading()) find_last_resorts(members);
+}
+
+// A voter that has yet to report may have the active code too, or let the leader's become active.
+void Deployer::find_last_resorts(const std::vector<tables::MemberView>& members) {
+  for (const tables::MemberView& member : members)
+    if (member.is_voter && !member.is_down && !member.report) return;
+  for (const tables::MemberView& member : members)
+    if (member.is_voter && is_drained_member(member) && member.report->can_run_commands)
+      term_.successors.push_back({.id = member.id,
+                                  .unserved = member.report->unserved_as_last_resort.value_or(0),
+                                  .is_drained = true});
 }
 
 Result<std::string> Deployer::accept(const std::string& digest_prefix) {
@@ -235,23 +258,25 @@ nlohmann::json Deployer::to_json() {
         member.report.value_or(tables::CodeReport{.digest = file.digest});
     const char* state = member.is_down ? "unreachable" : "unknown";
     if (member.report) state = text_of(tables::state_of_file(tree, record, member.id, report));
-    members.push_back(
-        {{"id", member.id.value},
-         {"state", state},
-         {"digest", report.digest},
-         {"code", report.label},
-         {"running", report.running},
-         {"reason", report.reason},
-         {"other_files", report.other_files},
-         {"voter", member.is_voter},
-         {"leads", member.id == node_.identity.node},
-         {"down", member.is_down},
-         {"recorded", file.digest},
-         {"had_active", file.had_active},
-         {"changed", file.has_changed},
-         {"superseded", tables::is_superseded(tree, report.digest)},
-         {"unserved_services",
-          report.unserved == tables::CodeReport::kMustNotLead ? 0 : report.unserved}});
+    members.push_back({{"id", member.id.value},
+                       {"state", state},
+                       {"digest", report.digest},
+                       {"code", report.label},
+                       {"running", report.running},
+                       {"reason", report.reason},
+                       {"other_files", report.other_files},
+                       {"voter", member.is_voter},
+                       {"leads", member.id == node_.identity.node},
+                       {"down", member.is_down && !is_drained_member(member)},
+                       {"draining", member.id == node_.identity.node ? node_.is_draining()
+                                                                     : is_drained_member(member)},
+                       {"recorded", file.digest},
+                       {"had_active", file.had_active},
+                       {"changed", file.has_changed},
+                       {"superseded", tables::is_superseded(tree, report.digest)},
+                       {"unserved_services", report.unserved == tables::CodeReport::kMustNotLead
+                                                 ? report.unserved_as_last_resort.value_or(0)
+                                                 : report.unserved}});
   }
   json all{{"active", record.active},
            {"protected", record.protection == tables::Protection::enforced},

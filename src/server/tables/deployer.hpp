@@ -18,12 +18,13 @@
 
 namespace raftcs::server {
 
-// A voter that would serve a service better than this leader.
+// A voter that would serve a service better than this leader, or as well as a drained leader.
 struct Successor {
   NodeId id{};
   uint64_t unserved = 0;   // as in its report
   bool activates = false;  // else it has the active code, which the leader lacks
   bool lacks_active = false;
+  bool is_drained = false;
 };
 
 class Deployer {
@@ -76,6 +77,7 @@ class Deployer {
   tables::DeploymentPlan plan_for(const std::vector<tables::MemberView>& members) const;
   void lead();
   void find_successors(const std::vector<tables::MemberView>& members);
+  void find_last_resorts(const std::vector<tables::MemberView>& members);
 
   NodeState& node_;
   const ServiceNum service_;

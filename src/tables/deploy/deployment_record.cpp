@@ -155,7 +155,8 @@ std::string encode_report(const CodeReport& report) {
   out.u8(report.can_run_commands ? 1 : 0);
   out.varint(report.unserved);
   out.text(message_of(report.other_files, kReportFilesBytesMax));
-  if (report.check) out.varint(*report.check);
+  if (report.check || report.unserved_as_last_resort) out.varint(report.check.value_or(0));
+  if (report.unserved_as_last_resort) out.varint(*report.unserved_as_last_resort);
   return out.take_bytes().str();
 }
 
@@ -172,6 +173,7 @@ std::optional<CodeReport> decode_report(std::string_view bytes) {
                     .unserved = in.varint(),
                     .other_files = in.text()};
   if (!in.at_end()) report.check = in.varint();
+  if (!in.at_end()) report.unserved_as_last_resort = in.varint();
   if (in.failed() || report.verdict > CodeReport::Verdict::fits ||
       report.digest.size() > kDigestBytesMax)
     return std::nullopt;

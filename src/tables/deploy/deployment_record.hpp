@@ -75,6 +75,8 @@ struct CodeReport {
   // The leader's last check that this report satisfies (server/tables/deployer.hpp), or 0. Releases
   // before 0.8 send none.
   std::optional<uint64_t> check{};
+  // If only a drain has made `unserved` kMustNotLead, its real value. From release 0.8.
+  std::optional<uint64_t> unserved_as_last_resort{};
   bool operator==(const CodeReport&) const = default;
 
   bool has_loaded() const { return verdict == Verdict::held || verdict == Verdict::fits; }

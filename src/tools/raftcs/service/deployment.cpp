@@ -98,6 +98,7 @@ std::string describe_vote(const Json& member) {
   std::string text = member.at("voter") == true ? "voter" : "learner";
   if (member.at("leads") == true) text = "leader";
   if (member.at("down") == true) text += ", down";
+  if (member.value("draining", false)) text += ", draining";
   if (member.at("had_active") == true) text += ", had the active file";
   if (member.at("changed") == true) text += ", changed its file";
   if (member.at("superseded") == true) text += ", file was superseded";

@@ -239,9 +239,7 @@ void Node::Impl::admin(const AdminOrigin& asker, const std::string& name,
       {"engine_change", Needs::cluster, false, change_engine},
       {rsm::legacy::kEngineChangeVerb, Needs::cluster, false, change_engine},
       {"table_quota", Needs::cluster, true,
-       [](Impl& n, auto& from, auto&, Mono) {
-         n.clients_.answer(from, Status::ok(), text_of(n.services_.quota.to_json()));
-       }},
+       [](Impl& n, auto& from, auto& with, Mono) { n.services_.quota.show(from, with); }},
       {"table_quota_set", Needs::cluster, false,
        [](Impl& n, auto& from, auto& with, Mono) { n.services_.quota.set(from, with); }},
       {"deployments", Needs::leader, true,

@@ -14,7 +14,8 @@ namespace {
 
 constexpr DurationNs kMemoryPollNs = 5 * kNsPerSecond;
 constexpr uint64_t kMemoryOfferUnitBytes = 1024;
-constexpr size_t kQuotaChangesMax = 64;
+constexpr size_t kQuotaChangesMax = 64, kQuotaSurveysMax = 64;
+constexpr DurationNs kQuotaSurveyNs = kNsPerSecond;
 constexpr std::array kQuotaModeNames{"warn", "auto", "fixed", "off"};  // by rsm::QuotaMode
 
 constexpr std::array<uint64_t, 2> kWarningPercents{80, 95};
@@ -76,7 +77,9 @@ MemoryQuota::MemoryQuota(NodeState& node, Clients& clients, Proposals& proposals
       proposed_(
           clients, AnsweredBy::leader, kQuotaChangesMax, "the quota is already being changed",
           {RAFTCS_ERR_DROPPED,
-           "this node is no longer the leader, and another may complete it; it is safe to retry"}) {
+           "this node is no longer the leader, and another may complete it; it is safe to retry"}),
+      surveys_(clients, AnsweredBy::leader, kQuotaSurveysMax,
+               "too many calls are waiting for the members' memory limits; try again") {
   read_own_limit();
 }
 
@@ -127,6 +130,30 @@ void MemoryQuota::watch_reply_cache() {
 void MemoryQuota::members_changed() {
   update_size();
   if (needs_limits()) poll_at_ = node_.now;
+}
+
+// The recorded limits may be missing or old, because the leader polls only while it needs them.
+void MemoryQuota::show(const AdminOrigin& origin, const nlohmann::json& args) {
+  if (!flag_arg(args, "members")) return clients_.answer(origin, Status::ok(), text_of(to_json()));
+  const bool is_first = surveys_.empty();
+  if (surveys_.add(origin) == 0 || !is_first) return;
+  offers_.ask({kMemoryOffer}, kQuotaSurveyNs, Offers::Absent::skip_soon,
+              [this](const OffersByType& offers, Mono) { show_with(offers.at(kMemoryOffer)); });
+}
+
+void MemoryQuota::show_with(const MemberOffers& reported) {
+  nlohmann::json answer = to_json();
+  uint64_t smallest_bytes = UINT64_MAX;
+  for (nlohmann::json& member : answer.at("members")) {
+    nlohmann::json& limit = member.at("limit_bytes");
+    for (const MemberOffer& each : reported)
+      if (member.at("id") == each.id.value && each.max != 0)
+        limit = each.max * kMemoryOfferUnitBytes;
+    if (!limit.is_null()) smallest_bytes = std::min(smallest_bytes, limit.get<uint64_t>());
+  }
+  if (smallest_bytes != UINT64_MAX)
+    answer["auto_bytes"] = tables::automatic_quota_bytes(smallest_bytes);
+  surveys_.answer_all(Status::ok(), text_of(answer));
 }
 
 void MemoryQuota::set(const AdminOrigin& origin, const nlohmann::json& args) {

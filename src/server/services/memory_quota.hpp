@@ -33,7 +33,8 @@ class MemoryQuota {
   void tick();
   Mono next() const { return poll_at_; }
 
-  // The verb table_quota_set. Requires: serving.
+  // The verbs table_quota and table_quota_set. They require: serving.
+  void show(const AdminOrigin& origin, const nlohmann::json& args);
   void set(const AdminOrigin& origin, const nlohmann::json& args);
   void check_new_voter(NodeId member, DurationNs patience, std::function<void(const Status&)> done);
   wire::TypeOffer offer();
@@ -41,6 +42,7 @@ class MemoryQuota {
   const QuotaFacts& facts() const { return facts_; }
 
  private:
+  void show_with(const MemberOffers& reported);
   void read_own_limit();
   std::optional<uint64_t> limit_of(NodeId member) const;
   void record_limit(NodeId member, uint64_t bytes);
@@ -61,6 +63,7 @@ class MemoryQuota {
   Offers& offers_;
   TableServices& services_;
   WaitingCalls<rsm::QuotaSetting> proposed_;
+  WaitingCalls<> surveys_;  // they wait for the members' present limits
 
   rsm::TableQuota replicated_;
   uint64_t own_limit_bytes_ = 0;  // 0: unknown

@@ -6,6 +6,8 @@
 #include <cstdio>
 #include <memory>
 
+#include "raftcs/table/quota_plan.hpp"
+
 namespace tools {
 namespace {
 
@@ -25,17 +27,6 @@ Json quota_arguments(const std::string& text) {
   throw Failure(kUsage, "'" + text +
                             "' is not a quota: give auto, warn, off, or a whole size above 0 such "
                             "as 512MiB or 4GiB");
-}
-
-std::string quota_size_text(const Json& value) {
-  if (!value.is_number_unsigned()) return "unknown";
-  const auto bytes = value.get<uint64_t>();
-  for (size_t i = kQuotaUnits.size() - 1; i > 0; --i) {
-    const uint64_t tenths = ((bytes >> (i - 1) * kQuotaUnitBits) * 10) >> kQuotaUnitBits;
-    if (tenths >= 10)
-      return std::to_string(tenths / 10) + "." + std::to_string(tenths % 10) + " " + kQuotaUnits[i];
-  }
-  return std::to_string(bytes) + " bytes";
 }
 
 std::string describe_quota(const Json& quota) {
@@ -61,34 +52,78 @@ std::string describe_quota(const Json& quota) {
   return text + "\n";
 }
 
+// This only reads. A leader of an earlier release would ignore a flag of table_quota_set, and act.
+QuotaPlan plan_with_leader(Session& session, const Json& args) {
+  const Json quota =
+      parse_reply(session.admin({}, "table_quota", R"({"members":true})"), "table_quota");
+  const Json status = parse_reply(session.admin({}, "status", "{}"), "status");
+  return plan_quota(quota, args, status.at("level").get<uint32_t>());
+}
+
+void print_quota_warnings(const QuotaPlan& plan) {
+  for (const auto* texts : {&plan.shortages, &plan.doubts})
+    for (const std::string& text : *texts)
+      std::fprintf(stderr, "raftcs: warning: %s\n", text.c_str());
+}
+
+int check_table_quota(const Context& context, const std::string& setting) {
+  const Json args = quota_arguments(setting);
+  Session session(context.endpoint_list(), context.left_ms());
+  const QuotaPlan plan = plan_with_leader(session, args);
+  if (!plan.is_possible)
+    throw Failure(kFailed, "setting the quota needs feature level 8; run: raftcs level raise");
+  if (context.json())
+    print_json(plan.to_json());
+  else
+    write_out(plan.describe() + "nothing was changed\n");
+  print_quota_warnings(plan);
+  return plan.shortages.empty() ? kDone : kFailed;
+}
+
 int run_table_quota(const Context& context, const std::optional<std::string>& setting) {
   const std::string verb = setting ? "table_quota_set" : "table_quota";
   const Json args = setting ? quota_arguments(*setting) : Json::object();
   Session session(context.endpoint_list(), context.left_ms());
+  if (setting && enforces_quota(args)) print_quota_warnings(plan_with_leader(session, args));
   const Json quota = parse_reply(session.admin({}, verb, args.dump()), verb);
   const After after = setting ? After::kDoing : After::kAsking;
   if (context.json())
     print_json(quota, after);
   else
     write_out(describe_quota(quota), after);
-  const Json& automatic = quota.at("auto_bytes");
-  if (args.contains("bytes") && automatic.is_number() && args["bytes"] > automatic)
-    std::fputs("raftcs: this is above the automatic quota, so a member may run out of memory\n",
-               stderr);
   return kDone;
 }
 
 }  // namespace
 
+std::string quota_size_text(const Json& value) {
+  if (!value.is_number_unsigned()) return "unknown";
+  const auto bytes = value.get<uint64_t>();
+  for (size_t i = kQuotaUnits.size() - 1; i > 0; --i) {
+    const uint64_t tenths = ((bytes >> (i - 1) * kQuotaUnitBits) * 10) >> kQuotaUnitBits;
+    if (tenths >= 10)
+      return std::to_string(tenths / 10) + "." + std::to_string(tenths % 10) + " " + kQuotaUnits[i];
+  }
+  return std::to_string(bytes) + " bytes";
+}
+
 void add_table_quota_command(CLI::App& table, Context& context) {
   CLI::App* command = table.add_subcommand("quota", "show or set the memory quota of all tables");
   const auto text = std::make_shared<std::string>();
-  const CLI::Option* given =
+  CLI::Option* given =
       command->add_option("SETTING", *text, "auto, a size such as 4GiB, warn or off");
-  command->callback([&context, text, given] {
+  const CLI::Option* dry_run =
+      command
+          ->add_flag("--dry-run",
+                     "change nothing; exit with 1 if the rows or idempotency keys would lack room")
+          ->needs(given);
+  command->callback([&context, text, given, dry_run] {
     std::optional<std::string> setting;
     if (given->count() != 0) setting = *text;
-    context.action = [&context, setting] { return run_table_quota(context, setting); };
+    if (dry_run->count() != 0)
+      context.action = [&context, text] { return check_table_quota(context, *text); };
+    else
+      context.action = [&context, setting] { return run_table_quota(context, setting); };
   });
 }
 

@@ -5,6 +5,8 @@
 
 namespace tools {
 
+std::string quota_size_text(const Json& value);  // of a number of bytes, or of null
+
 void add_table_quota_command(CLI::App& table, Context& context);
 
 }  // namespace tools

@@ -1,0 +1,92 @@
+// quota_plan.cpp: see quota_plan.hpp.
+#include "raftcs/table/quota_plan.hpp"
+
+#include "raftcs/table/table_quota.hpp"
+
+namespace tools {
+namespace {
+
+constexpr uint32_t kLevelWithQuota = 8, kLevelWithKeysInQuota = 9;
+
+// Health warns of keys from here on too, because a service refuses them before their limit.
+bool is_nearly_full(const QuotaPlan::Use& use) {
+  return use.used_bytes >= use.limit_bytes - use.limit_bytes / 10;
+}
+
+std::string describe_use(const QuotaPlan::Use& use) {
+  return quota_size_text(use.used_bytes) + " of " + quota_size_text(use.limit_bytes);
+}
+
+std::string when_calls_fail(const QuotaPlan::Use& use) {
+  return use.used_bytes >= use.limit_bytes ? "at once" : "at once or soon";
+}
+
+std::vector<std::string> doubts_about_quota(const Json& quota, const Json& setting) {
+  std::vector<std::string> doubts;
+  const Json& automatic = quota.at("auto_bytes");
+  if (setting.contains("bytes")) {
+    if (automatic.is_number() && setting.at("bytes") > automatic)
+      doubts.emplace_back("this is above the automatic quota, so a member may run out of memory");
+    return doubts;
+  }
+  for (const Json& member : quota.at("members"))
+    if (member.at("limit_bytes").is_null())
+      doubts.push_back("member " + cell_of(member.at("id")) +
+                       " has not reported its memory limit, so the quota can shrink when it does. "
+                       "Check that it is running");
+  return doubts;
+}
+
+}  // namespace
+
+bool enforces_quota(const Json& setting) {
+  return setting.at("mode") == "auto" || setting.at("mode") == "fixed";
+}
+
+QuotaPlan plan_quota(const Json& quota, const Json& setting, uint32_t cluster_level) {
+  QuotaPlan plan{.is_possible = cluster_level >= kLevelWithQuota,
+                 .mode = setting.at("mode").get<std::string>()};
+  if (!plan.is_possible || !enforces_quota(setting)) return plan;
+  plan.doubts = doubts_about_quota(quota, setting);
+  const Json& size = setting.contains("bytes") ? setting.at("bytes") : quota.at("auto_bytes");
+  if (size.is_null()) return plan;
+
+  QuotaPlan::Use total{quota.at("used_bytes").get<uint64_t>(), size.get<uint64_t>()};
+  if (cluster_level >= kLevelWithKeysInQuota) {
+    const QuotaPlan::Use keys{quota.at("parts").at("keys").at("used_bytes").get<uint64_t>(),
+                              total.limit_bytes - total.limit_bytes / 2};
+    if (quota.at("shared") == false) total.used_bytes += keys.used_bytes;
+    if (is_nearly_full(keys))
+      plan.shortages.push_back(
+          "with this quota, commands with a new idempotency key are refused " +
+          when_calls_fail(keys) + ": the keys take " + describe_use(keys) +
+          ", which is half of the quota. Shorten their retention with 'raftcs service keys NAME "
+          "--keep TIME', or add memory for a larger quota");
+    plan.keys = keys;
+  }
+  if (is_nearly_full(total))
+    plan.shortages.push_back("with this quota, calls that add data fail " + when_calls_fail(total) +
+                             ": the data takes " + describe_use(total) +
+                             ". Delete rows, or add memory for a larger quota");
+  plan.total = total;
+  return plan;
+}
+
+std::string QuotaPlan::describe() const {
+  std::string text = "mode: " + mode + (total ? " (enforced)\n" : " (not enforced)\n");
+  if (total) text += "used: " + describe_use(*total) + "\n";
+  if (keys) text += "keys: " + describe_use(*keys) + "\n";
+  return text;
+}
+
+Json QuotaPlan::to_json() const {
+  const auto json_of = [](const std::optional<Use>& use) {
+    return use ? Json{{"used_bytes", use->used_bytes}, {"limit_bytes", use->limit_bytes}} : Json();
+  };
+  std::vector<std::string> warnings = shortages;
+  warnings.insert(warnings.end(), doubts.begin(), doubts.end());
+  return {{"dry_run", true},         {"mode", mode},          {"fits", shortages.empty()},
+          {"total", json_of(total)}, {"keys", json_of(keys)}, {"warnings", warnings}};
+}
+
+}  // namespace tools

@@ -208,7 +208,12 @@ Status ToolReader::read_next(Pin* pin, std::string_view table_name, Out* out) {
 Status ToolReader::list(Out* out) const {
   const store::Tree tree = applied_->tree();
   RCS_ASSIGN(tables, stored_tables(tree));
-  out->map(6).text("state").natural(applied_->head).text("pins").natural(pins_.size());
+  uint64_t row_bytes = 0;  // as the quota counts them
+  for (const Table& table : tables)
+    row_bytes += applied_->space_bytes(table.space) +
+                 store::kRowOverheadBytes * stored_row_count(tree, table);
+  out->map(7).text("state").natural(applied_->head).text("pins").natural(pins_.size());
+  out->text("row_bytes").natural(row_bytes);
   out->text("sweeping").boolean(needs_sweep(tree)).text("timers").natural(count_timers(tree));
   list_indexes(tree, tables, &out->text("indexes"));
   out->text("tables").array(tables.size());

@@ -85,11 +85,10 @@ std::optional<LedgerOp> TableOracle::applied(const rsm::Transaction& op, Term te
   const bool is_command = run->kind == ChainRun::Kind::command;
   if (is_command) check_command(service, *run, op);
   // T13. Running or replacing a task deletes its rows, which may pay for other growth.
+  const bool may_exceed = row_count(service) <= rows_before || has_unfinished_import();
   if (is_command && run->timers.empty() && run->quota_bytes > 0 &&
-      data_bytes() >
-          std::max<uint64_t>(
-              bytes_before,
-              run->quota_bytes + (row_count(service) > rows_before ? 0 : run->quota_bytes / 16)))
+      data_bytes() > std::max<uint64_t>(
+                         bytes_before, run->quota_bytes + (may_exceed ? run->quota_bytes / 16 : 0)))
     fail_("a command made the tables grow beyond their quota");
   if (run->ending == Ending::returns) {
     if (op.pushes.size() != run->pushes) fail_("a transaction lacks a push that was accepted");
@@ -116,6 +115,13 @@ uint64_t TableOracle::data_bytes() {
   for (const auto& [num, name] : model_.table_services())
     for (const auto& [key, bytes] : services_[num].row_bytes) sum += bytes;
   return sum;
+}
+
+bool TableOracle::has_unfinished_import() {
+  for (const auto& [num, name] : model_.table_services())
+    if (model_.is_imported(num) && services_[num].import.stage != store::ImportStage::done)
+      return true;
+  return false;
 }
 
 // The first attempt of a hook deletes its row, even if it fails.

@@ -78,6 +78,7 @@ class TableOracle final : public TransactionObserver {
   void check_import(Service& service, const rsm::Transaction& op);
   void check_command(Service& service, const ChainRun& run, const rsm::Transaction& op);
   uint64_t data_bytes();
+  bool has_unfinished_import();
   void check_period(Service& service, const ChainRun& run);
   void check_task(Service& service, const ChainRun& run);
 

@@ -28,8 +28,9 @@ uint64_t automatic_quota_bytes(uint64_t memory_limit_bytes) {
   return (memory_limit_bytes - reserve_bytes) / kMemoryPerDataByte;
 }
 
-uint64_t QuotaLedger::room_bytes() const {
-  return quota_bytes_ - std::min(quota_bytes_, held_bytes_ + key_bytes_);
+uint64_t QuotaLedger::room_bytes(uint64_t extra_bytes) const {
+  const uint64_t bytes = room_beyond(extra_bytes);
+  return bytes - std::min(bytes, key_bytes_);
 }
 
 uint64_t QuotaLedger::headroom_bytes() const {
@@ -44,30 +45,44 @@ uint64_t QuotaLedger::room_beyond(uint64_t extra_bytes) const {
 QuotaAccount::QuotaAccount(QuotaLedger& ledger) : ledger_(ledger) { ++ledger_.accounts_; }
 
 QuotaAccount::~QuotaAccount() {
-  ledger_.held_bytes_ -= applied_bytes_ + reserved_bytes_ + proposed_bytes_;
+  set_importing(false);
+  ledger_.held_bytes_ -= held_bytes();
   --ledger_.accounts_;
 }
 
 void QuotaAccount::set_part(uint64_t* part, uint64_t bytes) {
   RCS_CHECK(*part <= ledger_.held_bytes_);
   ledger_.held_bytes_ = ledger_.held_bytes_ - *part + bytes;
+  if (is_importing_) ledger_.importing_bytes_ = ledger_.importing_bytes_ - *part + bytes;
   *part = bytes;
+}
+
+void QuotaAccount::set_importing(bool is_importing) {
+  if (is_importing_) ledger_.importing_bytes_ -= held_bytes();
+  is_importing_ = is_importing;
+  if (is_importing_) ledger_.importing_bytes_ += held_bytes();
+}
+
+uint64_t QuotaAccount::room_bytes() const {
+  if (is_importing_) return ledger_.room_bytes(0);
+  return ledger_.room_bytes(
+      std::min(ledger_.importing_bytes_, ledger_.quota_bytes_ / kQuotaPerUpdateByte));
 }
 
 void QuotaAccount::set_applied(uint64_t data_bytes) { set_part(&applied_bytes_, data_bytes); }
 
 Allowance QuotaAccount::begin_batch() {
   RCS_CHECK(reserved_bytes_ == 0);
-  const uint64_t room_bytes = ledger_.room_bytes();
-  const uint64_t share_bytes = room_bytes / (kRoomPerReservedByte * ledger_.accounts_);
+  const uint64_t free_bytes = room_bytes();
+  const uint64_t share_bytes = free_bytes / (kRoomPerReservedByte * ledger_.accounts_);
   set_part(&reserved_bytes_, std::min(share_bytes, kReservedBytesMax));
-  return {.room_bytes = room_bytes, .reserved_bytes = reserved_bytes_};
+  return {.room_bytes = free_bytes, .reserved_bytes = reserved_bytes_};
 }
 
 void QuotaAccount::end_batch() { set_part(&reserved_bytes_, 0); }
 
 bool QuotaAccount::admits(const CallResult& result) const {
-  return result.has_failed || result.growth_bytes <= reserved_bytes_ + ledger_.room_bytes();
+  return result.has_failed || result.growth_bytes <= reserved_bytes_ + room_bytes();
 }
 
 bool QuotaAccount::admits_update(const CallResult& result) const {

@@ -3,6 +3,9 @@
 // Each service's evaluator has an account in one ledger. The account holds the service's applied
 // data, the growth of its proposals, and a reservation for its running batch. A deletion makes room
 // only once it is applied, because the log may still ignore it. No I/O, clock or thread.
+//
+// An import may fill the whole quota, and keeps its rows if it stops there. So the other services
+// may exceed the quota by what unfinished imports hold, up to the room that updates have anyway.
 #pragma once
 
 #include <cstdint>
@@ -27,13 +30,14 @@ class QuotaLedger {
  private:
   friend class QuotaAccount;
 
-  uint64_t room_bytes() const;
+  uint64_t room_bytes(uint64_t extra_bytes) const;
   uint64_t room_beyond(uint64_t extra_bytes) const;
   uint64_t headroom_bytes() const;  // the room, and what start hooks may add beyond it
 
   const uint64_t headroom_bytes_min_;
   uint64_t quota_bytes_ = kNoQuota;
-  uint64_t held_bytes_ = 0;  // by all accounts
+  uint64_t held_bytes_ = 0;       // by all accounts
+  uint64_t importing_bytes_ = 0;  // the part of those that unfinished imports hold
   uint64_t key_bytes_ = 0;
   uint64_t accounts_ = 0;
 };
@@ -46,6 +50,8 @@ class QuotaAccount {
   QuotaAccount& operator=(const QuotaAccount&) = delete;
 
   void set_applied(uint64_t data_bytes);
+  void set_importing(bool is_importing);
+  bool is_importing() const { return is_importing_; }
 
   Allowance begin_batch();
   void end_batch();  // after its results are proposed or discarded
@@ -62,8 +68,11 @@ class QuotaAccount {
 
  private:
   void set_part(uint64_t* part, uint64_t bytes);
+  uint64_t held_bytes() const { return applied_bytes_ + reserved_bytes_ + proposed_bytes_; }
+  uint64_t room_bytes() const;
 
   QuotaLedger& ledger_;
+  bool is_importing_ = false;
   uint64_t applied_bytes_ = 0;
   uint64_t reserved_bytes_ = 0;
   uint64_t proposed_bytes_ = 0;     // the sum of `proposals_`

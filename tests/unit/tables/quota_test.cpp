@@ -159,5 +159,29 @@ TEST(Quota, TheLedgerCountsProposalsAndReservationsOfAllServices) {
   EXPECT_FALSE(slow.admits({.growth_bytes = 2}));
 }
 
+TEST(Quota, AnUnfinishedImportLeavesRoomForOtherServices) {
+  QuotaLedger ledger;
+  ledger.set_quota(1600);
+  QuotaAccount live(ledger);
+  const auto has_room = [](const QuotaAccount& account, uint64_t bytes) {
+    return account.admits({.growth_bytes = bytes}) && !account.admits({.growth_bytes = bytes + 1});
+  };
+  live.set_applied(1000);
+  {
+    QuotaAccount imported(ledger);
+    imported.set_applied(30);
+    imported.set_importing(true);
+    EXPECT_TRUE(has_room(live, 600));  // never more than without the import
+    EXPECT_TRUE(has_room(imported, 570));
+    imported.proposed({.growth_bytes = 570});
+    EXPECT_TRUE(has_room(live, 100));
+    EXPECT_TRUE(has_room(imported, 0));
+    imported.set_importing(false);
+    EXPECT_TRUE(has_room(live, 0));
+    imported.set_importing(true);
+  }
+  EXPECT_TRUE(has_room(live, 600));
+}
+
 }  // namespace
 }  // namespace raftcs::tables::test::TEST_FILE

@@ -17,6 +17,7 @@
 #include "raftcs/table/page_stream.hpp"
 #include "raftcs/table/service_file.hpp"
 #include "raftcs/table/table_client.hpp"
+#include "raftcs/table/table_quota.hpp"
 
 namespace tools {
 namespace {
@@ -52,12 +53,16 @@ Json pin_service(const Context& context, const std::string& service, TableClient
   for (const StoredTable& table : state.tables) rows += table.rows;
   // The number of a session that opens now is above all that the state has seen.
   const Json later = TableClient(context, service).query("import_state", {});
-  return {{"type", later.at("type")},
-          {"id", holder},
-          {"head", state.document.at("state")},
-          {"next_session", later.at("session")},
-          {"rows", rows},
-          {"timers", state.document.at("timers")}};
+  Json head = {{"type", later.at("type")},
+               {"id", holder},
+               {"head", state.document.at("state")},
+               {"next_session", later.at("session")},
+               {"rows", rows},
+               {"timers", state.document.at("timers")}};
+  // Until a sweep ends, the stored rows may hold dropped fields, which the export omits.
+  if (state.document.contains("row_bytes") && state.document.at("sweeping") == false)
+    head["row_bytes"] = state.document.at("row_bytes");
+  return head;
 }
 
 // A cluster below feature level 9 has no retentions.
@@ -152,6 +157,7 @@ class ServiceImport {
         client_(context, given.service) {}
 
   int run() {
+    check_room();
     const Json state = create();
     const bool was_complete = state.at("stage") == "done";
     try {
@@ -189,6 +195,27 @@ class ServiceImport {
     std::string bytes;
     uint64_t end() const { return offset + bytes.size(); }
   };
+
+  // Indexes, timers and keys need more room, so this refuses no import that could complete.
+  void check_room() const {
+    if (!head_.contains("row_bytes")) return;  // from before release 0.8, or from during a sweep
+    Session session(context_.endpoint_list(), context_.timeout_ms);
+    const Json quota = parse_reply(session.admin({}, "table_quota", "{}"), "service import");
+    if (quota.at("enforced") == false) return;
+    const auto quota_bytes = quota.at("quota_bytes").get<uint64_t>();
+    const uint64_t room_bytes =
+        quota_bytes - std::min(quota_bytes, quota.at("used_bytes").get<uint64_t>());
+    if (head_.at("row_bytes").get<uint64_t>() <= room_bytes) return;
+    // An existing service may already hold some of these rows.
+    for (const Json& service : parse_reply(session.admin({}, "services", "{}"), "service import"))
+      if (service.at("name") == given_.service) return;
+    throw Failure(kFailed, "nothing was imported: the rows alone take " +
+                               quota_size_text(head_.at("row_bytes")) +
+                               ", and the memory quota has room for " +
+                               quota_size_text(room_bytes) +
+                               ". Make room, or see 'raftcs table quota'. To restore a service "
+                               "that does not fit twice, export and drop the live one first");
+  }
 
   // Returns the state of the import, which an earlier run may have begun.
   Json create() {

@@ -80,6 +80,9 @@ void Evaluator::follow_tables() {
   }
   quota_.set_applied(tables_->data_bytes() - deployment_bytes_);
   needs_sweep_ = needs_sweep(tree);
+  // If an index of an import fails at the quota, its entries fill the quota until they are swept.
+  quota_.set_importing(import_.stage != store::ImportStage::done ||
+                       (quota_.is_importing() && needs_sweep_));
   if (const std::string_view bytes = IndexCatalog::bytes_in(*tables_);
       bytes != indexes_.stored_bytes()) {
     indexes_ = IndexCatalog(bytes);

@@ -7,6 +7,7 @@
 #   sanitizers  ASan and UBSan also on plugins, services in C and the longest unit tests
 #   releases    mixed clusters, clients and plugins of every earlier release
 #   programs    the examples and service tests of releases since 0.5, with the present bindings
+#   procedures  the manual's procedures on a secured, nearly full cluster under load
 #   compiler    each source changed since the last release, compiled alone by the newest g++
 #   mutants     shows that the tests find each known bug
 #   soak        40,000 simulator seeds; an interrupted run of the same commit continues
@@ -21,8 +22,8 @@ set -uo pipefail
 cd "$(dirname "$0")/.." || exit
 . scripts/common.sh
 
-all_stages=(slow sanitizers releases programs compiler mutants soak volume sql-suites packages
-  platforms bare)
+all_stages=(slow sanitizers releases programs procedures compiler mutants soak volume sql-suites
+  packages platforms bare)
 
 build() { scripts/test.sh --stage full-deps,full-build; }
 
@@ -35,6 +36,10 @@ run_stage() {
       build && builds=$(scripts/build-earlier.sh) &&
         RAFTCS_EARLIER_BUILD=$builds scripts/test.sh --stage earlier-test ;;
     programs) build && scripts/earlier-programs.sh ;;
+    procedures)
+      local latest
+      build && latest=$(scripts/build-earlier.sh "${earlier_releases[-1]}") &&
+        RAFTCS_EARLIER_BUILD=$latest python3 -B tests/tables/procedures/follow_manual.py ;;
     compiler) build && scripts/check-compiler.sh build/release --seconds inf ;;
     mutants) scripts/deps.sh test && scripts/mutants.sh ;;
     soak)

@@ -23,7 +23,9 @@ class Rolling(unittest.TestCase):
                 time.sleep(0.5)
                 leaders += cluster.leader() == i
                 self.assertEqual(server.stop(), 0, server.text())
+                self.assertTrue(cluster.cli('status', '--caught-up', timeout_ms=500).returncode)
                 server.start()
+                cluster.must('status', '--caught-up')
                 time.sleep(1)
             last = cluster.leader()  # so that a leader is among those stopped, whatever happened
             self.assertEqual(cluster.servers[last].stop(), 0)

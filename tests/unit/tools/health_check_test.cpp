@@ -205,5 +205,28 @@ TEST(Converged, RequiresAServingLeaderAndEqualHealthyMembers) {
   EXPECT_TRUE(converged(good));
 }
 
+TEST(CatchUp, MembersNeedOnlyWhatWasCommittedAMomentAgo) {  // kCatchUpLagMaxMs
+  const auto at = [](uint64_t leaders, uint64_t others, const char* hash = "abc") {
+    auto nodes = healthy(3);
+    for (size_t i = 0; i < nodes.size(); ++i) {
+      const uint64_t index = i == 0 ? leaders : others;
+      nodes[i].status["leader"] = 1;
+      nodes[i].status["commit"] = nodes[i].status["applied"] = index;
+      nodes[i].status["state_hash"] = {{"index", index}, {"hash", i == 0 ? "abc" : hash}};
+    }
+    return nodes;
+  };
+  EXPECT_TRUE(CatchUp().is_complete(at(9, 9), 0));
+  EXPECT_FALSE(CatchUp().is_complete(at(9, 9, "abd"), 0));
+  CatchUp wait;
+  EXPECT_FALSE(wait.is_complete(at(100, 10), 0));
+  EXPECT_FALSE(wait.is_complete(at(300, 100), 2001));  // it is still far behind
+  EXPECT_FALSE(wait.is_complete(at(400, 299), 3000));
+  EXPECT_TRUE(wait.is_complete(at(500, 300, "abd"), 4001));
+  auto silent = at(500, 500);
+  lose(silent, 3, 0);
+  EXPECT_FALSE(wait.is_complete(silent, 4001));
+}
+
 }  // namespace
 }  // namespace tools::TEST_FILE

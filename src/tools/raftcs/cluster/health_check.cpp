@@ -392,7 +392,9 @@ std::string unlike_service(const std::vector<NodeAnswer>& nodes) {
   return last_active_code(nodes);
 }
 
-bool converged(const std::vector<NodeAnswer>& nodes) {
+// `is_current` gets the status of a member with data, and that of the leader.
+template <class IsCurrent>
+static bool all_members_are(const std::vector<NodeAnswer>& nodes, const IsCurrent& is_current) {
   if (std::any_of(nodes.begin(), nodes.end(), [](const auto& node) { return !node.reachable; }))
     return false;
   if (!unlike_service(nodes).empty()) return false;
@@ -405,8 +407,30 @@ bool converged(const std::vector<NodeAnswer>& nodes) {
     const Json& status = member.asked->status;
     if (field_or(status, "leader", uint64_t{0}) != id_of(leader)) return false;
     if (member.witness) return field_or(leader, "minority_may_fail", true);
+    return is_current(status, leader);
+  });
+}
+
+bool converged(const std::vector<NodeAnswer>& nodes) {
+  return all_members_are(nodes, [](const Json& status, const Json& leader) {
     return field_or(status, "applied", uint64_t{0}) == field_or(status, "commit", uint64_t{1}) &&
            status.contains("state_hash") && status["state_hash"] == leader["state_hash"];
+  });
+}
+
+bool CatchUp::is_complete(const std::vector<NodeAnswer>& nodes, int64_t now_ms) {
+  constexpr int64_t kCatchUpLagMaxMs = 2000;
+  const ClusterView view(nodes);
+  if (view.leader == nullptr || !field_or(view.leader->status, "serving", false)) return false;
+  if (!goal_ || now_ms - goal_->seen_ms > kCatchUpLagMaxMs)
+    goal_ = Goal{field_or(view.leader->status, "commit", UINT64_MAX), now_ms};
+  return all_members_are(nodes, [index = goal_->index](const Json& status, const Json& leader) {
+    // Hashes can be compared only at equal indexes. Otherwise health reports a divergence.
+    const Json own = status.value("state_hash", Json::object());
+    const Json& leaders = leader["state_hash"];
+    return field_or(status, "applied", uint64_t{0}) >= index &&
+           (field_or(own, "index", uint64_t{0}) != field_or(leaders, "index", uint64_t{0}) ||
+            own == leaders);
   });
 }
 

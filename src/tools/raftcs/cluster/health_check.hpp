@@ -1,6 +1,7 @@
 // health_check.hpp: cluster health as one line and an exit code, for cron and monitoring.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -51,5 +52,19 @@ std::string unlike_service(const std::vector<NodeAnswer>& nodes);
 // Every member answers and follows one leader, which serves, and all have the same state at
 // the same index: the proof that replicas agree, and that the next one may be restarted.
 bool converged(const std::vector<NodeAnswer>& nodes);
+
+// As converged(), for a log that keeps growing, so that members are seldom at the same index. They
+// must only have applied what the leader had committed a moment ago.
+class CatchUp {
+ public:
+  bool is_complete(const std::vector<NodeAnswer>& nodes, int64_t now_ms);  // call for each poll
+
+ private:
+  struct Goal {
+    uint64_t index = 0;
+    int64_t seen_ms = 0;
+  };
+  std::optional<Goal> goal_;
+};
 
 }  // namespace tools

@@ -2,8 +2,8 @@
 // once, and shows them side by side.
 //
 // The JSON form has the fields of the first node that answered at the top and all nodes, also
-// those that did not answer, in "nodes". --converged waits until the next member of a rolling
-// restart may be taken down.
+// those that did not answer, in "nodes". --caught-up waits until the next member of a rolling
+// restart may be taken down, and --converged also until all members are at the same index.
 #include <time.h>
 #include <unistd.h>
 
@@ -177,13 +177,23 @@ bool reachable(const std::vector<Node>& nodes) {
   return std::any_of(nodes.begin(), nodes.end(), [](const Node& n) { return n.reachable; });
 }
 
-int run_status(const Context& context, bool wait_converged) {
+enum class StatusWait : uint8_t { none, caught_up, converged };
+
+int run_status(const Context& context, StatusWait wait) {
   std::vector<std::string> endpoints = context.endpoint_list();
   Session session(endpoints, context.timeout_ms);
   // Half of the time for the endpoints given, half for the members that these know.
   auto each_ms = [&] { return std::clamp<int64_t>(context.left_ms() / 2, 300, 2'000); };
   std::vector<Node> nodes = ask_all(session, endpoints, each_ms());
-  while (wait_converged && !converged(nodes) && context.left_ms() > 1) {
+  CatchUp catch_up;
+  const auto is_done = [&] {
+    if (wait == StatusWait::caught_up) return catch_up.is_complete(nodes, mono_ms());
+    return wait == StatusWait::none || converged(nodes);
+  };
+  bool has_timed_out = false;
+  while (!is_done()) {
+    has_timed_out = context.left_ms() <= 1;
+    if (has_timed_out) break;
     timespec pause{0, 100'000'000};
     nanosleep(&pause, nullptr);
     nodes = ask_all(session, endpoints, each_ms());
@@ -212,10 +222,14 @@ int run_status(const Context& context, bool wait_converged) {
     throw Failure(kUnavailable, "no server answers at " + join(endpoints, ", ") +
                                     "; start one, or give other addresses with -e");
   }
-  if (wait_converged && !converged(nodes)) {
-    const std::string why = unlike_service(nodes);
-    throw Failure(kFailed, "the members did not reach one state under one leader in time" +
-                               (why.empty() ? "" : "; " + escape_controls(why)));
+  if (has_timed_out) {
+    std::string why = escape_controls(unlike_service(nodes));
+    if (why.empty() && wait == StatusWait::converged)
+      why = "if clients keep writing, use --caught-up instead";
+    throw Failure(kFailed, (wait == StatusWait::converged
+                                ? "the members did not reach one state under one leader in time"
+                                : "the members did not all catch up with one leader in time") +
+                               (why.empty() ? "" : "; " + why));
   }
   return kDone;
 }
@@ -301,14 +315,21 @@ void add_status_command(CLI::App& app, Context& context) {
   command->add_flag("--converged", *wait,
                     "wait up to --timeout until all members follow one leader and have the same "
                     "state at the same index, in every service");
+  const CLI::Option* caught_up =
+      command
+          ->add_flag("--caught-up",
+                     "as --converged, but while clients write: a member may lag by up to 2 s")
+          ->excludes("--converged");
   auto check = std::make_shared<bool>(false);
   command
       ->add_flag("--check", *check,
                  "print one line for monitoring; exit code 0: healthy, 1: warning, 2: critical")
-      ->excludes("--converged");
-  command->callback([&context, wait, check] {
-    context.action = [&context, wait, check] {
-      return *check ? run_check(context) : run_status(context, *wait);
+      ->excludes("--converged", "--caught-up");
+  command->callback([&context, wait, caught_up, check] {
+    StatusWait until = *wait ? StatusWait::converged : StatusWait::none;
+    if (caught_up->count() != 0) until = StatusWait::caught_up;
+    context.action = [&context, until, check] {
+      return *check ? run_check(context) : run_status(context, until);
     };
   });
 

@@ -108,15 +108,15 @@ class Procedures(unittest.TestCase):
         self.assertAlmostEqual(quota['used_bytes'] / QUOTA_BYTES, 0.75, delta=0.01)
 
     def restart_members(self, change):
-        converged = Section('restart-and-upgrade', 'Restart a cluster node by node').quote(
-            'raftcs status --converged')
+        caught_up = Section('restart-and-upgrade', 'Restart a cluster node by node').quote(
+            'raftcs status --caught-up')
         leader = self.ask('leader show')['leader']
         for node in sorted(self.site.in_cluster, key=lambda node: node == leader):
-            self.site.shell(converged)
+            self.site.shell(caught_up)
             self.assertEqual(self.site.servers[node].stop(), 0)
             change(node)
             self.site.start(node)
-        self.site.shell(converged)
+        self.site.shell(caught_up)
 
 
 class SecuredCluster(Procedures):
@@ -130,11 +130,16 @@ class SecuredCluster(Procedures):
         self.site.shell(use_keys)
         self.fill()
         self.start_programs()
+        self.counters = self.site.load(2)  # so the log never stands still during the restarts
+        self.addCleanup(self.counters.end)
         self.follow(self.upgrade, self.start_archiver, self.rotate_server_keys, self.drain,
-                    self.add_and_remove_a_member, self.replace_a_disk, self.replace_a_machine,
-                    self.back_up_and_restore, self.restore_beside_the_live_service,
-                    self.restore_in_place, self.move_a_member, self.rotate_a_client_key,
-                    self.move_a_service)
+                    self.finish_counters, self.add_and_remove_a_member, self.replace_a_disk,
+                    self.replace_a_machine, self.back_up_and_restore,
+                    self.restore_beside_the_live_service, self.restore_in_place,
+                    self.move_a_member, self.rotate_a_client_key, self.move_a_service)
+
+    def finish_counters(self):
+        self.counters.finish(self.site)
 
     # --- restart-and-upgrade.md -------------------------------------------------------------------
 
@@ -167,7 +172,7 @@ class SecuredCluster(Procedures):
             self.site.reload()
             self.site.shell(replace.replace('node1', f'node{node}'))
             self.site.reload(node)
-            self.site.shell(section.quote('raftcs status --converged'))
+            self.site.shell(section.quote('raftcs status --caught-up'))
             remove_key(f'node{node}', 'allow', 'servers.pub')
             self.site.reload()
             self.check()
@@ -231,7 +236,7 @@ class SecuredCluster(Procedures):
 
     def move_a_member(self):
         site = self.site
-        site.shell('raftcs status --converged')
+        site.shell('raftcs status --caught-up')
         site.servers[2].stop()
         site.options[2][:8] = site.place(2, MOVED)
         site.client[2] = site.client[MOVED]

@@ -126,7 +126,7 @@ class Machines(TableCluster):
                 server.text().count('were reloaded') > before))
 
     def let_lead(self, node):
-        self.shell(f'raftcs status --converged; raftcs leader transfer {node}')
+        self.shell(f'raftcs status --caught-up; raftcs leader transfer {node}')
 
 
 def append_key(name, holder, roles):

@@ -211,7 +211,10 @@ Status ToolReader::read_next(Pin* pin, std::string_view table_name, Out* out) {
 Status ToolReader::list(Out* out) const {
   const store::Tree tree = applied_->tree();
   RCS_ASSIGN(tables, stored_tables(tree));
-  out->map(8).text("state").natural(applied_->head).text("pins").natural(pins_.size());
+  uint64_t row_bytes = 0;  // as the quota counts them
+  for (const Table& table : tables) row_bytes += applied_->spaces.data_bytes_of(table.space);
+  out->map(9).text("state").natural(applied_->head).text("pins").natural(pins_.size());
+  out->text("row_bytes").natural(row_bytes);
   out->text("sweeping").boolean(needs_sweep(tree)).text("timers").natural(count_timers(tree));
   describe_feed(*applied_, &out->text("schema").natural(schema_digest(tree)).text("feed"));
   list_indexes(tree, tables, &out->text("indexes"));

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Compares table services, at two sizes, with the built-in kv and a deterministic service.
 
-    scripts/bench.sh tables DIR [--rounds N] [--seconds S] [--rows N] [--idle N]
+    scripts/bench.sh tables DIR [--rounds N] [--seconds S] [--rows N] [--idle N] [--feed-rounds N]
 
 Three durable nodes with default settings, and one client connection. A row has a key and a value of
 100 bytes. DIR is on a real disk. Ten million rows need 20 GiB of it, and 12 GiB of memory.
@@ -22,6 +22,7 @@ ROOT = Path(__file__).resolve().parents[2]
 os.environ.setdefault('RAFTCS_BUILD_DIR', str(ROOT / 'build/release'))
 sys.path.insert(0, str(ROOT / 'tests/tables'))
 from table_cluster import BUILD, TableCluster, program, support  # noqa: E402
+from table_feed import measure_feed  # noqa: E402
 
 SMALL_ROWS, KEY_BYTES, VALUE_BYTES = 10_000, 12, 100
 WINDOWS = (1, 64, 1024)
@@ -149,11 +150,14 @@ def main():
     parser.add_argument('--rows', type=int, default=10_000_000, help='of the large table; 0: none')
     parser.add_argument('--size-seconds', type=float, default=30)
     parser.add_argument('--idle', type=int, default=0, help='also beside so many idle services')
+    parser.add_argument('--feed-rounds', type=int, default=3, help='with a change feed; 0: none')
     options = parser.parse_args()
     os.makedirs(options.folder, exist_ok=True)
     tempfile.tempdir = os.path.abspath(options.folder)
     if options.rounds:
         compare_systems(options)
+    if options.feed_rounds:
+        measure_feed(lambda cluster: start(cluster, 'C++ tables'), puts, options)
     if options.idle:
         print('\n| idle services | CPU at rest | threads | memory | puts: 1 | 64 | 1,024 |')
         print('|---|---|---|---|---|---|---|')

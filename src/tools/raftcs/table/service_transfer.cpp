@@ -62,6 +62,8 @@ Json pin_service(const Context& context, const std::string& service, TableClient
   // Until a sweep ends, the stored rows may hold dropped fields, which the export omits.
   if (state.document.contains("row_bytes") && state.document.at("sweeping") == false)
     head["row_bytes"] = state.document.at("row_bytes");
+  if (const Json feed = state.document.value("feed", Json()); !feed.is_null())
+    head["feed"] = {{"keep_bytes", feed.at("keep_bytes")}, {"position", feed.at("position")}};
   return head;
 }
 
@@ -138,8 +140,10 @@ int export_service(const Context& context, const ServiceTransfer& given) {
   const Json head = is_stream ? write_service(context, given.service, stream ? &*stream : nullptr)
                               : write_service_file(context, given);
   if (stream) stream->end_stream();
-  if (context.json() && !is_stream)
-    print_json({{"rows", head.at("rows")}, {"timers", head.at("timers")}});
+  Json summary = {{"rows", head.at("rows")}, {"timers", head.at("timers")}};
+  if (head.contains("feed")) summary["position"] = feed_position_of(head);
+  if (context.json() && !is_stream) print_json(summary);
+  report_feed_position(head, given.service);
   std::fprintf(stderr, "exported %s, with the idempotency keys and without the code\n",
                describe_contents(head).c_str());
   return kDone;
@@ -163,6 +167,7 @@ class ServiceImport {
     try {
       if (given_.pauses_timers && !was_complete) client_.command("pause_timers", {});
       if (head_.contains("keep_ms") && !was_complete) set_retention();
+      if (head_.contains("feed") && !was_complete && state.at("bytes") == 0) enable_feed();
       load(state.at("bytes").get<uint64_t>());
       await_opening();
     } catch (const Failure& failure) {
@@ -196,23 +201,27 @@ class ServiceImport {
     uint64_t end() const { return offset + bytes.size(); }
   };
 
+  uint64_t room_bytes() const {
+    Session session(context_.endpoint_list(), context_.timeout_ms);
+    const Json quota = parse_reply(session.admin({}, "table_quota", "{}"), "service import");
+    if (quota.at("enforced") == false) return UINT64_MAX;
+    const auto quota_bytes = quota.at("quota_bytes").get<uint64_t>();
+    return quota_bytes - std::min(quota_bytes, quota.at("used_bytes").get<uint64_t>());
+  }
+
   // Indexes, timers and keys need more room, so this refuses no import that could complete.
   void check_room() const {
     if (!head_.contains("row_bytes")) return;  // from before release 0.8, or from during a sweep
+    const uint64_t free_bytes = room_bytes();
+    if (head_.at("row_bytes").get<uint64_t>() <= free_bytes) return;
     Session session(context_.endpoint_list(), context_.timeout_ms);
-    const Json quota = parse_reply(session.admin({}, "table_quota", "{}"), "service import");
-    if (quota.at("enforced") == false) return;
-    const auto quota_bytes = quota.at("quota_bytes").get<uint64_t>();
-    const uint64_t room_bytes =
-        quota_bytes - std::min(quota_bytes, quota.at("used_bytes").get<uint64_t>());
-    if (head_.at("row_bytes").get<uint64_t>() <= room_bytes) return;
     // An existing service may already hold some of these rows.
     for (const Json& service : parse_reply(session.admin({}, "services", "{}"), "service import"))
       if (service.at("name") == given_.service) return;
     throw Failure(kFailed, "nothing was imported: the rows alone take " +
                                quota_size_text(head_.at("row_bytes")) +
                                ", and the memory quota has room for " +
-                               quota_size_text(room_bytes) +
+                               quota_size_text(free_bytes) +
                                ". Make room, or see 'raftcs table quota'. To restore a service "
                                "that does not fit twice, export and drop the live one first");
   }
@@ -237,6 +246,25 @@ class ServiceImport {
     parse_reply(Session(context_.endpoint_list(), context_.timeout_ms)
                     .admin({}, "service_keys_set", args.dump()),
                 "service import");
+  }
+
+  // The feed precedes the rows, so that a subscriber never finds the service without one. But it
+  // must not take their room.
+  void enable_feed() {
+    const auto keep_bytes = head_.at("feed").at("keep_bytes").get<uint64_t>();
+    std::string why = "the memory quota has no room for both the rows and the feed";
+    try {
+      client_.command("feed", {packed_number(keep_bytes)});
+      if (head_.value("row_bytes", uint64_t{0}) <= room_bytes()) return;
+      client_.command("feed", {packed_number(0)});
+    } catch (const TableRefusal& refusal) {
+      why = refusal.what();
+    }
+    std::fprintf(
+        stderr,
+        "raftcs: the exported service had a change feed of %s, but this one gets none: %s. "
+        "To enable it later, see 'raftcs table feed'\n",
+        quota_size_text(keep_bytes).c_str(), why.c_str());
   }
 
   // Code may load, and hooks may run, for longer than one answer takes. False: the time is up.

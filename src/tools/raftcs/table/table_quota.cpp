@@ -1,29 +1,18 @@
 // table_quota.cpp: see table_quota.hpp.
 #include "raftcs/table/table_quota.hpp"
 
-#include <array>
-#include <charconv>
 #include <cstdio>
 #include <memory>
 
+#include "raftcs/table/byte_sizes.hpp"
 #include "raftcs/table/quota_plan.hpp"
 
 namespace tools {
 namespace {
 
-constexpr std::array kQuotaUnits{"", "KiB", "MiB", "GiB", "TiB"};
-constexpr size_t kQuotaUnitBits = 10;
-
 Json quota_arguments(const std::string& text) {
   if (text == "auto" || text == "warn" || text == "off") return {{"mode", text}};
-  uint64_t count = 0;
-  const char* end = text.data() + text.size();
-  const std::string_view unit(std::from_chars(text.data(), end, count).ptr, end);
-  for (size_t i = 0; i < kQuotaUnits.size(); ++i) {
-    const size_t shift = i * kQuotaUnitBits;
-    if (unit == kQuotaUnits[i] && count != 0 && count <= UINT64_MAX >> shift)
-      return {{"mode", "fixed"}, {"bytes", count << shift}};
-  }
+  if (const auto bytes = parse_byte_size(text)) return {{"mode", "fixed"}, {"bytes", *bytes}};
   throw Failure(kUsage, "'" + text +
                             "' is not a quota: give auto, warn, off, or a whole size above 0 such "
                             "as 512MiB or 4GiB");
@@ -97,14 +86,7 @@ int run_table_quota(const Context& context, const std::optional<std::string>& se
 }  // namespace
 
 std::string quota_size_text(const Json& value) {
-  if (!value.is_number_unsigned()) return "unknown";
-  const auto bytes = value.get<uint64_t>();
-  for (size_t i = kQuotaUnits.size() - 1; i > 0; --i) {
-    const uint64_t tenths = ((bytes >> (i - 1) * kQuotaUnitBits) * 10) >> kQuotaUnitBits;
-    if (tenths >= 10)
-      return std::to_string(tenths / 10) + "." + std::to_string(tenths % 10) + " " + kQuotaUnits[i];
-  }
-  return std::to_string(bytes) + " bytes";
+  return value.is_number_unsigned() ? byte_size_text(value.get<uint64_t>()) : "unknown";
 }
 
 void add_table_quota_command(CLI::App& table, Context& context) {

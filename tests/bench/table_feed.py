@@ -1,4 +1,6 @@
 """Measures the change feed and `raftcs table copy`, for tables.py."""
+import collections
+import concurrent.futures
 import contextlib
 import re
 import sqlite3
@@ -9,6 +11,8 @@ import time
 from pathlib import Path
 
 from table_cluster import TableCluster, support
+
+from raftcs.msgpack import pack
 
 CHANGES_PER_SECOND = 5000
 
@@ -39,16 +43,29 @@ def compare_rates(cluster, puts, rounds):
     print('| on |', *(f'{rate:,.0f} ({rate / base:.2f}) |' for rate, base in zip(on, off)))
 
 
+def put_steadily(client, seconds):
+    """Returns the rate that it has reached."""
+    pending, count, begun = collections.deque(), 0, time.monotonic()
+    while (elapsed := time.monotonic() - begun) < seconds:
+        while count < elapsed * CHANGES_PER_SECOND:
+            count += 1
+            pending.append(client.start_submit('kv', pack(['put', str(count % 10_000), 'v' * 100])))
+            if len(pending) > 500:
+                pending.popleft().result()
+        time.sleep(0.005)
+    for each in pending:
+        each.result()
+    return count / (time.monotonic() - begun)
+
+
 def measure_lag(cluster, seconds):
     """From the reply to a command until a reader of the file sees its row."""
     service = cluster.connect().service('kv')
     lags = []
-    with followed_copy(cluster) as (_, file), contextlib.closing(sqlite3.connect(file)) as db:
-        load = subprocess.Popen(
-            [Path(support.CLI).with_name('raftcs-bench'), '-e', cluster.endpoints(), '--repeat', '1',
-             '--seconds', str(seconds), '--value-bytes', '100', '--rate', str(CHANGES_PER_SECOND),
-             'put:1:64'], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-        while load.poll() is None:
+    with followed_copy(cluster) as (_, file), contextlib.closing(sqlite3.connect(file)) as db, \
+            concurrent.futures.ThreadPoolExecutor() as threads:
+        load = threads.submit(put_steadily, cluster.connect(), seconds)
+        while not load.done():
             mark = str(len(lags))
             service.put('mark', mark)
             begun = time.monotonic()
@@ -56,10 +73,8 @@ def measure_lag(cluster, seconds):
                 time.sleep(0.002)
             lags.append(time.monotonic() - begun)
             time.sleep(0.07)
-    if load.returncode != 0:
-        sys.exit('the load has failed')
-    print(f'\nAt {CHANGES_PER_SECOND:,} changes a second, a followed copy lags by '
-          f'{statistics.median(lags) * 1000:.0f} ms (median), and at most {max(lags) * 1000:.0f} ms.')
+    print(f'\nAt {load.result():,.0f} changes a second, a followed copy lags by '
+          f'{statistics.median(lags) * 1000:.0f} ms (median), at most {max(lags) * 1000:.0f} ms.')
 
 
 def measure_feed(start, puts, options):

@@ -25,7 +25,7 @@ from raftcs.msgpack import pack, unpack  # noqa: E402
 TOTAL = 1000 * 10
 
 
-def bank(more='', body=''):
+def bank(more=''):
     return program(f'''
         @dataclass
         class Account:
@@ -65,7 +65,6 @@ def bank(more='', body=''):
             @raftcs.query
             def owner(self, number: int) -> str:
                 return self.accounts[number].owner
-            {body}
         ''')
 
 
@@ -108,6 +107,12 @@ def start_bank(cluster, nodes=(1,)):
     cluster.found(nodes)
     cluster.wait('the bank', lambda: cluster.cli('invoke', 'bank', 'begin').returncode == 0)
     cluster.wait('the level', lambda: cluster.cli('level', 'raise', '--yes').returncode == 0)
+
+
+def deploy(cluster, service, file, code):
+    for node in cluster.in_cluster:
+        cluster.install(node, file, code)
+    cluster.must('deployment', 'wait', service, cluster.folder_of(1) / file)
 
 
 def make(path):
@@ -213,10 +218,8 @@ class Feed(Case):
         self.feed('--keep', '8KiB')
         expect_new_feed()
 
-        self.cluster.install(1, 'bank.run', bank('age: int = 1'))
-        self.cluster.must('deployment', 'wait', 'bank')
-        self.cluster.install(1, 'bank.run', bank('', '# without the age'))
-        self.cluster.must('deployment', 'wait', 'bank')
+        deploy(self.cluster, 'bank', 'bank.run', bank('age: int = 1'))
+        deploy(self.cluster, 'bank', 'bank.run', bank('# without the age'))
         self.table('drop', 'accounts', '--field', 'age', '--dry-run')
         self.assertEqual(self.feed()['position'][:16], positions[-1][:16])
         self.table('drop', 'accounts', '--field', 'age', '--yes')
@@ -227,11 +230,6 @@ class Feed(Case):
         self.cluster.must('service', 'import', 'bank', self.file)
         expect_new_feed()
         self.assertLess(self.feed()['used_bytes'], 100)
-
-        self.cluster.servers[1].stop()
-        self.cluster.must('force-new-cluster', '--data', self.cluster.data(1), '--yes')
-        self.cluster.servers[1].start()
-        expect_new_feed()
 
     def test_its_size_is_reserved_from_the_quota(self):
         start_bank(self.cluster)
@@ -294,10 +292,9 @@ class Repairs(Case):
 class Copy(Case):
     def test_no_value_is_rounded_and_any_name_is_taken(self):
         start_shop(self.cluster)
-        self.cluster.install(1, 'shop.so', shop(
-            'ACCOUNT="{owner: str, cents: int = 0, key: uint = 0, Key: str = \\"\\", '
+        deploy(self.cluster, 'shop', 'shop.so', shop(
+            'ACCOUNT="{owner: str, cents: int = 0, key: uint64 = 0, Key: str = \\"\\", '
             'order: float = 0.0, on: bool = true}"'))
-        self.cluster.must('deployment', 'wait', 'shop')
         self.cluster.must('invoke', 'shop', 'put', '12345678901234567890.123456789', SAMPLE)
         row = {'owner': 'a\0b', 'cents': -2**63, 'key': 2**64 - 1, 'Key': '1e3',
                'order': '-Infinity', 'on': False}
@@ -417,9 +414,7 @@ class Faults(Case):
         backup = Path(cluster.folder, 'backup')
         cluster.must('backup', backup)
         for code in bank('age: int = 7'), bank():
-            for node in nodes:
-                cluster.install(node, 'bank.run', code)
-            cluster.must('deployment', 'wait', 'bank')
+            deploy(cluster, 'bank', 'bank.run', code)
             copy.says('copied 10 rows')
             await_progress()
         self.assertEqual(select(self.file, 'select distinct age from accounts'), [(7,)])
@@ -428,11 +423,15 @@ class Faults(Case):
 
         for node in nodes:
             cluster.servers[node].kill()
+        cluster.in_cluster = {1}
+        cluster.must('force-new-cluster', '--data', cluster.data(1), '--yes')
+        cluster.servers[1] = cluster.server(1).start()
+        copy.says('new change feed')
+        self.await_equal_copy()
+        cluster.servers[1].kill()
         Path(cluster.data(1)).rename(Path(cluster.folder, 'lost'))
         cluster.servers[1] = cluster.server(1, '--restore', backup).start()
-        cluster.in_cluster = {1}
-        copy.says('new change feed')
-        cluster.must('invoke', 'bank', 'transfer', 1, 1, 0)
+        copy.says('new change feed', times=2)
         self.table('set', 'accounts', 1, '{"owner":"restored"}')
         self.await_equal_copy()
         end_checks()

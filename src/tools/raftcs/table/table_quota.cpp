@@ -112,15 +112,15 @@ void add_table_quota_command(CLI::App& table, Context& context) {
   const auto text = std::make_shared<std::string>();
   CLI::Option* given =
       command->add_option("SETTING", *text, "auto, a size such as 4GiB, warn or off");
-  const CLI::Option* dry_run =
-      command
-          ->add_flag("--dry-run",
-                     "change nothing; exit with 1 if the rows or idempotency keys would lack room")
-          ->needs(given);
+  const auto dry_run = std::make_shared<bool>(false);
+  command
+      ->add_flag("--dry-run", *dry_run,
+                 "change nothing; exit with 1 if the rows or idempotency keys would lack room")
+      ->needs(given);
   command->callback([&context, text, given, dry_run] {
     std::optional<std::string> setting;
     if (given->count() != 0) setting = *text;
-    if (dry_run->count() != 0)
+    if (*dry_run)
       context.action = [&context, text] { return check_table_quota(context, *text); };
     else
       context.action = [&context, setting] { return run_table_quota(context, setting); };

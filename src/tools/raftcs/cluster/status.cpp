@@ -315,9 +315,8 @@ void add_status_command(CLI::App& app, Context& context) {
   command->add_flag("--converged", *wait,
                     "wait up to --timeout until all members follow one leader and have the same "
                     "state at the same index, in every service");
-  const CLI::Option* caught_up =
-      command
-          ->add_flag("--caught-up",
+  auto caught_up = std::make_shared<bool>(false);
+  command->add_flag("--caught-up", *caught_up,
                      "as --converged, but while clients write: a member may lag by up to 2 s")
           ->excludes("--converged");
   auto check = std::make_shared<bool>(false);
@@ -327,7 +326,7 @@ void add_status_command(CLI::App& app, Context& context) {
       ->excludes("--converged", "--caught-up");
   command->callback([&context, wait, caught_up, check] {
     StatusWait until = *wait ? StatusWait::converged : StatusWait::none;
-    if (caught_up->count() != 0) until = StatusWait::caught_up;
+    if (*caught_up) until = StatusWait::caught_up;
     context.action = [&context, until, check] {
       return *check ? run_check(context) : run_status(context, until);
     };

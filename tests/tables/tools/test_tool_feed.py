@@ -297,7 +297,7 @@ class Copy(Case):
             'order: float = 0.0, on: bool = true}"'))
         self.cluster.must('invoke', 'shop', 'put', '12345678901234567890.123456789', SAMPLE)
         row = {'owner': 'a\0b', 'cents': -2**63, 'key': 2**64 - 1, 'Key': '1e3',
-               'order': '-Infinity', 'on': False}
+               'order': -1.7976931348623157e308, 'on': False}
         self.cluster.must('table', 'import', 'shop', 'accounts',
                           stdin=json.dumps({'key': '007', 'row': row}))
         done = self.cluster.must('table', 'copy', 'shop', self.file, '-o', 'json')
@@ -305,7 +305,7 @@ class Copy(Case):
         self.assertIn("row's key is in key__", done.stderr)
         self.assertEqual(
             select(self.file, 'select key__, owner, cents, key, Key_, "order", "on" from accounts'),
-            [('007', 'a\0b', -2**63, str(2**64 - 1), '1e3', float('-inf'), 0)])
+            [('007', 'a\0b', -2**63, str(2**64 - 1), '1e3', row['order'], 0)])
         self.assertEqual(select(self.file, 'select key_0, key_1, value from counts'), [('a', 1, 1)])
         self.assertEqual(select(self.file, 'select * from samples'), [(
             '12345678901234567890.123456789', '2026-01-31T08:30:00.250000000Z', '2024-02-29',

@@ -114,6 +114,8 @@ void SimTables::prepare(OpRecord* r, const std::string& service, const ChainCall
 }
 
 void SimTables::replied(const OpRecord& r, const client::Event& e) {
+  // A repair returns a row, which has the mark of the run that wrote it.
+  if (e.status == RAFTCS_OK && tables::is_tool_call(r.payload.view())) return;
   const ChainRun* run = world_.marked_in(e.status == RAFTCS_OK ? e.data.view() : e.text);
   if (run != nullptr && (run->op.who != r.op.who || run->op.what != r.op.what))
     return cluster_.fail("a table call got the reply or the failure of another call");
@@ -126,7 +128,7 @@ void SimTables::replied(const OpRecord& r, const client::Event& e) {
     cluster_.hit("a table command was shed during faults");
   if (e.status == RAFTCS_ERR_ALREADY_EXISTS) cluster_.hit("a unique index refused a command");
   if (e.status == RAFTCS_ERR_MISUSE) cluster_.fail("a table command was taken for misuse");
-  if (e.status != RAFTCS_OK || tables::is_tool_call(r.payload.view())) return;
+  if (e.status != RAFTCS_OK) return;
   if (run == nullptr || run->ending != (e.app_code == 0 ? Ending::returns : Ending::refuses))
     return cluster_.fail("a table call got a reply that its method did not give");
   cluster_.hit(r.is_query ? "a table query was answered" : "a table command was answered");

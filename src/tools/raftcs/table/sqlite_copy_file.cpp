@@ -9,11 +9,9 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <cmath>
 #include <cstdio>
 #include <cstring>
 #include <filesystem>
-#include <limits>
 #include <set>
 
 #include "common/payload.hpp"
@@ -172,14 +170,8 @@ void CopyFile::bind(sqlite3_stmt* statement, int place, const ValueType& type,
       if (value.is_number_unsigned() && value.get<uint64_t>() > INT64_MAX)
         return bind_text(value.dump());
       return check(sqlite3_bind_int64(statement, place, value.get<int64_t>()));
-    case Kind::real: {
-      constexpr double kInfinity = std::numeric_limits<double>::infinity();
-      const double number = !value.is_string()    ? value.get<double>()
-                            : value == "Infinity" ? kInfinity
-                                                  : -kInfinity;
-      if (std::isnan(number)) return bind_text("NaN");  // SQLite would store NULL
-      return check(sqlite3_bind_double(statement, place, number));
-    }
+    case Kind::real:
+      return check(sqlite3_bind_double(statement, place, value.get<double>()));
     case Kind::string:
       return bind_text(value.get_ref<const std::string&>());
     case Kind::bytes: {

@@ -163,6 +163,10 @@ constexpr Setting kSettings[] = {
      "Hold a deployment that would misread calls or rows until it is accepted. If false, it only "
      "gets a warning.",
      nullptr},
+    {"plugins.wait_for_debugger", Type::boolean, "false", "", "",
+     "Suspend the deadline of a table service's call while a debugger is attached to its worker "
+     "process. 'raftcs dev' sets it.",
+     nullptr},
     {"plugins.memory_bytes", Type::bytes, "0", "0..1099511627776", "bytes",
      "Limit of the private memory that a plugin process uses; it is replaced if it uses more. "
      "0: no limit.",

@@ -52,7 +52,7 @@ json trouble_json(const TroubleKind& kind, const Status& why) {
 }
 
 // All that is wrong, the worst last; `health` is the text of that one.
-json troubles_json(const NodeState& node) {
+json troubles_json(const NodeState& node, const std::string& leaking_service) {
   json list = json::array();
   for (size_t i = 0; i < kTroubles; ++i) {
     const auto trouble = static_cast<Trouble>(i);
@@ -60,6 +60,8 @@ json troubles_json(const NodeState& node) {
     const TroubleKind& kind = kind_of(trouble);
     if (trouble != Trouble::service && trouble != Trouble::table_service) {
       list.push_back(trouble_json(kind, node.why(trouble)));
+      if (trouble == Trouble::low_memory && !leaking_service.empty())
+        list.back().update({{"service", leaking_service}, {"code", "worker_memory"}});
       continue;
     }
     for (const auto& [name, service] : node.services)
@@ -143,6 +145,12 @@ void Node::Impl::admin(const AdminOrigin& asker, const std::string& name,
       {"sessions", Needs::data, true,
        [](Impl& n, auto& from, auto& with, Mono) {
          n.services_.lists.ask(from, ApplyList::What::sessions, with);
+       }},
+      // It names callers, so it needs the same role as "sessions".
+      {"usage", Needs::data, true,
+       [](Impl& n, auto& from, auto& with, Mono) {
+         const Result<std::string> report = n.sessions_.usage.report(text_arg(with, "name"));
+         n.clients_.answer(from, report.status(), report ? *report : std::string());
        }},
       {"services", Needs::data, true,
        [](Impl& n, auto& from, auto& with, Mono) {
@@ -381,7 +389,7 @@ std::string Node::Impl::status_json() const {
          {"reseed", upkeep_.reseeding.is_marked()},
          {"health", node_.health.is_ok() ? "ok" : node_.health.text()},
          {"health_level", static_cast<int>(severity_of(node_))},
-         {"troubles", troubles_json(node_)},
+         {"troubles", troubles_json(node_, upkeep_.memory.blamed_service())},
          {"limits", {{"sessions", node_.options.sessions_max}}},
          {"load",
           {{"commands_inflight", load.commands_inflight},

@@ -40,6 +40,7 @@ Facts Node::Impl::facts(Mono now) {
   f.connections = clients_.count();
   f.relayed_connections = relays_.carrier.count();
   f.services = services_.facts(now);
+  const std::map<ServiceNum, uint64_t> worker_bytes = worker_memory_by_service(node_);
   for (ServiceFacts& service : f.services) {
     if (service.fault) service.fault->status = {service.fault->status.code(), public_text(service)};
     const rsm::ServiceInfo& info = node_.services.at(service.name);
@@ -48,8 +49,12 @@ Facts Node::Impl::facts(Mono now) {
     if (!service.size_bytes && info.snapshot_bytes)
       service.size_bytes = info.snapshot_bytes->load();
     service.methods = sessions_.meter.facts(service.num);
-    if (const TableService* hosted = services_.table_services.find(service.num))
+    if (const TableService* hosted = services_.table_services.find(service.num)) {
       service.tables = hosted->table_facts();
+      service.runs = sessions_.usage.facts(service.num, now);
+      const auto workers = worker_bytes.find(service.num);
+      service.worker_memory_bytes = workers == worker_bytes.end() ? 0 : workers->second;
+    }
   }
   f.log_memory_bytes = node_.raft.log_memory_bytes();
   f.log_file_bytes = log_file_bytes_;

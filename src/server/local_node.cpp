@@ -34,7 +34,13 @@ void Node::local_news(const LocalNews& news, Mono now) {
     sessions.admission.count_queries(tally.count);
     const DurationNs mean_ns = tally.total_ns / static_cast<DurationNs>(tally.count);
     sessions.meter.ended({tally.service, Mono{now.ns - mean_ns}, tally.method}, tally.ending,
-                         tally.count);
+                         tables::kNoCaller, tally.count);
+    sessions.usage.count_without_worker(
+        {.service = tally.service, .kind = tables::RunKind::query, .method = tally.method.view()},
+        {.calls = tally.count,
+         .failed = tally.ending.outcome == CallOutcome::failed ? tally.count : 0,
+         .run_ns = tally.run_ns,
+         .wait_ns = static_cast<double>(tally.total_ns - tally.run_ns)});
   }
   sessions.meter.flush();
   for (const LocalNews::Failure& failure : news.failures)

@@ -47,6 +47,7 @@ struct LocalNews {
     size_t bucket = 0;
     uint64_t count = 0;
     DurationNs total_ns = 0;
+    DurationNs run_ns = 0;  // the part of that in the method
   };
   struct Failure {
     ServiceNum service;

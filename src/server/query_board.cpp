@@ -211,7 +211,7 @@ std::optional<LocalAnswer> QueryBoard::evaluate(const LocalQuery& query, Mono si
       view_.is_serving ? service->aliases.in_service(query.session) : SessionNum(),
       grant != nullptr ? Bytes::borrow(grant->name.data(), grant->name.size()) : Bytes(),
       Bytes::borrow(query.payload.data(), query.payload.size())};
-  const Mono until = std::min(query.deadline, now + code->timeout_ns());
+  const Mono began = now, until = std::min(query.deadline, now + code->timeout_ns());
   methods_until_ = std::max(methods_until_, now + code->timeout_ns());
 
   std::unique_ptr<tables::Runtime> runtime = code->take_idle();
@@ -242,12 +242,12 @@ std::optional<LocalAnswer> QueryBoard::evaluate(const LocalQuery& query, Mono si
   if (now >= until) log_text = answer.status == RAFTCS_ERR_PLUGIN_FAILED ? answer.data.str() : "";
   if (!log_text.empty() && news_.failures.size() < kLocalFailuresMax)
     news_.failures.push_back({num, std::move(log_text)});
-  count(num, query, answer, now - since);
+  count(num, query, answer, now - since, now - began);
   return answer;
 }
 
 void QueryBoard::count(ServiceNum service, const LocalQuery& query, const LocalAnswer& answer,
-                       DurationNs took) {
+                       DurationNs took, DurationNs run_ns) {
   // Unknown names and the codes of refusals are not told apart, so that there are few tallies.
   const bool is_known = answer.app_code != tables::kNoSuchMethod;
   const MethodName method(is_known ? method_of(query.payload) : std::string_view());
@@ -263,6 +263,7 @@ void QueryBoard::count(ServiceNum service, const LocalQuery& query, const LocalA
     tally = news_.tallies.insert(tally, {service, method, ending, bucket});
   ++tally->count;
   tally->total_ns += took;
+  tally->run_ns += run_ns;
   has_news_.store(true, std::memory_order_release);
 }
 

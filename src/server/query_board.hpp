@@ -52,7 +52,7 @@ class QueryBoard final : public LocalQueries {
   std::optional<LocalAnswer> evaluate(const LocalQuery& query, Mono since, Mono now, Lock& lock,
                                       bool skips_clock = false);
   void count(ServiceNum service, const LocalQuery& query, const LocalAnswer& answer,
-             DurationNs took);
+             DurationNs took, DurationNs run_ns);
 
   const uint64_t payload_bytes_max_;
   const DurationNs patience_ns_;

@@ -173,6 +173,9 @@ Status RealServer::start(const std::vector<plugin::EmbeddedType>& types) {
   environment.memory_limit_bytes = [] { return sys::memory_limit_bytes("raftcs-tables"); };
   environment.unsent_bytes = [this] { return sockets_->unread().bytes(); };
   environment.memory_usage = [] { return sys::memory_usage(); };
+  environment.list_workers = [this] {
+    return table_threads_ ? table_threads_->list_workers() : std::vector<WorkerProcess>();
+  };
   environment.free_address_space_bytes = sys::free_address_space_bytes;
   if (runs_services_) RCS_TRY(watch_calls(&environment, &image));
   RCS_ASSIGN(libraries, read_known_libraries(*fs_, options_.data_dir));

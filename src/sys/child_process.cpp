@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <csignal>
 #include <cstring>
@@ -35,11 +36,18 @@ Status failed(const std::string& what, int error) {
   return {RAFTCS_ERR_RESOURCE_LIMIT, what + ": " + std::generic_category().message(error) + advice};
 }
 
-std::optional<int> reap_child(pid_t child) {
-  int state = 0;
-  while (::waitpid(child, &state, 0) < 0)
-    if (errno != EINTR) return std::nullopt;
-  return state;
+// Killed children that a debugger still holds; 0: a free place. Any further ones stay zombies.
+std::array<std::atomic<pid_t>, 64> held_children{};
+
+void hold_child(pid_t child) {
+  for (std::atomic<pid_t>& place : held_children)
+    if (pid_t none = 0; place.compare_exchange_strong(none, child)) return;
+}
+
+void reap_held_children() {
+  for (std::atomic<pid_t>& place : held_children)
+    if (const pid_t child = place.exchange(0); child != 0 && ::waitpid(child, nullptr, WNOHANG) == 0)
+      hold_child(child);
 }
 
 // Descriptors and signals of a child.
@@ -82,6 +90,7 @@ class Setup {
 Result<std::unique_ptr<ChildProcess>> ChildProcess::start(const std::vector<std::string>& arguments,
                                                           int file, int socket,
                                                           ChildLimits limits) {
+  reap_held_children();
   int ends[2];
   if (::pipe2(ends, O_CLOEXEC) != 0) return failed("cannot create a pipe", errno);
   const Descriptor low_in(ends[0]), low_out(ends[1]);
@@ -177,6 +186,7 @@ void ChildProcess::watch() {
 Mono ChildProcess::check_shared() {
   if (may_have_changed()) {
     if (!is_running()) {
+      report_exit();
       ::shutdown(own_end_.get(), SHUT_RDWR);
       return Mono::never();
     }
@@ -186,6 +196,18 @@ Mono ChildProcess::check_shared() {
   const Mono now = mono_now();
   const DurationNs pause_ns = static_cast<DurationNs>(observed_.pause_ms) * kNsPerMs;
   return now + (pause_ns - now.ns % pause_ns);
+}
+
+void ChildProcess::report_exit() const {
+  if (!limits_.on_exit) return;
+  std::optional<int> state;
+  if (siginfo_t found{}; ::waitid(P_PID, pid_, &found, WEXITED | WNOWAIT | WNOHANG) == 0)
+    state = found.si_code == CLD_EXITED ? W_EXITCODE(found.si_status, 0) : found.si_status;
+  try {
+    limits_.on_exit(*this, exit_of(state));
+  } catch (const std::exception&) {
+    return;  // Memory has run out. The owner still finds that the child has ended.
+  }
 }
 
 // A process cannot grow, fork, stop or exit without running, and reading /proc costs far more.
@@ -202,6 +224,7 @@ void ChildProcess::inspect() {
   tree = {};
   try {
     tree = inspect_process_tree(pid_);
+    if (tree.memory_bytes != 0) memory_bytes_ = tree.memory_bytes;  // an exiting child has none
     siginfo_t found{};  // needs no /proc
     ::waitid(P_PID, pid_, &found, WSTOPPED | WNOWAIT | WNOHANG);
     tree.is_stopped = tree.is_stopped || found.si_pid != 0;
@@ -252,26 +275,45 @@ void ChildProcess::end() {
   ::shutdown(own_end_.get(), SHUT_RDWR);
   if (watcher_.joinable()) watcher_.join();
   if (limits_.watcher != nullptr) limits_.watcher->remove(this);
-  state_ = reap_child(pid_);
+  if (!reap()) return hold_child(pid_);
   while (::getpid() == 1 && (::waitpid(-pid_, nullptr, 0) > 0 || errno == EINTR)) continue;
 }
 
-std::string ChildProcess::how_it_ended() const {
-  if (is_outgrown_) return "ran out of memory (plugins.memory_bytes)";
-  if (is_stopped_too_long_) return "was killed because a signal had stopped it";
-  if (!state_)
-    return "exited or crashed; its status is unknown, because this program ignores SIGCHLD or "
-           "reaps all children";
-  if (WIFSIGNALED(*state_)) {
-    const int signal = WTERMSIG(*state_);
-    return "was killed by signal " + std::to_string(signal) + " (" + ::strsignal(signal) + ")";
+// A traced child is reported to its debugger first, which may be waiting for its user. So this
+// cannot block in waitpid(). Returns false if a debugger holds the child.
+bool ChildProcess::reap() {
+  constexpr useconds_t kPauseFirstUs = 50, kPauseMaxUs = 10'000;
+  for (useconds_t pause_us = kPauseFirstUs;; pause_us = std::min(pause_us * 3 / 2, kPauseMaxUs)) {
+    int state = 0;
+    const pid_t found = ::waitpid(pid_, &state, WNOHANG);
+    if (found > 0) state_ = state;
+    if (found != 0) return true;
+    try {
+      if (pause_us == kPauseMaxUs && is_traced()) break;
+    } catch (const std::exception&) {
+      pause_us = kPauseFirstUs;  // Memory has run out, and a later round asks again.
+    }
+    ::usleep(pause_us);
   }
-  return "exited with code " + std::to_string(WEXITSTATUS(*state_));
+  state_ = SIGKILL;
+  return false;
 }
 
-bool ChildProcess::was_killed_externally() const {
-  return !is_outgrown_ && state_ && WIFSIGNALED(*state_) &&
-         (WTERMSIG(*state_) == SIGKILL || WTERMSIG(*state_) == SIGTERM);
+ChildExit ChildProcess::exit_of(std::optional<int> state) const {
+  if (is_outgrown_) return {.text = "ran out of memory (plugins.memory_bytes)"};
+  const int signal = state && WIFSIGNALED(*state) ? WTERMSIG(*state) : 0;
+  ChildExit exit{.text = {}, .was_killed_externally = signal == SIGKILL || signal == SIGTERM};
+  if (is_stopped_too_long_)
+    exit.text = "was killed because a signal had stopped it";
+  else if (!state)
+    exit.text =
+        "exited or crashed; its status is unknown, because this program ignores SIGCHLD or reaps "
+        "all children";
+  else if (signal != 0)
+    exit.text = "was killed by signal " + std::to_string(signal) + " (" + ::strsignal(signal) + ")";
+  else
+    exit.text = "exited with code " + std::to_string(WEXITSTATUS(*state));
+  return exit;
 }
 
 }  // namespace raftcs::sys

@@ -29,12 +29,21 @@
 
 namespace raftcs::sys {
 
+class ChildProcess;
+
+struct ChildExit {
+  std::string text;                    // see ChildProcess::how_it_ended()
+  bool was_killed_externally = false;  // for example by an operator or the OOM killer
+};
+
 struct ChildLimits {
   uint64_t memory_bytes = 0;             // see ProcessTree; 0: no limit
   DurationNs stopped_ns = kNsPerSecond;  // a child that stays stopped for longer is killed
   std::function<void(bool is_stopped)> on_stopped{};  // optional; called by the watching thread
   // Null: the child gets a thread of its own. Otherwise end_fd() may be up to 250 ms late.
   std::shared_ptr<ChildWatcher> watcher{};
+  // Optional. `watcher` calls it if it finds that the child has exited before end() is called.
+  std::function<void(const ChildProcess& child, const ChildExit& exit)> on_exit{};
 };
 
 class ChildProcess {
@@ -52,13 +61,17 @@ class ChildProcess {
   int end_fd() const { return ended_end_.get(); }  // readable once the child has exited
   pid_t pid() const { return pid_; }
   bool has_ended();
-  void end();  // kills the child and waits for it
+  // Kills the child and waits for it, unless a debugger holds it. It is then reaped later.
+  void end();
+  bool is_traced() const { return inspect_process_tree(pid_).is_traced; }
+  uint64_t memory_bytes() const { return memory_bytes_; }  // [any thread] as last measured
   // Measures now, without waiting for the watcher. Returns false if the child had to be killed.
   bool fits_in_memory();
 
   // Requires: has_ended().
-  std::string how_it_ended() const;    // "was killed by signal 11 (Segmentation fault)"
-  bool was_killed_externally() const;  // for example by an operator or the OOM killer
+  // "was killed by signal 11 (Segmentation fault)"
+  std::string how_it_ended() const { return exit_of(state_).text; }
+  bool was_killed_externally() const { return exit_of(state_).was_killed_externally; }
 
  private:
   ChildProcess(int output, ChildLimits limits) : limits_(std::move(limits)), output_(output) {}
@@ -70,6 +83,9 @@ class ChildProcess {
   void enforce_limits();
   bool is_running() const;
   bool has_outgrown(uint64_t bytes);
+  void report_exit() const;
+  bool reap();
+  ChildExit exit_of(std::optional<int> state) const;
 
   const ChildLimits limits_;
   pid_t pid_ = 0;
@@ -77,6 +93,7 @@ class ChildProcess {
   Descriptor own_end_{-1}, ended_end_{-1};  // the socket pair
   std::thread watcher_;
   std::atomic<bool> is_outgrown_{false}, is_stopped_too_long_{false};
+  std::atomic<uint64_t> memory_bytes_{0};
   struct Observed {  // by the watching thread
     ProcessTree tree;
     std::optional<clockid_t> cpu_clock;

@@ -217,7 +217,8 @@ std::optional<MemoryUsage> memory_usage(const std::string& root) {
   std::vector<MemoryUsage> all{
       {.used_bytes = labelled_bytes(*machine, "AnonPages:") + labelled_bytes(*machine, "Shmem:"),
        .limit_bytes = labelled_bytes(*machine, "MemTotal:"),
-       .source = "the machine"},
+       .source = "the machine",
+       .counts_children = true},
       {.used_bytes = labelled_bytes(*process, "VmSize:"),
        .limit_bytes = soft_limit(RLIMIT_AS),
        .source = "ulimit -v"},
@@ -228,7 +229,10 @@ std::optional<MemoryUsage> memory_usage(const std::string& root) {
     if (group.bytes >= machine_memory_bytes()) continue;
     const std::optional<uint64_t> used = bytes_used_by(group);
     if (!used) return std::nullopt;
-    all.push_back({.used_bytes = *used, .limit_bytes = group.bytes, .source = "the cgroup"});
+    all.push_back({.used_bytes = *used,
+                   .limit_bytes = group.bytes,
+                   .source = "the cgroup",
+                   .counts_children = true});
   }
   std::erase_if(all, [](const MemoryUsage& each) {
     return each.limit_bytes == 0 || each.limit_bytes == kNoMemoryLimit;

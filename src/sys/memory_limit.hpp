@@ -26,6 +26,7 @@ struct MemoryUsage {
   uint64_t used_bytes = 0;
   uint64_t limit_bytes = kNoMemoryLimit;
   const char* source = "";  // what sets the limit, for messages
+  bool counts_children = false;  // the memory of child processes is part of `used_bytes`
 
   double share() const {
     return static_cast<double>(used_bytes) / static_cast<double>(limit_bytes);

@@ -24,6 +24,7 @@ ProcessTree inspect_process_tree(pid_t root) {
     std::ifstream status(folder / "status");
     for (std::string line; std::getline(status, line);) {
       if (line.starts_with("State:\tT")) tree.is_stopped = true;
+      if (line.starts_with("TracerPid:") && !line.ends_with("\t0")) tree.is_traced = true;
       if (line.starts_with("RssAnon:") || line.starts_with("VmSwap:"))
         kib += std::strtoull(&line[line.find(':') + 1], nullptr, 10);
     }

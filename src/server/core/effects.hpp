@@ -63,6 +63,7 @@ struct NodeEnvironment {
   std::function<std::optional<uint64_t>()> free_address_space_bytes;
   std::function<std::optional<sys::MemoryUsage>()> memory_usage;  // may be empty
   std::function<uint64_t()> unsent_bytes;                         // to all clients; may be empty
+  std::function<std::vector<WorkerProcess>()> list_workers;       // of table services; may be empty
 };
 
 struct NodeEffects {

@@ -60,6 +60,7 @@ struct Options {
   std::string build_id;                             // of embedded table services; may be empty
   bool protects_deployments = true;                 // else no code counts as identified
   bool holds_deployments = true;                    // else hazardous changes only get warnings
+  bool waits_for_debugger = false;                  // a traced worker has no deadline
   isolated::Options isolated;                       // which plugins run out of process
   std::string cluster_name = "raftcs";              // part of a new cluster's identity
   std::vector<ClusterMember> cluster;  // empty in a new directory means a one-node cluster

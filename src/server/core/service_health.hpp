@@ -43,6 +43,8 @@ enum class FaultCode : uint8_t {
   files_differ,     // and the service is unprotected
   index_missing,    // this member's code declares it, and the leader's does not
   task_waiting,     // it is due, and the active code cannot take its call
+  calls_delayed,    // they keep waiting for a busy worker
+  worker_killed,    // repeatedly, by a signal from outside
 };
 constexpr const char* kFaultCodeNames[] = {
     "call_failed",        "process_crashed",  "process_killed",
@@ -54,7 +56,8 @@ constexpr const char* kFaultCodeNames[] = {
     "import_unfinished",  "timers_paused",    "timers_late",
     "index_failed",       "code_superseded",  "code_inactive",
     "late_error",         "code_revived",     "files_differ",
-    "index_missing",      "task_waiting"};
+    "index_missing",      "task_waiting",     "calls_delayed",
+    "worker_killed"};
 
 inline const char* text_of(ReplicaPhase phase) {
   return kReplicaPhaseNames[static_cast<size_t>(phase)];

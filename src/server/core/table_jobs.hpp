@@ -6,6 +6,7 @@
 #include <variant>
 #include <vector>
 
+#include "tables/scheduler/run_counts.hpp"
 #include "tables/worker/worker.hpp"
 
 namespace raftcs::server {
@@ -80,9 +81,20 @@ struct WorkerProbed {
   std::optional<size_t> running_call{};  // its place in the batch
 };
 struct LateError {};  // code in a worker has failed outside of a call
+struct WorkerProcess {
+  ServiceNum service{};
+  int pid = 0;
+  std::optional<tables::WorkerRole> role{};  // none: its code has loaded, but does not run yet
+  uint64_t memory_bytes = 0;                 // private memory, so without the tables
+};
+struct WorkerLost {
+  WorkerProcess worker{};
+  std::string how{};  // "was killed by signal 9 (Killed)"
+  bool was_killed_externally = false;
+};
 struct TableDone {
   ServiceNum service;
-  std::variant<CodeEvent, TablesRan, WorkerProbed, LateError> what;
+  std::variant<CodeEvent, TablesRan, WorkerProbed, LateError, WorkerLost> what;
 };
 
 }  // namespace raftcs::server

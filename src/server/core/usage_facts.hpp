@@ -2,11 +2,13 @@
 #pragma once
 
 #include <array>
+#include <nlohmann/json_fwd.hpp>
 #include <optional>
 #include <string>
 
 #include "base/strong_id.hpp"
 #include "server/core/histogram.hpp"
+#include "tables/scheduler/run_counts.hpp"
 
 namespace raftcs::server {
 
@@ -21,14 +23,27 @@ struct CallCounts {
   Histogram latency{};
 };
 
+inline std::string method_label(const std::string& name) { return name.empty() ? "(other)" : name; }
+
 struct MethodFacts {
   std::string name;  // empty: all calls that have no row of their own
   bool is_query = false;
   CallCounts calls{};
 
-  std::string label() const { return name.empty() ? "(other)" : name; }
+  std::string label() const { return method_label(name); }
   const char* kind() const { return is_query ? "query" : "command"; }
 };
+
+struct RunFacts {  // of a method of a table service
+  tables::RunKind kind = tables::RunKind::command;
+  std::string name{};  // empty: all runs that have no row of their own
+  tables::RunCounts total{}, recent{};
+  double share = 0;  // of the recent time of one worker
+
+  std::string label() const { return method_label(name); }
+  bool is_recent() const { return recent.calls + recent.shed > 0; }
+};
+nlohmann::json recent_runs_json(const RunFacts& runs);
 
 struct CodeFacts {
   uint64_t deployment = 0;          // the number of the active one; 0: none is recorded

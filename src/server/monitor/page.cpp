@@ -47,6 +47,10 @@ json page_service_json(const ServiceFacts& service, const Surroundings& around) 
   if (service.fault) one["fault"]["warning"] = service.fault->is_warning();
   one["files_disk_bytes"] = around.disk_bytes_of(service.num);
   one["methods"] = methods_json(service);
+  one["runs"] = json::array();
+  for (const RunFacts& runs : service.runs)
+    if (runs.is_recent()) one["runs"].push_back(recent_runs_json(runs));
+  if (service.worker_memory_bytes) one["worker_memory_bytes"] = *service.worker_memory_bytes;
   one["tables"] = json::array();
   for (const TableFacts& table : service.tables)
     one["tables"].push_back({{"name", table.name}, {"rows", table.rows}, {"bytes", table.bytes}});

@@ -43,7 +43,11 @@ polyline { fill: none; stroke-width: 1.6; vector-effect: non-scaling-stroke; }
 <p id="hint" class="soft"></p>
 <h2>Services</h2>
 <div class="wide"><table><thead><tr><th>Name<th>Type<th>Phase<th>Calls<th>Failed<th>Lag<th>Size
-<th>State files<th>Transfers<th>Code</thead><tbody id="services"></tbody></table></div>
+<th>State files<th>Transfers<th>Code<th>Worker memory</thead>
+<tbody id="services"></tbody></table></div>
+<section class="wide"><h2>Use of the workers in the last half minute</h2>
+<table><thead><tr><th>Service<th>Method<th>Kind<th>Calls<th>Failed<th>Shed<th>Share
+<th>Mean run<th>Mean wait</thead><tbody id="runs"></tbody></table></section>
 <section class="wide"><h2>Calls since this node started</h2>
 <table><thead><tr><th>Service<th>Method<th>Kind<th>Calls<th>Refused<th>Failed<th>Mean<th>p99</thead>
 <tbody id="methods"></tbody></table></section>
@@ -104,6 +108,8 @@ const causes = { call_failed: 'a call failed', process_crashed: 'its process kee
   duplicate_plugin: 'two files offer it', code_not_kept: 'its code cannot be copied to the disk',
   late_error: 'its code has failed outside of a call',
   code_revived: 'superseded code was restored', files_differ: 'the members have different files',
+  calls_delayed: 'its calls keep waiting for a busy worker',
+  worker_killed: 'its workers keep being killed',
   task_waiting: 'a task waits for code that declares it',
   index_missing: 'its code needs an index that the leader has not built',
   code_superseded: 'its code is superseded', code_inactive: 'its code is not the active one' };
@@ -181,7 +187,13 @@ function showServices(services) {
     (v.transfers || []).map(t => `${t.to ? 'to' : 'from'} member ${t.to || t.from}: `
       + `${bytes(t.done)} of ${bytes(t.bytes)}`).join(', ') || '–',
     v.code ? `${v.code.running.slice(0, 12) || 'none'}; file ${v.code.state}`
-      + (v.code.protected ? '' : ', unprotected') : '–'])));
+      + (v.code.protected ? '' : ', unprotected') : '–',
+    v.worker_memory_bytes ? bytes(v.worker_memory_bytes) : '–'])));
+  const mean = (ms, m) => m.calls ? duration(ms / m.calls) : '–';
+  section('runs', services.flatMap(v => v.runs.map(m => [v, m]))
+    .sort((a, b) => b[1].share - a[1].share).map(([v, m]) => [v.name, m.name,
+      m.kind.replace('_', ' '), whole(m.calls), failures(m.failed), failures(m.shed),
+      `${(100 * m.share).toFixed(1)}%`, mean(m.run_ms, m), mean(m.wait_ms, m)]));
   section('methods', services.flatMap(v => v.methods.map(m => [v.name, m.name, m.kind,
     whole(calls(m)), whole(m.refused), failures(m.failed), duration(m.mean_ms),
     duration(m.p99_ms)])));

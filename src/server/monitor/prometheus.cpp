@@ -153,6 +153,46 @@ void write_services(Writer& w, const Facts& f, const Surroundings& around) {
   if (f.memory) w.sample("", f.memory->used_bytes);
 }
 
+// A table service's definition may have any name for a method.
+std::string escaped_label_value(const std::string& text) {
+  std::string escaped;
+  for (const char c : text) {
+    if (c == '\\' || c == '"' || c == '\n') escaped += '\\';
+    escaped += c == '\n' ? 'n' : c;
+  }
+  return escaped;
+}
+
+void write_run_metrics(Writer& w, const Facts& f) {
+  const auto each_method = [&](const auto& value) {
+    for (const ServiceFacts& s : f.services)
+      for (const RunFacts& runs : s.runs)
+        w.sample(label("service", s.name) + "," + label("kind", text_of(runs.kind)) + "," +
+                     label("method", escaped_label_value(runs.label())),
+                 value(runs.total));
+  };
+  w.family("raftcs_service_runs_total", "counter",
+           "Runs of each method of a table service on this member. The kind is command, query, "
+           "live_query, task or hook.");
+  each_method([](const tables::RunCounts& counts) { return counts.calls; });
+  w.family("raftcs_service_failed_runs_total", "counter",
+           "Runs of each method of a table service that failed, crashed or missed their deadline.");
+  each_method([](const tables::RunCounts& counts) { return counts.failed; });
+  w.family("raftcs_service_shed_calls_total", "counter",
+           "Calls of each method of a table service that this member shed without running them.");
+  each_method([](const tables::RunCounts& counts) { return counts.shed; });
+  w.family("raftcs_service_run_seconds_total", "counter",
+           "Running time of each method of a table service. Its rate is the share of a worker.");
+  each_method([](const tables::RunCounts& counts) { return seconds(counts.run_ns); });
+  w.family("raftcs_service_wait_seconds_total", "counter",
+           "Time that the runs of each method of a table service waited, without their commit.");
+  each_method([](const tables::RunCounts& counts) { return counts.wait_ns / kNsPerSecond; });
+  w.family("raftcs_service_worker_memory_bytes", "gauge",
+           "Private memory of a table service's worker processes, without its tables.");
+  for (const ServiceFacts& s : f.services)
+    if (s.worker_memory_bytes) w.sample(label("service", s.name), *s.worker_memory_bytes);
+}
+
 void write_index_metrics(Writer& w, const Facts& f) {
   // A pending index may have the name of the active one that it is to replace.
   const auto each_index = [&](const auto& write) {
@@ -280,7 +320,7 @@ void write_log(Writer& w, const Facts& f, const Surroundings& around) {
               f.timings.applies);
   w.histogram("raftcs_snapshot_duration_seconds", "Time to write a snapshot.", f.timings.snapshots);
   w.family("raftcs_service_busy_seconds_total", "counter",
-           "Time spent in a service's state machine on this member.");
+           "Time spent in a service's state machine or methods on this member.");
   for (const ServiceFacts& s : f.services) w.sample(label("service", s.name), seconds(s.busy_ns));
   w.family("raftcs_service_phase", "gauge",
            "1 for the phase of a service's replica on this member.");
@@ -427,6 +467,7 @@ std::string prometheus_text(const Facts& facts, const Surroundings& around) {
   Writer w;
   write_state(w, facts, around);
   write_services(w, facts, around);
+  write_run_metrics(w, facts);
   write_index_metrics(w, facts);
   write_watch_metrics(w, facts);
   write_members(w, facts);

@@ -27,6 +27,8 @@ struct ServiceFacts {
   // Only for the metrics and the status page.
   ServiceNum num{};
   std::vector<MethodFacts> methods{};
+  std::vector<RunFacts> runs{};
+  std::optional<uint64_t> worker_memory_bytes{};  // of a table service
   std::vector<TableFacts> tables{};
   std::vector<IndexFacts> indexes{};
   std::optional<WatchFacts> watches{};  // of a table service

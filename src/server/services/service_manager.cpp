@@ -139,6 +139,7 @@ std::vector<ServiceFacts> ServiceManager::facts(Mono now) const {
       continue;
     }
     if (const TableService* tables = table_services.find(info.num)) {
+      one.busy_ns += tables->busy_ns();
       one.size_bytes = tables->bytes();
       one.memory_bytes = tables->applied()->resident_bytes();
       one.code = tables->code_facts();

@@ -9,7 +9,6 @@ namespace raftcs::server {
 namespace {
 
 constexpr size_t kServiceRowsMax = 128, kNodeRowsMax = 1024;
-constexpr DurationNs kLoggedCallNs = 500 * kNsPerMs, kSlowLinePauseNs = 10 * kNsPerSecond;
 // How typed services, and the built-in ones, refuse an unknown name.
 constexpr int32_t kNoSuchMethodCode = 1'000'001, kBuiltinMalformedCode = 4;
 
@@ -57,10 +56,35 @@ bool CallMeter::deserves_row(const Service& service) const {
          is_method_name(call_.method.view());
 }
 
+WaitedCall CallMeter::waited_call(std::string_view method) const {
+  return {.service = call_.service,
+          .kind = ending_.is_query ? tables::RunKind::query : tables::RunKind::command,
+          .method = method,
+          .caller = caller_,
+          .since = call_.since};
+}
+
+void CallMeter::abandoned(const AdmittedCall& call, SessionNum session) {
+  ended(call, {}, Admission::asker(session));
+  usage_.waited_in_vain(waited_call(call.method.view()));
+}
+
+void CallMeter::live_query_ran(ServiceNum service, const std::string& method, bool has_failed) {
+  const FailingCalls::Method key{.service = service, .is_query = true, .name = method};
+  if (!has_failed)
+    failing_.replied(key);
+  else if (!node_.service_faults.contains(service))
+    failing_.failed(key, 1, node_.now);
+}
+
 void CallMeter::flush() {
   const uint64_t count = std::exchange(count_, 0);
   if (count == 0) return;
-  if (ending_.is_shed) return were_late(call_.service, count);
+  if (ending_.is_shed) {
+    usage_.count_without_worker(waited_call(call_.method.view()), {.shed = count});
+    usage_.waited_in_vain(waited_call(call_.method.view()));
+    return were_late(call_.service, count);
+  }
   const DurationNs took = node_.now - call_.since;
   (ending_.is_query ? node_.timings.queries : node_.timings.commands).add(took, count);
   Service* service = find_service();
@@ -76,7 +100,7 @@ void CallMeter::flush() {
   row->second.calls.latency.add(took, count);
   track_failures(row->first, count);
   // Health already reports why the calls of an unhealthy service wait.
-  if (took >= kLoggedCallNs && !node_.service_faults.contains(call_.service))
+  if (took >= tables::kSlowCallNs && !node_.service_faults.contains(call_.service))
     log_slow(row->first, &row->second, count);
 }
 
@@ -102,18 +126,21 @@ void CallMeter::update_health(const std::function<std::string(ServiceNum)>& code
   node_.set_warning(Trouble::failing_calls, failing_.review(find, node_.now),
                     "the warning about failing calls has cleared");
   std::string names;
-  for (const ServiceNum service : overload_.review(node_.now))
+  overloaded_ = overload_.review(node_.now);
+  for (const ServiceNum service : overloaded_)
     if (const rsm::ServiceInfo* info = info_of(service))
       names += (names.empty() ? "'" : ", '") + info->name + "'";
   const Status warning(
       RAFTCS_ERR_BUSY,
       "overloaded for more than 10 s: service " + names +
-          ". Calls fail because they cannot start in time. Send fewer, or make the methods faster");
+          ". Calls fail because they cannot start in time. Send fewer, or make the methods faster"
+          "; see: raftcs top");
   node_.set_warning(Trouble::overload, names.empty() ? Status() : warning,
                     "the overload has ended");
 }
 
 void CallMeter::log_slow(const std::string& method, Row* row, uint64_t count) {
+  if (usage_.has_logged_run(waited_call(call_.method.view()))) return;
   row->unlogged += count;
   if (node_.now < row->quiet_until) return;
   const rsm::ServiceInfo* info = info_of(call_.service);
@@ -122,7 +149,8 @@ void CallMeter::log_slow(const std::string& method, Row* row, uint64_t count) {
   std::string line = ending_.is_query ? "slow query" : "slow command";
   line += ": service '" + info->name + "'" + (method.empty() ? "" : ", method '" + method + "'") +
           ": " + text_of(ending_.outcome) + " after " +
-          std::to_string((node_.now - call_.since) / kNsPerMs) + " ms";
+          std::to_string((node_.now - call_.since) / kNsPerMs) + " ms" +
+          usage_.explain_reply(waited_call(method));
   if (const uint64_t more = std::exchange(row->unlogged, 0) - 1; more > 0)
     line += " (and " + std::to_string(more) + " more since the last such line)";
   node_.log_line(RAFTCS_LOG_INFO, std::move(line));

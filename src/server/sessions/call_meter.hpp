@@ -16,6 +16,7 @@
 #include "server/sessions/failing_calls.hpp"
 #include "server/sessions/overload.hpp"
 #include "server/sessions/pending_calls.hpp"
+#include "server/sessions/worker_usage.hpp"
 
 namespace raftcs::server {
 
@@ -35,18 +36,24 @@ struct CallEnding {
 
 class CallMeter {
  public:
-  explicit CallMeter(NodeState& node) : node_(node) {}
+  CallMeter(NodeState& node, WorkerUsage& usage) : node_(node), usage_(usage) {}
 
   // Equal calls in a row are counted together. flush() must follow before the time changes.
-  void ended(const AdmittedCall& call, const CallEnding& ending, uint64_t times = 1) {
+  void ended(const AdmittedCall& call, const CallEnding& ending, Admission::Asker caller,
+             uint64_t times = 1) {
     if (count_ == 0 || call != call_ || ending != ending_) {
       flush();
       call_ = call;
       ending_ = ending;
+      caller_ = caller;
     }
     count_ += times;
   }
   void flush();
+  void abandoned(const AdmittedCall& call, SessionNum session);  // which has ended
+  // The results of live queries are no replies, but their failures count for health.
+  bool wants_live_result(bool has_failed) const { return has_failed || !failing_.empty(); }
+  void live_query_ran(ServiceNum service, const std::string& method, bool has_failed);
   // Notes a sign of overload. `count` calls are known to have failed for it.
   void were_late(ServiceNum service, uint64_t count) {
     node_.counters.calls_shed += count;
@@ -63,6 +70,9 @@ class CallMeter {
 
   // Sets or clears the warnings about calls. `code_of` identifies a service's running code.
   void update_health(const std::function<std::string(ServiceNum)>& code_of);
+  bool is_overloaded(ServiceNum service) const {
+    return std::ranges::count(overloaded_, service) > 0;
+  }
   Mono next() const { return std::min(failing_.next(), overload_.next()); }
 
  private:
@@ -81,15 +91,19 @@ class CallMeter {
   Service* find_service();
   bool deserves_row(const Service& service) const;
   void track_failures(const std::string& method, uint64_t count);
+  WaitedCall waited_call(std::string_view method) const;
   void log_slow(const std::string& method, Row* row, uint64_t count);
 
   NodeState& node_;
+  WorkerUsage& usage_;
   std::map<ServiceNum, Service> services_;
   size_t named_rows_ = 0;  // of all services
   FailingCalls failing_;
   Overload overload_;
+  std::vector<ServiceNum> overloaded_;  // as in the warning
   AdmittedCall call_;
   CallEnding ending_;
+  Admission::Asker caller_ = 0;  // of the first of those calls
   uint64_t count_ = 0;
 };
 

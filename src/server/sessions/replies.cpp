@@ -143,7 +143,7 @@ void Replies::answer_commands(std::vector<rsm::Reply>& replies) {
       doubts_.erase({r.session, r.id});
     const bool has_reply = r.kind == rsm::ReplyKind::applied || r.kind == rsm::ReplyKind::duplicate;
     const AdmittedCall* call = r.kind == rsm::ReplyKind::in_doubt ? nullptr : s.pending.take(r.id);
-    if (call != nullptr) meter_.ended(*call, ending_of(r));
+    if (call != nullptr) meter_.ended(*call, ending_of(r), Admission::asker(r.session));
     if (may_renew && has_reply && call != nullptr &&
         std::exchange(checked, call->service) != call->service) {
       renewal_.replied(s, checked);
@@ -169,7 +169,7 @@ void Replies::send_doubts() {
   for (const auto& [session, id] : std::exchange(doubts_, {})) {
     Session* s = sessions_.find(session);
     if (const AdmittedCall* call = s != nullptr ? s->pending.take(id) : nullptr)
-      meter_.ended(*call, {});
+      meter_.ended(*call, {}, Admission::asker(session));
     Connection* conn = s != nullptr && s->bound ? clients_.find(s->conn) : nullptr;
     if (conn == nullptr) continue;  // the client resends the command after it reconnects
     clients_.send(*conn, wire::RequestError{s->channel, id, RAFTCS_ERR_EVICTED, 0, kInDoubtText});
@@ -181,7 +181,7 @@ void Replies::send_doubts() {
 void Replies::session_ended(SessionNum session) {
   doubts_.erase(doubts_.lower_bound({session, {}}), doubts_.lower_bound({session.next(), {}}));
   if (Session* s = sessions_.find(session)) {
-    s->pending.for_each([this](const AdmittedCall& call) { meter_.ended(call, {}); });
+    s->pending.for_each([&](const AdmittedCall& call) { meter_.abandoned(call, session); });
     s->pending.clear();
   }
   meter_.flush();
@@ -217,7 +217,8 @@ void Replies::answer_queries(std::vector<QueryDone>& queries) {
       q.result.status = clients_.too_large("the result", q.result.data.size());
     if (code != RAFTCS_ERR_BUSY)  // the client sends that one again
       meter_.ended({q.item.service, q.item.since, MethodName(method_of(q.item.payload.view()))},
-                   q.is_shed ? CallEnding{.is_query = true, .is_shed = true} : ending_of(q.result));
+                   q.is_shed ? CallEnding{.is_query = true, .is_shed = true} : ending_of(q.result),
+                   tables::kNoCaller);
     Connection* conn = clients_.find(q.item.conn);
     if (conn == nullptr) continue;
     wire::QueryResponse m;

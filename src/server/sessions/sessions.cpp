@@ -32,7 +32,8 @@ Sessions::Sessions(NodeState& node, Clients& clients, const LeadershipTransfer& 
       liveness(node, table, proposals, now),
       timers(node, clients, table, proposals),
       opening(node, clients, transfer, table, proposals, admission, pushes, liveness, revocation),
-      meter(node),
+      usage(node, clients, table),
+      meter(node, usage),
       replies(node, clients, transfer, table, admission, renewal, meter, budgets),
       reads(node, table, replies),
       node_(node) {}

@@ -70,6 +70,7 @@ struct Sessions {
   Timers timers;
   Opening opening;
   Renewal renewal;
+  WorkerUsage usage;
   CallMeter meter;
   TimeBudgets budgets;
   Replies replies;

@@ -47,7 +47,10 @@ tables::BatchResult EmbeddedWorker::run(const tables::Batch& batch, const tables
 
 tables::BatchResult EmbeddedWorker::run_leased(const tables::Batch& batch, tables::Lease& applied) {
   try {
-    return {tables::run_batch(runtime_, batch, applied.tree(), *progress_, &applied)};
+    tables::BatchResult done{
+        .results = tables::run_batch(runtime_, batch, applied.tree(), *progress_, &applied)};
+    tables::read_run_times(*progress_, &done);
+    return done;
   } catch (const std::bad_alloc&) {
     return {.loss = tables::BatchResult::Loss::crash,
             .reason = "the call crashed: its thread has run out of memory",

@@ -45,15 +45,20 @@ Result<std::unique_ptr<StartingWorker>> LinkedWorker::start(
   worker->progress_ = std::move(progress);
   if (!worker->link_.send(Bytes::copy(setup.type), page.get()))
     return worker_resource_error("a message");
-  RCS_ASSIGN(process,
-             sys::ChildProcess::start(arguments, file, other_end.get(),
-                                      {.memory_bytes = memory_bytes, .watcher = setup.watcher}));
+  const sys::ChildLimits limits{
+      .memory_bytes = memory_bytes,
+      .watcher = setup.watcher,
+      .on_exit = std::bind_front(&LinkedWorker::report_loss, worker.get())};
+  RCS_ASSIGN(process, sys::ChildProcess::start(arguments, file, other_end.get(), limits));
   worker->process_ = std::move(process);
   return std::unique_ptr<StartingWorker>(std::move(worker));
 }
 
 // Loggers flush when their program exits. Only a driver's threads end a worker that has run calls.
 LinkedWorker::~LinkedWorker() {
+  if (process_ == nullptr) return;
+  report_if_ended();
+  setup_.registry->remove(process_.get());
   if (batches_done_ == 0 || exchange_.phase != Exchange::Phase::none) return;
   ::shutdown(link_.fd(), SHUT_RDWR);
   const Mono until = sys::mono_now() + kWorkerExitNs;
@@ -68,6 +73,24 @@ LinkedWorker::~LinkedWorker() {
     output_.end_line();
   } catch (const std::exception&) {
     return;  // Without memory, the last lines are lost.
+  }
+}
+
+// [any thread] A worker is in the registry from its hello until it is lost or stopped.
+void LinkedWorker::report_loss(const sys::ChildProcess& process, const sys::ChildExit& exit) const {
+  const std::optional<WorkerProcess> worker = setup_.registry->remove(&process);
+  if (!worker || !setup_.report_loss) return;
+  setup_.report_loss(
+      {.worker = *worker, .how = exit.text, .was_killed_externally = exit.was_killed_externally});
+}
+
+void LinkedWorker::report_if_ended() {
+  try {
+    if (process_->has_ended())
+      report_loss(*process_, {.text = process_->how_it_ended(),
+                              .was_killed_externally = process_->was_killed_externally()});
+  } catch (const std::exception&) {
+    return;  // Without memory, the line is lost.
   }
 }
 
@@ -92,6 +115,17 @@ bool LinkedWorker::wait(short events, Mono until) {
   }
 }
 
+// A call that a debugger has held gets its whole time again.
+bool LinkedWorker::wait_until_deadline(short events) {
+  if (!setup_.waits_for_debugger) return wait(events, exchange_.deadline);
+  while (!wait(events, std::min(exchange_.deadline, sys::mono_now() + kCancelCheckNs))) {
+    if (*setup_.is_cancelled || process_->has_ended()) return false;
+    if (process_->is_traced()) exchange_.deadline = sys::mono_now() + timeout_ns_;
+    if (sys::mono_now() >= exchange_.deadline) return false;
+  }
+  return true;
+}
+
 std::string LinkedWorker::how_it_ended() {
   for (const Mono until = sys::mono_now() + kWorkerExitNs;
        !process_->has_ended() && !*setup_.is_cancelled && sys::mono_now() < until;) {
@@ -99,6 +133,10 @@ std::string LinkedWorker::how_it_ended() {
     ::poll(&gone, 1, 10);
   }
   const bool has_ended = process_->has_ended();
+  if (has_ended)
+    report_if_ended();
+  else
+    report_loss(*process_, {.text = "broke the worker protocol, so the node killed it (signal 9)"});
   process_->end();
   read_output();
   output_.end_line();
@@ -133,6 +171,7 @@ Result<tables::Hello> LinkedWorker::await_hello(const std::function<bool()>& is_
     RCS_ASSIGN(definition, tables::parse_definition(hello.definition));
     definition_ = std::move(definition);
   }
+  setup_.registry->add(process_.get(), setup_.service);
   return hello;
 }
 
@@ -177,6 +216,7 @@ std::optional<tables::BatchResult> LinkedWorker::receive(
     exchange_.phase = Exchange::Phase::malformed;
     return std::nullopt;
   }
+  tables::read_run_times(*progress_, &done);
   exchange_ = {};
   ++batches_done_;
   return done;
@@ -210,14 +250,19 @@ std::vector<int> LinkedWorker::other_fds() const {
 tables::BatchResult LinkedWorker::exchange(const tables::Batch& batch,
                                            const tables::Pinned& applied) {
   if (exchange_.phase == Exchange::Phase::none) begin(batch, applied);
-  const Mono until = exchange_.deadline;
-  const tables::WorkerLink::Wait in_time = [&](short events) { return wait(events, until); };
+  const tables::WorkerLink::Wait in_time = [&](short events) {
+    return wait_until_deadline(events);
+  };
   if (send(in_time)) {
     if (std::optional<tables::BatchResult> done = receive(batch, in_time)) return std::move(*done);
   }
   std::optional<size_t> culprit = running_call(*progress_);
   if (culprit >= batch.calls.size()) culprit.reset();  // the worker can write anything there
-  if (sys::mono_now() >= until) return missed_deadline(timeout_ns_, culprit);
+  if (sys::mono_now() >= exchange_.deadline) {
+    report_if_ended();
+    report_loss(*process_, {.text = "missed a call's deadline, so the node killed it (signal 9)"});
+    return missed_deadline(timeout_ns_, culprit);
+  }
   return {.loss = tables::BatchResult::Loss::crash,
           .reason = "the call crashed: " + how_it_ended(),
           .culprit = culprit};

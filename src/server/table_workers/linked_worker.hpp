@@ -9,6 +9,7 @@
 
 #include "isolated/program_output.hpp"
 #include "server/table_workers/starting_worker.hpp"
+#include "server/table_workers/worker_registry.hpp"
 #include "sys/child_process.hpp"
 #include "tables/rows/growth_meter.hpp"
 
@@ -21,6 +22,10 @@ struct WorkerSetup {  // shared by all workers of a service
   std::function<void(const std::string& line)> log_output;
   std::shared_ptr<sys::ChildWatcher> watcher;
   std::function<void()> report_late_error{};  // may be empty
+  ServiceNum service{};
+  std::shared_ptr<WorkerRegistry> registry = std::make_shared<WorkerRegistry>();
+  std::function<void(WorkerLost&& lost)> report_loss{};  // [any thread] may be empty
+  bool waits_for_debugger = false;
 };
 
 class LinkedWorker final : public StartingWorker {
@@ -34,6 +39,7 @@ class LinkedWorker final : public StartingWorker {
   Result<tables::Hello> await_hello(const std::function<bool()>& is_wanted) override;
   tables::BatchResult run(const tables::Batch& batch, const tables::Pinned& applied) override;
   std::optional<size_t> current_call() const override { return running_call(*progress_); }
+  void set_role(tables::WorkerRole role) { setup_.registry->set_role(process_.get(), role); }
 
   // These run a small batch without blocking. If either returns false, or the deadline passes, or
   // one of other_fds() is readable, run() must continue the same batch.
@@ -62,7 +68,10 @@ class LinkedWorker final : public StartingWorker {
   LinkedWorker(const WorkerSetup& setup, int socket);
   tables::BatchResult exchange(const tables::Batch& batch, const tables::Pinned& applied);
   bool wait(short events, Mono until);
+  bool wait_until_deadline(short events);
   std::string how_it_ended();
+  void report_loss(const sys::ChildProcess& process, const sys::ChildExit& exit) const;
+  void report_if_ended();
 
   const WorkerSetup setup_;
   tables::WorkerLink link_;

@@ -65,12 +65,23 @@ class TableThreads::Service {
     const auto report_late_error = [&environment, num, is_cancelled = is_cancelled_] {
       if (!*is_cancelled) environment.report_later({num, LateError{}});
     };
+    const auto report_loss = [&environment, num, is_cancelled = is_cancelled_](WorkerLost&& lost) {
+      if (*is_cancelled) return;
+      TableDone done;
+      done.service = num;
+      done.what.emplace<WorkerLost>(std::move(lost));
+      environment.report_later(std::move(done));
+    };
     const WorkerSetup setup{.type = type,
                             .start_timeout_ns = environment.options.isolated.timeout_ns,
                             .is_cancelled = is_cancelled_,
                             .log_output = log_output,
                             .watcher = owner.children_,
-                            .report_late_error = report_late_error};
+                            .report_late_error = report_late_error,
+                            .service = num,
+                            .registry = owner.registry_,
+                            .report_loss = report_loss,
+                            .waits_for_debugger = environment.options.waits_for_debugger};
     watcher_ = std::make_shared<CodeWatcher>(
         environment, num, setup, environment.options.data_dir + "/" + note_prefix, report);
     owner_.loaders_.post(watcher_,

@@ -12,6 +12,7 @@
 
 #include "server/table_workers/batch_dispatcher.hpp"
 #include "server/table_workers/code_loaders.hpp"
+#include "server/table_workers/worker_registry.hpp"
 
 namespace raftcs::server {
 
@@ -23,6 +24,7 @@ class TableThreads {
   void post(TableJob&& job);
   void sweep();  // joins the finished threads of dropped services
   void stop();
+  std::vector<WorkerProcess> list_workers() const { return registry_->list(); }
 
   // See BatchDispatcher.
   int fd() const { return batches_.fd(); }
@@ -34,6 +36,7 @@ class TableThreads {
 
   const TableEnvironment environment_;
   const std::shared_ptr<sys::ChildWatcher> children_ = std::make_shared<sys::ChildWatcher>();
+  const std::shared_ptr<WorkerRegistry> registry_ = std::make_shared<WorkerRegistry>();
   CodeLoaders loaders_{environment_};
   BatchDispatcher batches_;
   Worker<std::function<void()>> reserve_;

@@ -162,6 +162,9 @@ class WorkerDriver::State : public std::enable_shared_from_this<State> {
     tables::BatchResult result = slot.run(
         run.job, [&](tables::Worker& worker) { return run_batch(worker, run, &is_abandoned); });
     if (is_abandoned) return false;
+    if (auto* const process = dynamic_cast<LinkedWorker*>(slot.worker()))
+      process->set_role(run.job.worker == tables::kCommandWorker ? tables::WorkerRole::commands
+                                                                 : tables::WorkerRole::queries);
     run.job.tables.reset();
     lock.lock();
     slot_ = std::move(slot);

@@ -23,13 +23,16 @@ tables::FlowId query_flow_of(uint64_t client, const Bytes& payload) {
 }  // namespace
 
 TableQueries::TableQueries(NodeState& node, Clients& clients, Sessions& sessions,
-                           ServiceNum service, const tables::Limits& limits)
+                           ServiceNum service, const tables::Limits& limits,
+                           tables::RunMeter& meter)
     : node_(node),
       clients_(clients),
       sessions_(sessions),
       service_(service),
-      scheduler_(limits, node.options.query_workers_max,
-                 [this](tables::QueryId id) { return has_caller(id); }),
+      meter_(meter),
+      scheduler_(
+          limits, node.options.query_workers_max,
+          [this](tables::QueryId id) { return has_caller(id); }, &meter),
       watches_(node, clients, sessions, service) {}
 
 // Each method of a client is a flow, so that a gateway's quick queries pass its slow ones.
@@ -48,7 +51,7 @@ void TableQueries::add(QueryItem&& item, const store::SessionAliases& aliases) {
       .is_watched = item.watch.id != 0};
   if (call.is_watched) return watches_.add(std::move(item), std::move(call));
   scheduler_.add(++last_id_, query_flow_of(rsm::mix(item.session.value, item.conn), item.payload),
-                 std::move(call), {.since = item.since, .at = item.deadline});
+                 std::move(call), {.since = item.since, .at = item.deadline}, asker_of(item));
   items_.emplace(last_id_, std::move(item));
 }
 
@@ -75,6 +78,7 @@ std::vector<std::string> TableQueries::ran(TablesRan&& done) {
     if (result.is_logged()) failures.push_back(result.log_text());
     if (id >= kFirstWatchedId) {
       if (!has_started && !node_.leads()) watches_.refuse_all({RAFTCS_ERR_NOT_LEADER, {}});
+      if (has_started) note_live_result(id - kFirstWatchedId, result);
       if (has_lost_worker)
         watches_.live().lost_worker(id - kFirstWatchedId, std::move(result));
       else
@@ -102,6 +106,26 @@ std::vector<std::string> TableQueries::ran(TablesRan&& done) {
   return failures;
 }
 
+void TableQueries::note_live_result(tables::LiveQueries::CallId call,
+                                    const tables::CallResult& result) {
+  if (result.awaits_index || !sessions_.meter.wants_live_result(result.has_failed)) return;
+  const std::string_view method = method_of(watches_.live().payload_of(call));
+  if (method.empty()) return;
+  sessions_.meter.live_query_ran(
+      service_, meter_.row(meter_.row_of(tables::RunKind::live_query, method)).name,
+      result.has_failed);
+}
+
+void TableQueries::drop(const std::vector<tables::QueryId>& ids) {
+  for (const tables::QueryId id : ids)
+    if (const auto item = items_.find(id); item != items_.end())
+      sessions_.usage.waited_in_vain({.service = service_,
+                                      .kind = tables::RunKind::query,
+                                      .method = method_of(item->second.payload.view()),
+                                      .since = item->second.since});
+  refuse(ids, {RAFTCS_ERR_BUSY, "the query's session ended while it was waiting"});
+}
+
 void TableQueries::probed(const WorkerProbed& done) {
   scheduler_.probed(done.worker, done.running_call, node_.now);
 }
@@ -111,7 +135,8 @@ void TableQueries::step(const std::shared_ptr<tables::Code>& code, const tables:
                         int64_t clock_offset_ms) {
   if (!watches_.is_idle())
     for (const auto& [id, call] : watches_.step())
-      scheduler_.add(kFirstWatchedId + id, query_flow_of(call.session.value, call.payload), call);
+      scheduler_.add(kFirstWatchedId + id, query_flow_of(call.session.value, call.payload), call,
+                     {.since = node_.now});
   const LogTime time = RCS_MUTANT("T6") ? node_.raft.cluster_time(node_.now) : node_.applied_time;
   tables::QueryScheduler::Effects effects =
       scheduler_.step({.now = node_.now,
@@ -124,8 +149,7 @@ void TableQueries::step(const std::shared_ptr<tables::Code>& code, const tables:
     add_table_job(&node_.out.tables, service_, RunTables{.job = std::move(job)});
   for (const tables::WorkerId worker : effects.probes)
     add_table_job(&node_.out.tables, service_, ProbeWorker{worker});
-  if (!effects.dropped.empty())
-    refuse(effects.dropped, {RAFTCS_ERR_BUSY, "the query's session ended while it was waiting"});
+  if (!effects.dropped.empty()) drop(effects.dropped);
   if (effects.late.empty()) return;
   std::vector<QueryDone> answers;
   answers.reserve(effects.late.size());

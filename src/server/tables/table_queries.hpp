@@ -20,7 +20,7 @@ namespace raftcs::server {
 class TableQueries {
  public:
   TableQueries(NodeState& node, Clients& clients, Sessions& sessions, ServiceNum service,
-               const tables::Limits& limits);
+               const tables::Limits& limits, tables::RunMeter& meter);
   TableQueries(const TableQueries&) = delete;
   TableQueries& operator=(const TableQueries&) = delete;
 
@@ -45,6 +45,8 @@ class TableQueries {
 
  private:
   bool has_caller(tables::QueryId id) const;
+  void note_live_result(tables::LiveQueries::CallId call, const tables::CallResult& result);
+  void drop(const std::vector<tables::QueryId>& ids);
   QueryItem take(tables::QueryId id);
   void refuse(const std::vector<tables::QueryId>& ids, const Status& why);
 
@@ -52,6 +54,7 @@ class TableQueries {
   Clients& clients_;
   Sessions& sessions_;
   const ServiceNum service_;
+  tables::RunMeter& meter_;
   tables::QueryScheduler scheduler_;
   TableWatches watches_;
   tables::TimeUse time_use_;

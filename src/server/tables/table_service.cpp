@@ -17,6 +17,9 @@ constexpr DurationNs kTransferPatienceNs = kReportLifetimeNs + 2 * kNsPerSecond;
 constexpr DurationNs kPendingWarningNs = 5 * kNsPerSecond;  // most deployments are done sooner
 constexpr int64_t kLateTimerMs = 5000;
 constexpr DurationNs kLateErrorWarningNs = 300 * kNsPerSecond;
+constexpr DurationNs kKilledWarningNs = 300 * kNsPerSecond;
+// One command may kill all workers of a service.
+constexpr DurationNs kSameKillNs = kNsPerSecond;
 
 // One frame must hold a full append, followed by an entry with a full batch and a transaction.
 tables::Limits table_limits(const Options& o) {
@@ -40,9 +43,10 @@ TableService::TableService(NodeState& node, Clients& clients, Sessions& sessions
       type_(info.type),
       limits_(table_limits(node.options)),
       aliases_(store::SessionAliases::of(applied->tree())),
+      meter_(sessions.usage.open(service_)),
       member_code_(node, service_, tables_, limits_),
       deployer_(node, service_, tables_, member_code_),
-      queries_(node, clients, sessions, service_, limits_) {
+      queries_(node, clients, sessions, service_, limits_, meter_) {
   set_tables(std::move(applied));
   add_table_job(&node_.out.tables, service_, OpenTables{info.type});
 }
@@ -53,6 +57,7 @@ std::vector<tables::Request> TableService::close() {
   node_.set_service_fault(Owner<TableService>(), service_, std::nullopt);
   sessions_.renewal.service_dropped(service_);
   queries_.close({RAFTCS_ERR_NOT_FOUND, "the service was dropped"});
+  sessions_.usage.close(service_);
   return evaluator_ ? evaluator_->take_unanswered() : std::vector<tables::Request>();
 }
 
@@ -136,7 +141,9 @@ void TableService::code_changed() {
     code_ = member_code_.running();
     start_failure_.clear();
     failures_ = {};
-    late_error_until_ = {};
+    late_error_until_ = killed_warning_until_ = {};
+    killed_at_.fill(Mono::never());
+    meter_.set_code(code_ != nullptr ? &code_->definition : nullptr);
     queries_.code_changed();
     outdate_watches();
   }
@@ -239,12 +246,42 @@ std::optional<ServiceFault> TableService::find_fault() const {
     return own(FaultCode::late_error,
                "its code has failed outside of a call, for example by using a table in a callback. "
                "This node's log has the error. Deploy corrected code");
+  if (node_.now < killed_warning_until_)
+    return own(FaultCode::worker_killed,
+               "its workers keep being killed from outside, as by the kernel when memory runs out. "
+               "If they grow, correct the code or set plugins.memory_bytes; see: raftcs top " +
+                   name());
+  // The warning about shed calls is more urgent, and this one would hide it.
+  if (sessions_.usage.has_lasting_delay(service_) && !sessions_.meter.is_overloaded(service_))
+    return own(FaultCode::calls_delayed, sessions_.usage.delay_warning(service_));
   return std::nullopt;
 }
 
 void TableService::note_late_error() {
   late_error_until_ = node_.now + kLateErrorWarningNs;
   publish_health();
+}
+
+void TableService::worker_lost(const WorkerLost& lost) {
+  const WorkerProcess& worker = lost.worker;
+  const char* const role = !worker.role                                   ? "a spare"
+                           : *worker.role == tables::WorkerRole::commands ? "its command"
+                                                                          : "a query";
+  node_.log_line(RAFTCS_LOG_WARNING, label() + " has lost " + role + " worker: process " +
+                                         std::to_string(worker.pid) + ", with " +
+                                         std::to_string(worker.memory_bytes >> 20) +
+                                         " MiB of memory, " + lost.how);
+  if (!lost.was_killed_externally || !worker.role) return;
+  const Mono before = std::exchange(killed_at_.at(static_cast<size_t>(*worker.role)), node_.now);
+  if (before > node_.now + -kSameKillNs || node_.now - before > kKilledWarningNs) return;
+  killed_warning_until_ = node_.now + kKilledWarningNs;
+  publish_health();
+}
+
+void TableService::watch_delay() {
+  if (meter_.has_news()) sessions_.usage.take_news(service_);
+  if (delay_review_at_ == Mono::never() && sessions_.usage.has_lasting_delay(service_))
+    publish_health();
 }
 
 bool TableService::has_session_hooks() const {
@@ -272,7 +309,10 @@ Mono TableService::pending_warning_at() const {
 
 void TableService::publish_health() {
   health_at_ = Mono::never();
-  for (const Mono at : {critical_at(), pending_warning_at(), late_warning_at_, late_error_until_})
+  delay_review_at_ =
+      sessions_.usage.has_lasting_delay(service_) ? node_.now + kNsPerSecond : Mono::never();
+  for (const Mono at : {critical_at(), pending_warning_at(), late_warning_at_, late_error_until_,
+                        killed_warning_until_, delay_review_at_})
     if (at > node_.now) health_at_ = std::min(health_at_, at);
   std::optional<ServiceFault> fault = find_fault();
   if (fault) fault->status = {fault->status.code(), label() + fault->status.text()};
@@ -308,6 +348,7 @@ void TableService::ran(TablesRan&& done) {
   } else {
     for (const std::string& failure : queries_.ran(std::move(done))) log_failure(failure);
   }
+  watch_delay();
   note_start_failure();
 }
 
@@ -342,7 +383,8 @@ bool TableService::has_unacknowledged_pushes(SessionNum session) const {
 
 void TableService::begin_leading(tables::QuotaLedger& ledger) {
   RCS_CHECK(!evaluator_);
-  evaluator_.emplace(service_, tables_, limits_, static_cast<const SessionView&>(*this), ledger);
+  evaluator_.emplace(service_, tables_, limits_, static_cast<const SessionView&>(*this), ledger,
+                     &meter_);
   ++epoch_;
   deployer_.begin_leading();
   next_ = health_at_ = node_.now;

@@ -4,6 +4,7 @@
 // Threads: none. Jobs for the workers are effects of the node.
 #pragma once
 
+#include <array>
 #include <optional>
 #include <string>
 #include <vector>
@@ -47,6 +48,7 @@ class TableService final : private tables::SessionView {
 
   void log_failure(const std::string& text);
   void note_late_error();
+  void worker_lost(const WorkerLost& lost);
 
   const tables::Pinned& applied() const { return tables_; }
   const tables::Code* code() const { return code_.get(); }
@@ -65,6 +67,7 @@ class TableService final : private tables::SessionView {
   bool has_session_hooks() const;
   bool has_timers() const { return has_timers_; }
   uint64_t bytes() const { return tables_->bytes; }
+  DurationNs busy_ns() const { return meter_.busy_ns(); }
   uint64_t data_bytes() const { return data_bytes_; }
   uint64_t deployment_bytes() const { return deployment_bytes_; }
   bool has_code() const { return code_ != nullptr; }
@@ -92,6 +95,7 @@ class TableService final : private tables::SessionView {
   Mono critical_at() const;
   Mono pending_warning_at() const;
   void watch_lateness(tables::Clocks now);
+  void watch_delay();
   void publish_health();
   void note_start_failure();
   void post(uint64_t epoch, tables::BatchJob&& job);
@@ -104,6 +108,7 @@ class TableService final : private tables::SessionView {
   const std::string type_;
   const tables::Limits limits_;
   const store::SessionAliases aliases_;
+  tables::RunMeter& meter_;
 
   tables::Pinned tables_;
   std::string schema_, task_failure_, waiting_task_;  // as in `tables_`
@@ -121,6 +126,9 @@ class TableService final : private tables::SessionView {
   Mono without_code_since_ = Mono::never(), pending_since_ = Mono::never();
   Mono late_warning_at_ = Mono::never();  // unless the timers catch up before
   Mono late_error_until_;                 // the end of that warning
+  std::array<Mono, 2> killed_at_{Mono::never(), Mono::never()};  // for each WorkerRole
+  Mono killed_warning_until_;
+  Mono delay_review_at_ = Mono::never();  // never: its calls have no lasting delay
   Mono health_at_ = Mono::never();        // when the passing of time changes its health
 
   tables::WorkerState command_worker_;  // it also runs on followers, ready for a failover

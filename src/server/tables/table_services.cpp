@@ -209,6 +209,8 @@ void TableServices::done(TableDone&& done) {
     service->queries().probed(*probed);
   else if (std::holds_alternative<LateError>(done.what))
     service->note_late_error();
+  else if (const auto* lost = std::get_if<WorkerLost>(&done.what))
+    service->worker_lost(*lost);
   else
     service->ran(std::move(std::get<TablesRan>(done.what)));
 }

@@ -3,11 +3,15 @@
 // Threads: none.
 #pragma once
 
+#include <map>
 #include <optional>
+#include <string>
 
 #include "server/core/node_state.hpp"
 
 namespace raftcs::server {
+
+std::map<ServiceNum, uint64_t> worker_memory_by_service(const NodeState& node);
 
 class MemoryWatch {
  public:
@@ -17,11 +21,16 @@ class MemoryWatch {
   void tick(Mono now);
   Mono next() const { return poll_at_; }
   const std::optional<sys::MemoryUsage>& usage() const { return usage_; }
+  // The service whose workers the warning about low memory blames; empty if it blames none.
+  const std::string& blamed_service() const { return blamed_service_; }
 
  private:
+  std::string find_blamed_service(const sys::MemoryUsage& usage) const;
+
   NodeState& node_;
   Mono poll_at_;
   std::optional<sys::MemoryUsage> usage_;
+  std::string blamed_service_;
 };
 
 }  // namespace raftcs::server

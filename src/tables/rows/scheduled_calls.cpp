@@ -157,9 +157,12 @@ Bytes follow_periodic_tasks(const store::Tree& applied, const Definition& code,
   return committed_writes(&rows);
 }
 
-bool can_take_timer(const store::Tree& applied, const Definition& code, std::string_view key) {
-  const std::string_view stored = applied.get(key).value_or("");
+bool can_take_call(const Definition& code, std::string_view stored) {
   return stored.empty() || match_call(code, stored, nullptr).is_ok();
+}
+
+bool can_take_timer(const store::Tree& applied, const Definition& code, std::string_view key) {
+  return can_take_call(code, applied.get(key).value_or(""));
 }
 
 void set_timer_aside(Overlay* tables, std::string_view key) {

@@ -28,6 +28,7 @@ bool is_periodic_timer(const store::Tree& applied, std::string_view key);  // in
 // periodic tasks stay until they are due, so a task that returns does not run twice in a period.
 Bytes follow_periodic_tasks(const store::Tree& applied, const Definition& code, int64_t cluster_ms);
 
+bool can_take_call(const Definition& code, std::string_view stored);  // empty: for `on_timer`
 // These take a key in `due`.
 bool can_take_timer(const store::Tree& applied, const Definition& code, std::string_view key);
 void set_timer_aside(Overlay* tables, std::string_view key);  // deletes that of a periodic task

@@ -55,10 +55,11 @@ bool may_add_table_rows(const Bytes& writes) {
 }  // namespace
 
 Evaluator::Evaluator(ServiceNum service, Pinned tables, const Limits& limits,
-                     const SessionView& sessions, QuotaLedger& ledger)
+                     const SessionView& sessions, QuotaLedger& ledger, RunMeter* meter)
     : service_(service),
       limits_(limits),
       sessions_(sessions),
+      meter_(meter),
       tables_(std::move(tables)),
       aliases_(store::SessionAliases::of(tables_->tree())),
       tasks_(tables_),
@@ -161,6 +162,7 @@ void Evaluator::looked_up(const std::vector<bool>& will_run) {
 void Evaluator::batch_done(BatchResult&& done, Mono now) {
   RCS_CHECK(stage_ == BatchStage::running && done.results.size() <= batch_.size() &&
             done.culprit.value_or(0) < batch_.size());
+  meter_batch(done, now);
   if (done.loss != BatchResult::Loss::none) return worker_lost(done, now);
   if (batch_.front().is_task()) note_timer_results(done.results, now);
   if (batch_.front().is_shed)
@@ -213,6 +215,7 @@ void Evaluator::worker_lost(const BatchResult& lost, Mono now) {
     // Without a culprit the first call is blamed, so that a worker cannot be restarted for ever.
     Item& culprit = batch_[lost.culprit.value_or(0)];
     if (phase_ != Phase::broken) culprit.failure = failure_after(lost, &culprit.crashes);
+    culprit.is_failure_metered = !culprit.failure.empty();
     culprit.request.deadline = Mono::never();  // its failure must be reported
     if (culprit.is_timer()) {
       note_timer_failure(culprit);
@@ -516,13 +519,20 @@ Call Evaluator::call_of(const Item& item) {
             .user = item.request.user};
   if (!item.is_task()) return call;
   call.kind = Call::Kind::task;
-  if (item.is_start_hook()) {
+  task_rows_.emplace_back();
+  const store::TaskKind kind = kind_of_task(payload.view());
+  if (kind != store::TaskKind::timer) note_hook_row(kind == store::TaskKind::session_start);
+  if (kind == store::TaskKind::session_start) {
     const SessionNum session = aliases_.in_cluster(SessionNum(session_of_hook(payload.view())));
     call.user = pack_capabilities(sessions_.capabilities_of(session));
-  } else if (item.is_timer() &&
-             !can_take_timer(tables_->tree(), code_->definition, payload.view())) {
-    call.kind = Call::Kind::duplicate;
-    unfit_timers_.insert(payload.str());
+  } else if (item.is_timer()) {
+    const std::string_view stored = tables_->tree().get(payload.view()).value_or("");
+    if (!can_take_call(code_->definition, stored)) {
+      call.kind = Call::Kind::duplicate;
+      unfit_timers_.insert(payload.str());
+    } else if (kind == store::TaskKind::timer) {
+      note_timer_row(stored);
+    }
   }
   return call;
 }
@@ -555,6 +565,7 @@ void Evaluator::start_batch(const Conditions& conditions) {
   for (const auto& [session, until] : full_sessions_)
     batch.full_sessions.push_back(aliases_.in_service(session));
   batch.calls.reserve(batch_.size());
+  task_rows_.clear();
   for (const Item& item : batch_) batch.calls.push_back(call_of(item));
   effects_.batch = {
       .worker = kCommandWorker, .code = code_, .tables = tables_, .batch = std::move(batch)};

@@ -24,6 +24,7 @@
 #include "tables/rows/quota.hpp"
 #include "tables/scheduler/command_queue.hpp"
 #include "tables/scheduler/method_times.hpp"
+#include "tables/scheduler/run_meter.hpp"
 #include "tables/scheduler/step_pacer.hpp"
 #include "tables/scheduler/task_feed.hpp"
 #include "tables/worker/worker_state.hpp"
@@ -86,9 +87,9 @@ class Evaluator {
     uint64_t refused_tasks = 0;
   };
 
-  // Requires: every entry of earlier terms is applied in `tables`.
+  // Requires: every entry of earlier terms is applied in `tables`. The meter's callers are sessions.
   Evaluator(ServiceNum service, Pinned tables, const Limits& limits, const SessionView& sessions,
-            QuotaLedger& ledger);
+            QuotaLedger& ledger, RunMeter* meter = nullptr);
 
   // Without code, calls wait. With `why_none` they fail for that reason instead.
   void set_code(const std::shared_ptr<Code>& code, std::string why_none = {});
@@ -135,7 +136,8 @@ class Evaluator {
     rsm::Transaction::Result result = rsm::Transaction::Result::replied;  // expected or proposed
     uint8_t crashes = 0;
     bool is_shed = false;  // it passes through the worker without running, and then fails
-    int32_t app_code = 0;  // as proposed
+    bool is_failure_metered = false;  // with the run that lost its worker
+    int32_t app_code = 0;             // as proposed
     Bytes failure{};
     uint64_t proposed_bytes = 0;
     uint64_t awaited_catalog = 0;  // it needs an index that this version of `indexes_` is building
@@ -172,6 +174,10 @@ class Evaluator {
   Bytes writes_for_code(const Conditions& conditions) const;
   uint64_t upkeep_bytes_max() const;
   Call call_of(const Item& item);
+  void note_timer_row(std::string_view stored_call);
+  void note_hook_row(bool is_start);
+  void meter_batch(BatchResult& done, Mono now);
+  void meter_run(size_t place, DurationNs run_ns, RunMeter::Outcome outcome);
   bool needs_upkeep(const Conditions& conditions) const;
   bool can_finish_import() const;
   Bytes upkeep_writes(Clocks now);
@@ -202,6 +208,7 @@ class Evaluator {
   const ServiceNum service_;
   const Limits limits_;
   const SessionView& sessions_;
+  RunMeter* const meter_;  // may be null
   Pinned tables_;
   // Workers, `tasks_` and `failed_starts_` have the service's numbers of sessions.
   const store::SessionAliases aliases_;
@@ -224,6 +231,8 @@ class Evaluator {
   CommandQueue<Item> waiting_;
   MethodTimes times_;
   std::vector<Item> batch_;
+  // For a running batch of tasks, whose names are in the tables. Nothing: no method runs.
+  std::vector<std::optional<RunMeter::RowId>> task_rows_;
   BatchStage stage_ = BatchStage::none;
   Mono running_since_;
   Mono deadlines_checked_at_, checks_deadlines_after_;

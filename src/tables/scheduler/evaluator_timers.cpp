@@ -14,9 +14,10 @@ constexpr int64_t kRetrySearchMs = 100;  // while timers are held
 }  // namespace
 
 void Evaluator::queue_tasks(const Conditions& conditions) {
-  const auto queue = [this](FlowId flow, const std::string& key) {
+  const auto queue = [&](FlowId flow, const std::string& key) {
     Item item{.flow = flow};
     item.request.command.payload = Bytes::copy(key);
+    item.request.since = conditions.now;
     waiting_.tasks.push(std::move(item));
   };
   const auto wake = [&](std::optional<int64_t> in_ms, int64_t wait_min_ms) {

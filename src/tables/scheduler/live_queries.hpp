@@ -77,6 +77,7 @@ class LiveQueries {
   void ran(CallId id, CallResult result, Index read_at);
   void lost_worker(CallId id, CallResult failure);
   bool has_waiters(CallId id) const { return !calls_.at(id).waiters.empty(); }
+  std::string_view payload_of(CallId id) const { return calls_.at(id).ran_as.payload.view(); }
   void did_not_run(CallId id);
   std::vector<Run> step();
   std::vector<Answer> take_answers() { return std::exchange(answers_, {}); }

@@ -9,6 +9,7 @@
 #include "rsm/hash.hpp"
 #include "tables/types/batch.hpp"
 #include "tables/types/description_reader.hpp"
+#include "wire/method_name.hpp"
 
 namespace raftcs::tables {
 namespace {
@@ -21,15 +22,21 @@ constexpr int kSimilarFactor = 4;
 
 }  // namespace
 
-QueryScheduler::QueryScheduler(const Limits& limits, size_t workers_max, HasCaller has_caller)
-    : limits_(limits), workers_max_(workers_max), has_caller_(std::move(has_caller)), slots_(1) {}
+QueryScheduler::QueryScheduler(const Limits& limits, size_t workers_max, HasCaller has_caller,
+                               RunMeter* meter)
+    : limits_(limits),
+      workers_max_(workers_max),
+      has_caller_(std::move(has_caller)),
+      meter_(meter),
+      slots_(1) {}
 
 // --- events -------------------------------------------------------------------------------------
 
-void QueryScheduler::add(QueryId id, FlowId flow, Call call, Deadline deadline) {
+void QueryScheduler::add(QueryId id, FlowId flow, Call call, Deadline deadline, CallerId caller) {
   call.kind = Call::Kind::query;
   call.fingerprint = rsm::hash64(0, call.payload.data(), call.payload.size());
-  waiting_.push({.flow = flow, .id = id, .call = std::move(call), .due = deadline});
+  waiting_.push(
+      {.flow = flow, .id = id, .call = std::move(call), .due = deadline, .caller = caller});
 }
 
 std::vector<QueryId> QueryScheduler::take_waiting() {
@@ -43,11 +50,25 @@ void QueryScheduler::put_back(std::vector<Item>* items, size_t kept) {
   for (; items->size() > kept; items->pop_back()) waiting_.put_back(std::move(items->back()));
 }
 
+[[gnu::always_inline]] inline void QueryScheduler::meter_run(const Item& item, DurationNs run_ns,
+                                                             RunMeter::Outcome outcome) {
+  if (meter_ == nullptr) return;
+  const RunKind kind = item.call.is_watched ? RunKind::live_query : RunKind::query;
+  meter_->ran({.row = meter_->row_of(kind, wire::method_of(item.call.payload.view())),
+               .caller = item.caller,
+               .since = item.due.since,
+               .run_ns = run_ns,
+               .outcome = outcome,
+               .has_deadline = item.due.is_set()});
+}
+
 // The queries without an answer run again.
 std::vector<QueryScheduler::Answer> QueryScheduler::job_done(WorkerId worker, BatchResult&& done,
                                                              Mono now) {
   Slot& slot = slot_of(worker);
+  const DurationNs elapsed_ns = now - slot.state.since();
   slot.state.job_done(done, now);
+  if (meter_ != nullptr) meter_->set_time(now);
   Running ran = std::exchange(slot.running, {});
   std::vector<Item>& items = ran.items;
   const size_t first = ran.slow_call.value_or(0);
@@ -61,8 +82,12 @@ std::vector<QueryScheduler::Answer> QueryScheduler::job_done(WorkerId worker, Ba
   };
   if (done.loss == BatchResult::Loss::none) {
     answers.reserve(items.size());
-    for (size_t i = first; i < std::min(done.results.size(), first + items.size()); ++i)
-      answer(std::move(done.results[i]));
+    if (!done.is_timed) estimate_run_times(done.results, elapsed_ns);
+    for (size_t i = first, end = std::min(done.results.size(), first + items.size()); i < end; ++i) {
+      CallResult& result = done.results[i];
+      meter_run(items[i - first], result.run_ns, RunMeter::outcome_of(result));
+      answer(std::move(result));
+    }
     waiting_.charge(std::span(items).first(answers.size()), now - ran.charged_until);
     // The gateway asks for the description before slow queries too.
     const auto is_method = [](const Item& item) {
@@ -78,6 +103,7 @@ std::vector<QueryScheduler::Answer> QueryScheduler::job_done(WorkerId worker, Ba
     const auto at = items.begin() + static_cast<ptrdiff_t>(culprit - first);
     std::rotate(items.begin(), at, at + 1);
     waiting_.charge(std::span(items).first(1), now - ran.charged_until + kWorkerRestartNs);
+    meter_run(items.front(), elapsed_ns, RunMeter::Outcome::failed);
     const Bytes failure = failure_after(done, &items.front().crashes);
     if (!failure.empty()) answer(failed_call(failure.view()));
   }

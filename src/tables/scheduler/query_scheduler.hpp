@@ -15,6 +15,7 @@
 
 #include "tables/scheduler/backlog_meter.hpp"
 #include "tables/scheduler/fair_queue.hpp"
+#include "tables/scheduler/run_meter.hpp"
 #include "tables/worker/worker_state.hpp"
 
 namespace raftcs::tables {
@@ -45,9 +46,10 @@ class QueryScheduler {
   };
   using HasCaller = std::function<bool(QueryId)>;
 
-  QueryScheduler(const Limits& limits, size_t workers_max, HasCaller has_caller);
+  QueryScheduler(const Limits& limits, size_t workers_max, HasCaller has_caller,
+                 RunMeter* meter = nullptr);
 
-  void add(QueryId id, FlowId flow, Call call, Deadline deadline = {});
+  void add(QueryId id, FlowId flow, Call call, Deadline deadline = {}, CallerId caller = kNoCaller);
   std::vector<Answer> job_done(WorkerId worker, BatchResult&& done, Mono now);
   void probed(WorkerId worker, std::optional<size_t> running_call, Mono now);
   std::vector<QueryId> take_waiting();
@@ -62,6 +64,7 @@ class QueryScheduler {
     QueryId id = 0;
     Call call{};
     Deadline due{};
+    CallerId caller = kNoCaller;
     uint8_t crashes = 0;
     Deadline deadline() const { return due; }
     size_t payload_bytes() const { return call.payload.size(); }
@@ -81,6 +84,7 @@ class QueryScheduler {
 
   Slot& slot_of(WorkerId worker) { return slots_.at(worker - kFirstQueryWorker); }
   void put_back(std::vector<Item>* items, size_t kept);
+  void meter_run(const Item& item, DurationNs run_ns, RunMeter::Outcome outcome);
   void start_batch(WorkerId worker, const Conditions& conditions, Effects* effects);
   bool must_leave_last_worker(FlowId flow, Mono now) const;
   bool is_overloaded(const Slot& slot) const;
@@ -90,6 +94,7 @@ class QueryScheduler {
   const Limits limits_;
   const size_t workers_max_;
   const HasCaller has_caller_;
+  RunMeter* const meter_;  // may be null
   FairQueue<Item> waiting_{kQuickQueryNs};
   BacklogMeter backlog_;
   Mono reserved_until_;  // slow flows leave the last worker to quick ones until then

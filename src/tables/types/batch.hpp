@@ -105,6 +105,7 @@ struct CallResult {
   bool depends_on_caller = true;
   Bytes reads{};                 // of a watched query; see read_set.hpp
   bool depends_on_time = false;  // a method has run, and may have read `now_ms`
+  DurationNs run_ns = 0;         // not part of a worker's reply; see BatchResult::is_timed
 
   uint64_t bytes() const;
   bool is_duplicate() const { return has_failed && app_code == rsm::kFailedAsDuplicate; }

@@ -22,15 +22,21 @@ Hello make_hello(const raftcs_table_service_t& service, const std::string& versi
 
 std::vector<CallResult> run_batch(Runtime& runtime, const Batch& batch, const store::Tree& applied,
                                   Progress& progress, Lease* lease) {
-  const Mono until = sys::mono_now() + kBatchSliceNs;
+  const Mono began = sys::mono_now(), until = began + kBatchSliceNs;
+  const auto note_time = [&progress](size_t i, Mono at) {
+    if (i <= kBatchCallsMax) progress.began_ns[i].store(at.ns, std::memory_order_relaxed);
+  };
   const auto may_start = [&](size_t i) {
-    if (i > 0 && sys::mono_now() >= until) return false;
+    const Mono now = i == 0 ? began : sys::mono_now();
+    if (now >= until) return false;
+    note_time(i, now);
     progress.fingerprint.store(batch.calls[i].fingerprint, std::memory_order_relaxed);
     progress.checksum.store(~batch.calls[i].fingerprint, std::memory_order_relaxed);
     progress.call.store(i + 1, std::memory_order_relaxed);
     return true;
   };
   std::vector<CallResult> results = runtime.run(batch, applied, may_start, lease);
+  note_time(results.size(), sys::mono_now());
   progress.call = 0;
   return results;
 }

@@ -22,6 +22,7 @@ struct BatchResult {
   Loss loss = Loss::none;
   std::string reason{};
   std::optional<size_t> culprit{};  // the call that was running
+  bool is_timed = false;            // the results have their `run_ns`
 };
 
 class Worker {

@@ -105,6 +105,21 @@ int WorkerLink::take_descriptor() {
   return taken == nullptr ? -1 : ::fcntl(taken->get(), F_DUPFD_CLOEXEC, kLowestKeptDescriptor);
 }
 
+// A worker can write anything to its page, so each time is limited to a plausible one.
+void read_run_times(const Progress& progress, BatchResult* done) {
+  constexpr uint64_t kRunMaxNs = uint64_t{24} * 3600 * kNsPerSecond;
+  const std::atomic<int64_t>* next = progress.began_ns.data();
+  auto began = static_cast<uint64_t>(next->load(std::memory_order_relaxed));
+  if (began == 0 || done->results.size() > kBatchCallsMax) return;
+  for (CallResult& result : done->results) {
+    const auto ended = static_cast<uint64_t>((++next)->load(std::memory_order_relaxed));
+    if (ended - began > kRunMaxNs) return;
+    result.run_ns = static_cast<DurationNs>(ended - began);
+    began = ended;
+  }
+  done->is_timed = true;
+}
+
 // Written, not truncated: a store into a hole of a full disk would kill the process.
 bool clear_progress(int fd) {
   const char zeros[sizeof(Progress)] = {};

@@ -5,6 +5,7 @@
 // means that the other side is gone.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <functional>
 #include <memory>
@@ -13,6 +14,7 @@
 #include "base/result.hpp"
 #include "base/time.hpp"
 #include "sys/descriptors.hpp"
+#include "tables/worker/worker.hpp"
 
 namespace raftcs::tables {
 
@@ -55,7 +57,14 @@ struct Progress {
   std::atomic<uint64_t> fingerprint;
   std::atomic<uint64_t> checksum;     // the fingerprint's complement, while a call runs
   std::atomic<uint64_t> late_errors;  // of code that has run outside of a call
+  // When each call of the last batch began, and then when the last one ended, on the monotonic
+  // clock. Workers of releases before 0.8 leave these at 0.
+  std::array<std::atomic<int64_t>, kBatchCallsMax + 1> began_ns;
 };
+// A node of an earlier release passes a shorter file, of which the whole first page is writable.
+static_assert(sizeof(Progress) <= 4096);
+
+void read_run_times(const Progress& progress, BatchResult* done);
 bool clear_progress(int fd);  // makes an empty file ready for map_progress()
 Result<std::shared_ptr<Progress>> map_progress(int fd);
 

@@ -68,6 +68,7 @@ void add_service_upgrade_command(CLI::App& service, Context& context);
 void add_queue_work_command(CLI::App& queue, Context& context);
 void add_sql_command(CLI::App& app, Context& context);
 void add_status_command(CLI::App& app, Context& context);
+void add_top_command(CLI::App& app, Context& context);
 void add_timer_commands(CLI::App& app, Context& context);
 void add_table_commands(CLI::App& app, Context& context);
 

@@ -32,7 +32,7 @@ std::vector<CommandGroup> command_groups() {
             {"plugin", "list"}}},
           {"inspect a cluster",
            {{"status", "-e 127.0.0.1:7001"},
-            {"top", "--times 10"},
+            {"top", "bank"},
             {"explain", "member 2"},
             {"session", "list"}}},
           {"operate a cluster",

@@ -106,6 +106,7 @@ int parse_and_run(int argc, char** argv) {
   bool version = false;
   app.add_flag("--version", version, "print the version");
   tools::add_status_command(app, context);
+  tools::add_top_command(app, context);
   tools::add_explain_command(app, context);
   tools::add_member_commands(app, context);
   tools::add_admin_commands(app, context);

@@ -65,5 +65,17 @@ TEST(LowMemory, WarnsWithHysteresis) {
   EXPECT_FALSE(warns(84, true));
 }
 
+TEST(LowMemory, BlamesLeakingWorkersInsteadOfTheData) {
+  sys::MemoryUsage usage{.used_bytes = 950, .limit_bytes = 1000, .counts_children = true};
+  EXPECT_TRUE(are_workers_to_blame(usage, 900, 50));
+  EXPECT_FALSE(are_workers_to_blame(usage, 300, 650));
+  EXPECT_FALSE(are_workers_to_blame(usage, 40, 20));  // other programs fill the machine
+  const std::string advice = low_memory_warning(usage, false, "shop").text();
+  EXPECT_NE(advice.find("workers of service 'shop'"), std::string::npos);
+  EXPECT_EQ(advice.find("delete data"), std::string::npos);
+  usage.counts_children = false;
+  EXPECT_FALSE(are_workers_to_blame(usage, 900, 50));
+}
+
 }  // namespace
 }  // namespace raftcs::server::TEST_FILE

@@ -5,12 +5,9 @@
 // those that did not answer, in "nodes". --converged waits until the next member of a rolling
 // restart may be taken down.
 #include <time.h>
-#include <unistd.h>
 
 #include <algorithm>
-#include <cmath>
 #include <cstdio>
-#include <map>
 #include <set>
 
 #include "common/payload.hpp"
@@ -18,7 +15,6 @@
 #include "raftcs/cluster/status_poll.hpp"
 #include "raftcs/cluster/health_check.hpp"
 #include "raftcs/context.hpp"
-#include "raftcs/process/interrupt.hpp"
 #include "raftcs/table/index_builds.hpp"
 
 namespace tools {
@@ -244,55 +240,6 @@ int run_check(const Context& context) {
   return static_cast<int>(judgement.level);
 }
 
-struct Top {
-  uint32_t interval_s = 2;
-  uint32_t times = 0;
-};
-
-// Of a counter since the last look; a server that was restarted counts from 0.
-std::string per_second(const Json& now, const Json& before, const char* name, double seconds) {
-  if (!before.contains("counters") || !now.contains("counters")) return "-";
-  const auto value = now["counters"].value(name, uint64_t{0});
-  const auto last = before["counters"].value(name, uint64_t{0});
-  return value < last ? "-" : std::to_string(std::llround((value - last) / seconds));
-}
-
-// The judgement and all nodes, again and again; on a terminal in the same place.
-int run_top(const Context& context, const Top& top) {
-  catch_interrupts();
-  Session session(context.endpoint_list(), context.timeout_ms);
-  const std::string home = isatty(STDOUT_FILENO) != 0 ? "\x1b[H\x1b[J" : "";
-  std::map<std::string, Json> before;  // by endpoint
-  int64_t looked_ms = mono_ms();
-  for (uint32_t n = 1; !interrupted(); ++n) {
-    const std::vector<Node> nodes =
-        ask_all(session, context.endpoint_list(), std::min<int64_t>(context.timeout_ms, 1'000));
-    const double seconds = static_cast<double>(std::max<int64_t>(mono_ms() - looked_ms, 1)) / 1000;
-    looked_ms = mono_ms();
-    Table table({"ID", "ENDPOINT", "ROLE", "TERM", "COMMIT", "APPLIED", "SESSIONS", "COMMANDS/S",
-                 "QUERIES/S", "HEALTH"});
-    for (const Node& node : nodes) {
-      const Json& s = node.status;
-      const Json& last = before[node.endpoint];
-      if (node.reachable)
-        table.row({field(s, "id"), node.endpoint, role_cell(s), field(s, "term"),
-                   field(s, "commit"), field(s, "applied"), sessions_cell(s),
-                   per_second(s, last, "requests", seconds),
-                   per_second(s, last, "queries", seconds), field(s, "health")});
-      else
-        table.row({"-", node.endpoint, node.is_denied ? "denied" : "no answer"});
-      before[node.endpoint] = s;
-    }
-    write_out(home + judge(nodes).line() + "\n\n" + table.text());
-    if (n == top.times) break;
-    for (int64_t end = mono_ms() + top.interval_s * 1'000; mono_ms() < end && !interrupted();) {
-      timespec pause{0, 50'000'000};
-      nanosleep(&pause, nullptr);
-    }
-  }
-  return kDone;
-}
-
 }  // namespace
 
 void add_status_command(CLI::App& app, Context& context) {
@@ -311,14 +258,6 @@ void add_status_command(CLI::App& app, Context& context) {
       return *check ? run_check(context) : run_status(context, *wait);
     };
   });
-
-  auto top = std::make_shared<Top>();
-  command = app.add_subcommand("top", "show the status, refreshed until interrupted");
-  add_number(command, "--interval", top->interval_s, "seconds between refreshes")
-      ->check(CLI::Range(1, 3'600));
-  add_number(command, "--times", top->times, "number of refreshes; 0: until interrupted");
-  command->callback(
-      [&context, top] { context.action = [&context, top] { return run_top(context, *top); }; });
 }
 
 }  // namespace tools

@@ -283,6 +283,7 @@ class DevCluster {
     add("--set", "server.log_level=info");
     add("--set", "log.segment_bytes=4MiB");
     add("--set", "plugins.hold_deployments=false");
+    add("--set", "plugins.wait_for_debugger=true");
     if (!options_.plugins.empty()) add("--plugins", options_.plugins);
     for (const std::string& setting : options_.settings) add("--set", setting);
     const bool is_quiet = !options_.sets("server.log_level");

@@ -13,6 +13,7 @@
 #include "raftcs/cluster/cluster_view.hpp"
 #include "raftcs/cluster/health_check.hpp"
 #include "raftcs/cluster/status_poll.hpp"
+#include "raftcs/cluster/usage_poll.hpp"
 #include "raftcs/context.hpp"
 #include "raftcs/explain/explanation.hpp"
 
@@ -153,6 +154,8 @@ int run_explain(const Context& context, const Question& question) {
         facts.write_locks = find_write_locks(context, ClusterView(facts.nodes));
     }
     explanation = question.about.empty() ? what_is_wrong(facts) : why_session_waits(facts);
+    facts.usage = ask_usage(session, facts.nodes, each_ms());
+    add_worker_usage(explanation, facts);
     if (std::string advice = level_advice(facts.nodes); question.about.empty() && !advice.empty())
       explanation.facts.push_back(std::move(advice));
   }

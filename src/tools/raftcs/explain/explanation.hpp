@@ -31,6 +31,7 @@ struct Facts {
   std::optional<SessionTry> session_try;
   std::optional<nlohmann::ordered_json> session;  // the row of the session in question
   std::vector<WriteLock> write_locks{};
+  nlohmann::ordered_json usage = nlohmann::ordered_json::array();  // see usage_poll.hpp
 };
 
 struct Explanation {
@@ -46,5 +47,7 @@ Explanation why_member_lags(const Facts& facts, uint64_t id);
 Explanation why_session_waits(const Facts& facts);
 // For `raftcs explain` without a question: the first of the above that finds a fault.
 Explanation what_is_wrong(const Facts& facts);
+// Adds the methods that have delayed calls, which is a fault, and those that keep a worker busy.
+void add_worker_usage(Explanation& e, const Facts& facts);
 
 }  // namespace tools

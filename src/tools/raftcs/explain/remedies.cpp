@@ -54,6 +54,7 @@ constexpr Remedy kRemedies[] = {
     {"service", kReplacePlugin, nullptr, "Rename a file of its plugin"},
     {"no_newcomers", "systemctl edit raftcs-server  # [Service] LimitNOFILE=65536", nullptr},
     {"other_cluster", nullptr, "status --check"},
+    {"overload", nullptr, "top"},
     {"failing_calls", kDeploy, nullptr},
     {"low_memory", kAddMemory, nullptr},
     {"table_quota", nullptr, "table quota"},
@@ -147,6 +148,9 @@ void suggest_for(Explanation& explanation, const NodeFault& trouble, const Clust
   if (trouble.is_of_index)
     return suggest(explanation, command_at(view, "deployment retry " + trouble.service +
                                                      "  # after the repair"));
+  if (trouble.code == "calls_delayed" || trouble.code == "worker_killed" ||
+      trouble.code == "worker_memory")
+    return suggest(explanation, command_at(view, "top " + trouble.service));
   if (trouble.kind == "standing" && view.leader == nullptr) return;  // a replacement needs a leader
   for (const Remedy& remedy : kRemedies) {
     if (remedy.kind != (trouble.code.empty() ? trouble.kind : trouble.code)) continue;

@@ -1,0 +1,213 @@
+"""Incidents in which a worker is busy, lost or held by a debugger: the true cause is named."""
+import ctypes
+import json
+import os
+import re
+import signal
+import sys
+import threading
+import time
+import unittest
+from contextlib import contextmanager
+from pathlib import Path
+
+sys.path[1:1] = [str(Path(__file__).resolve().parents[1] / each) for each in ('.', 'admin')]
+from table_cluster import program, raftcs, support  # noqa: E402
+from test_observed import Observed  # noqa: E402
+
+from raftcs.msgpack import pack  # noqa: E402
+
+SOURCE = '''
+    from datetime import timedelta
+
+    @raftcs.service('org.test.NAME', timeout_ms=TIMEOUT)
+    class Service:
+        rows = raftcs.Table(int, int)
+
+        @raftcs.command
+        def empty(self, ctx: raftcs.Context) -> None:
+            pass
+
+        @raftcs.command
+        def slow(self, ctx: raftcs.Context, ms: int) -> None:
+            time.sleep(ms / 1000)
+
+        @raftcs.command
+        def leak(self, ctx: raftcs.Context, size: int) -> None:
+            globals()['BALLAST'] = b'x' * size
+
+        @raftcs.query
+        def broken(self) -> int:
+            raise KeyError(self.rows.get(0))
+
+        def on_session_start(self, ctx):
+            pass
+'''
+SWEEP = '''
+        @raftcs.task(every=timedelta(seconds=2))
+        def sweep(self, ctx: raftcs.Context) -> None:
+            time.sleep(1.2)
+'''
+MIB = 1 << 20
+PTRACE_ATTACH, PTRACE_DETACH, WAIT_FOR_ANY_KIND = 16, 17, 0x40000000
+
+
+def service(name='shop', more='', timeout_ms=60_000):
+    return {name: program((SOURCE + more).replace('NAME', name).replace('TIMEOUT', str(timeout_ms)))}
+
+
+class Incident(unittest.TestCase):
+    def begin(self, programs, settings=()):
+        self.cluster = self.enterContext(Observed(1, programs, settings=settings))
+        self.server = self.cluster.servers[1]
+        client = self.connect('modest')
+        for name in programs:
+            client.service(name).empty()
+        return client
+
+    def connect(self, name, **settings):
+        return self.enterContext(self.cluster.connect(**{'client.name': name, **settings}))
+
+    def ask(self, *command):
+        return json.loads(self.cluster.must('-o', 'json', *command))
+
+    def methods(self):
+        return {each['name']: each for each in self.ask('top', 'shop')['methods']}
+
+    def worker(self):
+        workers = self.ask('top', 'shop')['workers']
+        return next((each for each in workers if each['role'] == 'commands'), {})
+
+    def await_line(self, pattern):
+        support.wait_until(lambda: re.search(pattern, self.server.text()), pattern, 30)
+
+    def repeat(self, call):
+        stop = threading.Event()
+
+        def run():
+            while not stop.wait(0.01):
+                call()
+
+        thread = threading.Thread(target=run)
+        thread.start()
+        self.addCleanup(thread.join)
+        self.addCleanup(stop.set)
+
+
+class Quick(Incident):
+    def test_a_slow_method_on_a_shared_client_is_told_from_those_behind_it(self):
+        client = self.begin({**service(), **service('other')})
+        calls = [client.start_submit(*each) for each in (
+            ('shop', pack(['slow', 1000])), ('shop', pack(['empty'])), ('other', pack(['empty'])),
+            ('kv', pack(['incr', 'n', 1])))]
+        for call in calls:
+            call.wait()
+        self.await_line(r"service 'shop', method 'slow': ok after \d+ ms: it ran for \d{4,} ms")
+        self.await_line("service 'shop', method 'empty'.*mostly ran command 'slow' for the same")
+        for delayed in ("'other', method 'empty'", "'kv', method 'incr'"):
+            self.await_line(delayed + ".*earlier command to service 'shop'.*command 'slow'")
+        methods = self.methods()
+        self.assertGreaterEqual(methods['slow']['run_ms'], 1000)
+        self.assertLess(methods['empty']['run_ms'], methods['empty']['wait_ms'])
+        self.assertEqual(methods['on_session_start']['kind'], 'hook')
+        self.assertIn("mostly ran command 'slow'", self.ask('explain')['facts'][0])
+        self.cluster.published('raftcs_service_busy_seconds_total{service="shop"}', 1)
+        self.cluster.published(
+            'raftcs_service_run_seconds_total{service="shop",kind="command",method="slow"}', 1)
+
+    def test_a_noisy_client_is_named_but_not_on_the_public_port(self):
+        self.begin(service())
+        with self.cluster.connect(**{'client.name': 'noisy\x1b[2J'}) as noisy:
+            for call in [noisy.start_submit('shop', pack(['slow', 5])) for _ in range(100)]:
+                call.wait()
+        busiest = self.ask('top')['callers'][0]
+        self.assertEqual(busiest['name'], 'noisy\x1b[2J')
+        self.assertGreaterEqual(busiest['calls'], 100)
+        text = self.cluster.must('top')  # it prints once in a pipe
+        self.assertRegex(text, r'shop +1 +session \d+ +noisy')
+        self.assertNotIn('\x1b', text)
+        self.cluster.published(
+            'raftcs_service_runs_total{service="shop",kind="command",method="slow"}', 100)
+        state = self.cluster.get('state')
+        shop, = (each for each in json.loads(state)['services'] if each['name'] == 'shop')
+        self.assertIn('slow', [each['name'] for each in shop['runs']])
+        self.assertNotIn('noisy', state + self.cluster.get('metrics'))
+        self.assertEqual(self.cluster.cli('top', 'kv').returncode, 1)
+
+    def test_live_queries_are_metered(self):
+        self.begin(service())
+        with self.cluster.start_cli('invoke', 'shop', 'broken', '--watch') as watcher:
+            try:
+                support.wait_until(lambda: 'broken' in self.methods(), 'the run')
+            finally:
+                watcher.kill()
+        broken = self.methods()['broken']
+        self.assertEqual((broken['kind'], broken['failed']), ('live_query', broken['calls']))
+
+    def test_a_leaking_worker_shows_its_memory_and_each_kill_is_logged(self):
+        shop = self.begin(service()).service('shop')
+        for _ in range(2):
+            shop.leak(64 * MIB)
+            support.wait_until(lambda: self.worker().get('memory_bytes', 0) > 64 * MIB, 'the leak')
+            pid = self.worker()['pid']
+            os.kill(pid, signal.SIGKILL)
+            self.await_line(rf"'shop' has lost its command worker: process {pid}, with \d+ MiB of "
+                            'memory, was killed by signal 9')
+            time.sleep(1)  # two kills within a second count as one
+        self.assertEqual(self.server.text().count('has lost'), 2)
+        self.assertEqual(self.cluster.services()['shop']['fault']['code'], 'worker_killed')
+        self.assertTrue(self.ask('explain')['command'].endswith('top shop'))
+
+    @contextmanager
+    def debugger(self, pid):
+        """Like one at its prompt, this stops the process and then does not wait for it."""
+        libc = ctypes.CDLL(None, use_errno=True)
+        self.assertEqual(libc.ptrace(PTRACE_ATTACH, pid, None, None), 0, ctypes.get_errno())
+        os.waitpid(pid, WAIT_FOR_ANY_KIND)
+        try:
+            yield
+        finally:
+            if libc.ptrace(PTRACE_DETACH, pid, None, None) != 0:  # it was killed
+                os.waitpid(pid, WAIT_FOR_ANY_KIND)
+
+    def test_a_debugger_does_not_halt_the_service(self):
+        shop = self.begin(service(timeout_ms=1000)).service('shop')
+        with self.debugger(self.worker()['pid']):
+            with self.assertRaisesRegex(raftcs.errors.PluginFailed, 'deadline'):
+                shop.empty()
+            shop.empty()
+        self.await_line("missed a call's deadline")
+
+    def test_a_development_node_waits_for_the_debugger(self):
+        client = self.begin(service(timeout_ms=1000), ['plugins.wait_for_debugger=true'])
+        with self.debugger(self.worker()['pid']):
+            call = client.start_submit('shop', pack(['empty']))
+            time.sleep(1.5)
+        self.assertIsNone(call.wait().error())
+        self.assertNotIn('has lost', self.server.text())
+        with self.assertRaisesRegex(raftcs.errors.PluginFailed, 'deadline'):
+            client.service('shop').slow(5000)
+
+
+class Lasting(Incident):
+    def test_a_periodic_task_is_blamed_for_the_calls_that_it_delays(self):
+        self.repeat(self.begin(service(more=SWEEP)).service('shop').empty)
+        self.await_line(r"slow task: service 'shop', method 'sweep'.*it ran for \d{4,} ms")
+        self.await_line("method 'empty'.*while the worker mostly ran task 'sweep'")
+        self.assertIn("mostly ran task 'sweep'", ' '.join(self.ask('explain')['facts']))
+        self.assertEqual(self.ask('top')['methods'][0]['name'], 'sweep')
+        self.assertIn("mostly runs task 'sweep'", self.cluster.fault('shop'))
+
+    def test_health_sees_an_overload_by_calls_without_deadlines(self):
+        self.begin(service())
+        old = self.connect('old', **{'client.request.timeout_ms': 0})
+        self.addCleanup(self.server.kill)
+        for _ in range(300):
+            old.start_submit('shop', pack(['slow', 100]))
+        self.assertIn("mostly runs command 'slow'", self.cluster.fault('shop'))
+        self.assertEqual(self.cluster.cli('status', '--check').returncode, 1)
+        self.assertIn("('old')", ' '.join(self.ask('explain')['facts']))
+
+
+if __name__ == '__main__':
+    unittest.main(verbosity=2)

@@ -46,7 +46,8 @@ void hold_child(pid_t child) {
 
 void reap_held_children() {
   for (std::atomic<pid_t>& place : held_children)
-    if (const pid_t child = place.exchange(0); child != 0 && ::waitpid(child, nullptr, WNOHANG) == 0)
+    if (const pid_t child = place.exchange(0);
+        child != 0 && ::waitpid(child, nullptr, WNOHANG) == 0)
       hold_child(child);
 }
 
@@ -225,7 +226,7 @@ void ChildProcess::inspect() {
   try {
     tree = inspect_process_tree(pid_);
     if (tree.memory_bytes != 0) memory_bytes_ = tree.memory_bytes;  // an exiting child has none
-    siginfo_t found{};  // needs no /proc
+    siginfo_t found{};                                              // needs no /proc
     ::waitid(P_PID, pid_, &found, WSTOPPED | WNOWAIT | WNOHANG);
     tree.is_stopped = tree.is_stopped || found.si_pid != 0;
     const bool stays_stopped = tree.is_stopped && observed_.stopped_ns > 0;

@@ -25,7 +25,7 @@ std::optional<uint64_t> memory_limit_bytes(std::string_view memfd_name);
 struct MemoryUsage {
   uint64_t used_bytes = 0;
   uint64_t limit_bytes = kNoMemoryLimit;
-  const char* source = "";  // what sets the limit, for messages
+  const char* source = "";       // what sets the limit, for messages
   bool counts_children = false;  // the memory of child processes is part of `used_bytes`
 
   double share() const {

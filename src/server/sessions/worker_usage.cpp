@@ -97,7 +97,8 @@ void WorkerUsage::slow_run(ServiceNum num, const RunMeter::Run& run) {
   const RunMeter::Row& row = service.meter.row(run.row);
   const WaitedCall call{num, row.kind, row.name, run.caller, run.since};
   const DurationNs wait_ns = std::max<DurationNs>(node_.now - run.since - run.run_ns, 0);
-  const std::optional<Cause> cause = wait_ns >= kVainWaitMinNs ? find_cause(call, &run) : std::nullopt;
+  const std::optional<Cause> cause =
+      wait_ns >= kVainWaitMinNs ? find_cause(call, &run) : std::nullopt;
   const bool has_client = row.kind != RunKind::task && row.kind != RunKind::hook;
   if (cause && has_client && wait_ns >= tables::kSlowCallNs) {
     const bool is_here = cause->service == num;

@@ -89,17 +89,15 @@ json WorkerUsage::delay_json(const Service& service) const {
   const tables::RunMeter::Row& row = service.meter.row(delay.blocker.row);
   json cause{{"kind", text_of(row.kind)}, {"name", method_label(row.name)}};
   if (delay.blocker.caller != tables::kNoCaller) cause.update(caller_id_json(delay.blocker.caller));
-  return {{"service", name_of(delay.service)},
-          {"kind", text_of(delay.kind)},
-          {"name", method_label(delay.method)},
-          {"wait_ms", delay.wait_ns / kNsPerMs},
-          {"age_ms", (node_.now - delay.at) / kNsPerMs},
-          {"cause", std::move(cause)}};
+  return {{"service", name_of(delay.service)},           {"kind", text_of(delay.kind)},
+          {"name", method_label(delay.method)},          {"wait_ms", delay.wait_ns / kNsPerMs},
+          {"age_ms", (node_.now - delay.at) / kNsPerMs}, {"cause", std::move(cause)}};
 }
 
 Result<std::string> WorkerUsage::report(const std::string& only_service) {
-  const std::vector<WorkerProcess> workers =
-      node_.environment.list_workers ? node_.environment.list_workers() : std::vector<WorkerProcess>();
+  const std::vector<WorkerProcess> workers = node_.environment.list_workers
+                                                 ? node_.environment.list_workers()
+                                                 : std::vector<WorkerProcess>();
   json all = json::array();
   for (const auto& [name, info] : node_.services) {
     Service* service = only_service.empty() || name == only_service ? find(info.num) : nullptr;
@@ -116,8 +114,8 @@ Result<std::string> WorkerUsage::report(const std::string& only_service) {
       one["delay"] = delay_json(*service);
   }
   if (all.empty() && !only_service.empty())
-    return Status(RAFTCS_ERR_NOT_FOUND, "there is no table service '" + only_service +
-                                            "'; see: raftcs service list");
+    return Status(RAFTCS_ERR_NOT_FOUND,
+                  "there is no table service '" + only_service + "'; see: raftcs service list");
   return text_of(all);
 }
 

@@ -87,7 +87,8 @@ class Evaluator {
     uint64_t refused_tasks = 0;
   };
 
-  // Requires: every entry of earlier terms is applied in `tables`. The meter's callers are sessions.
+  // Requires: every entry of earlier terms is applied in `tables`. The meter's callers are
+  // sessions.
   Evaluator(ServiceNum service, Pinned tables, const Limits& limits, const SessionView& sessions,
             QuotaLedger& ledger, RunMeter* meter = nullptr);
 

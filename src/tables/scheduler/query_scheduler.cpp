@@ -83,7 +83,8 @@ std::vector<QueryScheduler::Answer> QueryScheduler::job_done(WorkerId worker, Ba
   if (done.loss == BatchResult::Loss::none) {
     answers.reserve(items.size());
     if (!done.is_timed) estimate_run_times(done.results, elapsed_ns);
-    for (size_t i = first, end = std::min(done.results.size(), first + items.size()); i < end; ++i) {
+    for (size_t i = first, end = std::min(done.results.size(), first + items.size()); i < end;
+         ++i) {
       CallResult& result = done.results[i];
       meter_run(items[i - first], result.run_ns, RunMeter::outcome_of(result));
       answer(std::move(result));

@@ -192,8 +192,8 @@ class RunMeter {
   std::array<RowId, kGuesses> guesses_{};  // by a cheap hash of kind and name
   std::vector<Caller> callers_;            // empty until the first one calls
   size_t last_caller_ = 0;
-  std::array<Mono, 2> ran_at_{};              // for each WorkerRole
-  std::array<std::vector<Slice>, 2> slices_;  // for each WorkerRole, the oldest first
+  std::array<Mono, 2> ran_at_{};                     // for each WorkerRole
+  std::array<std::vector<Slice>, 2> slices_;         // for each WorkerRole, the oldest first
   std::vector<std::pair<RowId, CallerId>> sampled_;  // the slow runs of the open slice
   News news_;
 };

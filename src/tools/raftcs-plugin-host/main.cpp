@@ -50,6 +50,15 @@ const char* name_of_file(const char* path) {
   return is_same ? path : kFile;
 }
 
+// A debugger opens a library by the name under which it was loaded. With "self" in that name, it
+// would read one of its own descriptors, and hang.
+std::string name_of_library(const char* path) {
+  const char* name = name_of_file(path);
+  char self[16] = {};
+  if (name == path || readlink("/proc/self", self, sizeof self - 1) <= 0) return name;
+  return std::string("/proc/") + self + "/fd/" + std::to_string(kFileDescriptor);
+}
+
 // Python looks for modules beside a script, which it cannot do if that runs from a descriptor.
 void find_modules_beside(const std::string& path) {
   const char* others = std::getenv("PYTHONPATH");
@@ -126,7 +135,7 @@ int main(int argc, char** argv) {
   tools::write_backtrace_on_crash();
   tools::allow_huge_pages_when_large();
   raftcs_error_t* error = nullptr;
-  raftcs_plugin_serve(name_of_file(path), path, address, &error);
+  raftcs_plugin_serve(name_of_library(path).c_str(), path, address, &error);
   std::fprintf(stderr, "%s\n", raftcs_error_text(error));
   std::fflush(stderr);
   _exit(kFailed);  // runs none of the plugin's exit handlers

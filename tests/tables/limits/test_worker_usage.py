@@ -3,16 +3,20 @@ import ctypes
 import json
 import os
 import re
+import shutil
 import signal
+import subprocess
 import sys
+import tempfile
 import threading
 import time
 import unittest
 from contextlib import contextmanager
 from pathlib import Path
+from unittest import mock
 
 sys.path[1:1] = [str(Path(__file__).resolve().parents[1] / each) for each in ('.', 'admin')]
-from table_cluster import program, raftcs, support  # noqa: E402
+from table_cluster import BUILT, program, raftcs, support  # noqa: E402
 from test_observed import Observed  # noqa: E402
 
 from raftcs.msgpack import pack  # noqa: E402
@@ -53,7 +57,8 @@ PTRACE_ATTACH, PTRACE_DETACH, WAIT_FOR_ANY_KIND = 16, 17, 0x40000000
 
 
 def service(name='shop', more='', timeout_ms=60_000):
-    return {name: program((SOURCE + more).replace('NAME', name).replace('TIMEOUT', str(timeout_ms)))}
+    source = (SOURCE + more).replace('NAME', name)
+    return {name: program(source.replace('TIMEOUT', str(timeout_ms)))}
 
 
 class Incident(unittest.TestCase):
@@ -134,6 +139,28 @@ class Quick(Incident):
         self.assertNotIn('noisy', state + self.cluster.get('metrics'))
         self.assertEqual(self.cluster.cli('top', 'kv').returncode, 1)
 
+    def test_callers_need_the_role_of_session_list(self):
+        cluster = Observed(1, service())
+        folder = Path(cluster.folder)
+        roles = {'node': 'peer', 'reader': 'read', 'writer': 'write:shop,read:shop'}
+        for name in roles:
+            support.cli('keygen', folder / name)
+        (folder / 'allow').write_text(''.join(
+            f'{(folder / f"{name}.pub").read_text().strip()} {name} {role}\n'
+            for name, role in roles.items()))
+        cluster.servers[1].arguments += ['--set', f'security.key={folder}/node.key',
+                                         '--set', f'security.allow={folder}/allow']
+        self.enterContext(mock.patch.dict(os.environ, RAFTCS_KEY=f'{folder}/reader.key',
+                                          RAFTCS_SERVER_KEY=f'{folder}/node.pub'))
+        self.cluster = self.enterContext(cluster)
+        writer = self.connect('app', **{'security.key': f'{folder}/writer.key',
+                                        'security.server_keys': f'{folder}/node.pub'})
+        writer.service('shop').slow(50)
+        self.assertEqual(self.ask('top')['callers'][0]['key'], 'writer')
+        for verb in ('sessions', 'usage'):
+            with self.assertRaises(raftcs.errors.PermissionDenied):
+                writer.admin(verb)
+
     def test_live_queries_are_metered(self):
         self.begin(service())
         with self.cluster.start_cli('invoke', 'shop', 'broken', '--watch') as watcher:
@@ -201,12 +228,36 @@ class Lasting(Incident):
     def test_health_sees_an_overload_by_calls_without_deadlines(self):
         self.begin(service())
         old = self.connect('old', **{'client.request.timeout_ms': 0})
-        self.addCleanup(self.server.kill)
+        self.addCleanup(old.close, keep_session=True)
         for _ in range(300):
             old.start_submit('shop', pack(['slow', 100]))
         self.assertIn("mostly runs command 'slow'", self.cluster.fault('shop'))
         self.assertEqual(self.cluster.cli('status', '--check').returncode, 1)
         self.assertIn("('old')", ' '.join(self.ask('explain')['facts']))
+
+    def test_gdb_stops_at_a_breakpoint_under_raftcs_dev(self):
+        folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        shutil.copy(BUILT / 'tables_tally.so', folder / 'tally.so')
+        dev = self.enterContext(subprocess.Popen(
+            [support.CLI, 'dev', '--plugins', folder, '--nodes', '1'], text=True,
+            stdout=subprocess.PIPE, stderr=subprocess.DEVNULL))
+        self.addCleanup(dev.terminate)
+        endpoints = next(line for line in dev.stdout if line.startswith('export')).split('=')[1]
+
+        def cli(*command):
+            return support.cli('-e', endpoints.strip(), *command).stdout
+
+        support.wait_until(lambda: cli('invoke', 'tally', 'add', 'a', '--name', 'first') == '1\n',
+                           'the service')
+        pid = re.search(r'commands +(\d+)', cli('top', 'tally'))[1]
+        script = ('break add', 'echo ready\\n', 'continue', 'shell sleep 3', 'detach')
+        gdb = self.enterContext(subprocess.Popen(
+            ['timeout', '-s', 'KILL', '60', 'gdb', '-batch', '-p', pid,
+             *(f'--eval-command={each}' for each in script)],
+            text=True, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT))
+        self.assertIn('ready\n', gdb.stdout)
+        self.assertEqual(cli('invoke', 'tally', 'add', 'a'), '2\n')
+        self.assertRegex(gdb.stdout.read(), r'Breakpoint 1, .*add')
 
 
 if __name__ == '__main__':

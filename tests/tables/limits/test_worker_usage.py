@@ -67,7 +67,7 @@ class Incident(unittest.TestCase):
         self.server = self.cluster.servers[1]
         client = self.connect('modest')
         for name in programs:
-            client.service(name).empty()
+            client.service(name).leak(0)  # a slow start must not use up the log line of `empty`
         return client
 
     def connect(self, name, **settings):
@@ -198,7 +198,7 @@ class Quick(Incident):
                 os.waitpid(pid, WAIT_FOR_ANY_KIND)
 
     def test_a_debugger_does_not_halt_the_service(self):
-        shop = self.begin(service(timeout_ms=1000)).service('shop')
+        shop = self.begin(service(timeout_ms=2000)).service('shop')
         with self.debugger(self.worker()['pid']):
             with self.assertRaisesRegex(raftcs.errors.PluginFailed, 'deadline'):
                 shop.empty()
@@ -206,10 +206,10 @@ class Quick(Incident):
         self.await_line("missed a call's deadline")
 
     def test_a_development_node_waits_for_the_debugger(self):
-        client = self.begin(service(timeout_ms=1000), ['plugins.wait_for_debugger=true'])
+        client = self.begin(service(timeout_ms=2000), ['plugins.wait_for_debugger=true'])
         with self.debugger(self.worker()['pid']):
             call = client.start_submit('shop', pack(['empty']))
-            time.sleep(1.5)
+            time.sleep(2.5)
         self.assertIsNone(call.wait().error())
         self.assertNotIn('has lost', self.server.text())
         with self.assertRaisesRegex(raftcs.errors.PluginFailed, 'deadline'):
@@ -250,14 +250,14 @@ class Lasting(Incident):
         support.wait_until(lambda: cli('invoke', 'tally', 'add', 'a', '--name', 'first') == '1\n',
                            'the service')
         pid = re.search(r'commands +(\d+)', cli('top', 'tally'))[1]
-        script = ('break add', 'echo ready\\n', 'continue', 'shell sleep 3', 'detach')
+        script = ('break -qualified add', 'echo ready\\n', 'continue', 'shell sleep 3', 'detach')
         gdb = self.enterContext(subprocess.Popen(
             ['timeout', '-s', 'KILL', '60', 'gdb', '-batch', '-p', pid,
              *(f'--eval-command={each}' for each in script)],
             text=True, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT))
         self.assertIn('ready\n', gdb.stdout)
         self.assertEqual(cli('invoke', 'tally', 'add', 'a'), '2\n')
-        self.assertRegex(gdb.stdout.read(), r'Breakpoint 1, .*add')
+        self.assertRegex(gdb.stdout.read(), r'Breakpoint 1\b.* add ')
 
 
 if __name__ == '__main__':

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/base64.hpp"
 #include "server/core/admin_json.hpp"
 
 namespace raftcs::server {
@@ -13,6 +14,8 @@ nlohmann::json audited_scalar(std::string_view packed) {
   tables::In in(packed);
   if (in.next_is_array() || in.next_is_map()) return nullptr;
   nlohmann::json value = nlohmann::json::from_msgpack(packed, true, false);
+  if (value.is_binary())
+    return {{"base64", to_base64(value.get_binary().data(), value.get_binary().size())}};
   return value.is_discarded() ? nullptr : value;
 }
 

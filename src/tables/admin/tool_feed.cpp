@@ -7,6 +7,7 @@
 #include "rsm/hash.hpp"
 #include "table_store/feed.hpp"
 #include "tables/rows/row_access.hpp"
+#include "tables/schema/stored_schema.hpp"
 
 namespace raftcs::tables {
 namespace {
@@ -14,6 +15,9 @@ namespace {
 // A page is made in the event loop, so it must take no longer than a batch of commands.
 constexpr size_t kFeedPageChangesMax = 2000, kFeedPageBytesMax = 256 << 10;
 constexpr size_t kFeedIdDigits = 16;
+// The `part` of a call counts stored parts in this unit, and the changes within one in ones. With
+// the defaults of newer fields, even one stored part can exceed a reply.
+constexpr uint64_t kChangesPerPartMax = 256;
 
 struct FeedPosition {
   uint64_t id = 0, number = 0;
@@ -59,7 +63,7 @@ Status check_feed_position(const FeedPosition& from, const std::optional<store::
   if (from.number > head)
     return {RAFTCS_ERR_INVALID_ARGUMENT,
             "position " + from.text() + " is after the last transaction, " + std::to_string(head) +
-                ". Check the position, and read with a linearizable query"};
+                ". Check the position. A program must read with a linearizable query"};
   return Status::ok();
 }
 
@@ -68,9 +72,17 @@ class FeedPage {
   // Without `only`, it has the changes of all tables.
   FeedPage(const std::vector<Table>& tables, const Table* only) : tables_(tables), only_(only) {}
 
-  Status add(uint64_t number, std::string_view part) {
-    visited_bytes_ += part.size();
-    while (const std::optional<store::FeedChange> change = store::take_feed_change(&part)) {
+  // Adds the changes of a stored part from the one at `first` on, until the page is full.
+  Status add(store::FeedPart at, std::string_view part, uint64_t first) {
+    for (uint64_t place = 0;; ++place) {
+      const std::optional<store::FeedChange> change = store::take_feed_change(&part);
+      if (!change) return Status::ok();
+      if (place < first) continue;
+      if (is_full()) {
+        next_ = {at.number, at.part * kChangesPerPartMax + place};
+        return Status::ok();
+      }
+      visited_bytes_ += change->row.key.size() + change->row.value.size() + kVisitBytes;
       const auto space = static_cast<store::Space>(
           store::number_in(change->row.key.substr(0, store::kSpaceBytes)));
       if (only_ != nullptr && only_->space != space) continue;
@@ -78,17 +90,20 @@ class FeedPage {
       const auto table = std::ranges::lower_bound(tables_, space, {}, &Table::space);
       if (table == tables_.end() || table->space != space)
         return {RAFTCS_ERR_CORRUPT, "the change feed has a row of an unknown table"};
-      RCS_TRY(append(number, *table, *change));
+      RCS_TRY(append(at.number, *table, *change));
     }
-    return Status::ok();
   }
+  // The first change that did not fit, with the `part` of a call.
+  const std::optional<store::FeedPart>& next() const { return next_; }
+  void write_to(Out* out) const { out->array(count_).raw(changes_); }
+
+ private:
+  static constexpr size_t kVisitBytes = 16;  // what a change costs besides its bytes
+
   bool is_full() const {
     return count_ >= kFeedPageChangesMax ||
            std::max(visited_bytes_, changes_.size()) >= kFeedPageBytesMax;
   }
-  void write_to(Out* out) const { out->array(count_).raw(changes_); }
-
- private:
   Status append(uint64_t number, const Table& table, const store::FeedChange& change) {
     ++count_;
     Out out(&changes_);
@@ -105,7 +120,28 @@ class FeedPage {
   const Table* const only_;
   std::string changes_;
   size_t count_ = 0, visited_bytes_ = 0;
+  std::optional<store::FeedPart> next_;
 };
+
+// Tables and fields keep their places in the schema, whatever their names.
+template <class Named>
+bool has_moved_name(const std::vector<Named>& before, const std::vector<Named>& after) {
+  for (size_t place = 0; place < after.size(); ++place) {
+    const Named& now = after[place];
+    if (now.is_dropped || (place < before.size() && before[place].name == now.name)) continue;
+    for (size_t other = 0; other < before.size(); ++other)
+      if (other != place && before[other].is_named(now.name)) return true;
+  }
+  return false;
+}
+
+bool has_displaced_field(const Type& before, const Type& after) {
+  for (size_t i = 0; i < std::min(before.parts.size(), after.parts.size()); ++i)
+    if (has_displaced_field(before.parts[i], after.parts[i])) return true;
+  for (size_t i = 0; i < std::min(before.fields.size(), after.fields.size()); ++i)
+    if (has_displaced_field(before.fields[i].type, after.fields[i].type)) return true;
+  return has_moved_name(before.fields, after.fields);
+}
 
 void write_feed_description(const std::optional<store::Feed>& feed, uint64_t head,
                             uint64_t used_bytes, Out* out) {
@@ -157,6 +193,21 @@ void restart_feed(const store::Version& applied, uint64_t entropy, Bytes* writes
   *writes = all.take_bytes();
 }
 
+bool displaces_data(const store::Tree& applied, const Bytes& writes) {
+  std::optional<std::string_view> schema;
+  store::for_each_write(writes, [&schema](std::string_view key, Overlay::Value value) {
+    if (key == store::kSchemaKey) schema = value;
+    return true;
+  });
+  if (!schema) return false;
+  const auto before = read_schema(applied.get(store::kSchemaKey).value_or(""));
+  const auto after = read_schema(*schema);
+  if (!before || !after) return false;
+  for (size_t i = 0; i < std::min(before->size(), after->size()); ++i)
+    if (has_displaced_field((*before)[i].row, (*after)[i].row)) return true;
+  return has_moved_name(*before, *after);
+}
+
 Status read_changes(const store::Version& applied, In* in, Out* out) {
   const auto optional_text = [in] {
     return (*in)->take_nil() ? std::nullopt : std::optional(in->text());
@@ -175,7 +226,8 @@ Status read_changes(const store::Version& applied, In* in, Out* out) {
   RCS_ASSIGN(from, given ? parse_feed_position(*given)
                          : Result<FeedPosition>(FeedPosition{feed->id, applied.head}));
   RCS_TRY(check_feed_position(from, feed, applied.head));
-  const std::string first_key = store::FeedPart{from.number + 1, first_part}.key();
+  const std::string first_key =
+      store::FeedPart{from.number + 1, first_part / kChangesPerPartMax}.key();
   if (first_part != 0 && !tree.get(first_key))
     return {RAFTCS_ERR_INVALID_ARGUMENT,
             "no such part follows the position; give both as one reply has returned them"};
@@ -183,14 +235,15 @@ Status read_changes(const store::Version& applied, In* in, Out* out) {
   RCS_ASSIGN(only, table_name ? find_table(tables, *table_name) : Result<const Table*>(nullptr));
 
   FeedPage page(tables, only);
-  store::FeedPart next{applied.head + 1, 0};
   Status status;
   tree.for_each_from(first_key, [&](const store::Row& row) {
     const std::optional<store::FeedPart> part = store::FeedPart::of_key(row.key);
-    if (part && page.is_full()) next = *part;
-    return part && !page.is_full() && (status = page.add(part->number, row.value)).is_ok();
+    if (!part) return false;
+    status = page.add(*part, row.value, row.key == first_key ? first_part % kChangesPerPartMax : 0);
+    return status.is_ok() && !page.next();
   });
   RCS_TRY(status);
+  const store::FeedPart next = page.next().value_or(store::FeedPart{applied.head + 1, 0});
   page.write_to(&out->map(5).text("changes"));
   out->text("position").text(FeedPosition{from.id, next.number - 1}.text());
   out->text("part").natural(next.part).text("more").boolean(next.number <= applied.head);

@@ -13,6 +13,9 @@ CallResult run_feed_command(const store::Version& applied, std::string_view tool
                             uint64_t entropy, uint32_t cluster_level);
 // Adds the writes that begin an empty feed after the next transaction, unless the feed is off.
 void restart_feed(const store::Version& applied, uint64_t entropy, Bytes* writes);
+// Do these writes give the name of a table or field to other stored data? A reader's rows are then
+// wrong, although none of them has changed.
+bool displaces_data(const store::Tree& applied, const Bytes& writes);
 
 // The query `changes, position, part, table`.
 Status read_changes(const store::Version& applied, In* in, Out* out);

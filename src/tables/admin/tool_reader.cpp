@@ -213,8 +213,10 @@ Status ToolReader::list(Out* out) const {
   RCS_ASSIGN(tables, stored_tables(tree));
   uint64_t row_bytes = 0;  // as the quota counts them
   for (const Table& table : tables) row_bytes += applied_->spaces.data_bytes_of(table.space);
-  out->map(9).text("state").natural(applied_->head).text("pins").natural(pins_.size());
+  out->map(10).text("state").natural(applied_->head).text("pins").natural(pins_.size());
   out->text("row_bytes").natural(row_bytes);
+  out->text("data_bytes");  // with indexes and timers, and without the feed
+  out->natural(applied_->data_bytes() - applied_->spaces.data_bytes_of(store::Space::feed));
   out->text("sweeping").boolean(needs_sweep(tree)).text("timers").natural(count_timers(tree));
   describe_feed(*applied_, &out->text("schema").natural(schema_digest(tree)).text("feed"));
   list_indexes(tree, tables, &out->text("indexes"));

@@ -11,6 +11,7 @@
 #include "table_store/feed.hpp"
 #include "tables/admin/service_import.hpp"
 #include "tables/admin/timers.hpp"
+#include "tables/admin/tool_feed.hpp"
 #include "tables/deploy/argument_order.hpp"
 #include "tables/deploy/deployment_record.hpp"
 #include "tables/rows/deferred_hooks.hpp"
@@ -389,6 +390,8 @@ void Evaluator::reopen(const Conditions& conditions) {
     });
   Bytes writes = conditions.deployment_record;
   if (writes.empty() && code_ != nullptr) writes = writes_for_code(conditions);
+  if (tables_->space_bytes(store::Space::feed) != 0 && displaces_data(tables_->tree(), writes))
+    restart_feed(*tables_, feed_entropy(conditions), &writes);
   if (resumes_from_ && !has_waiting_timers(tables_->tree())) resumes_from_.reset();
   tasks_.find_resumed_starts();
   if (writes.empty() && needs_upkeep(conditions)) writes = upkeep_writes(conditions.clocks);

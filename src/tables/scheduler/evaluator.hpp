@@ -204,6 +204,7 @@ class Evaluator {
   void start_lookup();
   void start_batch(const Conditions& conditions);
   CallResult tool_result(const Item& item, const Conditions& conditions) const;
+  uint64_t feed_entropy(const Conditions& conditions) const;
   CallResult repair_result(std::string_view call) const;
   void run_tool(const Conditions& conditions);
 

@@ -28,12 +28,9 @@ CallResult Evaluator::tool_result(const Item& item, const Conditions& conditions
   if (verb == "advance")
     return run_advance(tables_->head, call, conditions.clocks, conditions.cluster_level);
   if (is_repair_command(verb)) return repair_result(call);
-  // Other services and clusters must not get the same id for a feed.
-  const uint64_t entropy = rsm::mix(rsm::mix(tables_->digest, service_.value),
-                                    rsm::mix(static_cast<uint64_t>(conditions.clocks.wall_ms),
-                                             static_cast<uint64_t>(conditions.now.ns)));
   if (verb == "feed") {
-    CallResult result = run_feed_command(*tables_, call, entropy, conditions.cluster_level);
+    CallResult result =
+        run_feed_command(*tables_, call, feed_entropy(conditions), conditions.cluster_level);
     if (quota_.admits(result)) return result;
     return tool_refusal({RAFTCS_ERR_RESOURCE_LIMIT,
                          "the change feed was not changed: the memory quota of the tables has no "
@@ -44,7 +41,7 @@ CallResult Evaluator::tool_result(const Item& item, const Conditions& conditions
                                  {.code = code_ != nullptr ? &code_->definition : nullptr,
                                   .limits = limits_,
                                   .cluster_level = conditions.cluster_level});
-    if (!result.writes.empty()) restart_feed(*tables_, entropy, &result.writes);
+    if (!result.writes.empty()) restart_feed(*tables_, feed_entropy(conditions), &result.writes);
     return result;
   }
   const LoadConditions loading{.code = conditions.loaded_code,
@@ -59,6 +56,13 @@ CallResult Evaluator::tool_result(const Item& item, const Conditions& conditions
   if (const std::string_view refusal = refusal_of(item, result); !refusal.empty())
     return failed_call("the import failed: " + std::string(refusal));
   return result;
+}
+
+// Other services and clusters must not get the same id for a feed.
+uint64_t Evaluator::feed_entropy(const Conditions& conditions) const {
+  return rsm::mix(rsm::mix(tables_->digest, service_.value),
+                  rsm::mix(static_cast<uint64_t>(conditions.clocks.wall_ms),
+                           static_cast<uint64_t>(conditions.now.ns)));
 }
 
 // A repair adds no row, so like a command it may use the room beyond the quota.

@@ -225,8 +225,16 @@ class Feed(Case):
         self.table('drop', 'accounts', '--field', 'age', '--yes')
         expect_new_feed()
 
+        deploy(self.cluster, 'bank', 'bank.run', bank('first: int = 1'))
+        deploy(self.cluster, 'bank', 'bank.run', bank('second: int = 1'))
+        self.assertEqual(self.feed()['position'][:16], positions[-1][:16])
+        deploy(self.cluster, 'bank', 'bank.run', bank(
+            'second: int = raftcs.renamed("first", default=1); second_displaced: int = 1'))
+        expect_new_feed()
+
         self.assertIn('--from', self.cluster.must('service', 'export', 'bank', self.file).stderr)
         self.cluster.must('service', 'drop', 'bank', '--yes')
+        self.refused(5, 'is gone', 'table', 'follow', 'bank', '--from', positions[-1])
         self.cluster.must('service', 'import', 'bank', self.file)
         expect_new_feed()
         self.assertLess(self.feed()['used_bytes'], 100)
@@ -247,6 +255,34 @@ class Feed(Case):
             self.cluster.must('invoke', 'bank', 'note', 900_000)
         self.feed('--off')
         self.cluster.wait('the freed feed', lambda: used() < before + 901_000)
+
+    def test_an_imported_feed_leaves_room_for_the_indexes(self):
+        start_bank(self.cluster)
+        self.table('import', 'accounts', stdin=''.join(
+            json.dumps({'key': n, 'row': {'owner': f'{n:0500}', 'cents': 0}}) + '\n'
+            for n in range(1000)))
+        self.feed('--keep', '1MiB')
+        self.cluster.must('service', 'export', 'bank', self.file)
+        self.cluster.must('service', 'drop', 'bank', '--yes')
+        self.cluster.must('table', 'quota', '1800KiB')
+        self.assertIn('gets none', self.cluster.must('service', 'import', 'bank', self.file).stderr)
+        self.assertEqual(self.feed(), {'enabled': False})
+        self.assertRegex(self.table('list').stdout, 'by_owner .* ready')
+
+    def test_the_example_of_the_manual_yields_whole_transactions(self):
+        start_bank(self.cluster)
+        start = self.feed('--keep', '1MiB')['position']
+        self.table('import', 'notes', stdin=''.join(
+            json.dumps({'key': str(n), 'row': 'x' * 100}) + '\n' for n in range(3500)))
+        page, names = (ROOT / 'docs/operate/change-feed.md').read_text(), {}
+        exec(page.split('```python')[1].split('```')[0], names)
+        lines = self.start('follow', '--from', start).lines(3500)
+        transactions = names['follow'](self.cluster.connect(), 'bank', start)
+        while lines:
+            position, changes = next(transactions)
+            self.assertEqual([each[3] for each in changes],
+                             [each['key'] for each in lines if each['last'] == position])
+            del lines[:len(changes)]
 
     def test_the_first_format_is_read(self):
         with tarfile.open(ROOT / 'tests/released/tables/feed/level-10.tar.xz') as tar:
@@ -333,8 +369,15 @@ class Copy(Case):
         self.cluster.must('service', 'create', 'other', 'org.test.bank')
         self.refused(2, 'a copy of service bank', 'table', 'copy', 'other', self.file)
         self.feed('--keep', '1MiB')
-        self.start('copy', self.file, '--follow').says('following from')
+        copy = self.start('copy', self.file, '--follow')
+        copy.says('following from')
         self.refused(1, 'is writing', 'table', 'copy', 'bank', self.file)
+        self.table('delete', 'accounts', 2, '--dry-run')
+        self.cluster.wait('the position of a transaction without changes', lambda: select(
+            self.file, 'select position from raftcs_copy') == [(self.feed()['position'],)])
+        self.file.unlink()
+        self.table('delete', 'accounts', 2)
+        copy.says('was deleted')
 
     def test_it_stops_if_copying_outlasts_the_feed_twice(self):
         start_bank(self.cluster)

@@ -124,6 +124,25 @@ TEST(Feed, ALargeTransactionSpansPages) {
   EXPECT_EQ(changes, 5000u);
 }
 
+TEST(Feed, LargeDefaultsSplitEvenOnePart) {
+  Fed fed(1 << 20, "t: int -> {a: int}");
+  Page page{.position = fed.read("").position, .has_more = true};
+  fed.run([](raftcs_txn_t* txn) {
+    for (int i = 0; i < 20; ++i) test::Rig::put(txn, V(std::to_string(i)), V("{a:1}"));
+  });
+  const std::string table = "t: int -> {a: int, b: str = \"" + std::string(100'000, 'x') + "\"}";
+  ASSERT_TRUE(fed.deploy({table.c_str()}));
+  int key = 0;
+  while (page.has_more) {
+    page = fed.read(page.position, page.part);
+    EXPECT_LE(page.changes.size(), 3u);
+    for (const std::string& change : page.changes)
+      EXPECT_TRUE(
+          change.starts_with(V("[insert,t," + std::to_string(key++) + ",0]").substr(0, 11)));
+  }
+  EXPECT_EQ(key, 20);
+}
+
 TEST(Feed, AnyPositionGivesAllLaterChangesOrIsGone) {
   Prng random(5);
   uint64_t keep_bytes = 16 << 10;

@@ -63,7 +63,9 @@ Json pin_service(const Context& context, const std::string& service, TableClient
   if (state.document.contains("row_bytes") && state.document.at("sweeping") == false)
     head["row_bytes"] = state.document.at("row_bytes");
   if (const Json feed = state.document.value("feed", Json()); !feed.is_null())
-    head["feed"] = {{"keep_bytes", feed.at("keep_bytes")}, {"position", feed.at("position")}};
+    head["feed"] = {{"keep_bytes", feed.at("keep_bytes")},
+                    {"position", feed.at("position")},
+                    {"other_bytes", state.document.at("data_bytes")}};
   return head;
 }
 
@@ -252,10 +254,10 @@ class ServiceImport {
   // must not take their room.
   void enable_feed() {
     const auto keep_bytes = head_.at("feed").at("keep_bytes").get<uint64_t>();
-    std::string why = "the memory quota has no room for both the rows and the feed";
+    std::string why = "the memory quota has no room for both the data and the feed";
     try {
       client_.command("feed", {packed_number(keep_bytes)});
-      if (head_.value("row_bytes", uint64_t{0}) <= room_bytes()) return;
+      if (head_.at("feed").at("other_bytes").get<uint64_t>() <= room_bytes()) return;
       client_.command("feed", {packed_number(0)});
     } catch (const TableRefusal& refusal) {
       why = refusal.what();

@@ -142,6 +142,8 @@ class CopyFollower {
                                  : writes->put(table, change.at(3), change.at(4));
       }
     } while (page.next.part != 0);
+    // The position is stored even without changes, so that it shows whether the copy is current.
+    if (!writes && page.next.position != mark.position) writes.emplace(file_);
     if (writes) writes->commit({page.next.position, mark.schema});
     if (page.has_more) return;
     phase_ = Phase::following;

@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <sqlite3.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -43,10 +44,10 @@ bool is_copy_file(int fd) {
 }
 
 int wait_for_other_writer(void*, int attempts) {
-  constexpr int kPauseMs = 20, kSilentAttempts = 100;
+  constexpr int kUnlockPauseMs = 20, kSilentAttempts = 100;
   if (attempts == kSilentAttempts)
     std::fputs("raftcs: waiting for another program to unlock the file\n", stderr);
-  sqlite3_sleep(kPauseMs);
+  sqlite3_sleep(kUnlockPauseMs);
   return interrupted() ? 0 : 1;
 }
 
@@ -129,7 +130,10 @@ void CopyFile::open_database(const std::string& path) {
 void CopyFile::check(int code) const {
   if (code == SQLITE_OK || code == SQLITE_ROW || code == SQLITE_DONE) return;
   throw Failure(kFailed, "cannot write " + path_ + ": " + sqlite3_errmsg(db_.get()) +
-                             ". The file keeps its last complete state");
+                             ". The file keeps its last complete state" +
+                             (code == SQLITE_CONSTRAINT
+                                  ? ". Remove the unique index or the trigger that you have added"
+                                  : ""));
 }
 
 CopyFile::Statement CopyFile::prepare(const std::string& sql) const {
@@ -224,7 +228,11 @@ void CopyFile::finish() {
   sqlite3_exec(db_.get(), "PRAGMA journal_mode = DELETE", nullptr, nullptr, nullptr);
 }
 
-CopyFile::Transaction::Transaction(CopyFile& file) : file_(file) { file_.run("BEGIN IMMEDIATE"); }
+CopyFile::Transaction::Transaction(CopyFile& file) : file_(file) {
+  if (struct stat status{}; fstat(file_.lock_.value().fd, &status) == 0 && status.st_nlink == 0)
+    throw Failure(kFailed, file_.path_ + " was deleted or replaced; start the command again");
+  file_.run("BEGIN IMMEDIATE");
+}
 
 CopyFile::Transaction::~Transaction() {
   if (sqlite3_get_autocommit(file_.db_.get()) == 0)

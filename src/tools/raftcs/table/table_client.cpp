@@ -134,6 +134,17 @@ Json TableClient::command(const std::string& verb, const std::vector<std::string
   return result_of(session_.submit(service_, tool_call(verb, arguments)));
 }
 
+Json TableClient::command_of_0_8(const std::string& verb,
+                                 const std::vector<std::string>& arguments) {
+  try {
+    return command(verb, arguments);
+  } catch (const TableRefusal& refusal) {
+    if (refusal.status != RAFTCS_ERR_MALFORMED) throw;
+    throw Failure(kFailed, "nothing was changed: 'raftcs table " + verb +
+                               "' needs a leader of release 0.8 or later. Upgrade the members");
+  }
+}
+
 void TableClient::start_query(CallWindow& calls, const std::string& verb,
                               const std::vector<std::string>& arguments) const {
   calls.query(service_, tool_call(verb, arguments));

@@ -33,11 +33,11 @@ std::string describe_feed(const Json& feed) {
 int run_table_feed(const Context& context, const FeedOptions& options) {
   const std::optional<uint64_t> bytes = options.keep ? parse_byte_size(*options.keep) : 0;
   if (!bytes)
-    throw Failure(kUsage, "--keep needs a whole size above 0 such as 64MiB, not '" + *options.keep +
-                              "'. To end the feed, use --off");
+    throw Failure(kUsage, "--keep needs a whole number of KiB, MiB or GiB such as 64MiB, not '" +
+                              *options.keep + "'. To end the feed, use --off");
   TableClient client(context, options.service);
   const bool changes = options.keep || options.turns_off;
-  const Json feed = changes ? client.command("feed", {packed_number(*bytes)})
+  const Json feed = changes ? client.command_of_0_8("feed", {packed_number(*bytes)})
                             : client.list().document.value("feed", Json());
   const After after = changes ? After::kDoing : After::kAsking;
   if (!context.json()) return write_out(describe_feed(feed), after), kDone;
@@ -80,8 +80,14 @@ class ChangeLines {
   uint64_t held_number_ = 0;
 };
 
-void print_table_changes(LastingClient& client, const FeedOptions& options, TableListing listing,
-                         FeedPlace place) {
+void print_table_changes(LastingClient& client, const FeedOptions& options, TableListing listing) {
+  // The node judges a position, so that it is gone also if the feed is off.
+  const bool has_position = options.from && listing.document.contains("feed");
+  FeedPlace place{has_position ? *options.from
+                               : cell_of(required_feed(listing, options.service).at("position"))};
+  if (!options.from && !options.table.empty()) listing.at(options.table);
+  catch_interrupts(true);
+  if (!options.from) std::fprintf(stderr, "following from %s\n", place.position.c_str());
   ChangeLines lines;
   const auto step = [&](TableClient& tables) {
     const ChangePage page = read_change_page(tables, place, options.table);
@@ -99,23 +105,17 @@ void print_table_changes(LastingClient& client, const FeedOptions& options, Tabl
 
 int follow_table_feed(const Context& context, const FeedOptions& options) {
   LastingClient client(context, options.service);
-  const TableListing listing = client.first().list();
-  // The node judges a position, so that it is gone also if the feed is off.
-  const bool has_position = options.from && listing.document.contains("feed");
-  const FeedPlace place{has_position
-                            ? *options.from
-                            : cell_of(required_feed(listing, options.service).at("position"))};
-  if (!options.from && !options.table.empty()) listing.at(options.table);
-  catch_interrupts(true);
-  if (!options.from) std::fprintf(stderr, "following from %s\n", place.position.c_str());
+  bool has_position = options.from.has_value();
   try {
-    print_table_changes(client, options, listing, place);
+    TableListing listing = client.first().list();
+    has_position = true;
+    print_table_changes(client, options, std::move(listing));
   } catch (const TableRefusal& refusal) {
     if (refusal.status != RAFTCS_ERR_EVICTED) throw;
     throw Failure(kPositionGone, describe(refusal.status, refusal.what()));
-  } catch (const NoSuchService&) {
-    throw Failure(kPositionGone, "the position is gone: service " + options.service +
-                                     " was dropped or renamed; see 'raftcs service list'");
+  } catch (const NoSuchService& missing) {
+    if (!has_position) throw;
+    throw Failure(kPositionGone, std::string("the position is gone: ") + missing.what());
   }
   return kDone;
 }

@@ -46,13 +46,14 @@ std::string packed_fields(const ValueType& declared, Json& value, const std::str
 std::string packed_row_fields(const StoredTable& table, const std::string& text) {
   try {
     Json fields = read_json(text, kTypedJsonDepthMax);
-    ValueInput input;
+    ValueInput input({.source = ValueSource::exported_rows});
     std::string packed = packed_fields(table.row, fields, {}, input);
     for (const std::string& warning : input.warnings())
       std::fprintf(stderr, "raftcs: %s\n", escape_controls(warning).c_str());
     return packed;
   } catch (const BadJson& bad) {
-    throw Failure(kUsage, "the row was not changed: " + value_excerpt(text) + " " + bad.what());
+    throw Failure(kUsage, "the row was not changed: " + value_excerpt(text) + " " + bad.what() +
+                              ". A string needs double quotes");
   } catch (const WrongArguments& wrong) {
     throw Failure(kUsage, std::string("the row was not changed: ") + wrong.what());
   }
@@ -66,7 +67,7 @@ int repair_table_row(const Context& context, const TableRepair& repair) {
                                      packed_key(table.key, repair.key, false),
                                      msgpack_of_json(repair.is_dry_run)};
   if (repair.fields) arguments.push_back(packed_row_fields(table, *repair.fields));
-  const Json before = client.command(repair.fields ? "set" : "delete", arguments);
+  const Json before = client.command_of_0_8(repair.fields ? "set" : "delete", arguments);
   write_out(escape_controls(json_text(table.row, before)) + "\n",
             repair.is_dry_run ? After::kAsking : After::kDoing);
   const char* done = repair.fields ? "changed" : "deleted";

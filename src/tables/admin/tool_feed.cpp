@@ -78,7 +78,7 @@ class FeedPage {
       const std::optional<store::FeedChange> change = store::take_feed_change(&part);
       if (!change) return Status::ok();
       if (place < first) continue;
-      if (is_full()) {
+      if (is_full(at.part == 0 && place == 0)) {
         next_ = {at.number, at.part * kChangesPerPartMax + place};
         return Status::ok();
       }
@@ -100,9 +100,11 @@ class FeedPage {
  private:
   static constexpr size_t kVisitBytes = 16;  // what a change costs besides its bytes
 
-  bool is_full() const {
-    return count_ >= kFeedPageChangesMax ||
-           std::max(visited_bytes_, changes_.size()) >= kFeedPageBytesMax;
+  // Readers commit at the end of a transaction, so a page tries to end there too.
+  bool is_full(bool is_between_transactions) const {
+    const size_t share = is_between_transactions ? 2 : 1;
+    return count_ * share >= kFeedPageChangesMax ||
+           std::max(visited_bytes_, changes_.size()) * share >= kFeedPageBytesMax;
   }
   Status append(uint64_t number, const Table& table, const store::FeedChange& change) {
     ++count_;

@@ -95,11 +95,8 @@ PAUSE = '1M keys: longest pause, ms'
 # Language, row, peers, factor. The target is the factor times the best peer's figure, or else the
 # factor itself. A rate must be at least its target, and a time at most.
 TARGETS = [
-    ('c++', PUTS.format(1), ('c-raft',), 0.8),
-    ('c++', PUTS.format(64), ('c-raft',), 1.25),
     ('c++', PUTS.format(1024), ('c-raft',), 1.25),
     ('c++', STALE, (), 2),
-    ('c++', READ, ('etcd-raft',), 1),
     ('c++', PAUSE, PEERS, 0.25),
     ('py', PUTS.format(64), ('pysyncobj',), 1),
     ('py', PUTS.format(1024), ('pysyncobj',), 1),

@@ -191,6 +191,8 @@ MUTANTS = [
            [('unit_server', '*RD_06*')], ''),
     Mutant('RD-07', 'the age of a state counts from the answer', [('unit_server', '*RD_07*')], '',
            'its bound on ages has room for slow clocks'),
+    Mutant('RD-08', 'a query that runs during its round replies before the round ends',
+           [('unit_server', '*RD_08*')], ''),
     Mutant('SE-01', 'cached replies are not in snapshots', [('unit_rsm', 'Snapshots.*')], ''),
     Mutant('SE-02', 'last activity is not in snapshots', [('unit_rsm', 'Snapshots.*')], ''),
     Mutant('SE-05', 'duplicates run', [('unit_rsm', 'Commands.*')], ''),

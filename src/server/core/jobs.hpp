@@ -82,6 +82,7 @@ struct QueryItem {
   Mono deadline = Mono::never();
   bool may_move = false;  // its client follows a redirection
   bool skips_clock = false;  // it is linearizable, but its time may be old (query_clock.hpp)
+  uint64_t early_round = 0;  // not 0: it runs during this read round (early_queries.hpp)
 };
 struct ApplyEntries {
   std::vector<raft::Entry> entries;

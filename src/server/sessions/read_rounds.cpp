@@ -2,6 +2,7 @@
 #include "server/sessions/read_rounds.hpp"
 
 #include "server/sessions/missing_service.hpp"
+#include "tables/admin/tool_calls.hpp"
 
 namespace raftcs::server {
 
@@ -20,8 +21,33 @@ void ReadRounds::want_read_index(uint64_t ticket, bool wants_time, Mono now) {
 
 // A round that runs only for other members also bounds the staleness of the local state.
 void ReadRounds::round_begins(uint64_t token) {
+  start_early_queries(token);
   waiting_[token] = {freshness.clock(node_.now), std::exchange(reads_, {}),
                      std::exchange(next_ticket_, 0)};
+}
+
+// The round's read index is the present commit index. If that is applied, a query need not wait for
+// the majority before it runs, but only before it replies. A sole voter's round takes no time.
+void ReadRounds::start_early_queries(uint64_t token) {
+  if (reads_.empty() || node_.applied < node_.raft.commit_index() || node_.is_alone()) return;
+  ApplyQueries job;
+  std::erase_if(reads_, [&](QueryItem& item) {
+    if (!item.skips_clock || item.watch.id != 0 || item.min_index > node_.applied ||
+        tables::is_tool_call(item.payload.view()))
+      return false;
+    job.items.emplace_back(std::move(item)).early_round = token;
+    return true;
+  });
+  if (job.items.empty()) return;
+  replies_.early_queries.round_begins(token);
+  node_.out.apply.push_back(std::move(job));
+}
+
+void ReadRounds::refuse_round(uint64_t token, const Round& round, raftcs_status_t status) {
+  tickets.refuse(round.ticket);
+  for (const QueryItem& item : round.items) replies_.refuse_accepted(item, status);
+  for (const QueryDone& early : replies_.early_queries.round_ends(token, false))
+    replies_.refuse_accepted(early.item, status);
 }
 
 void ReadRounds::round_ready(uint64_t token, Index index) {
@@ -29,17 +55,16 @@ void ReadRounds::round_ready(uint64_t token, Index index) {
   if (!round) return;
   freshness.confirmed(round.mapped().asked, index);
   tickets.confirm(round.mapped().ticket, index);
+  if (std::vector<QueryDone> early = replies_.early_queries.round_ends(token, true); !early.empty())
+    replies_.answer_queries(early);
   std::vector<QueryItem>& items = round.mapped().items;
   std::erase_if(items, [&](const QueryItem& item) { return !sees_index(item, index); });
   if (!items.empty()) node_.out.apply.push_back(ApplyQueries{std::move(items)});
 }
 
 void ReadRounds::round_failed(uint64_t token) {
-  const auto round = waiting_.extract(token);
-  if (!round) return;
-  tickets.refuse(round.mapped().ticket);
-  for (const QueryItem& item : round.mapped().items)
-    replies_.refuse_accepted(item, RAFTCS_ERR_NOT_LEADER);
+  if (const auto round = waiting_.extract(token))
+    refuse_round(token, round.mapped(), RAFTCS_ERR_NOT_LEADER);
 }
 
 // Any index that this cluster has returned to a client is committed, so a higher minimum index is
@@ -60,10 +85,8 @@ void ReadRounds::refuse_reads() {
 }
 
 void ReadRounds::refuse_rounds() {
-  for (auto& [token, round] : std::exchange(waiting_, {})) {
-    tickets.refuse(round.ticket);
-    for (const QueryItem& item : round.items) replies_.refuse_accepted(item, RAFTCS_ERR_NO_LEADER);
-  }
+  for (auto& [token, round] : std::exchange(waiting_, {}))
+    refuse_round(token, round, RAFTCS_ERR_NO_LEADER);
   refuse_here(questions.take_all());
 }
 

@@ -53,6 +53,8 @@ class ReadRounds {
     std::vector<QueryItem> items;
     uint64_t ticket = 0;
   };
+  void start_early_queries(uint64_t token);
+  void refuse_round(uint64_t token, const Round& round, raftcs_status_t status);
   bool sees_index(const QueryItem& item, Index committed);
 
   NodeState& node_;

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "base/mutant.hpp"
 #include "tables/admin/service_import.hpp"
 #include "tables/scheduler/evaluator.hpp"
 #include "wire/key_mismatch.hpp"
@@ -199,8 +200,14 @@ void Replies::lost_leadership() {
 
 void Replies::answer_queries(std::vector<QueryDone>& queries) {
   for (QueryDone& q : queries) {
+    const auto verdict = RCS_MUTANT("RD-08") ? EarlyQueries::Verdict::send : early_queries.take(q);
+    if (verdict == EarlyQueries::Verdict::held) continue;
     if (node_.has(Trouble::failed)) {  // S21: no results after a failure, even if already computed
       refuse_accepted(q.item, RAFTCS_ERR_NO_LEADER);
+      continue;
+    }
+    if (verdict == EarlyQueries::Verdict::discard) {
+      refuse_accepted(q.item, RAFTCS_ERR_NOT_LEADER);
       continue;
     }
     if (node_.has_diverged_replica(q.item.service)) {  // it diverged while the query ran

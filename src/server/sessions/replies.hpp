@@ -14,6 +14,7 @@
 #include "server/members/leadership_transfer.hpp"
 #include "server/sessions/admission.hpp"
 #include "server/sessions/call_meter.hpp"
+#include "server/sessions/early_queries.hpp"
 #include "server/sessions/renewal.hpp"
 #include "server/sessions/session_table.hpp"
 
@@ -47,6 +48,7 @@ class Replies {
   void lost_leadership();
 
   void answer_queries(std::vector<QueryDone>& queries);
+  EarlyQueries early_queries;
   // A watch releases its share of the admission budget at once, and may be refused later.
   void settle(const QueryItem& item);
   void refuse(const QueryItem& item, raftcs_status_t status, uint64_t retry_after_ms = 0,

@@ -301,7 +301,8 @@ bool ChildProcess::reap() {
 }
 
 ChildExit ChildProcess::exit_of(std::optional<int> state) const {
-  if (is_outgrown_) return {.text = "ran out of memory (plugins.memory_bytes)"};
+  if (is_outgrown_)
+    return {.text = "ran out of memory (plugins.memory_bytes)", .is_outgrown = true};
   const int signal = state && WIFSIGNALED(*state) ? WTERMSIG(*state) : 0;
   ChildExit exit{.text = {}, .was_killed_externally = signal == SIGKILL || signal == SIGTERM};
   if (is_stopped_too_long_)

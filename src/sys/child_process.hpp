@@ -34,6 +34,7 @@ class ChildProcess;
 struct ChildExit {
   std::string text;                    // see ChildProcess::how_it_ended()
   bool was_killed_externally = false;  // for example by an operator or the OOM killer
+  bool is_outgrown = false;            // it was killed at ChildLimits::memory_bytes
 };
 
 struct ChildLimits {
@@ -69,6 +70,7 @@ class ChildProcess {
   bool fits_in_memory();
 
   // Requires: has_ended().
+  ChildExit exit() const { return exit_of(state_); }
   // "was killed by signal 11 (Segmentation fault)"
   std::string how_it_ended() const { return exit_of(state_).text; }
   bool was_killed_externally() const { return exit_of(state_).was_killed_externally; }

@@ -44,7 +44,7 @@ enum class FaultCode : uint8_t {
   index_missing,    // this member's code declares it, and the leader's does not
   task_waiting,     // it is due, and the active code cannot take its call
   calls_delayed,    // they keep waiting for a busy worker
-  worker_killed,    // repeatedly, by a signal from outside
+  worker_killed,    // repeatedly, at its memory limit or by a signal from outside
 };
 constexpr const char* kFaultCodeNames[] = {
     "call_failed",        "process_crashed",  "process_killed",

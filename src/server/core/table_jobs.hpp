@@ -89,8 +89,8 @@ struct WorkerProcess {
 };
 struct WorkerLost {
   WorkerProcess worker{};
-  std::string how{};  // "was killed by signal 9 (Killed)"
-  bool was_killed_externally = false;
+  std::string how{};             // "was killed by signal 9 (Killed)"
+  bool may_lack_memory = false;  // it was killed at its limit, or from outside
 };
 struct TableDone {
   ServiceNum service;

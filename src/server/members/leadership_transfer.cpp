@@ -167,6 +167,10 @@ void LeadershipTransfer::decide_drain(Mono now) {
   if (leads && !best_successor())
     return answer_drains(
         {RAFTCS_ERR_BAD_STATE, "no other voting member is available to lead; see: raftcs status"});
+  if (leads && node_.drain == Drain::last_resort)
+    return answer_drains({RAFTCS_ERR_BAD_STATE,
+                          "this node is drained, but must lead: the other voters lack the active "
+                          "code of a service. Install that code on them; see: raftcs status"});
   set_drain(Drain::on);
   if (!leads) return answer_drains(Status::ok());
   drains_until_ = now + kDrainWaitNs;

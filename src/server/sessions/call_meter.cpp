@@ -125,16 +125,17 @@ void CallMeter::update_health(const std::function<std::string(ServiceNum)>& code
   };
   node_.set_warning(Trouble::failing_calls, failing_.review(find, node_.now),
                     "the warning about failing calls has cleared");
-  std::string names;
+  std::string names, advice;
   overloaded_ = overload_.review(node_.now);
   for (const ServiceNum service : overloaded_)
-    if (const rsm::ServiceInfo* info = info_of(service))
+    if (const rsm::ServiceInfo* info = info_of(service)) {
       names += (names.empty() ? "'" : ", '") + info->name + "'";
-  const Status warning(
-      RAFTCS_ERR_BUSY,
-      "overloaded for more than 10 s: service " + names +
-          ". Calls fail because they cannot start in time. Send fewer, or make the methods faster"
-          "; see: raftcs top");
+      advice += usage_.shared_client_advice(service);
+    }
+  const Status warning(RAFTCS_ERR_BUSY,
+                       "overloaded for more than 10 s: service " + names +
+                           ". Calls fail because they cannot start in time." + advice +
+                           " Send fewer, or make the methods faster; see: raftcs top");
   node_.set_warning(Trouble::overload, names.empty() ? Status() : warning,
                     "the overload has ended");
 }

@@ -1,6 +1,9 @@
 // read_rounds.cpp: see read_rounds.hpp.
 #include "server/sessions/read_rounds.hpp"
 
+#include <algorithm>
+#include <iterator>
+
 #include "server/sessions/missing_service.hpp"
 #include "tables/admin/tool_calls.hpp"
 
@@ -28,17 +31,20 @@ void ReadRounds::round_begins(uint64_t token) {
 
 // The round's read index is the present commit index. If that is applied, a query need not wait for
 // the majority before it runs, but only before it replies. A sole voter's round takes no time.
+// No query overtakes one that waits, or a client's later query could read an older state.
 void ReadRounds::start_early_queries(uint64_t token) {
-  if (reads_.empty() || node_.applied < node_.raft.commit_index() || node_.is_alone()) return;
-  ApplyQueries job;
-  std::erase_if(reads_, [&](QueryItem& item) {
-    if (!item.skips_clock || item.watch.id != 0 || item.min_index > node_.applied ||
-        tables::is_tool_call(item.payload.view()))
-      return false;
-    job.items.emplace_back(std::move(item)).early_round = token;
-    return true;
+  if (reads_.empty() || node_.applied < node_.raft.commit_index() || node_.is_alone() ||
+      std::ranges::any_of(waiting_, [](const auto& round) { return !round.second.items.empty(); }))
+    return;
+  const auto first_waiting = std::ranges::find_if(reads_, [this](const QueryItem& item) {
+    return !item.skips_clock || item.watch.id != 0 || item.min_index > node_.applied ||
+           tables::is_tool_call(item.payload.view());
   });
-  if (job.items.empty()) return;
+  if (first_waiting == reads_.begin()) return;
+  ApplyQueries job;
+  job.items.assign(std::make_move_iterator(reads_.begin()), std::make_move_iterator(first_waiting));
+  reads_.erase(reads_.begin(), first_waiting);
+  for (QueryItem& item : job.items) item.early_round = token;
   replies_.early_queries.round_begins(token);
   node_.out.apply.push_back(std::move(job));
 }

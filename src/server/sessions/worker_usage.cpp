@@ -175,6 +175,11 @@ std::string WorkerUsage::cause_text(const WaitedCall& call, const Cause& cause) 
 }
 
 void WorkerUsage::note_delay(const WaitedCall& call, DurationNs wait_ns, const Cause& cause) {
+  if (cause.service != call.service) {
+    std::erase_if(waits_behind_,
+                  [this](const auto& each) { return node_.now >= each.second.until; });
+    waits_behind_[call.service] = {cause.service, node_.now + kDelayLastingNs};
+  }
   std::optional<Delay>& delay = services_.at(cause.service).delay;
   if (delay && delay->wait_ns > wait_ns && node_.now - delay->at < kDelayQuietNs) return;
   delay = {.at = node_.now,
@@ -211,6 +216,23 @@ std::string WorkerUsage::delay_warning(ServiceNum num) const {
   return "its calls have been delayed for more than 10 s, because the worker mostly runs " +
          run_row_text(service.meter.row(service.spell.value().suspect)) +
          ". Make that faster, or run it less often; see: raftcs top " + name_of(num);
+}
+
+std::string WorkerUsage::hang_warning(ServiceNum num, const std::set<RowId>& rows) const {
+  std::string methods;
+  for (const RowId row : rows)
+    methods += (methods.empty() ? "" : " or ") + run_row_text(services_.at(num).meter.row(row));
+  return "its command worker has been in " + (methods.empty() ? "one call" : methods) +
+         " for more than 10 s, so its other commands and tasks wait. The call fails at the "
+         "service's timeout. For the worker's process, see: raftcs top " +
+         name_of(num);
+}
+
+std::string WorkerUsage::shared_client_advice(ServiceNum service) const {
+  const auto found = waits_behind_.find(service);
+  if (found == waits_behind_.end() || node_.now >= found->second.until) return {};
+  return " Commands for '" + name_of(service) + "' wait behind their client's commands for '" +
+         name_of(found->second.service) + "', so give that service a client of its own.";
 }
 
 }  // namespace raftcs::server

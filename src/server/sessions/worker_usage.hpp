@@ -10,6 +10,7 @@
 #include <map>
 #include <nlohmann/json_fwd.hpp>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -50,6 +51,8 @@ class WorkerUsage {
 
   bool has_lasting_delay(ServiceNum service) const;
   std::string delay_warning(ServiceNum service) const;  // requires a lasting delay
+  std::string hang_warning(ServiceNum service, const std::set<tables::RunMeter::RowId>& rows) const;
+  std::string shared_client_advice(ServiceNum service) const;  // a further sentence, or empty
 
   std::vector<RunFacts> facts(ServiceNum service, Mono now);
   Result<std::string> report(const std::string& only_service);  // worker_usage_report.cpp
@@ -73,6 +76,10 @@ class WorkerUsage {
     Mono first{}, last{};
     RowId suspect{};         // the blocker of most of the waiting, if there is such a one
     DurationNs lead_ns = 0;  // of the suspect over all other blockers
+  };
+  struct WaitBehind {  // of commands, for those that their sessions have sent to another service
+    ServiceNum service{};
+    Mono until{};
   };
   struct SlowLine {
     Mono quiet_until{};
@@ -100,13 +107,14 @@ class WorkerUsage {
   void note_delay(const WaitedCall& call, DurationNs wait_ns, const Cause& cause);
   void extend_spell(Service& service, const WaitedCall& call, RowId blocker);
   void slow_run(ServiceNum num, const tables::RunMeter::Run& run);
-  nlohmann::json callers_json(Service& service);
+  nlohmann::json callers_json(Service& service, double total_share);
   nlohmann::json delay_json(const Service& service) const;
 
   NodeState& node_;
   Clients& clients_;
   SessionTable& sessions_;
   std::map<ServiceNum, Service> services_;
+  std::map<ServiceNum, WaitBehind> waits_behind_;  // by the service whose commands wait
 };
 
 }  // namespace raftcs::server

@@ -62,7 +62,7 @@ std::vector<RunFacts> WorkerUsage::facts(ServiceNum service, Mono now) {
   return all;
 }
 
-json WorkerUsage::callers_json(Service& service) {
+json WorkerUsage::callers_json(Service& service, double total_share) {
   const auto callers = service.meter.callers();
   std::vector<size_t> places;
   for (size_t place = 0; place < callers.size(); ++place)
@@ -74,11 +74,13 @@ json WorkerUsage::callers_json(Service& service) {
   for (const size_t place : places) {
     name_caller(service, place);
     const tables::RunMeter::CallerCounts recent = callers[place].counts.recent();
+    // The share of a long command is cut to one worker, so that of its caller must be too.
+    const double share = std::min(share_of_window(recent.run_ns, service.meter), total_share);
     all.emplace_back(caller_id_json(callers[place].id))
         .update({{"name", service.names[place].client},
                  {"key", service.names[place].key},
                  {"calls", recent.calls},
-                 {"share", share_of_window(recent.run_ns, service.meter)},
+                 {"share", share},
                  {"run_ms", static_cast<double>(recent.run_ns) / kNsPerMs}});
   }
   return all;
@@ -103,12 +105,15 @@ Result<std::string> WorkerUsage::report(const std::string& only_service) {
     Service* service = only_service.empty() || name == only_service ? find(info.num) : nullptr;
     if (service == nullptr) continue;
     json methods = json::array();
-    for (const RunFacts& runs : facts(info.num, node_.now))
+    double total_share = 0;
+    for (const RunFacts& runs : facts(info.num, node_.now)) {
       if (runs.is_recent()) methods.push_back(recent_runs_json(runs));
+      total_share += runs.share;
+    }
     json& one = all.emplace_back(json{{"name", name},
                                       {"window_ms", service->meter.window_ns() / kNsPerMs},
                                       {"methods", std::move(methods)},
-                                      {"callers", callers_json(*service)},
+                                      {"callers", callers_json(*service, total_share)},
                                       {"workers", workers_json(workers, info.num)}});
     if (service->delay && node_.now - service->delay->at < kReportedDelayNs)
       one["delay"] = delay_json(*service);

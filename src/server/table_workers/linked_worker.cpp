@@ -80,15 +80,14 @@ LinkedWorker::~LinkedWorker() {
 void LinkedWorker::report_loss(const sys::ChildProcess& process, const sys::ChildExit& exit) const {
   const std::optional<WorkerProcess> worker = setup_.registry->remove(&process);
   if (!worker || !setup_.report_loss) return;
-  setup_.report_loss(
-      {.worker = *worker, .how = exit.text, .was_killed_externally = exit.was_killed_externally});
+  setup_.report_loss({.worker = *worker,
+                      .how = exit.text,
+                      .may_lack_memory = exit.was_killed_externally || exit.is_outgrown});
 }
 
 void LinkedWorker::report_if_ended() {
   try {
-    if (process_->has_ended())
-      report_loss(*process_, {.text = process_->how_it_ended(),
-                              .was_killed_externally = process_->was_killed_externally()});
+    if (process_->has_ended()) report_loss(*process_, process_->exit());
   } catch (const std::exception&) {
     return;  // Without memory, the line is lost.
   }

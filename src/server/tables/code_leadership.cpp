@@ -6,7 +6,7 @@
 
 namespace raftcs::server {
 
-void CodeLeadership::consider(const std::vector<Successor>& successors) {
+void CodeLeadership::consider(const std::vector<Successor>& successors, size_t running_services) {
   constexpr DurationNs kPauseMaxNs = 30 * kNsPerSecond;
   if (!node_.serving() || node_.stopping || node_.now < attempt_.again_at) return;
   const uint64_t own = node_.unserved_services();
@@ -16,7 +16,14 @@ void CodeLeadership::consider(const std::vector<Successor>& successors) {
     uint64_t unserved = one.unserved;
     for (const Successor& each : successors)
       if (each.id == one.id && each.activates && each.lacks_active && unserved > 0) --unserved;
-    const bool wins_tie = one.activates || (is_last_resort && !one.is_drained);
+    // A voter's count omits the services that it is still loading, so each must have its entry.
+    const auto runs_service = [&one](const Successor& each) {
+      return each.id == one.id && !each.lacks_active;
+    };
+    const bool relieves =
+        is_last_resort && !one.is_drained &&
+        static_cast<size_t>(std::ranges::count_if(successors, runs_service)) >= running_services;
+    const bool wins_tie = one.activates || relieves;
     if ((unserved < own || (unserved == own && wins_tie)) && node_.has_space(one.id, node_.now))
       ranked.emplace_back(one.id == attempt_.target, unserved, one.is_drained, one.id);
   }

@@ -18,7 +18,8 @@ class CodeLeadership {
   explicit CodeLeadership(NodeState& node) : node_(node) {}
 
   void began_serving() { attempt_ = {}; }
-  void consider(const std::vector<Successor>& successors);  // those of all services
+  void consider(const std::vector<Successor>& successors,
+                size_t running_services);  // those of all services
 
  private:
   struct Attempt {  // each one blocks proposals for a while

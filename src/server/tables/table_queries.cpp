@@ -102,6 +102,8 @@ std::vector<std::string> TableQueries::ran(TablesRan&& done) {
       answer.result.data = std::move(result.reply);
     }
   }
+  // A slow run is logged first, so that its reply adds no second line.
+  if (meter_.has_news()) sessions_.usage.take_news(service_);
   sessions_.replies.answer_queries(answers);
   return failures;
 }

@@ -18,6 +18,7 @@ constexpr DurationNs kTransferPatienceNs = kReportLifetimeNs + 2 * kNsPerSecond;
 constexpr DurationNs kPendingWarningNs = 5 * kNsPerSecond;  // most deployments are done sooner
 constexpr int64_t kLateTimerMs = 5000;
 constexpr DurationNs kLateErrorWarningNs = 300 * kNsPerSecond;
+constexpr DurationNs kHangWarningNs = 10 * kNsPerSecond;
 constexpr DurationNs kKilledWarningNs = 300 * kNsPerSecond;
 // One command may kill all workers of a service.
 constexpr DurationNs kSameKillNs = kNsPerSecond;
@@ -218,6 +219,7 @@ std::optional<ServiceFault> TableService::find_fault() const {
   if (!start_failure_.empty()) return own(FaultCode::plugin_unavailable, start_failure_);
   if (member_code_.report().can_run_commands)
     if (const auto warning = member_code_.warning(name())) return of_code(*warning);
+  if (!hang_.empty()) return own(FaultCode::calls_delayed, hang_);
   if (task_failure_.ends_with(tables::kOverQuotaReason))  // it has its own advice
     return own(FaultCode::timer_failing, task_failure_);
   if (!task_failure_.empty())
@@ -249,8 +251,9 @@ std::optional<ServiceFault> TableService::find_fault() const {
                "This node's log has the error. Deploy corrected code");
   if (node_.now < killed_warning_until_)
     return own(FaultCode::worker_killed,
-               "its workers keep being killed from outside, as by the kernel when memory runs out. "
-               "If they grow, correct the code or set plugins.memory_bytes; see: raftcs top " +
+               "its workers keep being killed, at plugins.memory_bytes or from outside, as by the "
+               "kernel when memory runs out. "
+               "If they grow, correct the code; see: raftcs top " +
                    name());
   // The warning about shed calls is more urgent, and this one would hide it.
   if (sessions_.usage.has_lasting_delay(service_) && !sessions_.meter.is_overloaded(service_))
@@ -272,10 +275,20 @@ void TableService::worker_lost(const WorkerLost& lost) {
                                          std::to_string(worker.pid) + ", with " +
                                          std::to_string(worker.memory_bytes >> 20) +
                                          " MiB of memory, " + lost.how);
-  if (!lost.was_killed_externally || !worker.role) return;
+  if (!lost.may_lack_memory || !worker.role) return;
   const Mono before = std::exchange(killed_at_.at(static_cast<size_t>(*worker.role)), node_.now);
   if (before > node_.now + -kSameKillNs || node_.now - before > kKilledWarningNs) return;
   killed_warning_until_ = node_.now + kKilledWarningNs;
+  publish_health();
+}
+
+// The meter counts a run only when it ends.
+void TableService::watch_running_batch() {
+  const Mono since = evaluator_->running_since();
+  const bool hangs = since != Mono::never() && node_.now - since >= kHangWarningNs;
+  if (since != Mono::never() && !hangs) next_ = std::min(next_, since + kHangWarningNs);
+  if (hangs != hang_.empty()) return;
+  hang_ = hangs ? sessions_.usage.hang_warning(service_, evaluator_->running_rows()) : "";
   publish_health();
 }
 
@@ -394,6 +407,7 @@ void TableService::begin_leading(tables::QuotaLedger& ledger) {
 void TableService::stop_leading() {
   evaluator_.reset();
   deployer_.stop_leading();
+  hang_.clear();
   late_warning_at_ = Mono::never();
   health_at_ = node_.now;
 }
@@ -455,6 +469,7 @@ void TableService::step_commands(std::span<const std::string> deployed_digests) 
             std::to_string(limits_.pending_hooks) +
             " older hooks are waiting or failing. Correct the hooks, or see 'raftcs table quota'");
   watch_lateness(now);
+  watch_running_batch();
 }
 
 bool TableService::is_idle() const {

@@ -95,6 +95,7 @@ class TableService final : private tables::SessionView {
   Mono critical_at() const;
   Mono pending_warning_at() const;
   void watch_lateness(tables::Clocks now);
+  void watch_running_batch();
   void watch_delay();
   void publish_health();
   void note_start_failure();
@@ -128,6 +129,7 @@ class TableService final : private tables::SessionView {
   Mono late_error_until_;                 // the end of that warning
   std::array<Mono, 2> killed_at_{Mono::never(), Mono::never()};  // for each WorkerRole
   Mono killed_warning_until_;
+  std::string hang_;                      // the warning about a batch that has not returned
   Mono delay_review_at_ = Mono::never();  // never: its calls have no lasting delay
   Mono health_at_ = Mono::never();        // when the passing of time changes its health
 

@@ -297,7 +297,11 @@ void TableServices::step_commands() {
   }
   while (order_.has_followers())
     for (const ServiceNum num : order_.release_followers()) step_commands(services_.at(num));
-  if (!successors.empty() && !starts_build) leadership_.consider(successors);
+  if (successors.empty() || starts_build) return;
+  const auto running_services = std::ranges::count_if(services_, [](const auto& each) {
+    return each.second.member_code().report().can_run_commands;
+  });
+  leadership_.consider(successors, static_cast<size_t>(running_services));
 }
 
 // --- queries ------------------------------------------------------------------------------------

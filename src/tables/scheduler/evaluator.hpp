@@ -116,6 +116,11 @@ class Evaluator {
   DurationNs expected_ns(const Request& request) const {
     return times_.expected_ns(request.command.payload.view());
   }
+  Mono running_since() const {
+    return stage_ == BatchStage::running ? running_since_ : Mono::never();
+  }
+  // The methods in the running batch, of which the worker is in one. Requires: a meter.
+  std::set<RunMeter::RowId> running_rows() const;
   DurationNs backlog_ns() const;           // the expected time until all waiting commands have run
   std::vector<Request> take_unanswered();  // the service was dropped
 

@@ -32,6 +32,18 @@ void Evaluator::note_hook_row(bool is_start) {
                .has_deadline = item.deadline().is_set()});
 }
 
+std::set<RunMeter::RowId> Evaluator::running_rows() const {
+  std::set<RunMeter::RowId> rows;
+  for (size_t place = 0; place < batch_.size() && stage_ == BatchStage::running; ++place) {
+    const std::string_view payload = batch_[place].request.command.payload.view();
+    if (!batch_[place].is_task())
+      rows.insert(meter_->row_of(RunKind::command, wire::method_of(payload)));
+    else if (const std::optional<RunMeter::RowId> row = task_rows_[place])
+      rows.insert(*row);
+  }
+  return rows;
+}
+
 void Evaluator::meter_batch(BatchResult& done, Mono now) {
   if (meter_ == nullptr || done.loss == BatchResult::Loss::no_start) return;
   meter_->set_time(now);

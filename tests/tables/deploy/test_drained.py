@@ -35,6 +35,9 @@ class LastResort(Case):
         self.assertEqual(cluster.connect().service('app').version(), 2)  # a new session
         self.assertTrue(cluster.status(1)['draining'])
         cluster.servers[1].says('leads although it is drained')
+        again = support.cli('-e', cluster.client[1], 'drain')
+        self.assertEqual(again.returncode, 1)
+        self.assertIn('must lead', again.stderr)
 
         cluster.servers[2].start()
         self.await_leader(2)
@@ -45,6 +48,28 @@ class LastResort(Case):
         cluster.install(3, 'app.run', app(2))
         self.await_leader(3)
         self.assertEqual(cluster.call('version'), 2)
+
+    def test_a_member_that_is_still_loading_old_code_does_not_take_over(self):
+        def slow(version):
+            return app(version).replace(b'import raftcs\n', b'import raftcs\ntime.sleep(2)\n', 1)
+        cluster = self.cluster = self.enterContext(AppCluster(3))
+        for node in 1, 2, 3:
+            cluster.install(node, 'other.run', app(1).replace(b'org.test.app', b'org.test.other'))
+        cluster.begin(*3 * [slow(1)])
+        self.assert_runs(cluster, slow(1))
+        for node in 1, 2:
+            cluster.install(node, 'app.run', slow(2))
+        cluster.await_states('active', 'active', 'superseded')
+        self.drain(1)
+        self.await_leader(2)
+        self.drain(2)
+        cluster.wait('a last resort', lambda: 'leads although' in cluster.servers[1].text()
+                     + cluster.servers[2].text())
+        cluster.restart(3)
+        cluster.await_states('active', 'active', 'superseded')
+        self.assertEqual(cluster.call('version'), 2)
+        for node in 1, 2:
+            self.assertNotIn('member 3, which has the deployed code', cluster.servers[node].text())
 
 
 if __name__ == '__main__':

@@ -1,17 +1,20 @@
 """Incidents in which a worker is busy, lost or held by a debugger: the true cause is named."""
 import ctypes
+import fcntl
 import json
 import os
 import re
 import shutil
 import signal
+import struct
 import subprocess
 import sys
 import tempfile
+import termios
 import threading
 import time
 import unittest
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from unittest import mock
 
@@ -43,6 +46,10 @@ SOURCE = '''
         @raftcs.query
         def broken(self) -> int:
             raise KeyError(self.rows.get(0))
+
+        @raftcs.query
+        def ponder(self, ms: int) -> None:
+            time.sleep(ms / 1000)
 
         def on_session_start(self, ctx):
             pass
@@ -185,6 +192,35 @@ class Quick(Incident):
         self.assertEqual(self.cluster.services()['shop']['fault']['code'], 'worker_killed')
         self.assertTrue(self.ask('explain')['command'].endswith('top shop'))
 
+    def test_workers_that_keep_reaching_their_memory_limit_show_in_health(self):
+        shop = self.begin(service(), ['plugins.memory_bytes=100MiB']).service('shop')
+        for lost in 1, 2:
+            with suppress(raftcs.errors.PluginFailed):  # the limit may be enforced after the call
+                shop.leak(150 * MIB)
+            support.wait_until(lambda: self.server.text().count('has lost') >= lost, 'the kill')
+            time.sleep(1)  # two kills within a second count as one
+        self.assertEqual(self.cluster.services()['shop']['fault']['code'], 'worker_killed')
+
+    def test_a_slow_query_is_logged_once(self):
+        self.begin(service()).service('shop').ponder(600)
+        self.await_line("method 'ponder'.*it ran for")
+        self.assertEqual(self.server.text().count("method 'ponder'"), 1)
+
+    def test_the_methods_stay_on_a_small_terminal(self):
+        self.begin({**service(), **service('a'), **service('b'), **service('c')})
+        outer, inner = os.openpty()
+        self.addCleanup(os.close, outer)
+        fcntl.ioctl(inner, termios.TIOCSWINSZ, struct.pack('4H', 15, 80, 0, 0))
+        subprocess.run([support.CLI, '-e', self.cluster.endpoints(), 'top', '--times', '1'],
+                       stdout=inner, check=True)
+        os.write(inner, b'END')
+        os.close(inner)
+        screen = b''
+        while not screen.endswith(b'END'):
+            screen += os.read(outer, 4096)
+        self.assertEqual(screen.count(b'\n'), 14)
+        self.assertIn(b'MEAN RUN', screen)
+
     @contextmanager
     def debugger(self, pid):
         """Like one at its prompt, this stops the process and then does not wait for it."""
@@ -224,6 +260,21 @@ class Lasting(Incident):
         self.assertIn("mostly ran task 'sweep'", ' '.join(self.ask('explain')['facts']))
         self.assertEqual(self.ask('top')['methods'][0]['name'], 'sweep')
         self.assertIn("mostly runs task 'sweep'", self.cluster.fault('shop'))
+
+    def test_a_command_shows_in_health_while_it_hangs(self):
+        self.begin(service()).start_submit('shop', pack(['slow', 50_000]))
+        self.assertIn("has been in command 'slow' for more than 10 s", self.cluster.fault('shop'))
+        os.kill(self.worker()['pid'], signal.SIGKILL)
+
+    def test_an_overload_names_the_service_that_a_shared_client_waits_for(self):
+        client = self.begin({**service(), **service('other')})
+
+        def call_both():
+            slow = client.start_submit('shop', pack(['slow', 1000]))
+            client.start_submit('other', pack(['empty']), timeout=0.7).wait()
+            slow.wait()
+        self.repeat(call_both)
+        self.await_line("Commands for 'other' wait behind their client's commands for 'shop'")
 
     def test_health_sees_an_overload_by_calls_without_deadlines(self):
         self.begin(service())

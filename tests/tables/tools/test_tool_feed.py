@@ -243,7 +243,8 @@ class Feed(Case):
         start_bank(self.cluster)
 
         def used():
-            return json.loads(self.cluster.must('table', 'quota', '-o', 'json').stdout)['used_bytes']
+            quota = self.cluster.must('table', 'quota', '-o', 'json')
+            return json.loads(quota.stdout)['used_bytes']
         self.cluster.must('table', 'quota', '2MiB')
         before = used()
         self.refused(1, 'no room', 'table', 'feed', 'bank', '--keep', '3MiB')

@@ -49,6 +49,22 @@ TEST(EarlyQueries, RD_08_ADeposedLeaderDiscardsResultsAndFailures) {
   }
 }
 
+TEST(EarlyQueries, NoQueryOvertakesOneThatWaitsForItsRound) {
+  CutOffLeader t;
+  wire::Query first{0, 4, "ledger", Bytes(), wire::Consistency::linearizable};
+  first.min_index = Index(1000);  // above the applied index, so it waits
+  t.client.send(first);
+  t.cluster.run(20 * kMs);
+  t.ask();
+  t.cluster.hold_apply(t.leader);
+  t.cluster.isolate(t.leader, false);
+  t.cluster.run(200 * kMs);
+  ASSERT_EQ(t.replies().size(), 1u) << "the second query has run before its round";
+  t.cluster.hold_apply(t.leader, false);
+  t.cluster.run(20 * kMs);
+  EXPECT_EQ(t.replies().size(), 2u);
+}
+
 TEST(EarlyQueries, RD_08_AQuerySeesWhatWasCommittedAtItsArrival) {
   NodeHarness cluster(3);
   const uint64_t leader = cluster.wait_for_leader();

@@ -103,7 +103,7 @@ TEST(Feed, HasTheNetChangesOfEachTransaction) {
   EXPECT_TRUE(fed.read(all.position).changes.empty());
   for (const std::string& wrong : {all.position + "0", start.substr(1), start + "x", V("[1]")})
     EXPECT_EQ(fed.read(wrong).refusal, RAFTCS_ERR_INVALID_ARGUMENT);
-  EXPECT_EQ(fed.read(start, 1).refusal, RAFTCS_ERR_INVALID_ARGUMENT);
+  EXPECT_EQ(fed.read(start, 1000).refusal, RAFTCS_ERR_INVALID_ARGUMENT);
 }
 
 TEST(Feed, ALargeTransactionSpansPages) {

@@ -1,4 +1,5 @@
 // top.cpp: `raftcs top`: the members, and who uses the workers of the table services.
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include <cmath>
@@ -17,8 +18,6 @@
 namespace tools {
 
 namespace {
-
-constexpr size_t kScreenRowsMax = 12;  // of each list, so that the first lines stay on the screen
 
 struct TopOptions {
   std::string service;
@@ -123,6 +122,22 @@ std::string usage_tables(const Json& merged, size_t rows_max) {
                      rows_max, worker);
 }
 
+// The lists share the lines below the members, and the terminal cuts off long lines.
+std::string top_screen(const std::string& head, const Json& merged) {
+  constexpr size_t kLists = 3, kLinesAroundList = 4, kListRowsMin = 3, kDefaultLines = 24;
+  winsize size{};
+  ioctl(STDOUT_FILENO, TIOCGWINSZ, &size);
+  const size_t lines = size.ws_row != 0 ? size.ws_row : kDefaultLines;
+  const size_t taken =
+      static_cast<size_t>(std::ranges::count(head, '\n')) + kLists * kLinesAroundList;
+  std::string text =
+      head +
+      usage_tables(merged, std::max(kListRowsMin, (lines - std::min(lines, taken)) / kLists));
+  size_t end = 0;
+  for (size_t line = 1; line < lines && end < text.size(); ++line) end = text.find('\n', end) + 1;
+  return "\x1b[H\x1b[J\x1b[?7l" + text.substr(0, end) + "\x1b[?7h";
+}
+
 int run_top(const Context& context, const TopOptions& options) {
   catch_interrupts();
   Session session(context.endpoint_list(), context.timeout_ms);
@@ -145,8 +160,8 @@ int run_top(const Context& context, const TopOptions& options) {
       merged["health"] = judge(nodes).line();
       print_json(merged);
     } else {
-      write_out((is_screen ? "\x1b[H\x1b[J" : "") + judge(nodes).line() + "\n\n" +
-                members.text(nodes) + usage_tables(merged, is_screen ? kScreenRowsMax : SIZE_MAX));
+      const std::string head = judge(nodes).line() + "\n\n" + members.text(nodes);
+      write_out(is_screen ? top_screen(head, merged) : head + usage_tables(merged, SIZE_MAX));
     }
     if (n == times) break;
     const int64_t end_ms = mono_ms() + int64_t{options.interval_s} * 1'000;

@@ -37,7 +37,8 @@ std::string packed_fields(const ValueType& declared, Json& value, const std::str
     const std::string item_path = path.empty() ? given : std::string(path).append(".") + given;
     const ValueType* field = find_field(type.parts, given);
     if (field == nullptr)
-      throw WrongArguments("there is no field '" + item_path + "'; " + name + " is " + type.text);
+      throw WrongArguments(
+          join({"there is no field '", item_path, "'; ", name, " is ", type.text}, ""));
     packed += packed_text(field->name) + packed_fields(*field, item, item_path, input);
   }
   return packed;

@@ -211,7 +211,7 @@ class Quick(Incident):
         outer, inner = os.openpty()
         self.addCleanup(os.close, outer)
         fcntl.ioctl(inner, termios.TIOCSWINSZ, struct.pack('4H', 15, 80, 0, 0))
-        subprocess.run([support.CLI, '-e', self.cluster.endpoints(), 'top', '--times', '1'],
+        subprocess.run([support.CLI, '-e', self.cluster.endpoints, 'top', '--times', '1'],
                        stdout=inner, check=True)
         os.write(inner, b'END')
         os.close(inner)

@@ -72,7 +72,7 @@ class Index(Generic[K, V]):
                 raw = self._encode(value)
                 setattr(wanted, name, raw)
                 setattr(wanted, name + "_len", len(raw))
-        rows, held = self._table._walk(wanted, True, self._number), self._table._held
+        rows, held = self._table._scan_rows(wanted, self._number), self._table._held
         if held is None or self._table._call.tracked is None:
             return rows
         return held.flushing(rows)
@@ -92,7 +92,7 @@ class Index(Generic[K, V]):
             return None
         start, size, origin = values_and_origin(batch)
         key, row = loads(MEMORY[start:start + size])
-        return table._load_key(key), table._read(table._pack_key(key), row, origin)
+        return table._load_key(key), table._read(table._pack_key(key), table._load_row, row, origin)
 
     def __repr__(self) -> str:
         return f"<raftcs.Index {self._name}: {', '.join(each.name for each in self._fields)}>"

@@ -8,13 +8,12 @@ import io
 import itertools
 import math
 import struct
-from typing import Any, Callable, Dict, List, NamedTuple, Optional, Sequence, Tuple
+from typing import Any, Callable, Dict, List, Optional, Sequence, Tuple
 
+from ._compiled_codec import result_decoder_of
+from ._layout import Layout, Unsupported
 from ._page_decoder import map_head, page_decoder
 from ._table_codec import arguments_of, generate, listed, takes_positions
-from ._table_formats import FORMATS
-from ._table_records import Record
-from ._table_values import Convert, TableValue
 from ._typed_codec import Decoder, extension
 from .msgpack import pack
 
@@ -48,53 +47,6 @@ _COUNTS = {name: [(f"{short} <= code < {short + 16}", f"code - {short}"),
                   (f"code == {long}", "u16(read(2))[0]"),
                   (f"code == {long + 1}", "u32(read(4))[0]")]
            for name, short, long in (("list", 0x90, 0xDC), ("map", 0x80, 0xDE))}
-
-
-class Layout(NamedTuple):
-    """What a declared type and a described one have in common."""
-
-    shape: str  # optional, list, map, tuple, record, a key of _SCALARS, or empty for any scalar
-    parts: Sequence[Layout] = ()
-    convert: Optional[Convert] = None  # applied last
-    names: Sequence[str] = ()  # of a record's fields
-    record: Optional[Record] = None  # None for a dict
-
-
-class Unsupported(Exception):
-    """Only the general decoder can read this type."""
-
-
-def declared_layout(kind: TableValue) -> Layout:
-    if kind.has_code:  # a constructor must not run again in the general decoder
-        raise Unsupported
-    parts, record = list(map(declared_layout, kind.parts)), kind.record
-    if record is not None:
-        is_dict = issubclass(record.cls, dict)
-        if is_dict and any(part.shape == "optional" for part in parts):  # nil may mean absent
-            raise Unsupported
-        return Layout("record", parts, None, record.names, None if is_dict else record)
-    if kind.shape:
-        return Layout("list" if kind.shape == "set" else kind.shape, parts,
-                      None if kind.make in (list, dict) else kind.make)
-    if kind.text in FORMATS and kind.text != "json":  # a union is JSON with a check of its own
-        return described_layout(kind.text)
-    is_plain = kind.is_basic and kind.text in _SCALARS
-    return Layout(kind.text) if is_plain else Layout("", convert=kind.read)
-
-
-def described_layout(kind: Any) -> Layout:
-    """`kind` is a type with formats from a description."""
-    name, *parts = [kind] if isinstance(kind, str) else kind
-    if name == "record":
-        return Layout(name, [described_layout(each["type"]) for each in parts[0]],
-                      names=[each["name"] for each in parts[0]])
-    if name == "set":
-        return Layout("list", [described_layout(parts[0])], set)
-    if name in ("optional", "list", "map", "tuple"):
-        return Layout(name, list(map(described_layout, parts)))
-    if name in FORMATS:
-        return Layout(FORMATS[name].basic.__name__, convert=FORMATS[name].read)
-    return Layout(name if name in _SCALARS else "")
 
 
 def _indented(lines: List[str]) -> List[str]:
@@ -190,6 +142,10 @@ def _generated(layout: Layout) -> Decoder:
     return decode
 
 
+def _refuse(raw: bytes) -> Any:
+    raise ValueError("left to the general decoder")
+
+
 def result_decoder(layout_of: Callable[[], Layout], general: Decoder) -> Decoder:
     """As `general`. It is generated at its first call, because a client may use few methods."""
     usual: Optional[Decoder] = None
@@ -198,7 +154,8 @@ def result_decoder(layout_of: Callable[[], Layout], general: Decoder) -> Decoder
         nonlocal usual
         if usual is None:
             try:
-                usual = _generated(layout_of())
+                layout = layout_of()
+                usual = result_decoder_of(layout, _refuse) or _generated(layout)
             except Unsupported:
                 usual = general
         if usual is not general:

@@ -6,14 +6,15 @@ import functools
 import struct
 import typing
 from ctypes import addressof, byref, c_uint64, sizeof, string_at
-from itertools import repeat, starmap
+from itertools import chain, repeat, starmap
 from operator import itemgetter
 from pickle import loads
 from threading import get_ident
 from typing import (Any, Callable, Dict, ItemsView, Iterator, MutableMapping, Optional, Sequence,
                     Set, Tuple, Type, TypeVar, Union, ValuesView, overload)
 
-from . import _ffi
+from . import _extension, _ffi
+from ._compiled_codec import compiled_encoder_of, stored_decoder_of
 from ._direct import MEMORY, WORDS, word
 from ._table_changes import Derived, check_row, is_simple, stale_fields_in, watcher_of
 from ._table_codec import (key_encoders_of, loader_of, needs_pickle, plain_class_of, unpack_batch,
@@ -28,6 +29,7 @@ if typing.TYPE_CHECKING:
 
 K = TypeVar("K")
 V = TypeVar("V")
+_FIRST_BATCH_ROWS = 2
 _BATCH_ROWS_MAX = 128  # larger batches would start the garbage collector
 values_and_origin = struct.Struct("16xPN16xQ").unpack_from  # of a RowBatch
 
@@ -41,6 +43,11 @@ def check(status: int) -> bool:
     if status not in (_ffi.OK, _ffi.ERR_NOT_FOUND, _ffi.ERR_BUSY):
         raise CallFailed(status)
     return status == _ffi.OK
+
+
+def _next_batch_rows(rows: int) -> int:
+    """Many scans stop after a page. What they have read beyond it is wasted."""
+    return min(4 * rows, rows + 32, _BATCH_ROWS_MAX)
 
 
 class Call:
@@ -64,6 +71,8 @@ class Call:
         self.thread = 0
         self.row = RowBatch(sizeof(RowBatch), FETCH_ONE | FETCH_ROWS | FETCH_PICKLE, 1)
         self.row_pointer = byref(self.row)
+        self.raw_row = RowBatch(sizeof(RowBatch), FETCH_ONE | FETCH_ROWS, 1)  # for the C extension
+        self.raw_row_pointer = byref(self.raw_row)
         self.functions: Any = None
 
     def copy_functions(self, txn: Txn) -> Any:
@@ -140,7 +149,9 @@ class Table(MutableMapping[K, V]):
         self._examined: Set[str] = set()  # each of those fields is examined once
         self._row = table_value(row, Role.ROW, self._undone)
         self._key_encoder, self._pack_key = key_encoders_of(self._key)
-        self._row_encoder = value_encoder_of(self._row)
+        self._row_encoder = compiled_encoder_of(self._row, value_encoder_of(self._row))
+        # Each is None unless the C extension can decode that type.
+        self._key_codec, self._row_codec = stored_decoder_of(self._key), stored_decoder_of(self._row)
         self._load_key, self._load_row = loader_of(self._key), loader_of(self._row)
         self._plain_class = plain_class_of(self._row)
         self._scan_flags = FETCH_KEYS | FETCH_PICKLE * needs_pickle(self._row)
@@ -225,17 +236,17 @@ class Table(MutableMapping[K, V]):
                                             source):
             check(status)
 
-    def _read(self, key: bytes, values: Any, origin: int) -> Any:
+    def _read(self, key: bytes, load: Callable[[Any], Any], values: Any, origin: int) -> Any:
         """The object for a row that the library has given out. A command has one for each key."""
         call = self._call
         if call.tracked is None or not self._is_tracked:
-            row = self._load_row(values)
+            row = load(values)
         elif (place := (self._number, key)) in call.tracked:
             row = call.tracked[place][1]
             if self._held is not None:
                 self._held.read_again(key)
         else:
-            row = self._load_row(values)
+            row = load(values)
             if self._held is not None:
                 row = self._held.loaded(key, row)
             call.tracked[place] = (self, row, self._snapshot(row, call.derived), None)
@@ -251,11 +262,15 @@ class Table(MutableMapping[K, V]):
             raw = self._encode_key(key)  # explains the error
         txn = call.address if call.thread == get_ident() else call.txn()
         key_size = WORDS[len(raw)] if len(raw) < 1024 else word(len(raw))
-        if status := call.functions.fetch(txn, self._number, None, raw, key_size, call.row_pointer):
+        codec = self._row_codec
+        if status := call.functions.fetch(txn, self._number, None, raw, key_size,
+                                          call.raw_row_pointer if codec else call.row_pointer):
             check(status)
             raise KeyError(key)
-        start, size, origin = values_and_origin(call.row)
-        row: V = self._read(raw, loads(MEMORY[start:start + size])[0], origin)
+        start, size, origin = values_and_origin(call.raw_row if codec else call.row)
+        values = MEMORY[start:start + size]
+        row: V = (self._read(raw, codec.decode, values, origin) if codec
+                  else self._read(raw, self._load_row, loads(values)[0], origin))
         return row
 
     def __contains__(self, key: object) -> bool:
@@ -302,14 +317,16 @@ class Table(MutableMapping[K, V]):
         check(self._call.functions.count(txn, self._number, count))
         return count.value
 
-    def _walk(self, wanted: Range, with_rows: bool, index: int = 0) -> Iterator[Tuple[K, Any]]:
+    def _walk(self, wanted: Range, with_rows: bool, index: int = 0,
+              batch: Optional[RowBatch] = None, after: bytes = b"") -> Iterator[Tuple[K, Any]]:
         """Builds a row only when the method reaches it, so that no other can fail the call.
-        `index` is the number of the index to scan, which is never 0."""
+        `index` is the number of the index to scan, which is never 0. `batch` and `after` continue
+        a scan that the C extension has begun."""
         call, number, versions = self._call, self._number, self._call.versions
         load_key, load_row, is_basic = self._load_key, self._load_row, self._key.is_basic
         wanted.struct_size = sizeof(wanted)
-        batch = RowBatch(sizeof(RowBatch), self._scan_flags | FETCH_ROWS * with_rows, 2)
-        after = b""
+        batch = batch or RowBatch(sizeof(RowBatch), 0, _FIRST_BATCH_ROWS)
+        batch.flags = self._scan_flags | FETCH_ROWS * with_rows
         while True:
             txn = call.txn()
             if not check(call.functions.fetch(txn, index or number, byref(wanted), after or None,
@@ -326,7 +343,7 @@ class Table(MutableMapping[K, V]):
                 rows, is_built = starmap(self._plain_class, values), True
             for key, row in zip(values, rows):  # keys and rows alternate in `values`
                 if not is_built:
-                    row = (self._read(self._pack_key(key), row, origin) if is_watched
+                    row = (self._read(self._pack_key(key), load_row, row, origin) if is_watched
                            else load_row(row))
                     origin = origin and origin + 1
                 yield key if is_basic else load_key(key), row
@@ -336,9 +353,46 @@ class Table(MutableMapping[K, V]):
             else:
                 if batch.has_ended:
                     return
-                # Many scans stop after a page. What they have read beyond it is wasted.
-                batch.rows_max = min(4 * batch.rows_max, batch.rows_max + 32, _BATCH_ROWS_MAX)
+                batch.rows_max = _next_batch_rows(batch.rows_max)
             after = self._pack_key(key)
+
+    def _has_compiled_scans(self) -> bool:
+        """A command's scan tracks each row for writing it back, which only _walk() does."""
+        return bool(self._row_codec and self._key_codec) and self._call.tracked is None
+
+    def _compiled_batches(self, wanted: Range, index: int,
+                          with_keys: bool) -> Iterator[Iterator[Any]]:
+        """Fetches as _walk() does, and leaves the rest of the scan to it at an unusual row."""
+        call, number, versions = self._call, self._number, self._call.versions
+        wanted.struct_size = sizeof(wanted)
+        batch = RowBatch(sizeof(RowBatch), FETCH_KEYS | FETCH_ROWS, _FIRST_BATCH_ROWS)
+        after = b""
+        while call.tracked is None:
+            txn = call.txn()
+            if not check(call.functions.fetch(txn, index or number, byref(wanted), after or None,
+                                              word(len(after)), byref(batch))):
+                return
+            start, size, _ = values_and_origin(batch)  # a query has no origins
+            version = versions.setdefault(number, object())
+            rows = _extension.compiled.Batch(
+                self._key_codec, self._row_codec, MEMORY[start:start + size], with_keys, versions,
+                number, version)
+            yield rows
+            last_key, is_complete = rows.progress()
+            after = last_key or after
+            if not is_complete or versions.get(number) is not version:
+                break
+            if batch.has_ended:
+                return
+            batch.rows_max = _next_batch_rows(batch.rows_max)
+        rest = self._walk(wanted, True, index, batch, after)
+        yield rest if with_keys else map(itemgetter(1), rest)
+
+    def _scan_rows(self, wanted: Range, index: int = 0) -> Iterator[Tuple[K, Any]]:
+        """Always a generator, because a method may call its close()."""
+        if not self._has_compiled_scans():
+            return self._walk(wanted, True, index)
+        return (pair for rows in self._compiled_batches(wanted, index, True) for pair in rows)
 
     def scan(self, start: Any = None, stop: Any = None, *, prefix: Any = None,
              reverse: bool = False) -> Iterator[Tuple[K, V]]:
@@ -353,7 +407,7 @@ class Table(MutableMapping[K, V]):
                 raw = self._encode_key(value)
                 setattr(wanted, name, raw)
                 setattr(wanted, name + "_len", len(raw))
-        return self._walk(wanted, with_rows=True)
+        return self._scan_rows(wanted)
 
     def __iter__(self) -> Iterator[K]:
         return (key for key, _ in self._walk(Range(), with_rows=False))
@@ -406,8 +460,12 @@ class _Values(ValuesView[Any]):
     def __init__(self, table: Table[Any, Any]) -> None:
         super().__init__(table)
         self._scan: Callable[..., Iterator[Tuple[Any, Any]]] = table.scan
+        self._table = table
 
     def __iter__(self) -> Iterator[Any]:
+        table = self._table
+        if table._has_compiled_scans() and getattr(self._scan, "__func__", None) is Table.scan:
+            return chain.from_iterable(table._compiled_batches(Range(), 0, False))
         return map(itemgetter(1), self._scan())
 
     def __reversed__(self) -> Iterator[Any]:

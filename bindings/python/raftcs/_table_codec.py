@@ -109,20 +109,21 @@ def value_encoder_of(kind: TableValue) -> Encoder:
 
     if kind.shape == "optional":
         return lambda value: b"\xc0" if value is None else parts[0](value)
-    if _has_attributes(kind):
+    if has_attributes(kind):
         return _record_encoder(kind, parts, general)
     if extension is not None and kind.shape == "list" and _is_flat_record(kind.parts[0]):
         return _page_encoder(kind.parts[0], encode_list)
     return {"list": encode_list, "map": encode_map}.get(kind.shape, general)
 
 
-def _has_attributes(kind: TableValue) -> bool:
+def has_attributes(kind: TableValue) -> bool:
+    """Whether it is a record whose fields can be read as `row.name`."""
     return kind.record is not None and not (issubclass(kind.record.cls, dict)
                                             or any(map(iskeyword, kind.record.names)))
 
 
 def _is_flat_record(kind: TableValue) -> bool:
-    return _has_attributes(kind) and not kind.has_code and all(
+    return has_attributes(kind) and not kind.has_code and all(
         part.is_basic and part.text in _CHECKS for part in kind.parts)
 
 

@@ -13,6 +13,7 @@ from typing import Any, Callable, Dict, List, Optional, Sequence, Tuple, Union
 
 from . import _ffi, _table_ffi, errors
 from ._callback import Callback, is_interrupt
+from ._compiled_codec import compiled_encoder_of
 from ._direct import MEMORY, word
 from ._held_rows import HeldRows
 from ._index_checks import check_reads
@@ -170,8 +171,8 @@ class _Entry:
                  result: Union[ValueType, TableValue, None]) -> None:
         self.function, self.is_query, self.has_context = function, is_query, has_context
         self.result = result
-        self.encode_result = (value_encoder_of(result) if isinstance(result, TableValue)
-                              else encoder_of(NIL.write))
+        self.encode_result = (compiled_encoder_of(result, value_encoder_of(result))
+                              if isinstance(result, TableValue) else encoder_of(NIL.write))
         # Reads the array of raftcs_packed_t. Each decoder has the position of its address in that.
         self.places = struct.Struct("PN" * len(readers)).unpack_from
         self.decoders = [(2 * i, decoder_of(read)) for i, read in enumerate(readers)]

@@ -11,8 +11,9 @@ from typing import (Any, Callable, Dict, Mapping, Optional, Sequence, Tuple, Typ
 from . import _ffi, errors
 from ._declared import Declared
 from ._events import Reply
+from ._layout import Layout, Unsupported, declared_layout, described_layout
 from ._live_query import READ_OPTIONS, AsyncWatch, Watch
-from ._result_decoder import Layout, Unsupported, declared_layout, described_layout, result_decoder
+from ._result_decoder import result_decoder
 from ._table_described import (DESCRIBE, UndescribedField, field_check_of, read_described,
                                write_described)
 from ._table_values import TableValue, table_value

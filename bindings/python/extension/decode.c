@@ -1,0 +1,174 @@
+/* decode.c: builds Python objects from MessagePack, as a plan directs. */
+#include "codec.h"
+
+static inline bool has(const Input* in, uint64_t size) {
+  return size <= (uint64_t)(in->end - in->at);
+}
+
+/* Reads a big-endian number of 1, 2, 4 or 8 bytes. */
+static inline bool take(Input* in, unsigned width, uint64_t* number) {
+  if (!has(in, width)) return false;
+  const uint8_t* at = in->at;
+  uint64_t value = at[0];
+  if (width >= 2) value = value << 8 | at[1];
+  if (width >= 4) value = value << 16 | (uint64_t)at[2] << 8 | at[3];
+  for (unsigned i = 4; i < width; ++i) value = value << 8 | at[i];
+  in->at += width;
+  *number = value;
+  return true;
+}
+
+static inline PyObject* decode_int(unsigned code, Input* in) {
+  uint64_t bits;
+  if (code < 0x80) return PyLong_FromLong((long)code);
+  if (code >= 0xe0) return PyLong_FromLong((long)code - 256);
+  if (code < 0xcc || code > 0xd3) return NULL;
+  const unsigned width = 1U << (code & 3);
+  if (!take(in, width, &bits)) return NULL;
+  if (code < 0xd0) return bits > INT64_MAX ? NULL : PyLong_FromLongLong((long long)bits);
+  const uint64_t sign = (uint64_t)1 << (8 * width - 1);
+  return PyLong_FromLongLong((long long)((bits ^ sign) - sign));
+}
+
+static inline const char* take_bytes(Input* in, uint64_t size) {
+  if (!has(in, size)) return NULL;
+  in->at += size;
+  return (const char*)in->at - size;
+}
+
+static inline PyObject* decode_str(unsigned code, Input* in) {
+  uint64_t size = code & 31;
+  if (code >> 5 != 5 && (code < 0xd9 || code > 0xdb || !take(in, 1U << (code - 0xd9), &size)))
+    return NULL;
+  const char* text = take_bytes(in, size);
+  return text ? PyUnicode_DecodeUTF8(text, (Py_ssize_t)size, NULL) : NULL;
+}
+
+static PyObject* decode_bytes(unsigned code, Input* in) {
+  uint64_t size;
+  if (code < 0xc4 || code > 0xc6 || !take(in, 1U << (code - 0xc4), &size)) return NULL;
+  const char* data = take_bytes(in, size);
+  return data ? PyBytes_FromStringAndSize(data, (Py_ssize_t)size) : NULL;
+}
+
+static PyObject* decode_float(unsigned code, Input* in) {
+  uint64_t bits;
+  double number;
+  if (code != 0xcb || !take(in, 8, &bits)) return NULL;
+  memcpy(&number, &bits, sizeof number);
+  return isfinite(number) ? PyFloat_FromDouble(number) : NULL;
+}
+
+static PyObject* decode_bool(unsigned code) {
+  return code == 0xc2 || code == 0xc3 ? PyBool_FromLong(code == 0xc3) : NULL;
+}
+
+static PyObject* decode_any_scalar(unsigned code, Input* in) {
+  if (code == 0xc2 || code == 0xc3) return decode_bool(code);
+  if (code == 0xcb) return decode_float(code, in);
+  if (code >= 0xc4 && code <= 0xc6) return decode_bytes(code, in);
+  if (code >> 5 == 5 || (code >= 0xd9 && code <= 0xdb)) return decode_str(code, in);
+  return decode_int(code, in);
+}
+
+/* Integers and strings are most of what is read, so they take no call. */
+static inline PyObject* decode_part(const Plan* plan, Input* in) {
+  if (!plan->convert && has(in, 1)) {
+    if (plan->shape == SHAPE_INT) return decode_int(*in->at++, in);
+    if (plan->shape == SHAPE_STR) return decode_str(*in->at++, in);
+  }
+  return decode_value(plan, in);
+}
+
+static inline bool take_prefix(const Plan* plan, Input* in) {
+  const char* found = take_bytes(in, (uint64_t)plan->prefix_size);
+  return found && memcmp(found, plan->prefix, (size_t)plan->prefix_size) == 0;
+}
+
+static PyObject* decode_list(unsigned code, const Plan* item, Input* in) {
+  uint64_t count = code & 15;
+  if (code >> 4 != 9 && ((code != 0xdc && code != 0xdd) || !take(in, 2U << (code & 1), &count)))
+    return NULL;
+  /* Constructors run meanwhile, so the list must never have empty places. */
+  PyObject* list = PyList_New(0);
+  for (; list && count > 0; --count) {
+    PyObject* value = decode_part(item, in);
+    if (!value || PyList_Append(list, value) < 0) Py_CLEAR(list);
+    Py_XDECREF(value);
+  }
+  return list;
+}
+
+static PyObject* dict_of(const Plan* plan, PyObject* fields) {
+  PyObject* dict = PyDict_New();
+  for (Py_ssize_t i = 0; dict && i < plan->count; ++i)
+    if (PyDict_SetItem(dict, plan->parts[i].name, PyTuple_GetItem(fields, i)) < 0) Py_CLEAR(dict);
+  return dict;
+}
+
+/* The first part's prefix includes the head of the array or map. */
+static PyObject* decode_fields(const Plan* plan, Input* in) {
+  PyObject* fields = PyTuple_New(plan->count);
+  if (!fields) return NULL;
+  const Plan* part = plan->parts;
+  for (Py_ssize_t i = 0; i < plan->count; ++i, ++part) {
+    PyObject* value = !part->prefix_size || take_prefix(part, in) ? decode_part(part, in) : NULL;
+    if (!value || PyTuple_SetItem(fields, i, value) < 0) {
+      Py_DECREF(fields);
+      return NULL;
+    }
+  }
+  if (plan->shape == SHAPE_TUPLE) return fields;
+  PyObject* record = plan->cls ? PyObject_Call(plan->cls, fields, NULL) : dict_of(plan, fields);
+  Py_DECREF(fields);
+  return record;
+}
+
+static inline PyObject* decode_unconverted(const Plan* plan, Input* in) {
+  if (!has(in, 1)) return NULL;
+  switch (plan->shape) {
+    case SHAPE_OTHER:
+      return decode_any_scalar(*in->at++, in);
+    case SHAPE_BOOL:
+      return decode_bool(*in->at++);
+    case SHAPE_INT:
+      return decode_int(*in->at++, in);
+    case SHAPE_FLOAT:
+      return decode_float(*in->at++, in);
+    case SHAPE_STR:
+      return decode_str(*in->at++, in);
+    case SHAPE_BYTES:
+      return decode_bytes(*in->at++, in);
+    case SHAPE_OPTIONAL:
+      if (*in->at != 0xc0) return decode_value(plan->parts, in);
+      ++in->at;
+      Py_INCREF(Py_None);
+      return Py_None;
+    case SHAPE_LIST:
+      return decode_list(*in->at++, plan->parts, in);
+    case SHAPE_TUPLE:
+    case SHAPE_RECORD:
+      return decode_fields(plan, in);
+  }
+  return NULL;
+}
+
+PyObject* decode_value(const Plan* plan, Input* in) {
+  PyObject* value = decode_unconverted(plan, in);
+  if (!value || !plan->convert) return value;
+  PyObject* converted = PyObject_CallFunctionObjArgs(plan->convert, value, NULL);
+  Py_DECREF(value);
+  return converted;
+}
+
+PyObject* codec_decode(PyObject* self, PyObject* raw) {
+  const Codec* codec = (Codec*)self;
+  if (PyBytes_CheckExact(raw)) {
+    const uint8_t* data = (const uint8_t*)PyBytes_AsString(raw);
+    Input in = {data, data + PyBytes_Size(raw)};
+    PyObject* value = decode_value(&codec->plan, &in);
+    if (value && in.at == in.end) return value;
+    Py_XDECREF(value);
+  }
+  return may_fall_back() ? PyObject_CallFunctionObjArgs(codec->fallback, raw, NULL) : NULL;
+}

@@ -1,0 +1,166 @@
+/* encode.c: writes a row or a result as MessagePack, with each record by position. */
+#include "codec.h"
+
+typedef struct Output {
+  uint8_t* begin;
+  uint8_t* at;
+  uint8_t* end;
+  uint8_t first[1024]; /* most rows need no allocation */
+} Output;
+
+static bool grow(Output* out, size_t more) {
+  const size_t used = (size_t)(out->at - out->begin);
+  if (more > (size_t)PY_SSIZE_T_MAX / 2 || used > (size_t)PY_SSIZE_T_MAX / 4) return false;
+  const size_t capacity = 2 * used + more;
+  const bool is_first = out->begin == out->first;
+  uint8_t* data = PyMem_Realloc(is_first ? NULL : out->begin, capacity);
+  if (!data) return false;
+  if (is_first) memcpy(data, out->first, used);
+  out->begin = data;
+  out->at = data + used;
+  out->end = data + capacity;
+  return true;
+}
+
+static inline bool reserve(Output* out, size_t size) {
+  return size <= (size_t)(out->end - out->at) || grow(out, size);
+}
+
+/* Writes a code, and the lowest `width` bytes of a number in big-endian order. */
+static inline bool put(Output* out, uint64_t code, unsigned width, uint64_t number) {
+  if (!reserve(out, 1 + width)) return false;
+  uint8_t* at = out->at;
+  *at++ = (uint8_t)code;
+  for (unsigned i = 0; i < width; ++i) at[i] = (uint8_t)(number >> 8 * (width - 1 - i));
+  out->at = at + width;
+  return true;
+}
+
+static inline bool put_bytes(Output* out, const char* data, size_t size) {
+  if (!reserve(out, size)) return false;
+  memcpy(out->at, data, size);
+  out->at += size;
+  return true;
+}
+
+/* `code` is that for one byte. Those for two and four bytes follow it. */
+static inline bool put_unsigned(Output* out, unsigned code, uint64_t number) {
+  if (number <= UINT8_MAX) return put(out, code, 1, number);
+  if (number <= UINT16_MAX) return put(out, code + 1, 2, number);
+  return number <= UINT32_MAX && put(out, code + 2, 4, number);
+}
+
+static bool put_array_head(Output* out, uint64_t count) {
+  if (count < 16) return put(out, 0x90 + count, 0, 0);
+  if (count <= UINT16_MAX) return put(out, 0xdc, 2, count);
+  return count <= UINT32_MAX && put(out, 0xdd, 4, count);
+}
+
+static inline bool encode_int(PyObject* value, Output* out) {
+  int overflow;
+  const long long number = PyLong_AsLongLongAndOverflow(value, &overflow);
+  const uint64_t bits = (uint64_t)number;
+  if (overflow) return false;
+  if (number >= -32 && number < 128) return put(out, bits, 0, 0);
+  if (number > 0) return bits > UINT32_MAX ? put(out, 0xcf, 8, bits) : put_unsigned(out, 0xcc, bits);
+  if (number >= INT8_MIN) return put(out, 0xd0, 1, bits);
+  if (number >= INT16_MIN) return put(out, 0xd1, 2, bits);
+  return number >= INT32_MIN ? put(out, 0xd2, 4, bits) : put(out, 0xd3, 8, bits);
+}
+
+static bool encode_float(PyObject* value, Output* out) {
+  const double number = PyFloat_AsDouble(value);
+  uint64_t bits;
+  memcpy(&bits, &number, sizeof bits);
+  return isfinite(number) && put(out, 0xcb, 8, bits);
+}
+
+/* Writes the contents of `bytes` after the head of a string or of bytes, or after no head. */
+static inline bool put_contents(Output* out, Shape shape, PyObject* bytes) {
+  char* data;
+  Py_ssize_t length;
+  if (PyBytes_AsStringAndSize(bytes, &data, &length) < 0) return false;
+  const size_t size = (size_t)length;
+  if (shape == SHAPE_BYTES && !put_unsigned(out, 0xc4, size)) return false;
+  if (shape == SHAPE_STR && !(size < 32 ? put(out, 0xa0 + size, 0, 0) : put_unsigned(out, 0xd9, size)))
+    return false;
+  return put_bytes(out, data, size);
+}
+
+/* As put_contents(), for a new reference or NULL. */
+static inline bool put_and_release(Output* out, Shape shape, PyObject* bytes) {
+  const bool is_done = bytes && put_contents(out, shape, bytes);
+  Py_XDECREF(bytes);
+  return is_done;
+}
+
+static bool encode_value(const Plan* plan, PyObject* value, Output* out);
+
+/* Integers and strings are most of what is written, so they take no call. */
+static inline bool encode_part(const Plan* plan, PyObject* value, Output* out) {
+  if (plan->shape == SHAPE_INT) return PyLong_CheckExact(value) && encode_int(value, out);
+  if (plan->shape != SHAPE_STR) return encode_value(plan, value, out);
+  return PyUnicode_CheckExact(value) &&
+         put_and_release(out, SHAPE_STR, PyUnicode_AsUTF8String(value));
+}
+
+/* Python code may run for an item, and change the list. */
+static bool encode_list(const Plan* plan, PyObject* list, Output* out) {
+  const Py_ssize_t count = PyList_Size(list);
+  bool is_done = put_array_head(out, (uint64_t)count);
+  for (Py_ssize_t i = 0; is_done && i < count; ++i) {
+    PyObject* item = PyList_GetItem(list, i);
+    Py_XINCREF(item);
+    is_done = item && encode_part(plan->parts, item, out);
+    Py_XDECREF(item);
+  }
+  return is_done && PyList_Size(list) == count;
+}
+
+static bool encode_record(const Plan* plan, PyObject* record, Output* out) {
+  bool is_done = put_array_head(out, (uint64_t)plan->count);
+  for (const Plan *part = plan->parts, *end = part + plan->count; is_done && part < end; ++part) {
+    PyObject* field = PyObject_GetAttr(record, part->name);
+    is_done = field && encode_part(part, field, out);
+    Py_XDECREF(field);
+  }
+  return is_done;
+}
+
+static bool encode_value(const Plan* plan, PyObject* value, Output* out) {
+  switch (plan->shape) {
+    case SHAPE_INT:
+    case SHAPE_STR:
+      return encode_part(plan, value, out);
+    case SHAPE_BOOL:
+      return PyBool_Check(value) && put(out, value == Py_True ? 0xc3 : 0xc2, 0, 0);
+    case SHAPE_FLOAT:
+      return PyFloat_CheckExact(value) && encode_float(value, out);
+    case SHAPE_BYTES:
+      return PyBytes_CheckExact(value) && put_contents(out, SHAPE_BYTES, value);
+    case SHAPE_OPTIONAL:
+      return value == Py_None ? put(out, 0xc0, 0, 0) : encode_value(plan->parts, value, out);
+    case SHAPE_LIST:
+      return PyList_CheckExact(value) && encode_list(plan, value, out);
+    case SHAPE_RECORD:
+      return (PyObject*)Py_TYPE(value) == plan->cls && encode_record(plan, value, out);
+    case SHAPE_TUPLE:
+    case SHAPE_OTHER:
+      break;
+  }
+  return plan->convert &&
+         put_and_release(out, SHAPE_OTHER, PyObject_CallFunctionObjArgs(plan->convert, value, NULL));
+}
+
+PyObject* codec_encode(PyObject* self, PyObject* value) {
+  const Codec* codec = (Codec*)self;
+  Output out;
+  out.begin = out.at = out.first;
+  out.end = out.first + sizeof out.first;
+  PyObject* raw = encode_value(&codec->plan, value, &out)
+                      ? PyBytes_FromStringAndSize((const char*)out.begin, out.at - out.begin)
+                      : NULL;
+  if (out.begin != out.first) PyMem_Free(out.begin);
+  if (raw || !may_fall_back()) return raw;
+  return PyObject_CallFunctionObjArgs(codec->fallback, value, NULL);
+}

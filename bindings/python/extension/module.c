@@ -1,0 +1,122 @@
+/* module.c: the module raftcs._rows and its type Codec, which holds the plan of one type. */
+#include "codec.h"
+
+/* Raise this and INTERFACE in _extension.py together, so that an outdated build is not used. */
+enum { INTERFACE = 1 };
+
+PyTypeObject* codec_type;
+
+bool may_fall_back(void) {
+  if (PyErr_Occurred() && !PyErr_ExceptionMatches(PyExc_Exception)) return false;
+  PyErr_Clear();
+  return true;
+}
+
+void free_instance(PyObject* self) {
+  PyTypeObject* type = Py_TYPE(self);
+  PyObject_GC_Del(self);
+  Py_DECREF(type);
+}
+
+static void free_plan(Plan* plan) {
+  for (Py_ssize_t i = 0; i < plan->count; ++i) free_plan(&plan->parts[i]);
+  PyMem_Free(plan->parts);
+}
+
+static bool refuse_plan(void) {
+  PyErr_SetString(PyExc_ValueError, "the plan of a codec is malformed");
+  return false;
+}
+
+/* Requires: `plan` is zeroed. It needs free_plan() also after a failure. */
+static bool read_plan(PyObject* source, Plan* plan) {
+  int shape;
+  PyObject *parts, *prefix;
+  if (!PyArg_ParseTuple(source, "iO!OOUS", &shape, &PyTuple_Type, &parts, &plan->cls,
+                        &plan->convert, &plan->name, &prefix))
+    return false;
+  const Py_ssize_t count = PyTuple_Size(parts);
+  if (shape < SHAPE_OTHER || shape > SHAPE_RECORD) return refuse_plan();
+  if (shape >= SHAPE_TUPLE ? count == 0 : count != (shape >= SHAPE_OPTIONAL)) return refuse_plan();
+  plan->shape = (Shape)shape;
+  plan->prefix = PyBytes_AsString(prefix);
+  plan->prefix_size = PyBytes_Size(prefix);
+  if (plan->cls == Py_None) plan->cls = NULL;
+  if (plan->convert == Py_None) plan->convert = NULL;
+  if (count == 0) return true;
+  plan->parts = PyMem_Malloc((size_t)count * sizeof(Plan));
+  if (!plan->parts) {
+    PyErr_NoMemory();
+    return false;
+  }
+  memset(plan->parts, 0, (size_t)count * sizeof(Plan));
+  plan->count = count;
+  for (Py_ssize_t i = 0; i < count; ++i)
+    if (!read_plan(PyTuple_GetItem(parts, i), &plan->parts[i])) return false;
+  return true;
+}
+
+static PyObject* codec_new(PyTypeObject* type, PyObject* arguments, PyObject* keywords) {
+  (void)keywords;
+  PyObject *source, *fallback;
+  if (!PyArg_ParseTuple(arguments, "O!O", &PyTuple_Type, &source, &fallback)) return NULL;
+  Codec* codec = (Codec*)PyType_GenericAlloc(type, 0);
+  if (!codec) return NULL;
+  Py_INCREF(source);
+  Py_INCREF(fallback);
+  codec->source = source;
+  codec->fallback = fallback;
+  if (!read_plan(source, &codec->plan)) Py_CLEAR(codec);
+  return (PyObject*)codec;
+}
+
+/* Both types are immutable, so like a tuple they need no tp_clear. */
+static int codec_traverse(PyObject* self, visitproc visit, void* arg) {
+  Py_VISIT(Py_TYPE(self));
+  Py_VISIT(((Codec*)self)->source);
+  Py_VISIT(((Codec*)self)->fallback);
+  return 0;
+}
+
+static void codec_dealloc(PyObject* self) {
+  Codec* codec = (Codec*)self;
+  PyObject_GC_UnTrack(self);
+  free_plan(&codec->plan);
+  Py_XDECREF(codec->source);
+  Py_XDECREF(codec->fallback);
+  free_instance(self);
+}
+
+static PyMethodDef methods[] = {{"decode", codec_decode, METH_O, NULL},
+                                {"encode", codec_encode, METH_O, NULL},
+                                {NULL, NULL, 0, NULL}};
+
+static PyType_Slot slots[] = {SLOT(Py_tp_new, codec_new),
+                              SLOT(Py_tp_traverse, codec_traverse),
+                              SLOT(Py_tp_dealloc, codec_dealloc),
+                              {Py_tp_methods, methods},
+                              {0, NULL}};
+
+static PyType_Spec codec_spec = {"raftcs._rows.Codec", sizeof(Codec), 0,
+                                 Py_TPFLAGS_DEFAULT | Py_TPFLAGS_HAVE_GC, slots};
+
+static PyModuleDef definition = {PyModuleDef_HEAD_INIT, .m_name = "raftcs._rows", .m_size = -1};
+
+/* Takes over the reference to `type`, which may be NULL after an error. */
+static bool add_type(PyObject* module, const char* name, PyObject* type) {
+  if (type && PyModule_AddObject(module, name, type) == 0) return true;
+  Py_XDECREF(type);
+  return false;
+}
+
+PyMODINIT_FUNC PyInit__rows(void) {
+  if (!codec_type) codec_type = (PyTypeObject*)PyType_FromSpec(&codec_spec);
+  PyObject* module = codec_type ? PyModule_Create(&definition) : NULL;
+  if (!module) return NULL;
+  Py_INCREF((PyObject*)codec_type);
+  if (!add_type(module, "Codec", (PyObject*)codec_type) ||
+      !add_type(module, "Batch", PyType_FromSpec(&batch_spec)) ||
+      PyModule_AddIntConstant(module, "INTERFACE", INTERFACE) < 0)
+    Py_CLEAR(module);
+  return module;
+}

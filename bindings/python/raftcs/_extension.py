@@ -1,0 +1,45 @@
+"""Loads the optional C extension. If it cannot be used, `compiled` is None and `status` says why."""
+from __future__ import annotations
+
+import importlib.machinery
+import importlib.util
+import os
+import sys
+from pathlib import Path
+from typing import Any, Tuple
+
+from ._library import api
+
+INTERFACE = 1  # as in extension/module.c
+_FILE = "_rows.abi3.so"
+
+
+def _path() -> Path:
+    """In a source tree, CMake builds the extension next to the library."""
+    package, library = Path(__file__).resolve().parent, Path(api.library._name)
+    if (package.parent / "extension/module.c").is_file() and library.is_file():
+        return library.resolve().with_name(_FILE)
+    return package / _FILE
+
+
+def _load() -> Tuple[Any, str]:
+    if os.environ.get("RAFTCS_PYTHON_EXTENSION") == "0":
+        return None, "not in use, because RAFTCS_PYTHON_EXTENSION is 0"
+    # A free-threaded Python may list the suffix, but has another ABI.
+    if ".abi3.so" not in importlib.machinery.EXTENSION_SUFFIXES or "t" in sys.abiflags:
+        return None, "not in use, because this Python lacks CPython's stable ABI"
+    path = _path()
+    spec = importlib.util.spec_from_file_location("raftcs._rows", path)
+    if not (path.is_file() and spec and spec.loader):
+        return None, f"not in use, because {path} is missing"
+    try:
+        module = importlib.util.module_from_spec(spec)
+        spec.loader.exec_module(module)
+    except ImportError as error:
+        return None, f"not in use, because it cannot be loaded: {error}"
+    if module.INTERFACE != INTERFACE:
+        return None, f"not in use, because {path} was built for another version of this package"
+    return module, f"in use, from {path}"
+
+
+compiled, status = _load()

@@ -1,0 +1,29 @@
+# If Python's headers are installed, builds the Python binding's C extension next to the library.
+#
+# Makes the target raftcs_python, and the function rcs_python_extension for the tests.
+find_package(Python3 COMPONENTS Interpreter)
+set(python_includes "")
+# The extension uses the stable ABI, so the headers of any CPython since 3.9 serve all of them.
+foreach(python ${Python3_EXECUTABLE} /usr/bin/python3)
+  execute_process(OUTPUT_VARIABLE folder OUTPUT_STRIP_TRAILING_WHITESPACE ERROR_QUIET
+    COMMAND ${python} -c "import sys, sysconfig
+if sys.implementation.name == 'cpython' and sys.version_info >= (3, 9) and 't' not in sys.abiflags:
+    print(sysconfig.get_path('include'))")
+  list(APPEND python_includes ${folder})
+endforeach()
+find_path(RAFTCS_PYTHON_INCLUDE Python.h PATHS ${python_includes} NO_DEFAULT_PATH)
+# An ordinary Python cannot load a sanitized extension.
+if(NOT RAFTCS_PYTHON_INCLUDE OR RAFTCS_SANITIZE)
+  return()
+endif()
+
+# rcs_python_extension(TARGET DIRECTORY)
+function(rcs_python_extension target directory)
+  file(GLOB sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/bindings/python/extension/*.c)
+  add_library(${target} MODULE ${sources})
+  target_include_directories(${target} SYSTEM PRIVATE ${RAFTCS_PYTHON_INCLUDE})
+  target_link_libraries(${target} PRIVATE rcs_flags)
+  set_target_properties(${target} PROPERTIES C_STANDARD 11 PREFIX "" OUTPUT_NAME _rows
+    SUFFIX .abi3.so LIBRARY_OUTPUT_DIRECTORY ${directory})
+endfunction()
+rcs_python_extension(raftcs_python ${PROJECT_BINARY_DIR})

@@ -1,6 +1,9 @@
-"""Adds libraftcs to the Python package where none is installed. pyproject.toml has the metadata."""
+"""Adds libraftcs to the Python package where none is installed, and the optional C extension.
+
+pyproject.toml has the metadata."""
 import ctypes
 import os
+import runpy
 import subprocess
 import sys
 
@@ -8,6 +11,7 @@ from setuptools import Distribution, setup
 from setuptools.command.build_ext import build_ext
 
 LIBRARY = 'libraftcs.so.0'
+BINDING = runpy.run_path('bindings/python/setup.py')
 
 
 def is_library_installed() -> bool:
@@ -29,10 +33,11 @@ class BuildLibrary(build_ext):
     def run(self) -> None:
         subprocess.run(['bash', 'packaging/build-library.sh', f'{self.build_lib}/raftcs/native'],
                        check=True)
+        super().run()
 
 
-# An editable installation uses the build directories of the source tree.
-if is_library_installed() or {'editable_wheel', 'develop'} & set(sys.argv):
-    setup()
+options = BINDING['extension_options']('bindings/python/extension')
+if is_library_installed() or BINDING['IS_EDITABLE']:
+    setup(**options)
 else:
-    setup(distclass=NativeDistribution, cmdclass={'build_ext': BuildLibrary})
+    setup(distclass=NativeDistribution, cmdclass={'build_ext': BuildLibrary}, **options)

@@ -74,6 +74,11 @@ endforeach()
 message(STATUS "raftcs: Python package: ${CMAKE_INSTALL_PREFIX}/${python_folder}")
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/bindings/python/raftcs DESTINATION ${python_folder}
   COMPONENT built_here PATTERN __pycache__ EXCLUDE)
+if(TARGET raftcs_python)
+  install(TARGETS raftcs_python LIBRARY DESTINATION ${python_folder}/raftcs COMPONENT built_here)
+  install(TARGETS raftcs_python LIBRARY DESTINATION lib/python3/dist-packages/raftcs
+    COMPONENT python EXCLUDE_FROM_ALL)
+endif()
 
 set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_CONTACT "raftcs <root@localhost>")
@@ -152,6 +157,9 @@ rcs_package(python python3-raftcs python "python3 (>= 3.9), ${library} (>= ${PRO
   "Client of raftcs clusters for Python")
 set(CPACK_DEBIAN_SERVER_PACKAGE_RECOMMENDS raftcs)
 set(CPACK_DEBIAN_TOOLS_PACKAGE_RECOMMENDS libedit2)  # loaded at run time by `raftcs sql`
-set(CPACK_DEBIAN_PYTHON_PACKAGE_ARCHITECTURE all)
+if(NOT TARGET raftcs_python)
+  set(CPACK_DEBIAN_PYTHON_PACKAGE_ARCHITECTURE all)
+endif()
+# The extension needs only the C library, on which libraftcs depends too.
 set(CPACK_DEBIAN_PYTHON_PACKAGE_SHLIBDEPS OFF)
 include(CPack)

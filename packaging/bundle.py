@@ -76,6 +76,12 @@ def make_standalone(binary: Path) -> None:
     run('patchelf', '--remove-rpath', binary)
 
 
+def extension_in(prefix: Path) -> Path:
+    for path in prefix.glob('lib/python3*/*-packages/raftcs/_rows.abi3.so'):
+        return path
+    sys.exit("the C extension for Python was not built; install Python's headers")
+
+
 def collect_notices(work: Path, prefix: Path) -> None:
     notices = prefix / NOTICES
     copy(SOURCE / 'packaging/copyright', notices / 'raftcs')
@@ -129,9 +135,10 @@ def make_tarball(prefix: Path, stage: Path, dist: Path) -> None:
 
 
 def make_wheel(prefix: Path, stage: Path, dist: Path) -> None:
-    tag = 'py3-none-manylinux_2_28_x86_64'
+    tag = 'cp39-abi3-manylinux_2_28_x86_64'
     info = stage / f'{NAME}.dist-info'
     copy(SOURCE / 'bindings/python/raftcs', stage / 'raftcs')
+    copy(extension_in(prefix), stage / 'raftcs')
     copy_runtime(prefix, stage / 'raftcs/native')
     copy(prefix / NOTICES, info / 'licenses')
     for name in PROGRAMS:
@@ -192,6 +199,7 @@ def main(work: Path) -> None:
     prefix, dist = work / 'prefix', work / 'dist'
     dist.mkdir()
     make_standalone((prefix / LIBRARY).resolve())
+    make_standalone(extension_in(prefix))
     for binary in [*prefix.glob('bin/*'), *prefix.glob(f'{BUNDLED}/plugins/*')]:
         relocate(binary, prefix, work / 'toolchain')
     collect_notices(work, prefix)

@@ -84,14 +84,14 @@ dpkg -s "${packages[@]}" >/dev/null 2>&1 ||
 if [ $program = embedded ]; then
   if [ -z "${RAFTCS_BUILD-}" ]; then
     cmake --preset release -DRAFTCS_UNITY=ON -DRAFTCS_TESTS=ON >/dev/null
-    cmake --build --preset release --target raftcs
+    cmake --build --preset release --target raftcs raftcs_python
   fi
   exec tests/bench/embedded/embedded.sh "$@"
 fi
 if [ $program != caller/run.py ] || [ -z "${RAFTCS_BUILD_DIR-}" ]; then
   cmake --preset release -DRAFTCS_UNITY=ON -DRAFTCS_TESTS=ON >/dev/null
   cmake --build --preset release --target raftcs raftcs-server raftcs-plugin-host kv raftcs-cli \
-    "${targets[@]}"
+    raftcs_python "${targets[@]}"
 fi
 [ $program != transactions ] || exec tests/bench/transactions/transactions.sh "$@"
 exec /usr/bin/python3 "tests/bench/$program" "$@"

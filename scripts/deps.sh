@@ -13,7 +13,7 @@ run_packages=(
   g++ cmake ninja-build pkg-config make ccache
   libzmq3-dev libmsgpack-cxx-dev libboost-dev libsqlite3-dev libmpfr-dev libssl-dev
   libspdlog-dev libfmt-dev libjemalloc-dev libcli11-dev libtomlplusplus-dev nlohmann-json3-dev
-  python3 dpkg-dev file
+  python3 libpython3-dev dpkg-dev file
 )
 test_packages=(clang libgtest-dev libcmocka-dev librapidcheck-dev binutils)
 full_packages=(

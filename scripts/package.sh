@@ -3,7 +3,8 @@
 #
 #   package.sh [DIRECTORY]     works in DIRECTORY (default: build/package); the packages go to its dist/
 #
-# Runs on Debian for x86-64. Needs micromamba, dpkg-dev, Python 3.11, a JDK and Node.js with its headers.
+# Runs on Debian for x86-64. Needs micromamba, dpkg-dev, a JDK, and Python 3.11 and Node.js with
+# their headers.
 # The compiler and header libraries come from conda-forge. libzmq, libsodium, SQLite and jemalloc come
 # from Debian 12, so SQL computes the same results as in a build on that system.
 set -euo pipefail
@@ -62,11 +63,16 @@ build_static_libraries() {
 }
 [ -e "$static/lib/pkgconfig/libzmq.pc" ] || build_static_libraries
 
+# This compiler does not search /usr/include, where Debian keeps Python's configuration header.
+python=$(/usr/bin/python3 -c 'import sys; print("python%d.%d" % sys.version_info[:2])')
+cp -aT "/usr/include/$python" "$work/python"
+cp "/usr/include/x86_64-linux-gnu/$python/pyconfig.h" "$work/python"
+
 # No libraftcs.a: it would link only with this compiler's libstdc++.
 cmake -B "$work/build" -G Ninja -DCMAKE_BUILD_TYPE=None \
   -DCMAKE_PREFIX_PATH="$static;$toolchain" -DCMAKE_INSTALL_PREFIX="$work/prefix" \
   -DCMAKE_INSTALL_LIBDIR=lib -DCMAKE_DISABLE_PRECOMPILE_HEADERS=ON \
-  -DRAFTCS_{TESTS,STATIC,SIMULATOR,JAVAC}=OFF
+  -DRAFTCS_PYTHON_INCLUDE="$work/python" -DRAFTCS_{TESTS,STATIC,SIMULATOR,JAVAC}=OFF
 compile "$work/build" -k 0 sql all
 rm -rf "$work/prefix" "$work/dist"
 cmake --install "$work/build" --strip >/dev/null

@@ -2,7 +2,8 @@
 
   log      log entries for a linearizable read after a pause, of a query that ignores the time
   gateway  the queries that the gateway sends for a typed query and for a typed command
-  python   function calls in the Python client, for one row and for 100 dataclasses
+  python   function calls in the Python client, for one row and for 100 dataclasses, with and
+           without the C extension
   node     function calls in the Node.js client, for one row and for 100
   kernel   sleeps and system calls of a C client, and of the leader of three with its workers
 
@@ -101,9 +102,19 @@ def count_python_calls(cluster: AccountsCluster) -> Counts:
         sys.setprofile(None)
         return events.count('call') + events.count('c_call')
 
-    service = cluster.session.service(accounts.Accounts)
-    for kind, query in (('row', lambda: service.row(7)), ('page', lambda: service.page(0, 100))):
-        yield f'{kind}.calls', min(calls_of(query) for _ in range(SAMPLES))
+    def counts(prefix: str) -> Counts:
+        _typed_client._declared_decoder.cache_clear()
+        service = cluster.session.service(accounts.Accounts)
+        for kind, query in (('row', lambda: service.row(7)),
+                            ('page', lambda: service.page(0, 100))):
+            yield f'{prefix}{kind}.calls', min(calls_of(query) for _ in range(SAMPLES))
+
+    with mock.patch.object(_extension, 'compiled', None):
+        yield from counts('')
+    if _extension.compiled is None:
+        print(f'skipped: the C extension is {_extension.status}')
+    else:
+        yield from counts('compiled.')
 
 
 def count_node_calls(cluster: AccountsCluster) -> Counts:

@@ -277,6 +277,7 @@ class Debian(unittest.TestCase):
                            'with raftcs.Client(os.environ["RAFTCS_ENDPOINTS"]) as client:\n'
                            '    print(kv.Kv(client).get("colour"))')
         self.assertEqual(said, "b'blue'\n")
+        self.assertIn('C extension: in use', self.inside('python3', '-m', 'raftcs'))
         self.inside('raftcs-plugin-check', '--count', '10', '/usr/lib/raftcs/plugins/kv.so')
         self.assertTrue(self.here('usr/lib/libraftcs.a') and self.here('usr/include/raftcs.h'))
         complete = ('. /usr/share/bash-completion/completions/raftcs; COMP_WORDS=({}); '

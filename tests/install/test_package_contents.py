@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""test_package_contents.py BUILD_DIRECTORY: the sdist, and the documents in the packages."""
+"""test_package_contents.py BUILD_DIRECTORY: the sdist, and what the packages contain."""
 import json
 import re
 import shutil
@@ -22,6 +22,11 @@ def run(*command: object, folder: Path = ROOT) -> str:
 def install(component: str, destination: Path) -> None:
     run('env', f'DESTDIR={destination}', 'cmake', f'-DCOMPONENT={component}',
         '-DCMAKE_INSTALL_PREFIX=/usr', '-P', BUILD / 'packaging/cmake_install.cmake')
+
+
+def python_status(packages: Path) -> str:
+    return run('env', '-i', f'RAFTCS_LIBRARY={BUILD}/libraftcs.so', '/usr/bin/python3', '-m',
+               'raftcs', folder=packages)
 
 
 class Packages(unittest.TestCase):
@@ -49,6 +54,7 @@ class Packages(unittest.TestCase):
         own = [path.relative_to(ROOT) for path in read
                if path.is_relative_to(ROOT) and not path.is_relative_to(BUILD)]
         self.assertIn(Path('include/raftcs.h'), own)
+        own += [path.relative_to(ROOT) for path in ROOT.glob('bindings/python/extension/*')]
         self.assertEqual([path for path in own if not (sdist / path).exists()], [])
 
     def test_the_headers_come_with_the_guides_that_they_cite(self) -> None:
@@ -58,6 +64,21 @@ class Packages(unittest.TestCase):
         self.assertLessEqual({'docs/extend/c-api.md', 'plugins/kv/README.md'}, cited)
         guides = self.folder / 'share/doc/raftcs'
         self.assertEqual([path for path in cited if not (guides / path).is_file()], [])
+
+    def test_pip_builds_the_extension_if_it_can(self) -> None:
+        for compiler, status in (('cc', 'in use'), ('false', 'not in use')):
+            source = shutil.copytree(ROOT / 'bindings/python', self.folder / compiler,
+                                     ignore=shutil.ignore_patterns('build', '__pycache__'))
+            target = self.folder / f'{compiler}-installed'
+            run('env', f'CC={compiler}', 'CFLAGS=-O0', '/usr/bin/python3', '-m', 'pip', 'install',
+                '--quiet', '--disable-pip-version-check', '--no-index', '--no-build-isolation',
+                '--no-compile', '--target', target, source)
+            self.assertIn(f'C extension: {status},', python_status(target))
+
+    def test_the_debian_package_has_the_extension(self) -> None:
+        install('python', self.folder)
+        self.assertIn('C extension: in use,',
+                      python_status(self.folder / 'usr/lib/python3/dist-packages'))
 
     def test_npm_may_publish_the_package(self) -> None:
         self.assertNotIn('private', json.loads((ROOT / 'package.json').read_text()))

@@ -34,8 +34,8 @@ OF_MAIN_FILE = ('clang-analyzer-*', '-clang-analyzer-security.insecureAPI.Deprec
 ANALYZER_BUDGET = ('-Xclang', '-analyzer-config', '-Xclang', 'max-nodes=75000')
 INCLUDES = ('src', 'include', '.', 'tests', 'src/tools', 'plugins', 'bindings/cpp')
 TYPED = ('bindings/python/raftcs',)
-# Macros of GoogleTest; headers that come with Node.js, and with a JDK.
-UNTIDIED = ('tests/', 'bindings/node/', 'bindings/java/')
+# Macros of GoogleTest; headers that come with Node.js, a JDK and Python.
+UNTIDIED = ('tests/', 'bindings/node/', 'bindings/java/', 'bindings/python/')
 
 
 def files(root, endings):

@@ -137,6 +137,7 @@ class MinimalRoot(PlatformCase):
                      '--without-pip', 'venv')
         self.environment['PATH'] = '/data/venv/bin'
         self.execute('python', '-m', 'pip', 'install', '--no-index', self.add(*DIST.glob('*.whl')))
+        self.assertIn('C extension: in use', self.execute('python', '-m', 'raftcs'))
         self.add(SOURCE / 'examples/seats/seats.py')
         for modules in ('zmq, sqlite3, raftcs', 'raftcs, zmq, sqlite3'):
             self.assertEqual(self.execute('python', '-c', PYTHON_HOST.format(modules=modules)),

@@ -37,16 +37,16 @@ static PyObject* batch_new(PyTypeObject* type, PyObject* arguments, PyObject* ke
 /* Leaves the batch unchanged if it fails. */
 static PyObject* take_row(Batch* batch) {
   Input in = batch->rest;
-  PyObject* key = decode_value(&batch->keys->plan, &in);
-  if (!key) return NULL;
+  PyObject* key = batch->with_keys ? decode_value(&batch->keys->plan, &in) : NULL;
+  if (!key && (batch->with_keys || !skip_value(&batch->keys->plan, &in))) return NULL;
   const Input raw_key = {batch->rest.at, in.at};
   PyObject* item = decode_value(&batch->rows->plan, &in);
-  if (item && batch->with_keys) {
+  if (item && key) {
     PyObject* row = item;
     item = PyTuple_Pack(2, key, row);
     Py_DECREF(row);
   }
-  Py_DECREF(key);
+  Py_XDECREF(key);
   if (item) {
     batch->rest = in;
     batch->last_key = raw_key;

@@ -37,6 +37,8 @@ typedef struct Plan {
   Py_ssize_t prefix_size;
   PyObject* cls;
   PyObject* convert;
+  PyObject* plain_init;
+  newfunc plain_new; /* that of `cls`, if it has a `plain_init` */
 } Plan;
 
 typedef struct Codec {
@@ -59,14 +61,23 @@ bool may_fall_back(void);
 void free_instance(PyObject* self);
 
 PyObject* decode_value(const Plan* plan, Input* in);
+bool skip_value(const Plan* plan, Input* in); /* fails where decode_value() does */
 PyObject* codec_decode(PyObject* self, PyObject* raw);
 PyObject* codec_encode(PyObject* self, PyObject* value);
 
+extern PyObject* init_name;
+extern PyObject* no_arguments;
 extern PyTypeObject* codec_type;
 extern PyType_Spec batch_spec;
+
+#define ALWAYS_INLINE inline __attribute__((always_inline))
 
 /* A slot holds a function as a void*. POSIX allows that, but ISO C does not. */
 #define SLOT(name, function) \
   { name, __extension__(void*)(function) }
+
+static inline newfunc new_of(PyObject* cls) {
+  return __extension__(newfunc) PyType_GetSlot((PyTypeObject*)cls, Py_tp_new);
+}
 
 #endif

@@ -18,9 +18,12 @@ static inline bool take(Input* in, unsigned width, uint64_t* number) {
   return true;
 }
 
-static inline PyObject* decode_int(unsigned code, Input* in) {
+static ALWAYS_INLINE PyObject* decode_int(unsigned code, Input* in) {
   uint64_t bits;
   if (code < 0x80) return PyLong_FromLong((long)code);
+  /* A constant width makes take() much shorter. */
+  if (code == 0xcd) return take(in, 2, &bits) ? PyLong_FromLong((long)bits) : NULL;
+  if (code == 0xce) return take(in, 4, &bits) ? PyLong_FromLongLong((long long)bits) : NULL;
   if (code >= 0xe0) return PyLong_FromLong((long)code - 256);
   if (code < 0xcc || code > 0xd3) return NULL;
   const unsigned width = 1U << (code & 3);
@@ -36,7 +39,7 @@ static inline const char* take_bytes(Input* in, uint64_t size) {
   return (const char*)in->at - size;
 }
 
-static inline PyObject* decode_str(unsigned code, Input* in) {
+static ALWAYS_INLINE PyObject* decode_str(unsigned code, Input* in) {
   uint64_t size = code & 31;
   if (code >> 5 != 5 && (code < 0xd9 || code > 0xdb || !take(in, 1U << (code - 0xd9), &size)))
     return NULL;
@@ -72,7 +75,7 @@ static PyObject* decode_any_scalar(unsigned code, Input* in) {
 }
 
 /* Integers and strings are most of what is read, so they take no call. */
-static inline PyObject* decode_part(const Plan* plan, Input* in) {
+static ALWAYS_INLINE PyObject* decode_part(const Plan* plan, Input* in) {
   if (!plan->convert && has(in, 1)) {
     if (plan->shape == SHAPE_INT) return decode_int(*in->at++, in);
     if (plan->shape == SHAPE_STR) return decode_str(*in->at++, in);
@@ -82,7 +85,9 @@ static inline PyObject* decode_part(const Plan* plan, Input* in) {
 
 static inline bool take_prefix(const Plan* plan, Input* in) {
   const char* found = take_bytes(in, (uint64_t)plan->prefix_size);
-  return found && memcmp(found, plan->prefix, (size_t)plan->prefix_size) == 0;
+  if (!found) return false;
+  if (plan->prefix_size == 1) return *found == *plan->prefix;
+  return memcmp(found, plan->prefix, (size_t)plan->prefix_size) == 0;
 }
 
 static PyObject* decode_list(unsigned code, const Plan* item, Input* in) {
@@ -106,13 +111,45 @@ static PyObject* dict_of(const Plan* plan, PyObject* fields) {
   return dict;
 }
 
-/* The first part's prefix includes the head of the array or map. */
+/* The first field's prefix includes the head of the array or map. */
+static ALWAYS_INLINE PyObject* decode_field(const Plan* field, Input* in) {
+  return !field->prefix_size || take_prefix(field, in) ? decode_part(field, in) : NULL;
+}
+
+/* A program may replace a constructor at any time, as a mock does. */
+static inline bool has_plain_constructor(const Plan* plan) {
+  if (!plan->plain_new || new_of(plan->cls) != plan->plain_new) return false;
+  void* set = PyType_GetSlot((PyTypeObject*)plan->cls, Py_tp_setattro);
+  if (__extension__(setattrofunc) set != PyObject_GenericSetAttr) return false;
+  PyObject* init = PyObject_GetAttr(plan->cls, init_name);
+  Py_XDECREF(init);
+  return init == plan->plain_init;
+}
+
+/* Does what the plain constructor would do, without a Python frame. */
+static inline PyObject* assign_fields(const Plan* plan, Input* in) {
+  PyObject* record = plan->plain_new((PyTypeObject*)plan->cls, no_arguments, NULL);
+  if (!record) return NULL;
+  for (const Plan *field = plan->parts, *end = field + plan->count; field < end; ++field) {
+    PyObject* value = decode_field(field, in);
+    const int status = value ? PyObject_GenericSetAttr(record, field->name, value) : -1;
+    Py_XDECREF(value);
+    if (status < 0) {
+      Py_DECREF(record);
+      return NULL;
+    }
+  }
+  return record;
+}
+
 static PyObject* decode_fields(const Plan* plan, Input* in) {
+  if (has_plain_constructor(plan)) return assign_fields(plan, in);
+  if (plan->plain_new && PyErr_Occurred()) return NULL;
   PyObject* fields = PyTuple_New(plan->count);
   if (!fields) return NULL;
   const Plan* part = plan->parts;
   for (Py_ssize_t i = 0; i < plan->count; ++i, ++part) {
-    PyObject* value = !part->prefix_size || take_prefix(part, in) ? decode_part(part, in) : NULL;
+    PyObject* value = decode_field(part, in);
     if (!value || PyTuple_SetItem(fields, i, value) < 0) {
       Py_DECREF(fields);
       return NULL;
@@ -159,6 +196,17 @@ PyObject* decode_value(const Plan* plan, Input* in) {
   PyObject* converted = PyObject_CallFunctionObjArgs(plan->convert, value, NULL);
   Py_DECREF(value);
   return converted;
+}
+
+bool skip_value(const Plan* plan, Input* in) {
+  if (plan->shape == SHAPE_INT && !plan->convert && has(in, 1)) {
+    const unsigned code = *in->at;
+    if (code < 0x80) return take_bytes(in, 1);
+    if (code >= 0xcc && code <= 0xce) return take_bytes(in, 1 + (1U << (code & 3)));
+  }
+  PyObject* value = decode_value(plan, in);
+  Py_XDECREF(value);
+  return value != NULL;
 }
 
 PyObject* codec_decode(PyObject* self, PyObject* raw) {

@@ -31,6 +31,7 @@ static inline bool put(Output* out, uint64_t code, unsigned width, uint64_t numb
   if (!reserve(out, 1 + width)) return false;
   uint8_t* at = out->at;
   *at++ = (uint8_t)code;
+#pragma GCC unroll 8
   for (unsigned i = 0; i < width; ++i) at[i] = (uint8_t)(number >> 8 * (width - 1 - i));
   out->at = at + width;
   return true;
@@ -44,7 +45,7 @@ static inline bool put_bytes(Output* out, const char* data, size_t size) {
 }
 
 /* `code` is that for one byte. Those for two and four bytes follow it. */
-static inline bool put_unsigned(Output* out, unsigned code, uint64_t number) {
+static ALWAYS_INLINE bool put_unsigned(Output* out, unsigned code, uint64_t number) {
   if (number <= UINT8_MAX) return put(out, code, 1, number);
   if (number <= UINT16_MAX) return put(out, code + 1, 2, number);
   return number <= UINT32_MAX && put(out, code + 2, 4, number);
@@ -97,7 +98,7 @@ static inline bool put_and_release(Output* out, Shape shape, PyObject* bytes) {
 static bool encode_value(const Plan* plan, PyObject* value, Output* out);
 
 /* Integers and strings are most of what is written, so they take no call. */
-static inline bool encode_part(const Plan* plan, PyObject* value, Output* out) {
+static ALWAYS_INLINE bool encode_part(const Plan* plan, PyObject* value, Output* out) {
   if (plan->shape == SHAPE_INT) return PyLong_CheckExact(value) && encode_int(value, out);
   if (plan->shape != SHAPE_STR) return encode_value(plan, value, out);
   return PyUnicode_CheckExact(value) &&

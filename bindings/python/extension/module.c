@@ -4,6 +4,8 @@
 /* Raise this and INTERFACE in _extension.py together, so that an outdated build is not used. */
 enum { INTERFACE = 1 };
 
+PyObject* init_name;
+PyObject* no_arguments;
 PyTypeObject* codec_type;
 
 bool may_fall_back(void) {
@@ -32,8 +34,8 @@ static bool refuse_plan(void) {
 static bool read_plan(PyObject* source, Plan* plan) {
   int shape;
   PyObject *parts, *prefix;
-  if (!PyArg_ParseTuple(source, "iO!OOUS", &shape, &PyTuple_Type, &parts, &plan->cls,
-                        &plan->convert, &plan->name, &prefix))
+  if (!PyArg_ParseTuple(source, "iO!OOOUS", &shape, &PyTuple_Type, &parts, &plan->cls,
+                        &plan->convert, &plan->plain_init, &plan->name, &prefix))
     return false;
   const Py_ssize_t count = PyTuple_Size(parts);
   if (shape < SHAPE_OTHER || shape > SHAPE_RECORD) return refuse_plan();
@@ -43,6 +45,11 @@ static bool read_plan(PyObject* source, Plan* plan) {
   plan->prefix_size = PyBytes_Size(prefix);
   if (plan->cls == Py_None) plan->cls = NULL;
   if (plan->convert == Py_None) plan->convert = NULL;
+  if (plan->plain_init != Py_None) {
+    if (!plan->cls || !PyType_Check(plan->cls)) return refuse_plan();
+    plan->plain_new = new_of(plan->cls);
+    if (!plan->plain_new) return refuse_plan();
+  }
   if (count == 0) return true;
   plan->parts = PyMem_Malloc((size_t)count * sizeof(Plan));
   if (!plan->parts) {
@@ -110,6 +117,8 @@ static bool add_type(PyObject* module, const char* name, PyObject* type) {
 }
 
 PyMODINIT_FUNC PyInit__rows(void) {
+  if (!init_name && !(init_name = PyUnicode_InternFromString("__init__"))) return NULL;
+  if (!no_arguments && !(no_arguments = PyTuple_New(0))) return NULL;
   if (!codec_type) codec_type = (PyTypeObject*)PyType_FromSpec(&codec_spec);
   PyObject* module = codec_type ? PyModule_Create(&definition) : NULL;
   if (!module) return NULL;

@@ -5,6 +5,8 @@ from __future__ import annotations
 
 import sys
 import typing
+from keyword import iskeyword
+from types import FunctionType
 from typing import Any, NamedTuple, Optional, Tuple
 
 from . import _extension
@@ -31,6 +33,7 @@ class Plan(NamedTuple):
     parts: Tuple[Any, ...] = ()  # of plans
     cls: Any = None  # the exact class to encode, or what builds a record that is no dict
     convert: Optional[Convert] = None  # applied after decoding, or the encoder of the shape ""
+    plain_init: Any = None  # see _plain_init()
     name: str = ""  # as a field
     prefix: bytes = b""  # what precedes the value of a field in the input
 
@@ -42,6 +45,22 @@ def _constructor(record: Record) -> Any:
     values = [f"v{i}" for i in range(len(record.names))]
     return generate(", ".join(values), [f"return cls{arguments_of(record, values)}"],
                     {"cls": record.cls})
+
+
+def _plain_init(record: Record) -> Any:
+    """The class's __init__, if calling the class only creates an object and assigns its fields.
+    The extension then does that itself. A __del__ could see an object that it has abandoned."""
+    cls = record.cls
+    if (type(cls) is not type or cls.__new__ is not object.__new__ or hasattr(cls, "__del__")
+            or type(cls.__init__) is not FunctionType or any(map(iskeyword, record.names))):
+        return None
+    code = cls.__init__.__code__
+    receiver = code.co_varnames[0]
+    plain = generate(", ".join([receiver, *record.names]),
+                     [f"{receiver}.{name} = {name}" for name in record.names], {}).__code__
+    is_same = all(getattr(code, each) == getattr(plain, each) for each in
+                  ("co_code", "co_consts", "co_names", "co_varnames", "co_argcount"))
+    return cls.__init__ if is_same else None
 
 
 def _decoding_plan(layout: Layout, by_name: bool, depth: int = 0) -> Plan:
@@ -56,10 +75,11 @@ def _decoding_plan(layout: Layout, by_name: bool, depth: int = 0) -> Plan:
         prefixes = [pack(name) if by_name else b"" for name in names]
         head = map_head(count) if by_name else pack([None] * count)[:-count]
         prefixes[0] = head + prefixes[0]
-        parts = [part._replace(name=name, prefix=prefix)
+        parts = [part._replace(name=sys.intern(str(name)), prefix=prefix)
                  for part, name, prefix in zip(parts, names, prefixes)]
-    return Plan(_SHAPES.index(layout.shape), tuple(parts),
-                layout.record and _constructor(layout.record), layout.convert)
+    record = layout.record
+    return Plan(_SHAPES.index(layout.shape), tuple(parts), record and _constructor(record),
+                layout.convert, record and _plain_init(record))
 
 
 def _codec(plan: Plan, fallback: Convert) -> Codec:

@@ -20,6 +20,7 @@ import time
 from functools import partial
 from pathlib import Path
 from typing import Any, Callable, Iterator
+from unittest import mock
 
 # The binding uses this package if it is installed, and the counts must not depend on that.
 sys.modules['msgpack'] = None
@@ -31,6 +32,8 @@ import accounts  # noqa: E402  (needs the path above)
 from clusters import family  # noqa: E402
 from gateway import Gateway  # noqa: E402
 from systems import Reader, compile_c, compile_reader  # noqa: E402
+
+from raftcs import _extension, _typed_client  # noqa: E402
 
 HERE = Path(__file__).resolve().parent
 RECORDED = HERE / 'caller_recorded.txt'

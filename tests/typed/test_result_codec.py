@@ -18,7 +18,7 @@ import languages  # noqa: F401  (selects the library)
 from test_codec import SCALARS, outcome
 
 import raftcs
-from raftcs import _page_decoder, _result_decoder, _table_codec, _table_service
+from raftcs import _extension, _page_decoder, _result_decoder, _table_codec, _table_service
 from raftcs import _typed_client as client
 from raftcs._typed_codec import decoder_of, encoder_of
 from raftcs._typed_definition import definition_of
@@ -197,7 +197,8 @@ class Pages(unittest.TestCase):
         for count in (16, 1 << 16):
             method = definition_of(service_of(list[Pair], [])).methods[b'get']
             rows = [{'left': 300}] * count
-            with mock.patch('io.BytesIO', wraps=io.BytesIO) as stream:
+            with mock.patch('io.BytesIO', wraps=io.BytesIO) as stream, \
+                    mock.patch.object(_extension, 'compiled', None):  # it would read them itself
                 self.assertEqual(client._declared('get', method).decode(pack(rows)), rows)
             self.assertEqual(stream.called, _result_decoder.extension is None)
 
@@ -211,7 +212,8 @@ class Pages(unittest.TestCase):
         chance, rows = random.Random(1), []
         fast = raftcs.Harness(service_of(list[Account], rows))
         with mock.patch.object(_table_service, 'value_encoder_of',
-                               lambda kind: encoder_of(kind.write)):
+                               lambda kind: encoder_of(kind.write)), \
+                mock.patch.object(_extension, 'compiled', None):
             slow = raftcs.Harness(service_of(list[Account], rows))
         for odd in SCALARS:
             for name in vars(ANN):

@@ -1,6 +1,9 @@
 /* encode.c: writes a row or a result as MessagePack, with each record by position. */
 #include "codec.h"
 
+/* Every CPython has this function, but it is part of the stable ABI only since 3.10. */
+PyAPI_FUNC(const char*) PyUnicode_AsUTF8AndSize(PyObject* text, Py_ssize_t* size);
+
 typedef struct Output {
   uint8_t* begin;
   uint8_t* at;
@@ -11,8 +14,8 @@ typedef struct Output {
 static bool grow(Output* out, size_t more) {
   const size_t used = (size_t)(out->at - out->begin);
   if (more > (size_t)PY_SSIZE_T_MAX / 2 || used > (size_t)PY_SSIZE_T_MAX / 4) return false;
-  const size_t capacity = 2 * used + more;
   const bool is_first = out->begin == out->first;
+  const size_t capacity = (is_first ? 16 : 2) * used + more; /* a page is copied only once */
   uint8_t* data = PyMem_Realloc(is_first ? NULL : out->begin, capacity);
   if (!data) return false;
   if (is_first) memcpy(data, out->first, used);
@@ -27,7 +30,7 @@ static inline bool reserve(Output* out, size_t size) {
 }
 
 /* Writes a code, and the lowest `width` bytes of a number in big-endian order. */
-static inline bool put(Output* out, uint64_t code, unsigned width, uint64_t number) {
+static ALWAYS_INLINE bool put(Output* out, uint64_t code, unsigned width, uint64_t number) {
   if (!reserve(out, 1 + width)) return false;
   uint8_t* at = out->at;
   *at++ = (uint8_t)code;
@@ -57,13 +60,14 @@ static bool put_array_head(Output* out, uint64_t count) {
   return count <= UINT32_MAX && put(out, 0xdd, 4, count);
 }
 
-static inline bool encode_int(PyObject* value, Output* out) {
+static ALWAYS_INLINE bool encode_int(PyObject* value, Output* out) {
   int overflow;
   const long long number = PyLong_AsLongLongAndOverflow(value, &overflow);
   const uint64_t bits = (uint64_t)number;
   if (overflow) return false;
   if (number >= -32 && number < 128) return put(out, bits, 0, 0);
-  if (number > 0) return bits > UINT32_MAX ? put(out, 0xcf, 8, bits) : put_unsigned(out, 0xcc, bits);
+  if (number > 0)
+    return bits > UINT32_MAX ? put(out, 0xcf, 8, bits) : put_unsigned(out, 0xcc, bits);
   if (number >= INT8_MIN) return put(out, 0xd0, 1, bits);
   if (number >= INT16_MIN) return put(out, 0xd1, 2, bits);
   return number >= INT32_MIN ? put(out, 0xd2, 4, bits) : put(out, 0xd3, 8, bits);
@@ -76,22 +80,25 @@ static bool encode_float(PyObject* value, Output* out) {
   return isfinite(number) && put(out, 0xcb, 8, bits);
 }
 
-/* Writes the contents of `bytes` after the head of a string or of bytes, or after no head. */
-static inline bool put_contents(Output* out, Shape shape, PyObject* bytes) {
-  char* data;
+static ALWAYS_INLINE bool encode_str(PyObject* value, Output* out) {
   Py_ssize_t length;
-  if (PyBytes_AsStringAndSize(bytes, &data, &length) < 0) return false;
+  const char* text = PyUnicode_AsUTF8AndSize(value, &length);
+  if (!text) return false;
   const size_t size = (size_t)length;
-  if (shape == SHAPE_BYTES && !put_unsigned(out, 0xc4, size)) return false;
-  if (shape == SHAPE_STR && !(size < 32 ? put(out, 0xa0 + size, 0, 0) : put_unsigned(out, 0xd9, size)))
-    return false;
-  return put_bytes(out, data, size);
+  return (size < 32 ? put(out, 0xa0 + size, 0, 0) : put_unsigned(out, 0xd9, size)) &&
+         put_bytes(out, text, size);
 }
 
-/* As put_contents(), for a new reference or NULL. */
-static inline bool put_and_release(Output* out, Shape shape, PyObject* bytes) {
-  const bool is_done = bytes && put_contents(out, shape, bytes);
-  Py_XDECREF(bytes);
+static bool encode_bytes(PyObject* value, Output* out) {
+  const size_t size = (size_t)PyBytes_Size(value);
+  return put_unsigned(out, 0xc4, size) && put_bytes(out, PyBytes_AsString(value), size);
+}
+
+static bool encode_in_python(PyObject* encoder, PyObject* value, Output* out) {
+  PyObject* raw = PyObject_CallFunctionObjArgs(encoder, value, NULL);
+  const bool is_done = raw && PyBytes_CheckExact(raw) &&
+                       put_bytes(out, PyBytes_AsString(raw), (size_t)PyBytes_Size(raw));
+  Py_XDECREF(raw);
   return is_done;
 }
 
@@ -101,8 +108,7 @@ static bool encode_value(const Plan* plan, PyObject* value, Output* out);
 static ALWAYS_INLINE bool encode_part(const Plan* plan, PyObject* value, Output* out) {
   if (plan->shape == SHAPE_INT) return PyLong_CheckExact(value) && encode_int(value, out);
   if (plan->shape != SHAPE_STR) return encode_value(plan, value, out);
-  return PyUnicode_CheckExact(value) &&
-         put_and_release(out, SHAPE_STR, PyUnicode_AsUTF8String(value));
+  return PyUnicode_CheckExact(value) && encode_str(value, out);
 }
 
 /* Python code may run for an item, and change the list. */
@@ -138,7 +144,7 @@ static bool encode_value(const Plan* plan, PyObject* value, Output* out) {
     case SHAPE_FLOAT:
       return PyFloat_CheckExact(value) && encode_float(value, out);
     case SHAPE_BYTES:
-      return PyBytes_CheckExact(value) && put_contents(out, SHAPE_BYTES, value);
+      return PyBytes_CheckExact(value) && encode_bytes(value, out);
     case SHAPE_OPTIONAL:
       return value == Py_None ? put(out, 0xc0, 0, 0) : encode_value(plan->parts, value, out);
     case SHAPE_LIST:
@@ -149,8 +155,7 @@ static bool encode_value(const Plan* plan, PyObject* value, Output* out) {
     case SHAPE_OTHER:
       break;
   }
-  return plan->convert &&
-         put_and_release(out, SHAPE_OTHER, PyObject_CallFunctionObjArgs(plan->convert, value, NULL));
+  return plan->convert && encode_in_python(plan->convert, value, out);
 }
 
 PyObject* codec_encode(PyObject* self, PyObject* value) {

@@ -107,8 +107,6 @@ static PyType_Slot slots[] = {SLOT(Py_tp_new, codec_new),
 static PyType_Spec codec_spec = {"raftcs._rows.Codec", sizeof(Codec), 0,
                                  Py_TPFLAGS_DEFAULT | Py_TPFLAGS_HAVE_GC, slots};
 
-static PyModuleDef definition = {PyModuleDef_HEAD_INIT, .m_name = "raftcs._rows", .m_size = -1};
-
 /* Takes over the reference to `type`, which may be NULL after an error. */
 static bool add_type(PyObject* module, const char* name, PyObject* type) {
   if (type && PyModule_AddObject(module, name, type) == 0) return true;
@@ -116,16 +114,20 @@ static bool add_type(PyObject* module, const char* name, PyObject* type) {
   return false;
 }
 
-PyMODINIT_FUNC PyInit__rows(void) {
-  if (!init_name && !(init_name = PyUnicode_InternFromString("__init__"))) return NULL;
-  if (!no_arguments && !(no_arguments = PyTuple_New(0))) return NULL;
-  if (!codec_type) codec_type = (PyTypeObject*)PyType_FromSpec(&codec_spec);
-  PyObject* module = codec_type ? PyModule_Create(&definition) : NULL;
-  if (!module) return NULL;
+static int fill_module(PyObject* module) {
+  if (!init_name && !(init_name = PyUnicode_InternFromString("__init__"))) return -1;
+  if (!no_arguments && !(no_arguments = PyTuple_New(0))) return -1;
+  if (!codec_type && !(codec_type = (PyTypeObject*)PyType_FromSpec(&codec_spec))) return -1;
   Py_INCREF((PyObject*)codec_type);
-  if (!add_type(module, "Codec", (PyObject*)codec_type) ||
-      !add_type(module, "Batch", PyType_FromSpec(&batch_spec)) ||
-      PyModule_AddIntConstant(module, "INTERFACE", INTERFACE) < 0)
-    Py_CLEAR(module);
-  return module;
+  if (!add_type(module, "Codec", (PyObject*)codec_type)) return -1;
+  if (!add_type(module, "Batch", PyType_FromSpec(&batch_spec))) return -1;
+  return PyModule_AddIntConstant(module, "INTERFACE", INTERFACE);
 }
+
+/* Unlike PyModule_Create(), this keeps the module out of sys.modules. There, a file in a build
+ * directory would count as part of a service's own code. */
+static PyModuleDef_Slot module_slots[] = {SLOT(Py_mod_exec, fill_module), {0, NULL}};
+static PyModuleDef definition = {PyModuleDef_HEAD_INIT, .m_name = "raftcs._rows",
+                                 .m_slots = module_slots};
+
+PyMODINIT_FUNC PyInit__rows(void) { return PyModuleDef_Init(&definition); }

@@ -5,7 +5,6 @@ from __future__ import annotations
 
 import sys
 import typing
-from keyword import iskeyword
 from types import FunctionType
 from typing import Any, NamedTuple, Optional, Tuple
 
@@ -50,17 +49,17 @@ def _constructor(record: Record) -> Any:
 def _plain_init(record: Record) -> Any:
     """The class's __init__, if calling the class only creates an object and assigns its fields.
     The extension then does that itself. A __del__ could see an object that it has abandoned."""
-    cls = record.cls
-    if (type(cls) is not type or cls.__new__ is not object.__new__ or hasattr(cls, "__del__")
-            or type(cls.__init__) is not FunctionType or any(map(iskeyword, record.names))):
+    cls, new, init = record.cls, record.cls.__new__, record.cls.__init__
+    if (type(cls) is not type or new is not object.__new__ or hasattr(cls, "__del__")
+            or type(init) is not FunctionType or not takes_positions(record)):
         return None
-    code = cls.__init__.__code__
+    code = init.__code__
     receiver = code.co_varnames[0]
     plain = generate(", ".join([receiver, *record.names]),
                      [f"{receiver}.{name} = {name}" for name in record.names], {}).__code__
     is_same = all(getattr(code, each) == getattr(plain, each) for each in
                   ("co_code", "co_consts", "co_names", "co_varnames", "co_argcount"))
-    return cls.__init__ if is_same else None
+    return init if is_same else None
 
 
 def _decoding_plan(layout: Layout, by_name: bool, depth: int = 0) -> Plan:

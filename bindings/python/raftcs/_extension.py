@@ -1,4 +1,4 @@
-"""Loads the optional C extension. If it cannot be used, `compiled` is None and `status` says why."""
+"""Loads the optional C extension. Without it, `compiled` is None and `status` says why."""
 from __future__ import annotations
 
 import importlib.machinery

@@ -82,3 +82,6 @@ def check_reads(table: Table[Any, Any], indexes: List[Index[Any, Any]]) -> None:
                                      + repair))
     table._load_key = _checking(table._load_key, of_keys, table._call.fail)
     table._load_row = _checking(table._load_row, of_rows, table._call.fail)
+    # The C extension would bypass the checks.
+    table._key_codec = None if of_keys else table._key_codec
+    table._row_codec = None if of_rows else table._row_codec

@@ -151,7 +151,7 @@ class Table(MutableMapping[K, V]):
         self._key_encoder, self._pack_key = key_encoders_of(self._key)
         self._row_encoder = compiled_encoder_of(self._row, value_encoder_of(self._row))
         # Each is None unless the C extension can decode that type.
-        self._key_codec, self._row_codec = stored_decoder_of(self._key), stored_decoder_of(self._row)
+        self._key_codec, self._row_codec = map(stored_decoder_of, (self._key, self._row))
         self._load_key, self._load_row = loader_of(self._key), loader_of(self._row)
         self._plain_class = plain_class_of(self._row)
         self._scan_flags = FETCH_KEYS | FETCH_PICKLE * needs_pickle(self._row)
@@ -366,11 +366,13 @@ class Table(MutableMapping[K, V]):
         call, number, versions = self._call, self._number, self._call.versions
         wanted.struct_size = sizeof(wanted)
         batch = RowBatch(sizeof(RowBatch), FETCH_KEYS | FETCH_ROWS, _FIRST_BATCH_ROWS)
-        after = b""
+        after, range_pointer, batch_pointer = b"", byref(wanted), byref(batch)
         while call.tracked is None:
-            txn = call.txn()
-            if not check(call.functions.fetch(txn, index or number, byref(wanted), after or None,
-                                              word(len(after)), byref(batch))):
+            txn = call.address if call.thread == get_ident() else call.txn()
+            size = WORDS[len(after)] if len(after) < 1024 else word(len(after))
+            if status := call.functions.fetch(txn, index or number, range_pointer, after or None,
+                                              size, batch_pointer):
+                check(status)
                 return
             start, size, _ = values_and_origin(batch)  # a query has no origins
             version = versions.setdefault(number, object())

@@ -39,7 +39,8 @@ CONVERTED = [
     (Annotated[int, raftcs.Format('uint64')], [1, 2, 3, 1 << 63]), (frozenset[int], [{1, 300}])]
 UNUSUAL = [(Any, [1, {'k': [None]}]), (dict[str, int], [{}, {'a': 1}]), (Text, [Text('t')])]
 STRANGERS = [None, True, 1, 2.0, 2.5, 1 << 63, (-1 << 63) - 1, float('nan'), float('inf'), 'a',
-             '\ud800', Text('t'), b'a', bytearray(b'a'), [], (), {}, [None], enum.IntEnum('N', 'A').A]
+             '\ud800', Text('t'), b'a', bytearray(b'a'), [], (), {}, [None],
+             enum.IntEnum('N', 'A').A]
 KEYS = [(int, lambda n: n * 9000 - 40_000), (str, lambda n: f'é{n:03}'),
         (tuple[int, str], lambda n: (n // 3, str(n))), (uuid.UUID, lambda n: uuid.UUID(int=n)),
         (Annotated[int, raftcs.Format('uint64')], lambda n: (1 << 63) - 5 + n)]

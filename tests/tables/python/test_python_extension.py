@@ -25,6 +25,7 @@ from python_rig import Rig  # noqa: E402
 from table_cluster import raftcs  # noqa: E402
 
 from raftcs import _compiled_codec, _extension, _layout, _result_decoder  # noqa: E402
+from raftcs._plugin_code import program_files  # noqa: E402
 from raftcs._table_codec import value_encoder_of  # noqa: E402
 from raftcs._table_values import table_value  # noqa: E402
 from raftcs._typed_codec import decoder_of  # noqa: E402
@@ -135,7 +136,8 @@ class Equivalence(unittest.TestCase):
             row = ['x' * size, b'x' * size, [1] * size]
             cls = dataclasses.make_dataclass('Long', [('a', str), ('b', bytes), ('c', list[int])])
             kind, refuse = table_value(cls), mock.Mock(side_effect=AssertionError)
-            self.assertEqual(_compiled_codec.compiled_encoder_of(kind, refuse)(cls(*row)), pack(row))
+            encode = _compiled_codec.compiled_encoder_of(kind, refuse)
+            self.assertEqual(encode(cls(*row)), pack(row))
             decode = _compiled_codec.result_decoder_of(_layout.declared_layout(kind), refuse)
             self.assertEqual(decode(pack(dict(zip('abc', row)))), cls(*row))
 
@@ -220,9 +222,10 @@ class Scans(unittest.TestCase):
 
     def test_a_scan_ends_with_its_call(self):
         for count in (0, 1, 2, 3):
-            rows = self.rig.look(lambda it: (scan := iter(it.t.values()), list(islice(scan, count))))
+            scan, _ = self.rig.look(
+                lambda it: (rows := iter(it.t.values()), list(islice(rows, count))))
             with self.assertRaisesRegex(RuntimeError, 'only inside a method'):
-                next(rows[0])
+                next(scan)
 
     def test_a_scan_can_be_closed(self):
         def read(it):
@@ -238,7 +241,8 @@ class References(unittest.TestCase):
         """A function that runs each part of the extension, and the objects that it is given."""
         chance = random.Random(seed)
         generated = record_kind(chance)
-        kind, keys = table_value(generated.hint), _compiled_codec.stored_decoder_of(table_value(int))
+        kind = table_value(generated.hint)
+        keys = _compiled_codec.stored_decoder_of(table_value(int))
         values = [generated.sample(), *(spoiled(chance, generated.sample()) for _ in range(4))]
         raw, named = value_encoder_of(kind)(values[0]), pack(kind.write(values[0]))
         inputs = [raw, named, *damaged(chance, raw), *damaged(chance, named)]
@@ -299,6 +303,9 @@ class Status(unittest.TestCase):
             self.assertIn(f'C extension: {text}', subprocess.check_output(
                 [sys.executable, '-m', 'raftcs'], env=environment, text=True))
 
+    def test_the_extension_does_not_count_as_code_of_a_service(self):
+        self.assertEqual([path for path in program_files([]) if path.suffix == '.so'], [])
+
     def test_an_unusable_file_is_ignored(self):
         with mock.patch.object(_extension, 'INTERFACE', 0):
             self.assertRegex(str(_extension._load()), r'^\(None, .*another version')
@@ -316,4 +323,5 @@ if __name__ == '__main__':
     if sys.argv[1:] and sys.argv[1].endswith('.so'):
         spec = importlib.util.spec_from_file_location('sanitized._rows', sys.argv.pop(1))
         _extension.compiled = importlib.util.module_from_spec(spec)
+        spec.loader.exec_module(_extension.compiled)
     unittest.main()

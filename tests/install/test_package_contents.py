@@ -12,6 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
+HAS_PYTHON_HEADERS = any(Path('/usr/include').glob('python3*/Python.h'))
 
 
 def run(*command: object, folder: Path = ROOT) -> str:
@@ -65,6 +66,7 @@ class Packages(unittest.TestCase):
         guides = self.folder / 'share/doc/raftcs'
         self.assertEqual([path for path in cited if not (guides / path).is_file()], [])
 
+    @unittest.skipUnless(HAS_PYTHON_HEADERS, 'needs libpython3-dev')
     def test_pip_builds_the_extension_if_it_can(self) -> None:
         for compiler, status in (('cc', 'in use'), ('false', 'not in use')):
             source = shutil.copytree(ROOT / 'bindings/python', self.folder / compiler,
@@ -72,9 +74,10 @@ class Packages(unittest.TestCase):
             target = self.folder / f'{compiler}-installed'
             run('env', f'CC={compiler}', 'CFLAGS=-O0', '/usr/bin/python3', '-m', 'pip', 'install',
                 '--quiet', '--disable-pip-version-check', '--no-index', '--no-build-isolation',
-                '--no-compile', '--target', target, source)
+                '--no-compile', '--root-user-action=ignore', '--target', target, source)
             self.assertIn(f'C extension: {status},', python_status(target))
 
+    @unittest.skipUnless(HAS_PYTHON_HEADERS, 'needs libpython3-dev')
     def test_the_debian_package_has_the_extension(self) -> None:
         install('python', self.folder)
         self.assertIn('C extension: in use,',

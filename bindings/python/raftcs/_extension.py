@@ -16,9 +16,9 @@ _FILE = "_rows.abi3.so"
 
 def _path() -> Path:
     """In a source tree, CMake builds the extension next to the library."""
-    package, library = Path(__file__).resolve().parent, Path(api.library._name)
-    if (package.parent / "extension/module.c").is_file() and library.is_file():
-        return library.resolve().with_name(_FILE)
+    package, library = Path(__file__).resolve().parent, api.library._name
+    if os.path.isfile(package.parent / "extension/module.c") and "/" in library:
+        return Path(library).resolve().with_name(_FILE)
     return package / _FILE
 
 
@@ -30,7 +30,7 @@ def _load() -> Tuple[Any, str]:
         return None, "not in use, because this Python lacks CPython's stable ABI"
     path = _path()
     spec = importlib.util.spec_from_file_location("raftcs._rows", path)
-    if not (path.is_file() and spec and spec.loader):
+    if not (os.path.isfile(path) and spec and spec.loader):
         return None, f"not in use, because {path} is missing"
     try:
         module = importlib.util.module_from_spec(spec)

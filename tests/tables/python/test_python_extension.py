@@ -267,9 +267,9 @@ class References(unittest.TestCase):
 
     def test_conversions_leak_no_references_and_no_objects(self):
         cases = [self.conversions(seed) for seed in range(SEEDS // 2)]
-        # The counts themselves refer to small integers.
+        # The counts themselves refer to small integers. That of an immortal object means nothing.
         watched = [each for _, objects in cases for each in objects
-                   if type(each) is not int or not -6 < each < 257]
+                   if not (type(each) is int and -6 < each < 257 or sys.getrefcount(each) >> 29)]
 
         def counts_after(rounds):
             for convert, _ in cases * rounds:

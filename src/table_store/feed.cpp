@@ -2,6 +2,7 @@
 #include "table_store/feed.hpp"
 
 #include <algorithm>
+#include <array>
 #include <vector>
 
 #include "base/mutant.hpp"
@@ -24,6 +25,11 @@ uint64_t feed_part_bytes(size_t value_bytes) {
   return kRowOverheadBytes + kFeedPartKeyBytes + value_bytes;
 }
 
+// As append_number(), which costs a call for each byte.
+void write_feed_number(uint64_t number, size_t bytes, char* to) {
+  while (bytes-- > 0) *to++ = static_cast<char>(number >> 8 * bytes);
+}
+
 bool is_table_key(std::string_view key) {
   return key.size() >= kSpaceBytes &&
          number_in(key.substr(0, kSpaceBytes)) >= static_cast<uint16_t>(Space::first_table);
@@ -39,19 +45,18 @@ class FeedRecord {
  public:
   void add(ChangeKind kind, std::string_view key, std::string_view value) {
     const size_t bytes = kChangeHeadBytes + key.size() + value.size();
-    if (ends_.empty() || bytes_.size() - part_begin_ + bytes > kFeedPartBytes) {
-      part_begin_ = bytes_.size();
-      ends_.emplace_back();
-    }
+    const size_t part_begin = ends_.empty() ? 0 : ends_.back();
+    if (!empty() && bytes_.size() - part_begin + bytes > kFeedPartBytes)
+      ends_.push_back(bytes_.size());
     has_oversized_part_ = has_oversized_part_ || bytes > kValueBytesMax;
-    bytes_.push_back(static_cast<char>(kind));
-    append_number(&bytes_, key.size(), 2);
-    append_number(&bytes_, value.size(), 4);
-    ends_.back() = bytes_.append(key).append(value).size();
+    std::array<char, kChangeHeadBytes> head{static_cast<char>(kind)};
+    write_feed_number(key.size(), 2, &head[1]);
+    write_feed_number(value.size(), 4, &head[3]);
+    bytes_.append(head.data(), head.size()).append(key).append(value);
   }
   void reserve(size_t write_bytes) { bytes_.reserve(write_bytes + 8 * kChangeHeadBytes); }
-  bool empty() const { return ends_.empty(); }
-  uint64_t data_bytes() const { return bytes_.size() + ends_.size() * feed_part_bytes(0); }
+  bool empty() const { return bytes_.empty(); }
+  uint64_t data_bytes() const { return bytes_.size() + (ends_.size() + 1) * feed_part_bytes(0); }
   bool fits(const Feed& feed) const {
     const uint64_t own_bytes = kRowOverheadBytes + kFeedKey.size() + kFeedRowBytes;
     return !has_oversized_part_ && own_bytes + data_bytes() <= feed.keep_bytes;
@@ -62,13 +67,12 @@ class FeedRecord {
     for (size_t part = 0; part < ends_.size(); begin = ends_[part++])
       RCS_TRY(store.put(FeedPart{number, part}.key(),
                         std::string_view(bytes_).substr(begin, ends_[part] - begin)));
-    return Status::ok();
+    return store.put(FeedPart{number, ends_.size()}.key(), std::string_view(bytes_).substr(begin));
   }
 
  private:
   std::string bytes_;
-  std::vector<size_t> ends_;  // of the parts
-  size_t part_begin_ = 0;
+  std::vector<size_t> ends_;  // of all parts but the last
   bool has_oversized_part_ = false;
 };
 
@@ -78,18 +82,18 @@ Status make_feed_room(Store& store, Feed* feed, uint64_t added_bytes) {
   if (used_bytes + added_bytes <= feed->keep_bytes) return Status::ok();
   const uint64_t wanted_bytes = std::min(added_bytes, used_bytes + added_bytes - feed->keep_bytes) +
                                 std::min(kFeedSlackBytesMax, feed->keep_bytes / kKeepPerSlackByte);
-  std::vector<FeedPart> dropped;
-  uint64_t freed_bytes = 0;
-  store.tree().for_each_from(FeedPart().key(), [&](const Row& row) {
+  const std::string oldest = FeedPart().key();
+  uint64_t parts = 0, freed_bytes = 0, last_number = 0;
+  store.tree().for_each_from(oldest, [&](const Row& row) {
     const std::optional<FeedPart> part = FeedPart::of_key(row.key);
     if (!part) return false;
-    dropped.push_back(*part);
+    ++parts;
+    last_number = part->number;
     freed_bytes += feed_part_bytes(row.value.size());
     return freed_bytes < wanted_bytes;
   });
-  for (const FeedPart& part : dropped) RCS_TRY(store.erase(part.key()));
-  if (!dropped.empty() && !RCS_MUTANT("T32"))
-    feed->floor = std::max(feed->floor, dropped.back().number);
+  RCS_TRY(store.erase_from(oldest, parts));
+  if (!RCS_MUTANT("T32")) feed->floor = std::max(feed->floor, last_number);
   return Status::ok();
 }
 
@@ -114,10 +118,10 @@ Feed Feed::restarted(uint64_t number, uint64_t entropy) const {
 }
 
 std::string FeedPart::key() const {
-  std::string key(kFeedKey);
-  append_number(&key, number);
-  append_number(&key, part, 4);
-  return key;
+  std::array<char, kFeedPartKeyBytes> key{kFeedKey[0], kFeedKey[1]};
+  write_feed_number(number, 8, &key[kSpaceBytes]);
+  write_feed_number(part, 4, &key[kSpaceBytes + 8]);
+  return {key.data(), key.size()};
 }
 
 std::optional<FeedPart> FeedPart::of_key(std::string_view key) {

@@ -285,8 +285,24 @@ Status Store::erase(std::string_view key) {
   RCS_TRY(reserve(0));
   begin_change();
   root_ = writable(root_);
-  remove(page(root_), key);
+  remove(page(root_), key, 1);
   shrink_root();
+  return Status::ok();
+}
+
+Status Store::erase_from(std::string_view key, size_t rows) {
+  for (std::string first; rows > 0;) {
+    const std::optional<Row> row = tree().first_from(key);
+    if (!row) break;
+    first = row->key;
+    RCS_TRY(reserve(0));
+    begin_change();
+    root_ = writable(root_);
+    const size_t removed = remove(page(root_), first, rows);
+    shrink_root();
+    changes_ += removed - 1;
+    rows -= removed;
+  }
   return Status::ok();
 }
 
@@ -307,21 +323,27 @@ void Store::forget_row(const Cell& cell) {
   if (cell.is_spilled) retire(block_of(cell.spill()));
 }
 
-void Store::remove(Page& from, std::string_view key) {
+// Removes the row with this key, and following ones of its leaf. Returns their number.
+size_t Store::remove(Page& from, std::string_view key, size_t rows_max) {
   if (from.height == 0) {
-    const size_t row = from.lower_bound(key);
-    forget_row(from.cell(row));
-    return drop_cell(from, row);
+    const size_t first = from.lower_bound(key);
+    const size_t rows = std::min<size_t>(rows_max, from.count - first);
+    for (size_t row = first + rows; row-- > first;) {
+      forget_row(from.cell(row));
+      drop_cell(from, row);
+    }
+    return rows;
   }
   const size_t i = from.route(key);
   const Offset child = writable_child(from, i);
-  remove(page(child), key);
+  const size_t rows = remove(page(child), key, rows_max);
   if (page(child).count == 0) {
     retire_page(child);
     drop_cell(from, i);
   } else if (page(child).used < kSparseBytes && from.count > 1) {
     merge_children(from, i == 0 ? 0 : i - 1);
   }
+  return rows;
 }
 
 // Does nothing unless the children `left` and `left + 1` fit into one page.

@@ -93,6 +93,9 @@ class Store {
   // Requires: sizes within kKeyBytesMax and kValueBytesMax. A failure changes nothing.
   Status put(std::string_view key, std::string_view value);
   Status erase(std::string_view key);
+  // Erases the first `rows` rows from `key` on, with one search for each leaf. It may fail part
+  // way.
+  Status erase_from(std::string_view key, size_t rows);
   // True if these changes cannot fail, and need no slow work such as a rebuild.
   bool can_write_quickly(const WriteSizes& sizes) const;
 
@@ -168,7 +171,7 @@ class Store {
   void forget_row(const Cell& cell);
   std::optional<Split> add_cell(Page& to, size_t i, const Cell& cell);
   std::optional<Split> insert(Page& into, const Cell& cell);
-  void remove(Page& from, std::string_view key);
+  size_t remove(Page& from, std::string_view key, size_t rows_max);
   void merge_children(Page& parent, size_t left);
   void grow_root(const Split& split);
   void shrink_root();

@@ -63,6 +63,11 @@ TEST(Store, MatchesAMapAndKeepsEveryPinnedVersion) {
                                 static_cast<char>(step));
         ASSERT_TRUE(store->put(key, value).is_ok());
         model[key] = value;
+      } else if (random.chance(0.01)) {
+        size_t rows = random.below(80);
+        ASSERT_TRUE(store->erase_from(key, rows).is_ok());
+        for (auto row = model.lower_bound(key); rows > 0 && row != model.end(); --rows)
+          row = model.erase(row);
       } else {
         ASSERT_TRUE(store->erase(key).is_ok());
         model.erase(key);

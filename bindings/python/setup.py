@@ -12,6 +12,8 @@ IS_EDITABLE = bool({'editable_wheel', 'develop'} & set(sys.argv))
 
 def extension_options(folder: str) -> dict[str, Any]:
     """The arguments of setup(). Without a compiler or Python's headers, the build only warns."""
+    if os.environ.get('RAFTCS_PYTHON_EXTENSION') == '0':
+        return {}
     if IS_EDITABLE or sys.implementation.name != 'cpython' or 't' in sys.abiflags:
         return {}
     extension = Extension(

@@ -54,7 +54,7 @@ typedef struct Input {
 } Input;
 
 /* Clears the error, if there is one, so that the Python code can run. Returns false for one that
- * must reach the caller, such as KeyboardInterrupt. */
+ * must reach the caller, such as KeyboardInterrupt or that of a signal handler. */
 bool may_fall_back(void);
 
 /* Ends the tp_dealloc of both types. */

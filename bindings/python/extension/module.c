@@ -2,16 +2,41 @@
 #include "codec.h"
 
 /* Raise this and INTERFACE in _extension.py together, so that an outdated build is not used. */
-enum { INTERFACE = 1 };
+enum { INTERFACE = 2 };
 
 PyObject* init_name;
 PyObject* no_arguments;
 PyTypeObject* codec_type;
 
+static PyObject* is_interrupt; /* tells whether a signal handler has raised an exception */
+
 bool may_fall_back(void) {
-  if (PyErr_Occurred() && !PyErr_ExceptionMatches(PyExc_Exception)) return false;
-  PyErr_Clear();
-  return true;
+  if (!PyErr_Occurred()) return true;
+  if (!is_interrupt || !PyErr_ExceptionMatches(PyExc_Exception)) return false;
+  PyObject *type, *error, *traceback;
+  PyErr_Fetch(&type, &error, &traceback);
+  PyErr_NormalizeException(&type, &error, &traceback);
+  if (traceback) PyException_SetTraceback(error, traceback);
+  PyObject* verdict = PyObject_CallFunctionObjArgs(is_interrupt, error, NULL);
+  const bool may = verdict == Py_False;
+  if (verdict && !may) {
+    PyErr_Restore(type, error, traceback);
+  } else {
+    Py_XDECREF(type);
+    Py_XDECREF(error);
+    Py_XDECREF(traceback);
+  }
+  Py_XDECREF(verdict);
+  return may;
+}
+
+static PyObject* set_interrupt_check(PyObject* module, PyObject* check) {
+  (void)module;
+  PyObject* before = is_interrupt;
+  Py_INCREF(check);
+  is_interrupt = check;
+  Py_XDECREF(before);
+  Py_RETURN_NONE;
 }
 
 void free_instance(PyObject* self) {
@@ -127,7 +152,9 @@ static int fill_module(PyObject* module) {
 /* Unlike PyModule_Create(), this keeps the module out of sys.modules. There, a file in a build
  * directory would count as part of a service's own code. */
 static PyModuleDef_Slot module_slots[] = {SLOT(Py_mod_exec, fill_module), {0, NULL}};
+static PyMethodDef functions[] = {{"set_interrupt_check", set_interrupt_check, METH_O, NULL},
+                                  {NULL, NULL, 0, NULL}};
 static PyModuleDef definition = {PyModuleDef_HEAD_INIT, .m_name = "raftcs._rows",
-                                 .m_slots = module_slots};
+                                 .m_methods = functions, .m_slots = module_slots};
 
 PyMODINIT_FUNC PyInit__rows(void) { return PyModuleDef_Init(&definition); }

@@ -8,9 +8,10 @@ import sys
 from pathlib import Path
 from typing import Any, Tuple
 
+from ._callback import is_interrupt
 from ._library import api
 
-INTERFACE = 1  # as in extension/module.c
+INTERFACE = 2  # as in extension/module.c
 _FILE = "_rows.abi3.so"
 
 
@@ -39,6 +40,7 @@ def _load() -> Tuple[Any, str]:
         return None, f"not in use, because it cannot be loaded: {error}"
     if module.INTERFACE != INTERFACE:
         return None, f"not in use, because {path} was built for another version of this package"
+    module.set_interrupt_check(is_interrupt)
     return module, f"in use, from {path}"
 
 

@@ -4,6 +4,10 @@ from typing import Any, Callable, Dict, Tuple
 INTERFACE: int
 
 
+def set_interrupt_check(check: Callable[[BaseException], bool], /) -> None:
+    """An exception for which `check` is true reaches the caller, and causes no fallback."""
+
+
 class Codec:
     """Converts the usual values of one type, and calls `fallback` with any other input."""
 

@@ -8,6 +8,7 @@ import gc
 import importlib.util
 import os
 import random
+import signal
 import subprocess
 import sys
 import tempfile
@@ -220,6 +221,23 @@ class Scans(unittest.TestCase):
             self.rig.look(scan)
         self.assertEqual(constructor.call_count, 1)
 
+    def test_the_exception_of_a_signal_handler_is_not_retried(self):
+        def ring(*_):
+            raise ValueError('too late')
+
+        def construct(*_):
+            if constructor.call_count == 1:
+                signal.raise_signal(signal.SIGUSR1)
+
+        def scan(it):
+            with self.assertRaisesRegex(ValueError, 'too late'):
+                list(it.t.values())
+
+        self.addCleanup(signal.signal, signal.SIGUSR1, signal.signal(signal.SIGUSR1, ring))
+        with mock.patch.object(Account, '__init__', side_effect=construct) as constructor:
+            self.rig.look(scan)
+        self.assertEqual(constructor.call_count, 1)
+
     def test_a_scan_ends_with_its_call(self):
         for count in (0, 1, 2, 3):
             scan, _ = self.rig.look(
@@ -324,4 +342,5 @@ if __name__ == '__main__':
         spec = importlib.util.spec_from_file_location('sanitized._rows', sys.argv.pop(1))
         _extension.compiled = importlib.util.module_from_spec(spec)
         spec.loader.exec_module(_extension.compiled)
+        _extension.compiled.set_interrupt_check(_extension.is_interrupt)
     unittest.main()

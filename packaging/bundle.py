@@ -135,7 +135,7 @@ def make_tarball(prefix: Path, stage: Path, dist: Path) -> None:
 
 
 def make_wheel(prefix: Path, stage: Path, dist: Path) -> None:
-    tag = 'py3-none-manylinux_2_28_x86_64'  # a Python that cannot load the extension runs without it
+    tag = 'py3-none-manylinux_2_28_x86_64'  # the C extension is optional
     info = stage / f'{NAME}.dist-info'
     copy(SOURCE / 'bindings/python/raftcs', stage / 'raftcs')
     copy(extension_in(prefix), stage / 'raftcs')

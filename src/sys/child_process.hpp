@@ -70,7 +70,7 @@ class ChildProcess {
   bool fits_in_memory();
 
   // Requires: has_ended().
-  ChildExit exit() const { return exit_of(state_); }
+  ChildExit ending() const { return exit_of(state_); }
   // "was killed by signal 11 (Segmentation fault)"
   std::string how_it_ended() const { return exit_of(state_).text; }
   bool was_killed_externally() const { return exit_of(state_).was_killed_externally; }

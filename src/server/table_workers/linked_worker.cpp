@@ -87,7 +87,7 @@ void LinkedWorker::report_loss(const sys::ChildProcess& process, const sys::Chil
 
 void LinkedWorker::report_if_ended() {
   try {
-    if (process_->has_ended()) report_loss(*process_, process_->exit());
+    if (process_->has_ended()) report_loss(*process_, process_->ending());
   } catch (const std::exception&) {
     return;  // Without memory, the line is lost.
   }

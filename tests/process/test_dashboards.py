@@ -82,6 +82,7 @@ class Dashboards(unittest.TestCase):
 
     def test_each_query_finds_its_series(self):
         support.wait_until(self.has_points, 'Prometheus with some points')
+        self.cluster.must('service', 'describe', 'people')  # a method gets series once it has run
         with open(os.path.join(EXAMPLES, 'dashboard.json'), encoding='utf-8') as f:
             panels = json.load(f)['panels']
         for panel in panels:

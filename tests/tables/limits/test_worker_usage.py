@@ -1,6 +1,7 @@
 """Incidents in which a worker is busy, lost or held by a debugger: the true cause is named."""
 import ctypes
 import fcntl
+import itertools
 import json
 import os
 import re
@@ -132,10 +133,10 @@ class Quick(Incident):
         with self.cluster.connect(**{'client.name': 'noisy\x1b[2J'}) as noisy:
             for call in [noisy.start_submit('shop', pack(['slow', 5])) for _ in range(100)]:
                 call.wait()
-        busiest = self.ask('top')['callers'][0]
+        busiest = self.ask('top', '--times', '1')['callers'][0]
         self.assertEqual(busiest['name'], 'noisy\x1b[2J')
         self.assertGreaterEqual(busiest['calls'], 100)
-        text = self.cluster.must('top')  # it prints once in a pipe
+        text = self.cluster.must('top', '--times', '1')
         self.assertRegex(text, r'shop +1 +session \d+ +noisy')
         self.assertNotIn('\x1b', text)
         self.cluster.published(
@@ -145,6 +146,16 @@ class Quick(Incident):
         self.assertIn('slow', [each['name'] for each in shop['runs']])
         self.assertNotIn('noisy', state + self.cluster.get('metrics'))
         self.assertEqual(self.cluster.cli('top', 'kv').returncode, 1)
+
+    def test_top_without_a_service_keeps_refreshing_in_a_pipe(self):
+        self.begin(service())
+        command = [support.CLI, '-e', self.cluster.endpoints, 'top', '--interval', '1']
+        with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as top:
+            try:
+                heads = (line for line in top.stdout if 'ENDPOINT' in line)
+                self.assertEqual(len(list(itertools.islice(heads, 2))), 2)
+            finally:
+                top.terminate()
 
     def test_callers_need_the_role_of_session_list(self):
         cluster = Observed(1, service())
@@ -163,7 +174,7 @@ class Quick(Incident):
         writer = self.connect('app', **{'security.key': f'{folder}/writer.key',
                                         'security.server_keys': f'{folder}/node.pub'})
         writer.service('shop').slow(50)
-        self.assertEqual(self.ask('top')['callers'][0]['key'], 'writer')
+        self.assertEqual(self.ask('top', '--times', '1')['callers'][0]['key'], 'writer')
         for verb in ('sessions', 'usage'):
             with self.assertRaises(raftcs.errors.PermissionDenied):
                 writer.admin(verb)
@@ -258,7 +269,7 @@ class Lasting(Incident):
         self.await_line(r"slow task: service 'shop', method 'sweep'.*it ran for \d{4,} ms")
         self.await_line("method 'empty'.*while the worker mostly ran task 'sweep'")
         self.assertIn("mostly ran task 'sweep'", ' '.join(self.ask('explain')['facts']))
-        self.assertEqual(self.ask('top')['methods'][0]['name'], 'sweep')
+        self.assertEqual(self.ask('top', '--times', '1')['methods'][0]['name'], 'sweep')
         self.assertIn("mostly runs task 'sweep'", self.cluster.fault('shop'))
 
     def test_a_command_shows_in_health_while_it_hangs(self):

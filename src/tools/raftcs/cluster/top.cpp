@@ -142,7 +142,8 @@ int run_top(const Context& context, const TopOptions& options) {
   catch_interrupts();
   Session session(context.endpoint_list(), context.timeout_ms);
   const bool is_screen = isatty(STDOUT_FILENO) != 0 && !context.json();
-  const uint32_t times = options.times.value_or(is_screen ? 0 : 1);
+  // Scripts rely on a plain `top` to continue in a pipe.
+  const uint32_t times = options.times.value_or(is_screen || options.service.empty() ? 0 : 1);
   const int64_t each_ms = std::min<int64_t>(context.timeout_ms, times == 1 ? 2'000 : 1'000);
   MemberTable members;
   for (uint32_t n = 1; !interrupted(); ++n) {
@@ -180,7 +181,7 @@ void add_top_command(CLI::App& app, Context& context) {
   add_number(command, "--interval", options->interval_s, "seconds between refreshes")
       ->check(CLI::Range(1, 3'600));
   add_number(command, "--times", options->times,
-             "number of refreshes; 0: until interrupted; default: 0 on a terminal, otherwise 1");
+             "number of refreshes; 0: until interrupted; default: 0, or 1 for a SERVICE in a pipe");
   command->callback([&context, options] {
     context.action = [&context, options] { return run_top(context, *options); };
   });

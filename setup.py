@@ -6,12 +6,13 @@ import os
 import runpy
 import subprocess
 import sys
+from typing import Any
 
 from setuptools import Distribution, setup
-from setuptools.command.build_ext import build_ext
 
 LIBRARY = 'libraftcs.so.0'
 BINDING = runpy.run_path('bindings/python/setup.py')
+BuildExtension: Any = BINDING['BuildExtension']
 
 
 def is_library_installed() -> bool:
@@ -29,7 +30,7 @@ class NativeDistribution(Distribution):
         return True
 
 
-class BuildLibrary(build_ext):
+class BuildLibrary(BuildExtension):
     def run(self) -> None:
         subprocess.run(['bash', 'packaging/build-library.sh', f'{self.build_lib}/raftcs/native'],
                        check=True)
@@ -40,4 +41,4 @@ options = BINDING['extension_options']('bindings/python/extension')
 if is_library_installed() or BINDING['IS_EDITABLE']:
     setup(**options)
 else:
-    setup(distclass=NativeDistribution, cmdclass={'build_ext': BuildLibrary}, **options)
+    setup(distclass=NativeDistribution, **options | {'cmdclass': {'build_ext': BuildLibrary}})

@@ -77,7 +77,7 @@ def make_standalone(binary: Path) -> None:
 
 
 def extension_in(prefix: Path) -> Path:
-    for path in prefix.glob('lib/python3*/*-packages/raftcs/_rows.abi3.so'):
+    for path in prefix.glob('lib/python3*/*-packages/raftcs/_rows.abi3.so.0'):
         return path
     sys.exit("the C extension for Python was not built; install Python's headers")
 

@@ -5,9 +5,16 @@ import sys
 from typing import Any
 
 from setuptools import Extension, setup
+from setuptools.command.build_ext import build_ext
 
 # An editable installation uses the build directories of the source tree.
 IS_EDITABLE = bool({'editable_wheel', 'develop'} & set(sys.argv))
+
+
+class BuildExtension(build_ext):
+    def get_ext_filename(self, fullname: str) -> str:
+        """The build.py of projects made by 0.6 and 0.7 refuses a package with a file *.so."""
+        return os.path.join(*fullname.split('.')) + '.abi3.so.0'
 
 
 def extension_options(folder: str) -> dict[str, Any]:
@@ -19,8 +26,10 @@ def extension_options(folder: str) -> dict[str, Any]:
     extension = Extension(
         'raftcs._rows', sorted(glob.glob(os.path.join(folder, '*.c'))),
         depends=[os.path.join(folder, 'codec.h')], optional=True, py_limited_api=True,
-        extra_compile_args=['-std=c11', '-fvisibility=hidden'])
-    return {'ext_modules': [extension], 'options': {'bdist_wheel': {'py_limited_api': 'cp39'}}}
+        # Debug information would hold pip's temporary folder, so each zipapp would differ.
+        extra_compile_args=['-std=c11', '-fvisibility=hidden', '-g0'])
+    return {'ext_modules': [extension], 'cmdclass': {'build_ext': BuildExtension},
+            'options': {'bdist_wheel': {'py_limited_api': 'cp39'}}}
 
 
 if __name__ == '__main__':

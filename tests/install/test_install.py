@@ -90,8 +90,8 @@ def python(prefix):
                 'import raftcs; print(open("/proc/self/maps").read())', env=environment)
     if not re.search(re.escape(prefix) + r'/lib\S*/libraftcs\.so', files):
         sys.exit('Python does not take the library of the prefix')
-    is_built = os.path.exists(os.path.join(sys.argv[1], '_rows.abi3.so'))
-    if is_built and not re.search(re.escape(prefix) + r'/lib\S*/raftcs/_rows\.abi3\.so', files):
+    is_built = os.path.exists(os.path.join(sys.argv[1], '_rows.abi3.so.0'))
+    if is_built and not re.search(re.escape(prefix) + r'/lib\S*/raftcs/_rows\.abi3\.so\.0', files):
         sys.exit('Python does not take the C extension of the prefix')
 
 

@@ -12,7 +12,7 @@ from ._callback import is_interrupt
 from ._library import api
 
 INTERFACE = 2  # as in extension/module.c
-_FILE = "_rows.abi3.so"
+_FILE = "_rows.abi3.so.0"  # setup.py says why it does not end in ".so"
 
 
 def _path() -> Path:
@@ -30,12 +30,13 @@ def _load() -> Tuple[Any, str]:
     if ".abi3.so" not in importlib.machinery.EXTENSION_SUFFIXES or "t" in sys.abiflags:
         return None, "not in use, because this Python lacks CPython's stable ABI"
     path = _path()
-    spec = importlib.util.spec_from_file_location("raftcs._rows", path)
-    if not (os.path.isfile(path) and spec and spec.loader):
+    if not os.path.isfile(path):
         return None, f"not in use, because {path} is missing"
+    loader = importlib.machinery.ExtensionFileLoader("raftcs._rows", str(path))
     try:
-        module = importlib.util.module_from_spec(spec)
-        spec.loader.exec_module(module)
+        module = importlib.util.module_from_spec(
+            importlib.machinery.ModuleSpec(loader.name, loader, origin=loader.path))
+        loader.exec_module(module)
     except ImportError as error:
         return None, f"not in use, because it cannot be loaded: {error}"
     if module.INTERFACE != INTERFACE:

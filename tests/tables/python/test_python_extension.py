@@ -5,7 +5,6 @@ import contextlib
 import copy
 import dataclasses
 import gc
-import importlib.util
 import os
 import random
 import signal
@@ -322,13 +321,13 @@ class Status(unittest.TestCase):
                 [sys.executable, '-m', 'raftcs'], env=environment, text=True))
 
     def test_the_extension_does_not_count_as_code_of_a_service(self):
-        self.assertEqual([path for path in program_files([]) if path.suffix == '.so'], [])
+        self.assertEqual([path for path in program_files([]) if '.so' in path.suffixes], [])
 
     def test_an_unusable_file_is_ignored(self):
         with mock.patch.object(_extension, 'INTERFACE', 0):
             self.assertRegex(str(_extension._load()), r'^\(None, .*another version')
         with tempfile.TemporaryDirectory() as folder:
-            path = Path(folder, '_rows.abi3.so')
+            path = Path(folder, '_rows.abi3.so.0')
             with mock.patch.object(_extension, '_path', lambda: path):
                 self.assertRegex(str(_extension._load()), r'^\(None, .*is missing')
                 path.write_text('no library')
@@ -338,9 +337,9 @@ class Status(unittest.TestCase):
 if __name__ == '__main__':
     if _extension.compiled is None:
         sys.exit(f'the C extension is {_extension.status}')
-    if sys.argv[1:] and sys.argv[1].endswith('.so'):
-        spec = importlib.util.spec_from_file_location('sanitized._rows', sys.argv.pop(1))
-        _extension.compiled = importlib.util.module_from_spec(spec)
-        spec.loader.exec_module(_extension.compiled)
-        _extension.compiled.set_interrupt_check(_extension.is_interrupt)
+    if sys.argv[1:] and sys.argv[1].endswith('.so.0'):
+        with mock.patch.object(_extension, '_path', return_value=Path(sys.argv.pop(1))):
+            _extension.compiled, status = _extension._load()
+        if _extension.compiled is None:
+            sys.exit(f'the sanitized extension is {status}')
     unittest.main()

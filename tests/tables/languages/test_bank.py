@@ -70,6 +70,7 @@ class Bank(unittest.TestCase):
     def run_bank(self, is_embedded):
         self.is_embedded = is_embedded
         self.acknowledged = {}
+        self.kills, self.failed_totals = 0, []
         self.stop = threading.Event()
         with TableCluster(5) as self.cluster, ThreadPoolExecutor() as pool:
             for node in range(1, 6):
@@ -119,7 +120,17 @@ class Bank(unittest.TestCase):
             except raftcs.errors.PluginFailed as failure:  # it was resent to the killed node
                 self.assertTrue(self.is_embedded and 'process ended' in str(failure), failure)
             if n % 10 == 0:
-                self.assertEqual(call(client, 'total', stale=n % 20 == 0), TOTAL)
+                self.assertEqual(self.total(client, stale=n % 20 == 0), TOTAL)
+
+    def total(self, client, **options):
+        """A node with embedded code fails the query once that it was running when it was killed."""
+        try:
+            return call(client, 'total', **options)
+        except raftcs.errors.PluginFailed as failure:
+            self.assertTrue(self.is_embedded and 'process ended' in str(failure), failure)
+            self.failed_totals.append(failure)
+            self.assertLessEqual(len(self.failed_totals), self.kills)
+            return self.total(client, **options)
 
     def progress(self):
         goal = len(self.acknowledged) + 30
@@ -158,6 +169,7 @@ class Bank(unittest.TestCase):
         """A timer that was set before fires under the next leader."""
         call(self.client, 'remind', 300)
         leader = self.cluster.servers[self.cluster.leader()]
+        self.kills += 1
         leader.kill()
         self.assertEqual(unpack(next(self.client.server_requests(60)).data), ['total', TOTAL])
         self.progress()
@@ -220,7 +232,7 @@ class Bank(unittest.TestCase):
         self.progress()
 
     def check_books(self, client):
-        self.assertEqual(call(client, 'total'), TOTAL)
+        self.assertEqual(self.total(client), TOTAL)
         found = [(each['tag'], each['id'])
                  for source in ACCOUNTS for each in call(client, 'transfers', source)]
         self.assertEqual(sorted(found), sorted(self.acknowledged.items()))

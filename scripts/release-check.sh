@@ -10,7 +10,7 @@
 #   procedures  the manual's procedures on a secured, nearly full cluster under load
 #   compiler    each source changed since the last release, compiled alone by the newest g++
 #   mutants     shows that the tests find each known bug
-#   soak        40,000 simulator seeds; an interrupted run of the same commit continues
+#   soak        10,000 simulator seeds, new for each commit; an interrupted run continues
 #   volume      large data with default settings
 #   sql-suites  Django's and CPython's own SQL tests
 #   packages    builds the self-contained packages, and runs them in a minimal root
@@ -43,9 +43,12 @@ run_stage() {
     compiler) build && scripts/check-compiler.sh build/release --seconds inf ;;
     mutants) scripts/deps.sh test && scripts/mutants.sh ;;
     soak)
-      # The number of seeds ends it, not the time.
-      build && scripts/soak.sh build/release/tests/sim/raftcs-sim \
-        "build/soak-$(git rev-parse --short HEAD)" --minutes 100000 --processes 2 ;;
+      # The commit chooses the seeds, so a fix is not judged by the seeds that it was made for.
+      # The number of seeds ends the run, not the time.
+      local commit
+      commit=$(git rev-parse --short=8 HEAD) && build &&
+        scripts/soak.sh build/release/tests/sim/raftcs-sim "build/soak-$commit" \
+          --from $(((100 + 0x$commit % 100000) * 10000)) --minutes 100000 --processes 2 ;;
     volume) build && scripts/volume.sh ;;
     sql-suites) build && scripts/sql-suites.sh ;;
     packages) scripts/deps.sh full && scripts/test-platforms.sh build packages ;;

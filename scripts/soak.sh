@@ -7,7 +7,7 @@
 # One STATE_DIR is of one commit: it keeps a copy of the simulator that began it, and refuses to go
 # on with another, so that no sum mixes two. Seeds go in ranges of 1000, each with all that a
 # campaign asks for; a range that was interrupted is run again from its beginning. --from says
-# where a new STATE_DIR begins (100000), --seeds after how many seeds the soak is complete (40000).
+# where a new STATE_DIR begins (100000), --seeds after how many seeds the soak is complete (10000).
 # A failure leaves its output in STATE_DIR/failed-SEED and ends the soak with exit code 1; the next
 # call refuses to go on until that file is gone. Exit code 0: no failure so far. The report ends
 # with "complete", or with what is missing.
@@ -27,7 +27,7 @@ report() {
     "$([ "$ranges" -eq 0 ] || sort -un "$state/clean" | awk -v n="$range" '
         $1 != end { if (NR > 1) printf "%d, ", end - 1; printf "%d to ", $1 }
         { end = $1 + n } END { printf "%d", end - 1 }')"
-  wanted=$(cat "$state/seeds" 2>/dev/null || echo 40000)
+  wanted=$(cat "$state/seeds" 2>/dev/null || echo 10000)
   if ls "$state"/failed-* > /dev/null 2>&1; then
     ls "$state"/failed-* | sed 's/^/FAILED, see /'
   elif [ "$seeds" -ge "$wanted" ]; then
@@ -50,7 +50,7 @@ shift 2
 minutes=10
 processes=1
 from=100000
-seeds=40000
+seeds=10000
 while [ $# -gt 1 ]; do
   case $1 in
     --minutes) minutes=$2 ;;

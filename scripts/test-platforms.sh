@@ -85,7 +85,12 @@ check_runtimes() {
   unset GOROOT JAVA_HOME
   python3 --version; node --version; javac -version; go version; rustc --version
   test_bindings "$work/runtimes" 'python|node|java|go|rust' || status=1
-  test_bindings "$work/python3.9" python && return $status
+  test_bindings "$work/python3.9" python || status=1
+  # The extension must also run on an older Python than that of its headers.
+  cc -O1 -shared -fPIC -I"$(python3 -c 'import sysconfig; print(sysconfig.get_path("include"))')" \
+    -o "$work/_rows.abi3.so.0" bindings/python/extension/*.c
+  RAFTCS_BUILD_DIR=$work/bindings /usr/bin/python3 tests/tables/python/test_python_extension.py \
+    "$work/_rows.abi3.so.0" && return $status
 }
 
 check_rollout() {

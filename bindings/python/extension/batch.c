@@ -73,9 +73,9 @@ static PyObject* batch_next(PyObject* self) {
 static PyObject* batch_progress(PyObject* self, PyObject* unused) {
   (void)unused;
   const Batch* batch = (Batch*)self;
-  return Py_BuildValue("y#O", batch->last_key.at,
-                       (Py_ssize_t)(batch->last_key.end - batch->last_key.at),
-                       batch->rest.at == batch->rest.end ? Py_True : Py_False);
+  PyObject* key = PyBytes_FromStringAndSize((const char*)batch->last_key.at,
+                                            batch->last_key.end - batch->last_key.at);
+  return Py_BuildValue("NO", key, batch->rest.at == batch->rest.end ? Py_True : Py_False);
 }
 
 static int batch_traverse(PyObject* self, visitproc visit, void* arg) {

@@ -6,12 +6,18 @@
 #define RAFTCS_PYTHON_CODEC_H
 
 #define Py_LIMITED_API 0x03090000
-#define PY_SSIZE_T_CLEAN
 #include <Python.h>
 #include <math.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
+
+/* A build with new headers must run on old interpreters. These macros of 3.12 take no reference,
+ * and the formats with '#' of 3.13 fail there. Without PY_SSIZE_T_CLEAN, such a format fails in the
+ * tests too. */
+#undef Py_RETURN_NONE
+#undef Py_RETURN_TRUE
+#undef Py_RETURN_FALSE
 
 /* In the order of _SHAPES in _compiled_codec.py. */
 typedef enum Shape {

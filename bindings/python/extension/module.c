@@ -36,7 +36,8 @@ static PyObject* set_interrupt_check(PyObject* module, PyObject* check) {
   Py_INCREF(check);
   is_interrupt = check;
   Py_XDECREF(before);
-  Py_RETURN_NONE;
+  Py_INCREF(Py_None);
+  return Py_None;
 }
 
 void free_instance(PyObject* self) {

@@ -1,6 +1,6 @@
 """The C extension gives the values, stored rows and errors of the Python code, and leaks nothing.
 
-An argument names another build of the extension, which has the sanitizers."""
+An argument names another build of the extension, with the sanitizers or with newer headers."""
 import contextlib
 import copy
 import dataclasses
@@ -341,5 +341,5 @@ if __name__ == '__main__':
         with mock.patch.object(_extension, '_path', return_value=Path(sys.argv.pop(1))):
             _extension.compiled, status = _extension._load()
         if _extension.compiled is None:
-            sys.exit(f'the sanitized extension is {status}')
+            sys.exit(f'the other build of the extension is {status}')
     unittest.main()

@@ -12,6 +12,7 @@ import sys
 import tarfile
 import threading
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
@@ -269,6 +270,18 @@ class Feed(Case):
         self.assertIn('gets none', self.cluster.must('service', 'import', 'bank', self.file).stderr)
         self.assertEqual(self.feed(), {'enabled': False})
         self.assertRegex(self.table('list').stdout, 'by_owner .* ready')
+
+    def test_an_imported_feed_leaves_room_for_the_idempotency_keys(self):
+        start_bank(self.cluster)
+        self.feed('--keep', '1MiB')
+        client, call = self.cluster.connect(), pack(['transfer', 1, 2, 0])
+        with ThreadPoolExecutor(16) as pool:
+            list(pool.map(lambda n: client.submit('bank', call, name=f'key {n}'), range(4000)))
+        self.cluster.must('service', 'export', 'bank', self.file)
+        self.cluster.must('service', 'drop', 'bank', '--yes')
+        self.cluster.must('table', 'quota', '1152KiB')
+        self.assertIn('gets none', self.cluster.must('service', 'import', 'bank', self.file).stderr)
+        self.assertEqual(self.feed(), {'enabled': False})
 
     def test_the_example_of_the_manual_yields_whole_transactions(self):
         start_bank(self.cluster)

@@ -70,12 +70,16 @@ Json pin_service(const Context& context, const std::string& service, TableClient
 }
 
 // A cluster below feature level 9 has no retentions.
-void add_retention(const Context& context, const std::string& service, Json* head) {
+void add_idempotency_keys(const Context& context, const std::string& service, Json* head) {
   const raftcs::Event reply = Session(context.endpoint_list(), context.timeout_ms)
                                   .admin({}, "service_keys", Json{{"name", service}}.dump());
   if (reply.status() == RAFTCS_ERR_UNSUPPORTED || reply.status() == RAFTCS_ERR_BAD_STATE) return;
   const Json keys = parse_reply(reply, "service export");
   if (keys.at("is_default") == false) (*head)["keep_ms"] = keys.at("keep_ms");
+  if (!head->contains("feed")) return;
+  // The keys become data of the imported service.
+  Json& other_bytes = head->at("feed").at("other_bytes");
+  other_bytes = other_bytes.get<uint64_t>() + keys.at("bytes").get<uint64_t>();
 }
 
 // Without a file, it writes to standard output.
@@ -88,7 +92,7 @@ Json write_service(const Context& context, const std::string& service, const Exp
   };
   try {
     Json head = pin_service(context, service, client, holder);
-    add_retention(context, service, &head);
+    add_idempotency_keys(context, service, &head);
     write(head.dump());
     const auto state = head.at("head").get<uint64_t>();
     PageStream pages(client, holder, state);

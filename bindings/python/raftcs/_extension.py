@@ -12,6 +12,7 @@ from ._callback import is_interrupt
 from ._library import api
 
 INTERFACE = 2  # as in extension/module.c
+_MODULE = "raftcs._rows"
 _FILE = "_rows.abi3.so.0"  # setup.py says why it does not end in ".so"
 
 
@@ -32,10 +33,10 @@ def _load() -> Tuple[Any, str]:
     path = _path()
     if not os.path.isfile(path):
         return None, f"not in use, because {path} is missing"
-    loader = importlib.machinery.ExtensionFileLoader("raftcs._rows", str(path))
+    loader = importlib.machinery.ExtensionFileLoader(_MODULE, str(path))
     try:
         module = importlib.util.module_from_spec(
-            importlib.machinery.ModuleSpec(loader.name, loader, origin=loader.path))
+            importlib.machinery.ModuleSpec(_MODULE, loader, origin=str(path)))
         loader.exec_module(module)
     except ImportError as error:
         return None, f"not in use, because it cannot be loaded: {error}"

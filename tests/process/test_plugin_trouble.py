@@ -76,7 +76,7 @@ class PluginTrouble(unittest.TestCase):
 
     def test_commands_that_throw_or_hang_can_be_skipped(self):
         self.cluster.found(NODES)
-        self.cluster.must('service', 'list')
+        self.cluster.must('table', 'quota')  # answered once the initial services are chosen
         shutil.copy(os.path.join(support.BUILD, 'plugins-hostile', 'trouble.so'),
                     self.cluster.plugins)
         self.cluster.must('service', 'create', 'sum', 'org.test.trouble')

@@ -73,7 +73,7 @@ class Upgrade(unittest.TestCase):
             ports.in_cluster.add(node)
         for node in (1, 2, 3):
             ports.servers[node].wait_ready()
-        ports.leader()
+        support.wait_until(lambda: 'sum' in ports.cli('service', 'list').stdout, 'the service')
 
     def call(self, command):
         result = self.cluster.cli('-o', 'json', 'call', 'sum', command)

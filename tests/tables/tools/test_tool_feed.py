@@ -1,6 +1,7 @@
 """`raftcs table feed`, `follow`, `copy`, `set` and `delete` on real nodes.
 
-With --make FILE it writes a sample, with changes of a feed in a snapshot and in the log.
+With --make FILE it writes a sample: a node with changes of a feed in a snapshot and in the log, and
+an export and an SQLite copy that lack the last change.
 """
 import contextlib
 import json
@@ -122,10 +123,15 @@ def make(path):
         cluster.must('table', 'feed', 'bank', '--keep', '64KiB')
         cluster.must('invoke', 'bank', 'transfer', 1, 2, 30)
         cluster.must('snapshot')
+        export, copy = Path(cluster.folder, 'bank.export'), Path(cluster.folder, 'copy.db')
+        cluster.must('service', 'export', 'bank', export)
+        cluster.must('table', 'copy', 'bank', copy)
         cluster.must('table', 'delete', 'bank', 'accounts', 3)
         cluster.servers[1].kill()
         with tarfile.open(path, 'w:xz') as tar:
             tar.add(cluster.data(1), 'node-1')
+            for file in export, copy:
+                tar.add(file, file.name)
 
 
 class Case(unittest.TestCase):
@@ -298,13 +304,39 @@ class Feed(Case):
                              [each['key'] for each in lines if each['last'] == position])
             del lines[:len(changes)]
 
-    def test_the_first_format_is_read(self):
+    def extract_sample(self):
         with tarfile.open(ROOT / 'tests/released/tables/feed/level-10.tar.xz') as tar:
             tar.extractall(self.cluster.folder)
+
+    def test_the_first_format_is_read(self):
+        self.extract_sample()
         self.cluster.found((1,))
         lines = self.start('follow', '--from', self.feed()['oldest']).lines(3)
         self.assertEqual([(each['change'], each['key']) for each in lines],
                          [('update', 1), ('update', 2), ('delete', 3)])
+
+    def test_a_copy_of_the_first_format_continues(self):
+        self.extract_sample()
+        self.cluster.found((1,))
+        numbers = 'select key from accounts order by key'
+        self.assertEqual(select(self.file, numbers), [(n,) for n in range(10)])
+        copy = self.start('copy', self.file, '--follow')
+        self.cluster.wait('the deletion', lambda: select(self.file, numbers) == [
+            (n,) for n in range(10) if n != 3])
+        self.assertRegex(copy.err.read_text(), r'\Afollowing from \S+\n\Z')
+
+    def test_an_export_of_the_first_format_brings_its_feed(self):
+        self.extract_sample()
+        self.cluster.install(1, 'bank.run', bank())
+        self.cluster.found((1,))
+        self.cluster.wait('the bank', lambda: self.cluster.cli(
+            'invoke', 'bank', 'owner', 1).returncode == 0)
+        self.cluster.must('service', 'drop', 'bank', '--yes')
+        self.cluster.must('service', 'import', 'bank', Path(self.cluster.folder, 'bank.export'))
+        self.assertEqual(self.feed()['keep_bytes'], 65536)
+        cents = {1: 970, 2: 1030}
+        self.assertEqual(self.table('scan', 'accounts').stdout.splitlines(), [
+            f'{n}\t{{"owner":"owner {n}","cents":{cents.get(n, 1000)}}}' for n in range(10)])
 
 
 class Repairs(Case):

@@ -244,8 +244,14 @@ int check_against(const Arguments& arguments) {
     failed = check_tables(arguments, [&](const raftcs_plugin_t* plugin) {
       return plugin_check::check_schemas(arguments.rehearsal.against, plugin);
     });
-  return has_others && has_data ? failed | tools::rehearse(arguments.rehearsal, tools::print_step)
-                                : failed;
+  if (!has_data) return failed;
+  if (has_others) return failed | tools::rehearse(arguments.rehearsal, tools::print_step);
+  print_finding({.check = "data",
+                 .passed = true,
+                 .text = "--data is not used for a table service. Only the two files were "
+                         "compared, so the stored schema can still conflict with the new file",
+                 .doubtful = true});
+  return failed;
 }
 
 int check(const Arguments& arguments) {

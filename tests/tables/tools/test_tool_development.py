@@ -78,6 +78,12 @@ class PluginCheck(InFolder):
         self.assertIn('its key is str', self.check(1, '--against', first, second))
         self.assertIn('no table service of the type', self.check(1, '--against', old, first))
 
+    def test_against_says_that_it_reads_no_data(self):
+        old = self.write('old.so', shop())
+        self.assertNotIn('--data', self.check(0, '--against', old, old))
+        self.assertIn('warn data: --data is not used',
+                      self.check(0, '--against', old, old, '--data', self.folder))
+
 
 class Dev(InFolder):
     def start(self, *options):

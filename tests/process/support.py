@@ -4,6 +4,7 @@ RAFTCS_BUILD_DIR names the build directory (ctest sets it). Servers run on ports
 temporary directory, and are ended by their own pids. Nothing is skipped: a missing program is an
 error. suite.py builds on this what the integration suites share.
 """
+import contextlib
 import faulthandler
 import json
 import os
@@ -350,6 +351,19 @@ def cli(*arguments, timeout_ms=30000, stdin='', inside=()):
     environment = {k: v for k, v in os.environ.items() if k != 'RAFTCS_ENDPOINTS'}
     return subprocess.run(command, input=stdin, capture_output=True, text=True,
                           timeout=max(180, timeout_ms / 1000 + 60), env=environment)
+
+
+@contextlib.contextmanager
+def unanswered(*arguments):
+    """Runs raftcs with a call that gets no reply. A short timeout could end it before it sends."""
+    with subprocess.Popen([CLI, '--timeout', '60000', *arguments], stdin=subprocess.DEVNULL,
+                          stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True) as call:
+        try:
+            yield
+        finally:
+            call.kill()
+        if call.wait() == 0:
+            raise AssertionError(f'{arguments} was answered: {call.stdout.read()}')
 
 
 def run_server(*arguments, timeout=60):

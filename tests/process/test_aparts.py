@@ -93,8 +93,8 @@ class Aparts(suite.Suite):
 
     def trouble(self, command):
         """The command gets no reply, the status names the service, and kv is unaffected."""
-        self.ask(command, timeout_ms=300)
-        wait_for(lambda: "service 'sum'" in self.health(), 'the status to name the service')
+        with support.unanswered('-e', self.cluster.endpoints, 'call', 'sum', command):
+            wait_for(lambda: "service 'sum'" in self.health(), 'the status to name the service')
         result = self.cluster.cli('status', '--check')
         self.assertNotEqual(result.returncode, 0)
         self.assertIn("service 'sum'", result.stdout + result.stderr)

@@ -81,10 +81,10 @@ class PluginTrouble(unittest.TestCase):
                     self.cluster.plugins)
         self.cluster.must('service', 'create', 'sum', 'org.test.trouble')
         for total, command in enumerate(('throw', 'hang'), 1):
-            self.call(command, timeout_ms=500)
-            for node in NODES:
-                self.cluster.wait('it to say how to go on',
-                                  lambda n=node: 'service skip sum ' in self.health(n))
+            with support.unanswered('-e', self.cluster.endpoints(), 'call', 'sum', command):
+                for node in NODES:
+                    self.cluster.wait('it to say how to go on',
+                                      lambda n=node: 'service skip sum ' in self.health(n))
             if command == 'throw':
                 self.assertIn('it was told to', self.health(1))
             index = re.search(r'service skip sum (\d+)', self.health(1)).group(1)

@@ -61,8 +61,7 @@ class Tutorial(Steps):
 
     def add_an_index(self):
         self.extend_the_bank('Add an index')
-        support.wait_until(lambda: '-8750' in self.shell('raftcs invoke bank overdrawn || true'),
-                           'the index')
+        self.assertIn('-8750', self.shell('raftcs invoke bank overdrawn'))
 
     def watch_a_query(self):
         watcher = self.enterContext(subprocess.Popen(
@@ -87,10 +86,10 @@ class Tutorial(Steps):
 
         self.assertNotIn('not positive', self.transfer(0))
         self.shell(self.block('Fix a bug'))
-        support.wait_until(lambda: 'not positive' in self.transfer(0), 'the corrected code')
+        self.assertIn('not positive', self.transfer(0))
 
         self.shell(self.block('Add a field'))
-        support.wait_until(lambda: 'no funds' not in self.transfer(9000), 'the overdraft')
+        self.assertNotIn('no funds', self.transfer(9000))
         self.assertEqual(self.shell('raftcs invoke bank balance ann'), '-8750\n')
 
         self.add_an_index()

@@ -138,6 +138,10 @@ rcs_tables_test(python/python_source)
 # Debian's pydantic is for Debian's Python. The first Python in PATH may have another version.
 set(pydantic_tests)
 set(pythons ${Python3_EXECUTABLE} /usr/bin/python3)
+find_program(RAFTCS_FIRST_PYTHON python3)
+if(RAFTCS_FIRST_PYTHON)
+  list(APPEND pythons ${RAFTCS_FIRST_PYTHON})
+endif()
 list(REMOVE_DUPLICATES pythons)
 foreach(python ${pythons})
   execute_process(COMMAND ${python} -c "import pydantic; print(pydantic.VERSION[0], end='')"

@@ -1,6 +1,7 @@
 """Value types in the command line and the gateway, and the OpenAPI description of a service."""
-import importlib.util
 import json
+import shutil
+import subprocess
 import sys
 import unittest
 from pathlib import Path
@@ -86,10 +87,10 @@ class Values(unittest.TestCase):
     def document(self):
         return self.gateway.ask('GET', '/v1/services/shop/openapi.json').json()
 
-    @unittest.skipUnless(importlib.util.find_spec('openapi_spec_validator'),
-                         'needs openapi-spec-validator')
+    @unittest.skipUnless(shutil.which('openapi-spec-validator'), 'needs openapi-spec-validator')
     def test_openapi_is_valid(self):
-        importlib.import_module('openapi_spec_validator').validate(self.document())
+        subprocess.run(['openapi-spec-validator', '-'], input=json.dumps(self.document()),
+                       text=True, check=True)
 
     def test_openapi_agrees_with_the_gateway(self):
         document = self.document()

@@ -83,7 +83,7 @@ class PluginTrouble(unittest.TestCase):
         for total, command in enumerate(('throw', 'hang'), 1):
             with support.unanswered('-e', self.cluster.endpoints(), 'call', 'sum', command):
                 for node in NODES:
-                    self.cluster.wait('it to say how to go on',
+                    self.cluster.wait('health to advise skipping the command',
                                       lambda n=node: 'service skip sum ' in self.health(n))
             if command == 'throw':
                 self.assertIn('it was told to', self.health(1))

@@ -320,10 +320,12 @@ class Feed(Case):
         self.cluster.found((1,))
         numbers = 'select key from accounts order by key'
         self.assertEqual(select(self.file, numbers), [(n,) for n in range(10)])
+        (position,), = select(self.file, 'select position from raftcs_copy')
         copy = self.start('copy', self.file, '--follow')
         self.cluster.wait('the deletion', lambda: select(self.file, numbers) == [
             (n,) for n in range(10) if n != 3])
-        self.assertRegex(copy.err.read_text(), r'\Afollowing from \S+\n\Z')
+        self.assertIn(f'following from {position}\n', copy.err.read_text())
+        self.assertNotIn('copied', copy.err.read_text())
 
     def test_an_export_of_the_first_format_brings_its_feed(self):
         self.extract_sample()

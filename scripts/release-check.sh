@@ -44,10 +44,11 @@ run_stage() {
     mutants) scripts/deps.sh test && scripts/mutants.sh ;;
     soak)
       # The commit chooses the seeds, so a fix is not judged by the seeds that it was made for.
-      # The number of seeds ends the run, not the time.
-      local commit
-      commit=$(git rev-parse --short=8 HEAD) && build &&
-        scripts/soak.sh build/release/tests/sim/raftcs-sim "build/soak-$commit" \
+      # The number of seeds ends the run, not the time. The simulator is linked again, because
+      # soak.sh refuses one that is older than any source, even a source that it does not use.
+      local commit simulator=build/release/tests/sim/raftcs-sim
+      commit=$(git rev-parse --short=8 HEAD) && rm -f $simulator && build &&
+        scripts/soak.sh $simulator "build/soak-$commit" \
           --from $(((100 + 0x$commit % 100000) * 10000)) --minutes 100000 --processes 2 ;;
     volume) build && scripts/volume.sh ;;
     sql-suites) build && scripts/sql-suites.sh ;;

@@ -82,7 +82,7 @@ if [ ! -f "$state/commit" ]; then
   newest=$(cd "$root" && find src include tests/sim tests/support -type f \
     \( -name '*.[ch]' -o -name '*.[ch]pp' \) -newer "$simulator" | head -1)
   [ -z "$newest" ] || {
-    echo "soak.sh: $newest is newer than the simulator; build raftcs-sim first" >&2
+    echo "soak.sh: $newest is newer than the simulator; delete raftcs-sim and build it again" >&2
     exit 2
   }
   cp "$simulator" "$state/raftcs-sim"

@@ -298,6 +298,11 @@ void Cluster::run_snapshot_lane(SimNode& n) {
       if (!chunk->lacks.empty()) hit("a snapshot waited for state files");
     if (const auto* written = std::get_if<server::SnapshotWritten>(done.get()))
       no_snapshot(n, written->status);
+    // A snapshot that references a dropped service's files must be replaced before a member can
+    // install it. After a full disk the node delays that, so as not to fill the disk again at once.
+    if (const auto* read = std::get_if<server::FilesWereRead>(done.get()))
+      if (read->status.code() == RAFTCS_ERR_NOT_FOUND && now_ < n.disk_retry_until)
+        awake_at_ = std::max(awake_at_, now_);
     n.snapshot_busy = false;
     report(n, &n.snapshot_told, [this, &n, done] {
       if (!storage_told(*done).is_ok()) {

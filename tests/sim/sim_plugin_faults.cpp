@@ -49,6 +49,7 @@ bool Cluster::plugin_failed(SimNode& n, const Status& status) {
 
 // It is not tried again at once.
 void Cluster::no_snapshot(SimNode& n, const Status& status) {
+  if (status.code() == RAFTCS_ERR_NO_SPACE) n.disk_retry_until = now_ + kSnapshotAgainNs;
   const bool writing = failed_in(status, "snapshot_write");
   if (!writing && !failed_in(status, "snapshot_begin")) return;
   hit(writing ? "a plugin failed in a snapshot" : "a plugin could not begin a snapshot");

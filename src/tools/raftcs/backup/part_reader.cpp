@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/payload.hpp"
+#include "common/text.hpp"
 
 namespace tools {
 namespace {

@@ -5,6 +5,7 @@
 
 #include "common/packing.hpp"
 #include "common/payload.hpp"
+#include "raftcs/process/interrupt.hpp"
 #include "raftcs/table/table_client.hpp"
 
 namespace tools {

@@ -17,9 +17,9 @@ constexpr DurationNs kClaimNs = 30 * kNsPerSecond;
 // A founder waits for those who do not answer, two seconds on the slowest of clocks (decision
 // 0047).
 constexpr DurationNs kFounderNs = 2'300 * kNsPerMs;
-constexpr DurationNs kSilentServerNs = 3'500 * kNsPerMs;  // an attempt, and the pause behind it
-// Clients of a table service wait 30 s for an initial member that has never started. The leader
-// notices the end within 3 s. Both are on the slowest of clocks.
+// Clients of a table service wait 30 s for an initial member that has never started. A deployment
+// waits as long for a member that halted before it reported its file. The leader notices the end
+// within 3 s. Both are on the slowest of clocks.
 constexpr DurationNs kLateMemberNs = 37 * kNsPerSecond;
 constexpr uint64_t kSmallAppendBytes = 1024;
 
@@ -96,7 +96,11 @@ DurationNs Cluster::end_bound() const {
       });
   const bool lacks_member = std::ranges::any_of(
       nodes_, [](const auto& n) { return n->wiped || n->frozen != Frozen::no; });
-  const DurationNs late_member = is_bootstrapping && lacks_member ? kLateMemberNs : 0;
+  const bool may_lack_report =
+      p_.tables > 0 && p_.code_changes &&
+      std::ranges::any_of(nodes_, [](const auto& n) { return n->frozen == Frozen::stands; });
+  const DurationNs late_member =
+      (is_bootstrapping && lacks_member) || may_lack_report ? kLateMemberNs : 0;
   return 15 * kNsPerSecond + 15 * election_max() + claims + sending + searching + catching_up_ns_ +
          300 * (p_.delay_mean_ns + p_.disk_mean_ns) + replica_recovery() + late_member;
 }

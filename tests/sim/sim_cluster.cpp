@@ -111,6 +111,7 @@ void Cluster::start(SimNode& n) {
   // Scanning the log after each input takes more than half of a run.
   n.node->set_invariant_checks(true, p_.seed % 16 == 3 ? 1 : 32);
   n.up = true;
+  n.started_at = now_;
   ++n.life;
   n.log_busy = n.apply_busy = n.snapshot_busy = n.halting_disk = false;
   n.unreported = n.unreported_applies = 0;

@@ -57,6 +57,7 @@ struct SimNode : test::NodeProcess {
   Uuid incarnation;   // of the directory when it was opened last
   bool witness = false;
   uint64_t life = 0;  // fences what belonged to an earlier process
+  Mono started_at;    // global
   Mono paused_until;  // global; handles nothing before; never: keeps all until it thaws
   std::vector<std::function<void()>> kept;
   bool log_busy = false, apply_busy = false, snapshot_busy = false;

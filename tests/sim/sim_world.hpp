@@ -26,6 +26,7 @@ constexpr uint64_t kForeignTerm = 1'000'000;
 constexpr uint64_t kMuteTimeoutMs = 2'001;
 constexpr uint64_t kConnectionsPerSecond = 100;
 constexpr DurationNs kOperationBoundNs = 8 * kNsPerSecond;
+constexpr DurationNs kSilentServerNs = 3'500 * kNsPerMs;  // an attempt, and the pause behind it
 
 // More than half of each voter set, counted without the core's own arithmetic.
 bool majority_of(const raft::Membership& members, const std::function<bool(NodeId)>& holds);

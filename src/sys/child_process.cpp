@@ -201,9 +201,9 @@ Mono ChildProcess::check_shared() {
 
 void ChildProcess::report_exit() const {
   if (!limits_.on_exit) return;
-  std::optional<int> state;
+  std::optional<int> state;  // as waitpid() encodes it; musl has no W_EXITCODE for that
   if (siginfo_t found{}; ::waitid(P_PID, pid_, &found, WEXITED | WNOWAIT | WNOHANG) == 0)
-    state = found.si_code == CLD_EXITED ? W_EXITCODE(found.si_status, 0) : found.si_status;
+    state = found.si_code == CLD_EXITED ? found.si_status << 8 : found.si_status;
   try {
     limits_.on_exit(*this, exit_of(state));
   } catch (const std::exception&) {

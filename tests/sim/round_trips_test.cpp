@@ -42,6 +42,12 @@ class DistantCluster : public Scenario {
     return slowest_ns;
   }
 
+  void send(uint32_t count, DurationNs sync_ns, DurationNs pause_ns) {
+    p_.disk_mean_ns = sync_ns;
+    for (uint32_t client = 0; client < count; ++client) begin_work(client, 1);
+    run(pause_ns);
+  }
+
   uint64_t entries_for(uint32_t count, DurationNs interval_ns) {
     const Index before = leader()->node->raft().last_index();
     slowest_of(count, interval_ns);
@@ -67,6 +73,23 @@ TEST(RoundTrips, GroupCommitReturnsWhenSyncsDominate) {
   DistantCluster cluster(kFarNs, kQuickSyncNs);
   cluster.move(10 * kNsPerMs, 30 * kNsPerMs);
   EXPECT_LE(cluster.entries_for(400, 2 * kNsPerMs), 800 / (10 + 30) + 3);
+}
+
+// The first commit starts a timed round, and two more follow a second apart. Each round changes the
+// decision about pacing while an entry is in flight.
+TEST(RoundTrips, NoCommandIsHeldAfterPacingHasEndedTwice) {
+  constexpr DurationNs kSlowSyncNs = 60 * kNsPerMs;
+  for (DurationNs idle_ms = 1500; idle_ms < 5000; idle_ms += 500) {
+    DistantCluster cluster(kFarNs, kQuickSyncNs);
+    cluster.run(idle_ms * kNsPerMs);
+    cluster.send(1, kSlowSyncNs, 190 * kNsPerMs);
+    cluster.send(1, kQuickSyncNs, kNsPerSecond);
+    cluster.send(3, kSlowSyncNs, 1300 * kNsPerMs);
+    cluster.send(3, kSlowSyncNs, kFarNs + 3 * (kFarNs + 2 * kSlowSyncNs));
+    EXPECT_EQ(cluster.outstanding(0) + cluster.outstanding(1) + cluster.outstanding(2), 0u)
+        << idle_ms;
+    EXPECT_TRUE(cluster.ok()) << cluster.failure();
+  }
 }
 
 }  // namespace

@@ -88,7 +88,9 @@ void Proposals::flush(Mono now) {
     if (refusal != raft::Refusal::none) return;  // transferring or too much uncommitted: keep
     last_at_ = now;
     last_time_ = node_.raft.entry(index)->time;
-    if (!pacing_.interval_ns()) gathering_.proposed(sealed_.front().waiting, now);
+    // Pacing can begin or end while an entry is in flight, so group commit follows every entry.
+    // It must not wait for the clients of a paced one.
+    gathering_.proposed(pacing_.interval_ns() ? Waiting{} : sealed_.front().waiting, now);
     proposals_.push_back({index, std::move(sealed_.front().bill), now});
     sealed_.pop_front();
   }
@@ -100,8 +102,7 @@ void Proposals::committed(Index commit, Mono now) {
   if (committed_ == before) return;
   commit_ns_ = now - proposals_[before].at;
   pacing_.committed(now - proposals_[committed_ - 1].at);
-  if (committed_ == proposals_.size() && !pacing_.interval_ns())
-    gathering_.committed(waiting_.clients, now);
+  if (committed_ == proposals_.size()) gathering_.committed(waiting_.clients, now);
 }
 
 void Proposals::applied(Mono now) {

@@ -35,7 +35,8 @@ class SimTables {
   size_t deploy(size_t release);  // on every member; returns the release before it
   std::string undeployed();
   std::string unfinished();  // empty: all tasks have run, and all workers have started
-  void end_workload();       // the phases that follow expect no watches or duplicates
+  bool has_paused_timers() { return oracle_.has_paused_timers(); }
+  void end_workload();  // the phases that follow expect no watches or duplicates
   void check_end();
 
   // Workers (sim_table_workers.cpp).

@@ -383,6 +383,14 @@ std::string TableOracle::pending_task() {
   return {};
 }
 
+bool TableOracle::has_paused_timers() {
+  return std::ranges::any_of(model_.table_services(), [this](const auto& each) {
+    const Service& service = services_[each.first];
+    return service.are_timers_paused &&
+           (!service.deadlines_ms.empty() || service.periodic_timer_ms);
+  });
+}
+
 // T11. The runs after a leader's last committed one were lost with its term, and do not count.
 void TableOracle::check_reruns() {
   for (const ChainRun& run : world_.runs) {

@@ -33,6 +33,7 @@ class TableOracle final : public TransactionObserver {
   std::vector<RowChange> changes_between(ServiceNum service, uint64_t after, uint64_t until);
   bool has_feed(ServiceNum service) { return services_[service].has_feed; }
   std::string pending_task();  // empty: all timers and hooks have run
+  bool has_paused_timers();
   void check_reruns();
   void failed_at_index(ServiceNum service, Term term) { ++tallies_[{service, term}].unmarked; }
   const IndexOracle& indexes_of(ServiceNum service) { return services_[service].indexes; }

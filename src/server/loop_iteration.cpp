@@ -71,8 +71,8 @@ NodeEffects Node::Impl::take_effects(Mono now) {
   for (const ApplyJob& job : node_.out.apply)
     if (const auto* batch = std::get_if<ApplyEntries>(&job))
       code_changes_.committed(batch->entries);
-  node_.out.awaits_applied =
-      node_.leads() || !caught_up_ || !sessions_.reads.questions.empty() || feed_.holds_jobs();
+  node_.out.awaits_applied = node_.leads() || !caught_up_ || !sessions_.reads.questions.empty() ||
+                             feed_.holds_jobs() || checkpoints_.is_running();
   if (stop_if_check_failed()) return take_effects(now);  // collects the notices to clients
   return std::exchange(node_.out, {});
 }

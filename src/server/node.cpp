@@ -241,7 +241,7 @@ void Node::Impl::apply_done(ApplyDone&& done, Mono now) {
     none.meta.index = done.applied;
     snapshot_done(std::move(none), now);
   }
-  if (done.snapshot) checkpoints_.snapshot_begun(done.snapshot_bases);
+  if (done.snapshot) checkpoints_.snapshot_begun(done);
   upkeep_.snapshots.begun(done, now);
   if (upkeep_.stalls.progressed(done.halted, now))
     end_what_waits_for_lane(node_.why(Trouble::halted));

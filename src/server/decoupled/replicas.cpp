@@ -269,12 +269,16 @@ bool Replicas::checkpoint(Index index, Cover cover, Mono begun) {
   return is_pending;
 }
 
-std::vector<std::string> Replicas::need_replay(
-    const std::map<ServiceNum, Index>& checkpoints) const {
+std::vector<std::string> Replicas::need_replay(const std::map<ServiceNum, Index>& checkpoints,
+                                               Index last) const {
   std::vector<std::string> names;
-  for (const auto& [service, at] : checkpoints)
-    if (const ServiceReplica* replica = find(service))
-      if (replica->backlog().last_command() > at) names.push_back(context_.info(service).name);
+  for (const auto& [service, at] : checkpoints) {
+    const ServiceReplica* replica = find(service);
+    if (replica == nullptr || replica->backlog().last_command() <= at) continue;
+    // A later checkpoint has taken its commands out of the backlog.
+    if (begins_at(service) > at || replica->backlog().last_command_before(last.next()) > at)
+      names.push_back(context_.info(service).name);
+  }
   return names;
 }
 

@@ -70,8 +70,9 @@ class Replicas {
   // Requests checkpoints up to `index`, except of replicas that are faulty or have given up on one
   // since `begun`. Returns whether any is still to come.
   bool checkpoint(Index index, Cover cover, Mono begun);
-  // The names of the services that have commands after these checkpoints.
-  std::vector<std::string> need_replay(const std::map<ServiceNum, Index>& checkpoints) const;
+  // The names of the services that have commands after these checkpoints, up to the entry `last`.
+  std::vector<std::string> need_replay(const std::map<ServiceNum, Index>& checkpoints,
+                                       Index last) const;
   bool may_shorten_replay() const;  // with checkpoints and a new snapshot
 
   // For skips.hpp.

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "plugin/builtin_types.hpp"
+#include "rsm/ops.hpp"
 #include "server/core/admin_json.hpp"
 
 namespace raftcs::server {
@@ -54,7 +55,7 @@ void Checkpoints::begin_stop(bool is_last, Mono now) {
   const bool is_useful =
       !node_.has(Trouble::changed_code) && (replicas_.may_shorten_replay() || may_replay_inline());
   if ((is_possible() && is_useful) || phase_ != Phase::idle) return begin(now, kStopCheckpointNs);
-  replayed_ = replicas_.need_replay(replicas_.staying());
+  replayed_ = replicas_.need_replay(replicas_.staying(), node_.applied);
   warn_of_replay();
   if (!node_.standstill().is_ok())
     node_.log_line(RAFTCS_LOG_WARNING,
@@ -77,11 +78,23 @@ bool Checkpoints::waits_for(Index index, Replicas::Cover cover, Mono now) {
          replicas_.checkpoint(index, cover, begun_at_);
 }
 
-// The snapshot will include the entries that are being applied, and they may be commands. The last
-// member also acknowledges the commands that it has accepted.
+// The snapshot will include these entries, however long they take to apply.
+bool Checkpoints::has_unapplied_command() const {
+  for (Index at = node_.applied.next(); at <= node_.raft.commit_index(); ++at) {
+    const raft::Entry* entry = node_.raft.entry(at);
+    if (entry == nullptr) return true;  // it is only on disk, and may have one
+    if (entry->type != raft::EntryType::ops) continue;
+    rsm::OpsReader reader(entry->payload);
+    for (rsm::Op op; reader.next(&op);)
+      if (const auto* command = std::get_if<rsm::Command>(&op))
+        if (replicas_.find(command->service) != nullptr) return true;
+  }
+  return false;
+}
+
+// The last member also acknowledges the commands that it has accepted.
 bool Checkpoints::has_commands_in_flight(Mono now) const {
-  if (!is_last_)
-    return node_.applied < node_.raft.commit_index() && now - busy_at_ < kCheckpointPollNs;
+  if (!is_last_) return now < deadline_ && has_unapplied_command();
   return (node_.applied < node_.raft.last_index() || !proposals_.empty()) &&
          now - busy_at_ < kLastCommitNs;
 }
@@ -113,9 +126,9 @@ void Checkpoints::turn(Mono now) {
   phase_ = Phase::snapshot;
 }
 
-void Checkpoints::snapshot_begun(const std::map<ServiceNum, Index>& checkpoints) {
+void Checkpoints::snapshot_begun(const ApplyDone& done) {
   if (phase_ != Phase::snapshot) return;
-  replayed_ = replicas_.need_replay(checkpoints);
+  replayed_ = replicas_.need_replay(done.snapshot_bases, done.snapshot_meta.index);
   resume(node_.now);
 }
 

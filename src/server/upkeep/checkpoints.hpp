@@ -21,10 +21,11 @@ class Checkpoints {
   // `is_last`: no other member can take over, so new commands are delayed until the node exits.
   void begin_stop(bool is_last, Mono now);
   bool may_stop() const { return stops_ && phase_ == Phase::idle; }
+  bool is_running() const { return phase_ != Phase::idle; }
 
   void turn(Mono now);
   Mono next() const { return phase_ == Phase::idle ? Mono::never() : next_; }
-  void snapshot_begun(const std::map<ServiceNum, Index>& checkpoints);
+  void snapshot_begun(const ApplyDone& done);
   void snapshot_written(const SnapshotWritten& done, Mono now);
   // Handles a follower's request to delay commands. Returns false for any other contact.
   bool take(const wire::PeerContact& contact, Mono now);
@@ -36,6 +37,7 @@ class Checkpoints {
   bool may_replay_inline() const;
   void begin(Mono now, DurationNs timeout_ns);
   bool waits_for(Index index, Replicas::Cover cover, Mono now);
+  bool has_unapplied_command() const;
   bool has_commands_in_flight(Mono now) const;
   void warn_of_replay() const;
   void pause(Mono now);

@@ -31,6 +31,20 @@ class Backlogs : public FaultyCluster {
     for (int i = 0; i < kManyCommands; ++i) submit(std::string(1'000, 'x'));
   }
   json service(uint64_t node) { return status(node)["services"][0]; }
+  // Another command is committed while the follower applies nothing for `held_ns`.
+  json backup_snapshot(DurationNs held_ns) {
+    TestClient tool(c(), second_);
+    c().hold_apply(second_);
+    tool.send(wire::Admin{1, "snapshot", R"({"checkpoint":true})"});
+    c().run(10 * kMs);
+    EXPECT_TRUE(c().awaits_applied(second_));
+    submit();
+    c().run(held_ns);
+    c().slow_aparts(second_, 0);
+    c().hold_apply(second_, false);
+    c().run(2 * kNsPerSecond);
+    return json::parse(tool.last<wire::AdminReply>().value().json);
+  }
 };
 
 TEST_F(Backlogs, DivergedFollowersTakeTheLeadersCheckpoint) {  // kOverflowBacklogs
@@ -100,6 +114,26 @@ TEST_F(Backlogs, ASnapshotReportsTheHaltedServiceThatKeepsABacklog) {
   buggy_ = {1};
   submit("apply");
   EXPECT_EQ(json::parse(c().admin(1, "snapshot").json)["replayed"], json::array({"apart"}));
+}
+
+TEST_F(Backlogs, ABackupWaitsForACommandThatIsSlowToApply) {
+  start();
+  c().slow_aparts(second_, kNsPerSecond);  // delays the first checkpoint
+  const Index first = submit();
+  c().run(500 * kMs);
+  const json taken = backup_snapshot(kNsPerSecond);
+  EXPECT_GT(taken["index"], first.value + 1);
+  EXPECT_EQ(taken["needs_replay"], false);
+}
+
+TEST_F(Backlogs, ABackupDoesNotReportACommandAfterItsSnapshot) {
+  start();
+  submit();
+  c().run(500 * kMs);
+  const Index last = c().node(first_).raft().last_index();
+  const json taken = backup_snapshot(500 * kMs);
+  EXPECT_EQ(taken["index"], last.value);
+  EXPECT_EQ(taken["needs_replay"], false);
 }
 
 // As the SQL service is. The node must know it to be decoupled before its first restart.

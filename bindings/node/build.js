@@ -28,6 +28,8 @@ const made = path.join(out, `raftcs.${process.pid}.tmp`);
 const compiler = process.env.CC || 'cc';
 const flags = ['-std=gnu11', '-O2', '-Wall', '-Wextra', '-fPIC', '-shared', '-DNAPI_VERSION=8',
   '-fvisibility=hidden', `-I${headers}`, `-I${path.join(__dirname, '..', '..', 'include')}`];
+// A Node.js that links a shared libuv, as conda-forge's does, has uv.h beside its own folder.
+if (!fs.existsSync(path.join(headers, 'uv.h'))) flags.push(`-I${path.join(headers, '..')}`);
 fs.mkdirSync(out, { recursive: true });
 const folder = path.join(__dirname, 'addon');
 const sources = fs.readdirSync(folder).filter((name) => name.endsWith('.c')).sort()

@@ -72,7 +72,8 @@ check_git() { /usr/bin/python3 tests/platforms/test_git_install.py -v; }
 test_bindings() {
   configure release "$work/bindings" -DCMAKE_BUILD_TYPE=None -DPython3_EXECUTABLE="$1/bin/python3" &&
     compile "$work/bindings" -k 0 {plugins,tests/bindings,tests/typed}/all \
-      raftcs-{server,cli,gateway,plugin-host,plugin-check,bench,sim} raftcs_{static,described} &&
+      raftcs-{server,cli,gateway,plugin-host,plugin-check,bench,sim} \
+      raftcs_{static,described,python} &&
     ctest --test-dir "$work/bindings" --output-on-failure -j 3 -R "^(bindings\.|typed_.*)($2)"
 }
 

@@ -13,6 +13,7 @@ RAFTCS_CASES_LIBRARY names the real library, and RAFTCS_CASES_STANDIN the mock f
 The run fails unless every case runs. It also fails if a kv command (bindings/gen/kv_commands.py)
 has no case, so that a binding cannot lack a command unnoticed.
 """
+import contextlib
 import os
 import re
 import signal
@@ -66,8 +67,12 @@ class Runner:
                                         stdout=subprocess.PIPE, text=True)
 
     def send(self, request):
-        self.process.stdin.write(request + "\n")
-        self.process.stdin.flush()
+        try:
+            self.process.stdin.write(request + "\n")
+            self.process.stdin.flush()
+        except BrokenPipeError:
+            raise Failed(f"the runner had ended with {self.process.wait()} before the request, "
+                         f"and printed: {self.process.stdout.read()}") from None
 
     def answer(self):
         timer = threading.Timer(ANSWER_SECONDS, self.process.kill)
@@ -80,7 +85,8 @@ class Runner:
 
     def end(self):
         """The runner must exit by itself when there are no more requests."""
-        self.process.stdin.close()
+        with contextlib.suppress(BrokenPipeError):  # send() has reported it
+            self.process.stdin.close()
         try:
             code = self.process.wait(30)
         except subprocess.TimeoutExpired:

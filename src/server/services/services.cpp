@@ -362,8 +362,8 @@ void Services::tried_first(ServicesTried& done) {
 void Services::propose_first() {
   const auto unfinished = std::exchange(unfinished_, std::nullopt);
   if (unfinished && node_.serving()) record_pending(*unfinished);
-  for (const rsm::CreateService& op : std::exchange(held_, {}))
-    if (node_.serving()) proposals_.add(op);
+  const auto creations = std::exchange(held_, {});
+  if (node_.serving()) proposals_.add_together(creations);
 }
 
 // --- late members -------------------------------------------------------------------------------

@@ -37,6 +37,15 @@ void Proposals::add_alone(const rsm::Op& operation) {
   seal();
 }
 
+// The limits of a batch do not apply, because a new leader may keep only the first of two entries.
+void Proposals::add_together(const std::vector<rsm::CreateService>& creations) {
+  if (creations.empty()) return;
+  for (const rsm::CreateService& creation : creations) batch_.add(rsm::Op(creation));
+  waiting_.clients += creations.size();
+  batch_size_ += creations.size() - 1;
+  count();
+}
+
 void Proposals::add_command(SessionNum session, const wire::Request& m, ServiceNum service) {
   batch_.add_command(session, m.id, m.lowest_pending, service, m.payload.data(), m.payload.size());
   ++waiting_.clients;

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <deque>
+#include <vector>
 
 #include "server/core/node_state.hpp"
 #include "server/sessions/admission.hpp"
@@ -26,6 +27,7 @@ class Proposals {
   void add(const rsm::Answers& answers);          // the replies of a decoupled service
   void add_replied(const rsm::Answers& answers);  // replies that were already sent early
   void add_alone(const rsm::Op& operation);       // puts the operation in its own entry
+  void add_together(const std::vector<rsm::CreateService>& creations);  // in one entry
   void add_command(SessionNum session, const wire::Request& request, ServiceNum service);
 
   bool empty() const { return batch_.empty() && sealed_.empty(); }

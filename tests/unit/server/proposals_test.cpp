@@ -56,6 +56,16 @@ TEST(Proposals, AFullBatchDoesNotWait) {
   EXPECT_FALSE(part.proposals.empty());
 }
 
+TEST(Proposals, TheFirstServicesShareAnEntryWhateverTheBatchLimit) {
+  Options options;
+  options.batch_commands_max = 1;
+  Leading part(options);
+  part.proposals.add_together({{"a", "test.a"}, {"b", "test.b"}, {"c", "test.c"}});
+  part.proposals.flush(part.now);
+  EXPECT_EQ(part.entries(), 1u);
+  EXPECT_TRUE(part.proposals.empty());
+}
+
 TEST(Proposals, ReleaseTheirAdmissionBudgetWhenAppliedOrLost) {
   for (const bool lost : {false, true}) {
     Leading part;

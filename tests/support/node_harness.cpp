@@ -250,7 +250,7 @@ bool NodeHarness::run_aparts(Machine& m) {
       }
       return true;
     }
-    if (apart.jobs.empty() || now_ < apart.retry_at) continue;
+    if (apart.jobs.empty() || now_ < apart.retry_at || (m.hold_dry_runs && !service)) continue;
     server::ServiceDone done;
     const Index before = apart.lane->machine().applied();
     const auto has_applied = [&, lane = apart.lane.get()] {
@@ -306,7 +306,8 @@ Mono NodeHarness::next_event() {
     if (!m->apply_jobs.empty() && !m->hold_apply) next = std::min(next, m->apply_retry_at);
     if (!m->snapshot_jobs.empty()) next = std::min(next, m->snapshot_job_ends_at);
     for (const auto& [service, apart] : m->aparts)
-      if (!apart.jobs.empty()) next = std::min(next, apart.retry_at);
+      if (!apart.jobs.empty() && !(m->hold_dry_runs && !service))
+        next = std::min(next, apart.retry_at);
   }
   return std::max(next, now_ + 1000);  // a deadline that has passed never stops time
 }

@@ -74,6 +74,8 @@ class NodeHarness {
     at(id).link_bytes_per_second = bytes_per_second;
   }
   void hold_apply(uint64_t id, bool on = true);
+  // The dry run of new decoupled services does not finish.
+  void hold_dry_runs(uint64_t id, bool on = true) { at(id).hold_dry_runs = on; }
   // Each entry takes its services apart so long.
   void slow_aparts(uint64_t id, DurationNs takes) { at(id).apart_takes = takes; }
   // What its lanes report of each run of state machines, and of each save. No time passes.
@@ -120,7 +122,7 @@ class NodeHarness {
     Mono snapshot_job_ends_at = Mono::never();
     bool log_works = false;  // until log_retry_at
     bool hold_log = false, hold_apply = false, isolated = false, stopped = false;
-    bool awaits_applied = false;
+    bool awaits_applied = false, hold_dry_runs = false;
     uint64_t peer_frames = 0, peer_bytes = 0;
     uint64_t link_bytes_per_second = 0;
     Mono link_busy_until;

@@ -110,13 +110,19 @@ Status check_can_skip(const rsm::ServiceInfo& service) {
               "a new file"};
 }
 
+void Services::forget_first() {
+  initial().first_services.clear();
+  held_.clear();
+  held_until_ = Mono::never();
+  starting_.clear();
+  unfinished_.reset();
+}
+
 // In a new cluster, creates one service for each type found here. Dropped services are not
 // recreated.
 void Services::try_first() {
-  initial().first_services.clear();
+  forget_first();
   initial().initial_decoupled.clear();
-  held_.clear();
-  unfinished_.reset();
   late_ = {late_.attempt + 1};
   if (pending_) let_clients_wait(true);
   if (!node_.options.auto_services || node_.services_made != 0 || !node_.environment.list_plugins)
@@ -252,6 +258,7 @@ Result<uint32_t> Services::version_for(const std::string& name, const std::strin
 void Services::not_made(const std::string& name, const Status& why) {
   initial().first_services.erase(name);
   initial().initial_decoupled.erase(name);
+  starting_.erase(name);
   node_.log_line(RAFTCS_LOG_WARNING, "no service is created: " + why.text());
 }
 
@@ -311,7 +318,8 @@ Result<rsm::CreateService> Services::plan(Creation* creation, const OffersByType
 }
 
 void Services::turn() {
-  if (pending_ && !late_.is_asking && node_.serving() && !node_.is_creating_services())
+  if (pending_ && !late_.is_asking && starting_.empty() && node_.serving() &&
+      !node_.is_creating_services())
     await_late_members();
   if (creations_.empty() || node_.is_creating_services()) return;
   for (const auto& [origin, asked] :
@@ -322,11 +330,7 @@ void Services::turn() {
 // All initial services are proposed together. If the leader crashed between two of them, the rest
 // would never be created, because the next leader sees a cluster that has services.
 void Services::tried_first(ServicesTried& done) {
-  if (!node_.serving() || (node_.services_made != 0 && !done.in_own_process)) {
-    held_.clear();
-    unfinished_.reset();
-    return initial().first_services.clear();
-  }
+  if (!node_.serving() || (node_.services_made != 0 && !done.in_own_process)) return forget_first();
   ApplyTryServices apart{kAutoServices, {}, true};
   for (auto& [op, status] : done.tried) {
     if (done.in_own_process && !node_.initial_decoupled.contains(op.name))
@@ -344,22 +348,33 @@ void Services::tried_first(ServicesTried& done) {
     }
     if (status.is_ok()) status = check_mappable(op, done);
     if (!status.is_ok()) {
+      if (done.in_own_process) late_.failed.insert(op.name);
       not_made(op.name, status);
     } else if (op.apart && !done.in_own_process) {
       initial().first_services.erase(op.name);
       initial().initial_decoupled.insert(op.name);
+      starting_.emplace(op.name, op.type);
       apart.wanted.push_back(op);
     } else {
       held_.push_back(op);
     }
   }
   if (apart.wanted.empty()) return propose_first();
-  held_until_ = node_.now + kFirstHeldNs;
   initial().initial_decoupled_deadline = node_.now + kFirstPatienceNs;
+  // If no initial service is held, users can create their own after that deadline.
+  held_until_ = held_.empty() ? node_.initial_decoupled_deadline : node_.now + kFirstHeldNs;
   node_.out.apart.push_back({ServiceNum(), std::move(apart)});
 }
 
+// Other services now come first, so the log must name the slow ones for the next leader.
+void Services::tick() {
+  if (!unfinished_) unfinished_.emplace();
+  for (const auto& [name, type] : starting_) unfinished_->insert(type);
+  propose_first();
+}
+
 void Services::propose_first() {
+  held_until_ = Mono::never();
   const auto unfinished = std::exchange(unfinished_, std::nullopt);
   if (unfinished && node_.serving()) record_pending(*unfinished);
   const auto creations = std::exchange(held_, {});
@@ -427,6 +442,7 @@ void Services::late_members_reported(const OffersByType& offers) {
     const std::string name = name_for(type);
     const bool exists = node_.services.contains(name);
     if (!exists && node_.services_changed) continue;  // it may have been dropped
+    if (late_.failed.contains(name)) continue;
     const Result<uint32_t> version = version_for(name, type, offers.at(type));
     if (version) {
       job.wanted.push_back(creation_of(name, type, *version, first_level_));
@@ -504,6 +520,7 @@ void Services::tried(ServicesTried&& done) {
 void Services::created(const rsm::ServiceCreated& created) {
   initial().first_services.erase(created.name);
   initial().initial_decoupled.erase(created.name);
+  starting_.erase(created.name);
   const auto asked = creations_.take_if(
       [&](const Creation& c) { return c.stage == Stage::proposed && c.name == created.name; });
   if (asked.empty()) return;

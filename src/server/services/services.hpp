@@ -39,8 +39,8 @@ class Services {
   // A new cluster is creating its services, or waits for an initial member in order to.
   bool is_bootstrapping() const { return pending_ || node_.is_creating_services(); }
   void turn();  // continues the work that waited for the initial services
-  void tick() { propose_first(); }
-  Mono next() const { return held_.empty() ? Mono::never() : held_until_; }
+  void tick();  // stops waiting for the initial decoupled services
+  Mono next() const { return held_until_; }
   void tried(ServicesTried&& done);
   void created(const rsm::ServiceCreated& created);
   void restored(const std::vector<rsm::SessionInfo>& sessions);
@@ -62,6 +62,7 @@ class Services {
   void keep_named(std::map<std::string, std::string>* wanted) const;
   Result<uint32_t> version_for(const std::string& name, const std::string& type,
                                const MemberOffers& offers);
+  void forget_first();
   void tried_first(ServicesTried& done);
   void propose_first();
   void record_pending(const std::set<std::string>& types);
@@ -91,11 +92,13 @@ class Services {
   };
   WaitingCalls<Creation> creations_;
   std::vector<rsm::CreateService> held_;  // initial services that wait for the decoupled ones
-  Mono held_until_;
+  Mono held_until_ = Mono::never();
+  // The types of the initial decoupled services by name, from the dry run until the creation.
+  std::map<std::string, std::string> starting_;
   MemberOffers address_space_;  // as the members reported it for the latest creation
   WaitingCalls<> lists_;        // of plugins
   uint32_t first_level_ = 1;    // the feature level at which the initial services are created
-  // Set if an initial member had not started by then: the types to record with `held_`.
+  // Set if an initial member or service had not started by then: the types to record with `held_`.
   std::optional<std::set<std::string>> unfinished_;
   std::optional<PendingBootstrap> pending_;  // as applied
   // This leader's attempt to finish it.
@@ -104,6 +107,7 @@ class Services {
     bool is_asking = false;      // stays set once the members have reported
     uint32_t silent_rounds = 0;  // in a row, with all members reachable
     std::set<std::string> on_trial{};
+    std::set<std::string> failed{};  // in a slow first dry run, which is not repeated
   } late_;
 };
 

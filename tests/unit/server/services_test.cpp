@@ -139,6 +139,83 @@ TEST(FirstServicesTest, AreAllThereWheneverTheFirstLeaderDies) {
   }
 }
 
+class BrokenApart : public Broken {
+ public:
+  static constexpr raftcs_sm::Type kType{.id = "org.test.apart"};
+};
+
+// The first leader's dry run of "apart" outlasts the time that other services wait for it.
+class SlowFirstServiceTest : public testing::Test {
+ protected:
+  template <class Machine = Apart>
+  void start(const NodeHarness::Adjust& adjust = nullptr) {
+    c_.emplace(3, adjust, NodeHarness::Types{raftcs_sm::type_of<Machine>()});
+    for (uint64_t id = 1; id <= 3; ++id) c_->hold_dry_runs(id);
+    ASSERT_NE(leader_ = first_to_serve(*c_), 0u);
+    for (uint64_t id = 1; id <= 3; ++id) c_->hold_dry_runs(id, id == leader_);
+  }
+  void replace_leader() {
+    const uint64_t first = leader_;
+    c_->kill(first);
+    ASSERT_NE(leader_ = c_->wait_for_leader(), 0u);
+    c_->start(first);
+    c_->run(6 * kNsPerSecond);
+  }
+  json services() {
+    json names = json::array();
+    for (const json& s : json::parse(c_->admin(leader_, "services").json))
+      names.push_back(s.at("name"));
+    std::sort(names.begin(), names.end());
+    return names;
+  }
+  // The log records a pending bootstrap as a session, and these tests open no other.
+  bool is_pending() { return !json::parse(c_->admin(leader_, "sessions").json).empty(); }
+  std::optional<NodeHarness> c_;
+  uint64_t leader_ = 0;
+};
+
+TEST_F(SlowFirstServiceTest, IsCreatedByTheNextLeader) {
+  start();
+  c_->run(6 * kNsPerSecond);
+  ASSERT_EQ(services(), json({"ledger"}));
+  replace_leader();
+  EXPECT_EQ(services(), json({"apart", "ledger"}));
+  EXPECT_FALSE(is_pending());
+}
+
+TEST_F(SlowFirstServiceTest, IsCreatedByTheNextLeaderAfterAServiceOfTheUser) {
+  start([](server::Options& o) { o.first_services = {"apart"}; });
+  const json own{{"name", "own"}, {"type", sim::kLedgerType}};
+  ASSERT_TRUE(c_->admin(leader_, "service_create", own.dump()).status.is_ok());
+  replace_leader();
+  EXPECT_EQ(services(), json({"apart", "own"}));
+  EXPECT_FALSE(is_pending());
+}
+
+TEST_F(SlowFirstServiceTest, EndsTheBootstrapWhenItHasStarted) {
+  start();
+  c_->run(6 * kNsPerSecond);
+  EXPECT_TRUE(is_pending());
+  c_->hold_dry_runs(leader_, false);
+  c_->run(kNsPerSecond);
+  EXPECT_EQ(services(), json({"apart", "ledger"}));
+  EXPECT_FALSE(is_pending());
+}
+
+TEST_F(SlowFirstServiceTest, EndsTheBootstrapWhenItHasFailedOnce) {
+  start<BrokenApart>();
+  c_->run(6 * kNsPerSecond);
+  EXPECT_TRUE(is_pending());
+  c_->hold_dry_runs(leader_, false);
+  c_->run(kNsPerSecond);
+  EXPECT_EQ(services(), json({"ledger"}));
+  EXPECT_FALSE(is_pending());
+  const auto is_failure = [](const std::string& line) {
+    return line.find("no service is created") != std::string::npos;
+  };
+  EXPECT_EQ(std::ranges::count_if(c_->lines(leader_), is_failure), 1);
+}
+
 TEST(FirstServicesTest, AreThoseThatTheSettingNames) {
   const auto named = [](server::Options& o) { o.first_services = {"newest", "absent"}; };
   NodeHarness c(3, named, {raftcs_sm::type_of<Later>(), raftcs_sm::type_of<Newest>()});

@@ -40,7 +40,7 @@ void Cluster::check_told(const SimNode& n, Term term, const raft::SnapshotMeta& 
   hit("a witness was told an entry");
   const std::optional<Left> left = left_of(n);
   if (position.term != term || !left || !left->holds(position.index, term.value))
-    fail("leader " + to_string(n.id) + " tells a witness index " + to_string(position.index) +
+    fail("leader " + to_string(n.id) + " sends a witness index " + to_string(position.index) +
          " of term " + to_string(position.term) + ", which its disk has not, or an older leader's");
 }
 

@@ -348,7 +348,6 @@ void Services::tried_first(ServicesTried& done) {
     }
     if (status.is_ok()) status = check_mappable(op, done);
     if (!status.is_ok()) {
-      if (done.in_own_process) late_.failed.insert(op.name);
       not_made(op.name, status);
     } else if (op.apart && !done.in_own_process) {
       initial().first_services.erase(op.name);
@@ -368,6 +367,7 @@ void Services::tried_first(ServicesTried& done) {
 
 // Other services now come first, so the log must name the slow ones for the next leader.
 void Services::tick() {
+  late_.needs_members = unfinished_ || pending_;
   if (!unfinished_) unfinished_.emplace();
   for (const auto& [name, type] : starting_) unfinished_->insert(type);
   propose_first();
@@ -419,6 +419,7 @@ void Services::let_clients_wait(bool wait) {
 
 void Services::await_late_members() {
   late_.is_asking = true;
+  if (!late_.needs_members) return proposals_.add(rsm::CloseSession{pending_->session});
   std::vector<std::string> types(pending_->types.begin(), pending_->types.end());
   types.insert(types.end(), {kAddressSpaceOffer, rsm::kLevelType});
   offers_.ask(std::move(types), kFirstPatienceNs, Offers::Absent::wait,
@@ -442,7 +443,6 @@ void Services::late_members_reported(const OffersByType& offers) {
     const std::string name = name_for(type);
     const bool exists = node_.services.contains(name);
     if (!exists && node_.services_changed) continue;  // it may have been dropped
-    if (late_.failed.contains(name)) continue;
     const Result<uint32_t> version = version_for(name, type, offers.at(type));
     if (version) {
       job.wanted.push_back(creation_of(name, type, *version, first_level_));

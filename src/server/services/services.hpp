@@ -107,7 +107,7 @@ class Services {
     bool is_asking = false;      // stays set once the members have reported
     uint32_t silent_rounds = 0;  // in a row, with all members reachable
     std::set<std::string> on_trial{};
-    std::set<std::string> failed{};  // in a slow first dry run, which is not repeated
+    bool needs_members = true;  // false if this leader recorded it for slow services alone
   } late_;
 };
 

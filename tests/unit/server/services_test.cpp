@@ -192,10 +192,11 @@ TEST_F(SlowFirstServiceTest, IsCreatedByTheNextLeaderAfterAServiceOfTheUser) {
   EXPECT_FALSE(is_pending());
 }
 
-TEST_F(SlowFirstServiceTest, EndsTheBootstrapWhenItHasStarted) {
+TEST_F(SlowFirstServiceTest, EndsTheBootstrapWhenItHasStartedThoughAMemberIsDown) {
   start();
   c_->run(6 * kNsPerSecond);
   EXPECT_TRUE(is_pending());
+  c_->kill(leader_ % 3 + 1);
   c_->hold_dry_runs(leader_, false);
   c_->run(kNsPerSecond);
   EXPECT_EQ(services(), json({"apart", "ledger"}));

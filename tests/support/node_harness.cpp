@@ -183,9 +183,10 @@ void NodeHarness::take_effects(uint64_t id) {
     sent = std::max(sent, now_);
     if (const uint64_t rate = at(to).link_bytes_per_second)
       sent = sent + static_cast<DurationNs>(f.frame.size() * kNsPerSecond / rate);
+    const Mono arrives = sent + (kPeerDelayNs + m.distance_ns + at(to).distance_ns);
     auto place = wire_.end();
-    while (place != wire_.begin() && (place - 1)->at > sent + kPeerDelayNs) --place;
-    wire_.insert(place, {sent + kPeerDelayNs, id, to, std::move(f.frame)});
+    while (place != wire_.begin() && (place - 1)->at > arrives) --place;
+    wire_.insert(place, {arrives, id, to, std::move(f.frame)});
   }
   for (const auto& f : e.client_frames) {
     wire::DecodeError error;

@@ -73,6 +73,8 @@ class NodeHarness {
   void limit_bandwidth(uint64_t id, uint64_t bytes_per_second) {
     at(id).link_bytes_per_second = bytes_per_second;
   }
+  // Frames to and from this node take so much longer.
+  void set_distance(uint64_t id, DurationNs one_way_ns) { at(id).distance_ns = one_way_ns; }
   void hold_apply(uint64_t id, bool on = true);
   // The dry run of new decoupled services does not finish.
   void hold_dry_runs(uint64_t id, bool on = true) { at(id).hold_dry_runs = on; }
@@ -118,7 +120,7 @@ class NodeHarness {
     std::map<NodeId, std::string> routes;  // where it sends to whom
     Mono log_retry_at, apply_retry_at;
     DurationNs log_takes = 0, apart_takes = 0, run_ns = 0, save_ns = 0;
-    DurationNs snapshot_job_ns = 0;
+    DurationNs snapshot_job_ns = 0, distance_ns = 0;
     Mono snapshot_job_ends_at = Mono::never();
     bool log_works = false;  // until log_retry_at
     bool hold_log = false, hold_apply = false, isolated = false, stopped = false;

@@ -21,6 +21,7 @@
 
 #include <algorithm>
 #include <tuple>
+#include <utility>
 
 #include "raft/membership.hpp"
 #include "server/core/admin_json.hpp"
@@ -40,6 +41,13 @@ constexpr size_t kDrainsMax = 256;
 constexpr size_t kTransfersWaitingMax = 64;
 constexpr DurationNs kPreferMaxNs = 300 * kNsPerSecond;
 
+// Returns the peer's member if it is a reachable voter with valid data, or null.
+const raft::Member* possible_successor(const NodeState& node, const raft::PeerProgress& peer) {
+  const raft::Member* m = raft::find_member(node.raft.membership(), peer.id);
+  if (m == nullptr || m->role != raft::MemberRole::voter || m->witness) return nullptr;
+  return peer.recently_active && !node.out_of_service.contains(peer.id) ? m : nullptr;
+}
+
 }  // namespace
 
 LeadershipTransfer::LeadershipTransfer(NodeState& node, Clients& clients, Eligibility& eligibility,
@@ -57,10 +65,8 @@ const raft::Member* LeadershipTransfer::best_successor() const {
   const raft::Member* best = nullptr;
   std::tuple<bool, bool, uint64_t, bool, bool, uint8_t, Index> best_key;
   for (const raft::PeerProgress& p : node_.raft.status().peers) {
-    const raft::Member* m = raft::find_member(node_.raft.membership(), p.id);
-    if (m == nullptr || m->role != raft::MemberRole::voter || !p.recently_active) continue;
-    if (m->witness) continue;
-    if (node_.out_of_service.contains(p.id)) continue;
+    const raft::Member* m = possible_successor(node_, p);
+    if (m == nullptr) continue;
     const std::tuple key(!handed_to_.contains(p.id), node_.has_space(p.id, node_.now),
                          ~node_.faulty_services_of(p.id, node_.now), !pace_.is_slow(p.id),
                          p.match >= node_.raft.commit_index(), m->priority, p.match);
@@ -92,6 +98,7 @@ void LeadershipTransfer::began(Mono now) {
   }
   if (node_.drain == Drain::on) hand_over_at_ = now;
   prefer_at_ = now + kPreferNs;
+  prefer_goal_.reset();
 }
 
 void LeadershipTransfer::lost() {
@@ -285,21 +292,39 @@ void LeadershipTransfer::end_transfer(const Status& status) {
       status, text_of(json{{"leader", node_.view.leader.value}, {"transferring_to", op.to.value}}));
 }
 
+// Returns the voter with the highest priority above this node's that has the log up to `stored`, or
+// null. Its latency does not count, because a distant voter looks like one with a slow disk. A
+// voter that has found its own disk slow refuses the transfer.
+const raft::Member* LeadershipTransfer::preferred_voter(Index stored) const {
+  const raft::Member* const self = node_.self();
+  if (self == nullptr) return nullptr;
+  const raft::Member* best = self;
+  for (const raft::PeerProgress& p : node_.raft.status().peers) {
+    const raft::Member* m = possible_successor(node_, p);
+    if (m != nullptr && m->priority > best->priority && p.match >= stored &&
+        node_.has_space(p.id, node_.now) && !node_.is_second_choice(p.id, node_.now))
+      best = m;
+  }
+  return best == self ? nullptr : best;
+}
+
 // Transfers leadership to a reachable, caught-up voter with a higher priority. Attempts back off,
 // because a voter that keeps returning leadership (it drains or flaps) costs an election each time.
 void LeadershipTransfer::prefer(Mono now) {
   prefer_at_ = now + kPreferNs;
+  const std::optional<Index> goal = std::exchange(prefer_goal_, std::nullopt);
   if (!node_.serving() || node_.stopping || node_.is_draining() || now < preferred_until_ || op_ ||
       changes_.running())
     return;
-  const raft::Member* self = node_.self();
-  const raft::Member* best = best_successor();
-  if (self == nullptr || best == nullptr || best->priority <= self->priority) return;
-  if (!node_.has_space(best->id, now) || pace_.is_slow(best->id) ||
-      node_.is_second_choice(best->id, now))
+  const raft::Member* best = preferred_voter(goal.value_or(node_.raft.commit_index()));
+  if (best == nullptr) {
+    if (goal || preferred_voter(Index()) == nullptr) return;
+    // Under load, a voter that commits do not need never has the latest one. It has caught up if it
+    // stores the present one in half the time that a transfer allows.
+    prefer_goal_ = node_.raft.commit_index();
+    prefer_at_ = now + node_.options.election_timeout_ns / 2;
     return;
-  for (const raft::PeerProgress& p : node_.raft.status().peers)
-    if (p.id == best->id && p.match < node_.raft.commit_index()) return;
+  }
   node_.log_line(RAFTCS_LOG_INFO, "node " + to_string(best->id) +
                                       " has a higher priority and is given "
                                       "leadership");

@@ -65,6 +65,7 @@ class LeadershipTransfer {
   void review_last_resort(Mono now);
   void decide_drain(Mono now);
   void drive_transfer(Mono now);
+  const raft::Member* preferred_voter(Index stored) const;
   void prefer(Mono now);
 
   NodeState& node_;
@@ -78,7 +79,8 @@ class LeadershipTransfer {
   std::optional<Transfer> op_;
   WaitingCalls<> transfers_;  // the callers that wait for op_
   Mono prefer_at_ = Mono::never();
-  Mono preferred_until_;  // earliest time of the next transfer by priority
+  std::optional<Index> prefer_goal_;  // what a preferred voter that lagged must have by then
+  Mono preferred_until_;              // earliest time of the next transfer by priority
   DurationNs prefer_pause_ns_ = 0;
   WaitingCalls<> drains_;  // answered when another member leads
   Mono drains_until_ = Mono::never();

@@ -109,6 +109,49 @@ TEST(SlowDisk, APriorityDoesNotMoveLeadershipToAndFro) {
   EXPECT_EQ(write_for(cluster, 60'000 * kMs), 1);
 }
 
+// Gives a follower the highest priority while commands flow. `prepare` gets that follower first.
+uint64_t prefer_a_follower(NodeHarness& cluster, const std::function<void(uint64_t)>& prepare) {
+  for (uint64_t id = 1; id <= 3; ++id) cluster.slow_log(id, kQuickNs);
+  const uint64_t leader = cluster.wait_for_leader();
+  const uint64_t preferred = leader % 3 + 1;
+  write_for(cluster, 1'000 * kMs);
+  prepare(preferred);
+  EXPECT_EQ(write_for(cluster, 5'000 * kMs), 0);
+  const nlohmann::json change{{"do", "priority"}, {"id", preferred}, {"priority", 200}};
+  const nlohmann::json args{{"changes", {change}}};
+  EXPECT_TRUE(cluster.admin(leader, "member_change", args.dump()).status.is_ok());
+  return preferred;
+}
+
+// To the leader, a distant member looks like a slow disk, and always lacks the latest commit.
+TEST(SlowDisk, APriorityMovesLeadershipToADistantMemberUnderLoad) {
+  NodeHarness cluster(3);
+  const uint64_t distant =
+      prefer_a_follower(cluster, [&](uint64_t id) { cluster.set_distance(id, 40 * kMs); });
+  EXPECT_EQ(write_for(cluster, 7'000 * kMs), 1);
+  EXPECT_TRUE(cluster.node(distant).serving());
+  EXPECT_EQ(write_for(cluster, 30'000 * kMs), 0);
+}
+
+TEST(SlowDisk, APriorityStartsNoTransferToAMemberThatLags) {
+  NodeHarness cluster(3);
+  prefer_a_follower(cluster, [&](uint64_t id) { cluster.set_distance(id, 200 * kMs); });
+  const uint64_t leader = cluster.wait_for_leader();
+  EXPECT_EQ(write_for(cluster, 30'000 * kMs), 0);
+  for (const std::string& line : cluster.lines(leader))
+    EXPECT_EQ(line.find("has a higher priority"), std::string::npos) << line;
+}
+
+// The member learns that its disk is slow only by leading, and refuses from then on.
+TEST(SlowDisk, APriorityMovesLeadershipToASlowDiskOnlyOnce) {
+  NodeHarness cluster(3);
+  const uint64_t slow =
+      prefer_a_follower(cluster, [&](uint64_t id) { cluster.slow_log(id, 50 * kMs); });
+  EXPECT_EQ(write_for(cluster, 60'000 * kMs), 2);
+  EXPECT_NE(cluster.wait_for_leader(), slow);
+  EXPECT_NE(trouble_of(cluster, slow), "");
+}
+
 // --- the measure --------------------------------------------------------------------------------
 
 using server::StorageLatency;

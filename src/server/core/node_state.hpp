@@ -136,6 +136,7 @@ struct NodeState {
   // True if the node has diverged, is halted or stalled, or is restoring a snapshot.
   bool is_unfit_to_lead() const;
   bool should_not_lead() const { return drain == Drain::on || is_unfit_to_lead(); }
+  bool refuses_leadership() const { return should_not_lead() || has(Trouble::slow_disk); }
   // Whether this node's replica of the service is known to have diverged.
   bool has_diverged_replica(ServiceNum service) const;
 

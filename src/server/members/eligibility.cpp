@@ -54,7 +54,7 @@ bool Eligibility::may_vote() const {
 void Eligibility::update() {
   const bool votes = may_vote();
   node_.raft.set_passive(!votes);
-  node_.raft.set_last_choice(node_.should_not_lead() || node_.has(Trouble::slow_disk));
+  node_.raft.set_last_choice(node_.refuses_leadership());
   if (votes == !node_.has(Trouble::nameless)) return;
   node_.set(Trouble::nameless);
   if (!votes && came_late_ && !other_disk_)

@@ -9,12 +9,23 @@ namespace {
 
 constexpr DurationNs kHandOnAgainNs = 30 * kNsPerSecond;  // after a failed transfer
 
+// Whether a leader could choose this node for its priority, although the node would refuse.
+bool declines_priority(const NodeState& node) {
+  if (!node.refuses_leadership()) return false;
+  const raft::Member* self = node.self();
+  return self != nullptr &&
+         std::ranges::any_of(node.raft.membership().members, [self](const raft::Member& other) {
+           return other.priority < self->priority;
+         });
+}
+
 }  // namespace
 
 void LeaderPriority::look(Mono now) {
   const CallWatch* calls = node_.environment.calls;
   const bool on_trial = calls != nullptr && calls->any_on_trial() && !node_.is_alone();
-  const bool is = node_.can_take_part() && (on_trial || node_.unserved_services() > 0);
+  const bool is = node_.can_take_part() &&
+                  (on_trial || node_.unserved_services() > 0 || declines_priority(node_));
   if (std::exchange(faults_, node_.unserved_services()) < node_.unserved_services()) since_ = now;
   if (is == is_) return;
   is_ = is;

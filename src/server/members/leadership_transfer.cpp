@@ -294,7 +294,7 @@ void LeadershipTransfer::end_transfer(const Status& status) {
 
 // Returns the voter with the highest priority above this node's that has the log up to `stored`, or
 // null. Its latency does not count, because a distant voter looks like one with a slow disk. A
-// voter that has found its own disk slow refuses the transfer.
+// voter that has found its own disk slow reports that it is a second choice.
 const raft::Member* LeadershipTransfer::preferred_voter(Index stored) const {
   const raft::Member* const self = node_.self();
   if (self == nullptr) return nullptr;

@@ -109,17 +109,30 @@ TEST(SlowDisk, APriorityDoesNotMoveLeadershipToAndFro) {
   EXPECT_EQ(write_for(cluster, 60'000 * kMs), 1);
 }
 
+void set_priority(NodeHarness& cluster, uint64_t id, int priority) {
+  const nlohmann::json change{{"do", "priority"}, {"id", id}, {"priority", priority}};
+  const nlohmann::json args{{"changes", {change}}};
+  EXPECT_TRUE(
+      cluster.admin(cluster.wait_for_leader(), "member_change", args.dump()).status.is_ok());
+}
+
+// Each attempt pauses commands, also if its target refuses.
+size_t transfers_by_priority(NodeHarness& cluster) {
+  size_t attempts = 0;
+  for (uint64_t id = 1; id <= cluster.size(); ++id)
+    for (const std::string& line : cluster.lines(id))
+      attempts += line.find("has a higher priority") != std::string::npos ? 1 : 0;
+  return attempts;
+}
+
 // Gives a follower the highest priority while commands flow. `prepare` gets that follower first.
 uint64_t prefer_a_follower(NodeHarness& cluster, const std::function<void(uint64_t)>& prepare) {
   for (uint64_t id = 1; id <= 3; ++id) cluster.slow_log(id, kQuickNs);
-  const uint64_t leader = cluster.wait_for_leader();
-  const uint64_t preferred = leader % 3 + 1;
+  const uint64_t preferred = cluster.wait_for_leader() % 3 + 1;
   write_for(cluster, 1'000 * kMs);
   prepare(preferred);
   EXPECT_EQ(write_for(cluster, 5'000 * kMs), 0);
-  const nlohmann::json change{{"do", "priority"}, {"id", preferred}, {"priority", 200}};
-  const nlohmann::json args{{"changes", {change}}};
-  EXPECT_TRUE(cluster.admin(leader, "member_change", args.dump()).status.is_ok());
+  set_priority(cluster, preferred, 200);
   return preferred;
 }
 
@@ -136,10 +149,22 @@ TEST(SlowDisk, APriorityMovesLeadershipToADistantMemberUnderLoad) {
 TEST(SlowDisk, APriorityStartsNoTransferToAMemberThatLags) {
   NodeHarness cluster(3);
   prefer_a_follower(cluster, [&](uint64_t id) { cluster.set_distance(id, 200 * kMs); });
-  const uint64_t leader = cluster.wait_for_leader();
   EXPECT_EQ(write_for(cluster, 30'000 * kMs), 0);
-  for (const std::string& line : cluster.lines(leader))
-    EXPECT_EQ(line.find("has a higher priority"), std::string::npos) << line;
+  EXPECT_EQ(transfers_by_priority(cluster), 0u);
+}
+
+TEST(SlowDisk, APriorityWaitsUntilADistantMemberIsNoLongerDrained) {
+  NodeHarness cluster(3);
+  const uint64_t distant = prefer_a_follower(cluster, [&](uint64_t id) {
+    cluster.set_distance(id, 40 * kMs);
+    EXPECT_TRUE(cluster.admin(id, "drain").status.is_ok());
+    cluster.run(1'500 * kMs);  // so that the leader does not check just as the priority changes
+  });
+  EXPECT_EQ(write_for(cluster, 30'000 * kMs), 0);
+  EXPECT_EQ(transfers_by_priority(cluster), 0u);
+  ASSERT_TRUE(cluster.admin(distant, "drain", R"({"on":false})").status.is_ok());
+  EXPECT_EQ(write_for(cluster, 12'000 * kMs), 1);
+  EXPECT_TRUE(cluster.node(distant).serving());
 }
 
 // The member learns that its disk is slow only by leading, and refuses from then on.
@@ -150,6 +175,12 @@ TEST(SlowDisk, APriorityMovesLeadershipToASlowDiskOnlyOnce) {
   EXPECT_EQ(write_for(cluster, 60'000 * kMs), 2);
   EXPECT_NE(cluster.wait_for_leader(), slow);
   EXPECT_NE(trouble_of(cluster, slow), "");
+  EXPECT_EQ(transfers_by_priority(cluster), 1u);
+
+  const uint64_t third = 1 + 2 + 3 - slow - cluster.wait_for_leader();
+  set_priority(cluster, third, 150);
+  EXPECT_EQ(write_for(cluster, 12'000 * kMs), 1);
+  EXPECT_TRUE(cluster.node(third).serving());
 }
 
 // --- the measure --------------------------------------------------------------------------------

@@ -24,7 +24,8 @@ constexpr uint64_t kCopyUsedBytes = 100;  // at least
 // count. Nor does the report after a loss, which the leader notices only after an election timeout.
 bool Cluster::bears_a_loss() const {
   const SimNode* lead = nullptr;
-  Term newest;
+  // A later leader deposes an earlier one even if every node that knows of it is down.
+  Term newest(leader_of_term_.empty() ? 0 : leader_of_term_.rbegin()->first);
   for (const auto& n : nodes_) {
     if (n->wiped) return false;
     if (!n->up) continue;

@@ -4,19 +4,20 @@
 #include <algorithm>
 #include <utility>
 
+#include "raft/membership.hpp"
+
 namespace raftcs::server {
 namespace {
 
 constexpr DurationNs kHandOnAgainNs = 30 * kNsPerSecond;  // after a failed transfer
 
-// Whether a leader could choose this node for its priority, although the node would refuse.
+// Whether the leader could choose this node for its priority, although the node would refuse. Other
+// nodes send no report: it outlasts a restart, and would divert the next drain to a lower priority.
 bool declines_priority(const NodeState& node) {
   if (!node.refuses_leadership()) return false;
   const raft::Member* self = node.self();
-  return self != nullptr &&
-         std::ranges::any_of(node.raft.membership().members, [self](const raft::Member& other) {
-           return other.priority < self->priority;
-         });
+  const raft::Member* leader = raft::find_member(node.raft.membership(), node.view.leader);
+  return self != nullptr && leader != nullptr && leader->priority < self->priority;
 }
 
 }  // namespace
@@ -50,13 +51,13 @@ void LeaderPriority::hand_over_if_better(Mono now) {
   const Mono known_at = std::max(since_, node_.serving_since) + kReportLifetimeNs;
   if (!node_.has(Trouble::service) || now < std::max(known_at, again_)) return;
   if (!transfer_.may_try(now) || node_.stopping) return;
-  const raft::Member* best = transfer_.best_successor();
-  if (best == nullptr || node_.faulty_services_of(best->id, now) >= node_.unserved_services())
-    return;
+  const uint64_t faults_max = node_.unserved_services() - 1;
+  const raft::Member* best = transfer_.best_successor(faults_max);
+  if (best == nullptr) return;
   again_ = now + kHandOnAgainNs;
   node_.log_line(RAFTCS_LOG_WARNING, "transferring leadership to member " + to_string(best->id) +
                                          ": " + node_.why(Trouble::service).text());
-  transfer_.hand_over(now);
+  transfer_.hand_over(now, faults_max);
 }
 
 }  // namespace raftcs::server

@@ -5,8 +5,8 @@
 // targets. A leader with a stalled service transfers leadership if a voter has fewer faulty
 // services; the contact's index carries that count. It backs off after a futile attempt.
 //
-// A voter with a high priority also notifies the leader while it refuses leadership, because every
-// refused transfer pauses commands.
+// A voter with a higher priority than the leader also notifies it while the voter refuses
+// leadership, because every refused transfer pauses commands.
 //
 // Threads: none.
 #pragma once

@@ -61,12 +61,12 @@ LeadershipTransfer::LeadershipTransfer(NodeState& node, Clients& clients, Eligib
                  "too many calls are waiting for this transfer"),
       drains_(clients, AnsweredBy::node, kDrainsMax, "too many drain calls wait already") {}
 
-const raft::Member* LeadershipTransfer::best_successor() const {
+const raft::Member* LeadershipTransfer::best_successor(uint64_t faults_max) const {
   const raft::Member* best = nullptr;
   std::tuple<bool, bool, uint64_t, bool, bool, uint8_t, Index> best_key;
   for (const raft::PeerProgress& p : node_.raft.status().peers) {
     const raft::Member* m = possible_successor(node_, p);
-    if (m == nullptr) continue;
+    if (m == nullptr || node_.faulty_services_of(p.id, node_.now) > faults_max) continue;
     const std::tuple key(!handed_to_.contains(p.id), node_.has_space(p.id, node_.now),
                          ~node_.faulty_services_of(p.id, node_.now), !pace_.is_slow(p.id),
                          p.match >= node_.raft.commit_index(), m->priority, p.match);
@@ -78,10 +78,10 @@ const raft::Member* LeadershipTransfer::best_successor() const {
 }
 
 // Returns true while a transfer is in progress.
-bool LeadershipTransfer::hand_over(Mono now) {
+bool LeadershipTransfer::hand_over(Mono now, uint64_t faults_max) {
   if (!node_.can_take_part() || !node_.leads()) return false;
   if (node_.raft.status().transfer_target) return true;
-  const raft::Member* best = best_successor();
+  const raft::Member* best = best_successor(faults_max);
   if (best == nullptr) return false;
   const NodeId to = best->id;
   if (!handed_to_.insert(to).second) handed_to_ = {to};  // all were tried, so start another round

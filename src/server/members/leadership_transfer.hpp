@@ -21,9 +21,10 @@ class LeadershipTransfer {
 
   // Returns the best transfer target, or null. In order, it prefers a voter that has not been
   // tried, has disk space, has fewer faulty services, has no slow disk, is caught up, has a higher
-  // priority, and has a longer log.
-  const raft::Member* best_successor() const;
-  bool hand_over(Mono now);  // returns true while a transfer is in progress
+  // priority, and has a longer log. It skips voters with more than `faults_max` faulty services.
+  const raft::Member* best_successor(uint64_t faults_max = UINT64_MAX) const;
+  // Returns true while a transfer is in progress.
+  bool hand_over(Mono now, uint64_t faults_max = UINT64_MAX);
   // Call this after a change that affects whether this node should lead.
   void look_again(Mono at) { hand_over_at_ = at; }
   bool may_try(Mono now) const { return now >= again_; }

@@ -100,7 +100,11 @@ void Comparison::take(const wire::PeerEnvelope& e, const wire::PeerCheck& c, Mon
       return answered(e.from, c.replica, now);
     case wire::CheckKind::verdict:
       if (e.from != node_.view.leader) return;
-      if (c.replica.hash != 0) are_equal(c.replica);
+      if (c.replica.hash != 0) {
+        are_equal(c.replica);
+        // The others' agreement does not clear this node, whose reply may have been lost.
+        if (node_.has(Trouble::quarantined)) return;
+      }
       return take_verdict({c.replica.index, c.decided, c.wrong, c.service}, now);
   }
 }

@@ -416,6 +416,23 @@ TEST_F(ApartsTest, ALeaderWithAHaltedReplicaHandsOverToAHealthyMember) {
   EXPECT_EQ(c_.node(leader_).raft().term(), term);
 }
 
+// The drained voter is the only one that the leader has not tried, but it is not a candidate.
+TEST_F(ApartsTest, ALeaderWithAHaltedReplicaRetriesWhileAPreferredVoterIsDrained) {
+  const uint64_t drained = leader_ % 3 + 1, healthy = drained % 3 + 1;
+  ASSERT_TRUE(c_.admin(drained, "drain").status.is_ok());
+  const json change{{"do", "priority"}, {"id", drained}, {"priority", 200}};
+  ASSERT_TRUE(
+      c_.admin(leader_, "member_change", json{{"changes", {change}}}.dump()).status.is_ok());
+  c_.run(10 * kNsPerSecond);
+  broken_on = leader_;
+  c_.hold_log(healthy);  // so that the first transfer fails
+  ask(1, "bad");
+  c_.run(6 * kNsPerSecond);
+  ASSERT_TRUE(c_.node(leader_).serving());
+  c_.hold_log(healthy, false);
+  EXPECT_TRUE(c_.run_until([&] { return c_.node(healthy).serving(); }, 300 * kNsPerSecond));
+}
+
 TEST_F(ApartsTest, TheLeaderStaysWhenAllReplicasHaveHalted) {
   broken = true;
   const Term term = c_.node(leader_).raft().term();

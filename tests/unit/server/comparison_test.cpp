@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "support/node_harness.hpp"
+#include "wire/check_codec.hpp"
 
 namespace raftcs::test::TEST_FILE {
 namespace {
@@ -71,6 +72,31 @@ TEST_F(DivergenceTest, RC_08_AFollowerThatDiffersIsNamedEverywhereAndNeverLeads)
   EXPECT_NE(next, 0u);
   work();
   EXPECT_EQ(wrong(next), json::array({odd})) << "although only two answer";
+}
+
+// With its priority, the member is a second choice, so the leader notifies it of each agreement.
+TEST_F(DivergenceTest, AQuarantineOutlastsTheAgreementOfMembersThatRestarted) {
+  found(3);
+  work();
+  const uint64_t odd = follower();
+  c().lie(odd, 1);
+  work();
+  const json change{{"do", "priority"}, {"id", odd}, {"priority", 200}};
+  ASSERT_TRUE(
+      c().admin(leader(), "member_change", json{{"changes", {change}}}.dump()).status.is_ok());
+  c().run(kNsPerSecond);
+  c().loses = [odd](uint64_t from, std::string_view frame) {
+    wire::PeerEnvelope envelope;
+    wire::PeerCheck check;
+    wire::DecodeError error;
+    return from == odd &&
+           wire::decode_peer_check(Bytes::copy(frame), wire::Limits(), &envelope, &check, &error);
+  };
+  for (uint64_t id : {odd % 3 + 1, (odd + 1) % 3 + 1}) c().kill(id), c().start(id);
+  ASSERT_NE(leader(), odd);
+  c().run(5 * kNsPerSecond);
+  EXPECT_TRUE(status(odd)["divergence"]["quarantined"]);
+  EXPECT_FALSE(told(odd, "agree again"));
 }
 
 TEST_F(DivergenceTest, ALeaderThatDiffersStepsDown) {

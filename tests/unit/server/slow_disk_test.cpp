@@ -167,6 +167,20 @@ TEST(SlowDisk, APriorityWaitsUntilADistantMemberIsNoLongerDrained) {
   EXPECT_TRUE(cluster.node(distant).serving());
 }
 
+TEST(SlowDisk, APriorityStillCountsJustAfterADrainedMemberRestarts) {
+  NodeHarness cluster(3);
+  const uint64_t leader = cluster.wait_for_leader(), restarted = leader % 3 + 1;
+  cluster.run(2'000 * kMs);
+  set_priority(cluster, restarted % 3 + 1, 0);
+  ASSERT_TRUE(cluster.admin(restarted, "drain").status.is_ok());
+  cluster.run(2'000 * kMs);
+  cluster.kill(restarted);
+  cluster.start(restarted);
+  cluster.run(1'000 * kMs);
+  ASSERT_TRUE(cluster.admin(leader, "drain").status.is_ok());
+  EXPECT_EQ(cluster.wait_for_leader(), restarted);
+}
+
 // The member learns that its disk is slow only by leading, and refuses from then on.
 TEST(SlowDisk, APriorityMovesLeadershipToASlowDiskOnlyOnce) {
   NodeHarness cluster(3);

@@ -71,14 +71,24 @@ DurationNs Cluster::catching_up() const {
 }
 
 // Likewise where chunks are small. Who was not heard finishes the snapshot that it has begun, and
-// then needs the newest one too (seed 7102563).
+// then needs the newest one too (seed 7102563). One thread reads the chunks for all receivers, so
+// each chunk also waits for a read for each other receiver (seed 507251425).
 DurationNs Cluster::sending_snapshots() const {
   uint64_t bytes = 0;
-  for (const auto& n : nodes_)
-    if (const auto meta = n->up ? n->dir->latest_snapshot() : std::nullopt)
-      bytes = std::max(bytes, meta->size);
+  raft::SnapshotMeta newest;
+  for (const auto& n : nodes_) {
+    const auto meta = n->up ? n->dir->latest_snapshot() : std::nullopt;
+    if (!meta) continue;
+    bytes = std::max(bytes, meta->size);
+    if (meta->index > newest.index) newest = *meta;
+  }
+  const DurationNs receivers = std::ranges::count_if(nodes_, [&](const auto& n) {
+    return n->up && !n->witness && raft::find_member(newest.membership, n->id) != nullptr &&
+           n->node->raft_status().last < newest.index;
+  });
+  const DurationNs queued_ns = std::max<DurationNs>(receivers - 1, 0) * 2 * p_.disk_mean_ns;
   const auto rounds = static_cast<DurationNs>(2 * (bytes / p_.chunk_bytes));
-  return rounds * (2 * p_.delay_mean_ns + p_.disk_mean_ns);
+  return rounds * (2 * p_.delay_mean_ns + p_.disk_mean_ns + queued_ns);
 }
 
 DurationNs Cluster::end_bound() const {

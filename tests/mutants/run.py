@@ -177,7 +177,7 @@ MUTANTS = [
     Mutant('MB-08-founder', 'who lost its disk in the first moments votes as a founder',
            [('unit_server', '*FirstMoments*')], ''),
     Mutant('WT-01', 'a witness receives an entry immediately', [unit('*WT_01*')], 'J'),
-    Mutant('WT-02', 'a witness is told what the leader may lose', [unit('*WT_02*')], 'I'),
+    Mutant('WT-02', 'a witness receives what the leader may lose', [unit('*WT_02*')], 'I'),
     Mutant('WT-03', 'a witness never stops receiving entries', [unit('*WT_03*')], ''),
     Mutant('WT-04', 'a leader counts on a witness that knows more than the other members',
            [unit('*WT_04*')], ''),

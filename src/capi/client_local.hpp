@@ -12,7 +12,7 @@
 #include <string>
 
 #include "client/runtime.hpp"
-#include "server/local_queries.hpp"
+#include "server/reads/local_queries.hpp"
 
 namespace raftcs::capi {
 

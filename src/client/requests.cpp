@@ -3,7 +3,7 @@
 // Commands decides what to send and tracks outcomes. This file admits or rejects calls, sends
 // frames, handles replies, and completes each call with one event. A BUSY reply settles that
 // attempt and pauses the session's commands. Later commands in flight are rejected too, to preserve
-// their order (server/sessions/request_order.hpp).
+// their order (server/admission/request_order.hpp).
 #include <utility>
 
 #include "client/core.hpp"

@@ -6,7 +6,7 @@
 #include "raft/membership.hpp"
 #include "server/core/admin_json.hpp"
 #include "server/core/library_record.hpp"
-#include "server/core/memory_advice.hpp"
+#include "server/memory/memory_advice.hpp"
 #include "server/core/resource_limit.hpp"
 #include "server/node_impl.hpp"
 #include "server/server.hpp"

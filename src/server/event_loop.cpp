@@ -248,7 +248,8 @@ bool RealServer::turn(std::vector<net::ServerInput>* inputs) {
   bool wakes_readers = false;
   for (bool has_applied = true; has_applied;) {
     NodeEffects effects = node_->take_effects(now);
-    if (board_->publish(*node_)) wakes_readers = true;
+    if (board_->publish([this](LocalView* view) { node_->update_view(view); }))
+      wakes_readers = true;
     std::vector<ApplyJob> jobs = std::exchange(effects.apply, {});
     const bool is_awaited = effects.awaits_applied;
     carry_out(std::move(effects));
@@ -299,7 +300,8 @@ void RealServer::log_peer_error(Mono now) {
 
 void RealServer::take_outbox(Mono now) {
   Handed box = outbox_.take();
-  board_->collect(*node_, now);  // after that, so that `status` counts all queries before it
+  // After that, so that `status` counts all queries before it.
+  if (const auto news = board_->take_news()) node_->local_news(*news, now);
   for (const LogDone& done : box.log) node_->log_done(done, now);
   for (ApplyDone& done : box.apply) node_->apply_done(std::move(done), now);
   for (auto& [service, done] : box.services) {

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "server/core/client_gate.hpp"
+#include "server/reads/query_router.hpp"
 #include "server/requests/command_intake.hpp"
-#include "server/requests/query_router.hpp"
 #include "server/sessions/sessions.hpp"
 
 namespace raftcs::server {
@@ -20,13 +20,13 @@ class Gateway final : public ClientGate {
  public:
   using Admin = std::function<void(const AdminOrigin& origin, const std::string& verb,
                                    const std::string& args_json, Mono now)>;
-  Gateway(NodeState& node, Clients& clients, Sessions& sessions, TableServices& tables,
-          Index log_at_start, Admin admin)
+  Gateway(NodeState& node, Clients& clients, Sessions& sessions, ReadRounds& rounds,
+          TableServices& tables, Index log_at_start, Admin admin)
       : node_(node),
         clients_(clients),
         sessions_(sessions),
         commands_(node, clients, sessions, tables),
-        queries_(node, sessions, tables, log_at_start),
+        queries_(node, sessions, rounds, tables, log_at_start),
         admin_(std::move(admin)) {}
 
   void frame(net::ConnId conn, const CurveKey& key, const Bytes& frame, Mono now) override;

@@ -1,6 +1,6 @@
 // local_node.cpp: the node's side of queries on callers' threads (query_board.hpp).
-#include "server/local_view.hpp"
 #include "server/node_impl.hpp"
+#include "server/reads/local_view.hpp"
 
 namespace raftcs::server {
 namespace {
@@ -45,13 +45,13 @@ void Node::local_news(const LocalNews& news, Mono now) {
   sessions.meter.flush();
   for (const LocalNews::Failure& failure : news.failures)
     impl_->services_.table_services.log_failure(failure.service, failure.reason);
-  if (news.ticket != 0) sessions.reads.want_read_index(news.ticket, news.wants_time, now);
+  if (news.ticket != 0) impl_->reads_.rounds.want_read_index(news.ticket, news.wants_time, now);
 }
 
 // In place, so that an iteration allocates nothing for it.
 void Node::update_view(LocalView* view) const {
   const NodeState& node = impl_->node_;
-  const ReadRounds& reads = impl_->sessions_.reads;
+  const ReadRounds& reads = impl_->reads_.rounds;
   // A rate limit is kept for each connection, so only the usual way can apply it.
   const bool may_read = node.can_take_part() && node.standstill().is_ok() && !node.is_restoring() &&
                         !node.has(Trouble::quarantined) && node.options.queries_per_second_max == 0;

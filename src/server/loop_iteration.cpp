@@ -34,8 +34,7 @@ NodeEffects Node::Impl::take_effects(Mono now) {
     services_.replicas.turn();
     services_.table_services.step_commands();
     services_.deployments.answer_accepted();
-    // A follower's request does not name the service.
-    services_.table_services.step_clock(read_indexes_.wants_time());
+    reads_.step_clock();
     sessions_.propose(now);
     begin_read_round(now);
     run_raft(now);
@@ -47,7 +46,7 @@ NodeEffects Node::Impl::take_effects(Mono now) {
     upkeep_.comparison.queue_hash_request();
     services_.lists.turn();
     services_.catalog.turn();
-    read_indexes_.turn(now);
+    reads_.indexes.turn(now);
     if (operations_deadline(now) != Mono::never()) roles_changed(now);
     services_.replicas.ask_at_once();
     services_.table_services.step_queries();
@@ -71,7 +70,7 @@ NodeEffects Node::Impl::take_effects(Mono now) {
   for (const ApplyJob& job : node_.out.apply)
     if (const auto* batch = std::get_if<ApplyEntries>(&job))
       code_changes_.committed(batch->entries);
-  node_.out.awaits_applied = node_.leads() || !caught_up_ || !sessions_.reads.questions.empty() ||
+  node_.out.awaits_applied = node_.leads() || !caught_up_ || !reads_.rounds.questions.empty() ||
                              feed_.holds_jobs() || checkpoints_.is_running();
   if (stop_if_check_failed()) return take_effects(now);  // collects the notices to clients
   return std::exchange(node_.out, {});
@@ -82,12 +81,12 @@ Mono Node::Impl::operations_deadline(Mono now) const {
 }
 
 void Node::Impl::begin_read_round(Mono now) {
-  if (!sessions_.want_round() && !read_indexes_.want_round()) return;
-  if (services_.table_services.holds_read_round()) return;
-  const bool may_wait = !sessions_.want_round() && read_indexes_.may_wait();
+  if (!sessions_.want_round() && !reads_.want_round()) return;
+  if (reads_.clock.holds_round()) return;
+  const bool may_wait = !sessions_.want_round() && reads_.may_wait();
   const uint64_t token = ++read_token_;
   sessions_.round_begins(token);
-  read_indexes_.round_begins(token);
+  reads_.round_begins(token);
   node_.raft.read_index(token, now, may_wait);
 }
 
@@ -135,11 +134,11 @@ void Node::Impl::carry_out(raft::Effects&& e) {
   }
   for (const raft::ReadReady& ready : e.reads_ready) {
     sessions_.round_ready(ready.token, ready.index);
-    read_indexes_.round_ready(ready.token, ready.index);
+    reads_.round_ready(ready.token, ready.index);
   }
   for (const uint64_t token : e.reads_failed) {
     sessions_.round_failed(token);
-    read_indexes_.round_failed(token);
+    reads_.round_failed(token);
   }
   for (const auto& read : e.read_entries) out.log.emplace_back().read = ReadLog{read};
   for (auto& read : e.read_chunks) out.snapshot.push_back(SnapshotReadChunk{read});
@@ -186,7 +185,7 @@ void Node::Impl::roles_changed(Mono now) {
     history_refused(contradicts);
   if (node_.serving() && !served_) began_serving(now);
   if (changed) members_.leader_changed(now);
-  if (changed) read_indexes_.leader_changed(now);
+  if (changed) reads_.indexes.leader_changed(now);
   if (changed) services_.leaders_plugins.look();
   if (changed) upkeep_.leader_changed(now);
   if (changed || new_members) {
@@ -214,7 +213,7 @@ void Node::Impl::began_serving(Mono now) {
 void Node::Impl::lost_leadership() {
   members_.lost_leadership();
   sessions_.lost_leadership();
-  read_indexes_.lost_leadership();
+  reads_.lost_leadership();
   clients_.end_calls(AnsweredBy::leader,
                      {RAFTCS_ERR_NOT_LEADER, "this node is no longer the leader"});
   services_.levels.lost();
@@ -257,6 +256,7 @@ void Node::Impl::fail_everything(const Status& status) {
   members_.transfer.answer_drains(status);
   lost_leadership();
   sessions_.refuse_rounds();
+  reads_.rounds.refuse_rounds();
   members_.changes.stop(status);
   members_.transfer.end_transfer(status);
   clients_.end_calls(AnsweredBy::node, status);

@@ -29,8 +29,8 @@ Node::Impl::Impl(const Options& options, const storage::Identity& identity,
       services_(node_, clients_, sessions_),
       checkpoints_(node_, clients_, sessions_.proposals, services_.replicas, upkeep_.snapshots),
       files_scrubbing_(node_, services_.replicas, upkeep_.scrubbing, now),
-      read_indexes_(node_, sessions_.reads, services_.offers),
-      gateway_(node_, clients_, sessions_, services_.table_services, last_entry(image),
+      reads_(node_, sessions_, services_.offers, services_.table_services),
+      gateway_(node_, clients_, sessions_, reads_.rounds, services_.table_services, last_entry(image),
                [this](const AdminOrigin& origin, const std::string& verb, const std::string& args,
                       Mono at) { admin(origin, verb, args, at); }),
       relays_(node_, clients_, gateway_),
@@ -95,7 +95,7 @@ void Node::Impl::peer_frame(const Bytes& frame, Mono now) {
     wire::PeerRead read;
     if (other && error.type == wire::kPeerReadsType &&
         wire::decode_peer_read(frame, node_.wire_limits, &envelope, &read, &error)) {
-      if (members_.takes(envelope, now)) read_indexes_.take(envelope, read);
+      if (members_.takes(envelope, now)) reads_.indexes.take(envelope, read);
       return;
     }
     wire::PeerFiles files;
@@ -386,7 +386,7 @@ Mono Node::Impl::next_deadline() const {
   if (node_.finished) return Mono::never();
   const Mono at = earliest(idle_sweep_at_, operations_at_, sessions_.next(), members_.next(),
                            services_.next(), files_scrubbing_.next(), relays_.next(),
-                           upkeep_.next(), read_indexes_.next(), checkpoints_.next(),
+                           upkeep_.next(), reads_.next(), checkpoints_.next(),
                            sessions_.meter.next(), feed_.next());
   return node_.can_take_part() ? std::min(at, node_.raft.next_deadline()) : at;
 }
@@ -463,7 +463,7 @@ void Node::snapshot_done(SnapshotDone&& done, Mono now) {
 void Node::admin(uint64_t token, const std::string& verb, const std::string& args_json, Mono now) {
   impl_->admin({true, 0, token}, verb, args_json, now);
 }
-void Node::read_clock(Mono reading) { impl_->sessions_.reads.freshness.read_clock(reading); }
+void Node::read_clock(Mono reading) { impl_->reads_.rounds.freshness.read_clock(reading); }
 void Node::begin_stop(Mono now) { impl_->begin_stop(now); }
 void Node::tick(Mono now) { impl_->tick(now); }
 Facts Node::facts(Mono now) { return impl_->facts(now); }

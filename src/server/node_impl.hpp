@@ -18,7 +18,7 @@
 #include "server/gateway.hpp"
 #include "server/members/members.hpp"
 #include "server/node.hpp"
-#include "server/read_indexes.hpp"
+#include "server/reads/reads.hpp"
 #include "server/relay/relays.hpp"
 #include "server/sending.hpp"
 #include "server/services/service_manager.hpp"
@@ -92,7 +92,7 @@ struct Node::Impl {
   CodeChanges code_changes_{node_};
   ApplyFeed feed_{node_};
   FilesScrubbing files_scrubbing_;
-  ReadIndexes read_indexes_;
+  Reads reads_;
   Gateway gateway_;
   Relays relays_;
   Sending sending_;

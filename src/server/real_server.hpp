@@ -29,7 +29,7 @@
 #include "server/lanes/worker.hpp"
 #include "server/monitor/monitor.hpp"
 #include "server/node.hpp"
-#include "server/query_board.hpp"
+#include "server/reads/query_board.hpp"
 #include "server/server.hpp"
 #include "server/start/advertised_addresses.hpp"
 #include "server/start/plugins.hpp"

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """A call fails after it has modified the state. With a corrected plugin, every command has been
-applied exactly once, in each execution mode. Embedded types: unit/server/failed_calls_test.cpp."""
+applied exactly once, in each execution mode. Embedded types: unit/server/decoupled/failed_calls_test.cpp."""
 import json
 import os
 import pathlib

@@ -34,7 +34,7 @@ class CallWatch {
   // empty string if there is no such call.
   virtual std::string way_past() const = 0;
   // A plugin file is on trial until its results have matched the other members'
-  // (lanes/plugin_trials.hpp). agreed_at() reports a match for all files up to a log index, and
+  // (plugins/plugin_trials.hpp). agreed_at() reports a match for all files up to a log index, and
   // agreed() a match for the file with this mark.
   virtual bool any_on_trial() const = 0;
   virtual void agreed_at(Index index) = 0;

@@ -72,6 +72,11 @@ NodeState::NodeState(const Options& o, const storage::Identity& i, const raft::B
 
 // --- role and state -----------------------------------------------------------------------------
 
+bool NodeState::may_read_as_follower() const {
+  return can_take_part() && !leads() && view.leader && self() != nullptr && standstill().is_ok() &&
+         !has(Trouble::quarantined) && !has(Trouble::contradicted);
+}
+
 bool NodeState::serving() const {
   return can_take_part() && view.leader_ready && applied >= view.serve_after &&
          !has(Trouble::halted) && !has(Trouble::quarantined) && raft.role() == raft::Role::leader &&

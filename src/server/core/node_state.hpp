@@ -117,6 +117,7 @@ struct NodeState {
 
   bool can_take_part() const { return !has(Trouble::failed) && !finished; }
   bool serving() const;
+  bool may_read_as_follower() const;  // with a read index from the leader
   // Whether a new cluster is still creating this initial service. Clients may already call it.
   bool is_creating_service(const std::string& name) const {
     return serving() && (first_services.contains(name) || initial_decoupled.contains(name));

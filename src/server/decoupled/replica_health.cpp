@@ -3,9 +3,9 @@
 #include <utility>
 
 #include "server/core/digest_schedule.hpp"
-#include "server/core/memory_advice.hpp"
 #include "server/core/resource_limit.hpp"
 #include "server/decoupled/service_replica.hpp"
+#include "server/memory/memory_advice.hpp"
 
 namespace raftcs::server {
 namespace {

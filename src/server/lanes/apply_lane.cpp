@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <iterator>
 
-#include "server/lanes/session_rows.hpp"
+#include "server/sessions/session_rows.hpp"
 #include "tables/admin/tool_calls.hpp"
 
 namespace raftcs::server {

@@ -21,7 +21,7 @@
 
 #include "rsm/machine.hpp"
 #include "server/core/call_watch.hpp"
-#include "server/lanes/plugin_trials.hpp"
+#include "server/plugins/plugin_trials.hpp"
 #include "storage/call_note.hpp"
 #include "storage/history.hpp"
 #include "storage/skips.hpp"

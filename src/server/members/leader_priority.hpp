@@ -1,5 +1,5 @@
 // leader_priority.hpp: deprioritizes a node as leader if a decoupled service is stalled on it or a
-// plugin file has never run on it (lanes/plugin_trials.hpp).
+// plugin file has never run on it (plugins/plugin_trials.hpp).
 //
 // Such a node campaigns later than the others and notifies the leader, which prefers other transfer
 // targets. A leader with a stalled service transfers leadership if a voter has fewer faulty

@@ -1,7 +1,7 @@
 // prometheus.hpp: renders metrics in Prometheus text exposition format 0.0.4.
 //
 // Invariant: a series exists from startup, or from the creation of its service, table or method
-// row (sessions/call_meter.hpp). Labels never hold sessions, keys or addresses.
+// row (metering/call_meter.hpp). Labels never hold sessions, keys or addresses.
 #pragma once
 
 #include <string>

@@ -2,7 +2,7 @@
 #include "server/services/lists.hpp"
 
 #include "server/core/admin_json.hpp"
-#include "server/lanes/session_rows.hpp"
+#include "server/sessions/session_rows.hpp"
 
 namespace raftcs::server {
 namespace {

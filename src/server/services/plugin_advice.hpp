@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "server/core/unused_plugins.hpp"
+#include "server/plugins/unused_plugins.hpp"
 #include "server/services/services.hpp"
 #include "server/tables/table_services.hpp"
 

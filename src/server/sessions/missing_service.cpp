@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "server/core/unused_plugins.hpp"
+#include "server/plugins/unused_plugins.hpp"
 #include "server/sessions/pending_bootstrap.hpp"
 
 namespace raftcs::server {

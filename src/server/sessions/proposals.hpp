@@ -10,8 +10,8 @@
 #include <deque>
 #include <vector>
 
+#include "server/admission/admission.hpp"
 #include "server/core/node_state.hpp"
-#include "server/sessions/admission.hpp"
 #include "server/sessions/commit_pacing.hpp"
 #include "server/sessions/group_commit.hpp"
 

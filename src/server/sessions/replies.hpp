@@ -11,9 +11,9 @@
 #include <utility>
 #include <vector>
 
+#include "server/admission/admission.hpp"
 #include "server/members/leadership_transfer.hpp"
-#include "server/sessions/admission.hpp"
-#include "server/sessions/call_meter.hpp"
+#include "server/metering/call_meter.hpp"
 #include "server/sessions/early_queries.hpp"
 #include "server/sessions/renewal.hpp"
 #include "server/sessions/session_table.hpp"

@@ -1,7 +1,7 @@
 // session_facts.hpp: monitoring data about sessions and their load.
 #pragma once
 
-#include "server/sessions/admission.hpp"
+#include "server/admission/admission.hpp"
 
 namespace raftcs::server {
 

@@ -9,11 +9,11 @@
 #include <unordered_map>
 
 #include "rsm/ring.hpp"
+#include "server/admission/admission.hpp"
+#include "server/admission/refusal.hpp"
+#include "server/admission/request_order.hpp"
 #include "server/core/clients.hpp"
-#include "server/sessions/admission.hpp"
-#include "server/sessions/pending_calls.hpp"
-#include "server/sessions/refusal.hpp"
-#include "server/sessions/request_order.hpp"
+#include "server/metering/pending_calls.hpp"
 
 namespace raftcs::server {
 

@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "base/earliest.hpp"
-#include "server/sessions/service_budgets.hpp"
+#include "server/admission/service_budgets.hpp"
 
 namespace raftcs::server {
 namespace {
@@ -21,6 +21,15 @@ Admission::Limits admission_limits(const Options& o) {
   return a;
 }
 
+WorkerUsage::SessionNames names_of(const Session* session) {
+  WorkerUsage::SessionNames names;
+  if (session == nullptr) return names;
+  names.key = session->key_name;
+  for (const auto& [capability, value] : session->capabilities)
+    if (capability == wire::kNameCapability) names.client = value;
+  return names;
+}
+
 }  // namespace
 
 Sessions::Sessions(NodeState& node, Clients& clients, const LeadershipTransfer& transfer, Mono now)
@@ -32,10 +41,9 @@ Sessions::Sessions(NodeState& node, Clients& clients, const LeadershipTransfer& 
       liveness(node, table, proposals, now),
       timers(node, clients, table, proposals),
       opening(node, clients, transfer, table, proposals, admission, pushes, liveness, revocation),
-      usage(node, clients, table),
+      usage(node, clients, [this](SessionNum num) { return names_of(table.find(num)); }),
       meter(node, usage),
       replies(node, clients, transfer, table, admission, renewal, meter, budgets),
-      reads(node, table, replies),
       node_(node) {}
 
 void Sessions::tick(Mono now) {
@@ -66,7 +74,6 @@ void Sessions::lost_leadership() {
   table.close_all(wire::CloseReason::not_leader);
   opening.refuse_creates();
   opening.refuse_takeovers();
-  reads.refuse_reads();
   replies.lost_leadership();
   opening.refuse_continues();
   pushes.drop_acks();

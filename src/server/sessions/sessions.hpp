@@ -1,12 +1,11 @@
 // sessions.hpp: the components that handle client sessions and requests, in dependency order.
 #pragma once
 
-#include "server/sessions/admission.hpp"
+#include "server/admission/admission.hpp"
 #include "server/sessions/liveness.hpp"
 #include "server/sessions/opening.hpp"
 #include "server/sessions/proposals.hpp"
 #include "server/sessions/pushes.hpp"
-#include "server/sessions/read_rounds.hpp"
 #include "server/sessions/replies.hpp"
 #include "server/sessions/revocation.hpp"
 #include "server/sessions/session_facts.hpp"
@@ -27,24 +26,17 @@ struct Sessions {
     pushes.flush_acks(now);
     proposals.flush(now);
   }
-  // Rounds in which a majority confirms that this node leads: reads and continuations wait for one.
-  bool want_round() const {
-    return reads.want_round() || opening.want_round() || proposals.want_round();
-  }
+  // Rounds in which a majority confirms that this node leads. Continuations wait for one.
+  bool want_round() const { return opening.want_round() || proposals.want_round(); }
   void round_begins(uint64_t token) {
-    reads.round_begins(token);
     opening.round_begins(token);
     proposals.round_begins(token);
   }
   void round_ready(uint64_t token, Index index) {
     proposals.round_ready(token);
     opening.round_ready(token, index);
-    reads.round_ready(token, index);
   }
-  void round_failed(uint64_t token) {
-    opening.round_failed(token);
-    reads.round_failed(token);
-  }
+  void round_failed(uint64_t token) { opening.round_failed(token); }
 
   void began_serving(Mono now) {
     liveness.began(now);
@@ -53,10 +45,7 @@ struct Sessions {
   // Answers, exactly once, every accepted request that can no longer complete on this node.
   void lost_leadership();
   // Rejects the requests whose read rounds are in progress, when this node can answer none of them.
-  void refuse_rounds() {
-    opening.refuse_rounds();
-    reads.refuse_rounds();
-  }
+  void refuse_rounds() { opening.refuse_rounds(); }
   void restored(const Restored& restored);
   // Processes the results of the apply thread.
   void applied(ApplyDone& done, Mono now);
@@ -74,7 +63,6 @@ struct Sessions {
   CallMeter meter;
   TimeBudgets budgets;
   Replies replies;
-  ReadRounds reads;
 
  private:
   NodeState& node_;

@@ -7,7 +7,7 @@
 #include "plugin/builtin_types.hpp"
 #include "plugin/descriptor.hpp"
 #include "rsm/services.hpp"
-#include "server/start/plugin_order.hpp"
+#include "server/plugins/plugin_order.hpp"
 #include "server/start/start_check.hpp"
 #include "sys/clock.hpp"
 

@@ -16,8 +16,8 @@
 #include "plugin/registry.hpp"
 #include "server/core/effects.hpp"
 #include "server/core/options.hpp"
+#include "server/plugins/plugin_errors.hpp"
 #include "server/start/code_record.hpp"
-#include "server/start/plugin_errors.hpp"
 #include "sys/file_system.hpp"
 
 namespace raftcs::server {

@@ -498,7 +498,7 @@ void TableService::ask(QueryItem&& item) {
 // Otherwise its watchers would keep an old result without knowing.
 void TableService::refuse_watches_if_cut_off() {
   const bool is_in_touch =
-      node_.serving() ? node_.standstill().is_ok() : sessions_.reads.may_answer_here();
+      node_.serving() ? node_.standstill().is_ok() : node_.may_read_as_follower();
   if (!is_in_touch || (is_superseded_ && !node_.leads()))
     queries_.watches().refuse_all({RAFTCS_ERR_NOT_LEADER, {}});
   else if (is_superseded_)

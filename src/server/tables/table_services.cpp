@@ -22,7 +22,6 @@ TableServices::TableServices(NodeState& node, Clients& clients, Sessions& sessio
       sessions_(sessions),
       order_(node, sessions, *this),
       ledger_(node.options.bounds.quota_headroom_bytes_min),
-      clock_(node, sessions.proposals),
       leadership_(node),
       audit_(node, clients.audit) {}
 
@@ -94,7 +93,7 @@ void TableServices::Totals::remove(const TableService& service) {
 
 Mono TableServices::next() const {
   if (!node_.can_take_part()) return Mono::never();
-  Mono at = std::min(clock_.next(), schedule_.next_alarm());
+  Mono at = schedule_.next_alarm();
   for (const auto& [num, state] : schedule_.awake())
     at = std::min({at, services_.at(num).next(), readers_.at(num).next()});
   return at;
@@ -338,17 +337,6 @@ void TableServices::ask(QueryItem&& item, const rsm::NamesView* idempotency_keys
     return sessions_.replies.answer_queries(answer);
   }
   service->ask(std::move(item));
-}
-
-void TableServices::step_clock(bool has_follower_reads) {
-  if (services_.empty() && !clock_.holds_round()) return;
-  const std::vector<QueryItem>& reads = sessions_.reads.next_reads();
-  const auto is_method = [this](const QueryItem& item) {
-    return !item.skips_clock && services_.contains(item.service) && item.watch.id == 0 &&
-           !tables::is_tool_call(item.payload.view());
-  };
-  clock_.step(has_follower_reads || sessions_.reads.next_ticket_wants_time() ||
-              std::any_of(reads.begin(), reads.end(), is_method));
 }
 
 // Queries pass through the apply thread only while it has entries that they may need to see. An

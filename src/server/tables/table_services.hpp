@@ -7,7 +7,6 @@
 
 #include "server/tables/code_leadership.hpp"
 #include "server/tables/command_order.hpp"
-#include "server/tables/query_clock.hpp"
 #include "server/tables/step_schedule.hpp"
 #include "server/tables/table_service.hpp"
 #include "server/tables/tool_audit.hpp"
@@ -46,10 +45,8 @@ class TableServices final : private Evaluators {
   void log_failure(ServiceNum service, const std::string& reason);
   void began_serving();
   void lost_leadership();
-  void step_commands();                      // before the iteration's proposals leave
-  void step_clock(bool has_follower_reads);  // likewise
-  bool holds_read_round() const { return clock_.holds_round(); }
-  void step_queries();  // after its read rounds have ended
+  void step_commands();  // before the iteration's proposals leave
+  void step_queries();   // after its read rounds have ended
   Mono next() const;
 
  private:
@@ -86,7 +83,6 @@ class TableServices final : private Evaluators {
   std::pair<NodeId, uint32_t> leader_and_level_;      // when all services were last woken
   Totals totals_;
   uint64_t name_changes_ = 0;
-  QueryClock clock_;
   CodeLeadership leadership_;
   ToolAudit audit_;
   bool is_leading_ = false;

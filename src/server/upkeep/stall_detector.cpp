@@ -18,7 +18,7 @@
 #include <optional>
 #include <utility>
 
-#include "server/core/memory_advice.hpp"
+#include "server/memory/memory_advice.hpp"
 
 namespace raftcs::server {
 namespace {

@@ -2,10 +2,10 @@
 #pragma once
 
 #include "server/members/members.hpp"
+#include "server/memory/memory_watch.hpp"
 #include "server/upkeep/backups.hpp"
 #include "server/upkeep/comparison.hpp"
 #include "server/upkeep/disk_space.hpp"
-#include "server/upkeep/memory_watch.hpp"
 #include "server/upkeep/reseeding.hpp"
 #include "server/upkeep/scrubbing.hpp"
 #include "server/upkeep/snapshots.hpp"

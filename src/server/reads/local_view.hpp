@@ -1,0 +1,62 @@
+// local_view.hpp: what a node and the queries on callers' threads exchange (query_board.hpp).
+#pragma once
+
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "server/core/access.hpp"
+#include "server/metering/call_meter.hpp"
+#include "server/reads/freshness.hpp"
+#include "table_store/imported.hpp"
+#include "tables/worker/worker.hpp"
+
+namespace raftcs::server {
+
+// The node after an event-loop iteration. It shares the pins that the node holds anyway, so the
+// store copies no further page for it.
+struct LocalView {
+  struct Service {
+    ServiceNum num;
+    tables::Pinned tables;  // null while the event loop writes them in place
+    std::shared_ptr<tables::CallerCode> code;
+    tables::Limits limits;
+    store::SessionAliases aliases{};
+    int64_t clock_offset_ms = 0;
+  };
+  std::map<ServiceNum, Service> services;                  // only those that callers may read now
+  std::map<std::string, ServiceNum, std::less<>> numbers;  // of at least those
+  std::optional<uint64_t> name_changes;  // see TableServices; none while no caller may read
+  Access::List access;
+  uint64_t result_bytes_max = 0;
+  bool is_serving = false;
+  Index applied;
+  std::optional<Mono> fresh_as_of;    // see Freshness
+  uint64_t granted = 0, refused = 0;  // see ReadTickets
+  LogTime applied_time;
+  uint32_t cluster_level = 0;
+};
+
+// What callers have done since the previous iteration.
+struct LocalNews {
+  struct Tally {  // of equal calls whose durations fall into one bucket of a histogram
+    ServiceNum service;
+    MethodName method;
+    CallEnding ending;
+    size_t bucket = 0;
+    uint64_t count = 0;
+    DurationNs total_ns = 0;
+    DurationNs run_ns = 0;  // the part of that in the method
+  };
+  struct Failure {
+    ServiceNum service;
+    std::string reason;
+  };
+  std::vector<Tally> tallies;
+  std::vector<Failure> failures;
+  bool wants_time = false;  // a query that waits for `ticket` may read the time
+  uint64_t ticket = 0;      // the highest one that was drawn; 0: none
+};
+
+}  // namespace raftcs::server

@@ -1,0 +1,102 @@
+// read_indexes.cpp: see read_indexes.hpp.
+//
+// Queries in one event-loop iteration share a request. The leader treats it like a local query:
+// after its first commit, and confirmed by a majority (RD-01, RD-02). Older releases drop the
+// request, so support is probed once per term; without it, clients are redirected to the leader.
+#include "server/reads/read_indexes.hpp"
+
+#include <utility>
+
+#include "base/mutant.hpp"
+#include "raft/membership.hpp"
+#include "rsm/ops.hpp"
+
+namespace raftcs::server {
+
+void ReadIndexes::send(NodeId to, const wire::PeerRead& read) {
+  const wire::PeerEnvelope envelope{node_.identity.cluster, node_.identity.node, to,
+                                    node_.identity.incarnation};
+  node_.out.peer_frames.push_back({to, wire::encode_peer_read(envelope, read)});
+}
+
+void ReadIndexes::take(const wire::PeerEnvelope& e, const wire::PeerRead& read) {
+  if (read.answers) {
+    Freshness& freshness = reads_.freshness;
+    if (const auto asked = reads_.questions.answered(read.number, read.index))
+      freshness.confirmed(RCS_MUTANT("RD-07") ? freshness.clock(node_.now) : *asked, read.index);
+    return;
+  }
+  // A removed member receives no more entries, so it would wait in vain for the read index.
+  if (raft::find_member(node_.raft.membership(), e.from) == nullptr) return;
+  if (RCS_MUTANT("RD-06")) return send(e.from, {true, read.number, node_.raft.commit_index()});
+  if (!node_.leads()) return;
+  may_wait_ = read.may_wait && (may_wait_ || asked_.empty());
+  wants_time_ = wants_time() || !(read.may_wait || read.is_for_watches);
+  asked_[e.from] = read.number;
+  if (!read.may_wait) node_.raft.hurry(e.from);
+}
+
+// --- the leader ---------------------------------------------------------------------------------
+
+void ReadIndexes::round_begins(uint64_t token) {
+  if (!asked_.empty()) waiting_[token] = std::exchange(asked_, {});
+}
+
+void ReadIndexes::round_ready(uint64_t token, Index index) {
+  if (const auto questions = waiting_.extract(token))
+    for (const auto& [member, number] : questions.mapped()) send(member, {true, number, index});
+}
+
+// --- the follower -------------------------------------------------------------------------------
+
+void ReadIndexes::turn(Mono now) {
+  ReadRequests& questions = reads_.questions;
+  reads_.freshness.applied(node_.applied);
+  reads_.tickets.applied(node_.applied);
+  if (questions.empty()) return keep_fresh(now);
+  if (now >= ask_leader_at_) leader_changed(now);
+  reads_.answer_here(questions.take_applied(node_.applied));
+  if (leader_ == Leader::does_not || !node_.may_read_as_follower())
+    return reads_.refuse_here(questions.take_all());
+  reads_.refuse_here(questions.take_late(now));
+  if (leader_ == Leader::unknown) probe_leader_support(now);
+  if (leader_ != Leader::answers) return questions.ask_again_at(Mono::never());
+  if (const auto number = questions.ask(now, reads_.freshness.clock(now)))
+    send(node_.view.leader, {false, *number, {}, false, questions.needs_no_time()});
+}
+
+// Requests a read index periodically, so that a query with `max_age` needs no request of its own
+// and can be answered while the leader is down. Heartbeats trigger the iterations that call this.
+// From kLevelWitness on, every leader supports the request.
+void ReadIndexes::keep_fresh(Mono now) {
+  if (now < refresh_at_) return;
+  const bool is_known = leader_ == Leader::answers || node_.cluster_level >= rsm::kLevelWitness;
+  if (!is_known || node_.identity.witness || !node_.may_read_as_follower()) return;
+  refresh_at_ = now + kRefreshElectionTimeouts * node_.options.election_timeout_ns;
+  reads_.begin_questions();
+  const Mono clock = reads_.freshness.clock(now);
+  send(node_.view.leader, {false, reads_.questions.ask_anyway(clock), {}, true});
+}
+
+// A leader that does not reply runs a very old release, or is temporarily unreachable.
+void ReadIndexes::probe_leader_support(Mono now) {
+  leader_ = Leader::asked;
+  ask_leader_at_ = now + kAskSilentAgainNs;
+  offers_.ask_one(node_.view.leader, wire::kReadsOffer, node_.options.election_timeout_ns,
+                  [this, term = node_.view.term](const MemberOffers& offers, Mono at) {
+                    if (term != node_.view.term || leader_ != Leader::asked) return;
+                    const bool has_told = !offers.empty() && offers.front().told;
+                    const bool answers = has_told && offers.front().has_type();
+                    leader_ = answers ? Leader::answers : Leader::does_not;
+                    if (has_told) ask_leader_at_ = Mono::never();
+                    reads_.questions.ask_again_at(at);
+                  });
+}
+
+void ReadIndexes::leader_changed(Mono now) {
+  leader_ = Leader::unknown;
+  ask_leader_at_ = Mono::never();
+  reads_.questions.ask_again_at(now);
+}
+
+}  // namespace raftcs::server

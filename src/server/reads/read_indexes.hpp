@@ -1,0 +1,55 @@
+// read_indexes.hpp: both sides of ReadIndex: a non-leader asks the leader which index it must apply
+// before answering a query (read_indexes.cpp).
+#pragma once
+
+#include <map>
+
+#include "server/reads/read_rounds.hpp"
+#include "server/services/offers.hpp"
+#include "wire/reads_codec.hpp"
+
+namespace raftcs::server {
+
+class ReadIndexes {
+ public:
+  ReadIndexes(NodeState& node, ReadRounds& reads, Offers& offers)
+      : node_(node), reads_(reads), offers_(offers) {}
+
+  // Requires: the caller has checked that the sender's frames are accepted.
+  void take(const wire::PeerEnvelope& envelope, const wire::PeerRead& read);
+
+  // As a follower: requests read indexes for the queries that wait on this member.
+  void turn(Mono now);
+  void leader_changed(Mono now);
+  Mono next() const { return reads_.questions.next(); }
+
+  // As the leader: the requests of followers wait for a read round, like its own queries.
+  bool want_round() const { return !asked_.empty(); }
+  bool may_wait() const { return may_wait_; }  // all requests can wait for the next heartbeat
+  bool wants_time() const { return want_round() && wants_time_; }  // see query_clock.hpp
+  void round_begins(uint64_t token);
+  void round_ready(uint64_t token, Index index);
+  void round_failed(uint64_t token) { waiting_.erase(token); }
+  void lost_leadership() { asked_.clear(); }
+
+ private:
+  using Questions = std::map<NodeId, uint64_t>;  // the latest request number of each member
+  enum class Leader : uint8_t { unknown, asked, answers, does_not };
+  static constexpr DurationNs kAskSilentAgainNs = 10 * kNsPerSecond;
+  static constexpr int kRefreshElectionTimeouts = 2;
+  void keep_fresh(Mono now);
+  void probe_leader_support(Mono now);
+  void send(NodeId to, const wire::PeerRead& read);
+
+  NodeState& node_;
+  ReadRounds& reads_;
+  Offers& offers_;
+  Leader leader_ = Leader::unknown;     // whether this term's leader serves read indexes
+  Mono ask_leader_at_ = Mono::never();  // when to ask a silent leader again
+  Mono refresh_at_;
+  Questions asked_;  // for the next round
+  bool may_wait_ = true, wants_time_ = false;
+  std::map<uint64_t, Questions> waiting_;  // by token
+};
+
+}  // namespace raftcs::server

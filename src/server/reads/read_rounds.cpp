@@ -1,0 +1,147 @@
+// read_rounds.cpp: see read_rounds.hpp.
+#include "server/reads/read_rounds.hpp"
+
+#include <algorithm>
+#include <iterator>
+
+#include "server/sessions/missing_service.hpp"
+#include "tables/admin/tool_calls.hpp"
+
+namespace raftcs::server {
+
+void ReadRounds::want_read_index(uint64_t ticket, bool wants_time, Mono now) {
+  if (node_.serving()) {
+    ticket_wants_time_ = wants_time || next_ticket_wants_time();
+    next_ticket_ = ticket;
+    return;
+  }
+  if (!node_.may_read_as_follower()) return tickets.refuse(ticket);
+  begin_questions();
+  QueryItem none;
+  none.skips_clock = !wants_time;
+  questions.add({none, {}, now + node_.options.election_timeout_ns, 0, {}, ticket});
+}
+
+// A round that runs only for other members also bounds the staleness of the local state.
+void ReadRounds::round_begins(uint64_t token) {
+  start_early_queries(token);
+  waiting_[token] = {freshness.clock(node_.now), std::exchange(reads_, {}),
+                     std::exchange(next_ticket_, 0)};
+}
+
+// The round's read index is the present commit index. If that is applied, a query need not wait for
+// the majority before it runs, but only before it replies. A sole voter's round takes no time.
+// No query overtakes one that waits, or a client's later query could read an older state.
+void ReadRounds::start_early_queries(uint64_t token) {
+  if (reads_.empty() || node_.applied < node_.raft.commit_index() || node_.is_alone() ||
+      std::ranges::any_of(waiting_, [](const auto& round) { return !round.second.items.empty(); }))
+    return;
+  const auto first_waiting = std::ranges::find_if(reads_, [this](const QueryItem& item) {
+    return !item.skips_clock || item.watch.id != 0 || item.min_index > node_.applied ||
+           tables::is_tool_call(item.payload.view());
+  });
+  if (first_waiting == reads_.begin()) return;
+  ApplyQueries job;
+  job.items.assign(std::make_move_iterator(reads_.begin()), std::make_move_iterator(first_waiting));
+  reads_.erase(reads_.begin(), first_waiting);
+  for (QueryItem& item : job.items) item.early_round = token;
+  replies_.early_queries.round_begins(token);
+  node_.out.apply.push_back(std::move(job));
+}
+
+void ReadRounds::refuse_round(uint64_t token, const Round& round, raftcs_status_t status) {
+  tickets.refuse(round.ticket);
+  for (const QueryItem& item : round.items) replies_.refuse_accepted(item, status);
+  for (const QueryDone& early : replies_.early_queries.round_ends(token, false))
+    replies_.refuse_accepted(early.item, status);
+}
+
+void ReadRounds::round_ready(uint64_t token, Index index) {
+  auto round = waiting_.extract(token);
+  if (!round) return;
+  freshness.confirmed(round.mapped().asked, index);
+  tickets.confirm(round.mapped().ticket, index);
+  if (std::vector<QueryDone> early = replies_.early_queries.round_ends(token, true); !early.empty())
+    replies_.answer_queries(early);
+  std::vector<QueryItem>& items = round.mapped().items;
+  std::erase_if(items, [&](const QueryItem& item) { return !sees_index(item, index); });
+  if (!items.empty()) node_.out.apply.push_back(ApplyQueries{std::move(items)});
+}
+
+void ReadRounds::round_failed(uint64_t token) {
+  if (const auto round = waiting_.extract(token))
+    refuse_round(token, round.mapped(), RAFTCS_ERR_NOT_LEADER);
+}
+
+// Any index that this cluster has returned to a client is committed, so a higher minimum index is
+// invalid. Returns false if it has rejected the query.
+bool ReadRounds::sees_index(const QueryItem& item, Index committed) {
+  if (item.min_index <= committed) return true;
+  replies_.refuse_accepted(item, RAFTCS_ERR_INVALID_ARGUMENT,
+                           "the query requires index " + to_string(item.min_index) +
+                               ", but the cluster has only reached " + to_string(committed) +
+                               ": take the index from an event of this cluster");
+  return false;
+}
+
+void ReadRounds::refuse_reads() {
+  tickets.refuse(std::exchange(next_ticket_, 0));
+  for (const QueryItem& item : std::exchange(reads_, {}))
+    replies_.refuse_accepted(item, RAFTCS_ERR_NOT_LEADER);
+}
+
+void ReadRounds::refuse_rounds() {
+  for (auto& [token, round] : std::exchange(waiting_, {}))
+    refuse_round(token, round, RAFTCS_ERR_NO_LEADER);
+  refuse_here(questions.take_all());
+}
+
+// --- at a member that does not lead -------------------------------------------------------------
+
+void ReadRounds::begin_questions() {
+  if (!questions.has_begun())
+    questions.begin(node_.environment.random != nullptr ? node_.environment.random->next_u64() : 0);
+}
+
+void ReadRounds::ask_leader(QueryItem&& item, const std::string& service, Mono now) {
+  begin_questions();
+  item.elsewhere = true;
+  questions.add({std::move(item), service, now + node_.options.election_timeout_ns});
+}
+
+void ReadRounds::answer_here(std::vector<WaitingRead>&& reads) {
+  ApplyQueries job;
+  for (WaitingRead& read : reads) {
+    if (read.ticket != 0) {
+      tickets.confirm(read.ticket, read.index);
+      tickets.applied(node_.applied);
+      continue;
+    }
+    if (!sees_index(read.item, read.index)) continue;
+    const auto service = node_.services.find(read.service);
+    if (service == node_.services.end()) {
+      const bool is_early = awaits_bootstrap(node_, read.service);
+      replies_.refuse_accepted(read.item, is_early ? RAFTCS_ERR_NO_LEADER : RAFTCS_ERR_NOT_FOUND,
+                               missing_service_text(node_, sessions_, read.service));
+      continue;
+    }
+    if (node_.has_diverged_replica(service->second.num)) {  // it diverged while the query waited
+      replies_.refuse_accepted(read.item, RAFTCS_ERR_NOT_LEADER);
+      continue;
+    }
+    read.item.service = service->second.num;
+    job.items.push_back(std::move(read.item));
+  }
+  if (!job.items.empty()) node_.out.apply.push_back(std::move(job));
+}
+
+void ReadRounds::refuse_here(std::vector<WaitingRead>&& reads) {
+  for (const WaitingRead& read : reads) {
+    if (read.ticket != 0)
+      tickets.refuse(read.ticket);
+    else
+      replies_.refuse_accepted(read.item, RAFTCS_ERR_NOT_LEADER);
+  }
+}
+
+}  // namespace raftcs::server

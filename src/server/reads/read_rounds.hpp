@@ -1,0 +1,68 @@
+// read_rounds.hpp: holds linearizable queries until a majority has confirmed a read index.
+//
+// Threads: none.
+#pragma once
+
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "server/reads/read_requests.hpp"
+#include "server/reads/read_tickets.hpp"
+#include "server/sessions/replies.hpp"
+
+namespace raftcs::server {
+
+class ReadRounds {
+ public:
+  ReadRounds(NodeState& node, SessionTable& sessions, Replies& replies)
+      : questions(node.options.election_timeout_ns / kQuestionsPerTimeout),
+        node_(node),
+        sessions_(sessions),
+        replies_(replies) {}
+
+  // For queries on their callers' threads. `tickets` reports the result.
+  void want_read_index(uint64_t ticket, bool wants_time, Mono now);
+  ReadTickets tickets;
+
+  // On the leader, queries wait for a read round.
+  void add(QueryItem&& item) { reads_.push_back(std::move(item)); }
+  bool want_round() const { return !reads_.empty() || next_ticket_ != 0; }
+  const std::vector<QueryItem>& next_reads() const { return reads_; }
+  bool next_ticket_wants_time() const { return next_ticket_ != 0 && ticket_wants_time_; }
+  void round_begins(uint64_t token);
+  void round_ready(uint64_t token, Index index);
+  void round_failed(uint64_t token);
+  void refuse_reads();  // except those whose read round is in progress
+  void refuse_rounds();
+
+  // On a follower, they wait for a read index from the leader (read_indexes.hpp).
+  void begin_questions();  // call before the first read index request
+  void ask_leader(QueryItem&& item, const std::string& service, Mono now);
+  void answer_here(std::vector<WaitingRead>&& reads);
+  void refuse_here(std::vector<WaitingRead>&& reads);
+  ReadRequests questions;
+  Freshness freshness;  // bounds the staleness of the locally applied state
+
+ private:
+  static constexpr int kQuestionsPerTimeout = 4;  // read index retries per election timeout
+  struct Round {
+    Mono asked;
+    std::vector<QueryItem> items;
+    uint64_t ticket = 0;
+  };
+  void start_early_queries(uint64_t token);
+  void refuse_round(uint64_t token, const Round& round, raftcs_status_t status);
+  bool sees_index(const QueryItem& item, Index committed);
+
+  NodeState& node_;
+  SessionTable& sessions_;
+  Replies& replies_;
+  std::vector<QueryItem> reads_;  // for the next round
+  bool ticket_wants_time_ = false;
+  uint64_t next_ticket_ = 0;           // for the next round; 0: none
+  std::map<uint64_t, Round> waiting_;  // by token
+};
+
+}  // namespace raftcs::server

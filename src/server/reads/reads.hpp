@@ -1,0 +1,57 @@
+// reads.hpp: the components that give linearizable queries their read index, in dependency order.
+//
+// A query comes from QueryRouter, or from a caller's thread through QueryBoard. On the leader it
+// waits in ReadRounds for a round. On a follower, ReadIndexes asks the leader for one.
+//
+// Threads: none.
+#pragma once
+
+#include "server/reads/query_clock.hpp"
+#include "server/reads/read_indexes.hpp"
+#include "server/reads/read_rounds.hpp"
+#include "server/sessions/sessions.hpp"
+#include "server/tables/table_services.hpp"
+
+namespace raftcs::server {
+
+struct Reads {
+  Reads(NodeState& node, Sessions& sessions, Offers& offers, const TableServices& tables)
+      : rounds(node, sessions.table, sessions.replies),
+        indexes(node, rounds, offers),
+        clock(node, sessions.proposals),
+        node_(node),
+        tables_(tables) {}
+
+  void step_clock();  // before the iteration's proposals leave
+  Mono next() const;
+
+  bool want_round() const { return rounds.want_round() || indexes.want_round(); }
+  // True if the round can wait for the next heartbeat.
+  bool may_wait() const { return !rounds.want_round() && indexes.may_wait(); }
+  void round_begins(uint64_t token) {
+    rounds.round_begins(token);
+    indexes.round_begins(token);
+  }
+  void round_ready(uint64_t token, Index index) {
+    rounds.round_ready(token, index);
+    indexes.round_ready(token, index);
+  }
+  void round_failed(uint64_t token) {
+    rounds.round_failed(token);
+    indexes.round_failed(token);
+  }
+  void lost_leadership() {
+    rounds.refuse_reads();
+    indexes.lost_leadership();
+  }
+
+  ReadRounds rounds;
+  ReadIndexes indexes;
+  QueryClock clock;
+
+ private:
+  const NodeState& node_;
+  const TableServices& tables_;
+};
+
+}  // namespace raftcs::server

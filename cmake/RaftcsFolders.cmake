@@ -52,6 +52,28 @@ function(rcs_unity target)
     UNITY_BUILD ${RAFTCS_UNITY} UNITY_BUILD_BATCH_SIZE ${RAFTCS_UNITY_FILES})
 endfunction()
 
+# rcs_fix_batches(TARGET SOURCE...): a source that leaves its batch then changes no other batch.
+function(rcs_fix_batches target)
+  set_target_properties(${target} PROPERTIES UNITY_BUILD_MODE GROUP)
+  get_target_property(size ${target} UNITY_BUILD_BATCH_SIZE)
+  set(place 0)
+  foreach(source ${ARGN})
+    math(EXPR batch "${place} / ${size}")
+    math(EXPR place "${place} + 1")
+    set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${batch})
+  endforeach()
+endfunction()
+
+# rcs_compile_edited_alone(DIRECTORY...): takes these sources out of the unity batches of the targets
+# in those directories, so that each further edit compiles one file. scripts/check.sh sets the list.
+set(RAFTCS_EDITED "" CACHE STRING "Sources to compile outside their unity batches")
+function(rcs_compile_edited_alone)
+  foreach(source ${RAFTCS_EDITED})
+    set_source_files_properties(${PROJECT_SOURCE_DIR}/${source} DIRECTORY ${ARGN}
+      PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+  endforeach()
+endfunction()
+
 function(rcs_folder name)
   cmake_parse_arguments(ARG "" "" "DEPS;LINK" ${ARGN})
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/src/${name}/*.cpp)
@@ -59,6 +81,7 @@ function(rcs_folder name)
   if(sources)
     add_library(${target} STATIC ${sources})
     rcs_unity(${target})
+    rcs_fix_batches(${target} ${sources})
     set(RAFTCS_FOLDERS ${RAFTCS_FOLDERS} ${target} PARENT_SCOPE)
     set(scope PUBLIC)
     target_link_libraries(${target} PRIVATE rcs_flags)

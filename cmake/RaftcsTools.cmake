@@ -51,6 +51,10 @@ target_link_libraries(raftcs-server PRIVATE PkgConfig::SPDLOG)
 target_compile_definitions(raftcs-server PRIVATE
   RAFTCS_PLUGINS_FROM_BIN="${library_from_bin}/raftcs/plugins")
 rcs_tool(raftcs tools raftcs-cli)
+# A second batch would parse CLI11 again. Whoever has chosen smaller batches is short of memory.
+if(RAFTCS_UNITY_FILES GREATER_EQUAL 90)
+  set_target_properties(raftcs-cli PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
+endif()
 # The CLI mostly waits for servers, and the server's own code only parses its options. Those parsers
 # take twice as long to optimize fully.
 if(NOT CMAKE_BUILD_TYPE STREQUAL Debug)

@@ -6,9 +6,10 @@
 #                                check.sh raft 'Quorum.*' a pattern of GoogleTest
 #
 # Works in build/release, which it configures when that is not there yet. RAFTCS_PRESET names
-# another preset, such as debug or asan.
+# another preset, such as debug or asan. Edited sources are compiled outside their unity batches.
 set -euo pipefail
 cd "$(dirname "$0")/.."
+. scripts/common.sh
 
 folder=${1:-}
 folder=${folder#src/}
@@ -26,8 +27,11 @@ esac
 
 preset=${RAFTCS_PRESET:-release}
 program=unit_${folder//\//_}
-[ -f "build/$preset/build.ninja" ] || cmake --preset "$preset" >/dev/null
-cmake --build --preset "$preset" --target "$program"
+if [ ! -f "build/$preset/build.ninja" ]; then
+  if [ "$preset" = release ]; then configure_release; else cmake --preset "$preset"; fi >/dev/null
+fi
+separate_edited "build/$preset"
+compile "build/$preset" "$program"
 program=build/$preset/tests/$program
 if ! grep -q '^  ' <<<"$("$program" --gtest_list_tests --gtest_filter="$filter")"; then
   echo "check.sh: no test has a name like '$filter'" >&2

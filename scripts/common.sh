@@ -40,6 +40,33 @@ configure() {
   sed -n 's/^-- raftcs: /  /p' "$directory/configure.log"
 }
 
+# deps.sh installs the tests' libraries for Debian's Python. The tests also start Python thousands of
+# times, and one from a version manager can take twice as long to start.
+test_python=${RAFTCS_TEST_PYTHON:-}
+[[ -n $test_python || ! -f /etc/debian_version ]] || test_python=/usr/bin/python3
+
+# configure_release CMAKE_OPTION...: build/release, with the tests and all sources in their batches.
+configure_release() {
+  local has_clang=ON
+  # Hundreds of test processes import the binding, and would each compile it for half a second.
+  python3 -m compileall -qq bindings/python/raftcs
+  command -v clang++ >/dev/null || has_clang=OFF
+  configure release build/release -DRAFTCS_TESTS=ON -DRAFTCS_TESTS_BY_CLANG=$has_clang \
+    -DRAFTCS_EDITED= ${test_python:+"-DPython3_EXECUTABLE=$test_python"} "$@"
+}
+
+# separate_edited DIRECTORY: compiles the sources with uncommitted changes outside their batches.
+# Committed ones stay outside until the next test.sh, since each change of the list rebuilds a batch.
+separate_edited() {
+  local before edited
+  before=$(sed -n 's/^RAFTCS_EDITED:[A-Z]*=//p' "$1/CMakeCache.txt")
+  edited=$({ tr ';' '\n' <<<"$before"
+    git diff --name-only HEAD -- '*.cpp' 2>/dev/null || true
+    git ls-files --others --exclude-standard -- '*.cpp' 2>/dev/null || true
+  } | sed '/^$/d' | sort -u | paste -sd ';')
+  [ "$edited" = "$before" ] || cmake -B "$1" "-DRAFTCS_EDITED=$edited" >/dev/null
+}
+
 # compile_jobs: one for each processor, but the largest unity batches take 2 to 3 GiB each.
 compile_jobs() {
   awk -v most="$(nproc)" '$1 == "MemAvailable:" { fit = int($2 / 2500000) }

@@ -52,11 +52,6 @@ export ASAN_OPTIONS=detect_leaks=1:abort_on_error=1:$ASAN_OPTIONS
 export UBSAN_OPTIONS=halt_on_error=1:print_stacktrace=1:${UBSAN_OPTIONS:-}
 export TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1:suppressions=$PWD/tests/support/tsan.supp:ignore_noninstrumented_modules=1:${TSAN_OPTIONS:-}
 
-# deps.sh installs the tests' libraries for Debian's Python. The tests also start Python thousands of
-# times, and one from a version manager can take twice as long to start.
-python=${RAFTCS_TEST_PYTHON:-}
-[[ -n $python || ! -f /etc/debian_version ]] || python=/usr/bin/python3
-
 # Each is a target and a ctest label. The rest can be run by hand:
 # cmake --build --preset asan && ctest --test-dir build/asan.
 asan_suites=(
@@ -83,15 +78,6 @@ asan_long_tests=(
 )
 
 any_of() { local IFS='|'; echo "($*)"; }
-
-configure_release() {
-  local has_clang=ON
-  # Hundreds of test processes import the binding, and would each compile it for half a second.
-  python3 -m compileall -qq bindings/python/raftcs
-  command -v clang++ >/dev/null || has_clang=OFF
-  configure release build/release -DRAFTCS_TESTS=ON -DRAFTCS_TESTS_BY_CLANG=$has_clang \
-    ${python:+"-DPython3_EXECUTABLE=$python"}
-}
 
 # Configures again to find the tools of full-deps, and continues after errors, so that a broken
 # binding fails only its own tests.
@@ -137,8 +123,8 @@ needs() {
 # run_tests PRESET CTEST_ARGUMENT...: keeps whole outputs, in which the summary finds skipped cases.
 run_tests() {
   local path=$PATH
-  if [ -n "$python" ]; then  # for the programs that begin with "env python3"
-    mkdir -p build/python && ln -sf "$python" build/python/python3 && path=$PWD/build/python:$PATH
+  if [ -n "$test_python" ]; then  # for the programs that begin with "env python3"
+    mkdir -p build/python && ln -sf "$test_python" build/python/python3 && path=$PWD/build/python:$PATH
   fi
   PATH=$path ctest --test-dir "build/$1" --output-on-failure --no-tests=error --timeout 600 \
     --test-output-size-passed 10000000 --test-output-size-failed 10000000 \

@@ -26,6 +26,33 @@ function(rcs_compile_quickly target)
   endif()
 endfunction()
 
+# rcs_link_first(TARGET LIBRARY): the linker keeps the first copy of each template and inline
+# function. That must be the library's optimised copy, not the one in the tests' objects.
+function(rcs_link_first target library)
+  target_link_libraries(${target} PRIVATE ${library})
+  target_link_options(${target} PRIVATE
+    LINKER:--whole-archive,$<TARGET_FILE:${library}>,--no-whole-archive)
+endfunction()
+
+# rcs_precompile_gtest(SOURCE...): for those of the sources that are compiled alone. Batches do
+# without it: they parse GoogleTest once anyway, and ccache could not share them between checkouts.
+set(gtest_pch ${CMAKE_CURRENT_BINARY_DIR}/gtest.pch)
+add_custom_command(OUTPUT ${gtest_pch} DEPENDS support/precompiled.hpp VERBATIM
+  COMMAND clang++ -std=c++20 -fPIE -fvisibility=hidden -fvisibility-inlines-hidden -DNDEBUG
+    -fpch-instantiate-templates -x c++-header ${CMAKE_CURRENT_SOURCE_DIR}/support/precompiled.hpp
+    -o ${gtest_pch})
+function(rcs_precompile_gtest)
+  if(NOT (RAFTCS_TESTS_BY_CLANG AND CCACHE AND RAFTCS_UNITY) OR RAFTCS_SANITIZE)
+    return()
+  endif()
+  foreach(source ${RAFTCS_EDITED})
+    if(${PROJECT_SOURCE_DIR}/${source} IN_LIST ARGN)
+      set_source_files_properties(${PROJECT_SOURCE_DIR}/${source} PROPERTIES
+        COMPILE_OPTIONS "-include-pch;${gtest_pch}" OBJECT_DEPENDS ${gtest_pch})
+    endif()
+  endforeach()
+endfunction()
+
 function(rcs_gtest name)
   cmake_parse_arguments(ARG "" "DIR" "DEPS" ${ARGN})
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${ARG_DIR}/*.cpp)
@@ -37,6 +64,8 @@ function(rcs_gtest name)
   # one for each there, so that they may use the same names.
   set_target_properties(${name} PROPERTIES UNITY_BUILD ${RAFTCS_UNITY}
     UNITY_BUILD_UNIQUE_ID TEST_FILE UNITY_BUILD_BATCH_SIZE 40)
+  rcs_fix_batches(${name} ${sources})
+  rcs_precompile_gtest(${sources})
   set(shared ${sources})
   list(FILTER shared EXCLUDE REGEX "_test\\.cpp$")
   set_source_files_properties(${shared} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
@@ -48,7 +77,7 @@ function(rcs_gtest name)
     target_compile_options(${name} PRIVATE $<$<COMPILE_LANGUAGE:CXX>:-Wno-subobject-linkage>)
   endif()
   foreach(dep ${ARG_DEPS})
-    target_link_libraries(${name} PRIVATE rcs_${dep})
+    rcs_link_first(${name} rcs_${dep})
   endforeach()
   target_compile_definitions(${name} PRIVATE RAFTCS_SOURCE_DIR="${PROJECT_SOURCE_DIR}" RAFTCS_BINARY_DIR="${PROJECT_BINARY_DIR}")
   # RapidCheck draws a new seed unless it is given one, as when the program is run by hand.

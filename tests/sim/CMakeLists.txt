@@ -31,8 +31,11 @@ if(TARGET rcs_test_support OR EXISTS ${PROJECT_SOURCE_DIR}/tests/support/sim_dis
   endif()
   add_executable(sim_session_time session_time_test.cpp session_ids_test.cpp ledger_bytes_test.cpp
     round_trips_test.cpp scenario.cpp shrink_test.cpp scripts_test.cpp)
-  target_link_libraries(sim_session_time PRIVATE rcs_sim GTest::gtest_main)
+  target_link_libraries(sim_session_time PRIVATE GTest::gtest_main)
   rcs_compile_quickly(sim_session_time)
+  rcs_unity(sim_session_time)
+  set_source_files_properties(scenario.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+  rcs_link_first(sim_session_time rcs_sim)
   gtest_discover_tests(sim_session_time DISCOVERY_MODE PRE_TEST
     PROPERTIES TIMEOUT 600 LABELS sim_session_time)
   set(seeds 150)

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-namespace raftcs::server::testing::TEST_FILE {
+namespace raftcs::server::TEST_FILE {
 
 TEST(TimeBudgets, AdmitByTheWaitAndTheShare) {
   TimeBudget budget;
@@ -22,4 +22,4 @@ TEST(TimeBudgets, AdmitByTheWaitAndTheShare) {
   EXPECT_TRUE(admits(0, 250)) << "no deadline";
 }
 
-}  // namespace raftcs::server::testing::TEST_FILE
+}  // namespace raftcs::server::TEST_FILE

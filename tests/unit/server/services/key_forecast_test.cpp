@@ -7,7 +7,7 @@
 #include "tables/rows/quota.hpp"
 #include "wire/command_name.hpp"
 
-namespace raftcs::server::testing::TEST_FILE {
+namespace raftcs::server::TEST_FILE {
 
 std::optional<KeyShortage> with_8_gib(uint64_t per_second, uint64_t after_s, uint64_t keep_s) {
   constexpr uint64_t kKeyBytes = 80;
@@ -83,4 +83,4 @@ TEST_F(KeyWarning, EndsWithTheRetentionThatItAdvises) {
   EXPECT_TRUE(health().is_ok()) << health().text();
 }
 
-}  // namespace raftcs::server::testing::TEST_FILE
+}  // namespace raftcs::server::TEST_FILE

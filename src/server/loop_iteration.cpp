@@ -72,6 +72,7 @@ NodeEffects Node::Impl::take_effects(Mono now) {
       code_changes_.committed(batch->entries);
   node_.out.awaits_applied = node_.leads() || !caught_up_ || !reads_.rounds.questions.empty() ||
                              feed_.holds_jobs() || checkpoints_.is_running();
+  if (checks_invariants_ && node_.can_take_part()) services_.table_services.check_invariants();
   if (stop_if_check_failed()) return take_effects(now);  // collects the notices to clients
   return std::exchange(node_.out, {});
 }

@@ -474,6 +474,7 @@ raft::NodeStatus Node::raft_status() const { return impl_->node_.raft.status(); 
 bool Node::serving() const { return impl_->node_.serving(); }
 const raft::Node& Node::raft() const { return impl_->node_.raft; }
 void Node::set_invariant_checks(bool full, uint32_t scan_every) {
+  impl_->checks_invariants_ = full;
   impl_->node_.raft.set_invariant_checks(full, scan_every);
 }
 

@@ -104,6 +104,7 @@ struct Node::Impl {
       Status(RAFTCS_ERR_NOT_LEADER, "this node is no longer the leader")};
 
   bool served_ = false;  // began_serving was done for this leadership
+  bool checks_invariants_ = false;
   uint64_t read_token_ = 0;
   uint64_t state_hash_ = 0;
   uint64_t log_file_bytes_ = 0;

@@ -58,6 +58,7 @@ class CommandOrder {
   void service_dropped(std::vector<tables::Request>&& unanswered);
   void session_ended(SessionNum session);
   void lost_leadership();
+  void check_invariants(bool is_leading) const;  // table_invariants.cpp
 
  private:
   enum class Stage : uint8_t { evaluating, proposed, doubtful };

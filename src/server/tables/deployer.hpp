@@ -40,6 +40,7 @@ class Deployer {
   void set_awaits_any_index(bool awaits);  // see LeaderView
   void step();
   Mono next() const { return next_; }
+  void check_invariants(bool is_leading) const;  // table_invariants.cpp
 
   // These require: this node leads.
   const Bytes& writes() const { return term_.plan.writes; }  // valid after step()

@@ -17,7 +17,7 @@ ServiceFault code_fault(FaultCode code, const std::string& text) {
   return {code, {RAFTCS_ERR_PLUGIN_FAILED, text}};
 }
 
-// The status tells `raftcs explain` whether the machine has kept the file from loading.
+// Keeps RESOURCE_LIMIT, so that `raftcs explain` blames the machine and not the code.
 ServiceFault load_fault(FaultCode code, const Status& load, const std::string& text) {
   if (load.code() != RAFTCS_ERR_RESOURCE_LIMIT) return code_fault(code, text);
   return {code, {load.code(), text}};
@@ -72,7 +72,7 @@ void MemberCode::take(CodeEvent&& event) {
     file_ = std::move(*loaded);
   } else if (auto* files = std::get_if<CodeFiles>(&event)) {
     file_name_ = std::move(files->watched);
-    rivals_ = std::move(files->rivals);
+    duplicate_files_ = std::move(files->rivals);
     other_files_ = std::move(files->others);
   } else if (const auto* checked = std::get_if<CodeChecked>(&event)) {
     check_ = checked->check;
@@ -83,15 +83,15 @@ void MemberCode::take(CodeEvent&& event) {
 }
 
 void MemberCode::copy_done(CodeKept&& done) {
-  if (done.token != copy_.request.token || copy_.stage == Copy::Stage::unwanted) return;
-  copy_.stage = done.status.is_ok() ? Copy::Stage::done : Copy::Stage::failed;
+  if (done.token != copy_.request.token || copy_.stage == CopyRequest::Stage::unwanted) return;
+  copy_.stage = done.status.is_ok() ? CopyRequest::Stage::done : CopyRequest::Stage::failed;
   copy_.retry_at = done.status.is_ok() ? Mono::never() : node_.now + kCodeCopyRetryNs;
   copy_.failure = std::move(done.status);
   choose(done.code);
 }
 
 void MemberCode::retry_copy() {
-  RCS_CHECK(copy_.stage == Copy::Stage::failed);
+  RCS_CHECK(copy_.stage == CopyRequest::Stage::failed);
   copy_.retry_at = Mono::never();
   add_table_job(&node_.out.tables, service_, copy_.request);
 }
@@ -102,9 +102,10 @@ bool MemberCode::is_enforced() const {
   return is_recorded() && record_.protection == tables::Protection::enforced;
 }
 
-// On a restored or new member, the request also settles which of two files is the service's.
-bool MemberCode::may_watch_backup() const {
-  if (copy_.stage != Copy::Stage::asked) return false;
+// The plugins directory may have two files of this type, such as a backup of the program. On a new
+// or restored member, the pending request decides which one to watch. Until then, run neither.
+bool MemberCode::may_watch_wrong_file() const {
+  if (copy_.stage != CopyRequest::Stage::asked) return false;
   if (is_recorded()) return !copy_.request.wants_copy && running_ == nullptr;
   return copy_.request.code == nullptr || copy_.request.code == file_.code;
 }
@@ -114,14 +115,15 @@ std::string MemberCode::index_refusal(const tables::Code& code) const {
   return indexes_.refusal_of(tables::bound_to(applied_->tree(), code), code.digest);
 }
 
-// No vote delays the file of an unprotected service, so each member waits by itself.
+// An unprotected service has no vote that could wait for index builds. So each member keeps running
+// its old code until the indexes of the new code are ready.
 bool MemberCode::waits_for_indexes(const tables::Code& code) const {
   return is_recorded() && !is_enforced() && running_ != nullptr &&
          !running_->definition.has_old_library && !code.definition.indexes.empty() &&
          indexes_.delays(tables::bound_to(applied_->tree(), code));
 }
 
-MemberCode::Judgement MemberCode::judge(const tables::Code& code) const {
+MemberCode::Assessment MemberCode::assess(const tables::Code& code) const {
   const store::Tree tree = applied_->tree();
   if (const Status fit = tables::deployment_writes(tree, code.definition, limits_, level_).status();
       !fit.is_ok())
@@ -133,9 +135,10 @@ MemberCode::Judgement MemberCode::judge(const tables::Code& code) const {
       code.digest == record_.accepted)
     return {};
   const tables::Review review = tables::review_code(tree, code);
-  // A restore has no older code to run. Its rows have the old layout, but its clients are gone.
+  // A restored cluster without a copy has no older code to fall back on. Its rows still have the
+  // old layout, but its old clients are gone, so only hazards to rows hold the deployment.
   const bool is_restored =
-      !is_recorded() && copy_.stage == Copy::Stage::failed && !copy_.request.code;
+      !is_recorded() && copy_.stage == CopyRequest::Stage::failed && !copy_.request.code;
   std::string reason;
   for (const std::string& hazard : is_restored ? review.row_hazards : review.hazards())
     reason.append(reason.empty() ? "" : "; ").append(hazard);
@@ -143,11 +146,11 @@ MemberCode::Judgement MemberCode::judge(const tables::Code& code) const {
 }
 
 void MemberCode::choose(const Code& kept) {
-  Judgement of_file{Verdict::refused, file_.status.text()};
-  if (file_.code != nullptr) of_file = judge(*file_.code);
+  Assessment file_assessment{Verdict::refused, file_.status.text()};
+  if (file_.code != nullptr) file_assessment = assess(*file_.code);
   const auto is_usable = [&](const Code& code) {
     return code != nullptr &&
-           (code == file_.code ? of_file : judge(*code)).verdict == Verdict::fits;
+           (code == file_.code ? file_assessment : assess(*code)).verdict == Verdict::fits;
   };
   Code chosen;
   for (const Code& code : {file_.code, running_, kept}) {
@@ -156,22 +159,22 @@ void MemberCode::choose(const Code& kept) {
   }
   if (chosen && chosen != running_ && waits_for_indexes(*chosen) && is_usable(running_))
     chosen = running_;
-  ask_for_copy(chosen, is_usable(file_.code));
-  if ((copy_.is_loading() && running_ == nullptr) || may_watch_backup()) chosen = nullptr;
+  request_copy(chosen, is_usable(file_.code));
+  if ((copy_.is_loading() && running_ == nullptr) || may_watch_wrong_file()) chosen = nullptr;
   running_ = std::move(chosen);
   missing_index_ = find_missing_index();
 
-  const bool is_free = level_ < rsm::kLevelDeployments || RCS_MUTANT("T14");
-  for_commands_ = is_free || (is_recorded() && is_active(running_)) ? running_ : nullptr;
+  const bool ignores_record = level_ < rsm::kLevelDeployments || RCS_MUTANT("T14");
+  for_commands_ = ignores_record || (is_recorded() && is_active(running_)) ? running_ : nullptr;
   may_await_index_ =
       leaves_calls_to_others() &&
       (running_ == nullptr || indexes_.delays(tables::bound_to(applied_->tree(), *running_)));
-  if (stage_ != FileStage::tried || is_loading()) of_file.verdict = Verdict::loading;
+  if (stage_ != FileStage::tried || is_loading()) file_assessment.verdict = Verdict::loading;
   report_ = {.revision = record_.revision,
-             .verdict = of_file.verdict,
+             .verdict = file_assessment.verdict,
              .digest = file_.code ? file_.code->digest : file_.digest,
              .label = file_.code ? file_.code->label : file_name_,
-             .reason = std::move(of_file.reason),
+             .reason = std::move(file_assessment.reason),
              .running = running_ ? running_->digest : "",
              .can_run_commands =
                  running_ && (!is_recorded() ||
@@ -179,10 +182,10 @@ void MemberCode::choose(const Code& kept) {
                                                        node_.identity.node, running_->digest)),
              .other_files = other_files_,
              .check = check_};
-  RCS_CHECK(for_commands_ == nullptr || report_.can_run_commands || is_free);
+  RCS_CHECK(for_commands_ == nullptr || report_.can_run_commands || ignores_record);
 }
 
-// Only a leader with that code starts the build.
+// An index of the running code is missing until a leader with the same code starts its build.
 std::string MemberCode::find_missing_index() const {
   if (running_ == nullptr || running_->definition.indexes.empty() || !is_recorded()) return {};
   const tables::Definition bound = tables::bound_to(applied_->tree(), *running_);
@@ -191,10 +194,10 @@ std::string MemberCode::find_missing_index() const {
   return {};
 }
 
-void MemberCode::ask_for_copy(const Code& chosen, bool is_file_usable) {
+void MemberCode::request_copy(const Code& chosen, bool is_file_usable) {
   const Code active = is_active(chosen) ? chosen : nullptr;
-  // Of unidentified code, the copy only remembers which file it came from.
-  // In a new cluster, judge() needs to know whether there is one.
+  // For unidentified code, only the name of its file is stored. In a restored cluster, the request
+  // is made even for a usable file, because assess() must know whether a copy exists.
   const bool wants_copy =
       active ||
       (record_.protection == tables::Protection::enforced && (!is_file_usable || !is_recorded())) ||
@@ -205,7 +208,7 @@ void MemberCode::ask_for_copy(const Code& chosen, bool is_file_usable) {
     copy_ = {.request = {.token = token}};
   } else if (copy_.request.number != record_.number || copy_.request.code != active ||
              copy_.request.wants_copy != wants_copy) {
-    copy_ = {.stage = Copy::Stage::asked,
+    copy_ = {.stage = CopyRequest::Stage::asked,
              .request = {token + 1, record_.number, record_.active, active}};
     copy_.request.wants_copy = wants_copy;
     copy_.request.is_restored = !is_recorded();
@@ -221,22 +224,24 @@ const tables::Code* MemberCode::usable_file() const {
   return report_.verdict == Verdict::fits ? file_.code.get() : nullptr;
 }
 
-// Only the record tells a vote from an old image, so a file counts as loading until it is there.
+// Report `loading` until the deployment record lists this member's digest. Before that, a new file
+// cannot be distinguished from an outdated one that the member has started with.
 tables::FileState MemberCode::state() const {
   const tables::FileState state =
       tables::state_of_file(applied_->tree(), record_, node_.identity.node, report_);
   const auto file = record_.members.find(node_.identity.node);
-  const bool is_noted = file != record_.members.end() && file->second.digest == report_.digest;
-  return state == tables::FileState::pending && is_enforced() && !is_noted
+  const bool is_listed = file != record_.members.end() && file->second.digest == report_.digest;
+  return state == tables::FileState::pending && is_enforced() && !is_listed
              ? tables::FileState::loading
              : state;
 }
 
 bool MemberCode::is_loading() const {
-  return stage_ == FileStage::first_load || copy_.is_loading() || may_watch_backup();
+  return stage_ == FileStage::first_load || copy_.is_loading() || may_watch_wrong_file();
 }
 
-// Embedded code shares a program with its callers, so it answers their queries.
+// A member without the active code redirects calls. Embedded code is exempt: its callers are in the
+// same program and expect that version.
 bool MemberCode::leaves_calls_to_others() const {
   if (!is_enforced() || for_commands_ != nullptr) return false;
   return running_ != nullptr ? !running_->is_embedded : is_loading();
@@ -244,7 +249,7 @@ bool MemberCode::leaves_calls_to_others() const {
 
 bool MemberCode::survives_restart() const {
   return !report_.can_run_commands || report_.reason.empty() ||
-         (copy_.stage == Copy::Stage::done && copy_.request.wants_copy &&
+         (copy_.stage == CopyRequest::Stage::done && copy_.request.wants_copy &&
           record_.protection != tables::Protection::unidentified);
 }
 
@@ -274,12 +279,13 @@ std::string MemberCode::same_files_advice() const {
 ServiceFault MemberCode::why_no_commands(const std::string& name) const {
   const std::string on_node = " on node " + to_string(node_.identity.node);
   const std::string active = "the active code [" + tables::short_digest(record_.active) + "]";
-  tables::CodeReport settled = report_;  // as it was before a reload began
-  settled.verdict = file_.code ? judge(*file_.code).verdict : Verdict::refused;
-  const bool is_held = settled.verdict == Verdict::held;
-  const bool is_forgotten = tables::state_of_file(applied_->tree(), record_, node_.identity.node,
-                                                  settled) == tables::FileState::superseded;
-  if (!is_forgotten && !report_.reason.empty()) {
+  tables::CodeReport before_reload = report_;
+  before_reload.verdict = file_.code ? assess(*file_.code).verdict : Verdict::refused;
+  const bool is_held = before_reload.verdict == Verdict::held;
+  const bool is_file_superseded =
+      tables::state_of_file(applied_->tree(), record_, node_.identity.node, before_reload) ==
+      tables::FileState::superseded;
+  if (!is_file_superseded && !report_.reason.empty()) {
     if (is_held)
       return code_fault(FaultCode::plugin_unavailable,
                         "lacks " + active + on_node + ", and " + held_text(name));
@@ -288,26 +294,27 @@ ServiceFault MemberCode::why_no_commands(const std::string& name) const {
       text += "; " + copy_.failure.text();
     return load_fault(FaultCode::plugin_unavailable, file_.status, text + remedy(name));
   }
-  const bool is_old = tables::is_superseded(applied_->tree(), report_.digest);
+  const bool is_digest_superseded = tables::is_superseded(applied_->tree(), report_.digest);
   std::string text = (running_ ? "runs no commands" : "runs no commands or queries") + on_node +
                      ": " + code_name(report_.label, report_.digest) +
-                     (is_old ? " is superseded by " : " is not ") + active;
-  // Code that is never held answers queries, and its descriptions reach clients.
+                     (is_digest_superseded ? " is superseded by " : " is not ") + active;
+  // This code was not held, so it answers queries and clients see its descriptions. Name the risks.
   if (running_)
     for (const std::string& hazard : tables::review_code(applied_->tree(), *running_).hazards())
       text += ". It has a hazard: " + hazard;
   if (!missing_index_.empty()) text += ". It " + missing_index_text(missing_index_);
-  if (!is_old) text += same_files_advice();
+  if (!is_digest_superseded) text += same_files_advice();
   text += ". Deploy the same code on every member";
   if (running_ || is_held)
-    text += std::string(is_old ? ", or roll the cluster back to" : ", or activate") +
+    text += std::string(is_digest_superseded ? ", or roll the cluster back to" : ", or activate") +
             " this code with: " + accept_command(name, report_.digest);
-  return code_fault(is_old ? FaultCode::code_superseded : FaultCode::code_inactive, text);
+  return code_fault(is_digest_superseded ? FaultCode::code_superseded : FaultCode::code_inactive,
+                    text);
 }
 
 std::optional<ServiceFault> MemberCode::warning(const std::string& name) const {
   const std::string keeps = "keeps running " + running_->label + ", because ";
-  if (!report_.reason.empty() && file_.code && judge(*file_.code).verdict == Verdict::held)
+  if (!report_.reason.empty() && file_.code && assess(*file_.code).verdict == Verdict::held)
     return code_fault(FaultCode::deployment_held, keeps + held_text(name));
   if (!report_.reason.empty())
     return load_fault(FaultCode::deployment_refused, file_.status,
@@ -317,11 +324,11 @@ std::optional<ServiceFault> MemberCode::warning(const std::string& name) const {
     return code_fault(FaultCode::index_failed,
                       "fails the calls that need an index, because " + failed->failure_text() +
                           ". Repair that, and then run: raftcs deployment retry " + name);
-  if (!rivals_.empty())
+  if (!duplicate_files_.empty())
     return code_fault(FaultCode::duplicate_plugin,
-                      "is offered by both " + file_name_ + " and " + rivals_.front() +
+                      "is offered by both " + file_name_ + " and " + duplicate_files_.front() +
                           ", and ignores the second. Remove one from the plugins directory");
-  if (copy_.stage == Copy::Stage::failed)
+  if (copy_.stage == CopyRequest::Stage::failed)
     return code_fault(FaultCode::code_not_kept,
                       "cannot keep a copy of its active code: " + copy_.failure.text() +
                           ". Check the data directory; the node keeps trying");
@@ -337,7 +344,7 @@ ServiceFault MemberCode::why_revived(const std::string& name) const {
           accept_command(name, record_.active));
 }
 
-// These are normal for a few seconds.
+// These states are normal during a deployment, so the caller reports them only if they last.
 std::optional<ServiceFault> MemberCode::unfinished_rollout(const std::string& name) const {
   if (running_ == nullptr) return std::nullopt;
   const std::string advice =

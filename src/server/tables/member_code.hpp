@@ -1,10 +1,10 @@
 // member_code.hpp: the code that this member has for one table service, and which of it runs.
 //
-// There are up to three versions: that of its file, the running one, and the copy of the active one
-// in its data directory. It keeps running the active code if it has loaded that, and otherwise runs
-// its newest usable code, which gets commands only once it is recorded as active. The copy may not
-// suit this machine any more, or be what an operator wants to stop. So it is loaded only if the
-// file is not usable.
+// A member can have three versions: the file in its plugins directory, the running code, and a copy
+// of the active code in its data directory. It runs the active code if it has loaded that code.
+// Otherwise it runs its newest usable code, which gets commands only once the deployment record
+// names it as active. The copy is loaded only if the file is not usable, because the copy may no
+// longer suit this machine, or may be the code that an operator wants to stop.
 //
 // Threads: none. Loading and keeping code are effects of the node.
 #pragma once
@@ -42,28 +42,30 @@ class MemberCode {
   tables::FileState state() const;
   const std::string& file_name() const { return file_name_; }
   bool is_level_outdated() const { return level_ != node_.cluster_level; }
-  bool is_loading() const;                         // and it cannot run commands meanwhile
+  bool is_loading() const;  // its first file or its copy, so it cannot run commands yet
   bool is_revived() const { return is_revived_; }  // the active code was adopted though superseded
   bool leaves_calls_to_others() const;
   bool may_await_index() const { return may_await_index_; }  // and it lacks the active code
   const std::string& missing_index() const { return missing_index_; }  // of the running code
 
-  // The texts continue "service 'NAME' ".
+  // The caller puts "service 'NAME' " before the text of these faults.
   ServiceFault why_no_commands(const std::string& name) const;
   std::optional<ServiceFault> warning(const std::string& name) const;
   ServiceFault why_revived(const std::string& name) const;
   std::optional<ServiceFault> unfinished_rollout(const std::string& name) const;
   bool survives_restart() const;
 
+  void check_invariants() const;  // table_invariants.cpp
+
  private:
   using Verdict = tables::CodeReport::Verdict;
   enum class FileStage : uint8_t { first_load, reload, tried };
-  struct Judgement {
+  struct Assessment {
     Verdict verdict = Verdict::fits;
     std::string reason{};
   };
-  // The last request to the thread that keeps the copy.
-  struct Copy {
+  // The last request to the thread that stores and loads the copy of the active code.
+  struct CopyRequest {
     enum class Stage : uint8_t { unwanted, asked, done, failed };
     Stage stage = Stage::unwanted;
     KeepCode request{};
@@ -75,16 +77,17 @@ class MemberCode {
     }
   };
 
+  // False after a restore, while the record is still that of the original cluster.
   bool is_recorded() const { return record_.cluster == cluster_; }
   bool is_enforced() const;
-  bool may_watch_backup() const;
+  bool may_watch_wrong_file() const;
   bool is_active(const Code& code) const { return code && code->digest == record_.active; }
-  Judgement judge(const tables::Code& code) const;
+  Assessment assess(const tables::Code& code) const;
   std::string index_refusal(const tables::Code& code) const;
   bool waits_for_indexes(const tables::Code& code) const;
   std::string remedy(const std::string& name) const;
   void choose(const Code& kept = nullptr);
-  void ask_for_copy(const Code& chosen, bool is_file_usable);
+  void request_copy(const Code& chosen, bool is_file_usable);
   std::string find_missing_index() const;
   std::string same_files_advice() const;
   void copy_done(CodeKept&& done);
@@ -104,10 +107,10 @@ class MemberCode {
 
   FileStage stage_ = FileStage::first_load;
   CodeLoaded file_;
-  uint64_t check_ = 0;  // of the last CodeChecked
+  uint64_t check_ = 0;  // the number of the leader's last check that has finished (deployer.hpp)
   std::string file_name_, other_files_;
-  std::vector<std::string> rivals_;
-  Copy copy_;
+  std::vector<std::string> duplicate_files_;
+  CopyRequest copy_;
 
   Code running_, for_commands_;
   tables::CodeReport report_;

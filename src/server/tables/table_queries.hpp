@@ -42,6 +42,7 @@ class TableQueries {
     return watches_.is_idle() ? scheduler_.next() : std::min(scheduler_.next(), watches_.next());
   }
   const std::string& start_failure() const { return scheduler_.start_failure(); }
+  void check_invariants() const;  // table_invariants.cpp
 
  private:
   bool has_caller(tables::QueryId id) const;

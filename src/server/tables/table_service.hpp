@@ -44,7 +44,8 @@ class TableService final : private tables::SessionView {
   void step_commands(std::span<const std::string> deployed_digests);  // see LoadConditions
   void step_queries();
   Mono next() const;
-  bool is_idle() const;  // without an event, it needs no step before next()
+  bool is_idle() const;                          // without an event, it needs no step before next()
+  void check_invariants(bool is_leading) const;  // table_invariants.cpp
 
   void log_failure(const std::string& text);
   void note_late_error();

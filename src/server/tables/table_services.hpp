@@ -48,6 +48,7 @@ class TableServices final : private Evaluators {
   void step_commands();  // before the iteration's proposals leave
   void step_queries();   // after its read rounds have ended
   Mono next() const;
+  void check_invariants() const;  // between iterations; table_invariants.cpp
 
  private:
   struct Totals {

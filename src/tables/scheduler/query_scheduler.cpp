@@ -30,6 +30,21 @@ QueryScheduler::QueryScheduler(const Limits& limits, size_t workers_max, HasCall
       meter_(meter),
       slots_(1) {}
 
+size_t QueryScheduler::unanswered() const {
+  size_t count = waiting_.size();
+  for (const Slot& slot : slots_) count += slot.running.items.size();
+  return count;
+}
+
+void QueryScheduler::check_invariants() const {
+  RCS_CHECK(slots_.size() <= std::max<size_t>(workers_max_, 1));
+  for (const Slot& slot : slots_) {
+    // TS-04: the result of a running batch will arrive.
+    RCS_CHECK(slot.running.items.empty() == (slot.state.phase() != WorkerPhase::busy));
+    RCS_CHECK(!slot.running.slow_call || slot.running.items.size() == 1);
+  }
+}
+
 // --- events -------------------------------------------------------------------------------------
 
 void QueryScheduler::add(QueryId id, FlowId flow, Call call, Deadline deadline, CallerId caller) {

@@ -57,6 +57,8 @@ class QueryScheduler {
   Effects step(const Conditions& conditions);
   Mono next() const { return next_; }
   const std::string& start_failure() const { return slots_.front().state.start_failure(); }
+  size_t unanswered() const;  // waiting or running
+  void check_invariants() const;
 
  private:
   struct Item {

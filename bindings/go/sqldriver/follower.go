@@ -219,7 +219,7 @@ func (f *follower) send(ctx context.Context, step *C.raftcs_sql_follower_step_t)
 	if errors.Is(err, raftcs.SessionExpired) {
 		return f.reopen()
 	}
-	end := endOf(err, outcome)
+	end := resultOf(err, outcome)
 	f.failure = nil
 	if err != nil { // what only asks changes nothing
 		f.failure = errorOf(int(end.Status), raftcs.NotApplied, end.Text, 0)

@@ -1,9 +1,9 @@
-// protocol.go: the library says what a connection sends, and this sends it.
+// protocol.go: sends the messages that the C library's SQL protocol produces for a connection.
 //
-// What must hold
-//  1. Each message that the protocol gives has one answer, also when its context ends: the client
-//     says then what became of it.
-//  2. What has perhaps happened is no driver.ErrBadConn. database/sql would send it again.
+// Invariants:
+//  1. The library gets exactly one result for each message, even if the context ends first. The
+//     result is then the client's error, with the outcome of the message.
+//  2. Never return ErrBadConn for an unknown outcome: database/sql would run the statement again.
 
 package sqldriver
 
@@ -23,20 +23,20 @@ import (
 	"raftcs"
 )
 
-// Time for what is to be sent after a message has failed.
-const afterwards = time.Second
+// cleanupTimeout limits the messages that follow a failure, such as the release of a lock.
+const cleanupTimeout = time.Second
 
 type protocol struct {
 	handle      *C.raftcs_sql_protocol_t
 	client      Connector
-	transaction uint64 // that is open; 0: none
-	begun       uint64 // transactions so far
+	transaction uint64 // the number of the open transaction, or 0
+	begunCount  uint64 // the number of transactions that have begun
 }
 
-// answer has the results of what was sent together, one behind the other.
+// answer holds the encoded results of one batch of statements, in order.
 type answer struct {
 	data  []byte
-	first uint64 // the number of the first one; the others follow
+	first uint64 // the number of the first result; the others are numbered consecutively
 	count int
 }
 
@@ -50,25 +50,26 @@ func newProtocol(client Connector) (*protocol, error) {
 
 func (p *protocol) close() {
 	C.raftcs_sql_protocol_destroy(p.handle)
-	p.handle = nil // which the functions refuse
+	p.handle = nil // the C functions return an error for a nil handle
 }
 
-// run sends statements, as the header has them.
+// run executes a batch of statements, encoded as raftcs_sql.h describes.
 func (p *protocol) run(ctx context.Context, statements []byte) (answer, error) {
 	turn := C.raftcs_sql_turn_t{struct_size: C.sizeof_raftcs_sql_turn_t}
 	status := C.raftcs_sql_protocol_run(
 		p.handle, unsafe.Pointer(&statements[0]), C.size_t(len(statements)), &turn)
-	return p.talk(ctx, status, &turn)
+	return p.exchange(ctx, status, &turn)
 }
 
 // more gets the next part of a large result.
 func (p *protocol) more(ctx context.Context, result uint64) (answer, error) {
 	turn := C.raftcs_sql_turn_t{struct_size: C.sizeof_raftcs_sql_turn_t}
 	status := C.raftcs_sql_protocol_more(p.handle, C.uint64_t(result), &turn)
-	return p.talk(ctx, status, &turn)
+	return p.exchange(ctx, status, &turn)
 }
 
-func (p *protocol) talk(ctx context.Context, status C.raftcs_status_t,
+// exchange sends messages until the library reports the call as done.
+func (p *protocol) exchange(ctx context.Context, status C.raftcs_status_t,
 	turn *C.raftcs_sql_turn_t) (answer, error) {
 	outcome := raftcs.NotApplied
 	for status == C.RAFTCS_OK && turn.next != C.RAFTCS_SQL_NEXT_DONE {
@@ -76,10 +77,10 @@ func (p *protocol) talk(ctx context.Context, status C.raftcs_status_t,
 		if turn.next == C.RAFTCS_SQL_NEXT_COMMAND {
 			outcome = failure.Outcome
 		}
-		status = p.answer(reply, failure, turn)
-		if failure.Status != 0 { // what is still to be sent is for others, such as to give up a lock
+		status = p.deliver(reply, failure, turn)
+		if failure.Status != 0 { // cleanup helps other clients, so it must outlive ctx
 			var cancel context.CancelFunc
-			ctx, cancel = context.WithTimeout(context.Background(), afterwards)
+			ctx, cancel = context.WithTimeout(context.Background(), cleanupTimeout)
 			defer cancel()
 		}
 	}
@@ -89,8 +90,8 @@ func (p *protocol) talk(ctx context.Context, status C.raftcs_status_t,
 	if turn.in_transaction == 0 {
 		p.transaction = 0
 	} else if p.transaction == 0 {
-		p.begun++
-		p.transaction = p.begun
+		p.begunCount++
+		p.transaction = p.begunCount
 	}
 	if turn.code != C.RAFTCS_SQL_OK {
 		return answer{}, errorOf(int(turn.code), raftcs.Outcome(turn.outcome),
@@ -103,14 +104,14 @@ func (p *protocol) talk(ctx context.Context, status C.raftcs_status_t,
 	}, nil
 }
 
-// send sends the message of a turn. How that has ended is told as a failure in any case, of status
-// 0 if there is a reply.
+// send sends the message of a turn. It always returns an Error for the outcome; its status is 0 if
+// there is a reply.
 func (p *protocol) send(ctx context.Context,
 	turn *C.raftcs_sql_turn_t) (raftcs.Reply, raftcs.Error) {
 	if turn.wait_ms > 0 {
 		select {
 		case <-time.After(time.Duration(turn.wait_ms) * time.Millisecond):
-		case <-ctx.Done(): // then the client refuses the message
+		case <-ctx.Done(): // the call below then fails as not applied
 		}
 	}
 	call, outcome := p.client.Client.Query, raftcs.OutcomeNone
@@ -120,19 +121,19 @@ func (p *protocol) send(ctx context.Context,
 	case p.client.Stale && turn.in_transaction == 0:
 		call = p.client.Client.QueryStale
 	}
-	// The client copies the message before it waits.
+	// No copy is needed: the client copies the message before it blocks.
 	message := unsafe.Slice((*byte)(turn.data), int(turn.data_len))
 	if name := nameIn(ctx); name != "" && turn.same != nil {
 		same := unsafe.Slice((*byte)(turn.same), int(turn.same_len))
 		reply, err := p.client.Client.SubmitSame(ctx, name, same, p.client.Service, message)
-		return reply, endOf(err, outcome)
+		return reply, resultOf(err, outcome)
 	}
 	reply, err := call(ctx, p.client.Service, message)
-	return reply, endOf(err, outcome)
+	return reply, resultOf(err, outcome)
 }
 
-// endOf is how a message has ended: as a failure, or with this outcome.
-func endOf(err error, outcome raftcs.Outcome) raftcs.Error {
+// resultOf returns the client's error, or status 0 with the given outcome if err is nil.
+func resultOf(err error, outcome raftcs.Outcome) raftcs.Error {
 	var failure *raftcs.Error
 	if errors.As(err, &failure) {
 		return *failure
@@ -140,7 +141,7 @@ func endOf(err error, outcome raftcs.Outcome) raftcs.Error {
 	return raftcs.Error{Outcome: outcome}
 }
 
-// addressable gives data whose first byte has an address.
+// addressable returns a non-empty slice, so that the caller can take the address of byte 0.
 func addressable(data []byte) []byte {
 	if len(data) == 0 {
 		return []byte{0}
@@ -148,7 +149,8 @@ func addressable(data []byte) []byte {
 	return data
 }
 
-func (p *protocol) answer(reply raftcs.Reply, failure raftcs.Error,
+// deliver passes the result of a message to the library, which fills in the next turn.
+func (p *protocol) deliver(reply raftcs.Reply, failure raftcs.Error,
 	turn *C.raftcs_sql_turn_t) C.raftcs_status_t {
 	text := C.CString(failure.Text)
 	defer C.free(unsafe.Pointer(text))
@@ -158,7 +160,7 @@ func (p *protocol) answer(reply raftcs.Reply, failure raftcs.Error,
 		C.size_t(len(reply.Data)), text, turn)
 }
 
-// saw tells how many rows of a result the program has read, and what else of it.
+// saw records what the program has read of a result. A commit checks that only that is unchanged.
 func (p *protocol) saw(result, rows uint64, flags C.uint32_t) {
 	C.raftcs_sql_protocol_saw(p.handle, C.uint64_t(result), C.uint64_t(rows), flags)
 }

@@ -1,5 +1,5 @@
-// checkpoint_lags.cpp: see checkpoint_lags.hpp. The text of the contact is "SERVICE BYTES", in
-// decimal.
+// checkpoint_lags.cpp: see checkpoint_lags.hpp. A report is a contact whose text is two decimal
+// numbers: "SERVICE BYTES".
 #include "server/decoupled/checkpoint_lags.hpp"
 
 #include <algorithm>
@@ -11,46 +11,48 @@
 namespace raftcs::server {
 namespace {
 
-constexpr DurationNs kTellLagNs = 100 * kNsPerMs;  // a bulk load adds some MiB meanwhile
+// Short, because a bulk load adds several MiB to the backlog in this time.
+constexpr DurationNs kLagReportIntervalNs = 100 * kNsPerMs;
 
 }  // namespace
 
-Mono CheckpointLags::tell(ServiceNum service, uint64_t kept_bytes, Mono now) {
-  const auto said = said_.find(service);
-  if (kept_bytes == 0 && said == said_.end()) return Mono::never();
-  if (kept_bytes != 0 && said != said_.end() && now < said->second) return said->second;
+Mono CheckpointLags::send_report(ServiceNum service, uint64_t backlog_bytes, Mono now) {
+  const auto due = next_report_at_.find(service);
+  if (backlog_bytes == 0 && due == next_report_at_.end()) return Mono::never();
+  if (backlog_bytes != 0 && due != next_report_at_.end() && now < due->second) return due->second;
   if (const NodeId leader = node_.view.leader; leader && !node_.leads() && node_.can_take_part())
     node_.send_contact(leader, leader,
                        {node_.own.peer_address, wire::ContactReason::save_lags, Index(),
-                        to_string(service) + " " + std::to_string(kept_bytes)});
-  if (kept_bytes != 0) return said_[service] = now + kTellLagNs;
-  said_.erase(said);
+                        to_string(service) + " " + std::to_string(backlog_bytes)});
+  if (backlog_bytes != 0) return next_report_at_[service] = now + kLagReportIntervalNs;
+  next_report_at_.erase(due);
   return Mono::never();
 }
 
-ServiceNum CheckpointLags::told(NodeId from, const wire::PeerContact& contact, Mono now) {
-  std::erase_if(heard_,
-                [now](const auto& each) { return now - each.second.at >= kReportLifetimeNs; });
+ServiceNum CheckpointLags::on_report(NodeId from, const wire::PeerContact& contact, Mono now) {
+  std::erase_if(reports_, [now](const auto& each) {
+    return now - each.second.received_at >= kReportLifetimeNs;
+  });
   const char* const end = contact.text.data() + contact.text.size();
   ServiceNum service;
-  uint64_t kept_bytes = 0;
+  uint64_t backlog_bytes = 0;
   const auto first = std::from_chars(contact.text.data(), end, service.value);
   if (first.ec != std::errc() || first.ptr == end ||
-      std::from_chars(first.ptr + 1, end, kept_bytes).ec != std::errc())
+      std::from_chars(first.ptr + 1, end, backlog_bytes).ec != std::errc())
     return {};
   if (!node_.leads() || !node_.state_files.contains(service) ||
       raft::find_member(node_.raft.membership(), from) == nullptr)
     return {};
-  heard_[{service, from}] = {kept_bytes, now};
+  reports_[{service, from}] = {backlog_bytes, now};
   return service;
 }
 
-uint64_t CheckpointLags::most_kept_bytes(ServiceNum service, Mono now) const {
-  uint64_t most = 0;
-  for (const auto& [of, heard] : heard_)
-    if (of.first == service && now - heard.at < kReportLifetimeNs)
-      most = std::max(most, heard.kept_bytes);
-  return most;
+uint64_t CheckpointLags::max_backlog_bytes(ServiceNum service, Mono now) const {
+  uint64_t max_bytes = 0;
+  for (const auto& [key, report] : reports_)
+    if (key.first == service && now - report.received_at < kReportLifetimeNs)
+      max_bytes = std::max(max_bytes, report.backlog_bytes);
+  return max_bytes;
 }
 
 }  // namespace raftcs::server

@@ -19,23 +19,23 @@ class CheckpointLags {
  public:
   explicit CheckpointLags(NodeState& node) : node_(node) {}
 
-  // Reports that this member holds `kept_bytes` of commands; 0 means that it does not lag. Returns
-  // the time by which it must be called again.
-  Mono tell(ServiceNum service, uint64_t kept_bytes, Mono now);
+  // Reports that this member holds `backlog_bytes` of commands; 0 means that it does not lag.
+  // Returns the time by which it must be called again.
+  Mono send_report(ServiceNum service, uint64_t backlog_bytes, Mono now);
   // Records a follower's report. Returns its service, or 0 if the report is ignored.
-  ServiceNum told(NodeId from, const wire::PeerContact& contact, Mono now);
-  uint64_t most_kept_bytes(ServiceNum service, Mono now) const;  // the maximum over followers
-  void forget(ServiceNum service) { said_.erase(service); }
+  ServiceNum on_report(NodeId from, const wire::PeerContact& contact, Mono now);
+  uint64_t max_backlog_bytes(ServiceNum service, Mono now) const;  // the maximum over followers
+  void forget(ServiceNum service) { next_report_at_.erase(service); }
 
  private:
-  struct Heard {
-    uint64_t kept_bytes = 0;
-    Mono at;
+  struct Report {
+    uint64_t backlog_bytes = 0;
+    Mono received_at;
   };
 
   NodeState& node_;
-  std::map<ServiceNum, Mono> said_;  // when each service's next report is due
-  std::map<std::pair<ServiceNum, NodeId>, Heard> heard_;
+  std::map<ServiceNum, Mono> next_report_at_;  // only of services that lag on this member
+  std::map<std::pair<ServiceNum, NodeId>, Report> reports_;
 };
 
 }  // namespace raftcs::server

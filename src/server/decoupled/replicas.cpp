@@ -141,8 +141,8 @@ void Replicas::condemn(ServiceNum service, Index at) {
 }
 
 void Replicas::save_lags_at(NodeId follower, const wire::PeerContact& contact, Mono now) {
-  const ServiceNum service = context_.lags.told(follower, contact, now);
-  if (context_.lags.most_kept_bytes(service, now) == 0)
+  const ServiceNum service = context_.lags.on_report(follower, contact, now);
+  if (context_.lags.max_backlog_bytes(service, now) == 0)
     deliver(service, [](ServiceReplica& r) { r.followers_caught_up(); });
 }
 

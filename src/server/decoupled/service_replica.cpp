@@ -228,7 +228,7 @@ void ServiceReplica::committed(std::vector<raft::Entry> entries) {
   add_to_backlog(entries);
   const uint64_t bytes = backlog_.bytes() - bytes_before;
   throttle_.given(bytes, lag_bytes(), node_.now);
-  follower_throttle_.given_to_follower(bytes, context_.lags.most_kept_bytes(service_, node_.now),
+  follower_throttle_.given_to_follower(bytes, context_.lags.max_backlog_bytes(service_, node_.now),
                                        node_.now);
   if (engine_changed_at() != changed_before) return restart();
   if (has_instance() && !instance_.barrier) post(ApplyEntries{std::move(entries)});
@@ -391,7 +391,7 @@ Mono ServiceReplica::publish_backpressure() {
          !checkpoints_.failure().is_ok() &&
              backlog_.memory_bytes() > kFullBacklogs * node_.options.bounds.backlog_bytes_min);
   set_in(&published.throttled, service_, now < throttled_until && is_healthy);
-  Mono change_at = context_.lags.tell(service_, lag_bytes(), now);
+  Mono change_at = context_.lags.send_report(service_, lag_bytes(), now);
   for (const Mono at : {behind_at, throttled_until})
     if (at > now) change_at = std::min(change_at, at);
   return change_at;

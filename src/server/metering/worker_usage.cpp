@@ -45,11 +45,11 @@ std::string WorkerUsage::name_of(ServiceNum service) const {
 
 // --- events -------------------------------------------------------------------------------------
 
-void WorkerUsage::take_news(ServiceNum num) {
+void WorkerUsage::take_events(ServiceNum num) {
   Service& service = services_.at(num);
-  const RunMeter::News news = service.meter.take_news();
-  for (const size_t place : news.callers) name_caller(service, place);
-  for (const RunMeter::Run& run : news.slow_runs) slow_run(num, run);
+  const RunMeter::Events events = service.meter.take_events();
+  for (const size_t place : events.callers) name_caller(service, place);
+  for (const RunMeter::Run& run : events.slow_runs) slow_run(num, run);
 }
 
 // The name is copied, because the caller may have left by the time that an operator asks.

@@ -48,12 +48,12 @@ class WorkerUsage {
   tables::RunMeter& open(ServiceNum service);  // valid until close()
   void close(ServiceNum service) { services_.erase(service); }
 
-  void take_news(ServiceNum service);  // after a batch, if the meter has any
+  void take_events(ServiceNum service);  // after a batch, if the meter has any
   // These two ignore the calls of other than table services.
   void count_without_worker(const WaitedCall& call, const tables::RunCounts& counts);
   void waited_in_vain(const WaitedCall& call);  // it was shed, or its caller has left
 
-  // For a slow reply. Its line is left to take_news() if the run was slow too.
+  // For a slow reply. Its line is left to take_events() if the run was slow too.
   bool has_logged_run(const WaitedCall& call);
   std::string explain_reply(const WaitedCall& call);  // continues its line; may be empty
 

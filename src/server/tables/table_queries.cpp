@@ -103,7 +103,7 @@ std::vector<std::string> TableQueries::ran(TablesRan&& done) {
     }
   }
   // A slow run is logged first, so that its reply adds no second line.
-  if (meter_.has_news()) sessions_.usage.take_news(service_);
+  if (meter_.has_events()) sessions_.usage.take_events(service_);
   sessions_.replies.answer_queries(answers);
   return failures;
 }

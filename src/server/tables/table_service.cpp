@@ -293,7 +293,7 @@ void TableService::watch_running_batch() {
 }
 
 void TableService::watch_delay() {
-  if (meter_.has_news()) sessions_.usage.take_news(service_);
+  if (meter_.has_events()) sessions_.usage.take_events(service_);
   if (delay_review_at_ == Mono::never() && sessions_.usage.has_lasting_delay(service_))
     publish_health();
 }

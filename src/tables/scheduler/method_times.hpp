@@ -1,7 +1,8 @@
 // method_times.hpp: how long the commands of each method are expected to take.
 //
-// Only batches are timed. A worker starts no call after its slice, so a slow call is always the
-// last of its batch, and one sample for each batch finds every slow method.
+// Workers time each call for the RunMeter. These estimates use only the leader's time for a whole
+// batch, which includes the exchange with the worker. A worker starts no call after its slice, so a
+// slow call is always the last of its batch, and one sample for each batch finds every slow method.
 //
 // No I/O, clock or thread.
 #pragma once

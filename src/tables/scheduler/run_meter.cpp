@@ -10,7 +10,7 @@ namespace raftcs::tables {
 namespace {
 
 constexpr DurationNs kMeterSliceNs = 100 * kNsPerMs;
-constexpr size_t kSlowSamplesPerSlice = 8;
+constexpr size_t kReportedWaitsPerSlice = 8;
 
 template <class Key>
 std::pair<Key, DurationNs> longest_of(const std::map<Key, DurationNs>& times) {
@@ -58,28 +58,30 @@ RunMeter::RowId RunMeter::find_or_add_row(RunKind kind, std::string_view name) {
 }
 
 void RunMeter::add_without_worker(RowId id, const RunCounts& counts) {
-  Row& of = rows_[index_of(id)];
-  RunCounts& total = of.counts.total;
+  Row& entry = rows_[index_of(id)];
+  RunCounts& total = entry.counts.total;
   total.calls += counts.calls;
   total.failed += counts.failed;
   total.shed += counts.shed;
   total.run_ns += counts.run_ns;
   total.wait_ns += counts.wait_ns;
-  of.sliced_ns += counts.run_ns;
+  entry.closed_ns += counts.run_ns;
 }
 
-// A task that starts late has a health warning of its own.
+// Timers and hooks that only start late are left out, because health already warns about them.
 void RunMeter::note_slow(const Run& run) {
-  Row& of = rows_[index_of(run.row)];
+  Row& entry = rows_[index_of(run.row)];
   const bool has_only_waited = run.run_ns < kSlowCallNs;
-  if (has_only_waited && (of.kind == RunKind::task || of.kind == RunKind::hook)) return;
-  ++of.slow_runs;
+  if (has_only_waited && (entry.kind == RunKind::task || entry.kind == RunKind::hook)) return;
+  ++entry.slow_runs;
   if (has_only_waited) {
     const std::pair sample(run.row, run.caller);
-    if (sampled_.size() >= kSlowSamplesPerSlice || std::ranges::count(sampled_, sample) > 0) return;
-    sampled_.push_back(sample);
+    if (reported_waits_.size() >= kReportedWaitsPerSlice ||
+        std::ranges::count(reported_waits_, sample) > 0)
+      return;
+    reported_waits_.push_back(sample);
   }
-  if (news_.slow_runs.size() < kBatchCallsMax) news_.slow_runs.push_back(run);
+  if (events_.slow_runs.size() < kBatchCallsMax) events_.slow_runs.push_back(run);
 }
 
 DurationNs RunMeter::busy_ns() const {
@@ -108,9 +110,9 @@ size_t RunMeter::find_or_replace_caller(CallerId caller) {
   return lowest;
 }
 
-void RunMeter::announce_last_caller() {
-  callers_[last_caller_].is_announced = true;
-  if (news_.callers.size() < kBatchCallsMax) news_.callers.push_back(last_caller_);
+void RunMeter::request_caller_name() {
+  callers_[last_caller_].is_name_requested = true;
+  if (events_.callers.size() < kBatchCallsMax) events_.callers.push_back(last_caller_);
 }
 
 bool RunMeter::has_run_command_of(CallerId caller, Mono after) const {
@@ -124,18 +126,19 @@ bool RunMeter::has_run_command_of(CallerId caller, Mono after) const {
 // --- time ---------------------------------------------------------------------------------------
 
 DurationNs RunMeter::window_ns() const {
-  return std::min(now_ - began_, now_ - mark_at_ + static_cast<DurationNs>(kMarks) * kMarkEveryNs);
+  return std::min(now_ - created_at_,
+                  now_ - next_sample_at_ + static_cast<DurationNs>(kSamples) * kSampleIntervalNs);
 }
 
-void RunMeter::catch_up() {
+void RunMeter::advance_windows() {
   if (now_ >= slice_ends_at_) close_slices();
-  if (now_ < mark_at_) return;
-  const DurationNs marks_due = (now_ - mark_at_) / kMarkEveryNs + 1;
-  mark_at_ = mark_at_ + marks_due * kMarkEveryNs;
-  for (size_t left = std::min(static_cast<size_t>(marks_due), kMarks); left > 0; --left) {
-    for (Row& each : rows_) each.counts.mark();
+  if (now_ < next_sample_at_) return;
+  const DurationNs samples_due = (now_ - next_sample_at_) / kSampleIntervalNs + 1;
+  next_sample_at_ = next_sample_at_ + samples_due * kSampleIntervalNs;
+  for (size_t left = std::min(static_cast<size_t>(samples_due), kSamples); left > 0; --left) {
+    for (Row& each : rows_) each.counts.take_sample();
     for (Caller& each : callers_) {
-      each.counts.mark();
+      each.counts.take_sample();
       each.rank_ns /= 2;
     }
   }
@@ -145,7 +148,7 @@ RunMeter::Slice RunMeter::open_slice(WorkerRole role) const {
   Slice slice{.end = ran_at_[static_cast<size_t>(role)]};
   for (size_t i = 0; i < rows_.size(); ++i) {
     if (role_of(rows_[i].kind) != role) continue;
-    const DurationNs run_ns = rows_[i].counts.total.run_ns - rows_[i].sliced_ns;
+    const DurationNs run_ns = rows_[i].counts.total.run_ns - rows_[i].closed_ns;
     slice.busy_ns += run_ns;
     if (run_ns <= slice.row_ns) continue;
     slice.row = static_cast<RowId>(i);
@@ -162,7 +165,7 @@ RunMeter::Slice RunMeter::open_slice(WorkerRole role) const {
 
 void RunMeter::close_slices() {
   slice_ends_at_ = now_ + kMeterSliceNs;
-  sampled_.clear();
+  reported_waits_.clear();
   for (const WorkerRole role : {WorkerRole::commands, WorkerRole::queries}) {
     const Slice slice = open_slice(role);
     if (slice.busy_ns == 0) continue;
@@ -171,7 +174,7 @@ void RunMeter::close_slices() {
     closed.push_back(slice);
     for (Caller& each : callers_) each.slice_ns[static_cast<size_t>(role)] = 0;
   }
-  for (Row& each : rows_) each.sliced_ns = each.counts.total.run_ns;
+  for (Row& each : rows_) each.closed_ns = each.counts.total.run_ns;
 }
 
 std::optional<RunMeter::Blocker> RunMeter::find_blocker(WorkerRole role, Mono since,

@@ -44,6 +44,10 @@ else()
   rcs_skip(compile_cost "the bounds apply only to g++ 12 on x86-64")
 endif()
 
+add_test(NAME cost_table COMMAND ${Python3_EXECUTABLE} -B
+  ${CMAKE_CURRENT_SOURCE_DIR}/test_cost_table.py)
+set_tests_properties(cost_table PROPERTIES LABELS costs)
+
 # libzmq finds a daemon's cached getpid only if the daemon exports it.
 foreach(daemon server gateway)
   if(TARGET raftcs-${daemon} AND NOT RAFTCS_SANITIZE)

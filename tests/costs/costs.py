@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 """costs.py: compares the cost of a command, in reproducible counts, with the recorded cost.
 
-  costs.py PROGRAM            compares with recorded.txt; fails when something costs 5 % more
-  costs.py PROGRAM --record   writes recorded.txt anew, for a change that is worth it
+  costs.py PROGRAM            compares with recorded.txt; cost_table.py has the limits
+  costs.py PROGRAM --record   records the current counts, for a change that is worth it
+  costs.py PROGRAM --release  also records them as those of the release
 
 callgrind counts instructions from the entry into a component until it returns, which excludes the
 test harness. DHAT counts the bytes that memcpy and its kin copy in the same components.
@@ -10,14 +11,16 @@ The counts are per command, summed over the three nodes.
 """
 import json
 import os
+import pathlib
 import re
 import subprocess
 import sys
 import tempfile
 
+from cost_table import CostTable
+
 HERE = os.path.dirname(os.path.abspath(__file__))
 RECORDED = os.path.join(HERE, 'recorded.txt')
-MORE = 1.05
 # The C library's choice of memcpy must not depend on the processor, so select a baseline one.
 PLAIN = {'GLIBC_TUNABLES': 'glibc.cpu.hwcaps=-AVX2,-AVX_Fast_Unaligned_Load,-AVX512F,-AVX512VL,'
                            '-AVX512BW,-ERMS,-FSRM'}
@@ -104,20 +107,13 @@ def measure(program):
 def main():
     """The command line."""
     found = measure(sys.argv[1])
-    if '--record' in sys.argv:
-        with open(RECORDED, 'w', encoding='ascii') as f:
-            f.writelines(f'{name} {value:.2f}\n' for name, value in sorted(found.items()))
-    with open(RECORDED, encoding='ascii') as f:
-        recorded = {name: float(value) for name, value in (line.split() for line in f)}
-    if recorded.keys() != found.keys():
-        sys.exit(f'costs.py: recorded.txt has other counts: {recorded.keys() ^ found.keys()}')
-    worse = [name for name, value in found.items() if value > recorded[name] * MORE]
-    print(f'{"per command":24}{"before":>12}{"now":>12}')
-    for name, value in sorted(found.items()):
-        mark = '  more' if name in worse else ''
-        print(f'{name:24}{recorded[name]:12.2f}{value:12.2f}{mark}')
-    if worse:
-        sys.exit('costs.py: a command costs more. If that is worth it: costs.py PROGRAM --record')
+    table = CostTable(pathlib.Path(RECORDED), decimals=2)
+    if '--record' in sys.argv or '--release' in sys.argv:
+        table.record(found, is_release='--release' in sys.argv)
+    faults = table.compare(found)
+    faults += [f'{name} was not measured' for name in table.lines.keys() - found.keys()]
+    if faults:
+        sys.exit('\n'.join(f'costs.py: {fault}' for fault in faults))
 
 
 if __name__ == '__main__':

@@ -22,8 +22,15 @@ void ReadRounds::want_read_index(uint64_t ticket, bool wants_time, Mono now) {
   questions.add({none, {}, now + node_.options.election_timeout_ns, 0, {}, ticket});
 }
 
+// Rounds under a steady load have about the same size, so this avoids moving the queries.
+void ReadRounds::add(QueryItem&& item) {
+  if (reads_.empty()) reads_.reserve(last_round_queries_);
+  reads_.push_back(std::move(item));
+}
+
 // A round that runs only for other members also bounds the staleness of the local state.
 void ReadRounds::round_begins(uint64_t token) {
+  last_round_queries_ = reads_.size();
   start_early_queries(token);
   waiting_[token] = {freshness.clock(node_.now), std::exchange(reads_, {}),
                      std::exchange(next_ticket_, 0)};
@@ -42,10 +49,14 @@ void ReadRounds::start_early_queries(uint64_t token) {
   });
   if (first_waiting == reads_.begin()) return;
   ApplyQueries job;
-  job.items.assign(std::make_move_iterator(reads_.begin()), std::make_move_iterator(first_waiting));
-  reads_.erase(reads_.begin(), first_waiting);
+  if (first_waiting == reads_.end()) {
+    job.items = std::exchange(reads_, {});
+  } else {
+    job.items.assign(std::move_iterator(reads_.begin()), std::move_iterator(first_waiting));
+    reads_.erase(reads_.begin(), first_waiting);
+  }
   for (QueryItem& item : job.items) item.early_round = token;
-  replies_.early_queries.round_begins(token);
+  replies_.early_queries.round_begins(token, job.items.size());
   node_.out.apply.push_back(std::move(job));
 }
 

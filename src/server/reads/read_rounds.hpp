@@ -27,7 +27,7 @@ class ReadRounds {
   ReadTickets tickets;
 
   // On the leader, queries wait for a read round.
-  void add(QueryItem&& item) { reads_.push_back(std::move(item)); }
+  void add(QueryItem&& item);
   bool want_round() const { return !reads_.empty() || next_ticket_ != 0; }
   const std::vector<QueryItem>& next_reads() const { return reads_; }
   bool next_ticket_wants_time() const { return next_ticket_ != 0 && ticket_wants_time_; }
@@ -60,6 +60,7 @@ class ReadRounds {
   SessionTable& sessions_;
   Replies& replies_;
   std::vector<QueryItem> reads_;  // for the next round
+  size_t last_round_queries_ = 0;
   bool ticket_wants_time_ = false;
   uint64_t next_ticket_ = 0;           // for the next round; 0: none
   std::map<uint64_t, Round> waiting_;  // by token

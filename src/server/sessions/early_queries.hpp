@@ -19,7 +19,7 @@ class EarlyQueries {
  public:
   enum class Verdict : uint8_t { send, held, discard };
 
-  void round_begins(uint64_t token) { held_.try_emplace(token); }
+  void round_begins(uint64_t token, size_t queries) { held_[token].reserve(queries); }
   // Returns the results that have waited for it. Requires: tokens grow from round to round.
   std::vector<QueryDone> round_ends(uint64_t token, bool is_confirmed) {
     if (!is_confirmed) last_failed_ = std::max(last_failed_, token);

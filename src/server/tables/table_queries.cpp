@@ -14,6 +14,7 @@ namespace {
 
 // The scheduler's ids from here on are those of watched calls.
 constexpr tables::QueryId kFirstWatchedId = uint64_t{1} << 63;
+constexpr size_t kSpareNodesMax = 64;
 
 tables::FlowId query_flow_of(uint64_t client, const Bytes& payload) {
   const std::string_view method = method_of(payload.view());
@@ -52,7 +53,7 @@ void TableQueries::add(QueryItem&& item, const store::SessionAliases& aliases) {
   if (call.is_watched) return watches_.add(std::move(item), std::move(call));
   scheduler_.add(++last_id_, query_flow_of(rsm::mix(item.session.value, item.conn), item.payload),
                  std::move(call), {.since = item.since, .at = item.deadline}, asker_of(item));
-  items_.emplace(last_id_, std::move(item));
+  keep(last_id_, std::move(item));
 }
 
 bool TableQueries::has_caller(tables::QueryId id) const {
@@ -62,10 +63,25 @@ bool TableQueries::has_caller(tables::QueryId id) const {
          (!item.session || sessions_.table.find(item.session) != nullptr);
 }
 
+void TableQueries::keep(tables::QueryId id, QueryItem&& item) {
+  if (spare_nodes_.empty()) {
+    items_.emplace(id, std::move(item));
+    return;
+  }
+  Items::node_type& node = spare_nodes_.back();
+  node.key() = id;
+  node.mapped() = std::move(item);
+  items_.insert(std::move(node));
+  spare_nodes_.pop_back();
+}
+
 QueryItem TableQueries::take(tables::QueryId id) {
   auto taken = items_.extract(id);
   RCS_CHECK(!taken.empty());
-  return taken.empty() ? QueryItem() : std::move(taken.mapped());
+  if (taken.empty()) return {};
+  QueryItem item = std::move(taken.mapped());
+  if (spare_nodes_.size() < kSpareNodesMax) spare_nodes_.push_back(std::move(taken));
+  return item;
 }
 
 std::vector<std::string> TableQueries::ran(TablesRan&& done) {
@@ -160,7 +176,7 @@ void TableQueries::step(const std::shared_ptr<tables::Code>& code, const tables:
 }
 
 void TableQueries::refuse_new(QueryItem&& item, const Status& why) {
-  items_.emplace(++last_id_, std::move(item));
+  keep(++last_id_, std::move(item));
   refuse({last_id_}, why);
 }
 

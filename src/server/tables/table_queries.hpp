@@ -48,6 +48,7 @@ class TableQueries {
   bool has_caller(tables::QueryId id) const;
   void note_live_result(tables::LiveQueries::CallId call, const tables::CallResult& result);
   void drop(const std::vector<tables::QueryId>& ids);
+  void keep(tables::QueryId id, QueryItem&& item);
   QueryItem take(tables::QueryId id);
   void refuse(const std::vector<tables::QueryId>& ids, const Status& why);
 
@@ -59,7 +60,9 @@ class TableQueries {
   tables::QueryScheduler scheduler_;
   TableWatches watches_;
   tables::TimeUse time_use_;
-  std::unordered_map<tables::QueryId, QueryItem> items_;
+  using Items = std::unordered_map<tables::QueryId, QueryItem>;
+  Items items_;
+  std::vector<Items::node_type> spare_nodes_;  // saves an allocation for each query
   tables::QueryId last_id_ = 0;
 };
 

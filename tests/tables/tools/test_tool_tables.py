@@ -207,7 +207,7 @@ class Roles(unittest.TestCase):
         write = MARK + pack(['import', 1, 0, [['counts', ['x', 1], 1]]])
         for words in ('table list shop', 'table scan shop counts', 'table get shop counts ["a",1]',
                       'table export shop', 'table import shop counts',
-                      'table drop shop counts --yes',
+                      'table drop shop counts --yes', f'table copy shop {folder}/copy.db',
                       f'call shop --query --hex {read.hex()}', f'call shop --hex {write.hex()}',
                       f'call shop --stale --query --hex {read.hex()}',
                       f'call shop --name once --hex {write.hex()}'):

@@ -24,18 +24,19 @@ struct CopiedState {
 
 uint64_t copy_pinned_rows(TableClient& client, uint64_t holder, const TableListing& state,
                           CopyFile& file) {
-  uint64_t total = 0, rows = 0;
-  for (const StoredTable& table : state.tables) total += table.rows;
-  RowProgress progress("copying", total);
   CopyFile::Transaction writes(file);
   writes.empty_tables(state);
+  uint64_t total = 0, rows = 0;
+  for (const StoredTable& table : state.tables) total += file.takes(table.name) ? table.rows : 0;
+  RowProgress progress("copying", total);
   for (const StoredTable& table : state.tables) {
+    if (!file.takes(table.name)) continue;
     PageStream pages(client, holder, state.document.at("state").get<uint64_t>(), table.name);
     for (std::optional<std::string> after = ""; after;) {
       const std::string start = *after;
       const Json page = pages.read(
           0, start, [&] { return client.read_reply(holder, state, table, {}, start, UINT64_MAX); });
-      for (const Json& each : page.at(0)) writes.put(table.name, each.at(0), each.at(1));
+      for (const Json& each : page.at(0)) writes.insert(table.name, each.at(0), each.at(1));
       progress.update(rows += page.at(0).size());
       after = key_after_page(page);
     }
@@ -67,7 +68,7 @@ int copy_tables_once(const Context& context, TableClient& client, CopyFile& file
   for (int attempt = 0; attempt < kAttemptsMax; ++attempt) {
     const std::optional<CopiedState> copied = copy_one_state(client, file);
     if (!copied) continue;
-    file.finish();
+    file.sync();
     const std::string position = feed_position_of(copied->listing.document);
     if (context.json())
       print_json(
@@ -96,6 +97,7 @@ class CopyFollower {
   }
 
   void step(TableClient& client) {
+    file_.require_existence();
     if (phase_ == Phase::copying) return copy(client);
     try {
       apply_changes(client);
@@ -138,6 +140,7 @@ class CopyFollower {
       if (!writes && !page.changes.empty()) writes.emplace(file_);
       for (const Json& change : page.changes) {
         const auto& table = change.at(2).get_ref<const std::string&>();
+        if (!file_.takes(table)) continue;
         change.at(1) == "delete" ? writes->erase(table, change.at(3))
                                  : writes->put(table, change.at(3), change.at(4));
       }
@@ -177,15 +180,16 @@ int copy_tables(const Context& context, const TableCopy& copy) {
   LastingClient client(context, copy.service);
   const TableListing listing = client.first().list();
   if (copy.follows) required_feed(listing, copy.service);
-  CopyFile file(copy.file, copy.service);
+  const CopySelection selection = CopySelection::of_options(copy.tables, copy.ignored_fields);
   catch_interrupts(true);
-  if (!copy.follows) return copy_tables_once(context, client.first(), file);
-  CopyFollower follower(copy.service, file, listing);
   try {
+    CopyFile file(copy.file, copy.service, listing, selection);
+    if (!copy.follows) return copy_tables_once(context, client.first(), file);
+    CopyFollower follower(copy.service, file, listing);
     while (!interrupted())
       client.attempt([&follower](TableClient& tables) { follower.step(tables); }, true);
   } catch (const Failure&) {
-    if (!interrupted()) throw;
+    if (!copy.follows || !interrupted()) throw;
   }
   return kDone;
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "raftcs/context.hpp"
 
@@ -9,6 +10,7 @@ namespace tools {
 
 struct TableCopy {
   std::string service, file;
+  std::vector<std::string> tables, ignored_fields;  // the values of these options
   bool follows = false;
 };
 

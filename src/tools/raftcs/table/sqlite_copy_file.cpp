@@ -1,6 +1,7 @@
 // sqlite_copy_file.cpp: see sqlite_copy_file.hpp.
 #include "raftcs/table/sqlite_copy_file.hpp"
 
+#include <arpa/inet.h>
 #include <fcntl.h>
 #include <sqlite3.h>
 #include <sys/file.h>
@@ -8,7 +9,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
@@ -17,15 +17,15 @@
 
 #include "common/payload.hpp"
 #include "raftcs/backup/backup_target.hpp"
-#include "raftcs/process/interrupt.hpp"
 
 namespace tools {
 namespace {
 
 // SQLite keeps the application id at this place of the file's header.
 constexpr off_t kApplicationIdOffset = 68;
-constexpr std::string_view kCopyApplicationId = "RCSC";
-constexpr const char* kSetApplicationId = "PRAGMA application_id = 0x52435343";
+constexpr uint32_t kWholeCopyId = 0x52435343;  // RCSC
+// Release 0.8 would fill in what a selection leaves out. It refuses a file with this id.
+constexpr uint32_t kPartialCopyId = 0x52435350;  // RCSP
 
 [[noreturn]] void fail_to_write(const std::string& path) {
   throw Failure(kFailed, "cannot write " + path + ": " + std::strerror(errno));
@@ -37,18 +37,9 @@ bool is_directory_entry(const std::string& path) {
 }
 
 // SQLite may change a file that it opens, so it must not see one that belongs to something else.
-bool is_copy_file(int fd) {
-  std::array<char, kCopyApplicationId.size()> id{};
-  return pread(fd, id.data(), id.size(), kApplicationIdOffset) == std::ssize(id) &&
-         std::string_view(id.data(), id.size()) == kCopyApplicationId;
-}
-
-int wait_for_other_writer(void*, int attempts) {
-  constexpr int kUnlockPauseMs = 20, kSilentAttempts = 100;
-  if (attempts == kSilentAttempts)
-    std::fputs("raftcs: waiting for another program to unlock the file\n", stderr);
-  sqlite3_sleep(kUnlockPauseMs);
-  return interrupted() ? 0 : 1;
+uint32_t read_application_id(int fd) {
+  uint32_t id = 0;
+  return pread(fd, &id, sizeof id, kApplicationIdOffset) == sizeof id ? ntohl(id) : 0;
 }
 
 }  // namespace
@@ -62,11 +53,15 @@ CopyFile::Lock::Lock(const std::string& path)
 }
 CopyFile::Lock::~Lock() { close(fd); }
 
-CopyFile::CopyFile(const std::string& path, const std::string& service) : path_(path) {
+CopyFile::CopyFile(const std::string& path, const std::string& service, const TableListing& listing,
+                   const CopySelection& wanted)
+    : path_(path) {
   if (path.empty() || path == "-") throw Failure(kUsage, "the copy needs the name of a file");
-  if (!is_directory_entry(path)) create(service);
+  const CopySelection given = wanted.resolved(listing);
+  if (!is_directory_entry(path)) create(service, given);
   const int fd = lock_.emplace(path).fd;
-  if (!is_copy_file(fd))
+  const uint32_t id = read_application_id(fd);
+  if (id != kWholeCopyId && id != kPartialCopyId)
     throw Failure(kUsage, path +
                               " exists, and 'raftcs table copy' has not made it, so it is left as "
                               "it is. Choose another name, or remove the file");
@@ -82,14 +77,39 @@ CopyFile::CopyFile(const std::string& path, const std::string& service) : path_(
     throw Failure(kUsage, path + " is a copy of service " + escape_controls(row[0]) +
                               ", so it is left as it is. Choose another name, or remove the file");
   mark_ = {row[1], std::strtoull(row[2].c_str(), nullptr, 10)};
-  // Readers then never wait for the writer. A power cut can lose only whole transactions.
-  run("PRAGMA journal_mode = WAL");
-  run("PRAGMA synchronous = NORMAL");
-  run("PRAGMA journal_size_limit = 16777216");
+  if (id == kPartialCopyId) selection_ = read_selection();
+  const CopySelection kept = resolved_selection(listing);
+  // Deleting data would leave it in free pages, and adding data could disclose it to the readers.
+  if (!given.is_everything() && given != kept)
+    throw Failure(kUsage, path + " is a copy " +
+                              (kept.is_everything() ? "of all tables and fields"
+                                                    : "with " + kept.as_options()) +
+                              ", so it is left as it is. For another selection, choose another "
+                              "name, or remove the file");
+  if (given != kept)
+    std::fprintf(stderr, "raftcs: the file keeps its selection: %s\n", kept.as_options().c_str());
+  wal_mode_.emplace(db_.get(), fd, path);
+}
+
+CopySelection CopyFile::read_selection() {
+  const Json stored = Json::parse(run("SELECT selection FROM raftcs_copy").at(0));
+  return {stored.at("tables").get<std::set<std::string>>(),
+          stored.at("ignored_fields").get<std::set<std::string>>()};
+}
+
+// Left-out data may have another name in a restored or recreated service, so every name must match.
+CopySelection CopyFile::resolved_selection(const TableListing& listing) const {
+  try {
+    return selection_.resolved(listing);
+  } catch (const Failure& failure) {
+    throw Failure(kFailed, path_ + " was made with " + selection_.as_options() + ", but " +
+                               failure.what() +
+                               ". The file keeps its state. Make a new copy with other options");
+  }
 }
 
 // The file gets its name only once it is marked as a copy, and never replaces another.
-void CopyFile::create(const std::string& service) {
+void CopyFile::create(const std::string& service, const CopySelection& selection) {
   for (const char* ending : {"-wal", "-journal"})
     if (is_directory_entry(path_ + ending))
       throw Failure(kUsage, path_ + ending +
@@ -101,9 +121,16 @@ void CopyFile::create(const std::string& service) {
   close(fd);
   try {
     open_database(temporary);
-    run(kSetApplicationId);
+    run("PRAGMA application_id = " +
+        std::to_string(selection.is_everything() ? kWholeCopyId : kPartialCopyId));
     run("CREATE TABLE raftcs_copy (service TEXT, position TEXT, schema TEXT, tables TEXT)");
     run("INSERT INTO raftcs_copy VALUES (?, NULL, NULL, '[]')", {service});
+    if (!selection.is_everything()) {
+      const Json stored = {{"tables", selection.tables},
+                           {"ignored_fields", selection.ignored_fields}};
+      run("ALTER TABLE raftcs_copy ADD COLUMN selection TEXT");
+      run("UPDATE raftcs_copy SET selection = ?", {stored.dump()});
+    }
     db_.reset();
     // Some file systems have no links.
     if (link(temporary.c_str(), path_.c_str()) != 0 &&
@@ -124,7 +151,8 @@ void CopyFile::open_database(const std::string& path) {
       sqlite3_open_v2(std::filesystem::absolute(path).c_str(), &db, SQLITE_OPEN_READWRITE, nullptr);
   db_.reset(db);
   check(code);
-  sqlite3_busy_handler(db, wait_for_other_writer, nullptr);
+  wait_for_locks(db);
+  keep_wal_files(db, true);
 }
 
 void CopyFile::check(int code) const {
@@ -202,6 +230,19 @@ void CopyFile::execute(sqlite3_stmt* statement) const {
   check(sqlite3_reset(statement));
 }
 
+void CopyFile::write_row(sqlite3_stmt* statement, const CopiedTable& table, const Json& key,
+                         const Json& row) const {
+  int place = bind_key(statement, table, key);
+  // The node sends every field, in the order of the schema.
+  auto field = row.begin();
+  size_t passed = 0;
+  for (const CopiedColumn& column : table.values) {
+    for (; passed < column.field; ++passed) ++field;
+    bind(statement, ++place, column.type, table.has_fields ? *field : row);
+  }
+  execute(statement);
+}
+
 bool CopyFile::has_table(const CopiedTable& table) {
   return !run("SELECT 1 FROM sqlite_master WHERE sql = ?", {table.create_statement()}).empty();
 }
@@ -209,28 +250,32 @@ bool CopyFile::has_table(const CopiedTable& table) {
 void CopyFile::open_tables(const std::vector<CopiedTable>& layouts) {
   tables_.clear();
   for (const CopiedTable& table : layouts)
-    tables_.emplace(table.source, OpenTable{table, prepare(table.put_statement()),
-                                            prepare(table.erase_statement())});
+    tables_.emplace(table.source,
+                    OpenTable{table, prepare(table.insert_statement()),
+                              table.values.empty() ? nullptr : prepare(table.update_statement()),
+                              prepare(table.erase_statement())});
 }
 
 bool CopyFile::adopt_tables(const TableListing& listing) {
-  const std::vector<CopiedTable> layouts = copied_tables(listing);
+  const std::vector<CopiedTable> layouts = copied_tables(listing, resolved_selection(listing));
   if (!std::ranges::all_of(layouts, [this](const CopiedTable& each) { return has_table(each); }))
     return false;
   open_tables(layouts);
   return true;
 }
 
-void CopyFile::finish() {
-  sqlite3_busy_handler(db_.get(), nullptr, nullptr);
+void CopyFile::require_existence() const {
+  if (struct stat status{}; fstat(lock_.value().fd, &status) == 0 && status.st_nlink == 0)
+    throw Failure(kFailed, path_ + " was deleted or replaced; start the command again");
+}
+
+void CopyFile::sync() {
   run("PRAGMA synchronous = FULL");
   run("PRAGMA wal_checkpoint");
-  sqlite3_exec(db_.get(), "PRAGMA journal_mode = DELETE", nullptr, nullptr, nullptr);
 }
 
 CopyFile::Transaction::Transaction(CopyFile& file) : file_(file) {
-  if (struct stat status{}; fstat(file_.lock_.value().fd, &status) == 0 && status.st_nlink == 0)
-    throw Failure(kFailed, file_.path_ + " was deleted or replaced; start the command again");
+  file_.require_existence();
   file_.run("BEGIN IMMEDIATE");
 }
 
@@ -241,7 +286,8 @@ CopyFile::Transaction::~Transaction() {
 
 // A table whose columns stay is only emptied, so that it keeps the user's indexes and triggers.
 void CopyFile::Transaction::empty_tables(const TableListing& listing) {
-  const std::vector<CopiedTable> layouts = copied_tables(listing);
+  const std::vector<CopiedTable> layouts =
+      copied_tables(listing, file_.resolved_selection(listing));
   file_.tables_.clear();
   std::set<std::string> kept;
   for (const Json& earlier : Json::parse(file_.run("SELECT tables FROM raftcs_copy").at(0))) {
@@ -261,13 +307,18 @@ void CopyFile::Transaction::empty_tables(const TableListing& listing) {
   file_.open_tables(layouts);
 }
 
-void CopyFile::Transaction::put(const std::string& table, const Json& key, const Json& row) {
+void CopyFile::Transaction::insert(const std::string& table, const Json& key, const Json& row) {
   const OpenTable& target = file_.tables_.at(table);
-  int place = file_.bind_key(target.put.get(), target.layout, key);
-  auto field = row.begin();  // the node sends every field, in the order of the schema
-  for (const CopiedColumn& column : target.layout.values)
-    file_.bind(target.put.get(), ++place, column.type, target.layout.has_fields ? *field++ : row);
-  file_.execute(target.put.get());
+  file_.write_row(target.insert.get(), target.layout, key, row);
+}
+
+// Unlike a replacement, an update runs the triggers that a user would expect.
+void CopyFile::Transaction::put(const std::string& table, const Json& key, const Json& row) {
+  if (const OpenTable& target = file_.tables_.at(table); target.update != nullptr) {
+    file_.write_row(target.update.get(), target.layout, key, row);
+    if (sqlite3_changes(file_.db_.get()) != 0) return;
+  }
+  insert(table, key, row);
 }
 
 void CopyFile::Transaction::erase(const std::string& table, const Json& key) {

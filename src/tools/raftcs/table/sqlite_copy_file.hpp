@@ -5,10 +5,12 @@
 
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "raftcs/table/sqlite_copy_layout.hpp"
+#include "raftcs/table/sqlite_copy_wal.hpp"
 
 struct sqlite3;
 struct sqlite3_stmt;
@@ -24,12 +26,16 @@ struct CopyMark {
 class CopyFile {
  public:
   // Creates the file, or opens an earlier copy of this service. Only one process may have it.
-  CopyFile(const std::string& path, const std::string& service);
+  // An earlier copy keeps its selection, which `wanted` must equal unless it is everything.
+  CopyFile(const std::string& path, const std::string& service, const TableListing& listing,
+           const CopySelection& wanted);
 
   const CopyMark& mark() const { return mark_; }
-  // False: the file does not have exactly these tables.
+  // False: the file does not have exactly the selected tables.
   bool adopt_tables(const TableListing& listing);
-  void finish();  // leaves a single file, unless a reader has it open
+  bool takes(const std::string& table) const { return tables_.contains(table); }
+  void require_existence() const;
+  void sync();
 
   // Readers see none of its writes before commit(). Its destructor discards them.
   class Transaction {
@@ -39,7 +45,8 @@ class CopyFile {
     Transaction(const Transaction&) = delete;
     Transaction& operator=(const Transaction&) = delete;
 
-    void empty_tables(const TableListing& listing);  // and gives the file exactly these
+    void empty_tables(const TableListing& listing);  // and gives the file the selected ones
+    void insert(const std::string& table, const Json& key, const Json& row);  // of a new key
     void put(const std::string& table, const Json& key, const Json& row);
     void erase(const std::string& table, const Json& key);
     void commit(const CopyMark& mark);
@@ -65,10 +72,12 @@ class CopyFile {
   using Statement = std::unique_ptr<sqlite3_stmt, Close>;
   struct OpenTable {
     CopiedTable layout;
-    Statement put, erase;
+    Statement insert, update, erase;  // a table without values has no update
   };
 
-  void create(const std::string& service);
+  void create(const std::string& service, const CopySelection& selection);
+  CopySelection read_selection();
+  CopySelection resolved_selection(const TableListing& listing) const;
   void open_database(const std::string& path);
   void check(int code) const;
   Statement prepare(const std::string& sql) const;
@@ -77,13 +86,17 @@ class CopyFile {
   void bind(sqlite3_stmt* statement, int place, const ValueType& type, const Json& value) const;
   int bind_key(sqlite3_stmt* statement, const CopiedTable& table, const Json& key) const;
   void execute(sqlite3_stmt* statement) const;
+  void write_row(sqlite3_stmt* statement, const CopiedTable& table, const Json& key,
+                 const Json& row) const;
   bool has_table(const CopiedTable& table);
   void open_tables(const std::vector<CopiedTable>& layouts);
 
   const std::string path_;
   std::optional<Lock> lock_;
   std::unique_ptr<sqlite3, Close> db_;
+  std::optional<WalMode> wal_mode_;
   std::map<std::string, OpenTable> tables_;  // by the service's names
+  CopySelection selection_;
   CopyMark mark_;
 };
 

@@ -58,16 +58,20 @@ void name_columns(std::vector<CopiedColumn>* columns, SqliteNames* names, Copied
   }
 }
 
-CopiedTable copied_table(const StoredTable& stored, const std::string& name) {
+CopiedTable copied_table(const TableListing& listing, const CopySelection& selection,
+                         const StoredTable& stored, const std::string& name) {
   CopiedTable table{.source = stored.name, .name = name};
   if (name != stored.name)
     table.notes.push_back("SQLite cannot use the name of table " + stored.name + ", so it is " +
                           name);
   table.has_fields = stored.row.kind == ValueType::Kind::record && stored.row.format != "tuple";
-  if (table.has_fields)
-    for (const ValueType& field : stored.row.parts) table.values.push_back({field.name, field});
-  else if (stored.row.kind != ValueType::Kind::nil)
+  if (table.has_fields) {
+    for (size_t i = 0; i < stored.row.parts.size(); ++i)
+      if (const ValueType& field = stored.row.parts[i]; selection.takes(listing, stored, field))
+        table.values.push_back({field.name, field, i});
+  } else if (stored.row.kind != ValueType::Kind::nil) {
     table.values.push_back({"value", stored.row});
+  }
   table.has_tuple_key = stored.key.format == "tuple";
   if (table.has_tuple_key)
     for (const ValueType& element : stored.key.parts)
@@ -94,6 +98,14 @@ std::string column_names(const std::vector<CopiedColumn>& columns) {
   return for_columns(columns, ", ", [](const std::string& name, const ValueType&) { return name; });
 }
 
+// Compares the columns with, or sets them to, the parameters after the first `skipped` ones.
+std::string equal_to_parameters(const std::vector<CopiedColumn>& columns,
+                                std::string_view separator, size_t skipped = 0) {
+  return for_columns(columns, separator, [&skipped](const std::string& name, const ValueType&) {
+    return name + " = ?" + std::to_string(++skipped);
+  });
+}
+
 std::vector<CopiedColumn> all_columns(const CopiedTable& table) {
   std::vector<CopiedColumn> all = table.key;
   all.insert(all.end(), table.values.begin(), table.values.end());
@@ -117,32 +129,41 @@ std::string CopiedTable::create_statement() const {
          "))";
 }
 
-// Unlike a replacement, an update runs the triggers that a user would expect.
-std::string CopiedTable::put_statement() const {
+// No statement has a conflict clause, because that would override those in the user's triggers.
+std::string CopiedTable::insert_statement() const {
   const auto parameter = [](const std::string&, const ValueType&) { return std::string("?"); };
-  const auto update = [](const std::string& column, const ValueType&) {
-    return column + " = excluded." + column;
-  };
-  return "INSERT INTO " + sqlite_identifier(name) + " AS target VALUES (" +
-         for_columns(all_columns(*this), ", ", parameter) + ") ON CONFLICT (" + column_names(key) +
-         (values.empty() ? ") DO NOTHING" : ") DO UPDATE SET " + for_columns(values, ", ", update));
+  const std::string table = sqlite_identifier(name);
+  const std::string parameters = for_columns(all_columns(*this), ", ", parameter);
+  if (!values.empty()) return "INSERT INTO " + table + " VALUES (" + parameters + ")";
+  return "INSERT INTO " + table + " SELECT " + parameters + " WHERE NOT EXISTS (SELECT 1 FROM " +
+         table + " WHERE " + equal_to_parameters(key, " AND ") + ")";
+}
+
+std::string CopiedTable::update_statement() const {
+  return "UPDATE " + sqlite_identifier(name) + " SET " +
+         equal_to_parameters(values, ", ", key.size()) + " WHERE " +
+         equal_to_parameters(key, " AND ");
 }
 
 std::string CopiedTable::erase_statement() const {
-  const auto equals = [](const std::string& column, const ValueType&) { return column + " = ?"; };
-  return "DELETE FROM " + sqlite_identifier(name) + " WHERE " + for_columns(key, " AND ", equals);
+  return "DELETE FROM " + sqlite_identifier(name) + " WHERE " + equal_to_parameters(key, " AND ");
 }
 
-std::vector<CopiedTable> copied_tables(const TableListing& listing) {
+std::vector<CopiedTable> copied_tables(const TableListing& listing,
+                                       const CopySelection& selection) {
+  std::vector<const StoredTable*> taken;
   std::vector<std::string> wanted{"raftcs_copy"};
-  for (const StoredTable& table : listing.tables)
+  for (const StoredTable& table : listing.tables) {
+    if (!selection.takes(table)) continue;
+    taken.push_back(&table);
     wanted.push_back(SqliteNames::folded(table.name).starts_with("sqlite_") ? "_" + table.name
                                                                             : table.name);
+  }
   const std::vector<std::string> names = SqliteNames().take(std::move(wanted));
   std::vector<CopiedTable> tables;
-  tables.reserve(listing.tables.size());
-  for (const StoredTable& table : listing.tables)
-    tables.push_back(copied_table(table, names[tables.size() + 1]));
+  tables.reserve(taken.size());
+  for (const StoredTable* table : taken)
+    tables.push_back(copied_table(listing, selection, *table, names[tables.size() + 1]));
   return tables;
 }
 

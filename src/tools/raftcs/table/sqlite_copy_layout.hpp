@@ -4,28 +4,32 @@
 #include <string>
 #include <vector>
 
-#include "raftcs/table/table_client.hpp"
+#include "raftcs/table/sqlite_copy_selection.hpp"
 
 namespace tools {
 
 struct CopiedColumn {
   std::string name;
   ValueType type;
+  size_t field = 0;  // the place in the row, if the row is a record
 };
 
 struct CopiedTable {
   std::string source, name;  // in the service, and in the file
   std::vector<CopiedColumn> key{}, values{};
   bool has_tuple_key = false;        // each of its elements has a column
-  bool has_fields = false;           // the row is a record, and each field has a column
+  bool has_fields = false;           // the row is a record, and each selected field has a column
   std::vector<std::string> notes{};  // about the names that SQLite cannot take
 
   std::string create_statement() const;
-  std::string put_statement() const;    // its parameters are the key and then the values
-  std::string erase_statement() const;  // its parameters are the key
+  // The parameters of these two are the key and then the values.
+  std::string insert_statement() const;  // without values, it skips a key that exists
+  std::string update_statement() const;  // Requires: there are values.
+  std::string erase_statement() const;   // its parameters are the key
 };
 
-std::vector<CopiedTable> copied_tables(const TableListing& listing);
+// Requires: the selection is resolved for this listing.
+std::vector<CopiedTable> copied_tables(const TableListing& listing, const CopySelection& selection);
 std::string sqlite_identifier(const std::string& name);
 
 }  // namespace tools

@@ -149,6 +149,13 @@ void add_table_feed_commands(CLI::App& table, Context& context) {
   copy->add_option("SERVICE", wanted->service, "name of the service")->required();
   copy->add_option("FILE", wanted->file, "a new file, or an earlier copy")->required();
   copy->add_flag("--follow", wanted->follows, "keep the file current; needs the change feed");
+  copy->add_option("--tables", wanted->tables, "take only these tables; the file remembers them")
+      ->allow_extra_args(false)
+      ->type_name("TABLE,TABLE");
+  copy->add_option("--ignore-fields", wanted->ignored_fields,
+                   "leave out these fields; the file remembers them")
+      ->allow_extra_args(false)
+      ->type_name("TABLE.FIELD,TABLE.FIELD");
   copy->callback([&context, wanted] {
     context.action = [&context, wanted] { return copy_tables(context, *wanted); };
   });

@@ -1,0 +1,107 @@
+// sqlite_copy_selection.cpp: see sqlite_copy_selection.hpp.
+#include "raftcs/table/sqlite_copy_selection.hpp"
+
+#include <algorithm>
+
+#include "common/payload.hpp"
+
+namespace tools {
+namespace {
+
+// An empty name stays, so that an unset shell variable is refused instead of selecting everything.
+std::set<std::string> names_between_commas(const std::vector<std::string>& words) {
+  std::set<std::string> names;
+  for (const std::string& word : words) {
+    for (size_t start = 0, end = 0; start <= word.size(); start = end + 1) {
+      end = std::min(word.find(',', start), word.size());
+      names.insert(word.substr(start, end - start));
+    }
+  }
+  return names;
+}
+
+struct NamedField {
+  const StoredTable& table;
+  const ValueType& field;
+};
+
+NamedField find_named_field(const TableListing& listing, const std::string& path) {
+  const size_t dot = path.find('.');
+  if (dot == std::string::npos)
+    throw Failure(kUsage, "--ignore-fields needs TABLE.FIELD, not '" + path + "'");
+  const StoredTable& table = listing.at(path.substr(0, dot));
+  const std::string name = path.substr(dot + 1);
+  std::vector<std::string> names;
+  if (table.row.kind == ValueType::Kind::record && table.row.format != "tuple") {
+    for (const ValueType& field : table.row.parts) {
+      if (field.name == name || std::ranges::count(field.old_names, name) != 0)
+        return {table, field};
+      names.push_back(field.name);
+    }
+  }
+  throw Failure(kUsage, "the rows of table " + table.name + " have no field '" + name +
+                            "'; they have " + (names.empty() ? "none" : join(names, ", ")));
+}
+
+std::vector<std::string> all_names_of(const StoredTable& table) {
+  std::vector<std::string> names = table.former_names;
+  names.push_back(table.name);
+  return names;
+}
+
+std::vector<std::string> all_names_of(const ValueType& field) {
+  std::vector<std::string> names = field.old_names;
+  names.push_back(field.name);
+  return names;
+}
+
+// Correcting a rename moves the data of NAME to NAME_displaced, NAME_displaced2 and so on.
+template <class Named>
+bool may_hold_data_of(const Named& candidate, const Named& original) {
+  for (const std::string& name : all_names_of(candidate))
+    for (const std::string& source : all_names_of(original))
+      if (name == source || name.starts_with(source + "_displaced")) return true;
+  return false;
+}
+
+}  // namespace
+
+CopySelection CopySelection::of_options(const std::vector<std::string>& table_words,
+                                        const std::vector<std::string>& field_words) {
+  return {names_between_commas(table_words), names_between_commas(field_words)};
+}
+
+std::string CopySelection::as_options() const {
+  std::vector<std::string> options;
+  const auto add = [&options](const std::string& option, const std::set<std::string>& names) {
+    if (!names.empty())
+      options.push_back(option + join(std::vector<std::string>(names.begin(), names.end()), ","));
+  };
+  add("--tables ", tables);
+  add("--ignore-fields ", ignored_fields);
+  return escape_controls(join(options, " "));
+}
+
+CopySelection CopySelection::resolved(const TableListing& listing) const {
+  CopySelection current;
+  for (const std::string& name : tables) current.tables.insert(listing.at(name).name);
+  for (const std::string& path : ignored_fields) {
+    const NamedField found = find_named_field(listing, path);
+    current.ignored_fields.insert(found.table.name + "." + found.field.name);
+  }
+  return current;
+}
+
+bool CopySelection::takes(const StoredTable& table) const {
+  return tables.empty() || tables.contains(table.name);
+}
+
+bool CopySelection::takes(const TableListing& listing, const StoredTable& table,
+                          const ValueType& field) const {
+  return std::ranges::none_of(ignored_fields, [&](const std::string& path) {
+    const NamedField ignored = find_named_field(listing, path);
+    return may_hold_data_of(table, ignored.table) && may_hold_data_of(field, ignored.field);
+  });
+}
+
+}  // namespace tools

@@ -461,12 +461,14 @@ class Selection(Case):
 
     def test_a_file_keeps_its_selection(self):
         self.copy()
+        select(self.file, 'pragma journal_mode = wal')  # as release 0.8 has left a followed copy
         content = self.file.read_bytes()
         self.assertEqual(content[68:72], b'RCSC')
         for words in SELECTION, ('--tables', 'users,posts,tokens'):
             self.refused(2, 'a copy of all tables and fields', *words)
         self.assertEqual(self.file.read_bytes(), content)
         self.file.unlink()
+        self.assertEqual(self.files(), [])
         self.copy(*SELECTION)
         content = self.file.read_bytes()
         for words in SELECTION[:2], SELECTION[2:], (*SELECTION, '--ignore-fields', 'users.name'):

@@ -152,7 +152,8 @@ void CopyFile::open_database(const std::string& path) {
   db_.reset(db);
   check(code);
   wait_for_locks(db);
-  keep_wal_files(db, true);
+  // A refused run leaves them as they were.
+  keep_wal_files(db, is_directory_entry(std::string(sqlite3_db_filename(db, "main")) + "-wal"));
 }
 
 void CopyFile::check(int code) const {

@@ -48,6 +48,8 @@ function(rcs_default_tier)
   set(last ${CMAKE_CURRENT_BINARY_DIR}/tiers)
   file(WRITE ${last}/labels.cmake
     "set(ENV{RAFTCS_WERROR_FLAG} ${RAFTCS_WERROR_FLAG})\n"  # inherited by every test
+    "string(JOIN : python_path \"${CMAKE_CURRENT_SOURCE_DIR}\" \$ENV{PYTHONPATH})\n"
+    "set(ENV{PYTHONPATH} \"\${python_path}\")\n"  # for tests/rig
     "set_tests_properties(${full_tests} ${ARG_EXCEPT} PROPERTIES LABELS full)\n")
   foreach(label release earlier)
     string(TOUPPER ARG_${label} tests)

@@ -9,4 +9,4 @@ cd "$(dirname "$0")/.."
 
 cmake --preset release -DRAFTCS_UNITY=ON -DRAFTCS_BENCH=ON >/dev/null
 cmake --build --preset release --target raftcs raftcs-server raftcs-bench kv >/dev/null
-exec python3 -B tests/bench/bindings.py "$@"
+PYTHONPATH=$PWD/tests exec python3 -B tests/bench/bindings.py "$@"

@@ -94,4 +94,4 @@ if [ $program != caller/run.py ] || [ -z "${RAFTCS_BUILD_DIR-}" ]; then
     raftcs_python "${targets[@]}"
 fi
 [ $program != transactions ] || exec tests/bench/transactions/transactions.sh "$@"
-exec /usr/bin/python3 "tests/bench/$program" "$@"
+PYTHONPATH=$PWD/tests exec /usr/bin/python3 "tests/bench/$program" "$@"

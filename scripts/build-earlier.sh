@@ -2,7 +2,8 @@
 # build-earlier.sh: builds the earlier releases from git history, for the mixed-release tests.
 #
 #   build-earlier.sh [COMMIT...]     by default all that common.sh lists
-#   RAFTCS_EARLIER_BUILD=$(scripts/build-earlier.sh) tests/process/test_mixed_release.py
+#   RAFTCS_EARLIER_BUILD=$(scripts/build-earlier.sh) PYTHONPATH=tests \
+#     tests/process/test_mixed_release.py
 #
 # Prints the directories of the unoptimised, cached builds, separated by colons. Exits with 77 if
 # the checkout lacks a commit, as a shallow clone or a source archive does.

@@ -18,7 +18,7 @@ tree=$work/source  # one path for all releases, so that Go and Rust compile thei
 examples=$tree/examples
 export RAFTCS_BUILD_DIR=$build RAFTCS_LIBRARY=$build/libraftcs.so LD_LIBRARY_PATH=$build \
   PATH=$build/bin:$PATH PKG_CONFIG_PATH=$build/tests/bindings/cases/pkgconfig \
-  PYTHONPATH=$root/bindings/python PYTHONPYCACHEPREFIX=$work/pycache GOPROXY=off \
+  PYTHONPATH=$root/bindings/python:$tree/tests PYTHONPYCACHEPREFIX=$work/pycache GOPROXY=off \
   GOFLAGS='-mod=mod -buildvcs=false' CARGO_TARGET_DIR=$work/rust CARGO_PROFILE_DEV_DEBUG=false \
   CLASSPATH=$work/raftcs.jar:$tree/classes RAFTCS_IDIOMS=$tree/tests/tables/idioms.txt
 unset RAFTCS_ENDPOINTS
@@ -207,8 +207,9 @@ for release in "${releases[@]}"; do
   fi
   rm -rf "$tree"
   mkdir -p "$tree"
-  git archive "$release" docs examples tests/{bindings,process,tables,typed} |
-    tar -xmC "$tree" || exit
+  mapfile -t folders < <(git ls-tree --name-only "$release" \
+    tests/{bindings,process,rig,tables,typed})
+  git archive "$release" docs examples "${folders[@]}" | tar -xmC "$tree" || exit
   ln -s "$root"/{bindings,include,package.json} "$tree"
   cd "$tree/tests/tables" || exit
   for language; do "test_$language"; done

@@ -5,5 +5,5 @@
 #   exactly_once.sh [SECONDS] [BUILD]      60 and build/release by default
 set -euo pipefail
 cd "$(dirname "$0")/.."
-export RAFTCS_BUILD_DIR=$PWD/${2:-build/release} PYTHONDONTWRITEBYTECODE=1
+export RAFTCS_BUILD_DIR=$PWD/${2:-build/release} PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=$PWD/tests
 exec python3 tests/process/exactly_once_60s.py "${1:-60}"

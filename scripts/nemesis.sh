@@ -19,4 +19,4 @@ case " $* " in
   *" --minutes"* | *" --seconds"* | *" -h "* | *" --help "*) ;;
   *) set -- --minutes 5 "$@" ;;
 esac
-exec python3 tests/nemesis/nemesis.py "$@"
+PYTHONPATH=$PWD/tests exec python3 tests/nemesis/nemesis.py "$@"

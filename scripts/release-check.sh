@@ -39,7 +39,8 @@ run_stage() {
     procedures)
       local latest
       build && latest=$(scripts/build-earlier.sh "${earlier_releases[-1]}") &&
-        RAFTCS_EARLIER_BUILD=$latest python3 -B tests/tables/procedures/follow_manual.py ;;
+        RAFTCS_EARLIER_BUILD=$latest PYTHONPATH=$PWD/tests \
+          python3 -B tests/tables/procedures/follow_manual.py ;;
     compiler) build && scripts/check-compiler.sh build/release --seconds inf ;;
     mutants) scripts/deps.sh test && scripts/mutants.sh ;;
     soak)

@@ -29,6 +29,6 @@ unpack cpython python3.11 --strip-components=2 --wildcards \
 
 export RAFTCS_SERVER_BIN=$build/bin/raftcs-server RAFTCS_PLUGINS_DIR=$build/plugins-out
 export RAFTCS_LIBRARY=$build/libraftcs.so
-export PYTHONPATH=$root/bindings/python:$root/tests/bindings/python:$root/tests/sqlsuites
+export PYTHONPATH=$root/bindings/python:$root/tests:$root/tests/sqlsuites
 export PYTHONPYCACHEPREFIX=$work/bytecode
 exec /usr/bin/python3 "$root/tests/sqlsuites/compare.py" "$work" "$@"

@@ -90,7 +90,8 @@ check_runtimes() {
   # The extension must also run on an older Python than that of its headers.
   cc -O1 -shared -fPIC -I"$(python3 -c 'import sysconfig; print(sysconfig.get_path("include"))')" \
     -o "$work/_rows.abi3.so.0" bindings/python/extension/*.c
-  RAFTCS_BUILD_DIR=$work/bindings /usr/bin/python3 tests/tables/python/test_python_extension.py \
+  RAFTCS_BUILD_DIR=$work/bindings PYTHONPATH=$PWD/tests \
+    /usr/bin/python3 tests/tables/python/test_python_extension.py \
     "$work/_rows.abi3.so.0" && return $status
 }
 
@@ -101,7 +102,7 @@ check_rollout() {
   for version in 1.32 1.34; do
     conda_environment "$work/kubernetes-$version" "kubernetes-server=$version" etcd
     PATH=$work/kubernetes-$version/bin:$PATH RAFTCS_BUILD_DIR=$PWD/build/release \
-      /usr/bin/python3 tests/platforms/test_rollout.py -v
+      PYTHONPATH=$PWD/tests /usr/bin/python3 tests/platforms/test_rollout.py -v
   done
 }
 

@@ -11,7 +11,7 @@ cd "$(dirname "$0")/.."
 scripts/deps.sh test
 cmake --preset release >/dev/null
 cmake --build --preset release
-export RAFTCS_BUILD_DIR="$PWD/build/release" PYTHONDONTWRITEBYTECODE=1
+export RAFTCS_BUILD_DIR="$PWD/build/release" PYTHONDONTWRITEBYTECODE=1 PYTHONPATH="$PWD/tests"
 python3 tests/process/volume_files.py
 [ "${1:-}" != --short ] || exec tests/process/volume.py
 exec tests/process/volume.py --long

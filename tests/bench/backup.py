@@ -15,9 +15,7 @@ import subprocess
 import sys
 import time
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(os.path.dirname(HERE), 'process'))
-import support  # noqa: E402  pylint: disable=wrong-import-position
+from rig import support
 
 WINDOW_S = 5
 

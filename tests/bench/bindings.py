@@ -16,14 +16,14 @@ import subprocess
 import sys
 import tempfile
 
+from rig import cluster
+
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
 BUILD = os.environ.get('RAFTCS_BUILD_DIR', os.path.join(ROOT, 'build', 'release'))
 LOADS = os.path.join(HERE, 'bindings')
-sys.path.insert(0, os.path.join(ROOT, 'tests', 'bindings', 'python'))
 os.environ.setdefault('RAFTCS_SERVER_BIN', os.path.join(BUILD, 'bin', 'raftcs-server'))
 os.environ.setdefault('RAFTCS_PLUGINS_DIR', os.path.join(BUILD, 'plugins-out'))
-import cluster  # noqa: E402  (needs the path above)
 
 WINDOWS = (1, 64, 1000)
 PEER = 'raftcs-bench'

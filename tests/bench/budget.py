@@ -18,9 +18,7 @@ import subprocess
 import sys
 import time
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(os.path.dirname(HERE), 'process'))
-import support  # noqa: E402  pylint: disable=wrong-import-position
+from rig import support
 
 TICK_US = 1_000_000 / os.sysconf('SC_CLK_TCK')
 Times = dict[str, tuple[float, float]]

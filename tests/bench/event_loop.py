@@ -12,16 +12,12 @@ import os
 import re
 import resource
 import socket
-import sys
 import tempfile
 import time
 import urllib.request
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
-os.environ.setdefault('RAFTCS_BUILD_DIR', str(ROOT / 'build/release'))
-sys.path.insert(0, str(ROOT / 'tests/tables'))
-from table_cluster import TableCluster, program, raftcs, support  # noqa: E402
+from rig.table_cluster import TableCluster, program, raftcs, support
 
 ROW_BYTES, FILL_ROWS = 4096, 1000
 SERVICE = f'''

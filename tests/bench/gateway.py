@@ -12,13 +12,12 @@ import json
 import os
 import statistics
 import subprocess
-import sys
 import tempfile
 
+from rig import support
+from rig.gateway import Gateway
+
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(os.path.dirname(HERE), 'process'))
-import support  # noqa: E402  (needs the path above)
-from gateway import Gateway  # noqa: E402
 
 CONNECTIONS = 64
 

@@ -14,15 +14,10 @@ import argparse
 import os
 import random
 import shutil
-import sys
 import time
 from typing import Any
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(os.path.dirname(HERE), 'process'))
-# pylint: disable=wrong-import-position
-import suite  # noqa: E402
-import support  # noqa: E402
+from rig import suite, support
 
 BLOB_BYTES = 100_000
 ROWS = 640  # in a command: 64 MB

@@ -11,7 +11,6 @@ from __future__ import annotations
 import argparse
 import contextlib
 import os
-import sys
 import tempfile
 import threading
 import time
@@ -22,12 +21,11 @@ from django.conf import settings
 from django.db import connection, migrations, models, transaction
 from django.db.migrations.state import ProjectState
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'process'))
-import suite  # noqa: E402, F401  (puts the Python binding on the path)
-import support  # noqa: E402
+from rig import suite  # noqa: F401  (puts the Python binding on the path)
+from rig import support
 
-import raftcs  # noqa: E402
-from raftcs import kv, sql  # noqa: E402
+import raftcs
+from raftcs import kv, sql
 
 FILL_ROWS = 250_000  # in one statement
 KILL_AFTER_S = 1

@@ -12,17 +12,11 @@ from __future__ import annotations
 import argparse
 import collections
 import concurrent.futures
-import os
 import random
-import sys
 import time
 from typing import Any, Callable
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(os.path.dirname(HERE), 'process'))
-# pylint: disable=wrong-import-position
-import suite  # noqa: E402
-import support  # noqa: E402
+from rig import suite, support
 
 VALUE = b'x' * 1000
 IN_FLIGHT = 64

@@ -10,7 +10,7 @@ import sys
 import time
 from pathlib import Path
 
-from table_cluster import TableCluster, support
+from rig.table_cluster import TableCluster, support
 
 from raftcs.msgpack import pack
 

@@ -7,13 +7,10 @@ Markdown table.
 import argparse
 import sqlite3
 import statistics
-import sys
 import time
 from dataclasses import dataclass
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'tables'))
-from table_cluster import raftcs  # noqa: E402  (needs the path above)
+from rig.table_cluster import raftcs
 
 
 @dataclass

@@ -18,11 +18,8 @@ import tempfile
 import time
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
-os.environ.setdefault('RAFTCS_BUILD_DIR', str(ROOT / 'build/release'))
-sys.path.insert(0, str(ROOT / 'tests/tables'))
-from table_cluster import BUILD, TableCluster, program, support  # noqa: E402
-from table_feed import measure_feed  # noqa: E402
+from rig.table_cluster import BUILD, TableCluster, program, support
+from table_feed import measure_feed
 
 SMALL_ROWS, KEY_BYTES, VALUE_BYTES = 10_000, 12, 100
 WINDOWS = (1, 64, 1024)

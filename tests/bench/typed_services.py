@@ -7,11 +7,8 @@ optimised build with its tests, and TMPDIR the disk. Prints medians as a Markdow
 import argparse
 import statistics
 import subprocess
-import sys
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'typed'))
-from languages import LANGUAGES, TypedCluster  # noqa: E402  (needs the path above)
+from typed.languages import LANGUAGES, TypedCluster
 
 BASELINE = 'cpp, hand-written'
 SERVICES = {BASELINE: ('cpp', 'baseline'), **{name: (name, 'probe') for name in LANGUAGES}}

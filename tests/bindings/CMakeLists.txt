@@ -12,10 +12,13 @@ function(rcs_binding_program name source library)
   target_compile_options(${name} PRIVATE -O0)  # compiles in half the time
 endfunction()
 
+set(cluster_program ${PROJECT_SOURCE_DIR}/tests/rig/cluster.py)
+set(python_path PYTHONPATH=${PROJECT_SOURCE_DIR}/bindings/python:${PROJECT_SOURCE_DIR}/tests)
+
 # rcs_binding_python(test file library): with the environment that the helpers read.
 function(rcs_binding_python test file library timeout)
   add_test(NAME ${test} COMMAND ${Python3_EXECUTABLE} ${here}/python/${file})
-  set(environment "PYTHONPATH=${PROJECT_SOURCE_DIR}/bindings/python;PYTHONDONTWRITEBYTECODE=1")
+  set(environment "${python_path};PYTHONDONTWRITEBYTECODE=1")
   list(APPEND environment "RAFTCS_LIBRARY=${library}" ${ARGN})
   set_tests_properties(${test} PROPERTIES TIMEOUT ${timeout} ENVIRONMENT "${environment}"
                        ENVIRONMENT_MODIFICATION RAFTCS_ENDPOINTS=unset:)  # of a cluster by hand
@@ -111,12 +114,12 @@ if(TARGET raftcs AND TARGET raftcs-server AND TARGET kv AND TARGET queue)
   endif()
   if(Python3_FOUND)
     rcs_binding_program(bindings_cpp_cluster cpp/cluster_test.cpp raftcs)
-    add_test(NAME bindings.cpp.cluster COMMAND Python3::Interpreter ${here}/python/cluster.py 3
+    add_test(NAME bindings.cpp.cluster COMMAND Python3::Interpreter ${cluster_program} 3
              $<TARGET_FILE:bindings_cpp_cluster>)
-    add_test(NAME bindings.cpp.example COMMAND Python3::Interpreter ${here}/python/cluster.py 1
+    add_test(NAME bindings.cpp.example COMMAND Python3::Interpreter ${cluster_program} 1
              ${CMAKE_COMMAND} -DPROGRAM=$<TARGET_FILE:bindings_cpp_example> -P ${here}/cpp/run_example.cmake)
     rcs_binding_program(bindings_cpp_queue cpp/queue_test.cpp raftcs)
-    add_test(NAME bindings.cpp.queue COMMAND Python3::Interpreter ${here}/python/cluster.py 1
+    add_test(NAME bindings.cpp.queue COMMAND Python3::Interpreter ${cluster_program} 1
              $<TARGET_FILE:bindings_cpp_queue>)
     set_tests_properties(bindings.cpp.cluster bindings.cpp.example bindings.cpp.queue PROPERTIES
                          TIMEOUT 600

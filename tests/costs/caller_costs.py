@@ -25,13 +25,11 @@ from unittest import mock
 # The binding uses this package if it is installed, and the counts must not depend on that.
 sys.modules['msgpack'] = None
 import kernel_costs as kernel  # noqa: E402
-from table_cluster import ROOT, TableCluster, has_no_service_threads  # noqa: E402
-
-sys.path[1:1] = [str(ROOT / 'tests/bench' / each) for each in ('caller', 'transactions')]
-import accounts  # noqa: E402  (needs the path above)
-from clusters import family  # noqa: E402
-from gateway import Gateway  # noqa: E402
-from systems import Reader, compile_c, compile_reader  # noqa: E402
+from rig.table_cluster import TableCluster, has_no_service_threads  # noqa: E402
+from bench.caller import accounts  # noqa: E402
+from bench.transactions.clusters import family  # noqa: E402
+from rig.gateway import Gateway  # noqa: E402
+from bench.caller.systems import Reader, compile_c, compile_reader  # noqa: E402
 
 from raftcs import _extension, _typed_client  # noqa: E402
 

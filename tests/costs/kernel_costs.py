@@ -14,8 +14,7 @@ from contextlib import contextmanager
 from itertools import accumulate, repeat
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'tables'))
-from table_cluster import BUILT, TableCluster, has_no_service_threads, support  # noqa: E402
+from rig.table_cluster import BUILT, TableCluster, has_no_service_threads, support
 
 RECORDED = {'command.sleeps': 6, 'command.system_calls': 29}
 MORE = 1.05  # as in costs.py

@@ -6,12 +6,12 @@ import re
 import sys
 import unittest
 
+from rig import support, zmtp
+
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
-sys.path[:0] = [os.path.join(ROOT, 'tests/process'), os.path.join(ROOT, 'bindings/python/raftcs')]
+sys.path.insert(0, os.path.join(ROOT, 'bindings/python/raftcs'))
 import msgpack  # noqa: E402  (the package itself would load the library)
-import support  # noqa: E402
-import zmtp  # noqa: E402
 
 REJECTED, CREATED, RESPONSE, CLOSED = 67, 65, 70, 68
 PAGE = 'docs/extend/protocol.md'

@@ -1,6 +1,5 @@
 """first_year.py: the tutorial on table services, the auction, and the pages on tests and moving."""
 import json
-import os
 import re
 import shutil
 import signal
@@ -12,8 +11,7 @@ from pathlib import Path
 from first_hour import Installed
 from pages import BUILD, CC, ROOT, Page, blocks, run
 
-sys.path.insert(0, os.path.join(ROOT, 'tests/tables'))
-from table_cluster import TableCluster, raftcs, support  # noqa: E402  (needs the path above)
+from rig.table_cluster import TableCluster, raftcs, support
 
 
 class Steps(Page):

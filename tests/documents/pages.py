@@ -2,19 +2,18 @@
 import os
 import re
 import subprocess
-import sys
 import tempfile
 import unittest
+
+from rig import cluster
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
 BUILD = os.environ.get('RAFTCS_BUILD_DIR', os.path.join(ROOT, 'build/release'))
 CC = os.environ.get('CC', 'cc')
 CXX = os.environ.get('CXX', 'c++')
-sys.path.insert(0, os.path.join(ROOT, 'tests/bindings/python'))
 os.environ['RAFTCS_SERVER_BIN'] = os.path.join(BUILD, 'bin/raftcs-server')
 os.environ.setdefault('RAFTCS_PLUGINS_DIR', os.path.join(BUILD, 'plugins-out'))
-import cluster  # noqa: E402  (needs the path above)
 
 
 def blocks(page, heading, language):

@@ -21,8 +21,7 @@ import unittest
 
 import bare_root
 
-sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'process'))
-from ports import free_ports  # noqa: E402  pylint: disable=wrong-import-position
+from rig.ports import free_ports
 
 BUILD = os.environ.get('RAFTCS_BUILD_DIR', 'build/release')
 DATA, SETTINGS = 'var/lib/raftcs', 'etc/raftcs/server.toml'

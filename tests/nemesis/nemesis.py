@@ -29,7 +29,7 @@ import time
 import topology
 import faults
 import record
-import support
+from rig import support
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 CHECKER = os.path.join(support.BUILD, 'tests', 'history', 'raftcs-check-history')

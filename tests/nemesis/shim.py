@@ -8,7 +8,7 @@ import os
 import struct
 import time
 
-import support
+from rig import support
 
 LIBRARY = os.path.join(support.BUILD, 'tests', 'nemesis', 'nemesis_shim.so')
 SIZE = 4096

@@ -1,6 +1,6 @@
 """topology.py: where the nodes of a nemesis run live, and how their links are cut.
 
-Loopback: all on 127.0.0.1, with the relays of tests/process/proxy.py before their ports; whole
+Loopback: all on 127.0.0.1, with the relays of tests/rig/proxy.py before their ports; whole
 messages are lost. Namespaces: each node in a network namespace of its own, clients in another,
 joined by a bridge (10.77.0.0/24); packets are lost, and TCP sees it as it would.
 
@@ -11,14 +11,10 @@ import os
 import random
 import re
 import subprocess
-import sys
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [os.path.join(HERE, '..', 'process')]
-# pylint: disable=wrong-import-position
-import proxy  # noqa: E402
-import shim  # noqa: E402
-import support  # noqa: E402
+from rig import proxy
+import shim
+from rig import support
 
 # As an end of a link: the clients, and those that may be cut off apart from them.
 CLIENTS, OTHERS = 0, -1

@@ -14,14 +14,10 @@ import shutil
 import signal
 import socket
 import subprocess
-import sys
 import tempfile
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [os.path.join(HERE, '..', 'process')]
-# pylint: disable=wrong-import-position
-import support  # noqa: E402
-import names  # noqa: E402
+from rig import support
+import names
 
 SKIPPED = 77
 CLONE_NEWNET = 0x40000000

@@ -7,7 +7,7 @@ import time
 import unittest
 
 import bed
-import support
+from rig import support
 
 CLIENT_S = 3  # the time limit for a client if one of its three addresses never answers
 

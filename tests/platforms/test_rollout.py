@@ -1,7 +1,7 @@
 """Rolls images out under the real StatefulSet controller, in a network namespace of its own.
 
 etcd, kube-apiserver and kube-controller-manager come from PATH. This test is the kubelet: it runs
-each pod's node with tests/process/pods.py, and reports the manifest's probes without their delays.
+each pod's node with tests/rig/pods.py, and reports the manifest's probes without their delays.
 """
 import http.client
 import json
@@ -10,15 +10,12 @@ import ssl
 import subprocess
 import sys
 import unittest
-from pathlib import Path
 from typing import Any, Callable
 
 import yaml
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1] / 'process'))
-import namespaces  # noqa: E402
-import support  # noqa: E402
-from pods import SERVICE, SERVICE_PATH, SOURCE, STATEFUL_SET, Kubernetes  # noqa: E402
+from rig import namespaces, support
+from rig.pods import SERVICE, SERVICE_PATH, SOURCE, STATEFUL_SET, Kubernetes
 
 PODS = '/api/v1/namespaces/default/pods'
 COLLECTIONS = {'Service': '/api/v1/namespaces/default/services',

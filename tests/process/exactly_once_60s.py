@@ -17,8 +17,8 @@ import threading
 import time
 import unittest
 
-import suite
-from suite import kv, wait_for
+from rig import suite
+from rig.suite import kv, wait_for
 
 SESSIONS, WINDOW, PROCESSES, LOSS = 16, 4, 4, 0.05
 SECONDS = 60.0

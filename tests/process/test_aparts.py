@@ -9,9 +9,8 @@ import threading
 import time
 import unittest
 
-import suite
-import support
-from suite import kv, wait_for
+from rig import suite, support
+from rig.suite import kv, wait_for
 
 
 class Load(threading.Thread):

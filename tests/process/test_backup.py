@@ -12,8 +12,7 @@ import tempfile
 import time
 import unittest
 
-import members
-import support
+from rig import members, support
 
 # Written by `raftcs backup` in format 1: each later version restores it.
 SAMPLE = os.path.join(os.path.dirname(os.path.abspath(__file__)), 'backup_1.hex')

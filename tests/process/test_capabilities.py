@@ -14,8 +14,8 @@ import unittest
 from pathlib import Path
 from typing import Any
 
-import suite  # noqa: F401  (puts the Python binding on the path)
-import support
+from rig import suite  # noqa: F401  (puts the Python binding on the path)
+from rig import support
 
 import raftcs
 from raftcs import msgpack

@@ -6,12 +6,9 @@ import sys
 import unittest
 from pathlib import Path
 
-import support
-from members import Members
-
-BINDING = Path(__file__).resolve().parents[2] / 'bindings/python'
-os.environ.update(PYTHONPATH=str(BINDING),
-                  RAFTCS_LIBRARY=os.path.join(support.BUILD, 'libraftcs.so'))
+from rig import checkout  # noqa: F401  (selects the binding)
+from rig import support
+from rig.members import Members
 
 BANK = '''#!{python}
 import signal, sys, uuid

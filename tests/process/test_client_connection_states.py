@@ -3,9 +3,9 @@
 commands in each."""
 import unittest
 
-import suite
-from suite import DISCONNECTED, CONNECTING_NEW, CONNECTING_EXISTING, CONNECTED
-from suite import errors, kv, wait_for
+from rig import suite
+from rig.suite import DISCONNECTED, CONNECTING_NEW, CONNECTING_EXISTING, CONNECTED
+from rig.suite import errors, kv, wait_for
 
 
 class ConnectionStates(suite.Suite):

@@ -6,8 +6,8 @@ import json
 import os
 import unittest
 
-import suite
-from suite import CONNECTED, CONNECTING_EXISTING, errors, kv, wait_for
+from rig import suite
+from rig.suite import CONNECTED, CONNECTING_EXISTING, errors, kv, wait_for
 
 
 class EventStream(suite.Suite):

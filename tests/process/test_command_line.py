@@ -13,8 +13,8 @@ import threading
 import time
 import unittest
 
-import support
-from suite import raftcs
+from rig import support
+from rig.suite import raftcs
 
 HANG = os.path.join(support.BUILD, 'plugins-hostile', 'hang.so')
 

@@ -3,8 +3,7 @@
 import hashlib
 import unittest
 
-import suite
-import support
+from rig import suite, support
 from raftcs.errors import InvalidArgument
 from raftcs.queue import Queue
 

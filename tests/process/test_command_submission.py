@@ -7,9 +7,8 @@ import threading
 import time
 import unittest
 
-import suite
-import support
-from suite import errors, kv, raftcs, wait_for
+from rig import suite, support
+from rig.suite import errors, kv, raftcs, wait_for
 
 
 class CommandSubmission(suite.Suite):

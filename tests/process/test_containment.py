@@ -9,7 +9,7 @@ import sys
 import unittest
 from unittest import mock
 
-import support
+from rig import support
 from test_late_member import TALLY_ENVIRONMENT
 
 SERVICE = f'''#!{sys.executable}

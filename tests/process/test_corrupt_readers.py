@@ -5,8 +5,8 @@ import os
 import unittest
 from collections.abc import Callable
 
-import support
-from support import wait_until
+from rig import support
+from rig.support import wait_until
 
 RECORD = 'x' * 30_000
 

@@ -12,7 +12,7 @@ import unittest
 import urllib.parse
 import urllib.request
 
-import support
+from rig import support
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.join(HERE, '..', '..')

@@ -5,7 +5,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-import support
+from rig import support
 
 ROLES = {'node': 'peer', 'gateway': 'vouch', 'reader': 'read', 'writer': 'write',
          'other': 'read:other', 'root': 'read,write,admin'}

@@ -12,7 +12,8 @@ import tempfile
 import time
 import unittest
 
-import support
+from rig import support
+from rig.support import wait_until
 
 NO_DISK = 'log.disk_reserve_bytes=1024GiB'
 QUICK_S = 5
@@ -30,14 +31,6 @@ def restart(server, *more):
     server.arguments = usual
 
 
-def wait_for(condition, what, seconds=60):
-    end = time.monotonic() + seconds
-    while not condition():
-        if time.monotonic() > end:
-            raise AssertionError('waited in vain: ' + what)
-        time.sleep(0.05)
-
-
 class DiskSpace(unittest.TestCase):
     def serves_queries_only(self, c, key, value):
         for _ in range(3):
@@ -53,7 +46,7 @@ class DiskSpace(unittest.TestCase):
         self.assertIn('log.disk_reserve_bytes', c.cli('-o', 'json', 'status').stdout)
 
     def takes_commands(self, c, value):
-        wait_for(lambda: c.cli('kv', 'put', 'a', value).returncode == 0, 'a command is taken')
+        wait_until(lambda: c.cli('kv', 'put', 'a', value).returncode == 0, 'a command is taken')
         self.assertEqual(c.cli('kv', 'get', 'a').stdout, value + '\n')
 
     def test_a_node_with_low_space_serves_only_queries(self):
@@ -78,13 +71,13 @@ class DiskSpace(unittest.TestCase):
             self.takes_commands(c, '1')
             restart(c.servers[1], NO_DISK)
             # The others have space, and one of them leads.
-            wait_for(lambda: c.leader() != 1, 'a node with space leads')
+            wait_until(lambda: c.leader() != 1, 'a node with space leads')
             self.takes_commands(c, '2')
             restart(c.servers[2], NO_DISK)
             restart(c.servers[3], NO_DISK)
             c.leader()
-            wait_for(lambda: 'NO_SPACE' in c.cli('kv', 'put', 'a', '3').stderr,
-                     'the members know of one another')
+            wait_until(lambda: 'NO_SPACE' in c.cli('kv', 'put', 'a', '3').stderr,
+                       'the members know of one another')
             value = c.cli('kv', 'get', 'a').stdout.strip()  # 3, if they did not at first
             self.assertIn(value, ('2', '3'))
             self.serves_queries_only(c, 'a', value)

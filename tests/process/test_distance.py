@@ -2,7 +2,7 @@
 """Distant clients of a secured cluster, and proxies between members that go silent."""
 import unittest
 
-import support
+from rig import support
 from test_keys import Keys as KeyFiles
 
 

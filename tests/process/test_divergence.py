@@ -5,8 +5,7 @@ import os
 import shutil
 import unittest
 
-import members
-import support
+from rig import members, support
 
 HOSTILE = os.path.join(support.BUILD, 'plugins-hostile')
 

@@ -5,7 +5,7 @@ import json
 import os
 import unittest
 
-import support
+from rig import support
 
 
 class Explained(unittest.TestCase):

@@ -1,13 +1,14 @@
 #!/usr/bin/env python3
 """A call fails after it has modified the state. With a corrected plugin, every command has been
-applied exactly once, in each execution mode. Embedded types: unit/server/decoupled/failed_calls_test.cpp."""
+applied exactly once, in each execution mode. Embedded types:
+unit/server/decoupled/failed_calls_test.cpp."""
 import json
 import os
 import pathlib
 import unittest
 
-import support
-from suite import raftcs, wait_for
+from rig import support
+from rig.suite import raftcs, wait_for
 
 INCREMENTS = 200
 # The commands of plugin/faulty.hpp, as a program. Debian's Python has the two packages.

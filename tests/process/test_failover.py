@@ -6,7 +6,7 @@ import tempfile
 import time
 import unittest
 
-import support
+from rig import support
 
 
 class Failover(unittest.TestCase):

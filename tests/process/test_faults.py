@@ -7,15 +7,11 @@ Chromium if one is installed; otherwise the test reads the page's data."""
 import json
 import os
 import re
-import sys
 import unittest
 
-import browser
-import support
+from nemesis import shim
+from rig import browser, support
 from test_monitoring import Monitored
-
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'nemesis'))
-import shim  # noqa: E402  pylint: disable=wrong-import-position
 
 QUICK_US, SLOW_US = 5000, 200000
 AHEAD_S = 300

@@ -20,7 +20,7 @@ import sys
 import tempfile
 import unittest
 
-import support
+from rig import support
 
 SKIPPED = 77
 TMPFS_BYTES = 24 << 20

@@ -6,8 +6,7 @@ import socket
 import struct
 import unittest
 
-import support
-import zmtp
+from rig import support, zmtp
 
 FIXTURES = os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'fixtures')
 

@@ -12,8 +12,8 @@ import unittest
 
 import yaml
 
-import support
-from gateway import GATEWAY, Gateway, eventually, memory_of
+from rig import support
+from rig.gateway import GATEWAY, Gateway, memory_of
 
 DESCRIPTION = os.path.join(os.path.dirname(__file__), '..', '..', 'docs', 'use', 'openapi.yaml')
 TOKENS = '''# who may do what
@@ -244,7 +244,8 @@ class GatewayTest(unittest.TestCase):
             self.assertEqual([events.next()[:2] for _ in range(3)][2][0], 'delete')
             self.cluster.servers[1].kill()
             self.cluster.servers[1].start()
-            eventually(lambda: put('PUT', '/v1/kv/s/c', '4').status == 204, 'the server')
+            support.wait_until(lambda: put('PUT', '/v1/kv/s/c', '4').status == 204,
+                               'the server', 15)
             event, data, _ = events.next()
             self.assertEqual((event, data['key'], data['value']), ('put', 's/c', '4'))
 
@@ -277,7 +278,8 @@ class GatewayTest(unittest.TestCase):
         self.assertEqual(guarded.ask('GET', '/v1/kv/a', **READER).status, 200)
         self.file('tokens', TOKENS.replace('reader-', 'newest-'))
         guarded.process.send_signal(signal.SIGHUP)
-        eventually(lambda: guarded.ask('GET', '/v1/kv/a', **READER).status == 401, 'new tokens')
+        support.wait_until(lambda: guarded.ask('GET', '/v1/kv/a', **READER).status == 401,
+                           'new tokens', 15)
         for headers, status in (({'Origin': 'http://evil.example'}, 403),
                                 ({'Sec-Fetch-Site': 'cross-site'}, 403),
                                 ({'Host': 'evil.example'}, 421)):

@@ -8,8 +8,8 @@ import subprocess
 import time
 import unittest
 
-import support
-from gateway import Gateway
+from rig import support
+from rig.gateway import Gateway
 
 VISITS = int(os.environ.get('VISITS', '1000'))
 PROGRAM = os.path.join(os.path.dirname(os.path.abspath(__file__)), 'count.pl')

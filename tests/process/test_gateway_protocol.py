@@ -5,8 +5,8 @@ import contextlib
 import http.client
 import unittest
 
-import support
-from gateway import Gateway, eventually, memory_of
+from rig import support
+from rig.gateway import Gateway, memory_of
 
 
 class ProtocolTest(unittest.TestCase):
@@ -141,7 +141,8 @@ class ProtocolTest(unittest.TestCase):
                 self.assertEqual(client.getresponse().read(), body)
             for _ in range(60):
                 idle.enter_context(self.gateway.stream('/v1/kv/a?watch=1')).until('current')
-            eventually(lambda: memory_of(self.gateway.process) < limit_bytes, 'memory to be freed')
+            support.wait_until(lambda: memory_of(self.gateway.process) < limit_bytes,
+                               'memory to be freed', 15)
 
 
 if __name__ == '__main__':

@@ -5,8 +5,8 @@ import signal
 import subprocess
 import unittest
 
-import support
-from gateway import GATEWAY, Gateway
+from rig import support
+from rig.gateway import GATEWAY, Gateway
 
 TOKEN = 'reader-0123456789'
 

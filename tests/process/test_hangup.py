@@ -7,7 +7,7 @@ import subprocess
 import tempfile
 import unittest
 
-import support
+from rig import support
 
 
 def holds_back(pid, number):

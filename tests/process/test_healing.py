@@ -4,8 +4,7 @@ import json
 import os
 import unittest
 
-import members
-import support
+from rig import members, support
 
 
 class Healing(unittest.TestCase):

@@ -3,7 +3,7 @@ import re
 import shlex
 import unittest
 
-import support
+from rig import support
 
 
 def commands_in(text):

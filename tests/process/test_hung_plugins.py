@@ -13,12 +13,9 @@ import tempfile
 import unittest
 from unittest import mock
 
-import support
-from suite import raftcs
-
-
-def wait_for(condition, what):
-    support.wait_until(condition, what, 30)
+from rig import support
+from rig.support import wait_until
+from rig.suite import raftcs
 
 
 class HungPlugins(unittest.TestCase):
@@ -27,7 +24,8 @@ class HungPlugins(unittest.TestCase):
         self.enterContext(mock.patch.dict(os.environ, RAFTCS_TEST_STEERING=str(self.orders)))
         self.cluster = self.enterContext(support.Cluster(1, settings))
         self.server = self.cluster.servers[1]
-        wait_for(lambda: 'kv' in self.cluster.cli('service', 'list').stdout, 'the first services')
+        wait_until(lambda: 'kv' in self.cluster.cli('service', 'list').stdout,
+                   'the first services', 30)
         shutil.copy(os.path.join(support.BUILD, 'plugins-hostile', 'steered.so'),
                     self.cluster.plugins)
         self.cluster.must('service', 'create', 'steered', 'org.test.steered')
@@ -36,7 +34,7 @@ class HungPlugins(unittest.TestCase):
     def hang(self, order, command):
         (self.orders / order).touch()
         self.client.start_submit('steered', command, timeout=120)
-        wait_for((self.orders / 'hangs').exists, 'the call to hang')
+        wait_until((self.orders / 'hangs').exists, 'the call to hang', 30)
 
     def processes(self):
         return support.processes_of(self.server.process.pid)
@@ -52,7 +50,7 @@ class HungPlugins(unittest.TestCase):
         self.start()
         self.client.submit('steered', b'add')
         self.hang('hang', b'hang')
-        wait_for(lambda: 'fault' in self.service(), 'the stall to be reported')
+        wait_until(lambda: 'fault' in self.service(), 'the stall to be reported', 30)
         fault = self.service()['fault']
         self.assertEqual(fault['code'], 'stalled')
         self.assertRegex(self.cluster.must('service', 'list'), r'steered .* running \(stalled\)')
@@ -63,7 +61,7 @@ class HungPlugins(unittest.TestCase):
         self.start()
         self.hang('hang', b'hang')
         self.cluster.must('service', 'drop', 'steered', '--yes')
-        wait_for(lambda: not self.processes(), 'the process to exit')
+        wait_until(lambda: not self.processes(), 'the process to exit', 30)
 
     def test_sigterm_during_a_call(self):
         self.start()

@@ -13,7 +13,7 @@ import sys
 import time
 import unittest
 
-import support
+from rig import support
 
 KILLS = int(sys.argv.pop()) if sys.argv[-1].isdigit() else 20
 EXAMPLE = os.path.join(os.path.dirname(__file__), '..', '..', 'examples', 'python', 'tally.run')

@@ -13,8 +13,8 @@ import threading
 import time
 import unittest
 
-import support
-from suite import errors, raftcs
+from rig import support
+from rig.suite import errors, raftcs
 
 VARIABLES = ('RAFTCS_KEY', 'RAFTCS_SERVER_KEY', 'RAFTCS_STAGE')
 

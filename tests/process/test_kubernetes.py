@@ -8,9 +8,8 @@ import sys
 import time
 import unittest
 
-import namespaces
-import support
-from pods import OBJECTS, PAGE, SERVICE, STATEFUL_SET, Kubernetes, dns_name
+from rig import namespaces, support
+from rig.pods import OBJECTS, PAGE, SERVICE, STATEFUL_SET, Kubernetes, dns_name
 
 FIRST = STATEFUL_SET['ordinals']['start']
 ALL = range(FIRST, FIRST + STATEFUL_SET['replicas'])

@@ -7,7 +7,7 @@ import sys
 import unittest
 from unittest import mock
 
-import support
+from rig import support
 
 FAST = ('raft.heartbeat_ms=40', 'raft.election_timeout_ms=400')
 TALLY = f'''#!{sys.executable}

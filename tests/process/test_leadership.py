@@ -6,8 +6,8 @@ import threading
 import time
 import unittest
 
-import suite
-from suite import errors, kv, wait_for
+from rig import suite
+from rig.suite import errors, kv, wait_for
 
 
 class Load:

@@ -7,9 +7,8 @@ import signal
 import subprocess
 import unittest
 
-import suite
-import support
-from suite import kv, msgpack, raftcs
+from rig import suite, support
+from rig.suite import kv, msgpack, raftcs
 
 SESSION_MS = 1500
 

@@ -10,7 +10,7 @@ import tempfile
 import time
 import unittest
 
-import support
+from rig import support
 
 
 class Log(unittest.TestCase):

@@ -8,8 +8,7 @@ import socket
 import time
 import unittest
 
-import members
-import support
+from rig import members, support
 
 
 class Membership(unittest.TestCase):

@@ -5,7 +5,7 @@ import re
 import time
 import unittest
 
-import support
+from rig import support
 
 LATE_MAIN = os.path.join(support.BUILD, 'tests', 'process', 'late_main.so')
 LATE_S = 0.5  # longer than any delay that late_main.so adds

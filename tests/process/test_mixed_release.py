@@ -10,8 +10,7 @@ import subprocess
 import sys
 import unittest
 
-import members
-import support
+from rig import members, support
 
 HERE = pathlib.Path(__file__).resolve().parent
 ROUNDS_PER_STEP = 5

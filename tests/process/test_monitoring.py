@@ -11,7 +11,7 @@ import unittest
 import urllib.error
 import urllib.request
 
-import support
+from rig import support
 
 
 class Monitored(support.Cluster):

@@ -3,8 +3,7 @@
 import json
 import unittest
 
-import members
-import support
+from rig import members, support
 
 
 class Moves(unittest.TestCase):

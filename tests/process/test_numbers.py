@@ -4,11 +4,8 @@ import os
 import shutil
 import unittest
 
-import members
-import suite
-import support
-from suite import kv, raftcs
-
+from rig import members, suite, support
+from rig.suite import kv, raftcs
 
 # The build directory of an earlier release, for clusters of mixed releases.
 EARLIER = support.EARLIER_BUILD

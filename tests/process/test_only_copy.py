@@ -5,7 +5,7 @@ import os
 import shutil
 import unittest
 
-import support
+from rig import support
 
 LINES = ''.join(f'key-{i}\t{i}\n' for i in range(100))
 

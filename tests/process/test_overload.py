@@ -3,8 +3,8 @@
 import json
 import unittest
 
-import support
-from suite import msgpack, raftcs
+from rig import support
+from rig.suite import msgpack, raftcs
 
 
 class Overload(unittest.TestCase):

@@ -10,8 +10,7 @@ import sys
 import unittest
 import urllib.request
 
-import browser
-import support
+from rig import browser, support
 
 HOST = '<u>host<u>'  # no name server knows it, but a member may be given such an address
 

@@ -9,7 +9,7 @@ import subprocess
 import tempfile
 import unittest
 
-import support
+from rig import support
 
 
 def small_files():

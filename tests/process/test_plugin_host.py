@@ -10,8 +10,7 @@ import subprocess
 import unittest
 from unittest import mock
 
-import ports
-import support
+from rig import ports, support
 from test_late_member import TALLY, TALLY_ENVIRONMENT
 
 NOISY = os.path.join(support.BUILD, 'plugins-hostile', 'noisy.so')

@@ -6,8 +6,8 @@ import re
 import shutil
 import unittest
 
-import support
-from members import Members
+from rig import support
+from rig.members import Members
 from test_upgrade import install
 
 NODES = (1, 2, 3)

@@ -5,7 +5,7 @@ import os
 import shutil
 import unittest
 
-import support
+from rig import support
 
 
 def drop_in(cluster, name):

@@ -4,7 +4,7 @@ nothing and is cancelled, and each query sees all writes acknowledged before it.
 import subprocess
 import unittest
 
-import support
+from rig import support
 
 TIMEOUT_MS = 12000
 

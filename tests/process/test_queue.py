@@ -6,7 +6,7 @@ import sys
 import time
 import unittest
 
-import support
+from rig import support
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', '..', 'bindings',
                                 'python'))

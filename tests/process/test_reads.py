@@ -5,8 +5,8 @@ import threading
 import time
 import unittest
 
-import suite
-from suite import errors, kv, msgpack, wait_for
+from rig import suite
+from rig.suite import errors, kv, msgpack, wait_for
 
 QUERY, QUERY_RESPONSE = 6, 71
 OK_STATUS, NOT_LEADER_STATUS, NO_LEADER_STATUS = 0, -300, -201

@@ -4,8 +4,7 @@ import json
 import shutil
 import unittest
 
-import members
-import support
+from rig import members, support
 
 
 class Recovery(unittest.TestCase):

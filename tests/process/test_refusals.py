@@ -7,7 +7,7 @@ import tempfile
 import time
 import unittest
 
-import support
+from rig import support
 
 
 class Refusals(unittest.TestCase):

@@ -6,7 +6,7 @@ import signal
 import time
 import unittest
 
-import support
+from rig import support
 from test_keys import Keys as KeyFiles
 
 

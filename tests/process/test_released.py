@@ -6,16 +6,12 @@ The samples are made by released/make.py, one for each release whose format diff
 import glob
 import json
 import os
-import sys
 import tarfile
 import unittest
 
-import suite
-import support
+from released import kv_state
+from rig import suite, support
 from raftcs import kv, msgpack
-
-sys.path.insert(0, os.path.join(suite.HERE, '..', 'released'))
-import kv_state  # noqa: E402  (needs the path above)
 
 SAMPLES = sorted(glob.glob(os.path.join(suite.HERE, '..', 'released', '*.tar.xz')))
 PLUGINS = ('kv.so', 'queue.so', 'counter.so')

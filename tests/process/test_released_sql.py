@@ -7,9 +7,8 @@ import tarfile
 import tempfile
 import unittest
 
-import ports
-import support
-from support import cli
+from rig import ports, support
+from rig.support import cli
 
 SAMPLES = os.path.join(os.path.dirname(__file__), '..', 'released', 'sql', '*.tar.xz')
 ROWS = 60

@@ -7,7 +7,7 @@ import subprocess
 import tempfile
 import unittest
 
-import support
+from rig import support
 
 HOSTILE = os.path.join(support.BUILD, 'plugins-hostile')
 CHECK = os.path.join(support.BUILD, 'bin', 'raftcs-plugin-check')

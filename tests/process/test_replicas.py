@@ -6,9 +6,8 @@ import os
 import signal
 import unittest
 
-import suite
-import support
-from suite import msgpack, raftcs, wait_for
+from rig import suite, support
+from rig.suite import msgpack, raftcs, wait_for
 from test_failed_calls import install
 
 

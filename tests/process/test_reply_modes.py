@@ -6,8 +6,8 @@ import tarfile
 import tempfile
 import unittest
 
-import support
-from suite import raftcs
+from rig import support
+from rig.suite import raftcs
 
 from raftcs import kv
 

@@ -4,7 +4,7 @@ import json
 import re
 import unittest
 
-import support
+from rig import support
 
 
 class Restart(unittest.TestCase):

@@ -4,7 +4,7 @@ import json
 import time
 import unittest
 
-import support
+from rig import support
 
 
 class Rolling(unittest.TestCase):

@@ -4,8 +4,7 @@ import json
 import os
 import unittest
 
-import members
-import support
+from rig import members, support
 
 FAST = ('storage.scrub_mib_per_s=64', 'storage.scrub_period_ms=500')
 

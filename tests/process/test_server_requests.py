@@ -6,8 +6,8 @@ import signal
 import time
 import unittest
 
-import suite
-from suite import kv, wait_for
+from rig import suite
+from rig.suite import kv, wait_for
 
 
 def take(client, count, seconds=suite.WAIT_S):

@@ -5,9 +5,8 @@ import os
 import shutil
 import unittest
 
-import suite
-import support
-from suite import errors, kv
+from rig import suite, support
+from rig.suite import errors, kv
 
 
 class ServiceChanges(suite.Suite):

@@ -4,8 +4,8 @@ process that opened it."""
 import time
 import unittest
 
-import suite
-from suite import errors, kv, wait_for
+from rig import suite
+from rig.suite import errors, kv, wait_for
 
 
 class SessionDurability(suite.Suite):

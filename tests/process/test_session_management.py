@@ -6,8 +6,8 @@ import os
 import time
 import unittest
 
-import suite
-from suite import kv, raftcs, wait_for
+from rig import suite
+from rig.suite import kv, raftcs, wait_for
 
 
 class SessionManagement(suite.Suite):

@@ -5,8 +5,8 @@ import signal
 import time
 import unittest
 
-import suite
-from suite import errors, kv, wait_for
+from rig import suite
+from rig.suite import errors, kv, wait_for
 
 
 class SessionTimeouts(suite.Suite):

@@ -5,14 +5,11 @@ The leader transfers leadership once, and its log, the metric, `status --check` 
 why. A preloaded library (tests/nemesis) delays fdatasync equally on any machine."""
 import json
 import os
-import sys
 import unittest
 import urllib.request
 
-import support
-
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'nemesis'))
-import shim  # noqa: E402  pylint: disable=wrong-import-position
+from nemesis import shim
+from rig import support
 
 QUICK_US = 20000
 SLOW_US = 20 * QUICK_US

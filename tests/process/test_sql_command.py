@@ -13,7 +13,7 @@ import termios
 import threading
 import unittest
 
-import support
+from rig import support
 
 PAYLOAD = 32768  # small, so that little data needs several commands
 

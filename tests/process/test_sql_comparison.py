@@ -5,8 +5,8 @@ import os
 import subprocess
 import unittest
 
-import support
-from members import Members
+from rig import support
+from rig.members import Members
 
 BENCH = os.path.join(support.BUILD, 'bin', 'raftcs-bench')
 MARK_ENTRIES = 4096  # LaneBounds::mark_every

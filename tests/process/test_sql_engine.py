@@ -19,9 +19,9 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 from unittest import mock
 
-import support
+from rig import support
 import test_sql_os_upgrade as os_upgrade
-from members import Members
+from rig.members import Members
 
 OLD = pathlib.Path(support.PLUGINS, 'sql.so').read_bytes()
 PATCHED = os_upgrade.other_sqlite(OLD)

@@ -10,7 +10,7 @@ import sys
 import threading
 import unittest
 
-import support
+from rig import support
 
 PAYLOAD = 32768  # small, so that little data needs several commands
 

@@ -5,7 +5,7 @@ import io
 import json
 import unittest
 
-import support
+from rig import support
 
 
 class SqlFollow(unittest.TestCase):

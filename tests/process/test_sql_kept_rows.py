@@ -12,9 +12,9 @@ import unittest
 from contextlib import closing
 from typing import Any
 
-import suite  # noqa: F401  (puts the Python binding on the path)
-import support
-from gateway import Gateway
+from rig import suite  # noqa: F401  (puts the Python binding on the path)
+from rig import support
+from rig.gateway import Gateway
 
 import raftcs
 from raftcs import msgpack, sql

@@ -9,8 +9,7 @@ import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-import suite
-import support
+from rig import suite, support
 from raftcs import sql
 
 ROUNDS = 3

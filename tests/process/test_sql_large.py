@@ -5,8 +5,8 @@ from __future__ import annotations
 import unittest
 from typing import Any, Callable
 
-import suite  # noqa: F401  (puts the Python binding on the path)
-import support
+from rig import suite  # noqa: F401  (puts the Python binding on the path)
+from rig import support
 
 import raftcs
 from raftcs import sql

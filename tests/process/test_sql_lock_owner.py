@@ -14,8 +14,8 @@ import unittest
 from typing import Any
 from unittest import mock
 
-import suite  # noqa: F401  (puts the Python binding on the path)
-import support
+from rig import suite  # noqa: F401  (puts the Python binding on the path)
+from rig import support
 
 import raftcs
 from raftcs import _sql_protocol, msgpack, sql

@@ -10,9 +10,9 @@ import time
 import unittest
 from pathlib import Path
 
-import suite  # noqa: F401  (puts the Python binding on the path)
-import support
-from gateway import Answer, Gateway
+from rig import suite  # noqa: F401  (puts the Python binding on the path)
+from rig import support
+from rig.gateway import Answer, Gateway
 
 from raftcs import sql
 

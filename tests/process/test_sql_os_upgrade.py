@@ -12,8 +12,8 @@ import threading
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-import support
-from members import Members
+from rig import support
+from rig.members import Members
 
 RELEASED = pathlib.Path(__file__).parent.parent / 'released' / 'sql'
 REFUSAL = 'has SQLite 99, and its state here was made with SQLite 3.'

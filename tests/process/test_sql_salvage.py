@@ -7,7 +7,7 @@ import unittest
 from pathlib import Path
 from typing import Any
 
-import support
+from rig import support
 
 ROWS = 1500
 SCHEMA = f'''

@@ -6,7 +6,7 @@ import contextlib
 import unittest
 from pathlib import Path
 
-import support
+from rig import support
 
 
 def state_file_bytes(cluster: support.Cluster) -> int:

@@ -5,8 +5,8 @@ import os
 import re
 import unittest
 
-import support
-from members import Members
+from rig import support
+from rig.members import Members
 
 OTHER = 'SQLite 99'
 MOVING = os.path.join(support.BUILD, 'plugins-moving', 'sql_moving.so')

@@ -10,9 +10,8 @@ import tarfile
 import tempfile
 import unittest
 
-import ports
-import support
-from support import cli, wait_until
+from rig import ports, support
+from rig.support import cli, wait_until
 
 CHECK = os.path.join(support.BUILD, 'bin', 'raftcs-plugin-check')
 PLUGIN = os.path.join(support.BUILD, 'plugins-hostile', 'journal.so')

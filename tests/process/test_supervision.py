@@ -8,7 +8,7 @@ import subprocess
 import sys
 import unittest
 
-import support
+from rig import support
 from test_containment import SERVICE, Case, install, python_cluster
 
 # Makes one system call fail in the program that it executes. The numbers are the same on x86-64 and

@@ -9,7 +9,7 @@ import tempfile
 import time
 import unittest
 
-import support
+from rig import support
 
 
 def is_alive(pid):

@@ -6,8 +6,8 @@ import re
 import sys
 import unittest
 
-import support
-from suite import raftcs
+from rig import support
+from rig.suite import raftcs
 from test_monitoring import Monitored
 
 SECRET = 'card-4711'

@@ -7,10 +7,9 @@ import shutil
 import threading
 import unittest
 
-import suite
-import support
-from members import Members
-from suite import raftcs
+from rig import suite, support
+from rig.members import Members
+from rig.suite import raftcs
 
 HOSTILE = os.path.join(support.BUILD, 'plugins-hostile')
 

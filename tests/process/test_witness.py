@@ -9,8 +9,7 @@ import tarfile
 import unittest
 import unittest.mock
 
-import members
-import support
+from rig import members, support
 
 SAMPLES = glob.glob(os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'released',
                                  'witness', '*.tar.xz'))

@@ -15,8 +15,7 @@ import re
 import sys
 import time
 
-import suite
-import support
+from rig import suite, support
 from raftcs import kv, queue
 
 SHORT = {'sessions': 10_000, 'entries': 17_000, 'jobs': 20_000, 'commands': 100_000,

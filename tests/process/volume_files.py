@@ -15,9 +15,7 @@ import os
 import sys
 import time
 
-import ports
-import suite
-import support
+from rig import ports, suite, support
 
 RECORD_BYTES = 256 * 1024
 IN_FLIGHT = 64

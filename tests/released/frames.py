@@ -12,10 +12,10 @@ import os
 import sys
 import time
 
+from rig import support
+
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, '..', 'process'))
 sys.path.insert(0, os.environ.get('RAFTCS_PYTHON', os.path.join(HERE, '../../bindings/python')))
-import support  # noqa: E402  pylint: disable=wrong-import-position
 
 FAST = ('raft.heartbeat_ms=40', 'raft.election_timeout_ms=400', 'session.timeout_min_ms=200')
 LARGEST = 4000  # bytes of a frame between nodes; longer ones are not kept

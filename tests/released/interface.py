@@ -14,12 +14,12 @@ import re
 import subprocess
 import sys
 
+from rig import support
+
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, '..', 'process'))
 sys.path.insert(0, os.environ.get('RAFTCS_PYTHON', os.path.join(HERE, '../../bindings/python')))
 sys.path.append(os.path.join(HERE, '../../packaging'))
 import describe  # noqa: E402  pylint: disable=wrong-import-position
-import support  # noqa: E402  pylint: disable=wrong-import-position
 
 MODULES = ('raftcs', 'raftcs.errors', 'raftcs.kv', 'raftcs.queue', 'raftcs.msgpack')
 PLUGINS = ('kv.so', 'queue.so', 'counter.so')
@@ -209,7 +209,7 @@ def python_names():
     found = {}
     for name in MODULES:
         module = importlib.import_module(name)
-        for key, thing in vars(module).items():
+        for key, thing in inspect.getmembers(module):
             public = not key.startswith('_') and not inspect.ismodule(thing)
             if not public or not str(getattr(thing, '__module__', 'raftcs')).startswith('raftcs'):
                 continue

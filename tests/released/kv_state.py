@@ -6,8 +6,7 @@ version 4).
 import itertools
 import json
 
-import suite
-import support
+from rig import suite, support
 from raftcs import kv, msgpack
 
 MANY = 10500  # more than a session has room for

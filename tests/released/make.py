@@ -15,13 +15,9 @@ import sys
 import tarfile
 import tempfile
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, '..', 'process'))
-# pylint: disable=wrong-import-position
-import kv_state  # noqa: E402
-import suite  # noqa: E402
-import support  # noqa: E402
-from raftcs import msgpack  # noqa: E402
+import kv_state
+from rig import suite, support
+from raftcs import msgpack
 
 PLUGINS = ('kv.so', 'queue.so', 'counter.so')
 # The counter is decoupled if the release supports that.

@@ -7,19 +7,16 @@ What is random or depends on the time (proofs, ids, versions) is taken over from
 import glob
 import os
 import socket
-import sys
 import threading
 import unittest
 
+from rig import checkout  # noqa: F401  (selects the binding)
+from rig import support, zmtp
+
+import raftcs
+from raftcs import kv, msgpack
+
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [os.path.join(HERE, '..', 'process'), os.path.join(HERE, '../../bindings/python')]
-import support  # noqa: E402
-import zmtp  # noqa: E402
-
-os.environ.setdefault('RAFTCS_LIBRARY', os.path.join(support.BUILD, 'libraftcs.so'))
-import raftcs  # noqa: E402
-from raftcs import kv, msgpack  # noqa: E402
-
 RELEASES = sorted(os.path.dirname(x) for x in glob.glob(os.path.join(HERE, '*/conversation.txt')))
 (HELLO, CREATE, CONTINUE, KEEP_ALIVE, REQUEST, QUERY, PUSH_ACK, CLOSE, ADMIN,
  ASK_TOPOLOGY) = range(1, 11)

@@ -11,7 +11,7 @@ import tempfile
 import unittest
 
 import interface
-import support
+from rig import support
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 RELEASES = sorted(os.path.dirname(x) for x in glob.glob(os.path.join(HERE, '*', 'interface.json')))

@@ -8,18 +8,16 @@ import random
 import re
 import shutil
 import sqlite3
-import sys
 import tarfile
 import time
 import unittest
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [os.path.join(HERE, '..', 'process'),
-                os.path.join(HERE, '..', '..', 'bindings', 'python')]
-# pylint: disable=wrong-import-position
-import support  # noqa: E402
-from raftcs import aio, msgpack  # noqa: E402
+from rig import checkout  # noqa: F401  (selects the binding)
+from rig import support
 
+from raftcs import aio, msgpack
+
+HERE = os.path.dirname(os.path.abspath(__file__))
 SEED = int(os.environ.get('RAFTCS_SEED') or random.SystemRandom().randrange(2 ** 32))
 REPLACED_AT = 2  # this kill also erases the member's disk
 RECORDS = None if os.environ.get('RAFTCS_ALL') else 9000

@@ -11,7 +11,7 @@ import sys
 from typing import Dict, List
 
 import differences
-from cluster import Cluster
+from rig.cluster import Cluster
 
 HERE = pathlib.Path(__file__).parent
 # Those that test the database layer, not forms, templates and the like.

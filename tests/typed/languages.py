@@ -9,24 +9,18 @@ Each language has the seat service of examples/seats, the services of probe.hpp,
 
 Import this module before raftcs: it selects the library of RAFTCS_BUILD_DIR.
 """
-import os
 import shutil
 import sys
 from pathlib import Path
 from typing import NamedTuple, Sequence
 
-HERE = Path(__file__).resolve().parent
-ROOT = HERE.parents[1]
-PYTHON_PATH = [str(ROOT / 'bindings/python'), str(ROOT / 'examples/seats')]
-sys.path[1:1] = [*PYTHON_PATH, str(ROOT / 'tests/process')]
-import support  # noqa: E402  (needs the path above)
-from members import Members  # noqa: E402
+from rig import embedded, support
+from rig.checkout import BUILD, ROOT, add_to_path
+from rig.members import Members
 
-BUILD = Path(support.BUILD)
+HERE = Path(__file__).resolve().parent
 BUILT = BUILD / 'tests/typed'
-os.environ.update(PYTHONPATH=':'.join(PYTHON_PATH), RAFTCS_LIBRARY=str(BUILD / 'libraftcs.so'),
-                  PATH=f'{BUILD}/bin:{Path(sys.executable).parent}:{os.environ["PATH"]}')
-os.environ.pop('RAFTCS_ENDPOINTS', None)
+add_to_path(ROOT / 'examples/seats')
 
 
 class Language(NamedTuple):
@@ -66,10 +60,8 @@ class TypedCluster(Members):
     def server(self, node: int, *more: str) -> support.Server:
         server = super().server(node, *more)
         if self.embedded:
-            own = {'id': node, 'data': self.data(node), 'client_listen': self.client[node],
-                   'peer_listen': self.peer[node], **dict(zip(more[::2], more[1::2]))}
-            server.arguments = [*support.WITH_US, *self.language.driver, 'node', *self.settings,
-                                *(f'server.{key.lstrip("-")}={text}' for key, text in own.items())]
+            driver = [*self.language.driver, 'node']
+            server.arguments = embedded.command_line(self, node, driver, more)
         return server
 
     def bootstrap(self, nodes: Sequence[int], *type_ids: str) -> None:

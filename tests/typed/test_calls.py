@@ -12,7 +12,7 @@ from typing import Any
 from languages import BUILD, BUILT, HERE, LANGUAGES, TypedCluster
 
 import raftcs
-from gateway import Gateway
+from rig.gateway import Gateway
 from raftcs.msgpack import pack, unpack
 from shop import Shop
 

@@ -11,7 +11,7 @@ import yaml
 from languages import BUILT, LANGUAGES, ROOT, TypedCluster
 
 import raftcs
-from gateway import Gateway
+from rig.gateway import Gateway
 
 SAMPLE = {'flag': True, 'real': 0.5, 'blob': {'base64': 'AP8='},
           'rooms': {'-1': [{'name': 'é', 'age': None}]}}

@@ -25,8 +25,8 @@ from typing import Callable, Iterator, NamedTuple
 import msgpack
 from systems import HERE, ROWS, Reader, Systems, raftcs
 
-from clusters import PATIENCE, Cluster, Failed, counter, cpu  # systems.py has added their folders
-from gateway import Gateway
+from bench.transactions.clusters import PATIENCE, Cluster, Failed, counter, cpu
+from rig.gateway import Gateway
 
 SERVICES = {'C': 'accounts_c', 'Python': 'accounts'}
 SPACED_READS, SPACING_S = 60, 0.1

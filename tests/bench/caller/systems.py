@@ -4,16 +4,14 @@ import os
 import re
 import shutil
 import subprocess
-import sys
 from contextlib import ExitStack, closing
 from functools import cached_property
 from pathlib import Path
 
-HERE = Path(__file__).resolve().parent
-sys.path[1:1] = [str(HERE.parent / 'transactions'), str(HERE.parents[1] / 'tables')]
-from clusters import Load, Postgres, Raftcs  # noqa: E402  (needs the path above)
-from table_cluster import BUILD, ROOT, raftcs  # noqa: E402
+from bench.transactions.clusters import Load, Postgres, Raftcs
+from rig.table_cluster import BUILD, ROOT, raftcs
 
+HERE = Path(__file__).resolve().parent
 FIRST_PORT = int(os.environ.get('PORT', 25400))
 HTTP_PORT_OFFSET = 6  # after the three client ports and the three peer ports
 ROWS = {'accounts': 48_000, 'accounts_c': 10_000, 'wide': 1000}  # 48,000 are a reply of 4.4 MB

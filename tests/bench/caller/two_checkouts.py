@@ -33,7 +33,8 @@ def serve(checkout: Path, folder: Path) -> None:
     sys.path[0] = str(checkout / 'tests/bench/caller')
     from systems import HERE, Reader, Systems
 
-    from clusters import PATIENCE, cpu  # systems.py has added its folder
+    sys.path.append(str(checkout / 'tests/bench/transactions'))
+    from clusters import PATIENCE, cpu
 
     def latency_us(reader: Reader) -> float:
         return reader.ask('linearizable 300')['p50us']
@@ -70,7 +71,8 @@ def start(checkout: Path, folder: Path, port: int) -> 'subprocess.Popen[str]':
     return subprocess.Popen(
         [sys.executable, __file__, '--serve', checkout, folder], text=True, bufsize=1,
         stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-        env=os.environ | {'RAFTCS_BUILD_DIR': str(checkout / 'build/release'), 'PORT': str(port)})
+        env=os.environ | {'RAFTCS_BUILD_DIR': str(checkout / 'build/release'), 'PORT': str(port),
+                          'PYTHONPATH': str(checkout / 'tests')})
 
 
 def ask(side: 'subprocess.Popen[str]', measure: str) -> float:

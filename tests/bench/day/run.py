@@ -16,19 +16,18 @@ from http.client import HTTPException
 from pathlib import Path
 from typing import Any
 
-HERE = Path(__file__).resolve().parent
-sys.path.insert(1, str(HERE.parents[1] / 'tables'))
-from table_cluster import TableCluster, program  # noqa: E402
+from rig.table_cluster import TableCluster, program
+import probe
+from customers import SPIKE_FACTOR, Customers, Plan
+from journal import Journal, Record, read
+from plot import draw
+from rig.ports import free_ports
+from raftcs.errors import RaftcsError
+from shop import ITEMS, Shop
+from verdict import NODES, judge
+from web_server import VISITS, serve_pages
 
-import probe  # noqa: E402
-from customers import SPIKE_FACTOR, Customers, Plan  # noqa: E402
-from journal import Journal, Record, read  # noqa: E402
-from plot import draw  # noqa: E402
-from ports import free_ports  # noqa: E402
-from raftcs.errors import RaftcsError  # noqa: E402
-from shop import ITEMS, Shop  # noqa: E402
-from verdict import NODES, judge  # noqa: E402
-from web_server import VISITS, serve_pages  # noqa: E402
+HERE = Path(__file__).resolve().parent
 
 PATIENCE_S = 180
 SOURCE = (HERE / 'shop.py').read_bytes()

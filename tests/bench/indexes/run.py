@@ -12,7 +12,6 @@ of medians. DIR must be on a real disk.
 """
 import argparse
 import contextlib
-import os
 import re
 import statistics
 import subprocess
@@ -23,10 +22,9 @@ from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
+from rig.table_cluster import BUILD, TableCluster, support
+
 ROOT = Path(__file__).resolve().parents[3]
-os.environ.setdefault('RAFTCS_BUILD_DIR', str(ROOT / 'build/release'))
-sys.path.insert(0, str(ROOT / 'tests/tables'))
-from table_cluster import BUILD, TableCluster, support  # noqa: E402
 
 LOAD = BUILD / 'tests/bench/bench_indexes'
 NODES = (1, 2, 3)

@@ -13,21 +13,16 @@ With --shared, one client calls two table services and kv in turn, on slow disks
 """
 import argparse
 import itertools
-import os
 import resource
 import subprocess
 import sys
 import tempfile
 import time
-from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[3]
-os.environ.setdefault('RAFTCS_BUILD_DIR', str(ROOT / 'build/release'))
-sys.path.insert(0, str(ROOT / 'tests/tables'))
-from table_cluster import BUILD, TableCluster, program  # noqa: E402
+from rig.table_cluster import BUILD, TableCluster, program
 
-import shared  # noqa: E402
-from gateway import Gateway  # noqa: E402
+import shared
+from rig.gateway import Gateway
 
 BEFORE_S, AFTER_S, SETTLING_S = 2, 5, 1
 SERVICE = '''

@@ -1,18 +1,16 @@
 """One client that calls two table services and kv in turn, with threads and with asyncio."""
 import asyncio
 import itertools
-import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import AsyncExitStack, ExitStack
 from pathlib import Path
 from statistics import median
 
-from table_cluster import ROOT, TableCluster, raftcs
+from rig.table_cluster import TableCluster, raftcs
 
-sys.path.insert(1, str(ROOT / 'tests/nemesis'))
-import shim  # noqa: E402
-from raftcs.msgpack import pack  # noqa: E402
+from nemesis import shim
+from raftcs.msgpack import pack
 
 IN_FLIGHT, THREADS_MAX, TIMEOUT_S = 32, 1024, 1
 ROUNDS, ROUND_S, SETTLING_S, AFTER_S = 5, 2, 1, 5

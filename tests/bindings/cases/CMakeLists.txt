@@ -8,7 +8,7 @@ function(rcs_cases language)
   add_test(NAME bindings.${language}.cases
     COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/run_cases.py ${ARGN})
   set(environment ${cluster_environment} RAFTCS_CASES_LIBRARY=$<TARGET_FILE:raftcs>
-      RAFTCS_CASES_STANDIN=$<TARGET_FILE:raftcs_standin> PYTHONPATH=${bindings}/python
+      RAFTCS_CASES_STANDIN=$<TARGET_FILE:raftcs_standin> ${python_path}
       PYTHONDONTWRITEBYTECODE=1)
   set_tests_properties(bindings.${language}.cases PROPERTIES TIMEOUT 600
                        ENVIRONMENT "${environment}")
@@ -53,10 +53,10 @@ set_target_properties(bindings_cpp_cases PROPERTIES SKIP_BUILD_RPATH ON)  # run_
 rcs_cases(cpp $<TARGET_FILE:bindings_cpp_cases>)
 rcs_cases(python ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/runner.py)
 add_test(NAME bindings.python.asyncio COMMAND Python3::Interpreter
-  ${CMAKE_CURRENT_SOURCE_DIR}/../python/cluster.py 1
+  ${cluster_program} 1
   ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/test_asyncio.py)
 set_tests_properties(bindings.python.asyncio PROPERTIES TIMEOUT 600 ENVIRONMENT
-  "${cluster_environment};RAFTCS_LIBRARY=$<TARGET_FILE:raftcs>;PYTHONPATH=${bindings}/python")
+  "${cluster_environment};RAFTCS_LIBRARY=$<TARGET_FILE:raftcs>;${python_path}")
 
 find_program(RAFTCS_NODE node)
 find_program(RAFTCS_GO go)
@@ -84,7 +84,7 @@ if(RAFTCS_NODE AND NOT node_lacks)
   endif()
   foreach(name ${parts})
     add_test(NAME bindings.node.${name} COMMAND ${Python3_EXECUTABLE}
-      ${CMAKE_CURRENT_SOURCE_DIR}/../python/cluster.py 1
+      ${cluster_program} 1
       ${RAFTCS_NODE} --test ${CMAKE_CURRENT_SOURCE_DIR}/../node/${name}_cluster.js)
     set_tests_properties(bindings.node.${name} PROPERTIES TIMEOUT 600
       ENVIRONMENT "${cluster_environment};RAFTCS_LIBRARY=$<TARGET_FILE:raftcs>")
@@ -108,7 +108,7 @@ if(TARGET raftcs_java)
   rcs_language_test(java ${out} ${java} StandinTest)
   # rcs_java_test(NAME CLASS): runs a test class against a real server.
   function(rcs_java_test name class)
-    add_test(NAME bindings.java.${name} COMMAND ${Python3_EXECUTABLE} ${here}/../python/cluster.py 1
+    add_test(NAME bindings.java.${name} COMMAND ${Python3_EXECUTABLE} ${cluster_program} 1
       ${java} ${class})
     set_tests_properties(bindings.java.${name} PROPERTIES TIMEOUT 600
       ENVIRONMENT "${cluster_environment};RAFTCS_LIBRARY=$<TARGET_FILE:raftcs>")
@@ -126,7 +126,7 @@ if(RAFTCS_GO)
   rcs_language_test(go ${bindings}/go ${RAFTCS_GO} test -count=1 ./...)
   if(TARGET sql)
     add_test(NAME bindings.go.sql WORKING_DIRECTORY ${bindings}/go
-      COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/../python/cluster.py 1
+      COMMAND ${Python3_EXECUTABLE} ${cluster_program} 1
         ${RAFTCS_GO} test -count=1 -tags cluster -run TestCluster ./sqldriver)
     set(environment ${cluster_environment} PKG_CONFIG_PATH=${out}/pkgconfig
         LD_LIBRARY_PATH=$<TARGET_FILE_DIR:raftcs> GOCACHE=${out}/go GOFLAGS=-mod=mod)

@@ -23,10 +23,11 @@ import sys
 import threading
 import time
 
+from rig.cluster import Cluster
+
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(HERE)))
-sys.path[:0] = [os.path.join(os.path.dirname(HERE), "python"), os.path.join(ROOT, "bindings/gen")]
-from cluster import Cluster  # noqa: E402  (needs the paths above)
+sys.path.insert(0, os.path.join(ROOT, "bindings/gen"))
 from kv_commands import COMMANDS  # noqa: E402
 
 ANSWER_SECONDS = 120

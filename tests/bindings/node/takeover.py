@@ -2,20 +2,16 @@
 """A lock of a Node.js program that is killed goes to the Python program that waits for it."""
 import os
 import subprocess
-import sys
 import tempfile
 import unittest
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-ROOT = os.path.abspath(os.path.join(HERE, '..', '..', '..'))
-sys.path[:0] = [os.path.join(ROOT, 'tests', 'process'), os.path.join(ROOT, 'bindings', 'python')]
-# pylint: disable=wrong-import-position
-import support  # noqa: E402
+from rig import support
+from rig.checkout import ROOT
 
-LIBRARY = os.environ.setdefault('RAFTCS_LIBRARY', os.path.join(support.BUILD, 'libraftcs.so'))
-from raftcs.errors import TimedOut  # noqa: E402
-from raftcs.locks import Lock  # noqa: E402
+from raftcs.errors import TimedOut
+from raftcs.locks import Lock
 
+LIBRARY = os.environ['RAFTCS_LIBRARY']
 PROGRAM = """
 const { Client, Kv } = require(process.argv[1]);
 const client = new Client({ 'client.endpoints': process.argv[2],

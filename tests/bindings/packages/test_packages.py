@@ -13,10 +13,10 @@ import subprocess
 import sys
 import tempfile
 
+from rig.cluster import Cluster
+
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(HERE)))
-sys.path.insert(0, os.path.join(os.path.dirname(HERE), "python"))
-from cluster import Cluster  # noqa: E402  (needs the path above)
 
 PIP = (sys.executable, "-m", "pip", "--quiet", "--disable-pip-version-check")
 PIP_OPTIONS = ("--no-deps", "--no-build-isolation", "--no-index")

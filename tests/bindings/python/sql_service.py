@@ -2,7 +2,7 @@
 import itertools
 
 import raftcs
-from cluster import Cluster
+from rig.cluster import Cluster
 from raftcs import sql
 
 

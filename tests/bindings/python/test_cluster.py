@@ -13,7 +13,7 @@ import unittest
 import unittest.mock
 
 import raftcs
-from cluster import Cluster, OneCluster, free_ports, wait_for
+from rig.cluster import Cluster, OneCluster, free_ports, wait_for
 from raftcs import errors, kv, queue
 
 RESUMER = """

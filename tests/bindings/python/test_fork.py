@@ -4,7 +4,7 @@ import subprocess
 import sys
 import unittest
 
-from cluster import OneCluster, free_ports
+from rig.cluster import OneCluster, free_ports
 
 # The child calls sys.exit() while the parent's objects are open. The parent continues.
 PROGRAM = """

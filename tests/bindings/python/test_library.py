@@ -14,7 +14,7 @@ import unittest
 import unittest.mock
 
 import raftcs
-from cluster import free_ports, wait_for
+from rig.cluster import free_ports, wait_for
 from raftcs import _direct, _events, _ffi, errors, kv
 from raftcs._library import api
 

@@ -3,21 +3,19 @@
 import os
 import pathlib
 import sqlite3
-import sys
 import unittest
 from typing import Any, Iterator, Tuple
 from unittest import mock
 
-from cluster import Cluster
+from rig.cluster import Cluster
 from sql_service import OneServer
+from sqlsuites import differences
 from test_sql_differential import CDriver
 
 import raftcs
 from raftcs import sql
 
 ROOT = pathlib.Path(__file__).parents[3]
-sys.path.append(str(ROOT / "tests/sqlsuites"))
-import differences  # noqa: E402
 
 
 class AsSqlite3(OneServer, unittest.TestCase):

@@ -8,7 +8,7 @@ from contextlib import suppress
 from decimal import Decimal
 
 import django
-from cluster import Cluster
+from rig.cluster import Cluster
 from django.conf import settings
 
 import raftcs
@@ -22,7 +22,7 @@ settings.configure(
     PASSWORD_HASHERS=["django.contrib.auth.hashers.MD5PasswordHasher"])
 django.setup()
 
-from django.contrib.auth.models import Group, User  # noqa: E402  (need the settings)
+from django.contrib.auth.models import Group, User  # noqa: E402
 from django.db import IntegrityError, OperationalError, connection, transaction  # noqa: E402
 from django.db.models import (Count, DateTimeField, DurationField,  # noqa: E402
                               ExpressionWrapper, F, StdDev, functions)

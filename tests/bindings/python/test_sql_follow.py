@@ -8,7 +8,7 @@ import time
 import unittest
 from unittest import mock
 
-from cluster import Cluster
+from rig.cluster import Cluster
 from raftcs import _ffi, aio_sql, errors, sql
 from sql_service import OneServer
 

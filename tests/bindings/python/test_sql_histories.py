@@ -14,7 +14,7 @@ import time
 import unittest
 
 import raftcs
-from cluster import Cluster
+from rig.cluster import Cluster
 from raftcs import sql
 
 LISTS, THREADS, EACH = 6, 8, 80

@@ -4,7 +4,7 @@ import time
 import unittest
 from unittest import mock
 
-from cluster import Cluster
+from rig.cluster import Cluster
 from raftcs import _sql_protocol, aio_sql, sql
 from raftcs._events import Reply
 from sql_service import OneServer

@@ -9,7 +9,7 @@ import tempfile
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from cluster import Cluster
+from rig.cluster import Cluster
 from sql_service import OneServer
 from sqlalchemy import Column, Integer, create_engine, exc, orm, text
 from sqlalchemy.ext.asyncio import create_async_engine

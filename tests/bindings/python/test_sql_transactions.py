@@ -8,7 +8,7 @@ from typing import Any
 from unittest import mock
 
 import raftcs
-from cluster import Cluster
+from rig.cluster import Cluster
 from raftcs import sql
 from raftcs._events import Reply
 from sql_service import OneServer

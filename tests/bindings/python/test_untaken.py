@@ -4,7 +4,7 @@ import asyncio
 import unittest
 
 import raftcs
-from cluster import OneCluster, wait_for
+from rig.cluster import OneCluster, wait_for
 from raftcs import kv
 
 ENTRY = 9  # token bytes for each listed command, if their ids are consecutive

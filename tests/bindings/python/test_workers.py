@@ -4,7 +4,7 @@ import time
 import unittest
 
 import raftcs
-from cluster import OneCluster, free_ports
+from rig.cluster import OneCluster, free_ports
 from raftcs import errors, msgpack, queue
 
 

@@ -9,11 +9,8 @@ import os
 import sys
 import tarfile
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, '..', '..', 'process'))
-# pylint: disable=wrong-import-position
-import support  # noqa: E402
-import test_released_sql  # noqa: E402
+from process import test_released_sql
+from rig import support
 
 SETTINGS = ('snapshot.entries=20', 'snapshot.trailing_entries=5', 'log.segment_bytes=65536')
 

@@ -10,11 +10,8 @@ import os
 import sys
 import tarfile
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, '..', '..', 'process'))
-# pylint: disable=wrong-import-position
-import support  # noqa: E402
-import test_state_files  # noqa: E402
+from process import test_state_files
+from rig import support
 
 SETTINGS = ('snapshot.entries=40', 'snapshot.trailing_entries=10', 'log.segment_bytes=65536')
 

@@ -6,14 +6,10 @@
 DIR holds bin/ and plugins-out/ of the release. Each key holds its own name.
 process/test_witness.py reads the archive.
 """
-import os
 import sys
 import tarfile
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, '..', '..', 'process'))
-# pylint: disable=wrong-import-position
-import members  # noqa: E402
+from rig import members
 
 KEYS = 50
 

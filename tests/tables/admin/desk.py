@@ -2,7 +2,7 @@
 import json
 from pathlib import Path
 
-from table_cluster import TableCluster, program
+from rig.table_cluster import TableCluster, program
 
 SOURCE = '''
     @dataclass

@@ -8,9 +8,8 @@ import tarfile
 import unittest
 from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from desk import Desk, desk  # noqa: E402
-from table_cluster import ROOT, TableCluster  # noqa: E402
+from desk import Desk, desk
+from rig.table_cluster import ROOT, TableCluster
 
 SAMPLES = ROOT / 'tests/released/tables'
 ADVANCE = 'table', 'import', 'desk', 'notes', '/dev/null', '--advance-index'

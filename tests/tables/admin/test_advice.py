@@ -3,16 +3,14 @@ import json
 import re
 import resource
 import shutil
-import sys
 import unittest
 from pathlib import Path
 from typing import Any, Dict
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import program, raftcs, support  # noqa: E402
-from deploy.test_deployments import AppCluster, app  # noqa: E402
-from limits.test_memory import MIB, blobs_cluster  # noqa: E402
-from test_observed import Observed  # noqa: E402
+from rig.table_cluster import program, raftcs, support
+from tables.deploy.test_deployments import AppCluster, app
+from tables.limits.test_memory import MIB, blobs_cluster
+from test_observed import Observed
 
 MORE_MEMORY = 'systemctl restart raftcs-server  # with a higher memory limit'
 DETERMINISTIC = program('''

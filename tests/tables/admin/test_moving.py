@@ -1,16 +1,14 @@
 """`raftcs service export` and `import` move a whole table service."""
 import json
 import subprocess
-import sys
 import tarfile
 import unittest
 from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from desk import HOUR_MS, Desk, desk  # noqa: E402
-from table_cluster import ROOT, raftcs, support  # noqa: E402
+from desk import HOUR_MS, Desk, desk
+from rig.table_cluster import ROOT, raftcs, support
 
-from raftcs.msgpack import unpack  # noqa: E402
+from raftcs.msgpack import unpack
 
 
 class Moving(unittest.TestCase):

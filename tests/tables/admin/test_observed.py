@@ -3,17 +3,15 @@
 import json
 import os
 import re
-import sys
 import unittest
 import urllib.request
 from pathlib import Path
 from typing import Any, Dict, Sequence
 from unittest import mock
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import program, raftcs, support  # noqa: E402
+from rig.table_cluster import program, raftcs, support
 
-from raftcs.msgpack import pack  # noqa: E402  # table_cluster selects the package
+from raftcs.msgpack import pack
 
 METHODS = '''
     @raftcs.command

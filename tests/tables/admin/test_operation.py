@@ -4,15 +4,13 @@ import json
 import os
 import shutil
 import signal
-import sys
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import BUILT, TableCluster, program, raftcs, support  # noqa: E402
+from rig.table_cluster import BUILT, TableCluster, program, raftcs, support
 
-from raftcs.msgpack import pack  # noqa: E402
+from raftcs.msgpack import pack
 
 NOTES = '''
     @dataclass

@@ -2,13 +2,11 @@
 import datetime
 import json
 import subprocess
-import sys
 import time
 import unittest
 from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import TableCluster, program, support  # noqa: E402
+from rig.table_cluster import TableCluster, program, support
 
 TOKENS = '''
     @raftcs.service('org.test.tokens')

@@ -11,8 +11,7 @@ import unittest
 from pathlib import Path
 from typing import Any, Optional
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import ROOT, TableCluster, program, raftcs, support  # noqa: E402
+from rig.table_cluster import ROOT, TableCluster, program, raftcs, support
 
 SAMPLES = ROOT / 'tests/released/tables'
 HOUR_MS = 3_600_000

@@ -9,12 +9,10 @@ import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from datetime import date, datetime, timedelta
-from pathlib import Path
 from typing import Any
 from unittest import mock
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import ROOT, TableCluster, program, raftcs, support  # noqa: E402
+from rig.table_cluster import ROOT, TableCluster, program, raftcs, support
 
 ROWS = int(sys.argv.pop(1)) if sys.argv[1:] and sys.argv[1].isdigit() else 5500
 ROWS_PER_FILL = 20_000

@@ -1,12 +1,10 @@
 """Operators see, cancel and pause the timers of a table service."""
-import sys
 import unittest
 import urllib.request
 from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from desk import HOUR_MS, Desk, desk  # noqa: E402
-from table_cluster import support  # noqa: E402
+from desk import HOUR_MS, Desk, desk
+from rig.table_cluster import support
 
 
 class Timers(unittest.TestCase):

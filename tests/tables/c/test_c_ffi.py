@@ -1,17 +1,14 @@
 """Prepared calls through plain FFI, by a wrapper that knows neither MessagePack nor any type."""
 import ctypes
 import re
-import sys
 import unittest
 from ctypes import byref, c_char_p, c_int64, c_size_t, c_uint64, c_void_p
-from pathlib import Path
 from typing import Any
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import BUILD, ROOT, TableCluster, program, support  # noqa: E402
+from rig.table_cluster import BUILD, ROOT, TableCluster, program, support
 
-from raftcs.kv import Kv  # noqa: E402
-from raftcs.queue import Queue  # noqa: E402
+from raftcs.kv import Kv
+from raftcs.queue import Queue
 
 HEADERS = ''.join((ROOT / 'include' / name).read_text()
                   for name in ('raftcs.h', 'raftcs_status.h', 'raftcs_value.h'))

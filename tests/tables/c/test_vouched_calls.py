@@ -1,14 +1,12 @@
 """A key with the role vouch reads descriptions without a user, and runs methods only with one."""
 import ctypes
-import sys
 import unittest
 from ctypes import byref, c_char_p, c_void_p
 from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import BUILD, TableCluster, program, support  # noqa: E402
+from rig.table_cluster import BUILD, TableCluster, program, support
 
-from raftcs._ffi import ERR_PERMISSION_DENIED, CallOptions  # noqa: E402
+from raftcs._ffi import ERR_PERMISSION_DENIED, CallOptions
 
 NAMES = program('''
     @raftcs.service('org.test.names', timeout_ms=60_000)

@@ -1,10 +1,7 @@
 """`deployment wait` judges the files as they are now, although a `touch` keeps their digest."""
-import sys
 import unittest
-from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import TableCluster, program  # noqa: E402
+from rig.table_cluster import TableCluster, program
 
 APP = program('''
     import sys

@@ -1,12 +1,9 @@
 """Table options in Python, and `raftcs table drop` in a cluster."""
 import json
-import sys
 import unittest
-from pathlib import Path
 from typing import Any, Literal
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import TableCluster, program, raftcs  # noqa: E402
+from rig.table_cluster import TableCluster, program, raftcs
 
 
 def users(version: int, field: str, table: str = 'users', options: str = '') -> bytes:

@@ -5,17 +5,15 @@ import json
 import os
 import shutil
 import subprocess
-import sys
 import unittest
 import urllib.error
 import urllib.request
 import zipfile
 from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import BUILT, TableCluster, program, raftcs  # noqa: E402
+from rig.table_cluster import BUILT, TableCluster, program, raftcs
 
-from raftcs.msgpack import pack, unpack  # noqa: E402
+from raftcs.msgpack import pack, unpack
 
 
 def app(version, arguments='dry_run: bool = False, force: bool = False', field=''):

@@ -1,11 +1,8 @@
 """A drained member leads if no other voter has the active code, and only for as long as that."""
-import sys
 import unittest
-from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import support  # noqa: E402
-from test_deployments import AppCluster, Case, app  # noqa: E402
+from rig.table_cluster import support
+from test_deployments import AppCluster, Case, app
 
 
 class LastResort(Case):

@@ -3,8 +3,7 @@ import sys
 import unittest
 from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import TableCluster, raftcs  # noqa: E402
+from rig.table_cluster import TableCluster, raftcs
 
 NODE = '''
 import signal, sys, raftcs

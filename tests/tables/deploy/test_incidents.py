@@ -3,13 +3,11 @@ import os
 import re
 import shlex
 import subprocess
-import sys
 import unittest
 from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import ROOT, program  # noqa: E402
-from test_deployments import BROKEN, AppCluster, Case, app, digest  # noqa: E402
+from rig.table_cluster import ROOT, program
+from test_deployments import BROKEN, AppCluster, Case, app, digest
 
 PAGE = (ROOT / 'docs/extend/deployments.md').read_text()
 # The test carries out what a recipe asks of a host.

@@ -1,11 +1,8 @@
 """A plugin that is dropped into a running cluster: errors, log and status name what it needs."""
 import json
-import sys
 import unittest
-from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import BUILT, TableCluster, program, support  # noqa: E402
+from rig.table_cluster import BUILT, TableCluster, program, support
 
 CREATE = 'raftcs service create tally org.example.tally'
 SOURCE = '''

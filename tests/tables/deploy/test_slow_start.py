@@ -1,13 +1,11 @@
 """Nodes keep applying while a table service's plugin starts."""
-import sys
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import TableCluster, program, support  # noqa: E402
+from rig.table_cluster import TableCluster, program, support
 
-from raftcs.kv import Kv  # noqa: E402
+from raftcs.kv import Kv
 
 # Each process leaves a ticket at the gate, and waits until the test removes it.
 GATED = '''

@@ -7,12 +7,11 @@ import tempfile
 import unittest
 from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import BUILD, BUILT, raftcs, support  # noqa: E402
+from rig.table_cluster import BUILD, BUILT, raftcs, support
 
-from raftcs import sql  # noqa: E402
-from raftcs.kv import Kv  # noqa: E402
-from raftcs.locks import Lock  # noqa: E402
+from raftcs import sql
+from raftcs.kv import Kv
+from raftcs.locks import Lock
 
 SETTINGS = {'server.id': 1, 'server.data': 'data', 'server.plugins': './plugins',
             'server.client_listen': '127.0.0.1:0', 'server.peer_listen': '127.0.0.1:0',

@@ -3,14 +3,11 @@ import json
 import os
 import shutil
 import signal
-import sys
 import unittest
 from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import BUILD, BUILT, ROOT, TableCluster, program, support  # noqa: E402
-
-import namespaces  # noqa: E402
+from rig.table_cluster import BUILD, BUILT, ROOT, TableCluster, program, support
+from rig import namespaces
 
 TABLES = '''
     from wording import WORD

@@ -1,13 +1,10 @@
 """Table plugins run under each vm.memfd_noexec, which memfd_noexec.c emulates."""
 import os
 import signal
-import sys
 import unittest
 from contextlib import suppress
-from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import BUILT, TableCluster, program, raftcs, support  # noqa: E402
+from rig.table_cluster import BUILT, TableCluster, program, raftcs, support
 
 APP = program('''
     @raftcs.service("org.test.app")

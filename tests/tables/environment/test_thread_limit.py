@@ -1,15 +1,12 @@
 """At its limit of threads a node reports a fault and keeps serving, and then it recovers."""
 import os
 import signal
-import sys
 import unittest
 from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import (  # noqa: E402
-    BUILD, BUILT, TableCluster, has_no_service_threads, raftcs, support)
+from rig.table_cluster import BUILD, BUILT, TableCluster, has_no_service_threads, raftcs, support
 
-from raftcs.msgpack import pack  # noqa: E402
+from raftcs.msgpack import pack
 
 
 class AnyService:

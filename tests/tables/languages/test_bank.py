@@ -13,10 +13,9 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import BUILT, HERE, TableCluster, raftcs, support  # noqa: E402
+from rig.table_cluster import BUILT, TABLES, TableCluster, raftcs, support
 
-from raftcs.msgpack import pack, unpack  # noqa: E402
+from raftcs.msgpack import pack, unpack
 
 LANGUAGE = sys.argv.pop(1)
 ACCOUNTS = 'abcde'
@@ -37,7 +36,7 @@ def code(version):
         return (PROGRAMS / f'tables_{name}_{version}.so').read_bytes()
     if LANGUAGE != 'python':
         return (BUILT / f'{LANGUAGE}_bank_{version}').read_bytes()
-    lines = (HERE / 'python/bank.py').read_text().splitlines(keepends=True)
+    lines = (TABLES / 'python/bank.py').read_text().splitlines(keepends=True)
     return ''.join(each for each in lines if f'# version {3 - version}' not in each).encode()
 
 

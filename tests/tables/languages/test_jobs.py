@@ -31,12 +31,10 @@ The client takes the endpoints, and prints one line for each line of its input:
 import subprocess
 import sys
 import unittest
-from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import BUILT, HERE, TableCluster, raftcs, support  # noqa: E402
+from rig.table_cluster import BUILT, TABLES, TableCluster, raftcs, support
 
-from raftcs.msgpack import pack, unpack  # noqa: E402
+from raftcs.msgpack import pack, unpack
 
 LANGUAGE = sys.argv.pop(1)
 IS_LIBRARY = LANGUAGE in ('c', 'cpp')
@@ -48,7 +46,7 @@ NOT_APPLIED = 2
 def code(version):
     if LANGUAGE != 'python':
         return (BUILT / f'{LANGUAGE}_jobs_{version}{".so" if IS_LIBRARY else ""}').read_bytes()
-    lines = (HERE / 'python/jobs.py').read_text().splitlines(keepends=True)
+    lines = (TABLES / 'python/jobs.py').read_text().splitlines(keepends=True)
     return ''.join(lines).replace('VERSION = 2', f'VERSION = {version}').encode()
 
 
@@ -74,7 +72,7 @@ class Jobs(unittest.TestCase):
     def start_client(self):
         program = [BUILT / f'{LANGUAGE}_jobs_client']
         if LANGUAGE == 'python':
-            program = [sys.executable, HERE / 'python/jobs_client.py']
+            program = [sys.executable, TABLES / 'python/jobs_client.py']
         client = self.enterContext(subprocess.Popen(
             [*program, self.cluster.endpoints()], text=True, stdin=subprocess.PIPE,
             stdout=subprocess.PIPE))

@@ -9,9 +9,8 @@ import unittest
 from pathlib import Path
 from unittest import mock
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import BUILD, BUILT, raftcs, support  # noqa: E402
-from admin.test_observed import Observed, call  # noqa: E402
+from rig.table_cluster import BUILD, BUILT, raftcs, support
+from tables.admin.test_observed import Observed, call
 
 LANGUAGE = sys.argv.pop(1)
 

@@ -15,17 +15,15 @@ import json
 import sys
 import time
 import unittest
-from pathlib import Path
 from typing import Any
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import BUILT, HERE, TableCluster, program, raftcs, support  # noqa: E402
+from rig.table_cluster import BUILT, TABLES, TableCluster, program, raftcs, support
 
-from raftcs.msgpack import pack, unpack  # noqa: E402
+from raftcs.msgpack import pack, unpack
 
 LANGUAGE = sys.argv.pop(1)
 SUFFIX = '.so' if LANGUAGE in ('c', 'cpp') else ''
-PLUGIN = HERE / 'python/tasks.py' if LANGUAGE == 'python' else BUILT / f'{LANGUAGE}_tasks{SUFFIX}'
+PLUGIN = TABLES / 'python/tasks.py' if LANGUAGE == 'python' else BUILT / f'{LANGUAGE}_tasks{SUFFIX}'
 FILE = 'seats' + (SUFFIX or '.run')
 HOUR_MS = 3_600_000
 PAUSE_S = 0.12  # more than twice the age that the time of a linearizable query may have

@@ -13,16 +13,14 @@ import json
 import sys
 import unittest
 from decimal import Decimal
-from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import BUILT, HERE, TableCluster  # noqa: E402
+from rig.table_cluster import BUILT, TABLES, TableCluster
 
-from raftcs.msgpack import pack, unpack  # noqa: E402
+from raftcs.msgpack import pack, unpack
 
 LANGUAGE = sys.argv.pop(1)
 PLUGIN = {'c': BUILT / 'tables_c_values.so', 'cpp': BUILT / 'tables_values.so',
-          'python': HERE / 'python/values.py'}.get(LANGUAGE, BUILT / f'{LANGUAGE}_values')
+          'python': TABLES / 'python/values.py'}.get(LANGUAGE, BUILT / f'{LANGUAGE}_values')
 FORMATS = {'when': 'timestamp', 'day': 'date', 'span': 'duration', 'id': 'uuid', 'price': 'decimal',
            'state': ['enum', ['open', 'sold']], 'extra': 'json', 'ratio': 'float32',
            'hash': ['bytes', 4], 'tags': ['set', 'str'], 'pair': ['tuple', 'str', 'int']}

@@ -2,7 +2,7 @@
 import json
 from typing import Any, Callable, Sequence
 
-from table_cluster import raftcs
+from rig.table_cluster import raftcs
 from test_quota import QuotaCluster
 
 SHOP = '''

@@ -1,13 +1,9 @@
 """An idle plugin has no thread, and still notices calls, crashes, deadlines and new code."""
 import os
 import signal
-import sys
 import unittest
-from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import (  # noqa: E402
-    TableCluster, has_no_service_threads, program, raftcs, support)
+from rig.table_cluster import TableCluster, has_no_service_threads, program, raftcs, support
 
 SOURCE = '''
     @raftcs.service('org.test.idle', timeout_ms=3000)

@@ -8,14 +8,11 @@ import json
 import sys
 import tarfile
 import unittest
-from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from budget_cluster import BudgetCluster, fill_keys, fill_table  # noqa: E402
-from table_cluster import BUILD, ROOT, raftcs, support  # noqa: E402
-
-from gateway import Gateway  # noqa: E402
-from raftcs._ffi import ERR_PLUGIN_FAILED  # noqa: E402
+from budget_cluster import BudgetCluster, fill_keys, fill_table
+from rig.table_cluster import BUILD, ROOT, raftcs, support
+from rig.gateway import Gateway
+from raftcs._ffi import ERR_PLUGIN_FAILED
 
 QUOTA_BYTES = 400 << 10
 OVER_QUOTA = 1_000_004

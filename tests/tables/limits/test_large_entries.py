@@ -1,12 +1,10 @@
 """The largest legal entries reach every member and the archive. Larger ones are never proposed."""
 import json
 import subprocess
-import sys
 import unittest
 from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import TableCluster, program, support  # noqa: E402
+from rig.table_cluster import TableCluster, program, support
 
 BLOBS = '''
     @dataclass

@@ -9,13 +9,12 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import TableCluster, program, raftcs, support  # noqa: E402
-from python.test_local_queries import PATIENT  # noqa: E402
+from rig.table_cluster import TableCluster, program, raftcs, support
+from tables.python.test_local_queries import PATIENT
 
-from raftcs._base import call_options, reply_of  # noqa: E402
-from raftcs._library import api  # noqa: E402
-from raftcs.msgpack import pack  # noqa: E402
+from raftcs._base import call_options, reply_of
+from raftcs._library import api
+from raftcs.msgpack import pack
 
 MIB = 1 << 20
 BLOBS = '''

@@ -2,20 +2,17 @@
 import os
 import re
 import shutil
-import sys
 import unittest
 from contextlib import closing
 from pathlib import Path
 from typing import Any
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from budget_cluster import BudgetCluster, fill_keys, fill_table, until_limit  # noqa: E402
-from table_cluster import BUILD, support  # noqa: E402
-
-import zmtp  # noqa: E402
-from proxy import CLIENT_MAGIC, REQUEST  # noqa: E402
-from raftcs import sql  # noqa: E402
-from raftcs.msgpack import pack  # noqa: E402
+from budget_cluster import BudgetCluster, fill_keys, fill_table, until_limit
+from rig.table_cluster import BUILD, support
+from rig import zmtp
+from rig.proxy import CLIENT_MAGIC, REQUEST
+from raftcs import sql
+from raftcs.msgpack import pack
 
 MIB = 1 << 20
 VALUE_BYTES = 1_000_000

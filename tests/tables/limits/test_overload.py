@@ -3,16 +3,13 @@
 Rates and delays are judged by the simulator and by `scripts/bench.sh spike`.
 """
 import concurrent.futures
-import sys
 import time
 import unittest
 from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import TableCluster, program, support  # noqa: E402
-
-from gateway import Gateway  # noqa: E402
-from raftcs import errors  # noqa: E402
+from rig.table_cluster import TableCluster, program, support
+from rig.gateway import Gateway
+from raftcs import errors
 
 SERVICE = '''
     @raftcs.service('org.test.%s', timeout_ms=60_000)

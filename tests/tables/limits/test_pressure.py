@@ -2,17 +2,15 @@
 import os
 import signal
 import socket
-import sys
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import TableCluster, program, raftcs, support  # noqa: E402
+from rig.table_cluster import TableCluster, program, raftcs, support
 
-from raftcs.msgpack import pack, unpack  # noqa: E402
-from suite import Raw  # noqa: E402
+from raftcs.msgpack import pack, unpack
+from rig.suite import Raw
 
 SESSION_CONTINUED, SESSION_REJECTED, REQUEST_ERROR = 66, 67, 72
 SOURCE = '''

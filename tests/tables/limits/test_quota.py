@@ -12,8 +12,7 @@ import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import ROOT, TableCluster, program, raftcs, support  # noqa: E402
+from rig.table_cluster import ROOT, TableCluster, program, raftcs, support
 
 MIB = 1 << 20
 EARLIER = sys.argv[1:] == ['earlier']

@@ -1,14 +1,12 @@
 """An import or a new quota does not take the room of live services by surprise."""
 import json
 import subprocess
-import sys
 import unittest
 from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from budget_cluster import SHOP, BudgetCluster, fill_keys, fill_table  # noqa: E402
-from table_cluster import support  # noqa: E402
-from test_quota import MIB, QuotaCluster  # noqa: E402
+from budget_cluster import SHOP, BudgetCluster, fill_keys, fill_table
+from rig.table_cluster import support
+from test_quota import MIB, QuotaCluster
 
 INDEXED = '''
     @raftcs.service('org.test.NAME')

@@ -10,14 +10,12 @@ import sys
 import tarfile
 import time
 import unittest
-from pathlib import Path
 from typing import Any
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import ROOT, TableCluster, program, raftcs, support  # noqa: E402
+from rig.table_cluster import ROOT, TableCluster, program, raftcs, support
 
-from raftcs import errors, kv  # noqa: E402
-from raftcs.msgpack import pack, unpack  # noqa: E402
+from raftcs import errors, kv
+from raftcs.msgpack import pack, unpack
 
 SERVICE = '''
     @raftcs.service('org.test.NAME', timeout_ms=60_000)

@@ -9,7 +9,6 @@ import shutil
 import signal
 import struct
 import subprocess
-import sys
 import tempfile
 import termios
 import threading
@@ -19,11 +18,10 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from unittest import mock
 
-sys.path[1:1] = [str(Path(__file__).resolve().parents[1] / each) for each in ('.', 'admin')]
-from table_cluster import BUILT, program, raftcs, support  # noqa: E402
-from test_observed import Observed  # noqa: E402
+from rig.table_cluster import BUILT, program, raftcs, support
+from tables.admin.test_observed import Observed
 
-from raftcs.msgpack import pack  # noqa: E402
+from raftcs.msgpack import pack
 
 SOURCE = '''
     from datetime import timedelta

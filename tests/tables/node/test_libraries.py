@@ -12,11 +12,10 @@ from contextlib import closing
 from http.client import HTTPConnection
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from table_cluster import HERE, ROOT, TableCluster, raftcs, support  # noqa: E402
+from rig.table_cluster import TABLES, ROOT, TableCluster, raftcs, support
 
 PACKAGES = Path(sys.argv.pop(1))
-SOURCES = HERE / 'node/libraries'
+SOURCES = TABLES / 'node/libraries'
 ORDERS = 200
 
 

@@ -1,13 +1,11 @@
 """Node.js plugins of both kinds: ES modules, replaced files, late errors and output."""
 import re
-import sys
 import tempfile
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from programs.worker import hello_of  # noqa: E402
-from table_cluster import ROOT, TableCluster, raftcs, support  # noqa: E402
+from tables.programs.worker import hello_of
+from rig.table_cluster import ROOT, TableCluster, raftcs, support
 
 CLASSES = {
     'deterministic': '''class Service {

@@ -8,11 +8,9 @@ from decimal import Decimal
 from pathlib import Path
 from unittest import mock
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import ROOT, TableCluster, support  # noqa: E402
-
-import browser  # noqa: E402
-from gateway import Gateway  # noqa: E402
+from rig.table_cluster import ROOT, TableCluster, support
+from rig import browser
+from rig.gateway import Gateway
 
 EXAMPLE = ROOT / 'examples/auction'
 sys.path.append(str(EXAMPLE))

@@ -2,16 +2,13 @@
 import json
 import random
 import re
-import sys
 import unittest
 import urllib.request
 from pathlib import Path
 from typing import Any
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import TableCluster, program, support  # noqa: E402
-
-from gateway import Gateway  # noqa: E402
+from rig.table_cluster import TableCluster, program, support
+from rig.gateway import Gateway
 
 SOURCE = '''
     @dataclass

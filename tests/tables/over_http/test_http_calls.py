@@ -1,16 +1,13 @@
 """A table service behind the gateway: retries after deployments, recovery, and named schemas."""
 import json
 import shutil
-import sys
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import TableCluster, program, support  # noqa: E402
-
-from gateway import Gateway  # noqa: E402
+from rig.table_cluster import TableCluster, program, support
+from rig.gateway import Gateway
 
 TILL = '''
     @dataclass

@@ -9,11 +9,9 @@ import unittest
 from pathlib import Path
 from typing import Any
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import HERE, ROOT, TableCluster, support  # noqa: E402
-
-import browser  # noqa: E402
-from gateway import Gateway  # noqa: E402
+from rig.table_cluster import TABLES, ROOT, TableCluster, support
+from rig import browser
+from rig.gateway import Gateway
 
 NGINX = shutil.which('nginx') or shutil.which(
     'nginx', path=f'/usr/sbin:{os.environ.get("RAFTCS_TEST_CACHE", "")}/sbin')
@@ -47,7 +45,7 @@ def is_listening(port: int) -> bool:
 class Proxy(unittest.TestCase):
     def open_page(self, site: str) -> None:
         self.cluster = self.enterContext(TableCluster(1))
-        self.cluster.install(1, 'jobs.run', (HERE / 'python/jobs.py').read_bytes())
+        self.cluster.install(1, 'jobs.run', (TABLES / 'python/jobs.py').read_bytes())
         self.cluster.found()
         self.jobs = self.cluster.connect().service('jobs')
         self.jobs.put(1, 'first', 'ready', 1, None, False)

@@ -1,14 +1,11 @@
 """ctx.user: the token's name behind a gateway that vouches, and otherwise the caller."""
-import sys
 import unittest
 from pathlib import Path
 from typing import Any
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import TableCluster, program, raftcs, support  # noqa: E402
-
-from gateway import Gateway  # noqa: E402
-from raftcs.msgpack import pack, unpack  # noqa: E402
+from rig.table_cluster import TableCluster, program, raftcs, support
+from rig.gateway import Gateway
+from raftcs.msgpack import pack, unpack
 
 NAMES = '''
     @raftcs.service('org.test.names', timeout_ms=30_000)

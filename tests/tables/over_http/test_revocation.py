@@ -4,18 +4,16 @@ import os
 import shutil
 import signal
 import subprocess
-import sys
 import time
 import unittest
 from pathlib import Path
 from typing import Any
 from unittest import mock
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import TableCluster, program, raftcs, support  # noqa: E402
-
-from gateway import Events, Gateway  # noqa: E402
-from raftcs import errors, kv, queue  # noqa: E402
+from rig.support import wait_until
+from rig.table_cluster import TableCluster, program, raftcs, support
+from rig.gateway import Events, Gateway
+from raftcs import errors, kv, queue
 
 NEWS = '''
     @raftcs.service('org.test.news', timeout_ms=30_000)
@@ -55,10 +53,6 @@ WAIT_S = 30
 REVOKED = {'removed': '', 'renamed': 'other read:app', 'narrowed': 'narrowed read:app'}
 KEPT = {'kept': 'kept read:kv,read:sql,read:news'}
 WATCHES = '/v1/kv/a?watch=1', '/v1/kv/?watch=1', '/v1/services/news/latest?watch=1'
-
-
-def wait_until(condition: Any, what: str) -> None:
-    support.wait_until(condition, what, WAIT_S)
 
 
 def next_push(client: raftcs.Client) -> bytes:
@@ -103,7 +97,8 @@ class Scene(unittest.TestCase):
         for server in self.cluster.servers.values():
             count = server.text().count('keys were reloaded')
             server.process.send_signal(signal.SIGHUP)
-            wait_until(lambda: server.text().count('keys were reloaded') > count, 'the reload')
+            wait_until(lambda: server.text().count('keys were reloaded') > count,
+                       'the reload', WAIT_S)
 
     def settings(self, key: str) -> dict[str, Any]:
         return {'client.endpoints': self.cluster.endpoints(),
@@ -144,7 +139,7 @@ class Scene(unittest.TestCase):
 
     def await_text(self, path: Path, text: str) -> None:
         try:
-            wait_until(lambda: text in path.read_text(), text)
+            wait_until(lambda: text in path.read_text(), text, WAIT_S)
         except AssertionError:
             self.fail(f'{path.name} lacks {text!r}: {path.read_text()}')
 
@@ -199,7 +194,7 @@ class Keys(Scene):
         self.reload(revoked | {'kept': 'kept write:kv'})
         store = kv.Kv(self.root)
         wait_until(lambda: all(not store.holder(key) and store.get(f'here/{key}') is None
-                               for key in revoked), 'the ends of the sessions')
+                               for key in revoked), 'the ends of the sessions', WAIT_S)
         self.assertEqual([key for key in revoked | KEPT if store.holder(key)], ['kept'])
         self.assertEqual([key for key, _ in store.scan('here/', prefix=True)], [b'here/kept'])
 
@@ -216,7 +211,7 @@ class Keys(Scene):
         self.cluster.servers[1].start()
         store = kv.Kv(self.root, 'vault')
         wait_until(lambda: [key for key, _ in store.scan('here/', prefix=True)] == [b'here/kept'],
-                   'the ends of the sessions')
+                   'the ends of the sessions', WAIT_S)
 
     def test_a_holder_that_misses_the_notice_has_its_timeout_to_stop(self) -> None:
         self.start({'ann': 'read,write'})
@@ -325,7 +320,7 @@ class Keys(Scene):
         self.publish('secret')
         self.assert_ended([*narrowed, holder])
         self.assert_delivered(kept)
-        wait_until(lambda: kv.Kv(self.root).get('here') is None, 'the end of the session')
+        wait_until(lambda: kv.Kv(self.root).get('here') is None, 'the end of the session', WAIT_S)
 
     def test_a_session_survives_the_rotation_of_its_key(self) -> None:
         self.start({'old': 'read', 'new': 'read'})
@@ -392,7 +387,7 @@ class Tokens(Scene):
         self.write_tokens(lines)
         self.gateway.process.send_signal(signal.SIGHUP)
         status = 200 if lines.get('removed') else 401
-        wait_until(lambda: self.status('removed') == status, 'the reload')
+        wait_until(lambda: self.status('removed') == status, 'the reload', WAIT_S)
 
     def watch(self, name: str) -> list[Events]:
         streams = [self.enterContext(self.gateway.stream(path, Authorization=f'Bearer {name * 4}'))

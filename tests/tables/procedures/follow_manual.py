@@ -16,9 +16,8 @@ import time
 import unittest
 from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from load import ROW_BYTES, Load  # noqa: E402
-from machines import (  # noqa: E402
+from load import ROW_BYTES, Load
+from machines import (
     MOVED,
     NEW,
     QUOTA_BYTES,
@@ -29,10 +28,9 @@ from machines import (  # noqa: E402
     append_key,
     remove_key,
 )
-from manual import Section  # noqa: E402
-from table_cluster import raftcs, support  # noqa: E402
-
-from gateway import Gateway  # noqa: E402
+from manual import Section
+from rig.table_cluster import raftcs, support
+from rig.gateway import Gateway
 
 PERCENTS = {'bank': 67, 'shop': 8}  # so only the shop fits twice
 SECURITY_OPTIONS = '--set security.key=FILE --set security.allow=FILE'

@@ -5,7 +5,7 @@ import json
 import threading
 import time
 
-from table_cluster import program, support
+from rig.table_cluster import program, support
 
 ROW_BYTES = 1000
 PAUSE_S = 0.2

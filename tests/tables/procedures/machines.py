@@ -8,7 +8,7 @@ import subprocess
 from pathlib import Path
 
 from load import code_of
-from table_cluster import TableCluster, support
+from rig.table_cluster import TableCluster, support
 
 MIB = 1 << 20
 MEMORY_BYTES = 160 * MIB

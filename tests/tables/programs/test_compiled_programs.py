@@ -8,11 +8,9 @@ import signal
 import subprocess
 import sys
 import unittest
-from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from versions.shelf import Shelf  # noqa: E402
-from table_cluster import BUILT, TableCluster, support  # noqa: E402
+from tables.versions.shelf import Shelf
+from rig.table_cluster import BUILT, TableCluster, support
 
 LANGUAGE = sys.argv.pop(1)
 

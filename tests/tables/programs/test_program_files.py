@@ -7,9 +7,8 @@ import unittest
 import zipapp
 from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from programs.worker import Hello, hello_of  # noqa: E402
-from table_cluster import program  # noqa: E402
+from tables.programs.worker import Hello, hello_of
+from rig.table_cluster import program
 
 SERVICE = '''
 @raftcs.service('org.test.files')

@@ -7,9 +7,8 @@ import tempfile
 import unittest
 from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from programs.worker import hello_of  # noqa: E402
-from table_cluster import BUILD, ROOT, support  # noqa: E402
+from tables.programs.worker import hello_of
+from rig.table_cluster import BUILD, ROOT, support
 
 RELEASE = next((Path(x) for x in support.EARLIER_BUILDS if Path(x, 'bank.py').exists() and x), None)
 NATIVE = '''

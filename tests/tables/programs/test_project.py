@@ -14,10 +14,9 @@ import unittest
 import zipfile
 from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from programs.grown import GROW, REBUILD  # noqa: E402
-from programs.worker import hello_of  # noqa: E402
-from table_cluster import BUILD, HERE, ROOT, TableCluster, raftcs, support  # noqa: E402
+from tables.programs.grown import GROW, REBUILD
+from tables.programs.worker import hello_of
+from rig.table_cluster import BUILD, TABLES, ROOT, TableCluster, raftcs, support
 
 LANGUAGE = sys.argv.pop(1)
 TYPE = 'org.example.seat-map'
@@ -33,7 +32,7 @@ class Project(unittest.TestCase):
             commands = re.findall(r'^    (\S.*)', (project / 'README.md').read_text(), re.M)
             dev = next(i for i, each in enumerate(commands) if each.startswith('raftcs dev'))
             self.assertTrue(0 < dev < len(commands) - 1, commands)
-            setup = HERE / LANGUAGE / 'project.sh'
+            setup = TABLES / LANGUAGE / 'project.sh'
             prelude = [f'. "{setup}"'] if setup.exists() else []
             script = prelude + [f'{{ {each}; }} >&2 || exit' for each in commands[:dev]]
             environment = {**os.environ, 'RAFTCS_SOURCE_DIR': str(ROOT),

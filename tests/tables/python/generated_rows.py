@@ -9,7 +9,7 @@ import sys
 import uuid
 from typing import Annotated, Any, Callable, NamedTuple, Optional, TypedDict
 
-from table_cluster import raftcs
+from rig.table_cluster import raftcs
 
 
 class Colour(enum.Enum):

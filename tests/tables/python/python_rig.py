@@ -2,7 +2,7 @@
 import unittest
 import warnings
 
-from table_cluster import raftcs
+from rig.table_cluster import raftcs
 
 
 class Rig:

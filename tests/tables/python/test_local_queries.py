@@ -4,7 +4,6 @@ Any query may take the usual way, for example during an election. So the tests w
 run here, and require the right result of all.
 """
 import subprocess
-import sys
 import tempfile
 import threading
 import time
@@ -14,12 +13,11 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import raftcs, support  # noqa: E402
+from rig.table_cluster import raftcs, support
 
-from raftcs._base import call_options, reply_of  # noqa: E402
-from raftcs._library import api  # noqa: E402
-from raftcs.msgpack import pack, unpack  # noqa: E402
+from raftcs._base import call_options, reply_of
+from raftcs._library import api
+from raftcs.msgpack import pack, unpack
 
 PATIENT = {'client.request.timeout_ms': 90_000, 'client.session_timeout_ms': 120_000}
 here = threading.local()

@@ -1,18 +1,15 @@
 """What the methods of a table service can do in Python, on one embedded node."""
 import datetime
-import sys
 import threading
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor  # noqa: F401  (for Shop.run)
 from dataclasses import dataclass, field
-from pathlib import Path
 from typing import Optional
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import raftcs, support  # noqa: E402
+from rig.table_cluster import raftcs, support
 
-from raftcs.msgpack import pack, unpack  # noqa: E402
+from raftcs.msgpack import pack, unpack
 
 RELEASE = threading.Event()
 

@@ -3,10 +3,8 @@ import os
 import subprocess
 import sys
 import unittest
-from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import HERE, TableCluster, support  # noqa: E402
+from rig.table_cluster import TABLES, TableCluster, support
 
 RELEASE = next((each for each in support.EARLIER_BUILDS if each.endswith('eb4dfb2a')), None)
 CLIENT = '''
@@ -43,7 +41,7 @@ with raftcs.Client({"client.endpoints": sys.argv[1], "client.request.timeout_ms"
 class OldClient(unittest.TestCase):
     def test_calls(self):
         with TableCluster(1) as cluster:
-            cluster.install(1, 'values.run', (HERE / 'python/values.py').read_bytes())
+            cluster.install(1, 'values.run', (TABLES / 'python/values.py').read_bytes())
             cluster.found()
             old = {**os.environ, 'PYTHONPATH': f'{RELEASE}/python',
                    'RAFTCS_LIBRARY': f'{RELEASE}/libraftcs.so'}

@@ -1,7 +1,6 @@
 """Value types between the clients and services of Python and C++, and reloading keys."""
 import asyncio
 import subprocess
-import sys
 import tempfile
 import unittest
 from datetime import date, datetime, timedelta, timezone
@@ -9,9 +8,8 @@ from decimal import Decimal
 from pathlib import Path
 from uuid import uuid4
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import BUILT, HERE, TableCluster, raftcs  # noqa: E402
-from values import Sample, State, Values  # noqa: E402
+from rig.table_cluster import BUILT, TABLES, TableCluster, raftcs
+from values import Sample, State, Values
 
 SAMPLE = Sample(datetime.now(timezone.utc), date.max, timedelta(-1), uuid4(), Decimal('1.50'),
                 State.SOLD, {'a': [1, None]}, 0.1, b'abcd', {'x', 'y'}, ('z', 1))
@@ -38,7 +36,7 @@ class Clients(unittest.TestCase):
 
     def test_cpp_calls_python(self):
         with TableCluster(1) as cluster:
-            cluster.install(1, 'values.run', (HERE / 'python/values.py').read_bytes())
+            cluster.install(1, 'values.run', (TABLES / 'python/values.py').read_bytes())
             cluster.found()
             subprocess.run([BUILT / 'tables_harness', cluster.endpoints()], check=True)
 

@@ -19,17 +19,16 @@ from itertools import islice
 from pathlib import Path
 from unittest import mock
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from generated_rows import KEYS, any_kind, damaged, record_kind, spoiled  # noqa: E402
-from python_rig import Rig  # noqa: E402
-from table_cluster import raftcs  # noqa: E402
+from generated_rows import KEYS, any_kind, damaged, record_kind, spoiled
+from python_rig import Rig
+from rig.table_cluster import raftcs
 
-from raftcs import _compiled_codec, _extension, _layout, _result_decoder  # noqa: E402
-from raftcs._plugin_code import program_files  # noqa: E402
-from raftcs._table_codec import value_encoder_of  # noqa: E402
-from raftcs._table_values import table_value  # noqa: E402
-from raftcs._typed_codec import decoder_of  # noqa: E402
-from raftcs.msgpack import pack  # noqa: E402
+from raftcs import _compiled_codec, _extension, _layout, _result_decoder
+from raftcs._plugin_code import program_files
+from raftcs._table_codec import value_encoder_of
+from raftcs._table_values import table_value
+from raftcs._typed_codec import decoder_of
+from raftcs.msgpack import pack
 
 SEEDS = int(os.environ.get('SEEDS', 24))
 

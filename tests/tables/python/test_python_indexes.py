@@ -2,7 +2,6 @@
 import copy
 import enum
 import random
-import sys
 import unittest
 from dataclasses import InitVar, dataclass
 from datetime import datetime, time, timezone
@@ -13,10 +12,9 @@ from typing import NamedTuple, Optional, TypedDict
 from unittest import mock
 from uuid import UUID
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from python_rig import Rig, RowTest, raftcs  # noqa: E402
+from python_rig import Rig, RowTest, raftcs
 
-from raftcs import _held_rows  # noqa: E402
+from raftcs import _held_rows
 
 
 @dataclass

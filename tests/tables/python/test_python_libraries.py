@@ -14,11 +14,10 @@ from datetime import datetime, timedelta, timezone
 from pathlib import Path
 from unittest import mock
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import HERE, TableCluster, program, raftcs, support  # noqa: E402
+from rig.table_cluster import TABLES, TableCluster, program, raftcs, support
 
-from python.visits import Visits, plugin  # noqa: E402
-from python_rig import Rig, RowTest  # noqa: E402
+from tables.python.visits import Visits, plugin
+from python_rig import Rig, RowTest
 
 for package in 'cachetools', 'freezegun', 'gevent', 'gunicorn', 'pydantic', 'uvicorn':
     if importlib.util.find_spec(package) is None:
@@ -37,7 +36,7 @@ class Service(unittest.TestCase):
         with TableCluster(1) as cluster:
             project = Path(cluster.folder, 'shop')
             subprocess.run(['raftcs', 'new', project, '--language', 'python'], check=True)
-            shutil.copy(HERE / 'python/shop.py', project / 'app/service.py')
+            shutil.copy(TABLES / 'python/shop.py', project / 'app/service.py')
             subprocess.run([sys.executable, project / 'build.py'], check=True)
             cluster.install(1, 'shop.run', (project / 'plugins/shop.run').read_bytes())
             cluster.found()
@@ -114,7 +113,7 @@ def get(port: int, path: str) -> list[str]:
 class WebServers(unittest.TestCase):
     def start(self, command: str, endpoints: str) -> None:
         server = self.enterContext(subprocess.Popen(
-            [*support.WITH_US, sys.executable, '-m', *command.split()], cwd=HERE / 'python',
+            [*support.WITH_US, sys.executable, '-m', *command.split()], cwd=TABLES / 'python',
             env={**os.environ, 'RAFTCS_ENDPOINTS': endpoints}, start_new_session=True))
         self.addCleanup(os.killpg, server.pid, signal.SIGKILL)
         self.groups.append(server.pid)

@@ -1,13 +1,10 @@
 """Random programs give the same results on tables and on sorted dicts."""
 import itertools
 import random
-import sys
 import unittest
-from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from python_records import Job, Team  # noqa: E402
-from python_rig import Rig, RowTest  # noqa: E402
+from python_records import Job, Team
+from python_rig import Rig, RowTest
 
 
 class SortedDict(dict):

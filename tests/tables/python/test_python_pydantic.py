@@ -5,12 +5,10 @@ import importlib.util
 import sys
 import unittest
 from decimal import Decimal
-from pathlib import Path
 from typing import Annotated, Optional
 from uuid import UUID, uuid4
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from python_rig import Rig, RowTest, raftcs  # noqa: E402
+from python_rig import Rig, RowTest, raftcs
 
 if importlib.util.find_spec('pydantic') is None:
     print('needs pydantic; run scripts/deps.sh full')

@@ -7,14 +7,12 @@ import sys
 import unittest
 from dataclasses import dataclass, field, make_dataclass
 from decimal import Decimal
-from pathlib import Path
 from typing import Annotated, Any, NamedTuple, Optional, TypedDict
 from unittest import mock
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from python_records import (  # noqa: E402
+from python_records import (
     ANN, BOB, NEWER_ANN, Checked, Job, NewerJob, seconds, with_factory, with_post_init)
-from python_rig import Rig, RowTest, raftcs  # noqa: E402
+from python_rig import Rig, RowTest, raftcs
 
 
 class Records(RowTest):

@@ -4,7 +4,6 @@ import datetime
 import functools
 import itertools
 import random
-import sys
 import unittest
 import uuid
 from contextlib import nullcontext
@@ -14,10 +13,9 @@ from pathlib import Path
 from typing import Optional
 from unittest import mock
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from python_records import (  # noqa: E402
+from python_records import (
     ANN, BOB, NEWER_ANN, NEWER_BOB, Checked, Job, NewerJob, Team, seconds, with_factory)
-from python_rig import Rig, RowTest, raftcs  # noqa: E402
+from python_rig import Rig, RowTest, raftcs
 
 
 def after_rollback(source):

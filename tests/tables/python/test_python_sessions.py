@@ -3,17 +3,14 @@ import asyncio
 import multiprocessing
 import os
 import signal
-import sys
 import unittest
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 from typing import Any, Callable
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import TableCluster, raftcs, support  # noqa: E402
+from rig.table_cluster import TableCluster, raftcs, support
 
-from python.visits import Ends, Starts, Visits, plugin  # noqa: E402
-from raftcs import _ffi, errors, kv  # noqa: E402
+from tables.python.visits import Ends, Starts, Visits, plugin
+from raftcs import _ffi, errors, kv
 
 ADD = raftcs.msgpack.pack(['add', 'a'])
 HARMLESS = {'idle': lambda client: None,

@@ -5,19 +5,16 @@ import email.utils
 import functools
 import logging
 import random
-import sys
 import time
 import unittest
 import uuid
 import warnings
 from dataclasses import InitVar, dataclass, field
-from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-import python_records  # noqa: E402
-from python_records import ANN, Job, seconds, with_factory, with_post_init  # noqa: E402
-from python_rig import Rig, RowTest, raftcs  # noqa: E402
-from table_cluster import TableCluster, program  # noqa: E402
+import python_records
+from python_records import ANN, Job, seconds, with_factory, with_post_init
+from python_rig import Rig, RowTest, raftcs
+from rig.table_cluster import TableCluster, program
 
 
 class Clock:

@@ -1,14 +1,11 @@
 """Tasks and capabilities in the Python binding, on the harness."""
-import sys
 import unittest
 from dataclasses import dataclass
 from datetime import date, datetime, timedelta, timezone
-from pathlib import Path
 from typing import Any, Callable
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from python_rig import RowTest  # noqa: E402
-from table_cluster import raftcs  # noqa: E402
+from python_rig import RowTest
+from rig.table_cluster import raftcs
 
 HOUR = timedelta(hours=1)
 Step = Callable[[Any, raftcs.Context], object]

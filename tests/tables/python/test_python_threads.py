@@ -9,11 +9,9 @@ import tempfile
 import threading
 import unittest
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 from typing import Any, Callable, Optional
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import raftcs  # noqa: E402
+from rig.table_cluster import raftcs
 
 THREADS = 4
 

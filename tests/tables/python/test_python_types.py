@@ -12,17 +12,15 @@ import unittest
 from dataclasses import dataclass, field
 from datetime import date, datetime, time, timedelta, timezone
 from decimal import Decimal
-from pathlib import Path
 from typing import (Annotated, Any, Final, Generic, Literal, Mapping, NamedTuple, NewType, Optional,
                     Sequence, TypedDict, TypeVar, Union)
 from uuid import UUID
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import raftcs  # noqa: E402
-from values import State, Values  # noqa: E402
+from rig.table_cluster import raftcs
+from values import State, Values
 
-from raftcs.errors import PluginFailed  # noqa: E402
-from raftcs.msgpack import pack, unpack  # noqa: E402
+from raftcs.errors import PluginFailed
+from raftcs.msgpack import pack, unpack
 
 T = TypeVar('T')
 UserId = NewType('UserId', int)

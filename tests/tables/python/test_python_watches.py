@@ -10,13 +10,11 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from datetime import date
-from pathlib import Path
 from unittest import mock
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import ROOT, raftcs, support  # noqa: E402
+from rig.table_cluster import ROOT, raftcs, support
 
-from raftcs import errors  # noqa: E402
+from raftcs import errors
 
 SLEEPER = """
 import signal, sys, raftcs

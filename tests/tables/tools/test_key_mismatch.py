@@ -1,12 +1,8 @@
 """A retry that differs from the first attempt learns that the first may have run."""
-import sys
 import unittest
-from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import TableCluster, program, raftcs  # noqa: E402
-
-from gateway import Gateway  # noqa: E402
+from rig.table_cluster import TableCluster, program, raftcs
+from rig.gateway import Gateway
 
 SHOP = program('''
     @raftcs.service("org.test.shop")

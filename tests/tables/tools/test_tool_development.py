@@ -2,16 +2,14 @@
 import json
 import shutil
 import subprocess
-import sys
 import tempfile
 import unittest
 from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import TableCluster, program  # noqa: E402
-from tools_support import shop  # noqa: E402
+from rig.table_cluster import TableCluster, program
+from tools_support import shop
 
-import support  # noqa: E402
+from rig import support
 
 NOTES = '''
     @raftcs.service('org.test.notes')

@@ -1,11 +1,9 @@
 """The tools sync each file that they report as written, and then its directory."""
 import re
-import sys
 import unittest
 from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import TableCluster, program, support  # noqa: E402
+from rig.table_cluster import TableCluster, program, support
 
 APP = program('''
     @raftcs.service('org.test.app', timeout_ms=60_000)

@@ -16,13 +16,12 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import ROOT, TableCluster, program  # noqa: E402
-from tools_support import SAMPLE, shop, start_shop  # noqa: E402
+from rig.table_cluster import ROOT, TableCluster, program
+from tools_support import SAMPLE, shop, start_shop
 
-import raftcs  # noqa: E402
-import support  # noqa: E402
-from raftcs.msgpack import pack, unpack  # noqa: E402
+import raftcs
+from rig import support
+from raftcs.msgpack import pack, unpack
 
 TOTAL = 1000 * 10
 

@@ -1,12 +1,10 @@
 """`raftcs table import` and `invoke` read what PostgreSQL, MongoDB and spreadsheets write."""
 import json
-import sys
 import unittest
 from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import TableCluster  # noqa: E402
-from tools_support import shop  # noqa: E402
+from rig.table_cluster import TableCluster
+from tools_support import shop
 
 TRIP = '{at: timestamp, took: duration, raw: bytes, cents: int = 7, note: optional[str]}'
 ROW = {'at': '2026-01-31T08:30:00.000000000Z', 'took': 375 * 10**9, 'raw': {'base64': '3q2+7w=='},

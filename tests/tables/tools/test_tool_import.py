@@ -6,16 +6,14 @@ import select
 import socket
 import socketserver
 import subprocess
-import sys
 import threading
 import unittest
 from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import TableCluster, support  # noqa: E402
-from tools_support import shop, start_shop  # noqa: E402
+from rig.table_cluster import TableCluster, support
+from tools_support import shop, start_shop
 
-from raftcs.msgpack import pack, unpack  # noqa: E402
+from raftcs.msgpack import pack, unpack
 
 ROWS = 1001  # two transactions
 MARK = b'\xc1raftcs.tables/1'

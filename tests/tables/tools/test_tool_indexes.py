@@ -1,15 +1,13 @@
 """Indexes in the command line, the plugin check and the metrics."""
 import json
 import subprocess
-import sys
 import unittest
 import urllib.request
 from pathlib import Path
 from typing import Any
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import TableCluster, support  # noqa: E402
-from tools_support import compiled  # noqa: E402
+from rig.table_cluster import TableCluster, support
+from tools_support import compiled
 
 PLAIN, INDEXED = compiled('tools/people.c'), compiled('tools/people.c', 'INDEXED')
 SCAN = 'table', 'scan', 'people'

@@ -1,11 +1,8 @@
 """`raftcs table import` compares all rows of a file, and loses none to a repair."""
 import json
-import sys
 import unittest
-from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import TableCluster, program  # noqa: E402
+from rig.table_cluster import TableCluster, program
 
 SOURCE = '''
     import decimal

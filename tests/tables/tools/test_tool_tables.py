@@ -3,17 +3,15 @@ import functools
 import json
 import resource
 import subprocess
-import sys
 import unittest
 from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import TableCluster  # noqa: E402
-from tools_support import SAMPLE, shop, start_shop  # noqa: E402
+from rig.table_cluster import TableCluster
+from tools_support import SAMPLE, shop, start_shop
 
-import support  # noqa: E402
-from gateway import Gateway  # noqa: E402
-from raftcs.msgpack import pack, unpack  # noqa: E402
+from rig import support
+from rig.gateway import Gateway
+from raftcs.msgpack import pack, unpack
 
 MARK = b'\xc1raftcs.tables/1'
 

@@ -2,18 +2,15 @@
 import json
 import shutil
 import subprocess
-import sys
 import unittest
-from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-import jsonschema  # noqa: E402
+import jsonschema
 
-from table_cluster import TableCluster  # noqa: E402
-from tools_support import SAMPLE, shop, start_shop  # noqa: E402
+from rig.table_cluster import TableCluster
+from tools_support import SAMPLE, shop, start_shop
 
-import support  # noqa: E402
-from gateway import Gateway  # noqa: E402
+from rig import support
+from rig.gateway import Gateway
 
 USUAL = json.loads(SAMPLE)
 # A field, a wrong value, and what the error says.

@@ -3,17 +3,15 @@ import json
 import shutil
 import signal
 import subprocess
-import sys
 import unittest
 from pathlib import Path
 from typing import Any
 from urllib.parse import quote
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import TableCluster, program  # noqa: E402
-from tools_support import compiled  # noqa: E402
+from rig.table_cluster import TableCluster, program
+from tools_support import compiled
 
-from gateway import Events, Gateway  # noqa: E402
+from rig.gateway import Events, Gateway
 
 NOTES = '''
     @raftcs.service('org.test.notes', timeout_ms=30_000)

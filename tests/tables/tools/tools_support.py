@@ -4,7 +4,7 @@ import subprocess
 import tempfile
 from pathlib import Path
 
-from table_cluster import HERE, ROOT, TableCluster
+from rig.table_cluster import TABLES, ROOT, TableCluster
 
 SAMPLE = ('{"when":"2026-01-31T08:30:00.250000000Z","day":"2024-02-29","span":-1500000000,'
           '"id":"0b1e6c52-7a2f-4c1d-9e33-5f0a8d2c4b71","price":"12.50","state":"sold",'
@@ -22,7 +22,7 @@ def compiled(source: str, *defines: str) -> bytes:
         plugin = Path(folder, 'shop.so')
         subprocess.run([os.environ.get('CC', 'cc'), '-shared', '-fPIC', f'-I{ROOT}/include',
                         *(f'-D{each}' for each in defines), '-o', plugin,
-                        HERE / source], check=True)
+                        TABLES / source], check=True)
         return plugin.read_bytes()
 
 

@@ -1,7 +1,7 @@
 """Versions of one service, and a node on which a test deploys them."""
 from typing import Any
 
-from table_cluster import TableCluster, program, support
+from rig.table_cluster import TableCluster, program, support
 
 SOURCE = """
 from datetime import date

@@ -11,10 +11,9 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import BUILD, BUILT, TableCluster, program, raftcs, support  # noqa: E402
+from rig.table_cluster import BUILD, BUILT, TableCluster, program, raftcs, support
 
-from raftcs.msgpack import pack, unpack  # noqa: E402
+from raftcs.msgpack import pack, unpack
 
 RELEASES = [Path(each) for each in support.EARLIER_BUILDS if Path(each, 'bank.so').exists()]
 LEVELS = {release: support.release_of(release)[1] for release in RELEASES}

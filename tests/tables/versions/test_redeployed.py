@@ -8,16 +8,14 @@ import types
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from datetime import date
-from pathlib import Path
 from typing import Any, Callable
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from shelf import Shelf, source_of  # noqa: E402
-from table_cluster import BUILD, raftcs, support  # noqa: E402
+from shelf import Shelf, source_of
+from rig.table_cluster import BUILD, raftcs, support
 
-from raftcs._declared import Declared  # noqa: E402
-from raftcs._ffi import OUTCOME_APPLIED  # noqa: E402
-from raftcs.msgpack import pack  # noqa: E402
+from raftcs._declared import Declared
+from raftcs._ffi import OUTCOME_APPLIED
+from raftcs.msgpack import pack
 
 
 def module_of(version: str) -> Any:

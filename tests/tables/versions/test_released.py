@@ -7,8 +7,7 @@ import tarfile
 import unittest
 from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import ROOT, TableCluster, program, raftcs, support  # noqa: E402
+from rig.table_cluster import ROOT, TableCluster, program, raftcs, support
 
 FIRST = '''
     @dataclass

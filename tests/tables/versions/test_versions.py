@@ -6,11 +6,9 @@ the result, the code of a refusal, or whether an error is MALFORMED with the out
 import subprocess
 import sys
 import unittest
-from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from shelf import Shelf  # noqa: E402
-from table_cluster import BUILT  # noqa: E402
+from shelf import Shelf
+from rig.table_cluster import BUILT
 
 LANGUAGE = sys.argv.pop(1)
 # The newer client leaves "count" and "level" unset, except in the step that sets one to 2.

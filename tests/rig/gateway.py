@@ -1,13 +1,12 @@
-"""gateway.py: raftcs-gateway as a process, and requests to it, for the tests of this folder."""
+"""gateway.py: raftcs-gateway as a process, and requests to it."""
 import http.client
 import json
 import os
 import signal
 import socket
 import subprocess
-import time
 
-import support
+from rig import support
 
 GATEWAY = os.path.join(support.BUILD, 'bin', 'raftcs-gateway')
 
@@ -110,11 +109,3 @@ def memory_of(process):
     """Returns the current memory use of the process, in bytes."""
     with open(f'/proc/{process.pid}/statm', encoding='ascii') as file:
         return int(file.read().split()[1]) * os.sysconf('SC_PAGE_SIZE')
-
-
-def eventually(condition, what, seconds=15):
-    end = time.monotonic() + seconds
-    while not condition():
-        if time.monotonic() > end:
-            raise AssertionError(f'waited {seconds} s for: {what}')
-        time.sleep(0.02)

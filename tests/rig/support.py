@@ -1,4 +1,4 @@
-"""support.py: real servers and the command line, for the tests of this folder.
+"""support.py: real servers and the command line, for the Python tests.
 
 RAFTCS_BUILD_DIR names the build directory (ctest sets it). Servers run on ports of 127.0.0.1 in a
 temporary directory, and are ended by their own pids. Nothing is skipped: a missing program is an
@@ -15,8 +15,8 @@ import sys
 import tempfile
 import time
 
-import proxy
-from ports import free_ports
+from rig import proxy
+from rig.ports import free_ports
 
 BUILD = os.environ.get('RAFTCS_BUILD_DIR') or os.path.join(
     os.path.dirname(os.path.abspath(__file__)), '..', '..', 'build', 'release')

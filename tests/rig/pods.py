@@ -16,8 +16,8 @@ from typing import Any
 
 import yaml
 
-import support
-from namespaces import bind_read_only, run
+from rig import support
+from rig.namespaces import bind_read_only, run
 
 SOURCE = Path(__file__).resolve().parents[2]
 OBJECTS = {each['kind']: each['spec']

@@ -23,7 +23,7 @@ import socket
 import struct
 import threading
 
-import zmtp
+from rig import zmtp
 
 UP, DOWN = 'up', 'down'  # towards the server, from it
 GREETING = 64

@@ -16,8 +16,7 @@ import sys
 import time
 import unittest
 
-import support
-import zmtp
+from rig import support, zmtp
 
 os.environ.setdefault('RAFTCS_LIBRARY', os.path.join(support.BUILD, 'libraftcs.so'))
 HERE = os.path.dirname(os.path.abspath(__file__))

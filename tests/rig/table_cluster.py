@@ -1,22 +1,16 @@
 """Clusters for the tests of table services. Import this before raftcs: it selects the library."""
-import os
 import sys
 import textwrap
 from pathlib import Path
 
-HERE = Path(__file__).resolve().parent
-ROOT = HERE.parents[1]
-sys.path[1:1] = [str(ROOT / 'bindings/python'), str(ROOT / 'tests/process')]
-import support  # noqa: E402  (needs the path above)
-from members import Members  # noqa: E402
+from rig import embedded, support
+from rig.checkout import BUILD, ROOT
+from rig.members import Members
 
-BUILD = Path(support.BUILD)
+import raftcs
+
+TABLES = ROOT / 'tests/tables'
 BUILT = BUILD / 'tests/tables'
-os.environ.update(PYTHONPATH=str(ROOT / 'bindings/python'),
-                  RAFTCS_LIBRARY=str(BUILD / 'libraftcs.so'),
-                  PATH=f'{BUILD}/bin:{Path(sys.executable).parent}:{os.environ["PATH"]}')
-os.environ.pop('RAFTCS_ENDPOINTS', None)
-import raftcs  # noqa: E402
 
 
 def program(source):
@@ -65,11 +59,8 @@ class TableCluster(Members):
         self.plugins = self.folder_of(node)
         server = super().server(node, *more)
         if node in self.embedded:
-            own = {'id': node, 'data': self.data(node), 'client_listen': self.client[node],
-                   'peer_listen': self.peer[node], 'plugins': self.plugins,
-                   **dict(zip(more[::2], more[1::2]))}
-            server.arguments = [*support.WITH_US, *map(str, self.embedded[node]), *self.settings,
-                                *(f'server.{key.lstrip("-")}={text}' for key, text in own.items())]
+            server.arguments = embedded.command_line(self, node, self.embedded[node], more,
+                                                     plugins=self.plugins)
         return server
 
     def connect(self, node=None, **settings):

@@ -8,7 +8,7 @@ import tempfile
 from collections.abc import Iterator
 from typing import Any
 
-import support
+from rig import support
 
 PROGRAM = shutil.which('chromium')
 MISSING = 'needs chromium; scripts/deps.sh full installs it'

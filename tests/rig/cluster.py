@@ -17,8 +17,7 @@ import tempfile
 import threading
 import time
 
-sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "process"))
-from ports import free_ports  # noqa: E402
+from rig.ports import free_ports
 
 READY_SECONDS = 30
 MEMORY = "/dev/shm"

@@ -8,7 +8,7 @@ import shutil
 import tempfile
 import time
 
-import support
+from rig import support
 
 SETTINGS = ('raft.heartbeat_ms=50', 'raft.election_timeout_ms=500', 'log.segment_bytes=262144')
 

@@ -1,0 +1,1 @@
+"""What the Python tests share: cluster launchers, clients and waiting. See README.md."""

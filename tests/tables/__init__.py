@@ -1,0 +1,1 @@
+"""A regular package, so that an installed PyTables cannot take the name."""

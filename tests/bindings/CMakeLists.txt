@@ -72,6 +72,7 @@ if(TARGET raftcs)
   target_link_libraries(bindings_cpp_example PRIVATE raftcs rcs_flags Threads::Threads)
   if(python)
     rcs_binding_python(bindings.python.library test_library.py $<TARGET_FILE:raftcs> 120)
+    rcs_binding_python(bindings.python.imports test_imports.py $<TARGET_FILE:raftcs> 120)
   endif()
 endif()
 

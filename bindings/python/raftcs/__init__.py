@@ -12,6 +12,8 @@ until an answer arrives or its deadline passes; the outcome of an exception is t
 """
 from __future__ import annotations
 
+import typing as _typing
+
 from . import _ffi, errors
 from ._base import ClientInfo
 from ._events import Event, Reply, ServerRequest, StateEvent
@@ -30,11 +32,25 @@ from ._typed_definition import Refused, command, query, service
 from ._typed_definition import task as task
 from ._typed_program import serve
 from ._typed_replica import Context
-from .aio import AsyncClient
 from .client import Client, Pending
 from .config import Config, Setting, settings
 from .errors import OutcomeUnknown, RaftcsError
 from .server import Server, ServerInfo
+
+# Importing asyncio is slow, and workers and blocking clients never need it. Type checkers must not
+# see __getattr__, because they would then accept any misspelled name.
+if _typing.TYPE_CHECKING:
+    from .aio import AsyncClient
+else:
+    def __getattr__(name: str) -> object:
+        if name not in ("AsyncClient", "aio"):
+            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+        from .aio import AsyncClient  # This also binds the name aio.
+        globals()["AsyncClient"] = AsyncClient
+        return globals()[name]
+
+    def __dir__() -> list[str]:
+        return sorted({*globals(), "AsyncClient", "aio"})
 
 OUTCOME_NONE = _ffi.OUTCOME_NONE
 APPLIED = _ffi.OUTCOME_APPLIED

@@ -4,18 +4,20 @@ The library gives each result once. So a step outlives a wait that is interrupte
 first looks at how that step has ended."""
 from __future__ import annotations
 
-import asyncio
 import functools
 import os
 import time
 import weakref
 from ctypes import CFUNCTYPE, byref, c_char_p, c_int32, c_int64, c_size_t, c_uint64, c_void_p
-from typing import Any, Optional, Protocol, Set
+from typing import TYPE_CHECKING, Any, Optional, Protocol, Set
 
 from . import _ffi, errors
 from ._base import name_of, reply_of
 from ._events import SLICE_MS, Event, Life, Reply, milliseconds
 from ._library import api
+
+if TYPE_CHECKING:
+    from asyncio import Future
 
 _PROTOTYPES = {
     "watch": CFUNCTYPE(c_int32, c_void_p, c_char_p, c_char_p, c_size_t, c_void_p, c_void_p),
@@ -58,7 +60,7 @@ class _Step:
         self.op_id = c_uint64()  # the library sets it, so Ctrl-C cannot hide an accepted step
         self.event: Optional[Event] = None
         self.is_abandoned = False
-        self.waiter: Optional[asyncio.Future[None]] = None
+        self.waiter: Optional[Future[None]] = None
 
     def keep(self, event: Event) -> None:
         self.event = event
@@ -169,6 +171,7 @@ class AsyncSource(_ClientSource):
             step.waiter = waiter
             await waiter
             return
+        import asyncio  # Importing the package must not load it.
         client._room.add(waiter)
         try:
             await asyncio.wait([waiter], timeout=SLICE_MS / 1000)

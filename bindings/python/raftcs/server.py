@@ -11,12 +11,14 @@ from __future__ import annotations
 import atexit
 import itertools
 import math
+import sys
 import threading
 import weakref
 from collections import deque
 from ctypes import byref, c_void_p, sizeof
 from types import TracebackType
-from typing import Any, Deque, Dict, Iterator, Mapping, NamedTuple, Optional, Sequence, Type, Union
+from typing import (TYPE_CHECKING, Any, Deque, Dict, Iterator, Mapping, NamedTuple, Optional,
+                    Sequence, Type, Union)
 
 from . import _ffi, errors
 from ._base import document_of, json_text
@@ -24,10 +26,20 @@ from ._events import Event, Life, Mailbox, Queue, milliseconds, sweep
 from ._leadership import LeaderFunction, Leadership
 from ._library import api, c_text, text
 from ._typed_program import Program
-from .aio import AsyncClient
 from .client import Client
 from .config import Config, Settings, raise_error
 from .config import settings as all_settings
+
+# The package imports AsyncClient on first use, which may be by typing.get_type_hints.
+if TYPE_CHECKING:
+    import raftcs
+else:
+    raftcs = sys.modules[__package__]
+
+    def __getattr__(name: str) -> object:
+        if name != "AsyncClient":
+            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+        return raftcs.AsyncClient
 
 EVENTS_KEPT = 1024
 _with_tables: "weakref.WeakSet[Server]" = weakref.WeakSet()
@@ -110,9 +122,9 @@ class Server:
         self._clients.add(client)
         return client
 
-    def async_client(self, settings: Optional[Settings] = None) -> AsyncClient:
+    def async_client(self, settings: Optional[Settings] = None) -> raftcs.AsyncClient:
         """As client(), for asyncio. Close it before the node stops."""
-        return AsyncClient(self._local_config(settings))
+        return raftcs.AsyncClient(self._local_config(settings))
 
     def _local_config(self, settings: Optional[Settings]) -> Config:
         defaults = Config()

@@ -10,7 +10,7 @@ import sys
 import threading
 import time
 
-from rig import BIN, CLIENT, Etcd, Raftcs, address, end, now, spawn, until
+from systems import BIN, CLIENT, Etcd, Raftcs, address, end, now, spawn, until
 
 NEAREST = {'client.reads': 'nearest'}
 

@@ -14,11 +14,10 @@ import tarfile
 import unittest
 from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import ROOT, TableCluster, program  # noqa: E402
-from test_tool_feed import Running, deploy, select  # noqa: E402
+from rig.table_cluster import ROOT, TableCluster, program
+from test_tool_feed import Running, deploy, select
 
-import support  # noqa: E402
+from rig import support
 
 SAMPLES = ROOT / 'tests/released/tables/feed'
 NOBODY = 65534

@@ -1,4 +1,4 @@
-"""Counts the work of one read, and fails if it is 5 % above caller_recorded.txt.
+"""Counts the work of one read, and compares it with caller_recorded.txt (cost_table.py).
 
   log      log entries for a linearizable read after a pause, of a query that ignores the time
   gateway  the queries that the gateway sends for a typed query and for a typed command
@@ -25,6 +25,7 @@ from unittest import mock
 # The binding uses this package if it is installed, and the counts must not depend on that.
 sys.modules['msgpack'] = None
 import kernel_costs as kernel  # noqa: E402
+from cost_table import check_costs  # noqa: E402
 from rig.table_cluster import TableCluster, has_no_service_threads  # noqa: E402
 from bench.caller import accounts  # noqa: E402
 from bench.transactions.clusters import family  # noqa: E402
@@ -173,20 +174,14 @@ def main() -> None:
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument('--only', nargs='+', choices=GROUPS, default=list(GROUPS), metavar='GROUP')
     parser.add_argument('--record', action='store_true', help=f'update {RECORDED.name}')
+    parser.add_argument('--release', action='store_true', help='also its counts of the release')
     options = parser.parse_args()
     if 'kernel' in options.only:
         kernel.skip_without_priorities()
     found = dict(measure(options.only))
-    recorded = {name: int(n) for name, n in map(str.split, RECORDED.read_text().splitlines())}
-    for name, count in found.items():
-        print(f'{name:48}{recorded.get(name, "-"):>8}{count:8}')
     if lost := [name for name, count in found.items() if count <= 0 and NEVER_FREE.search(name)]:
         sys.exit(f'caller_costs.py: nothing was counted for {", ".join(lost)}; fix the counter')
-    if options.record:
-        recorded |= found
-        RECORDED.write_text(''.join(f'{name} {n}\n' for name, n in sorted(recorded.items())))
-    if worse := [name for name, count in found.items() if count > recorded[name] * kernel.MORE]:
-        sys.exit(f'caller_costs.py: {", ".join(worse)} rose. If that is worth it, use --record')
+    check_costs(RECORDED, found, decimals=0)
 
 
 if __name__ == '__main__':

@@ -6,6 +6,8 @@ gives a reason. So recording anew cannot hide a slow rise.
 """
 import dataclasses
 import pathlib
+import sys
+from collections.abc import Mapping
 
 MORE = 1.05
 HEADING = '# name, current count, count of the last release, reason for over 5 % more than that\n'
@@ -28,7 +30,7 @@ class CostTable:
                 name, current, released, *reason = text.split(maxsplit=3)
                 self.lines[name] = Line(float(current), float(released), *reason)
 
-    def record(self, found: dict[str, float], is_release: bool) -> None:
+    def record(self, found: Mapping[str, float], is_release: bool) -> None:
         """A new count has no release yet, so its first value stands in for one."""
         for name, count in found.items():
             if is_release or name not in self.lines:
@@ -51,7 +53,7 @@ class CostTable:
             return f'is over 5 % above the last release. Give the reason in {self.path.name}'
         return ''
 
-    def compare(self, found: dict[str, float]) -> list[str]:
+    def compare(self, found: Mapping[str, float]) -> list[str]:
         """Prints the counts, and returns the faults."""
         print(f'{"":44}{"release":>12}{"recorded":>12}{"now":>12}')
         for name, count in sorted(found.items()):
@@ -60,3 +62,12 @@ class CostTable:
             print(f'{name:44}' + ''.join(f'{self.text(each):>12}' for each in columns))
         faults = {name: self.fault(name, count) for name, count in sorted(found.items())}
         return [f'{name} {fault}' for name, fault in faults.items() if fault]
+
+
+def check_costs(path: pathlib.Path, found: Mapping[str, float], decimals: int) -> None:
+    """Exits if a count exceeds a limit. The program's --record or --release records them first."""
+    table = CostTable(path, decimals)
+    if '--record' in sys.argv or '--release' in sys.argv:
+        table.record(found, is_release='--release' in sys.argv)
+    if faults := table.compare(found):
+        sys.exit('\n'.join(faults))

@@ -17,10 +17,9 @@ import subprocess
 import sys
 import tempfile
 
-from cost_table import CostTable
+from cost_table import CostTable, check_costs
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-RECORDED = os.path.join(HERE, 'recorded.txt')
+RECORDED = pathlib.Path(__file__).with_name('recorded.txt')
 # The C library's choice of memcpy must not depend on the processor, so select a baseline one.
 PLAIN = {'GLIBC_TUNABLES': 'glibc.cpu.hwcaps=-AVX2,-AVX_Fast_Unaligned_Load,-AVX512F,-AVX512VL,'
                            '-AVX512BW,-ERMS,-FSRM'}
@@ -107,13 +106,9 @@ def measure(program):
 def main():
     """The command line."""
     found = measure(sys.argv[1])
-    table = CostTable(pathlib.Path(RECORDED), decimals=2)
-    if '--record' in sys.argv or '--release' in sys.argv:
-        table.record(found, is_release='--release' in sys.argv)
-    faults = table.compare(found)
-    faults += [f'{name} was not measured' for name in table.lines.keys() - found.keys()]
-    if faults:
-        sys.exit('\n'.join(f'costs.py: {fault}' for fault in faults))
+    if lost := CostTable(RECORDED, decimals=2).lines.keys() - found.keys():
+        sys.exit(f'costs.py: nothing was counted for {", ".join(sorted(lost))}')
+    check_costs(RECORDED, found, decimals=2)
 
 
 if __name__ == '__main__':

@@ -14,10 +14,10 @@ from contextlib import contextmanager
 from itertools import accumulate, repeat
 from pathlib import Path
 
+from cost_table import check_costs
 from rig.table_cluster import BUILT, TableCluster, has_no_service_threads, support
 
-RECORDED = {'command.sleeps': 6, 'command.system_calls': 29}
-MORE = 1.05  # as in costs.py
+RECORDED = Path(__file__).with_name('kernel_recorded.txt')
 SAMPLES = 100
 SKIPPED = 77
 SETTINGS = ['log.segment_bytes=1MiB', 'log.disk_reserve_bytes=0']
@@ -102,10 +102,9 @@ def main():
     tempfile.tempdir = '/dev/shm'
     with TableCluster(1, SETTINGS) as cluster:
         found = measure(cluster)
-    for name, count in found.items():
-        print(f'{name:24}{RECORDED[name]:6}{count:6}')
-    if not all(0 < count <= RECORDED[name] * MORE for name, count in found.items()):
-        sys.exit('kernel_costs.py: a command costs more. If that is worth it, change RECORDED')
+    if not all(count > 0 for count in found.values()):
+        sys.exit(f'kernel_costs.py: a counter has counted nothing: {found}')
+    check_costs(RECORDED, found, decimals=0)
 
 
 if __name__ == '__main__':

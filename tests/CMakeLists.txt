@@ -167,7 +167,7 @@ rcs_default_tier(
     bindings.python.cluster bindings.python.sql documents_readme documents_plugin_guide tidy_text
     typed_cluster_cpp tables_methods tables_c
   TARGETS typed_driver typed_probe typed_seats typed_checked tables_c
-  EXCEPT sim_seeds sim_rare_events sim_regress sim_replicas raftcs-bench plugin_check_sql
+  EXCEPT sim_seeds sim_regress sim_replicas raftcs-bench plugin_check_sql
   # These use builds of earlier releases. CI has only the latest one.
   EARLIER process_late_member process_mixed_release process_numbers tables_mixed_release
     tables_program_library tables_python_04 tables_quota_earlier tables_plugins_node
@@ -179,10 +179,9 @@ rcs_default_tier(
     bindings.go.standin bindings.rust.standin bindings.python.sql_sqlalchemy sim_plugin_sql
     documents_first_year documents_go_readme documents_rust_readme process_sql_comparison
     process_sql_large process_sql_row_ids sqllogictest tables_memory_limit_LongLog
-    tables_memory_limit_Full sim_rare_events install_package_contents documents_c_pages
+    tables_memory_limit_Full install_package_contents documents_c_pages
     documents_native_tasks process_aparts process_faults process_kubernetes process_long_log
     process_sql_engine tables_advice tables_incidents tables_moving tables_tool_development
     typed_tutorial
     # CI runs the same tests in languages whose programs build and start faster.
-    tables_bank_java tables_bank_node tables_project_java tables_project_typescript
-    typed_cluster_java typed_cluster_node)
+    tables_project_java tables_project_typescript typed_cluster_java typed_cluster_node)

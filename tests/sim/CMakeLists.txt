@@ -38,18 +38,13 @@ if(TARGET rcs_test_support OR EXISTS ${PROJECT_SOURCE_DIR}/tests/support/sim_dis
   rcs_link_first(sim_session_time rcs_sim)
   gtest_discover_tests(sim_session_time DISCOVERY_MODE PRE_TEST
     PROPERTIES TIMEOUT 600 LABELS sim_session_time)
-  set(seeds 150)
+  set(seeds 500)  # a campaign of this size must meet every rare event
   if(RAFTCS_SANITIZE)
     set(seeds 60)  # fewer seeds, because each takes several times as long
   endif()
   add_test(NAME sim_seeds_first COMMAND raftcs-sim --from 1 --seeds 20)
   set_tests_properties(sim_seeds_first PROPERTIES ENVIRONMENT "${RAFTCS_QUICK_MALLOC}" COST 200)
   add_test(NAME sim_seeds COMMAND raftcs-sim --from 21 --seeds ${seeds})
-  if(NOT RAFTCS_SANITIZE)  # a campaign of this size must meet every rare event
-    add_test(NAME sim_rare_events COMMAND raftcs-sim --from 21 --seeds 500)
-    set_tests_properties(sim_rare_events PROPERTIES ENVIRONMENT "${RAFTCS_QUICK_MALLOC}"
-      TIMEOUT 1800 COST 1000)
-  endif()
   add_test(NAME sim_regress
            COMMAND raftcs-sim --list ${CMAKE_CURRENT_SOURCE_DIR}/regress_seeds.txt)
   add_test(NAME sim_replicas COMMAND raftcs-sim --from 50000000 --seeds 40)

@@ -12,6 +12,7 @@ from threading import get_ident
 from typing import Any, Callable, Dict, List, Optional, Sequence, Tuple, Union
 
 from . import _ffi, _table_ffi, errors
+from ._breakpoint import breakpoint_advice
 from ._callback import Callback, is_interrupt
 from ._compiled_codec import compiled_encoder_of
 from ._direct import MEMORY, word
@@ -187,7 +188,8 @@ def _reason(error: BaseException) -> str:
     frames = [each for each in outside if each.filename == outside[0].filename or not (
         each.filename.startswith(_STANDARD_LIBRARY) or "-packages/" in each.filename)]
     place = f" ({Path(frames[-1].filename).name}:{frames[-1].lineno})" if frames else ""
-    return "".join(traceback.format_exception_only(type(error), error)).strip() + place
+    text = "".join(traceback.format_exception_only(type(error), error)).strip()
+    return text + place + breakpoint_advice(error, "raftcs.Harness")
 
 
 def _traceback(error: BaseException) -> bytes:

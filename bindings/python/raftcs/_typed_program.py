@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any, Callable, Dict, Iterable, List, Optional, Tuple
 
 from . import _ffi, errors
+from ._breakpoint import breakpoint_advice
 from ._library import api
 from ._plugin_code import (is_plugin_file, method_files, pin_zipapp, program_files,
                            reads_beside_itself)
@@ -119,6 +120,7 @@ class Instance:
     def _failed(self, error: BaseException) -> bytes:
         place = traceback.extract_tb(error.__traceback__)[-1]
         reason = f"{type(error).__name__}: {error} ({Path(place.filename).name}:{place.lineno})"
+        reason += breakpoint_advice(error, "raftcs.TestCluster")
         trace = traceback.format_exc().rstrip()
         self._channel.send(pack(["log", LOG_ERROR, trace.encode(errors="replace")]))
         return pack(["done", _ffi.ERR_PLUGIN_FAILED, [], None, 0, reason.encode(errors="replace")])

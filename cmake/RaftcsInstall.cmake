@@ -16,14 +16,7 @@ install(FILES bindings/cpp/raftcs.hpp bindings/cpp/raftcs_kv.hpp bindings/cpp/ra
   bindings/cpp/raftcs_harness.hpp bindings/cpp/raftcs_live_query.hpp
   bindings/cpp/raftcs_typed_reply.hpp
   DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT development)
-# The guides keep their paths, because the headers cite those, and the pages link to each other.
-set(guides ${CMAKE_INSTALL_DATADIR}/doc/raftcs)
-install(DIRECTORY docs examples DESTINATION ${guides} COMPONENT development
-  PATTERN reference EXCLUDE PATTERN build EXCLUDE PATTERN __pycache__ EXCLUDE)
-foreach(plugin kv queue sql)
-  install(FILES plugins/${plugin}/README.md DESTINATION ${guides}/plugins/${plugin}
-    COMPONENT development)
-endforeach()
+include(${CMAKE_CURRENT_LIST_DIR}/RaftcsManual.cmake)
 # The Go module, for a `replace` directive. raftcs.pc names the directory as `godir`.
 install(DIRECTORY bindings/go DESTINATION share/raftcs COMPONENT development
   FILES_MATCHING PATTERN "*.go" PATTERN go.mod PATTERN "*_test.go" EXCLUDE PATTERN example EXCLUDE)

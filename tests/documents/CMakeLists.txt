@@ -11,6 +11,9 @@ foreach(mode check selftest)  # references by code, number or path
     COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/print_pages.py ${mode})
   set_tests_properties(documents_printed_${mode} PROPERTIES TIMEOUT 600 LABELS documents)
 endforeach()
+add_test(NAME documents_installed_links
+  COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/test_installed_links.py)
+set_tests_properties(documents_installed_links PROPERTIES TIMEOUT 600 LABELS documents)
 find_program(RAFTCS_DOXYGEN doxygen)
 if(RAFTCS_DOXYGEN)
   add_test(NAME documents_c_reference

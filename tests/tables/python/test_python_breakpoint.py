@@ -51,7 +51,8 @@ class OnANode(unittest.TestCase):
             self.assertEqual(client.service('tabled').double(0), 0)
             client.start_submit('plain', raftcs.msgpack.pack(['double', 21]))
             cluster.wait('the halt', lambda: cluster.fault(1, 'plain'))
-            self.assertRegex(str(cluster.fault(1, 'plain')), 'BdbQuit.*terminal.*raftcs.TestCluster')
+            self.assertRegex(cluster.fault(1, 'plain')['text'],
+                             'BdbQuit.*terminal.*raftcs.TestCluster')
 
 
 class InATest(unittest.TestCase):

@@ -32,12 +32,18 @@ Checkpoints::Checkpoints(NodeState& node, Clients& clients, const Proposals& pro
       calls_(clients, AnsweredBy::apply_lane, kCheckpointCallsMax,
              "too many snapshot requests are in progress") {}
 
-// The built-in types keep their behaviour, so their replay is harmless.
+// The built-in types keep their behaviour, so their replay is harmless. The log has the writes of
+// table services, so their code does not run again.
+bool Checkpoints::has_inline_plugin() const {
+  return std::ranges::any_of(node_.services, [](const auto& each) {
+    const rsm::ServiceInfo& service = each.second;
+    return !service.apart && !service.tables && !plugin::is_builtin_type(service.type);
+  });
+}
+
 bool Checkpoints::may_replay_inline() const {
   return (node_.snapshot_index < node_.raft.last_index() || !proposals_.empty()) &&
-         std::ranges::any_of(node_.services, [](const auto& each) {
-           return !each.second.apart && !plugin::is_builtin_type(each.second.type);
-         });
+         has_inline_plugin();
 }
 
 void Checkpoints::asked(const AdminOrigin& origin, bool is_backup, Mono now) {
@@ -57,7 +63,7 @@ void Checkpoints::begin_stop(bool is_last, Mono now) {
   if ((is_possible() && is_useful) || phase_ != Phase::idle) return begin(now, kStopCheckpointNs);
   replayed_ = replicas_.need_replay(replicas_.staying(), node_.applied);
   warn_of_replay();
-  if (!node_.standstill().is_ok())
+  if (!node_.standstill().is_ok() && has_inline_plugin())
     node_.log_line(RAFTCS_LOG_WARNING,
                    "stopping without a snapshot, because an inline service is halted or stalled. "
                    "The next start replays the log, so a corrected plugin must keep the effects "

@@ -34,6 +34,7 @@ class Checkpoints {
   enum class Phase : uint8_t { idle, first, second, snapshot };
 
   bool is_possible() const { return node_.can_take_part() && node_.standstill().is_ok(); }
+  bool has_inline_plugin() const;
   bool may_replay_inline() const;
   void begin(Mono now, DurationNs timeout_ns);
   bool waits_for(Index index, Replicas::Cover cover, Mono now);

@@ -1,22 +1,11 @@
 // table_services_test.cpp: what a node does for a table service, without running its code.
 #include <gtest/gtest.h>
 
-#include "support/node_harness.hpp"
+#include "tests/unit/server/tables/tool_fixture.hpp"
 
 namespace raftcs::test::TEST_FILE {
 
 // Without code, each command fails in a transaction of its own, and needs no worker.
-void create_without_code(NodeHarness& cluster) {
-  ASSERT_TRUE(
-      cluster.admin(1, "service_create", R"({"name":"t","type":"sim.chain"})").status.is_ok());
-  for (const server::TableJob& job : cluster.take_table_jobs(1)) {
-    server::TableDone done;
-    done.service = job.service;
-    done.what = server::CodeLoaded{nullptr, {RAFTCS_ERR_PLUGIN_LOAD, "no file"}};
-    cluster.node(1).table_done(std::move(done), cluster.now());
-  }
-}
-
 TEST(TableServices, ARetryGetsItsFirstReplyAfterTheServiceWasReplaced) {
   NodeHarness cluster;
   ASSERT_EQ(cluster.wait_for_leader(), 1u);
@@ -30,10 +19,10 @@ TEST(TableServices, ARetryGetsItsFirstReplyAfterTheServiceWasReplaced) {
     EXPECT_EQ(errors.size(), 1u);
     return errors.at(0).status;
   };
-  create_without_code(cluster);
+  create_table_service(cluster, 1, "t");
   EXPECT_EQ(status_of("first"), RAFTCS_ERR_PLUGIN_FAILED);
   ASSERT_TRUE(cluster.admin(1, "service_drop", R"({"name":"t","dry_run":false})").status.is_ok());
-  create_without_code(cluster);
+  create_table_service(cluster, 1, "t");
   EXPECT_EQ(status_of("first"), RAFTCS_ERR_PLUGIN_FAILED);
   EXPECT_EQ(status_of("other"), RAFTCS_ERR_MISUSE);
 }
@@ -48,7 +37,7 @@ TEST(TableServices, AQuietClusterLogsTheTimeWhileItHasOneAndDiskSpace) {
     return cluster.node(1).info().commit - before;
   };
   EXPECT_EQ(entries_in_20_s(), 0u);
-  create_without_code(cluster);
+  create_table_service(cluster, 1, "t");
   EXPECT_EQ(entries_in_20_s(), 4u);
   cluster.disk(1).set_capacity(cluster.disk(1).used_bytes() + (10 << 10));
   EXPECT_EQ(entries_in_20_s(), 0u);
@@ -56,6 +45,17 @@ TEST(TableServices, AQuietClusterLogsTheTimeWhileItHasOneAndDiskSpace) {
   EXPECT_EQ(entries_in_20_s(), 4u);
   ASSERT_TRUE(cluster.admin(1, "service_drop", R"({"name":"t","dry_run":false})").status.is_ok());
   EXPECT_EQ(entries_in_20_s(), 0u);
+}
+
+TEST(TableServices, AStopWaitsForNoSnapshotAndWarnsOfNoReplay) {
+  NodeHarness cluster(1, [](server::Options& o) { o.auto_services = false; });
+  create_table_service(cluster, cluster.wait_for_leader(), "t");
+  TestTool(cluster, 1).write();
+  cluster.slow_snapshots(1, 60 * kNsPerSecond);
+  cluster.node(1).begin_stop(cluster.now());
+  EXPECT_TRUE(cluster.run_until([&] { return cluster.stopped(1); }, kNsPerSecond));
+  cluster.run(11 * kNsPerSecond);
+  EXPECT_EQ(count_log_lines(cluster, 1, "replays"), 0u);
 }
 
 }  // namespace raftcs::test::TEST_FILE

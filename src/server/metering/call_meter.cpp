@@ -66,7 +66,7 @@ WaitedCall CallMeter::waited_call(std::string_view method) const {
 
 void CallMeter::abandoned(const AdmittedCall& call, SessionNum session) {
   ended(call, {}, Admission::asker(session));
-  usage_.waited_in_vain(waited_call(call.method.view()));
+  if (!call.is_of_tool) usage_.waited_in_vain(waited_call(call.method.view()));
 }
 
 void CallMeter::live_query_ran(ServiceNum service, const std::string& method, bool has_failed) {
@@ -81,13 +81,15 @@ void CallMeter::flush() {
   const uint64_t count = std::exchange(count_, 0);
   if (count == 0) return;
   if (ending_.is_shed) {
-    usage_.count_without_worker(waited_call(call_.method.view()), {.shed = count});
-    usage_.waited_in_vain(waited_call(call_.method.view()));
+    if (!call_.is_of_tool) {
+      usage_.count_without_worker(waited_call(call_.method.view()), {.shed = count});
+      usage_.waited_in_vain(waited_call(call_.method.view()));
+    }
     return were_late(call_.service, count);
   }
   const DurationNs took = node_.now - call_.since;
   (ending_.is_query ? node_.timings.queries : node_.timings.commands).add(took, count);
-  Service* service = find_service();
+  Service* service = call_.is_of_tool ? nullptr : find_service();
   if (service == nullptr) return;
   Rows& rows = service->rows[ending_.is_query ? 1 : 0];
   auto row = rows.find(call_.method.view());

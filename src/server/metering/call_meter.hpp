@@ -2,6 +2,7 @@
 //
 // A client can send any name, and the HTTP port is public. So a method gets its own row only when
 // the service has run it, and the rows are limited. All other calls share a row without a name.
+// The calls of tools reach no method, so they count only for the node.
 //
 // Threads: none.
 #pragma once

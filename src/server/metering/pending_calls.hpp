@@ -39,6 +39,7 @@ struct AdmittedCall {
   Mono since{};
   MethodName method{};
   TimeBudget* budget = nullptr;  // counts the command while it is pending
+  bool is_of_tool = false;       // the node answers it, without a method of the service
   bool operator==(const AdmittedCall&) const = default;
 };
 

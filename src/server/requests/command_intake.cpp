@@ -56,8 +56,8 @@ void CommandIntake::submit(Connection& c, Session& s, const wire::Request& m,
 
   s.order.accepted(m.id);
   ++s.inflight;
-  s.pending.add(
-      m.id, {call.num, now, MethodName(method_of(m.payload.view())), waits_for ? nullptr : budget});
+  s.pending.add(m.id, {call.num, now, MethodName(method_of(m.payload.view())),
+                       waits_for ? nullptr : budget, tables::is_tool_call(m.payload.view())});
   s.last_command = now;
   if (service != nullptr) note_use(call);
   if (waits_for)

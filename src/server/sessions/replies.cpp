@@ -5,6 +5,7 @@
 
 #include "base/mutant.hpp"
 #include "tables/admin/service_import.hpp"
+#include "tables/admin/tool_calls.hpp"
 #include "tables/scheduler/evaluator.hpp"
 #include "wire/key_mismatch.hpp"
 
@@ -223,7 +224,10 @@ void Replies::answer_queries(std::vector<QueryDone>& queries) {
     if (q.result.status.is_ok() && q.result.data.size() > node_.wire_limits.payload_bytes_max)
       q.result.status = clients_.too_large("the result", q.result.data.size());
     if (code != RAFTCS_ERR_BUSY)  // the client sends that one again
-      meter_.ended({q.item.service, q.item.since, MethodName(method_of(q.item.payload.view()))},
+      meter_.ended({.service = q.item.service,
+                    .since = q.item.since,
+                    .method = MethodName(method_of(q.item.payload.view())),
+                    .is_of_tool = tables::is_tool_call(q.item.payload.view())},
                    q.is_shed ? CallEnding{.is_query = true, .is_shed = true} : ending_of(q.result),
                    tables::kNoCaller);
     Connection* conn = clients_.find(q.item.conn);

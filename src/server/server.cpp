@@ -173,6 +173,7 @@ Status RealServer::start(const std::vector<plugin::EmbeddedType>& types) {
   environment.memory_limit_bytes = [] { return sys::memory_limit_bytes("raftcs-tables"); };
   environment.unsent_bytes = [this] { return sockets_->unread().bytes(); };
   environment.memory_usage = [] { return sys::memory_usage(); };
+  environment.resident_usage = [] { return sys::resident_usage(); };
   environment.list_workers = [this] {
     return table_threads_ ? table_threads_->list_workers() : std::vector<WorkerProcess>();
   };

@@ -199,21 +199,12 @@ std::optional<uint64_t> bytes_used_by(const CgroupLimit& group) {
   return labelled_bytes(*stat, "total_rss ") + labelled_bytes(*stat, "total_shmem ");
 }
 
-}  // namespace
-
-std::optional<uint64_t> cgroup_memory_limit_bytes(const std::string& root) {
-  const std::optional<std::vector<CgroupLimit>> groups = cgroup_limits(root);
-  if (!groups) return std::nullopt;
-  uint64_t lowest = kNoMemoryLimit;
-  for (const CgroupLimit& group : *groups) lowest = std::min(lowest, group.bytes);
-  return lowest;
-}
-
-std::optional<MemoryUsage> memory_usage(const std::string& root) {
+// Empty if it cannot be determined at the moment.
+std::vector<MemoryUsage> usage_of_each_limit(const std::string& root) {
   const std::optional<std::string> machine = read_kernel_file(root + "/proc/meminfo");
   const std::optional<std::string> process = read_kernel_file(root + "/proc/self/status");
   const std::optional<std::vector<CgroupLimit>> groups = cgroup_limits(root);
-  if (!machine || !process || !groups) return std::nullopt;
+  if (!machine || !process || !groups) return {};
   std::vector<MemoryUsage> all{
       {.used_bytes = labelled_bytes(*machine, "AnonPages:") + labelled_bytes(*machine, "Shmem:"),
        .limit_bytes = labelled_bytes(*machine, "MemTotal:"),
@@ -228,7 +219,7 @@ std::optional<MemoryUsage> memory_usage(const std::string& root) {
   for (const CgroupLimit& group : *groups) {
     if (group.bytes >= machine_memory_bytes()) continue;
     const std::optional<uint64_t> used = bytes_used_by(group);
-    if (!used) return std::nullopt;
+    if (!used) return {};
     all.push_back({.used_bytes = *used,
                    .limit_bytes = group.bytes,
                    .source = "the cgroup",
@@ -237,8 +228,30 @@ std::optional<MemoryUsage> memory_usage(const std::string& root) {
   std::erase_if(all, [](const MemoryUsage& each) {
     return each.limit_bytes == 0 || each.limit_bytes == kNoMemoryLimit;
   });
+  return all;
+}
+
+}  // namespace
+
+std::optional<uint64_t> cgroup_memory_limit_bytes(const std::string& root) {
+  const std::optional<std::vector<CgroupLimit>> groups = cgroup_limits(root);
+  if (!groups) return std::nullopt;
+  uint64_t lowest = kNoMemoryLimit;
+  for (const CgroupLimit& group : *groups) lowest = std::min(lowest, group.bytes);
+  return lowest;
+}
+
+std::optional<MemoryUsage> memory_usage(const std::string& root) {
+  const std::vector<MemoryUsage> all = usage_of_each_limit(root);
   if (all.empty()) return std::nullopt;
   return std::ranges::max(all, {}, &MemoryUsage::share);
+}
+
+std::optional<MemoryUsage> resident_usage(const std::string& root) {
+  std::vector<MemoryUsage> all = usage_of_each_limit(root);
+  std::erase_if(all, [](const MemoryUsage& each) { return !each.counts_children; });
+  if (all.empty()) return std::nullopt;
+  return std::ranges::min(all, {}, &MemoryUsage::free_bytes);
 }
 
 std::optional<uint64_t> free_address_space_bytes() { return address_space_for({}); }

@@ -28,6 +28,7 @@ struct MemoryUsage {
   const char* source = "";       // what sets the limit, for messages
   bool counts_children = false;  // the memory of child processes is part of `used_bytes`
 
+  uint64_t free_bytes() const { return used_bytes < limit_bytes ? limit_bytes - used_bytes : 0; }
   double share() const {
     return static_cast<double>(used_bytes) / static_cast<double>(limit_bytes);
   }
@@ -37,5 +38,9 @@ struct MemoryUsage {
 // include other processes, but not the page cache. `root` is prepended to every path. Returns
 // nullopt if it cannot be determined at the moment.
 std::optional<MemoryUsage> memory_usage(const std::string& root = {});
+
+// Of the machine and the process's cgroups, the one with the fewest free bytes. Only these count
+// the pages of memory files. Otherwise as memory_usage().
+std::optional<MemoryUsage> resident_usage(const std::string& root = {});
 
 }  // namespace raftcs::sys

@@ -92,7 +92,7 @@ std::shared_ptr<const Version> Store::pin() {
   collect_pins();
   if (auto latest = unchanged_.lock()) return latest;
   auto version = std::make_shared<Version>();
-  version->is_released = std::make_shared<std::atomic<bool>>(false);
+  version->state = std::make_shared<PinState>();
   version->memory = memory_;
   version->segments = memory_->segments();
   version->root = root_;
@@ -100,8 +100,9 @@ std::shared_ptr<const Version> Store::pin() {
   version->bytes = row_bytes_;
   version->rows = rows_;
   version->digest = digest();
+  version->free_bytes = frames_->free_bytes();
   version->spaces = spaces_;
-  pins_.push_back({version_++, version->is_released, {}});
+  pins_.push_back({version_++, version->state, {}});
   unchanged_ = version;
   return version;
 }
@@ -111,7 +112,7 @@ bool Store::release_pins(size_t budget) {
   bool has_more = false;
   for (size_t i = 0; i < pins_.size();) {
     std::vector<Block>& retired = pins_[i].retired;
-    if (!pins_[i].is_released->load(std::memory_order_acquire)) {
+    if (!pins_[i].state->is_released.load(std::memory_order_acquire)) {
       ++i;
       continue;
     }
@@ -140,6 +141,8 @@ void Store::keep_or_free(Block block, size_t pins) {
   if (pins > 0 && load<uint64_t>(memory_->at(block.offset)) <= pins_[pins - 1].version) {
     pins_[pins - 1].retired.push_back(block);
     retired_bytes_ += block.bytes;
+    std::atomic<uint64_t>& kept = pins_[pins - 1].state->kept_bytes;
+    kept.store(kept.load(std::memory_order_relaxed) + block.bytes, std::memory_order_relaxed);
   } else if (block.is_page) {
     frames_->release(block.offset, kPageBytes);
   } else {

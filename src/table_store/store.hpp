@@ -56,13 +56,21 @@ class SpaceBytes {
   std::vector<Size> sizes_;
 };
 
+// What the writer and the readers of a version share.
+struct PinState {
+  std::atomic<bool> is_released{false};
+  std::atomic<uint64_t> kept_bytes{0};  // only the writer changes it
+};
+
 struct Version {
-  ~Version() { is_released->store(true, std::memory_order_release); }
+  ~Version() { state->is_released.store(true, std::memory_order_release); }
   Tree tree() const { return {*memory, root}; }
   uint64_t space_bytes(Space space) const { return spaces.of(space); }
   uint64_t data_bytes() const { return bytes + kRowOverheadBytes * rows; }  // equal on all members
   // What the whole store takes on this member now, with all its versions. It is a system call.
   uint64_t resident_bytes() const { return memory->resident_bytes(); }
+  // Of its blocks that have been replaced, and that no later pinned version contains.
+  uint64_t kept_bytes() const { return state->kept_bytes.load(std::memory_order_relaxed); }
 
   std::shared_ptr<const Memory> memory;
   size_t segments = 0;  // that a reader must map
@@ -71,8 +79,9 @@ struct Version {
   uint64_t bytes = 0;  // of keys and values
   uint64_t rows = 0;
   uint64_t digest = 0;
+  uint64_t free_bytes = 0;  // in its segments, when it was pinned
   SpaceBytes spaces;
-  std::shared_ptr<std::atomic<bool>> is_released;
+  std::shared_ptr<PinState> state;
 };
 
 // What some changes need at most.
@@ -132,7 +141,7 @@ class Store {
   };
   struct Pin {
     uint64_t version;
-    std::shared_ptr<std::atomic<bool>> is_released;
+    std::shared_ptr<PinState> state;
     std::vector<Block> retired;  // no later pin contains them
   };
   struct Split {

@@ -104,6 +104,10 @@ void NodeHarness::start(uint64_t id) {
     const auto limit = memory_limits.find(id);
     return limit == memory_limits.end() ? std::nullopt : std::optional(limit->second);
   };
+  environment.resident_usage = [this, id]() -> std::optional<sys::MemoryUsage> {
+    const auto usage = memory_usages.find(id);
+    return usage == memory_usages.end() ? std::nullopt : std::optional(usage->second);
+  };
   environment.calls = calls;
   m.begin_node(std::move(*image), std::move(environment), now_);
   m.node->set_invariant_checks(true);

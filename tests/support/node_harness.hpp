@@ -104,6 +104,7 @@ class NodeHarness {
   std::map<uint64_t, int64_t> wall_ahead_ms;  // by node: its time of day
   std::map<uint64_t, std::string> plugins;    // likewise: the version of its plugin, from now on
   std::map<uint64_t, uint64_t> memory_limits;  // by node, in bytes; without one it is unknown
+  std::map<uint64_t, sys::MemoryUsage> memory_usages;  // by node; without one it is unknown
   // If set, decides whether a frame between nodes is lost.
   std::function<bool(uint64_t from, std::string_view frame)> loses;
   // If set, runs when lanes have reported and the iteration is not over, as input can arrive.

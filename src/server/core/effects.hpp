@@ -61,6 +61,8 @@ struct NodeEnvironment {
   std::function<std::optional<uint64_t>()> memory_limit_bytes;
   // What this node may still map under `ulimit -v`; nullopt if that is unknown. May be empty.
   std::function<std::optional<uint64_t>()> free_address_space_bytes;
+  // Of the limit that the pages of the tables would reach first. May be empty.
+  std::function<std::optional<sys::MemoryUsage>()> resident_usage;
   std::function<std::optional<sys::MemoryUsage>()> memory_usage;  // may be empty
   std::function<uint64_t()> unsent_bytes;                         // to all clients; may be empty
   std::function<std::vector<WorkerProcess>()> list_workers;       // of table services; may be empty

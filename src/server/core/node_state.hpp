@@ -42,6 +42,7 @@ enum class Trouble : uint8_t {
   idempotency_keys,  // they are near their limit
   reply_cache,       // the cached replies of all sessions have reached their limit
   low_memory,        // this node is near a memory limit
+  slow_readers,      // scans, exports or copies keep memory that is running short
   changed_code,      // has replayed commands after a crash (upkeep/code_changes.hpp)
   service,           // a decoupled or table service is unhealthy
   no_snapshot,       // a service refuses snapshots, or none is possible and the log is very long
@@ -53,7 +54,7 @@ enum class Trouble : uint8_t {
   halted,            // the apply thread has halted at an entry
   failed,            // storage has failed; this is permanent
 };
-constexpr size_t kTroubles = 27;
+constexpr size_t kTroubles = 28;
 
 constexpr uint64_t kRetrySoonMs = 20;  // during an election or the leader's first apply
 // A member repeats a status report at the first interval while the condition lasts. The receiver

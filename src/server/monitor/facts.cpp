@@ -15,12 +15,12 @@ const TroubleKind& kind_of(Trouble trouble) {
       {"failing_calls", Severity::warning},    {"plugin_file", Severity::warning},
       {"table_service", Severity::warning},    {"table_quota", Severity::warning},
       {"idempotency_keys", Severity::warning}, {"reply_cache", Severity::warning},
-      {"low_memory", Severity::warning},       {"changed_code", Severity::warning},
-      {"service", Severity::critical},         {"no_snapshot", Severity::warning},
-      {"no_space", Severity::critical},        {"damaged", Severity::warning},
-      {"quarantined", Severity::critical},     {"diverged", Severity::critical},
-      {"stalled", Severity::critical},         {"halted", Severity::critical},
-      {"failed", Severity::critical},
+      {"low_memory", Severity::warning},       {"slow_readers", Severity::warning},
+      {"changed_code", Severity::warning},     {"service", Severity::critical},
+      {"no_snapshot", Severity::warning},      {"no_space", Severity::critical},
+      {"damaged", Severity::warning},          {"quarantined", Severity::critical},
+      {"diverged", Severity::critical},        {"stalled", Severity::critical},
+      {"halted", Severity::critical},          {"failed", Severity::critical},
   };
   return kKinds[static_cast<size_t>(trouble)];
 }

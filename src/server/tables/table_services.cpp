@@ -93,7 +93,7 @@ void TableServices::Totals::remove(const TableService& service) {
 
 Mono TableServices::next() const {
   if (!node_.can_take_part()) return Mono::never();
-  Mono at = schedule_.next_alarm();
+  Mono at = std::min(schedule_.next_alarm(), reader_watch_.next());
   for (const auto& [num, state] : schedule_.awake())
     at = std::min({at, services_.at(num).next(), readers_.at(num).next()});
   return at;
@@ -242,6 +242,7 @@ void TableServices::lost_leadership() {
   audit_.lost_leadership();
   wake_all();
   for (auto& [num, service] : services_) service.stop_leading();
+  for (auto& [num, reader] : readers_) reader.forget_sessions();
   order_.lost_leadership();
 }
 
@@ -328,8 +329,11 @@ void TableServices::ask(QueryItem&& item, const rsm::NamesView* idempotency_keys
         .sessions = open_sessions,
         .type = service->type(),
         .keys = {.service = item.service, .of_cluster = idempotency_keys}};
+    tables::ToolReader& reader = readers_.at(item.service);
     const tables::CallResult result =
-        readers_.at(item.service).answer(item.payload.view(), item.session, node_.now, cluster);
+        reader.answer(item.payload.view(), item.session, node_.now, cluster);
+    if (!node_.leads()) reader.forget_sessions();  // the call was admitted before a transfer
+    if (reader.has_pins()) reader_watch_.pinned();
     audit_.queried(service->name(), node_.access.name_of(connection->key), item.payload.view(),
                    result);
     std::vector<QueryDone> answer{
@@ -342,6 +346,7 @@ void TableServices::ask(QueryItem&& item, const rsm::NamesView* idempotency_keys
 // Queries pass through the apply thread only while it has entries that they may need to see. An
 // export always does, because only that thread has the idempotency keys.
 void TableServices::step_queries() {
+  if (node_.now >= reader_watch_.next()) reader_watch_.review();
   if (services_.empty()) return;
   if (node_.applied >= node_.raft.commit_index()) {
     std::erase_if(node_.out.apply, [this](ApplyJob& job) {

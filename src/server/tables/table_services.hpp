@@ -7,6 +7,7 @@
 
 #include "server/tables/code_leadership.hpp"
 #include "server/tables/command_order.hpp"
+#include "server/tables/reader_watch.hpp"
 #include "server/tables/step_schedule.hpp"
 #include "server/tables/table_service.hpp"
 #include "server/tables/tool_audit.hpp"
@@ -82,6 +83,7 @@ class TableServices final : private Evaluators {
   std::map<ServiceNum, tables::ToolReader> readers_;  // of the same services
   StepSchedule schedule_;                             // of the same services
   std::pair<NodeId, uint32_t> leader_and_level_;      // when all services were last woken
+  ReaderWatch reader_watch_{node_, readers_};
   Totals totals_;
   uint64_t name_changes_ = 0;
   CodeLeadership leadership_;

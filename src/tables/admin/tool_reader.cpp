@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <array>
+#include <set>
 
 #include "tables/admin/service_import.hpp"
 #include "tables/admin/timers.hpp"
@@ -21,6 +22,7 @@ namespace {
 
 // A page is made in the event loop, so it must take no longer than a batch of commands.
 constexpr size_t kPageRowsMax = 2000, kPageBytesMax = 256 << 10;
+constexpr size_t kEndedPinsMax = 64;
 
 // Reads a prefix, a start and a stop, each of which may be nil.
 raftcs_range_t take_range(In* in) {
@@ -165,7 +167,7 @@ Status ToolReader::answer_for_holder(std::string_view verb, Pin present,
     return Status::ok();
   }
   if (verb == "read_export" || verb == "read_next") {
-    RCS_ASSIGN(pin, pin_of(holder, in));
+    RCS_ASSIGN(pin, pin_of(holder, present, in));
     if (verb == "read_next") return read_next(pin, in->text(), out);
     const uint64_t offset = (*in)->read_uint("", UINT64_MAX);
     return read_export(pin, offset, in->text(), out);
@@ -176,11 +178,23 @@ Status ToolReader::answer_for_holder(std::string_view verb, Pin present,
 }
 
 // A resent call may have pinned another state for the holder, so the head is checked.
-Result<ToolReader::Pin*> ToolReader::pin_of(uint64_t holder, In* in) {
+Result<ToolReader::Pin*> ToolReader::pin_of(uint64_t holder, const Pin& present, In* in) {
   const uint64_t head = (*in)->read_uint("", UINT64_MAX);
   const auto found = pins_.find(holder);
-  if (found == pins_.end() || found->second.tables->head != head) return state_is_gone();
+  if (found == pins_.end() || found->second.tables->head != head)
+    return why_gone(holder, present.session);
+  found->second.session = present.session;
+  found->second.seen = present.seen;
+  found->second.has_holder = true;
   return &found->second;
+}
+
+// Tools of every release stop at NO_MEMORY. After EVICTED they start again, which is right only for
+// a command that the user has repeated.
+Status ToolReader::why_gone(uint64_t holder, SessionNum session) const {
+  const auto ended = std::ranges::find(ended_, holder, &EndedPin::holder);
+  if (ended == ended_.end()) return state_is_gone();
+  return {ended->session == session ? RAFTCS_ERR_NO_MEMORY : RAFTCS_ERR_EVICTED, ended->why};
 }
 
 Status ToolReader::read_export(Pin* pin, uint64_t offset, std::string_view key, Out* out) {
@@ -244,6 +258,7 @@ Status ToolReader::hold(uint64_t holder, Pin pin) {
                                              "is the limit. Wait for one of them, or end it"};
     pins_.erase(oldest);
   }
+  std::erase_if(ended_, [holder](const EndedPin& each) { return each.holder == holder; });
   pins_.insert_or_assign(holder, std::move(pin));
   return Status::ok();
 }
@@ -252,7 +267,7 @@ Result<Pinned> ToolReader::state_for(uint64_t holder, uint64_t head, SessionNum 
   const auto pin = pins_.find(holder);
   Pinned state =
       pin != pins_.end() && pin->second.tables->head == head ? pin->second.tables : applied_;
-  if (state->head != head) return state_is_gone();
+  if (state->head != head) return why_gone(holder, session);
   if (holder != 0)
     (void)hold(holder, {state, session, now});  // without room it lasts until a write
   return state;
@@ -266,6 +281,50 @@ void ToolReader::expire(Mono now, const std::function<bool(SessionNum)>& is_open
     if (pin.has_holder) pin.seen = now;
   }
   std::erase_if(pins_, [now](const auto& each) { return now - each.second.seen >= kKeptForNs; });
+}
+
+void ToolReader::forget_sessions() {
+  for (auto& [holder, pin] : pins_) {
+    pin.session = SessionNum();
+    pin.has_holder = false;
+  }
+}
+
+// A store that was rebuilt, or replaced by a snapshot, remains only for its pins.
+uint64_t ToolReader::kept_bytes() const {
+  std::set<const store::Version*> versions;
+  std::set<const store::Memory*> replaced;
+  uint64_t bytes = 0;
+  for (const auto& [holder, pin] : pins_) {
+    const store::Version& version = *pin.tables;
+    if (version.memory == applied_->memory)
+      bytes += versions.insert(&version).second ? version.kept_bytes() : 0;
+    else if (replaced.insert(version.memory.get()).second)
+      bytes += version.resident_bytes();
+  }
+  return bytes;
+}
+
+std::vector<SessionNum> ToolReader::sessions_with_old_states() const {
+  std::vector<SessionNum> sessions;
+  for (const auto& [holder, pin] : pins_)
+    if (pin.tables != applied_) sessions.push_back(pin.session);
+  std::ranges::sort(sessions);
+  return sessions;
+}
+
+std::vector<SessionNum> ToolReader::end_oldest(const std::string& why) {
+  uint64_t head = UINT64_MAX;
+  for (const auto& [holder, pin] : pins_) head = std::min(head, pin.tables->head);
+  std::vector<SessionNum> sessions;
+  std::erase_if(pins_, [&](const auto& each) {
+    if (each.second.tables->head != head) return false;
+    sessions.push_back(each.second.session);
+    if (ended_.size() == kEndedPinsMax) ended_.erase(ended_.begin());
+    ended_.push_back({.holder = each.first, .session = each.second.session, .why = why});
+    return true;
+  });
+  return sessions;
 }
 
 }  // namespace raftcs::tables

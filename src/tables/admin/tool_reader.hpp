@@ -2,12 +2,14 @@
 //
 // A state is named by its head, so any member whose tables are at that head can continue a read.
 // A pin costs at most one copy of the tables. It ends when its holder releases it, or some time
-// after the holder's session, so that an interrupted export can resume. No I/O, clock or thread.
+// after the holder's session has ended or left this member, so that an interrupted export can
+// resume. The owner may also end a pin to free its memory. No I/O, clock or thread.
 #pragma once
 
 #include <functional>
 #include <map>
 #include <string>
+#include <vector>
 
 #include "tables/admin/service_export.hpp"
 #include "tables/admin/tool_calls.hpp"
@@ -34,12 +36,21 @@ class ToolReader {
                     const Surroundings& cluster = {});
 
   void expire(Mono now, const std::function<bool(SessionNum)>& is_open);
+  // The holders now call another member, so their open sessions no longer keep the pins here.
+  void forget_sessions();
   Mono next() const { return pins_.empty() ? Mono::never() : checked_ + kNsPerSecond; }
+
+  const store::Version& applied() const { return *applied_; }
+  bool has_pins() const { return !pins_.empty(); }
+  uint64_t kept_bytes() const;  // that the tables would not take without these pins
+  std::vector<SessionNum> sessions_with_old_states() const;
+  // Ends all pins of the oldest state, and returns their sessions. The holders get `why`.
+  std::vector<SessionNum> end_oldest(const std::string& why);
 
  private:
   struct Pin {
     Pinned tables;
-    SessionNum session;
+    SessionNum session;  // 0: the holder has none here
     Mono seen;
     bool has_holder = true;  // its session is open
     std::optional<ServiceExport> whole{};
@@ -48,10 +59,17 @@ class ToolReader {
     std::optional<std::string> next_key{};
   };
 
+  struct EndedPin {
+    uint64_t holder;
+    SessionNum session;
+    std::string why;
+  };
+
   Status answer_for_holder(std::string_view verb, Pin present, const Surroundings& cluster, In* in,
                            Out* out);
   Status hold(uint64_t holder, Pin pin);
-  Result<Pin*> pin_of(uint64_t holder, In* in);
+  Result<Pin*> pin_of(uint64_t holder, const Pin& present, In* in);
+  Status why_gone(uint64_t holder, SessionNum session) const;
   static Status read_export(Pin* pin, uint64_t offset, std::string_view key, Out* out);
   static Status read_next(Pin* pin, std::string_view table_name, Out* out);
   Status list(Out* out) const;
@@ -59,6 +77,7 @@ class ToolReader {
 
   Pinned applied_;
   std::map<uint64_t, Pin> pins_;  // by a number that the holder has chosen
+  std::vector<EndedPin> ended_;   // the latest ones, oldest first
   Mono checked_;
 };
 

@@ -79,5 +79,17 @@ TEST_F(CgroupLimit, UsageIsThatOfTheFullestLimitWithoutThePageCache) {
   EXPECT_EQ(usage(), "95/100");
 }
 
+TEST_F(CgroupLimit, ResidentUsageIsThatOfTheLimitWithTheFewestFreeBytes) {
+  put("/proc/meminfo", "MemTotal:  100 kB\nAnonPages:  90 kB");
+  EXPECT_EQ(resident_usage(root_).value_or(MemoryUsage{}).free_bytes(), 10240u);
+  put("/proc/self/cgroup", "0::/unit");
+  put("/proc/self/mountinfo", "30 1 0:26 / /two rw - cgroup2 cgroup2 rw");
+  put("/two/unit/memory.max", "1000");
+  put("/two/unit/memory.stat", "anon 300\nshmem 200");
+  EXPECT_EQ(resident_usage(root_).value_or(MemoryUsage{}).free_bytes(), 500u);
+  put("/two/unit/memory.stat", "anon 1001");
+  EXPECT_EQ(resident_usage(root_).value_or(MemoryUsage{}).free_bytes(), 0u);
+}
+
 }  // namespace
 }  // namespace raftcs::sys::TEST_FILE

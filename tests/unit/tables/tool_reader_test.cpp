@@ -39,6 +39,36 @@ TEST(ToolReader, PinsAreLimitedAndOutlastTheirSessionsOnlyForAWhile) {
   EXPECT_TRUE(reader.next() == Mono::never());
 }
 
+TEST(ToolReader, CountsEachKeptPageOnceAndAllOfAReplacedStore) {
+  test::Rig rig;
+  ASSERT_TRUE(rig.deploy({"t: int -> int"}));
+  ToolReader reader;
+  const auto write = [&] {
+    rig.failure_of_put("1", std::to_string(rig.store->head()));
+    rig.store->set_head(rig.store->head() + 1);
+    reader.set_tables(rig.store->pin());
+  };
+  const auto list = [&](const char* call) {
+    ASSERT_EQ(reader.answer(tool(call), SessionNum(1), Mono()).app_code, 0);
+  };
+  write();
+  list("[list,1]");
+  list("[list,2]");
+  EXPECT_EQ(reader.kept_bytes(), 0u);
+  write();
+  EXPECT_EQ(reader.kept_bytes(), store::kPageBytes);
+  list("[list,3]");
+  write();
+  write();
+  EXPECT_EQ(reader.kept_bytes(), 2 * store::kPageBytes);
+  EXPECT_EQ(reader.end_oldest("no memory").size(), 2u);
+  EXPECT_EQ(reader.kept_bytes(), store::kPageBytes);
+
+  list("[list,4]");
+  reader.set_tables(test::Rig().store->pin());
+  EXPECT_EQ(reader.kept_bytes(), rig.store->pin()->resident_bytes());
+}
+
 TEST(ToolImport, ContinuesAfterStoredProgress) {
   test::Rig rig;
   ASSERT_TRUE(rig.deploy({"t: int -> int"}));

@@ -57,6 +57,7 @@ constexpr Remedy kRemedies[] = {
     {"overload", nullptr, "top"},
     {"failing_calls", kDeploy, nullptr},
     {"low_memory", kAddMemory, nullptr},
+    {"slow_readers", nullptr, "session list"},
     {"table_quota", nullptr, "table quota"},
     {"idempotency_keys", nullptr, "table quota"},
     {"reply_cache", nullptr, "session list"},

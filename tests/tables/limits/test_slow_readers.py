@@ -1,0 +1,68 @@
+"""Scans and exports that wait for their output must not use up the memory of a member."""
+import re
+import resource
+import subprocess
+import sys
+import unittest
+from pathlib import Path
+
+sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
+from table_cluster import support  # noqa: E402
+from limits.test_memory import MIB, blobs_cluster  # noqa: E402
+
+ROWS, ROW_BYTES = 180, 100_000
+
+
+class SlowReaders(unittest.TestCase):
+    def setUp(self):
+        self.cluster = self.enterContext(blobs_cluster())
+        self.cluster.found()
+        self.blobs = self.cluster.connect().service('blobs')
+
+    def rewrite_rows(self, byte):
+        for first in range(0, ROWS, 5):
+            self.blobs.fill(first, 5, byte * ROW_BYTES)
+
+    def stalled(self, *words):
+        """Its state is pinned once it has begun to write."""
+        reader = self.enterContext(subprocess.Popen(
+            [support.CLI, '-e', self.cluster.endpoints(), '--timeout', '60000', *words],
+            stdout=subprocess.PIPE, stderr=subprocess.PIPE, bufsize=0))
+        self.addCleanup(reader.kill)
+        if not reader.stdout.read(1):
+            self.fail(reader.stderr.read())
+        return reader
+
+    def warnings(self):
+        return [each['text'] for each in self.cluster.status(1)['troubles']
+                if each['kind'] == 'slow_readers']
+
+    def test_the_oldest_readers_fail_and_the_member_continues(self):
+        self.cluster.must('table', 'quota', 'off')
+        self.rewrite_rows(b'a')
+        server = self.cluster.servers[1]
+        status = Path(f'/proc/{server.process.pid}/status').read_text()
+        # The tables cannot map a second segment of 64 MiB, and the first one holds three states.
+        limit = int(re.findall(r'VmSize:\s*(\d+)', status)[0]) * 1024 + 60 * MIB
+        resource.prlimit(server.process.pid, resource.RLIMIT_AS, (limit, resource.RLIM_INFINITY))
+
+        readers = []
+        for words in ('table scan blobs rows', 'table export blobs', 'service export blobs -',
+                      'table scan blobs rows --limit 6'):
+            readers.append(self.stalled(*words.split()))
+            self.rewrite_rows(b'b')
+        self.cluster.wait('the warning', self.warnings)
+        self.assertRegex(self.warnings()[0], r"service 'blobs' in session \d+")
+
+        output, errors = readers.pop().communicate()
+        self.assertEqual((output.count(b'\n'), errors), (6, b''))
+        for reader in readers:
+            errors = reader.communicate()[1]
+            self.assertEqual(reader.returncode, 1, errors)
+            self.assertIn(b'was about to run out of memory', errors)
+        self.cluster.wait('the end of the warning', lambda: not self.warnings())
+        self.assertEqual(self.blobs.row(ROWS - 1), b'b' * ROW_BYTES)
+
+
+if __name__ == '__main__':
+    unittest.main()

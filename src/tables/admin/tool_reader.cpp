@@ -152,6 +152,8 @@ CallResult ToolReader::answer(std::string_view payload, SessionNum session, Mono
 Status ToolReader::answer_for_holder(std::string_view verb, Pin present,
                                      const Surroundings& cluster, In* in, Out* out) {
   const uint64_t holder = (*in)->read_uint("", UINT64_MAX);
+  for (EndedPin& ended : ended_)  // a tool that was suspended returns with a new session
+    if (ended.holder == holder && !ended.session) ended.session = present.session;
   if (verb == "list" || verb == "export") {
     if (verb == "export")
       present.whole.emplace(applied_->tree(), cluster.sessions ? cluster.sessions() : SessionKeys(),
@@ -321,7 +323,7 @@ std::vector<SessionNum> ToolReader::end_oldest(const std::string& why) {
     if (each.second.tables->head != head) return false;
     sessions.push_back(each.second.session);
     if (ended_.size() == kEndedPinsMax) ended_.erase(ended_.begin());
-    ended_.push_back({.holder = each.first, .session = each.second.session, .why = why});
+    ended_.push_back({.holder = each.first, .session = SessionNum(), .why = why});
     return true;
   });
   return sessions;

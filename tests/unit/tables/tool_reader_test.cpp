@@ -69,6 +69,18 @@ TEST(ToolReader, CountsEachKeptPageOnceAndAllOfAReplacedStore) {
   EXPECT_EQ(reader.kept_bytes(), rig.store->pin()->resident_bytes());
 }
 
+TEST(ToolReader, AnEndedPinStopsTheFirstSessionThatAsksAndRestartsLaterOnes) {
+  test::Rig rig;
+  ASSERT_TRUE(rig.deploy({"t: int -> int"}));
+  ToolReader reader;
+  reader.set_tables(rig.store->pin());
+  ASSERT_EQ(reader.answer(tool("[list,1]"), SessionNum(1), Mono()).app_code, 0);
+  reader.end_oldest("no memory");
+  const std::string read = tool("[read_next,1," + std::to_string(rig.store->head()) + ",t]");
+  EXPECT_EQ(reader.answer(read, SessionNum(2), Mono()).app_code, -RAFTCS_ERR_NO_MEMORY);
+  EXPECT_EQ(reader.answer(read, SessionNum(3), Mono()).app_code, -RAFTCS_ERR_EVICTED);
+}
+
 TEST(ToolImport, ContinuesAfterStoredProgress) {
   test::Rig rig;
   ASSERT_TRUE(rig.deploy({"t: int -> int"}));

@@ -61,7 +61,7 @@ class ToolReader {
 
   struct EndedPin {
     uint64_t holder;
-    SessionNum session;
+    SessionNum session;  // the first one that has asked for it since
     std::string why;
   };
 

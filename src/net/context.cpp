@@ -15,6 +15,7 @@
 #include <thread>
 
 #include "net/authenticator.hpp"
+#include "net/bound_socket.hpp"
 #include "net/credentials.hpp"
 #include "net/poller.hpp"
 #include "net/source_port.hpp"
@@ -80,6 +81,29 @@ Status probe_threads() {
   return Status::ok();
 }
 
+int bind_error(void* socket, const std::string& address) {
+  return uninterrupted([&] { return zmq_bind(socket, address.c_str()); }) == 0 ? 0 : zmq_errno();
+}
+
+int option_of(void* socket, int option) {
+  int value = 0;
+  size_t size = sizeof value;
+  zmq_getsockopt(socket, option, &value, &size);
+  return value;
+}
+
+// Gives libzmq a descriptor that already listens (see bound_socket.hpp). Returns 0 or an errno.
+int listen_tcp(void* socket, const std::string& address) {
+  const int fd = bind_tcp(split_endpoint(address), option_of(socket, ZMQ_IPV6) != 0), none = -1;
+  if (fd < 0) return -fd;
+  const bool is_ready = ::listen(fd, option_of(socket, ZMQ_BACKLOG)) == 0 &&
+                        zmq_setsockopt(socket, ZMQ_USE_FD, &fd, sizeof fd) == 0;
+  const int error = is_ready ? bind_error(socket, address) : errno;
+  if (error != 0) ::close(fd);
+  zmq_setsockopt(socket, ZMQ_USE_FD, &none, sizeof none);
+  return error;
+}
+
 }  // namespace
 
 std::string zmq_error_text() {
@@ -95,15 +119,15 @@ Result<std::shared_ptr<Context>> Context::get(Users users) {
   if (owner != sys::process_id()) shared.reset();  // a forked child makes its own
   if (auto existing = shared.lock()) return existing;
 
-  // A libzmq whose threads find no descriptor ends the process.
+  // The I/O thread inherits the signal mask of its creator.
+  const sys::BlockedSignals blocked;
+  RCS_TRY(probe_threads());
+  // A libzmq whose threads find no descriptor ends the process. So this check comes last, to leave
+  // other threads no time to take the descriptors.
   {
     const std::array<Waker, kDescriptorsForContext> probe;
     for (const Waker& each : probe) RCS_TRY(each.status());
   }
-
-  // The I/O thread inherits the signal mask of its creator.
-  const sys::BlockedSignals blocked;
-  RCS_TRY(probe_threads());
   void* handle = zmq_ctx_new();
   if (handle != nullptr) {
     zmq_ctx_set(handle, ZMQ_IO_THREADS, 1);
@@ -251,10 +275,13 @@ Status Socket::prove(const KeyPair& own, const CurveKey& server) {
 }
 
 Status Socket::bind(const std::string& address) {
-  if (uninterrupted([&] { return zmq_bind(handle_, address.c_str()); }) == 0) return Status::ok();
-  return {RAFTCS_ERR_IO,
-          "cannot listen on '" + address + "': " + zmq_error_text() +
-              " (expected tcp://HOST:PORT with an address of this machine and a free port)"};
+  const int error =
+      address.starts_with("tcp://") ? listen_tcp(handle_, address) : bind_error(handle_, address);
+  if (error == 0) return Status::ok();
+  std::string hint = sys::open_files_hint(error);
+  if (hint.empty())
+    hint = " (expected tcp://HOST:PORT with an address of this machine and a free port)";
+  return {RAFTCS_ERR_IO, "cannot listen on '" + address + "': " + zmq_strerror(error) + hint};
 }
 
 Status Socket::connect(const std::string& address) {

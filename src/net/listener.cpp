@@ -3,7 +3,6 @@
 
 #include <fcntl.h>
 #include <net/if.h>
-#include <netinet/in.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <zmq.h>
@@ -13,6 +12,7 @@
 #include <deque>
 #include <new>
 
+#include "net/bound_socket.hpp"
 #include "net/endpoint.hpp"
 #include "net/poller.hpp"
 #include "sys/clock.hpp"
@@ -65,11 +65,7 @@ bool is_near_the_limit(int fd, int spare) {
 
 // libzmq may have closed a descriptor that it reported, and the application may have its number.
 bool has_port_of(int fd, const std::string& endpoint) {
-  sockaddr_in6 address{};  // sockaddr_in has its port at the same offset
-  socklen_t size = sizeof address;
-  return ::getsockname(fd, reinterpret_cast<sockaddr*>(&address), &size) == 0 &&
-         (address.sin6_family == AF_INET || address.sin6_family == AF_INET6) &&
-         std::to_string(ntohs(address.sin6_port)) == split_endpoint(endpoint).port;
+  return std::to_string(local_port(fd)) == split_endpoint(endpoint).port;
 }
 
 }  // namespace
@@ -84,6 +80,7 @@ Status Listener::open(Socket socket, const std::string& endpoint, int spare) {
   if (!is_name(parts.host) || ::if_nametoindex(parts.host.c_str()) != 0) {
     RCS_TRY(socket_.bind(endpoint));
     bound_ = {socket_.last_endpoint()};
+    bound_count_ = 1;
   } else {
     RCS_TRY(bind(parts.host, parts.port).with_context("cannot listen on '" + endpoint + "'"));
   }
@@ -100,6 +97,7 @@ Status Listener::bind(const std::string& name, const std::string& given_port) {
     if (!sys::is_own_address(address)) continue;
     RCS_TRY(socket_.bind(endpoint_of(address, port)));
     bound_.push_back(socket_.last_endpoint());
+    ++bound_count_;
     port = split_endpoint(bound_.back()).port;
   }
   if (!bound_.empty()) return Status::ok();
@@ -223,19 +221,23 @@ void Listener::renew_key(const KeyPair& own, Mono now) {
   if (!socket_.set_text(ZMQ_CURVE_SECRETKEY, own.secret_key.text()).is_ok()) return;
   unbind();
   rebind_at_ = now;
+  report_rebind_at_ = now + kReleasePortsNs;
 }
 
+// libzmq would look up an address that is not bound (see bound_socket.hpp).
 void Listener::unbind() {
-  for (const std::string& each : bound_) zmq_unbind(socket_.handle(), each.c_str());
+  while (bound_count_ > 0) zmq_unbind(socket_.handle(), bound_[--bound_count_].c_str());
 }
 
 // libzmq releases the address asynchronously, so binding may have to be retried.
 void Listener::rebind_addresses(Mono now) {
   rebind_at_ = Mono::never();
-  for (const std::string& each : bound_) {
-    if (socket_.bind(each).is_ok()) continue;
-    unbind();
+  rebind_status_ = Status::ok();
+  for (; bound_count_ < bound_.size(); ++bound_count_) {
+    const Status bound = socket_.bind(bound_[bound_count_]);
+    if (bound.is_ok()) continue;
     rebind_at_ = now + kRebindRetryNs;
+    if (now >= report_rebind_at_) rebind_status_ = bound;
     return;
   }
 }

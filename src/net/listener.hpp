@@ -39,7 +39,8 @@ class Listener {
   const std::string& told() const { return told_; }  // the advertised endpoint, with the real port
   bool is_local() const;                             // only this machine reaches it
   const std::string& remark() const { return remark_; }  // a note on told(); may be empty
-  const Status& status() const { return status_; }       // why new connections are refused
+  // Why new connections are refused.
+  const Status& status() const { return rebind_status_.is_ok() ? status_ : rebind_status_; }
 
   // Never blocks. Returns true if it has bound again, which may consume the socket's edge-triggered
   // event (see Poller).
@@ -61,6 +62,7 @@ class Listener {
 
   Socket socket_;
   std::vector<std::string> bound_;  // as libzmq names them
+  size_t bound_count_ = 0;          // of those, from the first; fewer only during a key change
   std::vector<int> listening_;      // libzmq's descriptors for those addresses
   const pid_t owner_ = sys::process_id();
   std::string told_, remark_;
@@ -69,6 +71,8 @@ class Listener {
   std::unique_ptr<Waker> reserve_;
   Mono look_at_ = Mono::never();    // next check for free descriptors; never: enough are free
   Mono rebind_at_ = Mono::never();  // next attempt to bind again; never: it is bound
+  Mono report_rebind_at_;           // until then, libzmq may still have the address
+  Status rebind_status_;
 };
 
 }  // namespace raftcs::net

@@ -14,8 +14,8 @@
 
 namespace raftcs::net {
 
-// Returns the endpoint for libzmq: `endpoint`, preceded by a source address if one is needed. Fails
-// if the only free port is that of `endpoint`.
+// Returns the endpoint for libzmq: `endpoint`, preceded by a source port if one is needed. Fails
+// if no file descriptor is free, or if the only free port is that of `endpoint`.
 Result<std::string> with_source_port(const std::string& endpoint);
 
 }  // namespace raftcs::net

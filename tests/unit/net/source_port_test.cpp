@@ -19,7 +19,7 @@ TEST(SourcePort, IsExplicitForLocalDestinations) {
     ASSERT_NE(middle, std::string::npos) << *way;
     EXPECT_EQ("tcp://" + way->substr(middle + 1), endpoint);
     const HostPort own = split_endpoint(way->substr(0, middle));
-    EXPECT_EQ(own.host, split_endpoint(endpoint).host);
+    EXPECT_EQ(own.host, "*");
     EXPECT_GT(std::stoi(own.port), 1023);
     EXPECT_NE(own.port, "7001");
   }

@@ -119,10 +119,11 @@ Result<std::vector<std::string>> lines_of(std::string_view text) {
     return {RAFTCS_ERR_MALFORMED, "it is not UTF-8 text; save it as UTF-8"};
   std::vector<std::string> lines;
   while (!text.empty()) {
-    const size_t end = std::min(text.find('\n'), text.size());
+    const size_t end = std::min(text.find_first_of("\r\n"), text.size());
     const std::string_view line = trim_line(text.substr(0, end));
     lines.emplace_back(line.starts_with('#') ? std::string_view() : line);  // no key starts with #
-    text.remove_prefix(std::min(end + 1, text.size()));
+    text.remove_prefix(end);
+    text.remove_prefix(text.starts_with("\r\n") ? 2 : std::min<size_t>(1, text.size()));
   }
   return lines;
 }

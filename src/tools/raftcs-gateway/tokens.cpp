@@ -73,8 +73,9 @@ std::variant<Tokens, std::string> Tokens::parse(std::string_view text) {
   Tokens tokens;
   if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);
   for (int number = 1; !text.empty(); ++number) {
-    const std::string_view line = text.substr(0, text.find('\n'));
-    text.remove_prefix(std::min(line.size() + 1, text.size()));
+    const std::string_view line = text.substr(0, text.find_first_of("\r\n"));
+    text.remove_prefix(line.size());
+    text.remove_prefix(text.starts_with("\r\n") ? 2 : std::min<size_t>(1, text.size()));
     if (const auto wrong = tokens.add(line))
       return "line " + std::to_string(number) + ": " + *wrong;
   }

@@ -55,6 +55,14 @@ TEST(AllowList, AcceptsByteOrderMarksCrLfAndExtraWhitespace) {
   EXPECT_NE(wide.status().text().find("UTF-8"), std::string::npos);
 }
 
+TEST(AllowList, ABareCarriageReturnEndsALine) {
+  const auto list = parse_allow_list("# who may come\r\r" + kAlice + " alice read\r");
+  ASSERT_TRUE(list) << list.status().text();
+  EXPECT_EQ(list->size(), 1u);
+  const auto wrong = parse_allow_list("# one\r# two\r\n# three\nwrong\r");
+  EXPECT_TRUE(wrong.status().text().starts_with("line 4: ")) << wrong.status().text();
+}
+
 TEST(AllowList, ErrorsNameTheLineAndTheCause) {  // kNameBytesMax
   const struct {
     std::string line, says;

@@ -59,6 +59,14 @@ TEST(Tokens, HaveRolesForAllOrForOneService) {
     EXPECT_EQ(tokens.find(wrong), nullptr) << wrong;
 }
 
+TEST(Tokens, ABareCarriageReturnEndsALine) {
+  const auto parsed = Tokens::parse("# all\r0123456789abcdef shop read\rfedcba9876543210 b write");
+  const Tokens& tokens = std::get<Tokens>(parsed);
+  EXPECT_NE(tokens.find("Bearer 0123456789abcdef"), nullptr);
+  EXPECT_NE(tokens.find("Bearer fedcba9876543210"), nullptr);
+  EXPECT_TRUE(std::get<std::string>(Tokens::parse("#\r#\r\n#\nshort")).starts_with("line 4:"));
+}
+
 TEST(Tokens, AnInvalidLineIsReportedWithItsNumber) {
   const auto complaint = [](std::string_view text) {
     const auto parsed = Tokens::parse(text);

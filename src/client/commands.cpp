@@ -17,6 +17,7 @@ uint64_t digest_in_token(const Command& c) {
 }  // namespace
 
 void Commands::add(Command&& command, Mono now) {
+  command.order = ++last_order_;
   if (reserved_ == 0) {
     pending_.queue.push_back(std::move(command));
     return;
@@ -48,7 +49,7 @@ int32_t Commands::refused(uint64_t id, bool is_gone, Mono now) {
   if (!is_gone && c.unsettled > 0) --c.unsettled;
   const int32_t outcome = is_gone ? static_cast<int32_t>(kUnknown) : outcome_of(c);
   if (is_claimed(id)) note_claim(now);
-  end(pending_.ring_of(id), id, outcome != kNotApplied);
+  end(pending_.ring_of(id), id);
   return outcome;
 }
 
@@ -77,6 +78,7 @@ void Commands::give_up_ids() {
       ring->take(id);
     }
   }
+  pending_.failed.clear();
   reserved_ = 0;
   claim_until_ = Mono::never();
 }
@@ -112,15 +114,22 @@ void Commands::begin_behind(uint64_t highest_request) {
 
 Status Commands::number_waiting() {
   const std::deque<Command>& queue = pending_.queue;
-  if (queue.empty()) return Status::ok();
+  UnsentFailures<Command>& failed = pending_.failed;
+  // Before the first id no new command has run, so there is no order to keep.
+  if (queue.empty() && (awaits_first_id_ || failed.count_without_id() == 0)) return Status::ok();
   if (awaits_first_id_)
     return Status(RAFTCS_ERR_BUSY,
                   "commands wait for a resumed session that is not connected yet; export it then");
-  if (pending_.sent.end() + queue.size() - pending_.base() > kTokenSpanMax)
+  const uint64_t end = pending_.sent.end() + queue.size() + failed.count_without_id();
+  if (end - pending_.base() > kTokenSpanMax)
     return Status(RAFTCS_ERR_RESOURCE_LIMIT,
                   "more commands are unanswered than a token can hold; wait for their answers");
-  while (!queue.empty()) pending_.number();
-  return Status::ok();
+  for (;;) {
+    while (failed.has_one_before(queue.empty() ? UINT64_MAX : queue.front().order))
+      failed.number_first(pending_.sent);
+    if (queue.empty()) return Status::ok();
+    pending_.number();
+  }
 }
 
 Status Commands::tell(Token* token) {

@@ -49,8 +49,12 @@ class Commands {
 
   // --- from the program
   void add(Command&& command, Mono now);
-  // The application has taken the event of this command.
-  void taken(uint64_t id) { pending_.ring_of(id).forget(id); }
+  // The application has taken the event of the command with this id or ticket.
+  void taken(uint64_t request) {
+    const bool is_ticket = UnsentFailures<Command>::is_ticket(request);
+    const uint64_t id = is_ticket ? pending_.failed.taken(request) : request;
+    pending_.ring_of(id).forget(id);
+  }
 
   // --- bindings
   void bound();
@@ -63,9 +67,9 @@ class Commands {
 
   // --- sending
   // `Out` has: bool takes(const Bytes& payload), send(uint64_t id, RequestId lowest,
-  // const Command&, const wire::RequestHints&), refuse(const Command&) for a command that it does
-  // not take, and bool gives_up(const Command&), which completes one that is too late. `on_link` is
-  // the number of replies that the link awaits, including this session's.
+  // const Command&, const wire::RequestHints&), bool is_too_late(const Command&), and
+  // fail(const Command&, uint64_t request) for a command that it does not take or that is too late.
+  // `on_link` is the number of replies that the link awaits, including this session's.
   template <class Out>
   void flush(uint64_t server_window, uint32_t on_link, Mono now, Out&& out);
   bool has_more() const { return !pending_.queue.empty() || cursor_ < pending_.sent.end(); }
@@ -85,7 +89,7 @@ class Commands {
   }
   void answered(uint64_t id, Mono now) {
     if (is_claimed(id)) note_claim(now);
-    end(pending_.ring_of(id), id, true);
+    end(pending_.ring_of(id), id);
     answered_at_ = now;
     window_.answered();
   }
@@ -101,8 +105,8 @@ class Commands {
   void make_room(Mono now);
 
   // --- completion without a reply
-  // Calls end(op_id, tag, outcome, id) for each command for which is_it(const Command&) is true.
-  // The id is 0 if the command needs no taken().
+  // Calls end(op_id, tag, outcome, request) for each command for which is_it(const Command&) is
+  // true. `request` is for taken().
   template <class IsIt, class End>
   void end_those(IsIt&& is_it, End&& end);
   // Calls end(op_id, tag, outcome) for all commands, because the session has ended. With
@@ -157,15 +161,14 @@ class Commands {
     const Command& c = ring.slot(id);
     if (is_bound_ && c.epoch != 0 && c.epoch == epoch_) --inflight_;
   }
-  // Requires: the command is live. If it may have been applied, tokens list it until its event is
-  // taken, so that an application that exits earlier can request the reply again.
-  void end(CommandRing& ring, uint64_t id, bool may_be_applied) {
+  // Requires: the command is live. Tokens list it until its event is taken, whatever its outcome:
+  // a successor would submit it again, and under a new id it would run twice or out of order.
+  void end(CommandRing& ring, uint64_t id) {
     remove_from_inflight(ring, id);
-    if (may_be_applied)
-      ring.slot(id).slot = Command::Slot::answered;
-    else
-      ring.take(id);
+    ring.slot(id).slot = Command::Slot::answered;
   }
+  template <class IsIt, class End>
+  void end_numbered(IsIt&& is_it, End&& end);
   template <class IsIt, class End>
   void end_waiting(IsIt&& is_it, End&& end);
   template <class Out>
@@ -175,10 +178,16 @@ class Commands {
   template <class Out>
   void send(uint64_t id, Command& c, Mono now, Out& out);
   template <class Out>
-  bool gives_up(const Command& c, Out& out);
+  bool is_too_late(const Command& c, Out& out);
+  template <class Out>
+  void fail_unsent(const Command& c, uint64_t request, Out& out) {
+    out.fail(c, request);
+    if (out.takes(c.payload)) ++given_up_;
+  }
 
   Window window_;
   Pending pending_;
+  uint64_t last_order_ = 0;
   uint32_t epoch_ = 0;  // rises with every binding
   bool is_bound_ = false;
   uint64_t cursor_ = 0;  // no command with a lower id needs to be sent
@@ -214,13 +223,15 @@ void Commands::flush_all(uint32_t window, uint64_t span, Mono now, Out& out) {
   CommandRing& sent = pending_.sent;
   while (!queue.empty() && inflight_ < window && sent.end() - sent.unanswered() < span &&
          has_room(sent.end(), now)) {
-    if (!out.takes(queue.front().payload)) {
-      out.refuse(queue.front());
+    const Command& next = queue.front();
+    if (!out.takes(next.payload) || is_too_late(next, out)) {
+      pending_.failed.add(next, [&](uint64_t ticket) { fail_unsent(next, ticket, out); });
       queue.pop_front();
       continue;
     }
-    if (gives_up(queue.front(), out)) {
-      queue.pop_front();
+    if (pending_.failed.has_one_before(next.order)) {
+      pending_.failed.number_first(sent);
+      cursor_ = sent.end();
       continue;
     }
     const uint64_t id = pending_.number();
@@ -238,8 +249,8 @@ bool Commands::flush_ring(CommandRing& ring, uint32_t window, uint64_t span, Mon
     if (c == nullptr || c->epoch == epoch_) continue;
     const bool never_left = c->unsettled == 0 && !c->resend;
     if (never_left && !out.takes(c->payload)) {
-      out.refuse(*c);
-      ring.take(id);
+      fail_unsent(*c, id, out);
+      end(ring, id);
       continue;
     }
     if (inflight_ >= window || (never_left && id - ring.unanswered() >= span) ||
@@ -247,10 +258,12 @@ bool Commands::flush_ring(CommandRing& ring, uint32_t window, uint64_t span, Mon
       cursor_ = id;
       return false;
     }
-    if (gives_up(*c, out))
-      end(ring, id, false);
-    else
+    if (is_too_late(*c, out)) {
+      fail_unsent(*c, id, out);
+      end(ring, id);
+    } else {
       send(id, *c, now, out);
+    }
   }
   cursor_ = std::max(cursor_, ring.end());
   return true;
@@ -258,19 +271,20 @@ bool Commands::flush_ring(CommandRing& ring, uint32_t window, uint64_t span, Mon
 
 // A command that may have been applied needs its answer, and the last one delays no other.
 template <class Out>
-bool Commands::gives_up(const Command& c, Out& out) {
+bool Commands::is_too_late(const Command& c, Out& out) {
   if (c.unsettled != 0 || c.submitted_at == out.now) return false;
   if (pending_.queue.size() + (pending_.sent.end() - pending_.sent.unanswered()) < 2) return false;
-  if (!out.gives_up(c)) return false;
-  ++given_up_;
-  return true;
+  return out.is_too_late(c);
 }
 
 template <class Out>
 void Commands::send(uint64_t id, Command& c, Mono now, Out& out) {
+  // The server waits for a refused id that the lowest pending id has not passed.
+  const CommandRing& ring = pending_.ring_of(id);
+  const bool may_be_held_back = window_.is_refused() || ring.has_failed(id - 1);
   out.send(id, pending_.lowest(), c,
            {.remaining_ms = Deadline{now, c.deadline}.remaining_ms(now),
-            .skipped = window_.is_refused() ? pending_.ring_of(id).ended_before(id) : 0,
+            .skipped = may_be_held_back ? ring.ended_before(id) : 0,
             .given_up = std::exchange(given_up_, 0)});
   c.epoch = epoch_;
   // The count saturates. It then stays at the maximum or one below, because each rejection
@@ -285,17 +299,22 @@ void Commands::send(uint64_t id, Command& c, Mono now, Out& out) {
 
 template <class IsIt, class End>
 void Commands::end_those(IsIt&& is_it, End&& end_one) {
+  end_numbered(is_it, end_one);
+  end_waiting(is_it, [&](const Command& c) {
+    pending_.failed.add(c, [&](uint64_t ticket) { end_one(c.op_id, c.tag, kNotApplied, ticket); });
+  });
+}
+
+template <class IsIt, class End>
+void Commands::end_numbered(IsIt&& is_it, End&& end_one) {
   for (CommandRing* ring : {&pending_.old, &pending_.sent}) {
     for (uint64_t id = ring->base(); id < ring->end(); ++id) {
       const Command* c = ring->find(id);
       if (c == nullptr || !is_it(*c)) continue;
-      const int32_t outcome = outcome_of(*c);
-      const bool stays = outcome != kNotApplied;
-      end_one(c->op_id, c->tag, outcome, stays ? id : 0);
-      end(*ring, id, stays);
+      end_one(c->op_id, c->tag, outcome_of(*c), id);
+      end(*ring, id);
     }
   }
-  end_waiting(is_it, [&](const Command& c) { end_one(c.op_id, c.tag, kNotApplied, 0); });
 }
 
 // Completed commands leave the queue even if memory runs out partway.
@@ -321,10 +340,11 @@ void Commands::end_waiting(IsIt&& is_it, End&& end_one) {
 
 template <class End>
 void Commands::end_all(bool keep_unapplied, End&& end_one) {
-  end_those([&](const Command& c) { return !keep_unapplied || c.unsettled != 0; },
-            [&](uint64_t op_id, uint64_t tag, int32_t outcome, uint64_t) {
-              end_one(op_id, tag, outcome);
-            });
+  const auto ends = [&](const Command& c) { return !keep_unapplied || c.unsettled != 0; };
+  end_numbered(ends, [&](uint64_t op_id, uint64_t tag, int32_t outcome, uint64_t) {
+    end_one(op_id, tag, outcome);
+  });
+  end_waiting(ends, [&](const Command& c) { end_one(c.op_id, c.tag, kNotApplied); });
   give_up_ids();
 }
 

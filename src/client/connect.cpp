@@ -216,8 +216,13 @@ std::string Core::why_no_answer(const Session& s) const {
 void Core::refuse_server(Session& s, raftcs_status_t status, const char* text, Mono now) {
   const std::string& here = s.search.route.last;
   if (s.cluster != nullptr) s.cluster->doubt(here);  // or others lead back here, unasked
-  if (s.search.is_refused_by_all(s.addresses(), s.foreign_only_ns(), now))
-    return lose(s, status, text, Fate::released, now);
+  if (s.search.is_refused_by_all(s.addresses(), s.foreign_only_ns(), now)) {
+    std::string why = text;
+    if (status == RAFTCS_ERR_WRONG_CLUSTER && s.options.cluster.is_zero() &&
+        !s.options.renew_on_new_cluster)
+      why += ", as after a restore. Open the client again, or set client.expiry = renew_any";
+    return lose(s, status, why, Fate::released, now);
+  }
   s.search.note(status, here + " does not serve this session: " + text);
   detach(s, Fate::released, now);
   retry(s, {}, 0, now);

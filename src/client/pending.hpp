@@ -1,10 +1,9 @@
 // pending.hpp: the commands of one session: those waiting to leave, those sent, and those whose
 // answer the program has not taken yet.
 //
-// Ids are given when a command first leaves, so a command that never left (cancelled, timed
-// out, window full) leaves no hole; or when the session is exported, for a token must name all
-// that may still leave. Numbered commands live in a ring indexed by id, waiting ones in a queue
-// that grows without moving them.
+// Ids are given when a command first leaves, or when the session is exported, for a token must name
+// all that may still leave. For commands that fail earlier, see unsent_failures.hpp. Numbered
+// commands live in a ring indexed by id, waiting ones in a queue that grows without moving them.
 //
 // What decides between NOT_APPLIED and UNKNOWN is `unsettled`, not the id. A session resumed from
 // a token also has old ids: reserved until the caller submits the same command again (then it
@@ -31,6 +30,7 @@
 #include "base/bytes.hpp"
 #include "base/check.hpp"
 #include "base/time.hpp"
+#include "client/unsent_failures.hpp"
 
 namespace raftcs::client {
 
@@ -45,6 +45,7 @@ struct Command {
   uint8_t unsettled = 0;  // times sent without a definite "not applied" to that sending
   bool resend = false;    // was on a wire before, or may have been: a claimed id of a token
   uint32_t epoch = 0;     // binding it was last sent in; 0: must be sent
+  uint64_t order = 0;     // counts the session's commands
   uint64_t op_id = 0;
   uint64_t tag = 0;  // reserved: the digest
   Mono submitted_at, deadline;
@@ -81,10 +82,15 @@ class CommandRing {
   Command& slot(uint64_t id) { return slots_[id & mask_]; }
   const Command& slot(uint64_t id) const { return slots_[id & mask_]; }
 
+  // Whether the command was not applied, and its event is not taken yet.
+  bool has_failed(uint64_t id) const {
+    return id >= base_ && slot(id).slot == Command::Slot::answered && slot(id).unsettled == 0;
+  }
   // How many ids directly before this one have ended, as far as the ring still has them.
   uint64_t ended_before(uint64_t id) const {
     uint64_t first = id;
-    while (first > base_ && slot(first - 1).slot == Command::Slot::empty) --first;
+    while (first > base_ && (slot(first - 1).slot == Command::Slot::empty || has_failed(first - 1)))
+      --first;
     return id - first;
   }
 
@@ -159,6 +165,7 @@ class Pending {
   std::deque<Command> queue;  // without an id yet
   CommandRing old{1};         // ids from a token
   CommandRing sent{1};        // with an id; all have left but those numbered for a token
+  UnsentFailures<Command> failed;
 
   uint64_t base() const { return old.empty() ? sent.base() : old.base(); }
   uint64_t unanswered() {
@@ -206,6 +213,7 @@ class Pending {
   // Needs no memory.
   void clear() {
     queue.clear();
+    failed.clear();
     old = CommandRing();
     sent = CommandRing();
     begin_anew();

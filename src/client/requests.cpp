@@ -32,6 +32,18 @@ bool is_of_old_server(const wire::RequestError& m, const Command& c) {
          m.text.find("has this name") != std::string::npos;
 }
 
+const char* lost_session_text(const Session& s) {
+  if (s.lost_status == RAFTCS_ERR_SESSION_EXPIRED)
+    return "the session is lost. Open the client again, or set client.expiry = renew";
+  if (s.lost_status != RAFTCS_ERR_WRONG_CLUSTER)
+    return "the session is lost. Open the client again for a new session";
+  if (!s.options.cluster.is_zero())
+    return "the session is lost: the servers belong to another cluster than client.cluster_id. "
+           "Correct that setting or client.endpoints";
+  return "the session is lost: the servers belong to another cluster, as after a restore. Open the "
+         "client again, or set client.expiry = renew_any";
+}
+
 std::string cut_off_text(const Session& s, const PendingCall& c) {
   if (s.bound() && !c.last_refusal.empty())
     return "the watch's last result may be out of date: " + c.last_refusal.str();
@@ -59,9 +71,7 @@ bool Core::admit(Session& s, EventKind kind, const Engine::Call& call) {
     text = "too many operations are outstanding";
   } else if (s.phase == Phase::lost && kind != EventKind::admin_reply && !call.watch) {
     status = s.lost_status;
-    text = status == RAFTCS_ERR_SESSION_EXPIRED
-               ? "the session is lost. Open the client again, or set client.expiry = renew"
-               : "the session is lost";
+    text = lost_session_text(s);
   }
   if (status == RAFTCS_OK) return true;
   Event& e = out_.emit(s, kind, status, text);
@@ -114,17 +124,17 @@ struct Core::CommandsOut {
     if (c.resend) ++s.counters.resent;
     s.contact.sent(now);
   }
-  bool gives_up(const Command& c) const {
-    if (!s.is_too_late({c.submitted_at, c.deadline}, s.counters.latency_us * 1'000, now))
-      return false;
-    mark_too_late(&core.fail_command(s, c.op_id, c.tag, kNotApplied, 0, RAFTCS_ERR_BUSY,
-                                     given_up_text(s.refusal_of(c))),
-                  c.deadline, now);
-    return true;
+  bool is_too_late(const Command& c) const {
+    return s.is_too_late({c.submitted_at, c.deadline}, s.counters.latency_us * 1'000, now);
   }
-  void refuse(const Command& c) const {
-    core.fail_command(s, c.op_id, c.tag, kNotApplied, 0, RAFTCS_ERR_TOO_LARGE,
-                      s.link->too_large_text(c.payload));
+  void fail(const Command& c, uint64_t request) const {
+    if (takes(c.payload))
+      mark_too_late(&core.fail_command(s, c.op_id, c.tag, kNotApplied, request, RAFTCS_ERR_BUSY,
+                                       given_up_text(s.refusal_of(c))),
+                    c.deadline, now);
+    else
+      core.fail_command(s, c.op_id, c.tag, kNotApplied, request, RAFTCS_ERR_TOO_LARGE,
+                        s.link->too_large_text(c.payload));
   }
 };
 
@@ -196,7 +206,6 @@ void Core::on_request_error(Session& s, const wire::RequestError& m, Mono now) {
   e.index = m.index.value;
   e.app_code = m.app_code;
   e.outcome = s.commands.refused(id, is_gone, now);
-  if (e.outcome == kNotApplied) e.life = 0, e.request = 0;
   s.link->answered();
   if (s.commands.has_more()) out_.mark(s);
 }

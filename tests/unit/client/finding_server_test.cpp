@@ -320,6 +320,11 @@ TEST(ClientScenario, WhenEveryKnownServerIsForeignTheSessionEnds) {
   ASSERT_TRUE(lost);
   EXPECT_EQ(lost->status, RAFTCS_ERR_WRONG_CLUSTER);
   EXPECT_EQ(refused, (std::set<std::string>{kA, kB, kC}));
+  EXPECT_NE(lost->text.find("the client again"), std::string::npos) << lost->text;
+  w.submit(s, 1, "after the loss");
+  const auto failed = w.event(EventKind::reply);
+  ASSERT_TRUE(failed);
+  EXPECT_NE(failed->text.find("the client again"), std::string::npos) << failed->text;
 }
 
 TEST(ClientScenario, T_TS27_TwoRedirectsThenSuccess) {

@@ -24,6 +24,28 @@ struct Program : Bound {
   void answer(uint64_t id) {
     give(link, wire::Response{ch, RequestId(id), 0, Bytes::copy("r"), Index(id)});
   }
+  void refuse(uint64_t id, bool is_logged) {
+    wire::RequestError error;
+    error.channel = ch;
+    error.id = RequestId(id);
+    error.status = is_logged ? RAFTCS_ERR_RESOURCE_LIMIT : RAFTCS_ERR_NOT_FOUND;
+    error.retry_after_ms = is_logged ? wire::kNeverAgain : 0;
+    give(link, error);
+  }
+  // Returns the ids under which a client that resumes the session sends these commands.
+  std::vector<uint64_t> ids_in_successor(const std::vector<std::string>& payloads) {
+    World next(2);
+    const SessionHandle resumed = next.engine.add(options_for({kA}));
+    EXPECT_TRUE(next.engine.resume(resumed, *engine.export_session(s), next.now).is_ok());
+    next.serve_again(next.last_link(), 1);
+    std::vector<uint64_t> ids;
+    for (const std::string& payload : payloads) {
+      next.submit(resumed, ids.size() + 1, payload);
+      const auto request = next.get<wire::Request>(next.last_link());
+      ids.push_back(request ? request->id.value : 0);
+    }
+    return ids;
+  }
   std::vector<uint64_t> named() {
     const auto token = engine.export_session(s);
     EXPECT_TRUE(token.is_ok()) << token.status().text();
@@ -78,16 +100,69 @@ TEST(ClientUntaken, AResumedSessionCollectsAReplyThatWasNeverTaken) {
   EXPECT_EQ(x.get<wire::Request>(x.last_link())->id, RequestId(1));
 }
 
-TEST(ClientUntaken, TheTokenListsUnknownOutcomesButNotUnappliedCommands) {
+TEST(ClientUntaken, TheTokenListsUnknownOutcomesAndUnappliedCommands) {
   Program w(1);
   w.submit(w.s, 1, "left");
   w.submit(w.s, 2, "waits");
   EXPECT_EQ(w.named(), (Ids{1, 2}));
   EXPECT_TRUE(w.engine.cancel(w.s, 1, w.now));
   EXPECT_TRUE(w.engine.cancel(w.s, 2, w.now));
-  EXPECT_EQ(w.named(), (Ids{1}));
+  EXPECT_EQ(w.named(), (Ids{1, 2}));
   w.take_all();
   EXPECT_EQ(w.named(), Ids{});
+}
+
+// Under a new id, the failed command would run after the second one.
+TEST(ClientUntaken, AResumedSessionSendsARefusedCommandUnderItsOldId) {
+  for (const bool is_logged : {true, false}) {
+    Program w;
+    w.submit(w.s, 1, "set 1");
+    w.submit(w.s, 2, "set 2");
+    w.refuse(1, is_logged);
+    w.answer(2);
+    EXPECT_EQ(w.ids_in_successor({"set 1", "set 2"}), (Ids{1, 2}));
+    w.take_all();
+    EXPECT_EQ(w.named(), Ids{});
+  }
+}
+
+// The server holds later commands back until it knows that the refused one will not come again.
+TEST(ClientUntaken, AnUntakenRefusalKeepsItsReplyAndDoesNotDelayTheNextCommand) {
+  Program w;
+  w.submit(w.s, 1, "refused");
+  ASSERT_TRUE(w.get<wire::Request>(w.link));
+  w.refuse(1, false);
+  w.submit(w.s, 2, "next");
+  const auto next = w.get<wire::Request>(w.link);
+  ASSERT_TRUE(next);
+  EXPECT_EQ(next->lowest_pending, RequestId(1));
+  EXPECT_EQ(next->hints.skipped, 1u);
+}
+
+TEST(ClientUntaken, ACommandThatFailedBeforeItWasSentKeepsItsPlaceInTheOrder) {
+  Program w(1);
+  const std::vector<std::string> payloads{"sent", "waits", "cancelled", "later", "last"};
+  for (uint64_t op = 1; op <= 5; ++op) w.submit(w.s, op, payloads[op - 1]);
+  EXPECT_TRUE(w.engine.cancel(w.s, 5, w.now));
+  EXPECT_TRUE(w.engine.cancel(w.s, 3, w.now));
+  for (const uint64_t id : {1u, 2u, 4u}) {
+    const auto request = w.get<wire::Request>(w.link);
+    ASSERT_TRUE(request);
+    EXPECT_EQ(request->id, RequestId(id));
+    w.answer(id);
+  }
+  EXPECT_EQ(w.named(), (Ids{1, 2, 3, 4, 5}));
+  EXPECT_EQ(w.ids_in_successor(payloads), (Ids{1, 2, 3, 4, 5}));
+  w.take_all();
+  EXPECT_EQ(w.named(), Ids{});
+}
+
+TEST(ClientUntaken, AnUnsentCommandWhoseFailureWasTakenUsesNoId) {
+  Program w(1);
+  for (uint64_t op = 1; op <= 3; ++op) w.submit(w.s, op, "p" + std::to_string(op));
+  EXPECT_TRUE(w.engine.cancel(w.s, 2, w.now));
+  w.take_all();
+  EXPECT_EQ(w.named(), (Ids{1, 2}));
 }
 
 // An event of an ended session must not release an id of the next session.

@@ -32,6 +32,7 @@ using Error = boost::system::error_code;
 
 constexpr size_t kConnectionsMax = 32;
 constexpr uint32_t kHeaderBytesMax = 16 << 10;
+constexpr size_t kFirstReadBytes = 512;
 constexpr std::chrono::seconds kRequestTime{5};
 constexpr std::chrono::milliseconds kAcceptAgain{200};  // after an error, usually EMFILE
 
@@ -69,13 +70,29 @@ class Exchange : public std::enable_shared_from_this<Exchange> {
 
   void begin() {
     stream_.expires_after(kRequestTime);
+    skip_empty_lines();
+  }
+
+ private:
+  // RFC 9112, section 2.2 allows them before a request, but Beast's parser does not.
+  void skip_empty_lines() {
+    const std::string_view received(static_cast<const char*>(buffer_.data().data()), buffer_.size());
+    buffer_.consume(std::min(received.find_first_not_of("\r\n"), received.size()));
+    if (buffer_.size() > 0) return read_header();
+    stream_.async_read_some(buffer_.prepare(kFirstReadBytes),
+                            [self = shared_from_this()](const Error& error, size_t size) {
+                              self->buffer_.commit(size);
+                              if (!error) self->skip_empty_lines();
+                            });
+  }
+
+  void read_header() {
     beast::http::async_read_header(stream_, buffer_, parser_,
                                    [self = shared_from_this()](const Error& error, size_t) {
                                      if (!error) self->answer();
                                    });
   }
 
- private:
   void answer() {
     const auto& request = parser_.get();
     const auto method = request.method();

@@ -7,6 +7,7 @@
 #include <array>
 #include <boost/asio/write.hpp>
 #include <boost/beast/core/flat_buffer.hpp>
+#include <boost/beast/core/read_size.hpp>
 #include <boost/beast/http.hpp>
 #include <chrono>
 #include <optional>
@@ -195,6 +196,22 @@ class Connection : public ConnectionLimiter::Member,
     parser_->header_limit(kHeaderBytesMax);
     parser_->body_limit(kBodyBytesMax);
     give_time(kIdleTime);
+    skip_empty_lines();
+  }
+
+  // RFC 9112, section 2.2 allows them before a request, but Beast's parser does not.
+  void skip_empty_lines() {
+    const std::string_view received(static_cast<const char*>(buffer_.data().data()), buffer_.size());
+    buffer_.consume(std::min(received.find_first_not_of("\r\n"), received.size()));
+    if (buffer_.size() > 0) return parse_head();
+    stream_->async_read_some(buffer_.prepare(boost::beast::read_size(buffer_, kHeaderBytesMax)),
+                             [self = self()](const Error& error, size_t size) {
+                               self->buffer_.commit(size);
+                               if (!error && self->is_open()) self->skip_empty_lines();
+                             });
+  }
+
+  void parse_head() {
     http::async_read_header(*stream_, buffer_, *parser_,
                             [self = self()](const Error& error, size_t) {
                               if (!error) return self->receive();

@@ -64,6 +64,14 @@ TEST(GetServer, AnswersOneRequestOfEachConnection) {
   EXPECT_TRUE(Client(at).ask("DELETE /a").starts_with("HTTP/1.1 405 "));
 }
 
+// RFC 9112, section 2.2.
+TEST(GetServer, IgnoresEmptyLinesBeforeTheRequest) {
+  auto server = GetServer::listen("127.0.0.1:0", echo);
+  ASSERT_TRUE(server) << server.status().text();
+  for (const std::string empty : {"\r\n", "\n", "\r\n\r\n"})
+    EXPECT_TRUE(Client((*server)->address()).ask(empty + "GET /a").ends_with("path /a\n"));
+}
+
 TEST(GetServer, AWildcardAddressListensOnIpv4AndIpv6) {
   for (const char* everywhere : {"*:0", "[::]:0"}) {
     auto server = GetServer::listen(everywhere, echo);

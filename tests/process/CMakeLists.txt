@@ -22,8 +22,10 @@ if(TARGET raftcs-server AND TARGET raftcs-cli AND TARGET kv)
   if(TARGET sql)
     rcs_process_tests(sql_command sql_follow sql_files sql_versions sql_comparison released_sql)
     rcs_process_tests(sql_os_upgrade sql_engine sql_salvage sql_lock_owner capabilities denials)
+    rcs_process_tests(tool_advice)
     if(TARGET raftcs-gateway)
       rcs_process_tests(gateway gateway_counting gateway_protocol gateway_settings sql_kept_rows)
+      rcs_process_tests(gateway_empty_lines)
     endif()
   endif()
   # Skipped, and counted so, where no browser or no Prometheus is installed.
@@ -84,7 +86,7 @@ if(TARGET raftcs AND TARGET raftcs-server AND TARGET raftcs-cli AND TARGET kv AN
   endfunction()
   foreach(name session_management command_submission leadership session_durability
                server_requests client_connection_states client_event_stream session_timeouts
-               numbers)
+               numbers resumed_failures)
     rcs_process_suite(process_${name} ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py)
   endforeach()
   if(TARGET hostile_sum_1)

@@ -157,9 +157,8 @@ void ValueInput::convert_timestamp(Json& value, const std::string& path) const {
   if (time->offset.empty() && !options_.assumes_utc)
     throw WrongArguments(path + " has no time zone in " + value_excerpt(text) +
                          ". Write a timestamp such as 2026-01-31T08:30:00Z" +
-                         (options_.source == ValueSource::command_line
-                              ? ""
-                              : ", or give --assume-utc if such times are in UTC"));
+                         (options_.is_import() ? ", or give --assume-utc if such times are in UTC"
+                                               : ""));
   const std::string rest = time->clock + (time->offset.empty() ? "Z" : time->offset);
   const bool is_valid = text.ends_with(rest) || text.ends_with(time->clock + "z");
   if (!is_valid) value = time->date + "T" + rest;
@@ -173,7 +172,7 @@ void ValueInput::convert_duration(Json& value, const std::string& path) {
   }
   const int64_t unit_ns = std::max<int64_t>(options_.duration_unit_ns, 1);
   if (unit_ns == 1 && text == "-9223372036854775808") return;  // its magnitude is no int64_t
-  const bool is_import = options_.source != ValueSource::command_line;
+  const bool is_import = options_.is_import();
   const std::optional<int64_t> ns = duration_of_number(text, unit_ns);
   if (!ns)
     throw WrongArguments(path + " is not of type duration: " + value_excerpt(text) +

@@ -14,7 +14,8 @@
 namespace tools {
 
 enum class ValueSource {
-  command_line,
+  command_line,   // an argument of a call, which --json can replace
+  json_argument,  // an argument that is always JSON
   exported_rows,  // objects with "key" and "row"
   flat_rows,      // CSV or flat JSON, which raftcs did not write
 };
@@ -23,6 +24,11 @@ struct ValueOptions {
   ValueSource source = ValueSource::command_line;
   int64_t duration_unit_ns = 0;  // 0: the user has named no unit
   bool assumes_utc = false;
+
+  // Only the command that imports has options for the two fields above.
+  bool is_import() const {
+    return source == ValueSource::exported_rows || source == ValueSource::flat_rows;
+  }
 };
 
 class ValueInput {

@@ -371,7 +371,9 @@ std::string level_advice(const std::vector<NodeAnswer>& nodes) {
          std::to_string(supported) + ". Once you need no downgrade, run: raftcs level raise";
 }
 
-std::string unlike_service(const std::vector<NodeAnswer>& nodes) {
+// The state hash does not cover decoupled services. Describes a member on which one of them lags,
+// is stalled or halted, or has diverged. Empty if there is none.
+static std::string unlike_service(const std::vector<NodeAnswer>& nodes) {
   static const std::set<std::string> kinds{"service", "quarantined", "diverged"};
   for (const NodeAnswer& node : nodes) {
     if (!node.reachable) continue;
@@ -392,22 +394,40 @@ std::string unlike_service(const std::vector<NodeAnswer>& nodes) {
   return last_active_code(nodes);
 }
 
+std::string convergence_obstacle(const std::vector<NodeAnswer>& nodes) {
+  if (std::string service = unlike_service(nodes); !service.empty()) return service;
+  const std::string see = "; see: raftcs explain";
+  const ClusterView view(nodes);
+  for (const MemberView& member : view.members) {
+    if (member.answers()) continue;
+    if (member.asked != nullptr && member.asked->is_denied)
+      return member.name() + ": " + kStatusDenied;
+    return member.name() + " does not answer at " + member.client_address + see;
+  }
+  for (const NodeAnswer& node : nodes)
+    if (!node.reachable) return "no server answers at " + node.endpoint + "; check the endpoints";
+  if (!view.strange.empty())
+    return "the server at " + view.strange.front()->endpoint + " is of another cluster" + see;
+  if (view.leader == nullptr || !field_or(view.leader->status, "serving", false) ||
+      !view.leader->status.contains("state_hash"))
+    return "no leader is serving" + see;
+  const Json& leader = view.leader->status;
+  for (const MemberView& member : view.members) {
+    if (field_or(member.asked->status, "leader", uint64_t{0}) != id_of(leader))
+      return member.name() + " does not follow the leader" + see;
+    if (member.witness && !field_or(leader, "minority_may_fail", true))
+      return "the cluster with its witness could not yet survive the loss of a voter" + see;
+  }
+  return {};
+}
+
 // `is_current` gets the status of a member with data, and that of the leader.
 template <class IsCurrent>
 static bool all_members_are(const std::vector<NodeAnswer>& nodes, const IsCurrent& is_current) {
-  if (std::any_of(nodes.begin(), nodes.end(), [](const auto& node) { return !node.reachable; }))
-    return false;
-  if (!unlike_service(nodes).empty()) return false;
+  if (!convergence_obstacle(nodes).empty()) return false;
   const ClusterView view(nodes);
-  if (view.leader == nullptr || !view.strange.empty()) return false;
-  const Json& leader = view.leader->status;
-  if (!field_or(leader, "serving", false) || !leader.contains("state_hash")) return false;
   return std::all_of(view.members.begin(), view.members.end(), [&](const MemberView& member) {
-    if (!member.answers()) return false;
-    const Json& status = member.asked->status;
-    if (field_or(status, "leader", uint64_t{0}) != id_of(leader)) return false;
-    if (member.witness) return field_or(leader, "minority_may_fail", true);
-    return is_current(status, leader);
+    return member.witness || is_current(member.asked->status, view.leader->status);
   });
 }
 

@@ -45,9 +45,9 @@ std::string level_advice(const std::vector<NodeAnswer>& nodes);
 
 Judgement judge(const std::vector<NodeAnswer>& nodes);
 
-// The state hash does not cover decoupled services. Describes a member on which one of them lags,
-// is stalled or halted, or has diverged. Empty if there is none.
-std::string unlike_service(const std::vector<NodeAnswer>& nodes);
+// Describes what prevents both converged() and CatchUp, other than the members' log indexes and
+// state hashes. Empty if there is nothing.
+std::string convergence_obstacle(const std::vector<NodeAnswer>& nodes);
 
 // Every member answers and follows one leader, which serves, and all have the same state at
 // the same index: the proof that replicas agree, and that the next one may be restarted.

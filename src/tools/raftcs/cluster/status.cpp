@@ -182,9 +182,11 @@ int run_status(const Context& context, StatusWait wait) {
   auto each_ms = [&] { return std::clamp<int64_t>(context.left_ms() / 2, 300, 2'000); };
   std::vector<Node> nodes = ask_all(session, endpoints, each_ms());
   CatchUp catch_up;
+  bool has_caught_up = false;
   const auto is_done = [&] {
-    if (wait == StatusWait::caught_up) return catch_up.is_complete(nodes, mono_ms());
-    return wait == StatusWait::none || converged(nodes);
+    if (wait == StatusWait::none) return true;
+    has_caught_up = catch_up.is_complete(nodes, mono_ms()) || has_caught_up;
+    return wait == StatusWait::caught_up ? has_caught_up : converged(nodes);
   };
   bool has_timed_out = false;
   while (!is_done()) {
@@ -219,13 +221,14 @@ int run_status(const Context& context, StatusWait wait) {
                                     "; start one, or give other addresses with -e");
   }
   if (has_timed_out) {
-    std::string why = escape_controls(unlike_service(nodes));
-    if (why.empty() && wait == StatusWait::converged)
-      why = "if clients keep writing, use --caught-up instead";
+    std::string why = escape_controls(convergence_obstacle(nodes));
+    if (why.empty())
+      why = has_caught_up ? "if clients keep writing, use --caught-up instead"
+                          : "a member lags or has another state; see: raftcs explain";
     throw Failure(kFailed, (wait == StatusWait::converged
                                 ? "the members did not reach one state under one leader in time"
                                 : "the members did not all catch up with one leader in time") +
-                               (why.empty() ? "" : "; " + why));
+                               ("; " + why));
   }
   return kDone;
 }

@@ -138,6 +138,12 @@ std::string top_screen(const std::string& head, const Json& merged) {
   return "\x1b[H\x1b[J\x1b[?7l" + text.substr(0, end) + "\x1b[?7h";
 }
 
+void require_an_answer(const std::vector<NodeAnswer>& nodes) {
+  if (std::ranges::any_of(nodes, &NodeAnswer::reachable)) return;
+  if (has_denial(nodes)) throw Denied(kUnavailable, kStatusDenied);
+  throw Failure(kUnavailable, "no server answers; see: raftcs status");
+}
+
 int run_top(const Context& context, const TopOptions& options) {
   catch_interrupts();
   Session session(context.endpoint_list(), context.timeout_ms);
@@ -151,8 +157,7 @@ int run_top(const Context& context, const TopOptions& options) {
     const Json usage = ask_usage(session, nodes, each_ms, options.service);
     if (n == 1 && usage.empty() && !options.service.empty()) {
       if (has_denial(nodes)) throw Denied(kUnavailable, kStatusDenied);
-      if (std::ranges::none_of(nodes, &NodeAnswer::reachable))
-        throw Failure(kUnavailable, "no server answers; see: raftcs status");
+      require_an_answer(nodes);
       throw Failure(kFailed, "no member reports a table service '" + options.service +
                                  "'. That needs release 0.8 or later; see: raftcs service list");
     }
@@ -164,7 +169,10 @@ int run_top(const Context& context, const TopOptions& options) {
       const std::string head = judge(nodes).line() + "\n\n" + members.text(nodes);
       write_out(is_screen ? top_screen(head, merged) : head + usage_tables(merged, SIZE_MAX));
     }
-    if (n == times) break;
+    if (n == times) {
+      require_an_answer(nodes);
+      break;
+    }
     const int64_t end_ms = mono_ms() + int64_t{options.interval_s} * 1'000;
     while (mono_ms() < end_ms && !interrupted()) usleep(50'000);
   }

@@ -84,7 +84,7 @@ std::string guessed_encoding_note(TextPieces pieces) {
   }
   return "the input is not UTF-8 and was read as Windows-1252, so line " +
          std::to_string(text.line()) + " has \"" + terminal_text(text.substr(0, size)) +
-         "\". If that is wrong, save it as UTF-8, or import it with --encoding";
+         "\". If that is wrong, save it as UTF-8";
 }
 
 }  // namespace
@@ -160,24 +160,26 @@ class EncodedText::Decoder {
   size_t number_ = 0, line_ = 1;
 };
 
-EncodedText::EncodedText(FileBlocks blocks, const std::string& encoding)
+EncodedText::EncodedText(FileBlocks blocks, const EncodingOption& encoding)
     : blocks_(std::move(blocks)) {
   const ByteSurvey survey = survey_bytes(blocks_);
   has_line_feeds_ = survey.has_line_feed;
-  encoding_ = encoding.empty() ? wide_encoding(survey.start, survey.size) : encoding;
+  encoding_ = encoding.value_or("");
+  if (encoding_.empty()) encoding_ = wide_encoding(survey.start, survey.size);
   if (!encoding_.empty() || survey.invalid == 0) return;
   if (survey.has_zero)
     throw Failure(kUsage,
                   "the input is not text: save a spreadsheet as CSV, decompress a compressed file, "
                   "and copy an encrypted database without encryption");
+  const std::string or_option = encoding ? ", or import it with --encoding" : "";
   // Valid UTF-8 is rare in other encodings.
   if (survey.valid > survey.invalid)
     throw Failure(kUsage, "line " + std::to_string(survey.first_invalid_line) +
-                              " has a byte that is not UTF-8, and the rest is: correct it, or "
-                              "import the file with --encoding");
+                              " has a byte that is not UTF-8, and the rest is: correct the file" +
+                              or_option);
   encoding_ = "WINDOWS-1252";
-  advice_ = ", nor UTF-8: save it as UTF-8, or import it with --encoding";
-  note_ = guessed_encoding_note(open());
+  advice_ = ", nor UTF-8: save it as UTF-8" + or_option;
+  note_ = guessed_encoding_note(open()) + or_option;
 }
 
 TextPieces EncodedText::open() const {
@@ -186,7 +188,7 @@ TextPieces EncodedText::open() const {
   };
 }
 
-std::string utf8_of(std::string_view bytes, const std::string& encoding, std::string* note) {
+std::string utf8_of(std::string_view bytes, const EncodingOption& encoding, std::string* note) {
   const auto blocks = [bytes](size_t number) {
     constexpr size_t kSize = 1 << 16;
     return std::string(bytes.substr(std::min(number * kSize, bytes.size()), kSize));

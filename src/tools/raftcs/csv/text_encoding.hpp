@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -12,8 +13,9 @@ namespace tools {
 // Decodes the bytes as `encoding`, which is an iconv name. Without one, it detects UTF-8 and
 // UTF-16, and otherwise assumes Windows-1252 (a superset of Latin-1) and sets `note`. If all lines
 // end in a carriage return, they get line feeds instead. Throws Failure(kUsage) if the bytes are
-// invalid in the encoding.
-std::string utf8_of(std::string_view bytes, const std::string& encoding, std::string* note);
+// invalid in the encoding. A command without the option --encoding passes nullopt.
+using EncodingOption = std::optional<std::string>;
+std::string utf8_of(std::string_view bytes, const EncodingOption& encoding, std::string* note);
 
 // Returns a block of a file by its number, or an empty string after the last block. A byte order
 // mark must fit into the first block.
@@ -22,7 +24,7 @@ using FileBlocks = std::function<std::string(size_t number)>;
 // Like utf8_of, with one block in memory. The constructor reads all blocks to detect the encoding.
 class EncodedText {
  public:
-  EncodedText(FileBlocks blocks, const std::string& encoding);
+  EncodedText(FileBlocks blocks, const EncodingOption& encoding);
 
   TextPieces open() const;  // starts at the beginning, and refers to this object
   const std::string& note() const { return note_; }

@@ -37,7 +37,7 @@ std::vector<Statement> statements_of(const std::string& text) {
 
 int run_script(const Context& context, SqlService& service) {
   std::string note;
-  const std::string text = utf8_of(read_in(), "", &note);
+  const std::string text = utf8_of(read_in(), std::nullopt, &note);
   if (!note.empty()) std::fprintf(stderr, "raftcs: %s\n", note.c_str());
   std::vector<Statement> statements = statements_of(text);
   std::erase_if(statements, [](const Statement& one) { return makes_table_of_sqlite(one.text); });

@@ -47,7 +47,7 @@ std::string packed_fields(const ValueType& declared, Json& value, const std::str
 std::string packed_row_fields(const StoredTable& table, const std::string& text) {
   try {
     Json fields = read_json(text, kTypedJsonDepthMax);
-    ValueInput input({.source = ValueSource::exported_rows});
+    ValueInput input({.source = ValueSource::json_argument});
     std::string packed = packed_fields(table.row, fields, {}, input);
     for (const std::string& warning : input.warnings())
       std::fprintf(stderr, "raftcs: %s\n", escape_controls(warning).c_str());

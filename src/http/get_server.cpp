@@ -76,7 +76,8 @@ class Exchange : public std::enable_shared_from_this<Exchange> {
  private:
   // RFC 9112, section 2.2 allows them before a request, but Beast's parser does not.
   void skip_empty_lines() {
-    const std::string_view received(static_cast<const char*>(buffer_.data().data()), buffer_.size());
+    const std::string_view received(static_cast<const char*>(buffer_.data().data()),
+                                    buffer_.size());
     buffer_.consume(std::min(received.find_first_not_of("\r\n"), received.size()));
     if (buffer_.size() > 0) return read_header();
     stream_.async_read_some(buffer_.prepare(kFirstReadBytes),

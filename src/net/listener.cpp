@@ -68,6 +68,12 @@ bool has_port_of(int fd, const std::string& endpoint) {
   return std::to_string(local_port(fd)) == split_endpoint(endpoint).port;
 }
 
+bool is_connection(int fd) {
+  sockaddr_storage peer{};
+  socklen_t size = sizeof peer;
+  return ::getpeername(fd, reinterpret_cast<sockaddr*>(&peer), &size) == 0;
+}
+
 }  // namespace
 
 Status Listener::open(Socket socket, const std::string& endpoint, int spare) {
@@ -186,9 +192,10 @@ void Listener::take(const Socket::Event& event, Mono now) {
   track(event);
   if (event.what == ZMQ_EVENT_ACCEPTED) {
     if (has_reserve() && !is_near_the_limit(event.value, spare_)) return;
-    // libzmq closes the descriptor when it reads EOF. If another socket has reused the number by
-    // now, that one is new too, or its owner sees an ordinary network failure.
-    ::shutdown(event.value, SHUT_RDWR);
+    // libzmq closes the descriptor when it reads EOF. The number may have been reused by now, even
+    // for listening after a key change, and libzmq aborts if such a socket is shut down.
+    if (has_port_of(event.value, bound_.front()) && is_connection(event.value))
+      ::shutdown(event.value, SHUT_RDWR);
   } else if (event.what == ZMQ_EVENT_ACCEPT_FAILED && is_resource_shortage(event.value)) {
     reserve_.reset();
   } else {

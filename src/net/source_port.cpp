@@ -28,8 +28,8 @@ Status no_source_port(const std::string& endpoint, int error) {
   const std::string hint = sys::open_files_hint(error);
   if (hint.empty())
     return {RAFTCS_ERR_RESOURCE_LIMIT, "no port is free for a connection to " + endpoint};
-  return {RAFTCS_ERR_RESOURCE_LIMIT, "cannot connect to '" + endpoint +
-                                         "': " + std::generic_category().message(error) + hint};
+  return {RAFTCS_ERR_RESOURCE_LIMIT,
+          "cannot connect to '" + endpoint + "': " + std::generic_category().message(error) + hint};
 }
 
 // For a remote destination, and if all ports are taken, the kernel chooses.

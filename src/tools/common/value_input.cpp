@@ -155,10 +155,10 @@ void ValueInput::convert_timestamp(Json& value, const std::string& path) const {
   const std::optional<TimeParts> time = split_time(text);
   if (!time) return;
   if (time->offset.empty() && !options_.assumes_utc)
-    throw WrongArguments(path + " has no time zone in " + value_excerpt(text) +
-                         ". Write a timestamp such as 2026-01-31T08:30:00Z" +
-                         (options_.is_import() ? ", or give --assume-utc if such times are in UTC"
-                                               : ""));
+    throw WrongArguments(
+        path + " has no time zone in " + value_excerpt(text) +
+        ". Write a timestamp such as 2026-01-31T08:30:00Z" +
+        (options_.is_import() ? ", or give --assume-utc if such times are in UTC" : ""));
   const std::string rest = time->clock + (time->offset.empty() ? "Z" : time->offset);
   const bool is_valid = text.ends_with(rest) || text.ends_with(time->clock + "z");
   if (!is_valid) value = time->date + "T" + rest;

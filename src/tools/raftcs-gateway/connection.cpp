@@ -201,7 +201,8 @@ class Connection : public ConnectionLimiter::Member,
 
   // RFC 9112, section 2.2 allows them before a request, but Beast's parser does not.
   void skip_empty_lines() {
-    const std::string_view received(static_cast<const char*>(buffer_.data().data()), buffer_.size());
+    const std::string_view received(static_cast<const char*>(buffer_.data().data()),
+                                    buffer_.size());
     buffer_.consume(std::min(received.find_first_not_of("\r\n"), received.size()));
     if (buffer_.size() > 0) return parse_head();
     stream_->async_read_some(buffer_.prepare(boost::beast::read_size(buffer_, kHeaderBytesMax)),

@@ -1,14 +1,22 @@
 // descriptor_limit_test.cpp: connecting and listening in a process without a free file descriptor.
 // libzmq aborts the process if it must look up a local address then.
 #include <gtest/gtest.h>
+#include <netinet/in.h>
 #include <sys/resource.h>
+#include <sys/socket.h>
+#include <unistd.h>
 #include <zmq.h>
 
+#include <array>
+#include <deque>
+
 #include "net/context.hpp"
+#include "net/endpoint.hpp"
 #include "net/listener.hpp"
 #include "net/poller.hpp"
 #include "net/source_port.hpp"
 #include "sys/clock.hpp"
+#include "sys/descriptors.hpp"
 
 namespace raftcs::net::TEST_FILE {
 namespace {
@@ -100,6 +108,33 @@ TEST(DescriptorLimit, AListenerWithANewKeyListensAgainWhenADescriptorIsFree) {
   Socket client = dealer();
   ASSERT_TRUE(client.connect(listener.told()).is_ok());
   EXPECT_EQ(first_event(client), ZMQ_EVENT_CONNECTED);
+}
+
+// libzmq reports a connection by its descriptor, which the program may have reused meanwhile.
+TEST(DescriptorLimit, RefusingAConnectionThatHasEndedLeavesOtherSocketsAlone) {
+  Listener listener;
+  ASSERT_TRUE(listener.open(socket_of_type(ZMQ_ROUTER), "tcp://127.0.0.1:0", 0).is_ok());
+  const sys::Descriptor client(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
+  sockaddr_in to{};
+  to.sin_family = AF_INET;
+  to.sin_port = htons(static_cast<uint16_t>(std::stoi(split_endpoint(listener.told()).port)));
+  to.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+  ASSERT_EQ(::connect(client.get(), reinterpret_cast<sockaddr*>(&to), sizeof to), 0);
+  ::shutdown(client.get(), SHUT_WR);
+  for (char byte = 0; ::read(client.get(), &byte, 1) > 0;) {
+  }
+  std::deque<sys::Descriptor> own;
+  while (own.size() < 64) {
+    std::array<int, 2> pair{};
+    ASSERT_EQ(::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair.data()), 0);
+    for (const int fd : pair) own.emplace_back(fd);
+  }
+  {
+    const NoNewDescriptors none;
+    listener.turn(sys::mono_now());
+  }
+  EXPECT_FALSE(listener.status().is_ok());
+  for (const sys::Descriptor& each : own) EXPECT_EQ(::send(each.get(), "a", 1, MSG_NOSIGNAL), 1);
 }
 
 }  // namespace

@@ -237,7 +237,7 @@ class Event {
   // Whoever it is for has it now: an exported session does not name its command any more.
   void give() noexcept { raftcs_event_give(handle_.get()); }
   // It moves into a future, and to its owner when that one gets it out.
-  void give_by_future() noexcept { moves_ = 2; }
+  void give_by_future(int moves = 2) noexcept { moves_ = moves; }
 
   // For raftcs_kv.hpp: an answer that goes to the client's own handler, as what the servers ask
   // does. `told` is what it says there.
@@ -623,21 +623,21 @@ class Client {
   }
   std::future<Event> start_future(StartCall call, const std::string& service,
                                   std::string_view bytes, const CallOptions& options) {
-    auto promise = std::make_shared<std::promise<Event>>();
-    std::future<Event> future = promise->get_future();
-    start(
-        call, service, bytes, [promise](Event event) { settle(*promise, std::move(event)); },
-        options, false);
+    // The future's state keeps the event of an error, so that tokens list the command until get().
+    auto task = std::make_shared<std::packaged_task<Event(Event&)>>(
+        [kept = std::optional<Event>()](Event& event) mutable {
+          if (!event.ok()) kept.emplace(std::move(event)).check();
+          event.give_by_future(3);  // out of this function too
+          return std::move(event);
+        });
+    std::future<Event> future = task->get_future();
+    auto settle = [task = std::move(task), exports = shared_mutex_](Event event) mutable {
+      const std::lock_guard lock(*exports);  // An export after get() waits for the reset.
+      (*task)(event);
+      task.reset();
+    };
+    start(call, service, bytes, std::move(settle), options, false);
     return future;
-  }
-  static void settle(std::promise<Event>& promise, Event event) {
-    try {
-      event.check();
-      event.give_by_future();
-      promise.set_value(std::move(event));
-    } catch (...) {
-      promise.set_exception(std::current_exception());
-    }
   }
   Event ended(WaitCall call, const std::string& service, std::string_view bytes,
               const CallOptions& options, const char* declaration = nullptr) {

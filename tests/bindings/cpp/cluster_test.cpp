@@ -249,6 +249,25 @@ TEST(ClusterTest, SessionGoesOnInAnotherClient) {
   EXPECT_NE(reply.data().find('\x02'), std::string_view::npos);
 }
 
+TEST(ClusterTest, ATokenListsACommandUntilItsFutureGivesTheReplyOrTheError) {
+  raftcs::Pump pump;
+  Client client(config(), pump);
+  client.open().wait_connected(kPatience);
+  const size_t idle_bytes = client.export_session().size();
+  std::future<Event> failed = client.submit("nowhere", "a", {kPatience});
+  while (failed.wait_for(raftcs::Milliseconds{0}) != std::future_status::ready)
+    pump.run_once(raftcs::Milliseconds{100});
+  EXPECT_GT(client.export_session().size(), idle_bytes);
+  EXPECT_THROW(failed.get(), raftcs::Error);
+  EXPECT_EQ(client.export_session().size(), idle_bytes);
+  std::future<Event> applied = client.submit("kv", incr("listed"), {kPatience});
+  while (applied.wait_for(raftcs::Milliseconds{0}) != std::future_status::ready)
+    pump.run_once(raftcs::Milliseconds{100});
+  EXPECT_GT(client.export_session().size(), idle_bytes);
+  const Event reply = applied.get();
+  EXPECT_EQ(client.export_session().size(), idle_bytes);
+}
+
 TEST(ClusterTest, AnAddressOrTheEnvironmentIsEnough) {
   const std::string servers = variable("RAFTCS_ENDPOINTS");
   raftcs::Pump pump;

@@ -15,6 +15,7 @@ import org.raftcs.Grant;
 import org.raftcs.Kv;
 import org.raftcs.KvCode;
 import org.raftcs.QueueSettings;
+import org.raftcs.RaftcsException;
 import org.raftcs.Reader;
 import org.raftcs.RefusedException;
 import org.raftcs.WorkQueue;
@@ -68,6 +69,13 @@ final class ClusterTest {
             Tests.isTrue(client.exportSession().length > none, "it names what nobody has read");
             Tests.equal(1L, read.join());
             collectUntil(() -> client.exportSession().length == none);
+            CompletableFuture<Long> failed = WorkQueue.of(client, "nowhere").put("q", new byte[0]);
+            while (!failed.isDone()) {
+                Thread.sleep(1);
+            }
+            Tests.isTrue(client.exportSession().length > none, "it lists an unread error");
+            Tests.fails(RaftcsException.class, failed::join);
+            Tests.equal(none, client.exportSession().length);
         }
     }
 

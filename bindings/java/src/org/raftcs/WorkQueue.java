@@ -8,6 +8,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Flow;
+import java.util.function.Function;
 import org.raftcs.internal.Packer;
 import org.raftcs.internal.Unpacker;
 
@@ -70,7 +71,7 @@ public final class WorkQueue {
 
     /** Creates a queue, and fails if it exists with other settings. */
     public CompletableFuture<Void> create(String name, QueueSettings settings) {
-        return run(settings.command(name)).thenApply(answer -> null);
+        return run(settings.command(name));
     }
 
     /** Adds a job and returns its id. */
@@ -81,27 +82,25 @@ public final class WorkQueue {
     /** Adds a job that is delivered after a delay, and before jobs of lower priority (0-9). */
     public CompletableFuture<Long> put(String name, byte[] payload, int priority, Duration delay) {
         Objects.requireNonNull(payload, "payload");
-        return run("put", name, payload, priority, delay.toMillis())
-                .thenApply(answer -> (long) answer.get(0));
+        return call(
+                answer -> (long) answer.get(0), "put", name, payload, priority, delay.toMillis());
     }
 
     /** Completes a job. */
     public CompletableFuture<Void> done(Job job) {
-        return run("done", job.id(), job.attempt()).thenApply(answer -> null);
+        return run("done", job.id(), job.attempt());
     }
 
     /** Returns a job to its queue, which delivers it again after {@code retry}. */
     public CompletableFuture<Void> fail(Job job, String reason, Duration retry) {
         byte[] bytes = reason.getBytes(StandardCharsets.UTF_8);
         byte[] most = Arrays.copyOf(bytes, Math.min(bytes.length, REASON_MAX));
-        return run("fail", job.id(), job.attempt(), most, retry.toMillis())
-                .thenApply(answer -> null);
+        return run("fail", job.id(), job.attempt(), most, retry.toMillis());
     }
 
     /** Holds a job for its visibility time from now on. */
     public CompletableFuture<Void> extend(Job job) {
-        return run("extend", job.id(), job.attempt(), job.visibility().toMillis())
-                .thenApply(answer -> null);
+        return run("extend", job.id(), job.attempt(), job.visibility().toMillis());
     }
 
     /**
@@ -121,9 +120,14 @@ public final class WorkQueue {
         return new Worker(client, this, handler);
     }
 
-    private CompletableFuture<List<Object>> run(Object... items) {
+    private CompletableFuture<Void> run(Object... items) {
+        return call(answer -> null, items);
+    }
+
+    /** Adds no stage to the future, because that would remove the command from session tokens. */
+    private <T> CompletableFuture<T> call(Function<List<Object>, T> convert, Object... items) {
         return client.call(
-                false, service, Packer.pack(items), options, WorkQueue::read);
+                false, service, Packer.pack(items), options, convert.compose(WorkQueue::read));
     }
 
     private static List<Object> read(Reply reply) {

@@ -38,6 +38,12 @@ class Timekeeping : ScriptedClients {
       let_lead(wrong);
     });
     let_lead(first);
+    expect_punctual_timer("a wrong clock led after all members had restarted", [&] {
+      for (const auto& n : cluster_.nodes_) cluster_.stop_process(*n);
+      for (const auto& n : cluster_.nodes_) restart(*n);
+      if (&leader() != &wrong) let_lead(wrong);
+    });
+    let_lead(first);
     expect_punctual_timer("a wrong clock led while a member was down", [&] {
       let_lead(wrong);
       cluster_.stop_process(first);

@@ -16,6 +16,10 @@ class MajorityClock {
   void set(int64_t wall_ms, Mono now) { epoch_ms_ = wall_ms - now.ns / kNsPerMs; }
   void forget() { epoch_ms_.reset(); }
 
+  // A new leader cannot trust its own clock yet, so timers for a time of day wait for this one.
+  void await(Mono until) { awaited_until_ = until; }
+  bool is_awaited(Mono now) const { return !epoch_ms_ && now < awaited_until_; }
+
   std::optional<int64_t> wall_ms(Mono now) const {
     if (!epoch_ms_) return std::nullopt;
     return *epoch_ms_ + now.ns / kNsPerMs;
@@ -29,6 +33,7 @@ class MajorityClock {
 
  private:
   std::optional<int64_t> epoch_ms_;  // the time of day at which the monotonic clock was 0
+  Mono awaited_until_;
 };
 
 }  // namespace raftcs::server

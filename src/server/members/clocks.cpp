@@ -14,6 +14,7 @@ namespace raftcs::server {
 namespace {
 
 constexpr DurationNs kClockLookNs = 5 * kNsPerSecond;
+constexpr DurationNs kAwaitMajorityNs = 2 * kClockLookNs;  // the first reports may be lost
 constexpr size_t kMajorityClocksMin = 3;
 constexpr size_t kDigitsMax = 15;  // keeps differences from overflowing
 constexpr Index kOwnTime{0}, kMajorityTime{1};
@@ -31,12 +32,19 @@ void Clocks::leader_changed(Mono now) {
   look_at_ = node_.environment.wall_ms && node_.view.leader ? now + kClockLookNs : Mono::never();
   // In a rolling restart, a member may lead moments after its start.
   if (look_at_ != Mono::never() && node_.view.leader != node_.identity.node) look_at_ = now;
+  if (node_.environment.wall_ms && node_.leads() && lacks_majority_time())
+    node_.edit(Owner<Clocks>()).majority_clock.await(now + kAwaitMajorityNs);
+}
+
+bool Clocks::lacks_majority_time() const {
+  return members() >= kMajorityClocksMin && !node_.majority_clock.wall_ms(node_.now);
 }
 
 void Clocks::tick(Mono now) {
   look_at_ = node_.view.leader ? now + kClockLookNs : Mono::never();  // this node may have failed
   if (!node_.view.leader) return;
   if (node_.leads()) return compare();
+  send_majority_time(node_.view.leader);
   send_time(node_.view.leader, kOwnTime, node_.environment.wall_ms());
 }
 
@@ -46,19 +54,27 @@ void Clocks::send_time(NodeId to, Index kind, int64_t wall_ms) {
       {node_.own.peer_address, wire::ContactReason::time_of_day, kind, std::to_string(wall_ms)});
 }
 
+void Clocks::send_majority_time(NodeId to) {
+  if (const std::optional<int64_t> majority_ms = node_.majority_clock.wall_ms(node_.now))
+    send_time(to, kMajorityTime, *majority_ms);
+}
+
 void Clocks::told(NodeId from, const wire::PeerContact& contact) {
   int64_t wall_ms = 0;
   const char* end = contact.text.data() + contact.text.size();
   const auto [read, error] = std::from_chars(contact.text.data(), end, wall_ms);
   if (!node_.environment.wall_ms || contact.text.size() > kDigitsMax || error != std::errc() ||
-      read != end || raft::find_member(node_.raft.membership(), from) == nullptr)
+      read != end)
     return;
-  if (contact.index == kMajorityTime && from == node_.view.leader)
-    node_.edit(Owner<Clocks>()).majority_clock.set(wall_ms, node_.now);
-  if (contact.index != kOwnTime || !node_.leads()) return;
+  MajorityClock& majority = node_.edit(Owner<Clocks>()).majority_clock;
+  // A new member has no configuration yet that lists its leader.
+  if (contact.index == kMajorityTime && from == node_.view.leader) majority.set(wall_ms, node_.now);
+  if (!node_.leads() || raft::find_member(node_.raft.membership(), from) == nullptr) return;
+  if (contact.index == kMajorityTime && lacks_majority_time()) majority.set(wall_ms, node_.now);
+  if (contact.index != kOwnTime) return;
   record(from, wall_ms);
-  if (const std::optional<int64_t> majority_ms = node_.majority_clock.wall_ms(node_.now))
-    send_time(from, kMajorityTime, *majority_ms);
+  if (lacks_majority_time()) update_majority_clock(members());  // more reports may be on their way
+  send_majority_time(from);
 }
 
 void Clocks::record(NodeId id, int64_t wall_ms) {
@@ -72,16 +88,7 @@ void Clocks::compare() {
     return each.first != node_.identity.node &&
            raft::find_member(node_.raft.membership(), each.first) == nullptr;
   });
-  record(node_.identity.node, node_.environment.wall_ms());
-  std::vector<int64_t> epochs_ms;
-  for (const auto& [id, clock] : clocks_)
-    if (clock.is_fresh) epochs_ms.push_back(clock.epoch_ms);
-  std::ranges::sort(epochs_ms);
-  // With an even count, use the value between the middle two that is closest to the leader's clock.
-  const int64_t median_ms =
-      std::clamp(clocks_[node_.identity.node].epoch_ms, epochs_ms[(epochs_ms.size() - 1) / 2],
-                 epochs_ms[epochs_ms.size() / 2]);
-  update_majority_clock(epochs_ms, median_ms);
+  const int64_t median_ms = update_majority_clock(std::min(members(), kMajorityClocksMin));
   for (auto& [id, clock] : clocks_) {
     if (!std::exchange(clock.is_fresh, false)) continue;
     // Require two samples in a row, because a delayed frame carries an old time.
@@ -99,24 +106,41 @@ void Clocks::compare() {
               " those of the others. While it leads, methods that read its clock get a wrong time, "
               "and timers for a time of day can run " +
               (clock.off_ms > 0 ? "early unless it has learned the majority's time" : "late") +
-              ". Times in its log lines and backups are wrong too. Set it: timedatectl");
+              ". Times in its log lines and backups are wrong too. Set it: timedatectl" +
+              (node_.majority_clock.wall_ms(node_.now) || id == node_.identity.node
+                   ? ""
+                   : ". No majority of the clocks agrees, so this leader's clock may be the wrong "
+                     "one instead"));
     else
       node_.log_line(RAFTCS_LOG_INFO, whose + " agrees with those of the others again");
   }
 }
 
+// Returns the median of the clocks, in the unit of Clock::epoch_ms. It becomes the majority's time
+// if most clocks agree with it, of at least `clocks_min`.
+//
 // Without agreement the last result stands, as when a wrong clock leads and the third one is down.
 // Two of three that agree do replace it, or an error of the monotonic clock would last.
-void Clocks::update_majority_clock(const std::vector<int64_t>& epochs_ms, int64_t median_ms) {
-  const size_t members = node_.raft.membership().members.size();
+int64_t Clocks::update_majority_clock(size_t clocks_min) {
+  MajorityClock& majority = node_.edit(Owner<Clocks>()).majority_clock;
+  const int64_t own_ms = node_.environment.wall_ms(), mono_ms = node_.now.ns / kNsPerMs;
+  record(node_.identity.node, own_ms);
+  std::vector<int64_t> epochs_ms;
+  for (const auto& [id, clock] : clocks_)
+    if (clock.is_fresh) epochs_ms.push_back(clock.epoch_ms);
+  std::ranges::sort(epochs_ms);
+  // With an even count, the last majority decides between the middle two, or else the leader.
+  const int64_t median_ms =
+      std::clamp(majority.wall_ms(node_.now).value_or(own_ms) - mono_ms,
+                 epochs_ms[(epochs_ms.size() - 1) / 2], epochs_ms[epochs_ms.size() / 2]);
   const auto agreeing = static_cast<size_t>(std::ranges::count_if(
       epochs_ms, [&](int64_t each_ms) { return std::abs(each_ms - median_ms) < kClockOffMs; }));
-  if (2 * agreeing <= std::max(epochs_ms.size(), std::min(members, kMajorityClocksMin))) return;
-  MajorityClock& clock = node_.edit(Owner<Clocks>()).majority_clock;
-  if (members < kMajorityClocksMin)
-    clock.forget();
+  if (2 * agreeing <= std::max(epochs_ms.size(), clocks_min)) return median_ms;
+  if (members() < kMajorityClocksMin)
+    majority.forget();
   else
-    clock.set(median_ms + node_.now.ns / kNsPerMs, node_.now);
+    majority.set(median_ms + mono_ms, node_.now);
+  return median_ms;
 }
 
 int64_t Clocks::ahead_ms(NodeId id) const {

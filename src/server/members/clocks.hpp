@@ -3,10 +3,11 @@
 // Consensus does not depend on wall clocks, but timers for a time of day and point-in-time restore
 // do. Each member periodically reports its time, and the leader compares it with the median. The
 // leader answers every report with the majority's time, so a member has that before it leads, and
-// before its clock jumps.
+// before its clock jumps. A leader that lacks it takes it from a follower, or from the first
+// reports that agree.
 //
-// Both messages are `time_of_day` contacts. The answer has the index 1. Followers before release
-// 0.8 ignore it.
+// All messages are `time_of_day` contacts. The majority's time has the index 1. Followers before
+// release 0.8 and leaders before 0.9 ignore it.
 #pragma once
 
 #include <map>
@@ -39,9 +40,12 @@ class Clocks {
     bool is_told = false;   // a warning has been logged
   };
   void send_time(NodeId to, Index kind, int64_t wall_ms);
+  void send_majority_time(NodeId to);
   void record(NodeId id, int64_t wall_ms);
+  size_t members() const { return node_.raft.membership().members.size(); }
+  bool lacks_majority_time() const;
+  int64_t update_majority_clock(size_t clocks_min);
   void compare();
-  void update_majority_clock(const std::vector<int64_t>& epochs_ms, int64_t median_ms);
 
   NodeState& node_;
   Mono look_at_ = Mono::never();

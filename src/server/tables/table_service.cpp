@@ -438,6 +438,7 @@ void TableService::step_commands(std::span<const std::string> deployed_digests) 
        .clocks = now,
        .worker = command_worker_.phase(),
        .has_disk_space = node_.majority_has_space(node_.now),
+       .is_wall_time_known = !node_.majority_clock.is_awaited(node_.now),
        .cluster_level = node_.cluster_level,
        .deployment_record = is_loading_rows ? Bytes() : deployer_.writes(),
        .loaded_code = code_.get(),

@@ -69,7 +69,8 @@ class Evaluator {
     Mono now{};
     Clocks clocks{};
     WorkerState::Phase worker = WorkerState::Phase::idle;
-    bool has_disk_space = true;  // otherwise timers and hooks wait
+    bool has_disk_space = true;      // otherwise timers and hooks wait
+    bool is_wall_time_known = true;  // otherwise timers for a time of day wait
     uint32_t cluster_level = rsm::kLevelMax;
     Bytes deployment_record{};  // writes that follow from the applied tables, and precede all calls
     const Code* loaded_code = nullptr;                // this member's, even if it is not active

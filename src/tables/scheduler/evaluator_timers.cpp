@@ -29,9 +29,10 @@ void Evaluator::queue_tasks(const Conditions& conditions) {
     for (const std::string& key : tasks_.take_retries(conditions.clocks)) queue(kTimerFlow, key);
     return wake(tasks_.next_retry_in_ms(conditions.clocks), kRetrySearchMs);
   }
-  for (const DueTimer& due : tasks_.take_timers(conditions.clocks))
-    queue(kTimerFlow - due.group, due.key);
-  wake(tasks_.next_timer_in_ms(conditions.clocks), 1);
+  Clocks clocks = conditions.clocks;
+  if (!conditions.is_wall_time_known) clocks.wall_ms = 0;
+  for (const DueTimer& due : tasks_.take_timers(clocks)) queue(kTimerFlow - due.group, due.key);
+  wake(tasks_.next_timer_in_ms(clocks), 1);
   if (const Mono until = tasks_.groups().yields_until(); until > conditions.now)
     next_ = std::min(next_, until);
 }

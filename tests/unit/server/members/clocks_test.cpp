@@ -3,6 +3,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "../membership_fixture.hpp"
 #include "support/node_harness.hpp"
 
 namespace raftcs::test::TEST_FILE {
@@ -78,6 +79,83 @@ TEST(ClocksTest, ADelayedFrameIsNotReportedAsClockSkew) {
   c.wall_ahead_ms.clear();
   c.run(kLooksNs);
   EXPECT_EQ(lines_with(c, leader, "the clock of member"), 0u);
+}
+
+// The member with the wrong clock takes over from a leader that then is unreachable.
+class WrongLeaderTest : public MembershipTest {
+ protected:
+  static constexpr int64_t kErrorMs = 3'600'000;
+
+  void take_over(uint64_t wrong) {
+    const uint64_t former = leader();
+    c().after_lanes = [this, wrong, former](uint64_t) {  // before it can report its time
+      if (leads(wrong)) c().isolate(former);
+    };
+    (void)c().admin(former, "transfer", json{{"to", wrong}}.dump());
+    ASSERT_EQ(leader(), wrong);
+    c().run(kLooksNs);
+  }
+  bool leads(uint64_t id) { return c().node(id).raft().role() == raft::Role::leader; }
+  void expect_blames_itself(uint64_t wrong) {
+    const std::string blame = "the clock of member " + std::to_string(wrong) + " is 60 min ahead";
+    EXPECT_EQ(lines_with(c(), wrong, blame), 1u);
+    EXPECT_EQ(lines_with(c(), wrong, "the clock of member"), 1u);
+    EXPECT_EQ(lines_with(c(), wrong, "may be the wrong one"), 0u);
+  }
+  // Drops the majority's time on its way to the member, either while it leads or while it follows.
+  void withhold_majority_time(uint64_t id, bool while_leading) {
+    c().loses = [this, id, while_leading](uint64_t, std::string_view frame) {
+      wire::PeerEnvelope envelope;
+      wire::PeerContact contact;
+      wire::DecodeError error;
+      return wire::decode_peer_contact(Bytes::copy(frame), {}, &envelope, &contact, &error) &&
+             contact.reason == wire::ContactReason::time_of_day && contact.index == Index(1) &&
+             envelope.to == NodeId(id) && leads(id) == while_leading;
+    };
+  }
+};
+
+TEST_F(WrongLeaderTest, BlamesItsOwnClockWhileAMemberIsDown) {
+  found(3);
+  const uint64_t wrong = follower();
+  c().wall_ahead_ms[wrong] = kErrorMs;
+  c().run(kLooksNs);
+  take_over(wrong);
+  expect_blames_itself(wrong);
+}
+
+TEST_F(WrongLeaderTest, KnowsTheMajoritysTimeRightAfterJoining) {
+  found(2);
+  c().run(kLooksNs);
+  c().wall_ahead_ms[3] = kErrorMs;
+  ASSERT_EQ(c().start_joiner(), 3u);
+  withhold_majority_time(3, true);  // as followers of release 0.8 do
+  must({addresses(one("add", 3), 3)});
+  must({one("promote", 3)});
+  take_over(3);
+  expect_blames_itself(3);
+}
+
+TEST_F(WrongLeaderTest, LearnsTheMajoritysTimeFromAFollowerAfterARestart) {
+  found(3);
+  const uint64_t wrong = follower();
+  c().run(kLooksNs);
+  c().kill(wrong);
+  c().wall_ahead_ms[wrong] = kErrorMs;
+  withhold_majority_time(wrong, false);
+  c().start(wrong);
+  c().run(kNsPerSecond);
+  take_over(wrong);
+  expect_blames_itself(wrong);
+}
+
+TEST_F(WrongLeaderTest, AdmitsThatItCannotTellWithoutAMajority) {
+  found(3);
+  c().kill(3);
+  c().wall_ahead_ms[1] = kErrorMs;
+  const uint64_t id = leader();
+  c().run(kLooksNs);
+  EXPECT_EQ(lines_with(c(), id, "this leader's clock may be the wrong one"), 1u);
 }
 
 TEST(ClocksTest, MalformedTimesAreIgnored) {  // kDigitsMax

@@ -188,6 +188,12 @@ raftcs_status_t Instance::change(const wire::ProgramMessage& call, const raftcs_
   return finish(complete([&] { return ask(call, sink, launch_.call_timeout_ns); }), sink, true);
 }
 
+// A process starts with the rules of the lower levels. Release 0.8 does not know the message.
+raftcs_status_t Instance::set_level(uint32_t level) {
+  if (level < rsm::kLevelFileCount) return RAFTCS_OK;
+  return change(level_.emplace(wire::ProgramLevel{level}), nullptr);
+}
+
 raftcs_status_t Instance::query(const wire::ProgramMessage& call, const raftcs_sink_t* sink) {
   return finish(complete_query([&] { return ask(call, sink, launch_.call_timeout_ns); }), sink,
                 false);

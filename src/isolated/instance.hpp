@@ -7,6 +7,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -16,6 +17,7 @@
 #include "isolated/snapshot_receiver.hpp"
 #include "raftcs_plugin.h"
 #include "rsm/machine.hpp"
+#include "rsm/services.hpp"
 #include "rsm/supervision.hpp"
 #include "state_files/home.hpp"
 
@@ -55,6 +57,7 @@ class Instance {
   // Returns a const std::shared_ptr<rsm::Beside>* for concurrent queries, or null.
   const void* beside();
   const raftcs_status_t* value_status() const { return &value_status_; }
+  const rsm::SetLevel* level_setter() const { return &set_level_; }
   void covers(uint64_t index, uint32_t apply_version) {
     index_ = index;
     apply_version_ = apply_version;
@@ -90,16 +93,19 @@ class Instance {
 
   Launch launch_;
   uint32_t apply_version_;
+  std::optional<wire::ProgramLevel> level_;  // the last that was sent
   uint64_t index_ = 0;
   Status lost_;  // why the process is gone; OK until then
 
  private:
   Result<ReceivedMessage> ask(const wire::ProgramMessage& message, const raftcs_sink_t* sink,
                               DurationNs timeout_ns = 0);
+  raftcs_status_t set_level(uint32_t level);
   bool must_abort_query();
   std::shared_ptr<SnapshotReceiver> save(const Image& about,
                                          const std::vector<wire::ProgramState>& files);
 
+  const rsm::SetLevel set_level_ = [this](uint32_t level) { return set_level(level); };
   const About about_;
   const std::string service_;
   const raftcs_host_t* const host_;

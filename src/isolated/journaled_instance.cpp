@@ -67,6 +67,10 @@ Status JournaledInstance::start() {
     RCS_TRY(status_of(restored, "for its own snapshot"));
     take_timer(done_of(*restored));
   }
+  if (image_level_) {
+    Call call{wire::encode_program(*image_level_)};
+    RCS_TRY(status_of(run(&call, nullptr), "for the feature level"));
+  }
   for (Call& call : calls_) {
     RCS_CHECK(call.result.has_value());  // only finished calls are in the journal
     const Result<ReceivedMessage> word = run(&call, nullptr);
@@ -145,7 +149,7 @@ raftcs_status_t JournaledInstance::snapshot(TakenSnapshot* out) {
   const Mono begun = sys::mono_now();
   const raftcs_status_t status = Instance::snapshot(out);
   rested_at_ = begun + (1 + kRestPerSnapshot) * (sys::mono_now() - begun);
-  if (status == RAFTCS_OK) cut_ = {*out, calls_.size(), apply_version_};
+  if (status == RAFTCS_OK) cut_ = {*out, calls_.size(), apply_version_, level_};
   trim();
   return status;
 }
@@ -159,6 +163,7 @@ void JournaledInstance::trim() {
   image_ = std::move(image);
   has_gap_ = false;
   image_apply_version_ = cut.apply_version;
+  image_level_ = cut.level;
   RCS_CHECK(cut.calls <= calls_.size());
   calls_.erase(calls_.begin(), calls_.begin() + static_cast<ptrdiff_t>(cut.calls));
   weight_ = 0;
@@ -179,7 +184,7 @@ raftcs_status_t JournaledInstance::restore(const raftcs_snapshot_info_t& info,
   }
   const raftcs_status_t status =
       finish(complete([&] { return load_image(*image); }), nullptr, true);
-  if (status == RAFTCS_OK) cut_ = {{image, nullptr}, calls_.size(), apply_version_};
+  if (status == RAFTCS_OK) cut_ = {{image, nullptr}, calls_.size(), apply_version_, level_};
   trim();
   return status;
 }

@@ -44,6 +44,7 @@ class JournaledInstance final : private rsm::Supervision, public Instance {
     TakenSnapshot taken;
     size_t calls = 0;
     uint32_t apply_version = 0;
+    std::optional<wire::ProgramLevel> level;
   };
 
   Status start() override;
@@ -56,6 +57,7 @@ class JournaledInstance final : private rsm::Supervision, public Instance {
   const Bounds bounds_;
   std::shared_ptr<const Image> image_;  // null: the journal starts with the first call
   uint32_t image_apply_version_ = apply_version_;
+  std::optional<wire::ProgramLevel> image_level_;
   std::vector<Call> calls_;
   uint64_t weight_ = 0, weight_max_ = bounds_.kept_bytes;
   std::optional<Cut> cut_;

@@ -220,8 +220,14 @@ class Serving {
     call([&](const raftcs_sm_type_t& t) -> raftcs_status_t {
       raftcs_sm_args_t args{sizeof args, m.apply_version, name.c_str()};
       const raftcs_status_t status = t.create(&host_, &args, &service_.sm);
-      return status == RAFTCS_OK && service_.sm == nullptr ? RAFTCS_ERR_PLUGIN_FAILED : status;
+      if (status != RAFTCS_OK) return status;
+      if (service_.sm == nullptr) return RAFTCS_ERR_PLUGIN_FAILED;
+      return service_.set_level(wire::ProgramLevel().level, Index()).code();
     });
+  }
+
+  void on(const wire::ProgramLevel& m) {
+    call([&](const raftcs_sm_type_t&) { return service_.set_level(m.level, Index()).code(); });
   }
 
   void on(const wire::ProgramApply& m) {

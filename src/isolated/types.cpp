@@ -108,6 +108,7 @@ const void* extension(void* sm, const char* id) {
     return instance(of).query_batch(batch);
   };
   if (std::strcmp(id, rsm::kQueryBatchExtension) == 0) return &kBatch;
+  if (std::strcmp(id, rsm::kLevelExtension) == 0) return instance(sm).level_setter();
   if (std::strcmp(id, rsm::kBesideExtension) == 0) return instance(sm).beside();
   return std::strcmp(id, RAFTCS_SM_STATUS_EXTENSION) == 0 ? instance(sm).value_status() : nullptr;
 }

@@ -28,6 +28,10 @@ namespace {
 using files::Store;
 constexpr size_t kTypesWithFilesMax = 256;     // per process, at any one time
 constexpr uint32_t kStreamMagic = 0x31534652;  // "RFS1"
+constexpr char kChangedInCreate[] =
+    "the plugin changed its state files in create (begin() in C++), so they differ from the "
+    "checkpoint. The stored data is intact. Correct the plugin: create runs at each restart, and "
+    "may change only the files of a new service";
 
 raftcs_status_t give(const Status& status) {
   if (!status.is_ok()) rsm::words_of_failure() = status.text();
@@ -65,7 +69,7 @@ class Instance {
  public:
   Instance(const TypeWithFiles& type, const raftcs_host_t* host)
       : type_(*type.plugins),
-        files_([this](const Status& status) { return lose(status); }),
+        files_(numbers_, [this](const Status& status) { return lose(status); }),
         outer_(host),
         place_(files::home_of(host)),
         home_(place_ == nullptr || place_->to_read ? nullptr : place_),
@@ -91,6 +95,7 @@ class Instance {
                      : Store::open(no_disk, {}, {}, in_memory);
     if (!store) return lose(store.status());
     store_ = std::move(*store);
+    digest_before_create_ = store_->digest();
     if (home_ != nullptr) store_->tell(home_->activity);
     files_.use(store_.get());
     service_ = args->service;
@@ -125,7 +130,8 @@ class Instance {
   void offer_readers() {
     if ((type_.flags & RAFTCS_SM_CONCURRENT_QUERY) == 0) return;
     if (readers_ != nullptr) readers_->end();
-    readers_ = std::make_shared<Readers>(type_, outer_, service_, store_, long_calls_.directory());
+    readers_ = std::make_shared<Readers>(type_, outer_, service_, store_, numbers_,
+                                         long_calls_.directory());
     beside_ = readers_;
   }
 
@@ -142,6 +148,7 @@ class Instance {
   void* sm() { return sm_; }
   const void* extension(const char* id) {
     if (std::strcmp(id, rsm::kBesideExtension) == 0) return beside_ == nullptr ? nullptr : &beside_;
+    if (std::strcmp(id, rsm::kLevelExtension) == 0) return &set_level_;
     if (std::strcmp(id, RAFTCS_SM_LEAP_EXTENSION) != 0)
       return type_.extension == nullptr ? nullptr : type_.extension(sm_, id);
     // The caller has only the wrapper's handle, but the plugin's function needs the plugin's own.
@@ -166,6 +173,22 @@ class Instance {
     trouble_ = {RAFTCS_ERR_PLUGIN_FAILED, "its files: " + status.text()};
     return give(trouble_);
   }
+  // The files are not lost, so the host must not replace them. A host without a directory for them,
+  // such as raftcs-plugin-check, learns the reason only from the log.
+  raftcs_status_t blame_create() {
+    trouble_ = {RAFTCS_ERR_PLUGIN_FAILED, kChangedInCreate};
+    if (place_ == nullptr)
+      outer_->log(outer_, RAFTCS_LOG_ERROR, kChangedInCreate, sizeof kChangedInCreate - 1);
+    return give(trouble_);
+  }
+  // Returns the previous rule.
+  files::FreeSlots set_free_slots(files::FreeSlots rule) {
+    const auto no_query_begins =
+        readers_ == nullptr ? std::unique_lock<std::mutex>() : readers_->call();
+    const files::FreeSlots before = store_->free_slots();
+    store_->set_free_slots(rule);
+    return before;
+  }
   raftcs_status_t open() {
     raftcs_sm_args_t args{};
     args.struct_size = sizeof args;
@@ -181,6 +204,12 @@ class Instance {
   const raftcs_sm_type_t& type_;
   std::string service_;
   uint32_t apply_version_ = 0;
+  const rsm::SetLevel set_level_ = [this](uint32_t level) -> raftcs_status_t {
+    set_free_slots(level >= rsm::kLevelFileCount ? files::FreeSlots::reused
+                                                 : files::FreeSlots::kept);
+    return RAFTCS_OK;
+  };
+  const std::shared_ptr<FileNumbers> numbers_ = std::make_shared<FileNumbers>();
   StoreFiles files_;
   const raftcs_host_t* const outer_;
   files::Home* const place_;  // null if the host offers no location
@@ -189,6 +218,7 @@ class Instance {
   const HostWith host_;
   const uint64_t opening_;  // snapshots are cancelled once the files are reopened
   std::shared_ptr<Store> store_;
+  uint64_t digest_before_create_ = 0;
   std::shared_ptr<Readers> readers_;  // null without concurrent queries
   std::shared_ptr<rsm::Beside> beside_;
   std::mutex saving_;  // serialises checkpoints and merges
@@ -274,6 +304,9 @@ Status Instance::put_contents(ByteWriter* out) {
 
 Status Instance::take_contents(ByteReader in) {
   RCS_ASSIGN(list, files::decode_list(in.blob()));
+  const std::vector<Store::Named> of_create = store_->files();
+  for (Store::FileId id = 0; id < of_create.size(); ++id)
+    if (of_create[id].exists) RCS_TRY(store_->remove(id));
   for (const files::CopyList::File& file : list.files) {
     RCS_ASSIGN(id, store_->open_file(file.name, true));
     for (uint64_t page = 0; page < files::pages_of(file.size);) {
@@ -326,7 +359,9 @@ raftcs_status_t Instance::restore(const raftcs_snapshot_info_t* info,
     }
     return Bytes::adopt(std::move(bytes));
   };
-  return call([&]() -> raftcs_status_t {
+  // The snapshot may be of any feature level.
+  const files::FreeSlots rule = set_free_slots(files::FreeSlots::reused_when_full);
+  const raftcs_status_t restored = call([&]() -> raftcs_status_t {
     const Bytes beginning = read(sizeof(uint32_t) + 2 * sizeof(uint64_t));
     ByteReader head(beginning);
     const uint32_t magic = head.u32();
@@ -337,15 +372,20 @@ raftcs_status_t Instance::restore(const raftcs_snapshot_info_t* info,
       const Bytes bytes = read(contents);
       if (status != RAFTCS_OK) return status;
       if (const Status taken = take_contents(ByteReader(bytes)); !taken.is_ok()) return lose(taken);
+      digest_before_create_ = store_->digest();
       // Recreate the instance: it may have cached the files while they were empty.
       type_.destroy(std::exchange(sm_, nullptr));
       if (const raftcs_status_t opened = open(); opened != RAFTCS_OK) return opened;
     }
     if (store_->digest() != digest)
-      return lose({RAFTCS_ERR_CORRUPT, "they do not match the snapshot"});
+      return digest_before_create_ == digest
+                 ? blame_create()
+                 : lose({RAFTCS_ERR_CORRUPT, "they do not match the snapshot"});
     if (type_.restore != nullptr) return type_.restore(sm_, info, reader);
     return read(1).empty() ? status : give({RAFTCS_ERR_CORRUPT, "the snapshot has trailing data"});
   });
+  set_free_slots(rule);
+  return restored;
 }
 
 // --- as a type ----------------------------------------------------------------------------------

@@ -11,12 +11,14 @@ namespace raftcs::plugin {
 
 class Readers::Reader {
  public:
-  Reader(const raftcs_sm_type_t& type, const raftcs_host_t* host, const ScratchDirectory& scratch)
+  Reader(const raftcs_sm_type_t& type, const raftcs_host_t* host,
+         std::shared_ptr<FileNumbers> numbers, const ScratchDirectory& scratch)
       : type_(type),
-        files_([this](const Status& status) {
-          trouble_ = status;
-          return RAFTCS_ERR_PLUGIN_FAILED;
-        }),
+        files_(std::move(numbers),
+               [this](const Status& status) {
+                 trouble_ = status;
+                 return RAFTCS_ERR_PLUGIN_FAILED;
+               }),
         long_calls_(host, scratch, nullptr),
         host_(long_calls_.host(), RAFTCS_FILES_EXTENSION, files_.functions()),
         store_(files::Store::above_views({})) {
@@ -69,10 +71,12 @@ class Readers::Reader {
 };
 
 Readers::Readers(const raftcs_sm_type_t& type, const raftcs_host_t* host, std::string service,
-                 std::shared_ptr<files::Store> store, ScratchDirectory scratch)
+                 std::shared_ptr<files::Store> store, std::shared_ptr<FileNumbers> numbers,
+                 ScratchDirectory scratch)
     : type_(type),
       host_(host),
       service_(std::move(service)),
+      numbers_(std::move(numbers)),
       scratch_(std::move(scratch)),
       store_(std::move(store)) {}
 
@@ -102,7 +106,7 @@ Status Readers::query(const raftcs_query_t& query, const raftcs_sink_t& sink,
       idle_.pop_back();
     }
   }
-  if (reader == nullptr) reader = std::make_unique<Reader>(type_, host_, scratch_);
+  if (reader == nullptr) reader = std::make_unique<Reader>(type_, host_, numbers_, scratch_);
   Status done = reader->query(service_, std::move(moment), query, sink, patience);
   if (!done.is_ok()) return done;
   const std::lock_guard lock(mutex_);

@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "plugin/file_numbers.hpp"
 #include "plugin/long_calls.hpp"
 #include "raftcs_plugin.h"
 #include "rsm/concurrent_queries.hpp"
@@ -22,7 +23,8 @@ class Readers final : public rsm::Beside {
  public:
   // `type` and `host` must outlive this object, which a running query may keep alive.
   Readers(const raftcs_sm_type_t& type, const raftcs_host_t* host, std::string service,
-          std::shared_ptr<files::Store> store, ScratchDirectory scratch);
+          std::shared_ptr<files::Store> store, std::shared_ptr<FileNumbers> numbers,
+          ScratchDirectory scratch);
   ~Readers() override;
 
   // The main instance holds this lock during each call, so that no query starts within one.
@@ -40,6 +42,7 @@ class Readers final : public rsm::Beside {
   const raftcs_sm_type_t& type_;
   const raftcs_host_t* const host_;
   const std::string service_;
+  const std::shared_ptr<FileNumbers> numbers_;
   const ScratchDirectory scratch_;
   std::mutex calls_;
   std::shared_ptr<files::Store> store_;  // null after end()

@@ -2,8 +2,10 @@
 #pragma once
 
 #include <functional>
+#include <memory>
 #include <utility>
 
+#include "plugin/file_numbers.hpp"
 #include "raftcs_plugin.h"
 #include "state_files/store.hpp"
 
@@ -13,7 +15,7 @@ class StoreFiles {
  public:
   // `lose` receives errors that are not the plugin's fault, and returns the status for the plugin.
   using Lose = std::function<raftcs_status_t(const Status&)>;
-  explicit StoreFiles(Lose lose);
+  StoreFiles(std::shared_ptr<FileNumbers> numbers, Lose lose);
   StoreFiles(const StoreFiles&) = delete;
   StoreFiles& operator=(const StoreFiles&) = delete;
 
@@ -24,6 +26,11 @@ class StoreFiles {
   raftcs_status_t note(const Status& status) const;
 
  private:
+  // Runs `use` on the numbered file. Returns `if_removed` if the file does not exist.
+  template <class Use>
+  raftcs_status_t with_file(uint32_t number, raftcs_status_t if_removed, const Use& use) const;
+
+  const std::shared_ptr<FileNumbers> numbers_;
   const Lose lose_;
   files::Store* store_ = nullptr;
   const std::function<bool()>* is_over_ = nullptr;

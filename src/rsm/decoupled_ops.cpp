@@ -55,6 +55,7 @@ void Applier::begin_apart(Service& service) {
   OpsWriter& work = service.apart->next;
   work.add(RaiseLevel{kLevelServices});
   work.add(CreateService{service.name, service.type_id, service.apply_version});
+  if (s_.level >= kLevelFileCount) work.add(RaiseLevel{kLevelFileCount});
   if (s_.table_quota.budget.push_bytes != 0) work.add(SetMemoryBudget{s_.table_quota.budget});
   work.add(all_sessions(service));
 }

@@ -175,6 +175,7 @@ constexpr uint32_t kLevelPipelining = 10;   // Command::after and Command::is_la
 constexpr uint32_t kLevelIdleReplies = 10;  // ReleaseReplies, and kReplyAllowanceBytes
 constexpr uint32_t kLevelTableUse = 10;     // Session::table_services; snapshots have format 10
 constexpr uint32_t kLevelFeeds = 10;        // table_store/feed.hpp
+constexpr uint32_t kLevelFileCount = 11;    // only existing state files count against their limit
 constexpr uint32_t kLevelMax = 11;
 
 // The codes with which a table service refuses a call before any method runs.

@@ -100,6 +100,7 @@ Status Applier::on(const CreateService& op, uint64_t* outcome) {
     RCS_ASSIGN(service, op.tables
                             ? open_table_service(op.name, op.type)
                             : open_service(types_, op.name, op.type, op.apply_version, index_));
+    RCS_TRY(service->set_level(s_.level, index_));
     if (op.exported) RCS_TRY(begin_import(*service, *op.exported));
     created.tables = op.tables;
     service->num = ServiceNum(++s_.services_made);
@@ -154,6 +155,12 @@ Status Applier::on(const RaiseLevel& op, uint64_t* outcome) {
                       std::to_string(op.level) +
                       ", and this release of raftcs supports levels up to " +
                       std::to_string(kLevelMax) + ": upgrade this node");
+  if (s_.level < kLevelFileCount && op.level >= kLevelFileCount) {
+    // What can fail comes first, because the operation is then repeated.
+    for (const auto& service : s_.services) RCS_TRY(service->set_level(op.level, index_));
+    for (const auto& service : s_.services)
+      if (service->apart != nullptr) give(*service, RaiseLevel{kLevelFileCount});
+  }
   if (s_.level < kLevelQuota && op.level >= kLevelQuota) introduce_quota(op.level);
   if (s_.level < kLevelKeyStore && op.level >= kLevelKeyStore)
     s_.names.use_store([this](ServiceNum num) { return s_.service(num) != nullptr; });

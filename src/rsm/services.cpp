@@ -87,6 +87,19 @@ raftcs_status_t Service::leap(Index from, Index to, std::string* what) const {
   });
 }
 
+Status Service::set_level(uint32_t in_force, Index entry) {
+  level = in_force;
+  if (type == nullptr || (type->flags & RAFTCS_SM_ON_DISK) == 0 || type->extension == nullptr)
+    return Status::ok();
+  std::string what;
+  const raftcs_status_t status = guarded(&what, [&]() -> raftcs_status_t {
+    const auto* set = static_cast<const SetLevel*>(type->extension(sm, kLevelExtension));
+    return set == nullptr ? RAFTCS_OK : (*set)(in_force);
+  });
+  return status == RAFTCS_OK ? Status::ok()
+                             : failure("the change of the feature level", entry, status, what);
+}
+
 Status Service::failure(const char* function, Index index, raftcs_status_t status,
                         const std::string& what) const {
   std::string text = "service '" + name + "' (" + type_id + ") failed in " + function;

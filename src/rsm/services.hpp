@@ -7,6 +7,7 @@
 #pragma once
 
 #include <exception>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <set>
@@ -56,6 +57,11 @@ F function_of(const raftcs_sm_type_t& type, F raftcs_sm_type_t::*member) {
 constexpr char kQueryBatchExtension[] = "raftcs.query-batch/1";
 using QueryBatchFn = std::vector<QueryResult> (*)(void* sm, std::span<const raftcs_query_t> batch);
 
+// An extension of instances with state files, internal to raftcs: a const SetLevel*. The limit of
+// files depends on the feature level.
+constexpr char kLevelExtension[] = "raftcs.level/1";
+using SetLevel = std::function<raftcs_status_t(uint32_t level)>;
+
 struct Service {
   Service() = default;
   ~Service();
@@ -66,6 +72,7 @@ struct Service {
   std::string name;
   std::string type_id;
   uint32_t apply_version = 1;
+  uint32_t level = 1;       // as last given to set_level()
   uint64_t push_bytes = 0;  // undelivered, to all sessions
   const raftcs_sm_type_t* type = nullptr;
   void* sm = nullptr;
@@ -92,6 +99,8 @@ struct Service {
   uint32_t call_timeout_ms() const;  // 0: the type asks for none
   // The numbers that it gives go on at `to`. UNSUPPORTED: its type knows nothing of that.
   raftcs_status_t leap(Index from, Index to, std::string* what) const;
+  // Call after create or restore, and when the feature level rises.
+  Status set_level(uint32_t in_force, Index entry);
   // guarded(), and on record while it runs.
   template <class F>
   raftcs_status_t call(std::string_view function, Index entry, std::string* what, F&& run) const {

@@ -235,6 +235,7 @@ Status restore_service(TypeSource& types, ChunkReader* in, const SnapshotHead& h
   *service->snapshot_bytes = in->taken() - begin;
   in->end_section();
   RCS_TRY(in->status().with_context("the stream of service '" + about.name + "'"));
+  RCS_TRY(service->set_level(head.level, state->applied));
   state->services.push_back(std::move(service));
   return Status::ok();
 }

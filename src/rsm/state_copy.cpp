@@ -92,6 +92,7 @@ Result<std::shared_ptr<Service>> carry_over(TypeSource& types, const Service& se
   moved->callers = service.callers;
   moved->snapshot_bytes = service.snapshot_bytes;
   RCS_TRY(load(*moved, format, index, &state));
+  RCS_TRY(moved->set_level(service.level, index));
   return moved;
 }
 

@@ -150,8 +150,13 @@ Result<std::unique_ptr<Copy>> Copy::begin_preserving(sys::FileSystem& fs, const 
   return copy;
 }
 
-// Creates, resizes and removes local files to match the list.
+// Removes, creates and resizes local files to match the list. Removing first makes room.
 Status Copy::shape() {
+  const std::vector<Store::Named> all = store_->files();
+  for (Store::FileId id = 0; id < all.size(); ++id)
+    if (all[id].exists &&
+        std::ranges::find(list_.files, all[id].name, &CopyList::File::name) == list_.files.end())
+      RCS_TRY(store_->remove(id));
   for (const CopyList::File& file : list_.files) {
     RCS_ASSIGN(id, store_->open_file(file.name, true));
     had_.push_back(pages_of(store_->size(id)));
@@ -161,10 +166,6 @@ Status Copy::shape() {
     if (store_->size(id) != file.size) RCS_TRY(store_->truncate(id, file.size));
     ids_.push_back(id);
   }
-  const std::vector<Store::Named> all = store_->files();
-  for (Store::FileId id = 0; id < all.size(); ++id)
-    if (all[id].exists && std::find(ids_.begin(), ids_.end(), id) == ids_.end())
-      RCS_TRY(store_->remove(id));
   store_->mark();
   return Status::ok();
 }

@@ -116,8 +116,7 @@ Status Layer::put_pages(WriteThrottle& pace) {
   return write_run();
 }
 
-Result<std::vector<uint8_t>> Layer::encode_table(const std::vector<std::string>& names,
-                                                 const HashOf& hash_of) {
+Result<std::vector<uint8_t>> Layer::encode_table(const HashOf& hash_of) {
   ByteWriter out;
   out.u64(sum);
   out.varint(parts_.size());
@@ -125,7 +124,7 @@ Result<std::vector<uint8_t>> Layer::encode_table(const std::vector<std::string>&
     const Part& part = parts_[file];
     out.u8(part.is_touched ? 1 : 0);
     if (!part.is_touched) continue;
-    out.text(names[file]);
+    out.text(part.name);
     out.u8(part.exists ? 1 : 0);
     out.varint(part.size);
     out.varint(part.base);
@@ -154,13 +153,12 @@ Result<std::vector<uint8_t>> Layer::encode_table(const std::vector<std::string>&
   return out.take();
 }
 
-Status Layer::save(const std::vector<std::string>& names, const HashOf& hash_of,
-                   WriteThrottle& pace) {
+Status Layer::save(const HashOf& hash_of, WriteThrottle& pace) {
   RCS_CHECK(!is_complete);  // a snapshot may reference a complete layer
   RCS_TRY(open_file());
-  if (is_in_doubt_) RCS_TRY(put_again(names, pace));
+  if (is_in_doubt_) RCS_TRY(put_again(pace));
   if (!is_in_doubt_) spilled_ = slots_;
-  Status saved = write_rest(names, hash_of, pace);
+  Status saved = write_rest(hash_of, pace);
   is_in_doubt_ = !saved.is_ok();
   // Without its trailer, so that no later process builds on it. The pages that are still in memory
   // go too: a merge may need their space.
@@ -170,18 +168,17 @@ Status Layer::save(const std::vector<std::string>& names, const HashOf& hash_of,
 
 // After a failed sync the kernel marks the pages as clean, and the next sync succeeds without
 // writing them (PS-02). So they are read back, which works while they are cached, and rewritten.
-Status Layer::put_again(const std::vector<std::string>& names, WriteThrottle& pace) {
+Status Layer::put_again(WriteThrottle& pace) {
   Page page;
-  for (uint32_t file = 0; file < parts_.size(); ++file) {
-    const Part& part = parts_[file];
+  for (const Part& part : parts_) {
     for (uint64_t n = part.places.next_block(0); n < part.places.end();
          n = part.places.next_block(n + kGroupPages)) {
       for (uint64_t i = n; i < n + kGroupPages; ++i) {
         const Place& place = *part.places.find(i);
         if (!place.is_here || place.is_dirty) continue;
         RCS_TRY(read(place.slot, &page));
-        if (hash_page(hash_name(names[file]), i, page) != place.hash)
-          return {RAFTCS_ERR_CORRUPT, "a changed page of '" + names[file] + "' is corrupt"};
+        if (hash_page(hash_name(part.name), i, page) != place.hash)
+          return {RAFTCS_ERR_CORRUPT, "a changed page of '" + part.name + "' is corrupt"};
         RCS_TRY(file_->write_at(place.slot * uint64_t{kPageBytes}, page.bytes, kPageBytes));
         RCS_TRY(pace.wrote(*file_, kPageBytes));
       }
@@ -190,10 +187,9 @@ Status Layer::put_again(const std::vector<std::string>& names, WriteThrottle& pa
   return Status::ok();
 }
 
-Status Layer::write_rest(const std::vector<std::string>& names, const HashOf& hash_of,
-                         WriteThrottle& pace) {
+Status Layer::write_rest(const HashOf& hash_of, WriteThrottle& pace) {
   RCS_TRY(put_pages(pace));
-  RCS_ASSIGN(table, encode_table(names, hash_of));
+  RCS_ASSIGN(table, encode_table(hash_of));
   const uint64_t table_at = slots_ * uint64_t{kPageBytes};
   ByteWriter end;
   for (const uint64_t field : {parent.index, parent.part, label.index, label.part, table_at,
@@ -234,7 +230,7 @@ void Layer::shrink(WriteThrottle& pace) {
   if (file_ != nullptr && file_->lock_alone()) pace.shrink(*file_);
 }
 
-Status Layer::load(std::vector<std::string>* names, const HashVisitor& hashes) {
+Status Layer::load(const HashVisitor& hashes) {
   RCS_ASSIGN(opened, fs_.open(where_.path(name_), sys::OpenMode::read));
   file_ = std::move(opened);
   RCS_TRY(file_->lock_shared());
@@ -259,8 +255,7 @@ Status Layer::load(std::vector<std::string>* names, const HashVisitor& hashes) {
     Part& part = parts_[file];
     part.is_touched = in.u8() != 0;
     if (!part.is_touched) continue;
-    if (file >= names->size()) names->resize(file + 1);
-    (*names)[file] = in.text();
+    part.name = in.text();
     part.exists = in.u8() != 0;
     part.size = in.varint();
     part.base = in.varint();

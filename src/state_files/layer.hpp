@@ -54,7 +54,8 @@ class Layer {
     bool is_stale = false;  // `hash` predates the last write
     bool is_dirty = false;  // the page in memory is not yet written to its slot
   };
-  struct Part {  // the changes to one file
+  struct Part {        // the changes to one file
+    std::string name;  // set when the layer is frozen; other layers may have another in this slot
     bool is_touched = false;
     bool exists = false;
     uint64_t size = 0;
@@ -75,7 +76,7 @@ class Layer {
   // Loads a complete layer; its pages stay in the file. Calls `hashes` for each page of a stored
   // group that is not in the layer.
   using HashVisitor = std::function<Status(uint32_t file, uint64_t page, uint64_t hash)>;
-  Status load(std::vector<std::string>* names, const HashVisitor& hashes);
+  Status load(const HashVisitor& hashes);
 
   const Part* part(uint32_t file) const {  // null: the file is unchanged
     return file < parts_.size() && parts_[file].is_touched ? &parts_[file] : nullptr;
@@ -99,7 +100,7 @@ class Layer {
   // The layer is durable on return. `hash_of` returns the hash of a page that is not in the layer.
   // Requires: the layer no longer changes, and no hash is stale.
   using HashOf = std::function<Result<uint64_t>(uint32_t file, uint64_t page)>;
-  Status save(const std::vector<std::string>& names, const HashOf& hash_of, WriteThrottle& pace);
+  Status save(const HashOf& hash_of, WriteThrottle& pace);
   // Frees the pages, which must be in the file. Locks the readers' mutex for one page at a time.
   void drop_pages(std::mutex& mutex);
   Status remove();
@@ -113,11 +114,9 @@ class Layer {
  private:
   Status open_file();
   Status put_pages(WriteThrottle& pace);
-  Status put_again(const std::vector<std::string>& names, WriteThrottle& pace);
-  Status write_rest(const std::vector<std::string>& names, const HashOf& hash_of,
-                    WriteThrottle& pace);
-  Result<std::vector<uint8_t>> encode_table(const std::vector<std::string>& names,
-                                            const HashOf& hash_of);
+  Status put_again(WriteThrottle& pace);
+  Status write_rest(const HashOf& hash_of, WriteThrottle& pace);
+  Result<std::vector<uint8_t>> encode_table(const HashOf& hash_of);
 
   sys::FileSystem& fs_;
   const Where where_;

@@ -222,8 +222,7 @@ Status MainPages::sync(const Layer& layer) {
 }
 
 // meta is written last, because it asserts that all other files are durable.
-Status MainPages::merge(const Layer& layer, const std::vector<std::string>& names,
-                        const Wrote& wrote, const BadPage& bad_page) {
+Status MainPages::merge(const Layer& layer, const Wrote& wrote, const BadPage& bad_page) {
   // A failed attempt may have replaced meta. A restart then ignores the layer, so the pages must
   // not be written again: a power cut could tear them. A layer with its parent's label is always
   // loaded, and may be written twice.
@@ -236,7 +235,7 @@ Status MainPages::merge(const Layer& layer, const std::vector<std::string>& name
       files_.push_back(std::make_unique<Stored>());
     }
     Stored& file = *files_[number];
-    file.name = names[number];
+    file.name = part->name;
     if (!part->exists) continue;
     RCS_TRY(open_file(number));
     RCS_TRY(cut(&file, part->base));

@@ -49,8 +49,7 @@ class MainPages {
   Status set_hash(uint32_t file, uint64_t page, uint64_t hash);
 
   Status read(uint32_t file, uint64_t page, Page* out) const;
-  Status merge(const Layer& layer, const std::vector<std::string>& names, const Wrote& wrote,
-               const BadPage& bad_page);
+  Status merge(const Layer& layer, const Wrote& wrote, const BadPage& bad_page);
   std::string pages_path(uint32_t file) const { return path("pages-", file); }
   Status rename(const Label& label) { return write_meta(label, sum_, nullptr); }
 

@@ -75,23 +75,46 @@ Status Store::check_hashes() {
                                   " are corrupt: they do not match their checksum"};
 }
 
+std::optional<Store::FileId> Store::find(const std::string& name) const {
+  const auto known = names_.find(name);
+  if (known == names_.end() || !files_[known->second].exists) return std::nullopt;
+  return known->second;
+}
+
 Result<Store::FileId> Store::open_file(const std::string& name, bool create) {
   if (name.empty() || name.size() > kNameBytesMax)
     return Status(RAFTCS_ERR_INVALID_ARGUMENT, "a file's name has 1 to 255 bytes");
-  const auto known = names_.find(name);
-  if (known != names_.end() && files_[known->second].exists) return known->second;
+  if (const std::optional<FileId> found = find(name)) return *found;
   if (!create) return Status(RAFTCS_ERR_NOT_FOUND, "there is no file '" + name + "'");
-  if (known == names_.end() && files_.size() >= kFilesMax)
-    return Status(RAFTCS_ERR_RESOURCE_LIMIT, "a service has 1,024 files at most");
-  const auto id = known != names_.end() ? known->second : static_cast<FileId>(files_.size());
-  if (known == names_.end()) {
-    files_.push_back({name, hash_name(name), 0, false});
-    names_[name] = id;
-  }
+  RCS_ASSIGN(id, slot_for(name));
   const std::lock_guard lock(mutex_);
   touch(id).exists = true;
   files_[id].exists = true;
   return id;
+}
+
+// A reused slot shows no old pages, because the removal has truncated its file.
+Result<Store::FileId> Store::slot_for(const std::string& name) {
+  if (const auto known = names_.find(name); known != names_.end()) return known->second;
+  const bool may_reuse = free_slots_ == FreeSlots::reused ||
+                         (free_slots_ == FreeSlots::reused_when_full && files_.size() >= kFilesMax);
+  const auto slot = may_reuse ? std::ranges::find(files_, false, &File::exists) : files_.end();
+  const auto id = static_cast<FileId>(slot - files_.begin());
+  if (id >= kFilesMax)
+    return Status(RAFTCS_ERR_RESOURCE_LIMIT, "a service has 1,024 files at most");
+  if (id == files_.size()) files_.emplace_back();
+  if (free_slots_ != FreeSlots::kept) changes_.emplace_back(ChangedName{id, files_[id].name});
+  set_name(id, name);
+  return id;
+}
+
+void Store::set_name(FileId id, const std::string& name) {
+  File& file = files_[id];
+  RCS_CHECK(!file.exists && file.size == 0);
+  names_.erase(file.name);
+  file.name = name;
+  file.name_hash = hash_name(name);
+  names_[name] = id;
 }
 
 // --- reading ------------------------------------------------------------------------------------
@@ -348,6 +371,8 @@ Status Store::undo() {
   for (auto change = changes_.rbegin(); change != changes_.rend(); ++change) {
     if (auto* page = std::get_if<ChangedPage>(&*change))
       RCS_TRY(undo(page));
+    else if (const auto* name = std::get_if<ChangedName>(&*change))
+      set_name(name->file, name->before);
     else
       undo(std::get<ChangedPart>(*change));
   }

@@ -46,6 +46,13 @@ struct Bounds {
 constexpr size_t kFilesMax = 1'024;
 constexpr size_t kNameBytesMax = 255;
 
+// What becomes of a removed file's slot, which is its number and name on disk.
+enum class FreeSlots : uint8_t {
+  kept,              // for the same name, so it counts against kFilesMax
+  reused_when_full,  // where the feature level is not known: release 0.8 cannot merge a reused slot
+  reused,
+};
+
 class View;
 
 class Store {
@@ -77,7 +84,12 @@ class Store {
 
   const Label& label() const { return layers_.back()->parent; }  // the latest checkpoint
 
-  using FileId = uint32_t;  // valid until the store is closed
+  // Requires: no view begins meanwhile.
+  void set_free_slots(FreeSlots rule) { free_slots_ = rule; }
+  FreeSlots free_slots() const { return free_slots_; }
+
+  using FileId = uint32_t;  // a slot; valid until the file is removed or its creation is undone
+  std::optional<FileId> find(const std::string& name) const;
   Result<FileId> open_file(const std::string& name, bool create);  // NOT_FOUND without `create`
   uint64_t size(FileId file) const { return files_[file].size; }
   struct Named {
@@ -86,7 +98,6 @@ class Store {
     bool exists = false;
   };
   std::vector<Named> files() const;  // by number
-  bool has(FileId file) const { return file < files_.size(); }
   // Returns the hash of a page, which is 0 for a page of zeros.
   Result<uint64_t> hash(FileId file, uint64_t page);
   Result<size_t> read(FileId file, uint64_t offset, void* out, size_t size);
@@ -140,7 +151,11 @@ class Store {
     uint64_t size, base;
     uint64_t cut;  // the sum of the hashes of the truncated pages
   };
-  using Change = std::variant<ChangedPage, ChangedPart>;
+  struct ChangedName {
+    FileId file;
+    std::string before;
+  };
+  using Change = std::variant<ChangedPage, ChangedPart, ChangedName>;
   using Place = Layer::Place;
 
   Store(sys::FileSystem& fs, const Where& where, const Bounds& bounds)
@@ -153,6 +168,8 @@ class Store {
   using States = std::map<State, Label>;     // maps each checkpoint to its parent
   Status load(const Label& at, bool to_read);
   Status check_hashes();
+  Result<FileId> slot_for(const std::string& name);
+  void set_name(FileId file, const std::string& name);
   Label newest(const States& states) const;
   Result<States> find_states();
   Status end_layer(const Label& label);
@@ -202,7 +219,8 @@ class Store {
   Status corruption_;           // written once, before is_corrupt_
   uint64_t frozen_digest_ = 0;  // the digest at the checkpoint label()
   std::vector<File> files_;
-  std::map<std::string, FileId> names_;
+  std::map<std::string, FileId> names_;  // of all slots, also of those whose file is removed
+  FreeSlots free_slots_ = FreeSlots::reused_when_full;
 
   uint64_t sum_ = 0;  // the sum of all page hashes; a stale page counts with its old hash
   std::vector<std::pair<FileId, uint64_t>> stale_;

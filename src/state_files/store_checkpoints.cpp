@@ -44,6 +44,8 @@ Status Store::freeze_earlier(const Label& label) {
 // Requires: the mutex is locked.
 Status Store::end_layer(const Label& label) {
   RCS_CHECK(stale_.empty() && changes_.empty());  // sum_ is exact, and undo() cannot reach back
+  for (FileId id = 0; id < live().parts(); ++id)
+    if (live().part(id) != nullptr) live().part_at(id).name = files_[id].name;
   live().label = label;
   live().sum = sum_;
   order_.clear();
@@ -75,17 +77,14 @@ Status Store::save() {
   for (;;) {
     std::shared_ptr<Layer> layer;
     size_t older = 0;
-    std::vector<std::string> names;
     {
       const std::lock_guard lock(mutex_);
       while (older + 1 < layers_.size() && layers_[older]->is_complete) ++older;
       if (older + 1 >= layers_.size()) break;
       layer = layers_[older];
       RCS_CHECK(older == 0 || layer->parent == layers_[older - 1]->label);
-      for (const File& file : files_) names.push_back(file.name);
     }
     RCS_TRY(note(layer->save(
-        names,
         [&](uint32_t file, uint64_t page) -> Result<uint64_t> {
           const std::lock_guard lock(mutex_);
           const Layer::Part* part = layer->part(file);
@@ -154,11 +153,9 @@ Status Store::judge_bad_page(const Label& durable, FileId file, uint64_t page, c
 
 // Requires: `layer` is the oldest layer.
 Status Store::merge(Layer& layer, const Label& durable) {
-  std::vector<std::string> names;
   {
     const std::lock_guard lock(mutex_);
     RCS_CHECK(layers_.size() > 1 && &layer == layers_.front().get());
-    for (const File& file : files_) names.push_back(file.name);
   }
   RCS_CHECK(layer.is_complete && layer.label <= durable);  // the invariant of store.hpp
   // A merge that failed after it had replaced meta is repeated.
@@ -172,7 +169,7 @@ Status Store::merge(Layer& layer, const Label& durable) {
   const auto bad_page = [&](FileId file, uint64_t page, const Status& why) {
     return judge_bad_page(durable, file, page, why);
   };
-  RCS_TRY(main_.merge(layer, names, wrote, bad_page));
+  RCS_TRY(main_.merge(layer, wrote, bad_page));
   {
     const std::lock_guard lock(mutex_);
     layers_.pop_front();

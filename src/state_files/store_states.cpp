@@ -121,9 +121,8 @@ Status Store::load_layers(const Label& at) {
   });
   for (auto name = way.rbegin(); name != way.rend(); ++name) {
     auto layer = std::make_shared<Layer>(fs_, where_, *name);
-    std::vector<std::string> file_names;
     const size_t before = layers_.size();
-    RCS_TRY(layer->load(&file_names, [&](uint32_t file, uint64_t page, uint64_t hash) -> Status {
+    RCS_TRY(layer->load([&](uint32_t file, uint64_t page, uint64_t hash) -> Status {
       // Restore the hashes of main, which an interrupted merge may have corrupted on disk.
       for (size_t i = 0; i < before; ++i)
         if (layers_[i]->replaces(file, page)) return Status::ok();
@@ -133,7 +132,7 @@ Status Store::load_layers(const Label& at) {
       const Layer::Part* part = layer->part(id);
       if (part == nullptr) continue;
       if (id >= files_.size()) files_.resize(id + 1);
-      files_[id] = {file_names[id], hash_name(file_names[id]), part->size, part->exists};
+      files_[id] = {part->name, hash_name(part->name), part->size, part->exists};
     }
     sum_ = layer->sum;
     layers_.push_back(std::move(layer));

@@ -64,6 +64,7 @@ std::unique_ptr<Store> Store::above_views(const Bounds& bounds) {
 void Store::begin_on(std::shared_ptr<const View> view) {
   below_ = std::move(view);
   files_ = below_->files();
+  free_slots_ = below_->free_slots();
   names_.clear();
   for (FileId id = 0; id < files_.size(); ++id) names_[files_[id].name] = id;
   layers_.clear();

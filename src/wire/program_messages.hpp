@@ -232,6 +232,16 @@ struct ProgramLeap {  // done with UNSUPPORTED: the type has no monotonic counte
   }
 };
 
+// The cluster's feature level. Sent only for types with state files, from rsm::kLevelFileCount on.
+struct ProgramLevel {
+  static constexpr char kName[] = "level";
+  uint32_t level = 1;
+  template <class V, class Io>
+  static void fields(V& v, Io& io) {
+    io.number("level", v.level);
+  }
+};
+
 // The checkpoint that this snapshot references, and the latest that the node references durably.
 struct ProgramState {
   uint64_t index = 0, part = 0, durable_index = 0, durable_part = 0;
@@ -429,7 +439,7 @@ using ProgramMessage =
                  ProgramLeap, ProgramSnapshot, ProgramSave, ProgramDigest, ProgramBeside,
                  ProgramReply, ProgramPush, ProgramNextSession, ProgramRead, ProgramWrite,
                  ProgramLog, ProgramDone, ProgramStatus, ProgramData, ProgramSessions,
-                 ProgramQueries, ProgramPost, ProgramCredit>;
+                 ProgramQueries, ProgramPost, ProgramCredit, ProgramLevel>;
 
 Bytes encode_program(const ProgramMessage& message);
 // The message's views point into `frame`.

@@ -62,6 +62,7 @@ rcs_hostile(gate_other_engine SOURCE gate.cpp DEFINES GATE_OTHER_ENGINE)
 rcs_hostile(journal SOURCE journal.cpp)
 rcs_hostile(queries SOURCE queries.cpp)
 rcs_hostile(steered SOURCE steered.cpp)
+rcs_hostile(rotating SOURCE rotating.cpp)
 find_library(RAFTCS_SQLITE sqlite3)
 if(RAFTCS_SQLITE)
   rcs_hostile(tables SOURCE tables.cpp)
@@ -77,7 +78,7 @@ foreach(wrong unguarded dies hangs drifts pushes wakes digests)  # the second on
   rcs_hostile(sum_2_${wrong} SOURCE sum.cpp DEFINES SUM_VERSION=2 ${define})
   if(TARGET unit_replay)
     add_dependencies(unit_replay hostile_sum_2_${wrong} hostile_sum_1 hostile_sum_2
-      hostile_correct)
+      hostile_correct hostile_rotating)
   endif()
 endforeach()
 # Two that share the names of what is in them, built without hidden visibility.
@@ -98,7 +99,8 @@ endif()
 if(TARGET unit_isolated AND TARGET raftcs-plugin-host)
   add_dependencies(unit_isolated raftcs-plugin-host kv counter queue hostile_sum_1 hostile_sum_dies
     hostile_sum_2 hostile_sum_hurries hostile_sum_2_hangs hostile_sum_leaks hostile_wrong_magic
-    hostile_needs_beside hostile_queries hostile_steered hostile_faulty hostile_fanout)
+    hostile_needs_beside hostile_queries hostile_steered hostile_faulty hostile_fanout
+    hostile_rotating)
 endif()
 
 if(TARGET unit_plugin)

@@ -7,8 +7,10 @@
 #include <fstream>
 
 #include "../../../plugins/common/msgpack_lite.hpp"
+#include "plugin/files_type.hpp"
 #include "plugin/registry.hpp"
 #include "raftcs_plugin.hpp"
+#include "tests/plugin/rotating.hpp"
 #include "tools/raftcs-plugin-check/checks.hpp"
 
 namespace plugin_check::TEST_FILE {
@@ -275,6 +277,34 @@ TEST(PluginCheck, FilesOfItsOwnAreNamed) {
       });
   EXPECT_EQ(doubts.rfind("files outside the state: it writes 'check_test.sums' in apply: ", 0), 0u)
       << doubts;
+}
+
+template <class Machine>
+std::string failures_with_files() {
+  Options options;
+  options.commands = 16;
+  options.samples = {"1"};
+  return failures(*raftcs::plugin::with_files(raftcs_sm::type_of<Machine>()), options);
+}
+
+TEST(PluginCheck, AWriteInCreateIsNamed) {
+  const std::string found = failures_with_files<raftcs::test::CountsStarts>();
+  EXPECT_NE(found.find("changed its state files in create"), std::string::npos) << found;
+}
+
+// Writes a header into an empty state, which the first command replaces with another file.
+struct Initialises : raftcs::test::Rotating {
+  void begin() override {
+    if (!files().find("next")) files().open("header").write(0, "empty");
+  }
+  void apply(const raftcs_sm::Command& command, raftcs_sm::Answer& answer) override {
+    if (auto header = files().find("header")) header->remove();
+    Rotating::apply(command, answer);
+  }
+};
+
+TEST(PluginCheck, CreateMayInitialiseAnEmptyState) {
+  EXPECT_EQ(failures_with_files<Initialises>(), "");
 }
 
 }  // namespace plugin_check::TEST_FILE

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <array>
+#include <set>
 #include <string>
 
 #include "plugin/registry.hpp"
@@ -70,8 +71,9 @@ class Host final : public rsm::TypeSource {
       Host& host = *static_cast<Host*>(h->ctx);
       return host.home && std::string_view(id) == files::kHomeExtension ? &*host.home : nullptr;
     };
-    EXPECT_TRUE(registry_.register_type(raftcs_sm::type_of<Notes>()).is_ok());
+    install(raftcs_sm::type_of<Notes>());
   }
+  void install(const raftcs_sm_type_t* type) { EXPECT_TRUE(registry_.register_type(type).is_ok()); }
   const raftcs_sm_type_t* find(const std::string& id) override { return registry_.find(id); }
   const raftcs_host_t* host() override { return &host_; }
   void give_disk(sim::SimDisk& disk) {
@@ -93,7 +95,8 @@ struct Replica {
     rsm::OpsWriter ops;
     Uuid id;
     id.bytes[0] = 1;
-    if (index == 0) ops.add(rsm::CreateService{"s", "org.test.notes"});
+    if (index == 0) ops.add(rsm::RaiseLevel{level});
+    if (index == 0) ops.add(rsm::CreateService{"s", type});
     if (index == 0) ops.add(rsm::CreateSession{id, id, 1000, {}});
     if (!text.empty())
       ops.add_command(SessionNum(1), RequestId(++request), RequestId(1), ServiceNum(1),
@@ -132,6 +135,8 @@ struct Replica {
   rsm::Machine machine;
   rsm::ApplyOutput out;
   uint64_t index = 0, request = 0;
+  std::string type = "org.test.notes";
+  uint32_t level = 1;
 };
 
 TEST(FilesType, WritesOfAQueryAreDiscarded) {
@@ -264,6 +269,45 @@ TEST(FilesType, RestoresASnapshotFromBeforeTheTypeHadFiles) {
     }
   }
   type->destroy(sm);
+}
+
+// Uses the number of a removed file after other files have taken its place.
+class KeepsNumbers final : public raftcs_sm::FilesMachine {
+ public:
+  static constexpr raftcs_sm::Type kType{.id = "org.test.numbers", .flags = RAFTCS_SM_ON_DISK};
+
+  void apply(const raftcs_sm::Command&, raftcs_sm::Answer& answer) override {
+    const raftcs_files_t* api = files().c();
+    std::set<uint32_t> numbers;
+    uint32_t first = 0, last = 0;
+    for (int n = 0; n < 1100; ++n) {
+      EXPECT_TRUE(n == 0 || api->remove(api, last) == RAFTCS_OK);
+      ASSERT_EQ(api->open(api, std::to_string(n).c_str(), 1, &last), RAFTCS_OK);
+      EXPECT_EQ(api->write(api, last, 0, "new", 3), RAFTCS_OK);
+      EXPECT_TRUE(numbers.insert(last).second);
+      if (n == 0) first = last;
+    }
+    raftcs_sm::File removed(api, first);
+    EXPECT_EQ(removed.size(), 0u);
+    EXPECT_EQ(removed.read(0, 3), "");
+    EXPECT_EQ(api->write(api, first, 0, "old", 3), RAFTCS_ERR_NOT_FOUND);
+    EXPECT_EQ(api->truncate(api, first, 0), RAFTCS_ERR_NOT_FOUND);
+    EXPECT_EQ(api->remove(api, first), RAFTCS_ERR_NOT_FOUND);
+    EXPECT_EQ(api->remove(api, UINT32_MAX), RAFTCS_ERR_INVALID_ARGUMENT);
+    files().open("0").write(0, "again");
+    answer.reply(0, removed.read(0, 5) + " " + files().open("1099").read(0, 5));
+  }
+  void query(const raftcs_sm::Query&, raftcs_sm::Answer&) override {}
+};
+
+TEST(FilesType, ANumberStaysWithItsName) {
+  Host host;
+  host.install(raftcs_sm::type_of<KeepsNumbers>());
+  Replica one(host);
+  one.type = "org.test.numbers";
+  one.level = 11;
+  ASSERT_TRUE(one.apply("go").is_ok());
+  EXPECT_EQ(one.out.replies.at(0).data.str(), "again new");
 }
 
 TEST(FilesType, AtMost256TypesHaveStateFiles) {  // kTypesWithFilesMax

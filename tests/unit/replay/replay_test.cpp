@@ -93,6 +93,21 @@ class Replay : public testing::Test {
   std::vector<Step> steps_;
 };
 
+TEST_F(Replay, RemovedStateFilesCountUntilLevel11) {
+  add(rsm::RaiseLevel{10});
+  add(rsm::CreateService{"logs", "org.test.rotating", 1, true});
+  command("1100", ServiceNum(2));
+  add(rsm::RaiseLevel{11});
+  command("1100", ServiceNum(2));
+  store();
+  const Status status = run("rotating");
+  ASSERT_TRUE(status.is_ok()) << status.text();
+  const std::vector<Step> commands = of(StepKind::command);
+  ASSERT_EQ(commands.size(), 2u);
+  EXPECT_EQ(commands[0].reply.str(), "77");
+  EXPECT_EQ(commands[1].reply.str(), "0");
+}
+
 TEST_F(Replay, ReportsEveryCommandAndItsReply) {
   command("5");
   command("reset");

@@ -51,6 +51,27 @@ bool carry(Store& from, Copy& copy, int parts_max = INT32_MAX) {
   }
 }
 
+TEST(Copy, ReplacesAFullSetOfFilesWithOtherNames) {
+  sim::SimDisk disk;
+  const auto fill = [&](const Where& where, const std::string& prefix, const Label& label) {
+    auto store = opened(disk, where, {});
+    for (size_t n = 0; n < kFilesMax; ++n) {
+      const auto file = store->open_file(prefix + std::to_string(n), true);
+      if (n % 100 != 0) continue;
+      EXPECT_TRUE(store->write(*file, 0, prefix.data(), prefix.size()).is_ok());
+    }
+    name(*store, label);
+    return store;
+  };
+  fill(kTo, "old-", {1});
+  const auto from = fill(kFrom, "new-", {2});
+  const auto copy = Copy::begin_preserving(disk, kTo, {1}, {2}, {}, list_of(*from));
+  ASSERT_TRUE(copy) << copy.status().text();
+  ASSERT_TRUE(carry(*from, **copy));
+  ASSERT_TRUE((*copy)->finish({2}).is_ok());
+  EXPECT_EQ(opened(disk, kTo, {2})->digest(), from->digest());
+}
+
 TEST(Copy, TransfersOnlyThePagesThatDiffer) {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     SCOPED_TRACE(seed);

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "base/prng.hpp"
+#include "state_files/view.hpp"
 #include "support/sim_disk.hpp"
 
 namespace raftcs::files::TEST_FILE {
@@ -22,7 +23,10 @@ constexpr uint64_t kPagesMax = 3 * kGroupPages + 5;
 // A state machine that uses the files, and its host, which commits a checkpoint now and then.
 class Machine {
  public:
-  explicit Machine(uint64_t seed) : prng_(seed) { open({}); }
+  explicit Machine(uint64_t seed, FreeSlots free_slots = FreeSlots::kept)
+      : prng_(seed), free_slots_(free_slots) {
+    open({});
+  }
 
   void open(const Label& at) {
     store_.reset();
@@ -32,6 +36,7 @@ class Machine {
     auto opened = Store::open(disk_, kWhere, at, bounds);
     ASSERT_TRUE(opened) << opened.status().text();
     store_ = std::move(*opened);
+    store_->set_free_slots(free_slots_);
     now_ = states_[at];
     named_ = at;
     std::erase_if(states_, [&](const auto& state) { return state.first > at; });
@@ -94,6 +99,7 @@ class Machine {
 
   sim::SimDisk disk_;
   Prng prng_;
+  const FreeSlots free_slots_;
   std::unique_ptr<Store> store_;
   Model now_;
   std::map<Label, Model> states_{{{}, {}}};
@@ -109,7 +115,7 @@ class Machine {
     const uint64_t offset = prng_.below(kPagesMax * kPageBytes);
     const uint64_t what = prng_.below(20);
     Status status;
-    if (what == 0) {
+    if (what == 0 || (free_slots_ == FreeSlots::reused && prng_.chance(0.3))) {
       status = store_->remove(*file);
       now_.erase(name);
     } else if (what < 4) {
@@ -444,6 +450,49 @@ TEST(Store, RewritesAllPagesAfterAFailedSync) {
   machine.disk_.crash({});
   machine.states_[{1}] = {{"a", bytes}};
   machine.open({1});
+}
+
+TEST(Store, ReusedSlotsSurviveUndoMergesAndCrashes) {
+  for (uint64_t seed = 1; seed <= 10; ++seed) {
+    SCOPED_TRACE(seed);
+    Machine machine(seed, FreeSlots::reused);
+    for (int n = 0; n < 40 && !testing::Test::HasFailure(); ++n) {
+      machine.command();
+      if (machine.prng_.chance(0.4)) machine.snapshot();
+      machine.check();
+      if (!machine.prng_.chance(0.2)) continue;
+      machine.store_.reset();
+      machine.disk_.crash({});
+      machine.open(machine.named_);
+    }
+  }
+}
+
+TEST(Store, AViewKeepsAFileWhoseSlotIsReused) {
+  Machine machine(1, FreeSlots::reused);
+  const std::shared_ptr<Store> store = std::move(machine.store_);
+  ASSERT_TRUE(store->write(*store->open_file("old", true), 0, "old", 3).is_ok());
+  const auto reader = Store::above_views({});
+  reader->begin_on(std::make_shared<const View>(store));
+  ASSERT_TRUE(store->remove(*store->find("old")).is_ok());
+  ASSERT_EQ(*store->open_file("new", true), 0u);
+  ASSERT_TRUE(store->write(0, 0, "new", 3).is_ok());
+  ASSERT_TRUE(store->freeze({1}).is_ok() && store->save().is_ok() && store->merge({1}).is_ok());
+  std::string text(3, '?');
+  ASSERT_TRUE(reader->read(*reader->find("old"), 0, text.data(), 3));
+  EXPECT_EQ(text, "old");
+  EXPECT_TRUE(store->corruption().is_ok());
+  EXPECT_EQ(reader->free_slots(), FreeSlots::reused);
+}
+
+// Release 0.8 cannot merge a layer once a later one has reused a slot.
+TEST(Store, ReusesNoSlotBeforeItHasTo) {
+  Machine machine(1, FreeSlots::reused_when_full);
+  for (size_t n = 0; n <= kFilesMax; ++n) {
+    const auto file = machine.store_->open_file(std::to_string(n), true);
+    ASSERT_TRUE(file && machine.store_->remove(*file).is_ok());
+    ASSERT_EQ(*file, n % kFilesMax);
+  }
 }
 
 TEST(Store, LimitsFileCountNameLengthAndOffset) {  // kFilesMax, kNameBytesMax

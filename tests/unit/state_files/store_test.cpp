@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <filesystem>
+#include <fstream>
 #include <map>
 #include <string>
 
@@ -483,6 +484,30 @@ TEST(Store, AViewKeepsAFileWhoseSlotIsReused) {
   EXPECT_EQ(text, "old");
   EXPECT_TRUE(store->corruption().is_ok());
   EXPECT_EQ(reader->free_slots(), FreeSlots::reused);
+}
+
+TEST(Store, OpensAndMergesTheSampleWithReusedSlots) {
+  sim::SimDisk disk;
+  ASSERT_TRUE(disk.make_directories("/data").is_ok());
+  for (const auto& each : std::filesystem::directory_iterator(
+           RAFTCS_SOURCE_DIR "/tests/released/state_files/level-11")) {
+    std::string bytes(each.file_size(), '\0');
+    std::ifstream(each.path(), std::ios::binary).read(bytes.data(), std::ssize(bytes));
+    const auto file = disk.open("/data/" + each.path().filename().string(), sys::OpenMode::create);
+    ASSERT_TRUE(file && (*file)->write_at(0, bytes.data(), bytes.size()).is_ok());
+  }
+  for (const char* when : {"before the merge", "after the merge"}) {
+    SCOPED_TRACE(when);
+    const auto store = Store::open(disk, of_service("/data", 2), {21}, {});
+    ASSERT_TRUE(store) << store.status().text();
+    EXPECT_FALSE((*store)->find("log-1102"));
+    for (const std::string name : {"log-1105", "log-1106"}) {
+      std::string text(name.size(), '?');
+      ASSERT_TRUE((*store)->read((*store)->find(name).value(), 0, text.data(), text.size()));
+      EXPECT_EQ(text, name);
+    }
+    ASSERT_TRUE((*store)->merge({21}).is_ok());
+  }
 }
 
 // Release 0.8 cannot merge a layer once a later one has reused a slot.

@@ -19,7 +19,7 @@ constexpr int kPositionGone = 5;  // an exit code
 struct FeedOptions {
   std::string service, table;
   std::optional<std::string> keep, from;
-  bool turns_off = false;
+  bool turns_off = false, prints_positions = false;
 };
 
 std::string describe_feed(const Json& feed) {
@@ -50,6 +50,9 @@ int run_table_feed(const Context& context, const FeedOptions& options) {
 // A line is complete once it is known whether another change of its transaction follows.
 class ChangeLines {
  public:
+  explicit ChangeLines(const FeedOptions& options)
+      : prints_positions_(options.prints_positions), version_(options.from.value_or("")) {}
+
   std::string add(const ChangePage& page, const TableListing& listing) {
     std::string lines;
     for (const Json& change : page.changes) {
@@ -63,19 +66,29 @@ class ChangeLines {
       held_.append(",\"row\":").append(json_text(table.row, change.at(4)));
     }
     if (held_number_ <= page.next.number()) finish(page.next, true, &lines);
-    return lines;
+    return lines + position_line(page.next);
+  }
+
+  // Such a line looks like the end of a transaction, so none may appear inside one.
+  std::string position_line(const FeedPlace& reached) {
+    if (!prints_positions_ || reached.part != 0 || reached.position == version_) return {};
+    version_ = reached.position;
+    return R"({"change":"position","table":null,"key":null,"row":null,"version":")" + version_ +
+           R"(","last":")" + version_ + "\"}\n";
   }
 
  private:
   // A reader that resumes from the `version` of any line misses nothing.
   void finish(const FeedPlace& feed, bool is_last, std::string* lines) {
     if (held_.empty()) return;
-    lines->append(escape_controls(held_)).append(R"(,"version":")");
-    lines->append(feed.position_of(is_last ? held_number_ : held_number_ - 1));
+    version_ = feed.position_of(is_last ? held_number_ : held_number_ - 1);
+    lines->append(escape_controls(held_)).append(R"(,"version":")").append(version_);
     lines->append(R"(","last":")").append(feed.position_of(held_number_)).append("\"}\n");
     held_.clear();
   }
 
+  const bool prints_positions_;
+  std::string version_;  // the latest position that the reader has
   std::string held_;
   uint64_t held_number_ = 0;
 };
@@ -88,7 +101,8 @@ void print_table_changes(LastingClient& client, const FeedOptions& options, Tabl
   if (!options.from && !options.table.empty()) listing.at(options.table);
   catch_interrupts(true);
   if (!options.from) std::fprintf(stderr, "following from %s\n", place.position.c_str());
-  ChangeLines lines;
+  ChangeLines lines(options);
+  write_out(lines.position_line(place));
   const auto step = [&](TableClient& tables) {
     const ChangePage page = read_change_page(tables, place, options.table);
     if (listing.document.value("schema", Json()) != page.schema) {
@@ -142,6 +156,8 @@ void add_table_feed_commands(CLI::App& table, Context& context) {
   follow->add_option("TABLE", options->table, "name of the table; default: all");
   follow->add_option("--from", options->from, "print the changes after it; default: from now on")
       ->type_name("POSITION");
+  follow->add_flag("--positions", options->prints_positions,
+                   "also print a line when the position advances without a matching change");
   follow->footer("The exit code is 5 if the position is gone.");
 
   const auto wanted = std::make_shared<TableCopy>();

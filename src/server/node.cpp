@@ -278,6 +278,12 @@ void Node::Impl::service_done(ServiceNum service, ServiceDone&& done, Mono now) 
 void Node::Impl::snapshot_done(SnapshotDone&& done, Mono now) {
   node_.set_now(Owner<Node>(), now);
   if (auto* marked = std::get_if<ReseedMarked>(&done)) return upkeep_.reseeding.marked(*marked);
+  if (const auto* unmarked = std::get_if<StaleFeedsUnmarked>(&done)) {
+    if (!unmarked->status.is_ok())
+      node_.log_line(RAFTCS_LOG_WARNING, "change feeds will get new ids at the next start too: " +
+                                             unmarked->status.text());
+    return;
+  }
   if (auto* part = std::get_if<BackupPart>(&done)) {
     services_.transfers.backup_read(part, now);
     return upkeep_.backups.was_read(std::move(*part));

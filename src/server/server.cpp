@@ -12,6 +12,7 @@
 #include "server/start/join.hpp"
 #include "server/start/start_check.hpp"
 #include "storage/identity_file.hpp"
+#include "storage/stale_feeds_mark.hpp"
 #include "sys/clock.hpp"
 #include "sys/memory_limit.hpp"
 #include "sys/descriptors.hpp"
@@ -179,6 +180,8 @@ Status RealServer::start(const std::vector<plugin::EmbeddedType>& types) {
   };
   environment.free_address_space_bytes = sys::free_address_space_bytes;
   if (runs_services_) RCS_TRY(watch_calls(&environment, &image));
+  RCS_ASSIGN(has_stale_feeds, storage::has_stale_feeds(*fs_, options_.data_dir));
+  environment.has_stale_feeds = has_stale_feeds;
   RCS_ASSIGN(libraries, read_known_libraries(*fs_, options_.data_dir));
   options_.known_libraries = std::move(libraries);
   node_ = std::make_unique<Node>(options_, dir_->identity(), std::move(image), environment,

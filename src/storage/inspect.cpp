@@ -14,6 +14,7 @@
 #include "storage/shared_mark.hpp"
 #include "storage/skips.hpp"
 #include "storage/snapshot_format.hpp"
+#include "storage/stale_feeds_mark.hpp"
 #include "storage/witness_dir.hpp"
 
 namespace raftcs::storage {
@@ -190,6 +191,8 @@ Result<std::vector<Finding>> verify_directory(sys::FileSystem& fs, const std::st
       if (auto skips = read_skips(fs, path); !skips) damage(name, 0, skips.status().text());
     } else if (name == kReseedName) {
       findings.push_back({false, name, 0, "the node is reseeded at its next start"});
+    } else if (name == kStaleFeedsName) {
+      findings.push_back({false, name, 0, "change feeds get new ids when the node next leads"});
     } else if (name == kDamagedName) {
       findings.push_back({false, name, 0, "corrupt data that was set aside"});
     } else if (name.starts_with("files-")) {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "server/core/library_record.hpp"
+#include "storage/stale_feeds_mark.hpp"
 #include "sys/gated_file_system.hpp"
 
 namespace raftcs::test {
@@ -38,6 +39,8 @@ void NodeProcess::begin_node(raft::BootImage image, server::NodeEnvironment envi
   environment.random = random.get();
   if (environment.calls == nullptr) environment.calls = watch.get();
   if (dir->healing() != nullptr) environment.healing = *dir->healing();
+  if (const auto is_marked = storage::has_stale_feeds(disk, options.data_dir))
+    environment.has_stale_feeds = *is_marked;
   if (auto known = server::read_known_libraries(disk, options.data_dir))
     options.known_libraries = std::move(*known);
   node =

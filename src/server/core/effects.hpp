@@ -47,6 +47,7 @@ struct NodeEnvironment {
   Index last_skipped;                       // the last entry with a skipped call
   std::optional<storage::Healing> healing;  // DataDir::healing()
   Status lost_end;                          // told_lost_end(), in damage.hpp
+  bool has_stale_feeds = false;             // storage/stale_feeds_mark.hpp
   // Wall time minus Mono, for the log's timestamps. May be empty.
   std::function<DurationNs()> wall_offset_ns;
   std::function<sys::ProcessStats()> process_stats;  // may be empty

@@ -298,6 +298,7 @@ struct MarkReseed {  // the directory begins anew at its next start, or not
   bool on = true;
   uint64_t token = 0;  // of who waits
 };
+struct UnmarkStaleFeeds {};  // storage/stale_feeds_mark.hpp
 struct BackupRead {  // for a client (upkeep/backups.hpp)
   uint64_t token = 0;
   ServiceNum service;  // of its files alone, as they were at `index`; 0 bytes: which they are
@@ -330,7 +331,7 @@ struct FilesSweep {  // of services that are not there any more; also closes all
 };
 using SnapshotJob =
     std::variant<SnapshotWrite, SnapshotReadChunk, SnapshotWriteChunk, ScrubRead, MarkReseed,
-                 BackupRead, FilesRead, FilesScrub, FilesSweep>;
+                 BackupRead, FilesRead, FilesScrub, FilesSweep, UnmarkStaleFeeds>;
 
 struct SnapshotWritten {
   Status status;
@@ -362,6 +363,9 @@ struct ReseedMarked {
   Status status;
   MarkReseed job;
 };
+struct StaleFeedsUnmarked {
+  Status status;
+};
 struct BackupPart {
   uint64_t token = 0;
   Status status;
@@ -386,6 +390,6 @@ struct FilesScrubbed {
 struct FilesSwept {};
 using SnapshotDone =
     std::variant<SnapshotWritten, SnapshotChunkRead, SnapshotChunkWritten, Scrubbed, ReseedMarked,
-                 BackupPart, FilesWereRead, FilesScrubbed, FilesSwept>;
+                 BackupPart, FilesWereRead, FilesScrubbed, FilesSwept, StaleFeedsUnmarked>;
 
 }  // namespace raftcs::server

@@ -6,6 +6,8 @@
 #include <utility>
 
 #include "base/mutant.hpp"
+#include "storage/stale_feeds_mark.hpp"
+
 namespace raftcs::server {
 
 SnapshotDone SnapshotLane::run(SnapshotJob& job, const std::function<bool()>& cancelled) {
@@ -27,6 +29,8 @@ SnapshotDone SnapshotLane::run(SnapshotJob& job, const std::function<bool()>& ca
     return Scrubbed{dir_.scrub(scrub->target, scrub->bytes)};
   if (auto* mark = std::get_if<MarkReseed>(&job))
     return ReseedMarked{dir_.mark_reseed(mark->on), *mark};
+  if (std::holds_alternative<UnmarkStaleFeeds>(job))
+    return StaleFeedsUnmarked{storage::unmark_stale_feeds(fs_, directory_)};
   if (auto* part = std::get_if<BackupRead>(&job)) return backups_.read(*part);
   if (auto* files = std::get_if<FilesRead>(&job)) return files_.read(*files);
   if (auto* scrub = std::get_if<FilesScrub>(&job)) return files_.scrub(*scrub);

@@ -13,13 +13,15 @@ class SnapshotLane {
  public:
   // `directory`: what dir was opened on.
   SnapshotLane(storage::DataDir& dir, sys::FileSystem& fs, const std::string& directory)
-      : dir_(dir), files_(fs, directory), backups_(dir, files_) {}
+      : dir_(dir), fs_(fs), directory_(directory), files_(fs, directory), backups_(dir, files_) {}
   SnapshotDone run(SnapshotJob& job, const std::function<bool()>& cancelled);
 
  private:
   Result<std::map<ServiceNum, Index>> lacking(const SnapshotWriteChunk& job);
   SnapshotWritten write(SnapshotWrite& job, const std::function<bool()>& cancelled);
   storage::DataDir& dir_;
+  sys::FileSystem& fs_;
+  const std::string directory_;
   FilesSender files_;
   BackupSender backups_;
 };

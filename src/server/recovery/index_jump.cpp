@@ -13,6 +13,7 @@
 #include "server/recovery/restored_timers.hpp"
 #include "storage/identity_file.hpp"
 #include "storage/record.hpp"
+#include "storage/stale_feeds_mark.hpp"
 
 namespace raftcs::server {
 namespace {
@@ -180,6 +181,9 @@ Status leap_if_marked(sys::FileSystem& fs, const std::string& directory, storage
   if (!there) return Status::ok();
   RCS_ASSIGN(mark, read_mark(fs, path));
   if (!mark || !is_due(*mark, dir.identity(), *image)) return unmark(fs, directory);
+  // The jump derives the ids of change feeds from its target. If the clock is unset or behind the
+  // log, each restore of a backup has the same target. And the node may run after a failed jump.
+  RCS_TRY(storage::mark_stale_feeds(fs, directory));
 
   rsm::Machine machine(types, {});
   RCS_TRY(bring_up(dir, *image, &machine)

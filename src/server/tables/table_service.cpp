@@ -416,7 +416,8 @@ void TableService::looked_up(const LookedUp& done) {
   if (evaluator_ && done.epoch == epoch_) evaluator_->looked_up(done.will_run);
 }
 
-void TableService::step_commands(std::span<const std::string> deployed_digests) {
+void TableService::step_commands(std::span<const std::string> deployed_digests,
+                                 bool is_feed_stale) {
   next_ = Mono::never();
   if (member_code_.is_level_outdated() && member_code_.follow_tables()) code_changed();
   if (node_.now >= member_code_.retry_at()) member_code_.retry_copy();
@@ -444,7 +445,8 @@ void TableService::step_commands(std::span<const std::string> deployed_digests) 
        .loaded_code = code_.get(),
        .deployed_digests = deployed_digests,
        .is_file_everywhere = is_loading_rows ? deployer_.is_file_everywhere() : std::nullopt,
-       .commit_ns = sessions_.proposals.expected_commit_ns()});
+       .commit_ns = sessions_.proposals.expected_commit_ns(),
+       .is_feed_stale = is_feed_stale});
   refused_tasks_ += effects.refused_tasks;
   next_ = std::min(evaluator_->next(), fails_at > node_.now ? fails_at : Mono::never());
   for (rsm::Transaction& transaction : effects.proposals) {

@@ -41,7 +41,8 @@ class TableService final : private tables::SessionView {
   void looked_up(const LookedUp& done);
 
   void renamed() { publish_health(); }
-  void step_commands(std::span<const std::string> deployed_digests);  // see LoadConditions
+  // For the arguments, see tables::Evaluator::Conditions.
+  void step_commands(std::span<const std::string> deployed_digests, bool is_feed_stale);
   void step_queries();
   Mono next() const;
   bool is_idle() const;                          // without an event, it needs no step before next()
@@ -58,6 +59,7 @@ class TableService final : private tables::SessionView {
   TimerFacts timer_facts() const;  // table_facts.cpp
   WatchFacts watch_facts() const;
   std::vector<IndexFacts> index_facts() const;
+  ServiceNum number() const { return service_; }
   std::string name() const;
   const std::string& type() const { return type_; }
   tables::Clocks clocks() const;  // as its methods see them

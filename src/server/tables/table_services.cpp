@@ -23,7 +23,8 @@ TableServices::TableServices(NodeState& node, Clients& clients, Sessions& sessio
       order_(node, sessions, *this),
       ledger_(node.options.bounds.quota_headroom_bytes_min),
       leadership_(node),
-      audit_(node, clients.audit) {}
+      audit_(node, clients.audit),
+      feed_renewal_(node) {}
 
 bool TableServices::ignores_time(ServiceNum service, std::string_view method) {
   const auto found = services_.find(service);
@@ -270,11 +271,13 @@ std::vector<std::string> TableServices::deployed_digests(const std::string& type
 }
 
 void TableServices::step_commands(TableService& service) {
-  service.step_commands(service.is_importing() ? deployed_digests(service.type())
-                                               : std::vector<std::string>());
+  service.step_commands(
+      service.is_importing() ? deployed_digests(service.type()) : std::vector<std::string>(),
+      feed_renewal_.is_stale(service));
 }
 
 void TableServices::step_commands() {
+  feed_renewal_.step(services_);
   if (services_.empty()) return;
   const std::pair leader_and_level(node_.view.leader, node_.cluster_level);
   if (std::exchange(leader_and_level_, leader_and_level) != leader_and_level) wake_all();
@@ -314,6 +317,12 @@ void TableServices::ask(QueryItem&& item, const rsm::NamesView* idempotency_keys
     return sessions_.replies.answer_queries(refusal);
   }
   if (tables::is_tool_call(item.payload.view())) {
+    // Listings and exports name a position too. The client library repeats the query.
+    if (feed_renewal_.is_stale(*service)) {
+      const Status busy(RAFTCS_ERR_BUSY, "the service's change feed is getting a new id");
+      std::vector<QueryDone> refusal{{std::move(item), {busy, 0, {}}, {}}};
+      return sessions_.replies.answer_queries(refusal);
+    }
     const Connection* connection = clients_.find(item.conn);
     // Without a caller to log, it must not pin a state that another connection could read.
     if (connection == nullptr) return sessions_.replies.settle(item);

@@ -7,6 +7,7 @@
 
 #include "server/tables/code_leadership.hpp"
 #include "server/tables/command_order.hpp"
+#include "server/tables/feed_renewal.hpp"
 #include "server/tables/reader_watch.hpp"
 #include "server/tables/step_schedule.hpp"
 #include "server/tables/table_service.hpp"
@@ -88,6 +89,7 @@ class TableServices final : private Evaluators {
   uint64_t name_changes_ = 0;
   CodeLeadership leadership_;
   ToolAudit audit_;
+  FeedRenewal feed_renewal_;
   bool is_leading_ = false;
 };
 

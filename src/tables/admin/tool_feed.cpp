@@ -63,7 +63,8 @@ Status check_feed_position(const FeedPosition& from, const std::optional<store::
   if (from.number > head)
     return {RAFTCS_ERR_INVALID_ARGUMENT,
             "position " + from.text() + " is after the last transaction, " + std::to_string(head) +
-                ". Check the position. A program must read with a linearizable query"};
+                ". Check the position. A program must read with a linearizable query. If an "
+                "earlier data directory was put back, turn the feed off and enable it again"};
   return Status::ok();
 }
 

@@ -390,7 +390,8 @@ void Evaluator::reopen(const Conditions& conditions) {
     });
   Bytes writes = conditions.deployment_record;
   if (writes.empty() && code_ != nullptr) writes = writes_for_code(conditions);
-  if (tables_->space_bytes(store::Space::feed) != 0 && displaces_data(tables_->tree(), writes))
+  if (tables_->space_bytes(store::Space::feed) != 0 &&
+      (conditions.is_feed_stale || displaces_data(tables_->tree(), writes)))
     restart_feed(*tables_, feed_entropy(conditions), &writes);
   if (resumes_from_ && !has_waiting_timers(tables_->tree())) resumes_from_.reset();
   tasks_.find_resumed_starts();

@@ -77,6 +77,7 @@ class Evaluator {
     std::span<const std::string> deployed_digests{};  // see LoadConditions
     std::optional<bool> is_file_everywhere = true;    // see LoadConditions
     DurationNs commit_ns = 0;                         // what a commit is expected to take
+    bool is_feed_stale = false;  // the change feed needs a new id before any other transaction
   };
   struct Effects {
     std::vector<rsm::Transaction> proposals;

@@ -33,6 +33,8 @@ Bytes SimFeed::draw_command() {
   tables::Out out(&call);
   if (followed && oracle_.has_feed(*followed) && random.chance(0.6))
     out.array(5).text("set").text("slots").natural(random.below(4)).boolean(false).map(0);
+  else if (cluster_.p_.quota_bytes > 0)
+    out.array(2).text("feed").natural(random.chance(0.1) ? 0 : 1024 * random.between(4, 7));
   else
     out.array(2).text("feed").natural(random.chance(0.1) ? 0 : 4096 << 2 * random.below(4));
   return Bytes::adopt(std::move(call));

@@ -136,6 +136,7 @@ constexpr const char* kSometimes[] = {
     "a watcher got a changed result",
     "a watcher was cut off",
     "a change feed delivered changes",
+    "a change feed grew under a quota",
     "a position in a change feed was gone",
     "a table service got other code",
     "a deployment became active",

@@ -372,7 +372,9 @@ void draw_tables(Profile* p) {
   }
   if (p->pressure != 0 && !p->hooks && !p->code_changes && r.chance(0.5))
     p->pressure = static_cast<uint32_t>(Pressure::access);
-  p->feed = p->quota_bytes == 0 && r.chance(0.4);
+  p->feed = p->quota_bytes == 0 ? r.chance(0.4) : Prng(p->seed * 9377 + 102).chance(0.4);
+  // The smallest feed then competes with the rows, and a larger one seldom fits.
+  if (p->feed && p->quota_bytes > 0) p->quota_bytes += 4096;
 }
 
 // Few faults of other kinds, so that services get enough work for checkpoints and merges.

@@ -52,8 +52,15 @@ std::optional<LedgerOp> TableOracle::applied(const rsm::Transaction& op, Term te
     return std::ranges::count_if(of.row_bytes, [](const auto& row) { return row.second != 0; });
   };
   const auto rows_before = row_count(service);
+  const uint64_t feed_bytes_before = service.feed_bytes;
   note_changes(service, op);
   note_writes(service, op);
+  if (service.feed_bytes > feed_bytes_before && service.quota_bytes > 0) {  // T13
+    hit_("a change feed grew under a quota");
+    const uint64_t import_bytes = has_unfinished_import() ? service.quota_bytes / 16 : 0;
+    if (data_bytes() > service.quota_bytes + import_bytes)
+      fail_("a change feed made the tables grow beyond their quota");
+  }
   check_deployment(service, op);
   if (world_.has_jobs)
     if (const std::string fault = service.indexes.applied(op, model_.applied(), hit_);
@@ -84,6 +91,7 @@ std::optional<LedgerOp> TableOracle::applied(const rsm::Transaction& op, Term te
           " is active");
   if (run->now_ms < service.now_ms) fail_("now_ms went back between two transactions");  // T6
   service.now_ms = run->now_ms;
+  service.quota_bytes = run->quota_bytes;
   const bool is_command = run->kind == ChainRun::Kind::command;
   if (is_command) check_command(service, *run, op);
   // T13. Running or replacing a task deletes its rows, which may pay for other growth.
@@ -114,8 +122,10 @@ void TableOracle::rejected(const rsm::Transaction& op, Term term) {
 
 uint64_t TableOracle::data_bytes() {
   uint64_t sum = 0;
-  for (const auto& [num, name] : model_.table_services())
+  for (const auto& [num, name] : model_.table_services()) {
+    sum += services_[num].feed_bytes;
     for (const auto& [key, bytes] : services_[num].row_bytes) sum += bytes;
+  }
   return sum;
 }
 
@@ -132,7 +142,7 @@ void TableOracle::note_changes(Service& service, const rsm::Transaction& op) {
   std::vector<RowChange> changes;
   bool is_sweep = false;
   store::for_each_write(op.writes, [&](std::string_view key, std::optional<std::string_view> row) {
-    if (key == store::kFeedKey) service.has_feed = row.has_value();
+    if (key == store::kFeedKey) service.feed_bytes = row ? store::number_in(row->substr(8, 8)) : 0;
     is_sweep |= key.starts_with(store::kSweepPrefix) &&
                 key.substr(store::kSweepPrefix.size()) >= first_table;
     const auto before = service.row_bytes.find(std::string(key));

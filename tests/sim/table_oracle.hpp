@@ -31,7 +31,7 @@ class TableOracle final : public TransactionObserver {
   ChainState state_after(ServiceNum service, uint64_t transaction);
   using RowChange = std::pair<uint64_t, std::string>;  // its transaction, and its kind
   std::vector<RowChange> changes_between(ServiceNum service, uint64_t after, uint64_t until);
-  bool has_feed(ServiceNum service) { return services_[service].has_feed; }
+  bool has_feed(ServiceNum service) { return services_[service].feed_bytes != 0; }
   std::string pending_task();  // empty: all timers and hooks have run
   bool has_paused_timers();
   void check_reruns();
@@ -56,7 +56,8 @@ class TableOracle final : public TransactionObserver {
     std::map<Index, ChainState> states{{Index(), {}}};
     std::map<uint64_t, ChainState> states_by_number{{0, {}}};
     std::vector<RowChange> changes;
-    bool has_feed = false;
+    uint64_t feed_bytes = 0;   // its configured size; 0: it is off
+    uint64_t quota_bytes = 0;  // at its last committed run; 0: none was in force
     int64_t now_ms = 0;
     std::map<std::string, int64_t> deadlines_ms;  // by timer
     std::map<std::string, bool> is_task;          // by timer

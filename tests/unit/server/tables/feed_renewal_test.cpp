@@ -158,8 +158,7 @@ TEST_F(FeedOfSurvivorTest, AFollowerWithTheMarkerServesTheFeedOfItsLeader) {
   cluster_.start(1);
   cluster_.run(2 * kNsPerSecond);
   EXPECT_EQ(feed_id("a"), old_a_);
-  ASSERT_TRUE(
-      cluster_.admin(cluster_.wait_for_leader(), "transfer", R"({"to":1})").status.is_ok());
+  ASSERT_TRUE(cluster_.admin(cluster_.wait_for_leader(), "transfer", R"({"to":1})").status.is_ok());
   cluster_.run(kNsPerSecond);
   expect_new_ids();
 }

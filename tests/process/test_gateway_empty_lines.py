@@ -4,8 +4,8 @@ import re
 import socket
 import unittest
 
-import support
-from gateway import Gateway
+from rig import support
+from rig.gateway import Gateway
 
 PUT = b'PUT /v1/kv/a HTTP/1.1\r\nHost: localhost\r\nContent-Length: 2\r\n\r\n\r\n'
 GET = b'GET /v1/kv/a HTTP/1.1\r\nHost: localhost\r\n\r\n'

@@ -4,8 +4,8 @@ consumed either reply, although the binding has taken both events from the libra
 import asyncio
 import unittest
 
-import support
-from suite import NOT_APPLIED, errors, kv, raftcs
+from rig import support
+from rig.suite import NOT_APPLIED, errors, kv, raftcs
 
 
 class ResumedFailures(unittest.TestCase):

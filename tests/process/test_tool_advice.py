@@ -3,7 +3,7 @@
 import subprocess
 import unittest
 
-import support
+from rig import support
 
 
 class Advice(unittest.TestCase):

@@ -2,13 +2,11 @@
 import re
 import resource
 import subprocess
-import sys
 import unittest
 from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import support  # noqa: E402
-from limits.test_memory import MIB, blobs_cluster  # noqa: E402
+from rig.table_cluster import support
+from tables.limits.test_memory import MIB, blobs_cluster
 
 ROWS, ROW_BYTES = 180, 100_000
 

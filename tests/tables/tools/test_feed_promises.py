@@ -11,11 +11,10 @@ import unittest
 from pathlib import Path
 from unittest import mock
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import BUILD, ROOT, program, raftcs, support  # noqa: E402
-from test_tool_feed import Case, Running, deploy  # noqa: E402
+from rig.table_cluster import BUILD, ROOT, program, raftcs, support
+from test_tool_feed import Case, Running, deploy
 
-from raftcs.msgpack import pack, unpack  # noqa: E402
+from raftcs.msgpack import pack, unpack
 
 NOBODY = 65534
 HOOK = '''

@@ -7,11 +7,10 @@ import tarfile
 import unittest
 from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import ROOT, support  # noqa: E402
-from test_tool_feed import Case, bank, select, start_bank  # noqa: E402
+from rig.table_cluster import ROOT, support
+from test_tool_feed import Case, bank, select, start_bank
 
-from test_lost_end import current_segment  # noqa: E402
+from process.test_lost_end import current_segment
 
 RELEASES = [Path(each) for each in support.EARLIER_BUILDS
             if each and support.release_of(each)[1] == 10]

@@ -1,11 +1,8 @@
 """`raftcs table set` advises none of the options that only imports and calls have."""
-import sys
 import unittest
-from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
-from table_cluster import TableCluster  # noqa: E402
-from tools_support import SAMPLE, start_shop  # noqa: E402
+from rig.table_cluster import TableCluster
+from tools_support import SAMPLE, start_shop
 
 
 class RepairAdvice(unittest.TestCase):

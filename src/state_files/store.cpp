@@ -217,7 +217,7 @@ Layer::Part& Store::touch(FileId id, uint64_t cut) {
   Layer::Part& part = live().part_at(id);
   const File& file = files_[id];
   const uint64_t base = part.is_touched ? part.base : pages_of(file.size);
-  changes_.push_back(ChangedPart{id, part.is_touched, file.exists, file.size, base, cut});
+  changes_.emplace_back(ChangedPart{id, part.is_touched, file.exists, file.size, base, cut});
   if (part.is_touched) return part;
   part.is_touched = true;
   part.exists = file.exists;

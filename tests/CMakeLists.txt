@@ -12,8 +12,8 @@ endif()
 # An environment in which compilers and clang-tidy take up to a tenth less time.
 set(RAFTCS_HUGE_PAGES GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.top_pad=16777216)
 
-# rcs_compile_quickly(TARGET): what is tested is compiled as it ships; the tests themselves compile
-# in half the time without optimisation, and in half of that again with clang.
+# rcs_compile_quickly(TARGET): the tests' own sources compile in half the time without optimisation,
+# and in half of that again with clang. rcs_link_first keeps the tested library optimised.
 option(RAFTCS_TESTS_BY_CLANG "With ccache and RAFTCS_UNITY: clang compiles the tests' own sources" OFF)
 function(rcs_compile_quickly target)
   target_compile_options(${target} PRIVATE -O0)
@@ -64,7 +64,7 @@ function(rcs_gtest name)
   # one for each there, so that they may use the same names.
   set_target_properties(${name} PROPERTIES UNITY_BUILD ${RAFTCS_UNITY}
     UNITY_BUILD_UNIQUE_ID TEST_FILE UNITY_BUILD_BATCH_SIZE 40)
-  rcs_fix_batches(${name} ${sources})
+  cmake_language(EVAL CODE "cmake_language(DEFER CALL rcs_fix_batches ${name})")
   rcs_precompile_gtest(${sources})
   set(shared ${sources})
   list(FILTER shared EXCLUDE REGEX "_test\\.cpp$")

@@ -15,8 +15,8 @@ folder=${1:-}
 folder=${folder#src/}
 folder=${folder%/}
 filter=${2:-*}
-if [ $# -lt 1 ] || [ $# -gt 2 ] || [ ! -d "tests/unit/$folder" ] || [ -z "$folder" ]; then
-  echo "usage: check.sh FOLDER [FILTER], with a folder of tests/unit:" >&2
+if [[ $# -lt 1 || $# -gt 2 || ! -d tests/unit/$folder || -z $folder || $folder == */* ]]; then
+  echo "usage: check.sh FOLDER [FILTER], with one of these folders of tests/unit:" >&2
   (cd tests/unit && printf '  %s\n' */ | tr -d /) >&2
   exit 2
 fi
@@ -26,7 +26,7 @@ case $filter in
 esac
 
 preset=${RAFTCS_PRESET:-release}
-program=unit_${folder//\//_}
+program=unit_$folder
 if [ ! -f "build/$preset/build.ninja" ]; then
   if [ "$preset" = release ]; then configure_release; else cmake --preset "$preset"; fi >/dev/null
 fi

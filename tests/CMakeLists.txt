@@ -37,8 +37,9 @@ endfunction()
 # rcs_precompile_gtest(SOURCE...): for those of the sources that are compiled alone. Batches do
 # without it: they parse GoogleTest once anyway, and ccache could not share them between checkouts.
 set(gtest_pch ${CMAKE_CURRENT_BINARY_DIR}/gtest.pch)
-add_custom_command(OUTPUT ${gtest_pch} DEPENDS support/precompiled.hpp VERBATIM
+add_custom_command(OUTPUT ${gtest_pch} DEPENDS support/precompiled.hpp VERBATIM COMMAND_EXPAND_LISTS
   COMMAND clang++ -std=c++20 -fPIE -fvisibility=hidden -fvisibility-inlines-hidden -DNDEBUG
+    "$<TARGET_PROPERTY:GTest::gtest,INTERFACE_COMPILE_OPTIONS>"  # as the tests get them
     -fpch-instantiate-templates -x c++-header ${CMAKE_CURRENT_SOURCE_DIR}/support/precompiled.hpp
     -o ${gtest_pch})
 function(rcs_precompile_gtest)

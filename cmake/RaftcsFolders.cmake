@@ -55,18 +55,18 @@ endfunction()
 # rcs_fix_batches(TARGET): a source that leaves its batch then changes no other batch. Call it once
 # the target has all its sources, because later ones would each be compiled alone.
 function(rcs_fix_batches target)
-  get_target_property(size ${target} UNITY_BUILD_BATCH_SIZE)
-  if(NOT size)
-    return()  # 0 means a single batch
-  endif()
   set_target_properties(${target} PROPERTIES UNITY_BUILD_MODE GROUP)
   get_target_property(sources ${target} SOURCES)
   list(FILTER sources INCLUDE REGEX "\\.cpp$")
+  get_target_property(size ${target} UNITY_BUILD_BATCH_SIZE)
+  if(NOT size)  # 0 means a single batch
+    list(LENGTH sources size)
+  endif()
   set(place 0)
   foreach(source ${sources})
     math(EXPR batch "${place} / ${size}")
     math(EXPR place "${place} + 1")
-    set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${batch})
+    set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${target}_${batch})
   endforeach()
 endfunction()
 

@@ -85,11 +85,11 @@ target_link_libraries(raftcs PRIVATE $<BUILD_INTERFACE:rcs_kv>
   $<BUILD_INTERFACE:rcs_server> $<BUILD_INTERFACE:rcs_client> $<BUILD_INTERFACE:rcs_sql> $<BUILD_INTERFACE:rcs_replay>)
 
 # The client's sources come from the folders that it shares with the server, without the server-only
-# files.
+# files. They keep the unity groups of rcs_fix_batches: a source has one group for all its targets.
+set_property(SOURCE ${capi_sources} PROPERTY UNITY_GROUP capi)
 set(client_sources "")
 foreach(folder base sys config wire net client kv sql tables capi)
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/src/${folder}/*.cpp)
-  set_property(SOURCE ${sources} PROPERTY UNITY_GROUP ${folder})
   list(APPEND client_sources ${sources})
 endforeach()
 set(server_tables ${client_sources})

@@ -51,6 +51,12 @@ class Dependencies(unittest.TestCase):
             ['/usr/bin/python3', '-c', 'import site; print(*site.getsitepackages())'], text=True)
         self.assertIn(done.stdout.split('Python package: ')[1].split()[0], searched.split())
 
+    def test_no_batch_has_more_sources_than_a_small_machine_allows(self) -> None:
+        done = self.configure('-DRAFTCS_UNITY_FILES=16', '-DRAFTCS_JAVAC=OFF')
+        self.assertEqual(done.returncode, 0, done.stderr)
+        batches = self.prefix.glob('build/CMakeFiles/rcs_*.dir/Unity/*.cxx')
+        self.assertEqual(max(batch.read_text().count('#include') for batch in batches), 16)
+
     def test_without_apt_the_packages_are_listed(self) -> None:
         for program in ('bash', 'dirname', 'uname'):
             (self.prefix / program).symlink_to(str(shutil.which(program)))

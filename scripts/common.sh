@@ -45,14 +45,14 @@ configure() {
 test_python=${RAFTCS_TEST_PYTHON:-}
 [[ -n $test_python || ! -f /etc/debian_version ]] || test_python=/usr/bin/python3
 
-# configure_release CMAKE_OPTION...: build/release, with the tests and all sources in their batches.
+# configure_release: build/release, with the tests and all sources in their batches.
 configure_release() {
   local has_clang=ON
   # Hundreds of test processes import the binding, and would each compile it for half a second.
   python3 -m compileall -qq bindings/python/raftcs
   command -v clang++ >/dev/null || has_clang=OFF
   configure release build/release -DRAFTCS_TESTS=ON -DRAFTCS_TESTS_BY_CLANG=$has_clang \
-    -DRAFTCS_EDITED= ${test_python:+"-DPython3_EXECUTABLE=$test_python"} "$@"
+    -DRAFTCS_EDITED= ${test_python:+"-DPython3_EXECUTABLE=$test_python"}
 }
 
 # separate_edited DIRECTORY: compiles the sources with uncommitted changes outside their batches.

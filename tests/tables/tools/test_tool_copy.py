@@ -342,15 +342,18 @@ class OtherUser(Case):
         for each in self.file.parent, self.file:
             os.chown(each, owner, -1)
         # The capability lets this user reach a build below a private directory.
-        copy = subprocess.Popen(
-            ['setpriv', f'--reuid={owner}', f'--regid={owner}', f'--groups={NOBODY}',
-             '--inh-caps=+dac_override', '--ambient-caps=+dac_override', support.CLI,
-             '-e', self.cluster.endpoints(), 'table', 'copy', 'blog', self.file, '--follow'],
-            stderr=subprocess.PIPE, text=True)
-        self.enterContext(copy)
-        self.addCleanup(copy.kill)
-        self.assertIn('following from', copy.stderr.readline())
-        self.assertEqual(self.read(**AS_NOBODY), [[2]])
+        command = ['setpriv', f'--reuid={owner}', f'--regid={owner}', f'--groups={NOBODY}',
+                   '--inh-caps=+dac_override', '--ambient-caps=+dac_override', support.CLI,
+                   '-e', self.cluster.endpoints(), 'table', 'copy', 'blog', self.file, '--follow']
+        for mode in 'delete', 'wal':  # release 0.8 leaves the second after a clean stop
+            self.assertEqual(self.read(f'pragma journal_mode = {mode}', mode='rw'), [[mode]])
+            self.assertEqual(self.files(), ['copy.db'])
+            copy = self.enterContext(subprocess.Popen(command, stderr=subprocess.PIPE, text=True))
+            self.addCleanup(copy.kill)
+            self.assertIn('following from', copy.stderr.readline())
+            self.assertEqual(self.read(**AS_NOBODY), [[2]], mode)
+            copy.terminate()
+            self.assertEqual(copy.wait(60), 0)
 
 
 class OwnObjects(Case):

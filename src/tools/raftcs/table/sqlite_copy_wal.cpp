@@ -72,7 +72,10 @@ void wait_for_locks(sqlite3* db) {
 }
 
 WalMode::WalMode(sqlite3* db, int fd, std::string path) : db_(db), fd_(fd), path_(std::move(path)) {
-  if (!is_in_wal_mode(db_)) enter();
+  if (is_in_wal_mode(db_))
+    give_group_to_wal_files(db_, fd_);  // this connection may have created them
+  else
+    enter();
   // A power cut can lose only whole transactions.
   run("PRAGMA synchronous = NORMAL; PRAGMA journal_size_limit = 16777216");
 }

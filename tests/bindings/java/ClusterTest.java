@@ -111,6 +111,7 @@ final class ClusterTest {
             Tests.equal(2, Tests.fails(RefusedException.class,
                     () -> queue.create("slow").join()).code());
             queue.put("slow", new byte[0]).join();
+            int none = client.exportSession().length;
             CountDownLatch ended = new CountDownLatch(1);
             Worker worker = queue.work(job -> {
                 Thread.sleep(3500); // the worker renews the lease meanwhile
@@ -123,6 +124,11 @@ final class ClusterTest {
             List<?> row = (List<?>) Unpacker.items(state).get(0);
             // These are the numbers of jobs that were put, completed, failed and timed out.
             Tests.equal(List.of(1L, 1L, 0L, 0L), row.subList(11, 15));
+            // The token lists no renewal, even without a garbage collection.
+            for (int i = 0; i < 500 && client.exportSession().length != none; i++) {
+                Thread.sleep(20);
+            }
+            Tests.equal(none, client.exportSession().length);
         }
     }
 

@@ -140,9 +140,10 @@ public final class Worker implements AutoCloseable {
     /** Extends a job until the returned function is run. A failure shows later, in done(). */
     private Runnable keep(Job job) {
         long every = Math.max(job.visibility().toMillis() / 3, 20);
+        // The stage consumes the reply, which the servers and tokens would otherwise keep.
+        Runnable extend = () -> queue.extend(job).exceptionally(error -> null);
         ScheduledFuture<?> keeping =
-                KEEPER.scheduleAtFixedRate(
-                        () -> queue.extend(job), every, every, TimeUnit.MILLISECONDS);
+                KEEPER.scheduleAtFixedRate(extend, every, every, TimeUnit.MILLISECONDS);
         return () -> keeping.cancel(false);
     }
 }

@@ -2,6 +2,7 @@
 #include "net/bound_socket.hpp"
 
 #include <ifaddrs.h>
+#include <net/if.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
@@ -21,6 +22,13 @@ socklen_t address_size(int family) {
   return family == AF_INET6 ? sizeof(sockaddr_in6) : sizeof(sockaddr_in);
 }
 
+// getaddrinfo() accepts a zone's name only after a link-local address, but its number after any.
+std::string with_zone_number(const std::string& host) {
+  const size_t mark = host.find('%');
+  const unsigned zone = mark == std::string::npos ? 0 : ::if_nametoindex(&host[mark + 1]);
+  return zone == 0 ? host : host.substr(0, mark + 1) + std::to_string(zone);
+}
+
 bool parse_address(const std::string& host, int family, InetAddress* out) {
   addrinfo wanted{};
   wanted.ai_family = family;
@@ -28,7 +36,8 @@ bool parse_address(const std::string& host, int family, InetAddress* out) {
   wanted.ai_socktype = SOCK_STREAM;
   addrinfo* found = nullptr;
   const char* any = family == AF_INET6 ? "::" : "0.0.0.0";
-  if (::getaddrinfo(host == "*" ? any : host.c_str(), nullptr, &wanted, &found) != 0) return false;
+  const std::string numeric = host == "*" ? any : with_zone_number(host);
+  if (::getaddrinfo(numeric.c_str(), nullptr, &wanted, &found) != 0) return false;
   std::memcpy(out, found->ai_addr, address_size(family));
   ::freeaddrinfo(found);
   return true;

@@ -1,6 +1,7 @@
 // instance.cpp: see instance.hpp.
 #include "isolated/instance.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/check_sink.hpp"
@@ -60,6 +61,9 @@ Status Instance::start_at(uint32_t apply_version) {
   };
   RCS_ASSIGN(program, Program::start(launch, say, &hello));
   program_ = std::move(program);
+  knows_level_ = std::ranges::any_of(
+      std::get<wire::ProgramHello>(hello.message).types,
+      [](const wire::ProgramType& type) { return (type.calls & wire::kHasLevel) != 0; });
   wire::ProgramCreate message{about_.type, service_, apply_version, {}};
   if (home_ != nullptr) {
     program_->activity()->continue_totals_from(*home_->activity);
@@ -188,9 +192,15 @@ raftcs_status_t Instance::change(const wire::ProgramMessage& call, const raftcs_
   return finish(complete([&] { return ask(call, sink, launch_.call_timeout_ns); }), sink, true);
 }
 
-// A process starts with the rules of the lower levels. Release 0.8 does not know the message.
+// A process starts with the rules of the lower levels. Release 0.8 does not know the message, and
+// would count files differently from the other members.
 raftcs_status_t Instance::set_level(uint32_t level) {
   if (level < rsm::kLevelFileCount) return RAFTCS_OK;
+  if (program_ != nullptr && !knows_level_)
+    return fail_call({RAFTCS_ERR_VERSION_MISMATCH,
+                      launch_.host + " is too old for state files at feature level " +
+                          std::to_string(level) +
+                          ". Upgrade that program and its libraftcs, and restart the node"});
   return change(level_.emplace(wire::ProgramLevel{level}), nullptr);
 }
 

@@ -155,7 +155,7 @@ class Serving {
         told.calls |= wire::kHasSessionPresence;
       if (rsm::function_of(*t, &raftcs_sm_type_t::timer) != nullptr) told.calls |= wire::kHasTimer;
       if (t->extension != nullptr) told.calls |= wire::kHasLeap;  // checked at the jump itself
-      told.calls |= wire::kHasSave | wire::kHasQueries;
+      told.calls |= wire::kHasSave | wire::kHasQueries | wire::kHasLevel;
       if ((t->flags & RAFTCS_SM_CONCURRENT_QUERY) != 0)
         told.calls |= wire::kHasBeside | wire::kHasStreams;
     }

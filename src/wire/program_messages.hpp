@@ -36,6 +36,7 @@ enum ProgramCalls : uint32_t {  // optional functions that a type has
   kHasBeside = 64,
   kHasStreams = 128,  // knows unix:// addresses
   kHasQueries = 256,
+  kHasLevel = 512,  // knows ProgramLevel
 };
 
 struct ProgramType {

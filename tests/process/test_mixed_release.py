@@ -234,6 +234,25 @@ class MixedRelease(unittest.TestCase):
             cluster.must('member', 'promote', 2, '--wait')
 
 
+class PluginHostOf08(unittest.TestCase):
+    build: pathlib.Path
+
+    def test_state_files_at_level_11_ask_for_its_upgrade(self) -> None:
+        with members.Members(1, ['plugins.isolated=sql.so']) as cluster:
+            support.plugins_only(cluster.plugins, ['sql.so'])
+            cluster.found(late=1)
+            server = cluster.servers[1]
+            server.arguments[len(support.WITH_US)] = shutil.copy(support.SERVER, cluster.folder)
+            host = pathlib.Path(cluster.folder, 'raftcs-plugin-host')
+            host.symlink_to(self.build / 'bin' / host.name)
+            server.start().says(f'{host} is too old', 'Upgrade that program')
+            server.stop()
+            host.unlink()
+            host.symlink_to(pathlib.Path(support.BUILD, 'bin', host.name))
+            server.start()
+            cluster.must('sql', 'create table t(v)')
+
+
 def load_tests(loader: unittest.TestLoader, *_: object) -> unittest.TestSuite:
     """Runs the tests once for each earlier release. Select some with -k, such as -k eb4dfb2a."""
     suite = unittest.TestSuite()
@@ -241,6 +260,9 @@ def load_tests(loader: unittest.TestLoader, *_: object) -> unittest.TestSuite:
         builds = {'earlier': earlier, 'current': pathlib.Path(support.BUILD)}
         case = type(earlier.name, (MixedRelease,), {'builds': builds})
         suite.addTests(loader.loadTestsFromTestCase(case))
+        if support.release_of(earlier)[0] == '0.8':
+            case = type(earlier.name, (PluginHostOf08,), {'build': earlier})
+            suite.addTests(loader.loadTestsFromTestCase(case))
     return suite
 
 

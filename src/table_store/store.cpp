@@ -18,6 +18,7 @@ constexpr size_t kSparseBytes = Page::kRoom / 3;  // a page below this tries to 
 // A block may pass through several pins, and releasing must outpace retiring.
 constexpr size_t kReleasesPerRetired = 4;
 constexpr size_t kReleasesPerPin = 1024;
+constexpr size_t kRetiredPerCollection = 256;
 constexpr uint64_t kLongRunBytes = 64 << 10;
 constexpr uint64_t kQuicklyHashedBytes = 16 << 20;  // about 2 ms
 
@@ -86,6 +87,8 @@ Status Store::rebuild() {
 
 void Store::collect_pins() {
   release_pins(kReleasesPerPin + kReleasesPerRetired * std::exchange(newly_retired_, 0));
+  for (const Pin& each : pins_)
+    each.state->free_bytes.store(frames_->free_bytes(), std::memory_order_relaxed);
 }
 
 std::shared_ptr<const Version> Store::pin() {
@@ -100,7 +103,7 @@ std::shared_ptr<const Version> Store::pin() {
   version->bytes = row_bytes_;
   version->rows = rows_;
   version->digest = digest();
-  version->free_bytes = frames_->free_bytes();
+  version->state->free_bytes.store(frames_->free_bytes(), std::memory_order_relaxed);
   version->spaces = spaces_;
   pins_.push_back({version_++, version->state, {}});
   unchanged_ = version;
@@ -188,6 +191,8 @@ Offset Store::writable_child(Page& parent, size_t i) {
 void Store::begin_change() {
   unchanged_.reset();
   ++changes_;
+  // One transaction can copy all pages. A reader that is ended meanwhile must make room for them.
+  if (newly_retired_ >= kRetiredPerCollection) collect_pins();
 }
 
 void Store::set_head(uint64_t number) {

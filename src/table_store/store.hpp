@@ -59,7 +59,7 @@ class SpaceBytes {
 // What the writer and the readers of a version share.
 struct PinState {
   std::atomic<bool> is_released{false};
-  std::atomic<uint64_t> kept_bytes{0};  // only the writer changes it
+  std::atomic<uint64_t> kept_bytes{0}, free_bytes{0};  // only the writer changes these
 };
 
 struct Version {
@@ -71,6 +71,8 @@ struct Version {
   uint64_t resident_bytes() const { return memory->resident_bytes(); }
   // Of its blocks that have been replaced, and that no later pinned version contains.
   uint64_t kept_bytes() const { return state->kept_bytes.load(std::memory_order_relaxed); }
+  // In the store's segments. It follows the writer, also within a large transaction.
+  uint64_t free_bytes() const { return state->free_bytes.load(std::memory_order_relaxed); }
 
   std::shared_ptr<const Memory> memory;
   size_t segments = 0;  // that a reader must map
@@ -79,7 +81,6 @@ struct Version {
   uint64_t bytes = 0;  // of keys and values
   uint64_t rows = 0;
   uint64_t digest = 0;
-  uint64_t free_bytes = 0;  // in its segments, when it was pinned
   SpaceBytes spaces;
   std::shared_ptr<PinState> state;
 };

@@ -59,7 +59,7 @@ std::vector<ReaderWatch::Finding> ReaderWatch::review_limits(uint64_t kept_bytes
     // A store maps whole segments, and never unmaps one.
     const uint64_t mappable_bytes =
         *unmapped_bytes - std::min(*unmapped_bytes, store::Memory::kSegmentBytes);
-    const MemoryRoom room{.free_bytes = mappable_bytes + largest.free_bytes};
+    const MemoryRoom room{.free_bytes = mappable_bytes + largest.free_bytes()};
     findings.push_back({address_space_.review(room, kept_bytes), "ulimit -v"});
   }
   return findings;

@@ -310,7 +310,7 @@ uint64_t ToolReader::kept_bytes() const {
 std::vector<SessionNum> ToolReader::sessions_with_old_states() const {
   std::vector<SessionNum> sessions;
   for (const auto& [holder, pin] : pins_)
-    if (pin.tables != applied_) sessions.push_back(pin.session);
+    if (pin.tables != applied_ || pin.tables->kept_bytes() != 0) sessions.push_back(pin.session);
   std::ranges::sort(sessions);
   return sessions;
 }

@@ -107,6 +107,23 @@ TEST(Store, ALongLivedPinCostsAtMostOneCopy) {
   EXPECT_LE(store->memory_bytes(), 2 * before + 8 * kPageBytes);
 }
 
+TEST(Store, ReusesTheMemoryOfAPinThatEndsWithinALargeTransaction) {
+  constexpr uint64_t kRows = 100'000;
+  const auto store = Store::create().value();
+  const auto rewrite = [&] {
+    for (uint64_t n = 0; n < kRows; n += 8) ASSERT_TRUE(store->put(key_number(n), "new").is_ok());
+  };
+  for (uint64_t n = 0; n < kRows; ++n)
+    ASSERT_TRUE(store->put(key_number(n), std::string(100, 'r')).is_ok());
+  const uint64_t one_copy = store->memory_bytes();
+  auto reader = store->pin();
+  rewrite();
+  const auto applied = store->pin();
+  reader.reset();
+  rewrite();
+  EXPECT_LT(store->memory_bytes(), one_copy * 9 / 4);
+}
+
 TEST(Store, ReturnsTheMemoryOfALargePinInShortSteps) {
   const auto store = Store::create().value();
   const auto fill = [&](char byte) {

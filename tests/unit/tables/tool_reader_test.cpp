@@ -69,6 +69,17 @@ TEST(ToolReader, CountsEachKeptPageOnceAndAllOfAReplacedStore) {
   EXPECT_EQ(reader.kept_bytes(), rig.store->pin()->resident_bytes());
 }
 
+TEST(ToolReader, NamesAReaderWhoseStateIsBeingReplaced) {
+  test::Rig rig;
+  ASSERT_TRUE(rig.deploy({"t: int -> int"}));
+  ToolReader reader;
+  reader.set_tables(rig.store->pin());
+  ASSERT_EQ(reader.answer(tool("[list,1]"), SessionNum(7), Mono()).app_code, 0);
+  EXPECT_TRUE(reader.sessions_with_old_states().empty());
+  ASSERT_TRUE(rig.store->put("a", "b").is_ok());
+  EXPECT_EQ(reader.sessions_with_old_states(), std::vector{SessionNum(7)});
+}
+
 TEST(ToolReader, AnEndedPinStopsTheFirstSessionThatAsksAndRestartsLaterOnes) {
   test::Rig rig;
   ASSERT_TRUE(rig.deploy({"t: int -> int"}));

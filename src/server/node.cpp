@@ -230,7 +230,10 @@ void Node::Impl::apply_done(ApplyDone&& done, Mono now) {
   TimeBudget& budget = sessions_.budgets.shared;
   const uint64_t calls_before = budget.calls();
   sessions_.applied(done, now);
+  const uint32_t level_before = node_.cluster_level;
   services_.applied(done, now);
+  if (!done.output.levels_raised.empty())
+    checkpoints_.level_raised(level_before, node_.cluster_level);
   budget.ran(calls_before - budget.calls(), done.took_ns - done.snapshot_pause_ns);
   code_changes_.applied(done);
   for (const HashFound& found : done.hashes) upkeep_.comparison.hash_found(found, now);

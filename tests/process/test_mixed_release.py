@@ -253,6 +253,30 @@ class PluginHostOf08(unittest.TestCase):
             cluster.must('sql', 'create table t(v)')
 
 
+class StateFilesOf08(unittest.TestCase):
+    build: pathlib.Path
+
+    def test_a_new_member_replays_no_refusal_from_before_the_raise(self) -> None:
+        with members.Members(2, ['snapshot.trailing_entries=1']) as cluster:
+            shutil.copy(pathlib.Path(support.BUILD, 'plugins-hostile/rotating.so'), cluster.plugins)
+            cluster.found(late=1)
+            server = cluster.servers[1]
+            server.arguments[len(support.WITH_US)] = str(self.build / 'bin/raftcs-server')
+            server.start()
+            self.assertEqual(cluster.must('call', 'rotating', '600').stdout.strip(), '0')
+            cluster.must('service', 'drop', 'starts', '--yes')  # the plugin's faulty type
+            server.stop()  # Its checkpoint has the removed names, but a transfer omits them.
+            server.arguments[len(support.WITH_US)] = support.SERVER
+            server.start()
+            self.assertEqual(cluster.must('call', 'rotating', '500').stdout.strip(), '77')
+            before = cluster.status(1)['snapshot_index']
+            cluster.must('level', 'raise')
+            cluster.wait('a snapshot', lambda: cluster.status(1)['snapshot_index'] > before, 20)
+            cluster.add_voter(2)
+            self.assertEqual(cluster.must('call', 'rotating', '1100').stdout.strip(), '0')
+            cluster.must('status', '--converged')
+
+
 def load_tests(loader: unittest.TestLoader, *_: object) -> unittest.TestSuite:
     """Runs the tests once for each earlier release. Select some with -k, such as -k eb4dfb2a."""
     suite = unittest.TestSuite()
@@ -261,8 +285,9 @@ def load_tests(loader: unittest.TestLoader, *_: object) -> unittest.TestSuite:
         case = type(earlier.name, (MixedRelease,), {'builds': builds})
         suite.addTests(loader.loadTestsFromTestCase(case))
         if support.release_of(earlier)[0] == '0.8':
-            case = type(earlier.name, (PluginHostOf08,), {'build': earlier})
-            suite.addTests(loader.loadTestsFromTestCase(case))
+            for base in PluginHostOf08, StateFilesOf08:
+                case = type(earlier.name, (base,), {'build': earlier})
+                suite.addTests(loader.loadTestsFromTestCase(case))
     return suite
 
 

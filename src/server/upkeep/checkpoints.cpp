@@ -54,6 +54,13 @@ void Checkpoints::asked(const AdminOrigin& origin, bool is_backup, Mono now) {
     begin(now, is_backup ? kBackupCheckpointNs : kSnapshotCheckpointNs);
 }
 
+// Below that level, a command's result can depend on removed names, which a transfer omits. So a
+// member that is sent this node's snapshot must find no such command to replay.
+void Checkpoints::level_raised(uint32_t from, uint32_t to) {
+  if (from < rsm::kLevelFileCount && to >= rsm::kLevelFileCount && !node_.state_files.empty())
+    is_due_ = true;
+}
+
 void Checkpoints::begin_stop(bool is_last, Mono now) {
   if (std::exchange(stops_, true)) return;
   is_last_ = is_last;
@@ -106,6 +113,10 @@ bool Checkpoints::has_commands_in_flight(Mono now) const {
 }
 
 void Checkpoints::turn(Mono now) {
+  if (is_due_ && phase_ == Phase::idle && !stops_ && is_possible()) {
+    is_due_ = false;
+    begin(now, kBackupCheckpointNs);
+  }
   if (phase_ == Phase::idle) return;
   next_ = now + kCheckpointPollNs;
   if (!node_.can_take_part()) return finish(node_.why(Trouble::failed), {}, now);
@@ -121,7 +132,7 @@ void Checkpoints::turn(Mono now) {
   }
   if (phase_ != Phase::second) return;
   // A member that stops does not hold up the others: it has to catch up with them anyway.
-  if (!stops_ || is_last_) {
+  if (stops_ ? is_last_ : !calls_.empty()) {
     if (waits_for(node_.applied, Replicas::Cover::commands, now)) {
       busy_at_ = now;
       return pause(now);
@@ -151,7 +162,7 @@ void Checkpoints::finish(const Status& status, const raft::SnapshotMeta& snapsho
                    "plugins with the same behaviour and the same engine version: " +
                        status.text());
   // Under load, a member that leaves a running cluster always has commands to catch up with.
-  if (!stops_ || is_last_ || !node_.service_faults.empty()) warn_of_replay();
+  if (stops_ ? is_last_ || !node_.service_faults.empty() : !calls_.empty()) warn_of_replay();
   calls_.answer_all(status, text_of(nlohmann::json{{"index", snapshot.index.value},
                                                    {"size", snapshot.size},
                                                    {"needs_replay", !replayed_.empty()},

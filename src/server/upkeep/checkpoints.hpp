@@ -18,6 +18,7 @@ class Checkpoints {
               Snapshots& snapshots);
 
   void asked(const AdminOrigin& origin, bool is_backup, Mono now);  // a backup waits longer
+  void level_raised(uint32_t from, uint32_t to);
   // `is_last`: no other member can take over, so new commands are delayed until the node exits.
   void begin_stop(bool is_last, Mono now);
   bool may_stop() const { return stops_ && phase_ == Phase::idle; }
@@ -57,6 +58,7 @@ class Checkpoints {
   Mono begun_at_, deadline_, next_, busy_at_;
   std::optional<Mono> paused_at_;  // when the leader was last asked
   bool stops_ = false, is_last_ = false;
+  bool is_due_ = false;  // the node itself needs one, which delays no command
 };
 
 }  // namespace raftcs::server

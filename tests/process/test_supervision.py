@@ -108,6 +108,14 @@ class WithoutPidfds(Case):
 
 @unittest.skipUnless(HAS_NAMESPACES, 'namespaces need root')
 class Namespaces(Case):
+    def expect_no_zombie(self, root: int) -> None:
+        try:
+            support.wait_until(lambda: 'Z' not in descendants(root).values(), 'no zombie', 10)
+        except AssertionError as error:
+            left = [pathlib.Path(f'/proc/{pid}/stat').read_text().split()[:6]
+                    for pid, state in descendants(root).items() if state == 'Z']
+            self.fail(f'{error}; pid, name, state, parent, group and session: {left}')
+
     def check_no_zombies(self, init: list[str], is_pid_1: bool) -> None:
         with wrapped_cluster(*OWN_PIDS, *init) as cluster:
             server = cluster.servers[1]
@@ -123,8 +131,7 @@ class Namespaces(Case):
                     self.assertEqual(cluster.must('invoke', service, 'add', 1), '2\n')
                 self.assertEqual(cluster.must('invoke', 'rows', 'get'), '2\n')
                 self.assertIn('was killed by signal 9', server.text())
-                support.wait_until(lambda: 'Z' not in descendants(server.process.pid).values(),
-                                   'no zombie', 10)
+                self.expect_no_zombie(server.process.pid)
             finally:
                 server.kill()  # unshare passes no signal on
 

@@ -8,8 +8,9 @@ foreach(name unit_storage unit_state_files unit_plugin)
   endif()
 endforeach()
 
-# These tests run code with checks outside any node, where a failed one would stop nothing.
-foreach(name unit_storage unit_state_files unit_isolated)
+# A failed check stops nothing outside a node, and only that node within one. These tests must fail
+# with the check's own expression.
+foreach(name unit_storage unit_state_files unit_isolated unit_server)
   if(TARGET ${name})
     target_sources(${name} PRIVATE fail_on_check.cpp)
     set_source_files_properties(fail_on_check.cpp TARGET_DIRECTORY ${name}

@@ -5,6 +5,23 @@
 
 namespace raftcs::test::TEST_FILE {
 
+// The harness checks the rules TS-01 to TS-13 after each iteration.
+TEST(TableServices, KeepTheirInvariantsThroughWritesAndAChangeOfLeader) {
+  NodeHarness cluster(3);
+  const uint64_t first = cluster.wait_for_leader(), second = first % 3 + 1;
+  create_table_service(cluster, first, "t");
+  TestTool before(cluster, first);
+  before.write();
+  before.write();
+  const uint64_t head = before.listed("state", 0);
+  const std::string args = "{\"to\":" + std::to_string(second) + "}";
+  ASSERT_TRUE(cluster.admin(first, "transfer", args).status.is_ok());
+  ASSERT_EQ(cluster.wait_for_leader(), second);
+  TestTool after(cluster, second);
+  after.write();
+  EXPECT_EQ(after.listed("state", 0), head + 1);
+}
+
 // Without code, each command fails in a transaction of its own, and needs no worker.
 TEST(TableServices, ARetryGetsItsFirstReplyAfterTheServiceWasReplaced) {
   NodeHarness cluster;

@@ -2,7 +2,7 @@
 
 A line has a name, the current count, the last release's count, and optionally a reason. A measured
 count may be 5 % above the current one. It may also be only 5 % above the release's, unless the line
-gives a reason. So recording anew cannot hide a slow rise.
+gives a reason. So repeated recordings cannot hide a slow rise.
 """
 import dataclasses
 import pathlib

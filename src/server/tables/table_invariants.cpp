@@ -54,7 +54,7 @@ void TableService::check_invariants(bool is_leading) const {
 void MemberCode::check_invariants() const {
   // TS-05: the code was chosen for the applied record.
   RCS_CHECK(record_bytes_ == applied_->tree().get(tables::kDeploymentKey).value_or(""));
-  // TS-07: commands and queries run the same code, and the leader is told which.
+  // TS-07: commands and queries run the same code, and the member's report names that code.
   RCS_CHECK(for_commands_ == nullptr || for_commands_ == running_);
   RCS_CHECK(report_.running == (running_ != nullptr ? running_->digest : ""));
   RCS_CHECK(running_ != nullptr || !report_.can_run_commands);

@@ -10,7 +10,7 @@
  * Rules for a state machine
  *   Determinism: apply, timers and the session hooks depend on the state and their arguments only.
  *     No clock (use cluster_time_ns), no random source, no address order, and no file but those of
- *     RAFTCS_FILES_EXTENSION.
+ *     RAFTCS_FILES_EXTENSION or RAFTCS_DIRECTORY_EXTENSION.
  *   Memory: arguments are valid during the call only; results go into the host's sink,
  *     which copies them.
  *   Errors: an application's refusal is a reply with an app_code and leaves the state as it
@@ -19,14 +19,15 @@
  *
  * Versions: every struct begins with struct_size. Fields are only ever added at the end;
  * a reader never looks beyond the size it was given. A wrong major version has another
- * entry function's name and is not found at all. Fields marked "minor 1" to "minor 3" came with
+ * entry function's name and is not found at all. Fields marked "minor 1" to "minor 6" came with
  * that minor version: a plugin that may meet older hosts looks at struct_size before it uses them,
  * or refuses such hosts with abi_minor_required.
  *
  * Threads, as concurrency guards ([sm], [query], [snapshot], [loader], [any]):
  *   [sm]        never two at once for one instance; the operating system's thread may change
  *   [query]     serialised with [sm] of the same instance; there may be further ones for
- *               queries, with RAFTCS_SM_CONCURRENT_QUERY
+ *               queries, with RAFTCS_SM_CONCURRENT_QUERY. With RAFTCS_SM_OWN_DIRECTORY too: any
+ *               number at once on the same instance, concurrently with [sm] and [snapshot]
  *   [snapshot]  with RAFTCS_SM_CONCURRENT_SNAPSHOT beside [sm]; else serialised with it
  *   [loader]    serial in the process
  *   [any]       any thread at any time
@@ -47,7 +48,7 @@ extern "C" {
 
 enum raftcs_plugin_constants {
   RAFTCS_PLUGIN_MAGIC = 0x50534352, /* "RCSP" */
-  RAFTCS_PLUGIN_ABI_MINOR = 5,      /* minor of this header */
+  RAFTCS_PLUGIN_ABI_MINOR = 6,      /* minor of this header */
   /* raftcs_plugin_entry_t.target: bytes per pointer, plus 256 on a big-endian machine */
   RAFTCS_PLUGIN_TARGET_64LE = 8
 };
@@ -55,7 +56,8 @@ enum raftcs_plugin_constants {
 /* raftcs_sm_type_t.flags */
 enum raftcs_sm_flags {
     RAFTCS_SM_CONCURRENT_QUERY = 1,    /* with RAFTCS_SM_ON_DISK: query needs only the files, and
-                                          may run on further instances, beside [sm] functions */
+                                          may run on further instances, beside [sm] functions.
+                                          With RAFTCS_SM_OWN_DIRECTORY: see there */
     RAFTCS_SM_CONCURRENT_SNAPSHOT = 2, /* snapshot_write may run beside [sm] functions */
     RAFTCS_SM_ON_DISK = 4,             /* keeps state in files of the host, which it must have
                                           (RAFTCS_FILES_EXTENSION); refused by hosts before minor 3.
@@ -68,8 +70,10 @@ enum raftcs_sm_flags {
     RAFTCS_SM_TABLES = 64,             /* minor 4. A table service: see raftcs_tables.h */
     RAFTCS_SM_OWN_SESSIONS = 128,      /* minor 4. A session starts for the service just before its
                                           first command to it. Push only to such sessions */
-    RAFTCS_SM_STATUS_QUERY = 256       /* minor 4. Answers the MessagePack query ["status"] with a
+    RAFTCS_SM_STATUS_QUERY = 256,      /* minor 4. Answers the MessagePack query ["status"] with a
                                           JSON object, which any administrator may see */
+    RAFTCS_SM_OWN_DIRECTORY = 512      /* minor 6. Keeps all its state in files of its own: see
+                                          RAFTCS_DIRECTORY_EXTENSION */
 };
 
 /* Optional, an extension of a type (raftcs_sm_type_t.extension) by this name: a pointer to a
@@ -149,6 +153,64 @@ struct raftcs_files {
     raftcs_status_t (*mark)(const raftcs_files_t *files);
     raftcs_status_t (*undo)(const raftcs_files_t *files);
 };
+
+/* A private directory for a storage engine, an extension of the host given to create, by this name;
+ * for types with RAFTCS_SM_OWN_DIRECTORY. minor 6
+ *
+ * Before create, the directory is empty or has the files of the last checkpoint, and then the later
+ * commands come again. The engine may write there at once and start threads, and need never sync.
+ * All state must be in the directory when a checkpoint is written: also the schedule of timers, and
+ * what digest needs. No path is used twice, and the host deletes the directory after destroy.
+ *
+ * Such a type has RAFTCS_SM_CHECKPOINT_EXTENSION in place of snapshot_write. restore is optional,
+ * and only gets a snapshot that an earlier version of the type streamed, with a lower
+ * snapshot_version.
+ *
+ * With RAFTCS_SM_CONCURRENT_QUERY, queries run on several threads concurrently with all other calls
+ * but create and destroy. A query must see each command whole or not at all, and must see it once
+ * apply has returned. The host holds its answer until the commands that it may have seen have
+ * succeeded. */
+#define RAFTCS_DIRECTORY_EXTENSION "raftcs.directory/1"
+
+/* Valid until after destroy. */
+typedef struct raftcs_directory {
+    uint32_t struct_size;
+    uint32_t reserved;
+    const char *path;
+} raftcs_directory_t;
+
+/* An extension of a type with RAFTCS_SM_OWN_DIRECTORY, by this name: a pointer to a
+ * raftcs_checkpoint_functions_t. minor 6 */
+#define RAFTCS_SM_CHECKPOINT_EXTENSION "raftcs.checkpoint/1"
+
+typedef struct raftcs_checkpoint_functions {
+    uint32_t struct_size;
+    uint32_t reserved;
+    /* Fills the empty `directory` with the files that create needs to continue from this state.
+     * Subdirectories are allowed, and symbolic links are not. The host syncs the files.
+     *
+     * A file that has several hard links when write returns counts as linked: the engine promises
+     * never to change it. The host links such files into the next instance's directory, and copies
+     * the others.
+     *
+     * write runs between commands. With RAFTCS_SM_CONCURRENT_SNAPSHOT it runs concurrently with
+     * them, and must store exactly the state at snapshot_begin. Otherwise snapshot_begin and
+     * snapshot_end are optional, and without them `snapshot` is NULL. */
+    raftcs_status_t (*write)(void *sm, void *snapshot, const char *directory);      /* [snapshot] */
+} raftcs_checkpoint_functions_t;
+
+/* The values that this node's settings have for the service, an extension of the host given to
+ * create, by this name; NULL if there are none. Members may have different ones, so they must not
+ * affect results: use them for the size of a cache, say. minor 6 */
+#define RAFTCS_SETTINGS_EXTENSION "raftcs.settings/1"
+
+/* Valid until after destroy. */
+typedef struct raftcs_service_settings {
+    uint32_t struct_size;
+    uint32_t count;
+    const char *const *names; /* sorted, each once */
+    const char *const *values;
+} raftcs_service_settings_t;
 
 /* A session as it is at the entry being applied. minor 1 */
 typedef struct raftcs_live_session {

@@ -106,6 +106,9 @@ Result<EmbeddedProgram> make_embedded_program(const Bytes& hello,
     if ((offered.flags & RAFTCS_SM_ON_DISK) != 0)
       return {RAFTCS_ERR_PLUGIN_ABI, "type '" + std::string(offered.id) +
                                          "' wants state files, which need a type in C or C++"};
+    if ((offered.flags & RAFTCS_SM_OWN_DIRECTORY) != 0)
+      return {RAFTCS_ERR_PLUGIN_ABI, "type '" + std::string(offered.id) +
+                                         "' wants its own directory, which needs C or C++"};
     offered.calls &= ~uint32_t{wire::kHasSave | wire::kHasBeside};  // these need further sockets
     offered.calls |= wire::kHasQueries;                             // the channel implements this
     RCS_ASSIGN(type, types->add(launch, options.bounds, offered));

@@ -141,6 +141,10 @@ Result<plugin::LoadedPlugin> Loader::run(Purpose purpose, const std::string& pat
       return Status(
           RAFTCS_ERR_PLUGIN_ABI,
           "type '" + std::string(told.id) + "' wants state files, which only *.so files can have");
+    if (ends_with(path, ".run") && (told.flags & RAFTCS_SM_OWN_DIRECTORY) != 0)
+      return Status(RAFTCS_ERR_PLUGIN_ABI,
+                    "type '" + std::string(told.id) +
+                        "' wants its own directory, which only *.so files can have");
     const auto added = types->add(launch, options_.bounds, told);
     if (!added)  // too many types, which is no fault of the file
       return inspects ? Status(RAFTCS_ERR_UNSUPPORTED, added.status().text()) : added.status();

@@ -35,6 +35,7 @@ constexpr size_t kTypesMax = 256;  // per process, at any one time
 constexpr uint32_t kPassedFlags = RAFTCS_SM_HAS_DIGEST | RAFTCS_SM_BEGIN_HIGHEST |
                                   RAFTCS_SM_EARLY_REPLIES | RAFTCS_SM_OWN_SESSIONS |
                                   RAFTCS_SM_STATUS_QUERY;
+constexpr uint32_t kDiskFlags = RAFTCS_SM_ON_DISK | RAFTCS_SM_OWN_DIRECTORY;
 
 Instance& instance(void* sm) { return *static_cast<Instance*>(sm); }
 
@@ -147,7 +148,7 @@ Result<const raftcs_sm_type_t*> Types::add(const Launch& launch, const Bounds& b
   made->about.has_streams = (told.calls & wire::kHasStreams) != 0;
   made->about.has_queries =
       (told.calls & (wire::kHasQueries | wire::kHasBeside)) == wire::kHasQueries;
-  made->about.has_files = (told.flags & RAFTCS_SM_ON_DISK) != 0;
+  made->about.has_files = (told.flags & kDiskFlags) != 0;
   auto* const create = plugin::CreateSlots<Type, kTypesMax>::take(made.get());
   if (create == nullptr)
     return Status(RAFTCS_ERR_PLUGIN_LOAD, "this process already has the maximum of " +
@@ -155,7 +156,7 @@ Result<const raftcs_sm_type_t*> Types::add(const Launch& launch, const Bounds& b
   raftcs_sm_type_t& t = made->type;
   t.struct_size = sizeof t;
   // A snapshot is either complete when snapshot_begin returns, or arrives on a separate channel.
-  t.flags = (told.flags & (kPassedFlags | RAFTCS_SM_ON_DISK)) | RAFTCS_SM_CONCURRENT_SNAPSHOT;
+  t.flags = (told.flags & (kPassedFlags | kDiskFlags)) | RAFTCS_SM_CONCURRENT_SNAPSHOT;
   if ((told.calls & wire::kHasBeside) != 0) t.flags |= RAFTCS_SM_CONCURRENT_QUERY;
   t.id = made->about.type.c_str();
   t.snapshot_version_write = told.snapshot_version_write;

@@ -32,7 +32,13 @@ const char* missing_function(const raftcs_sm_type_t& t) {
   const bool has_files_alone = (t.flags & RAFTCS_SM_ON_DISK) != 0 && t.snapshot_begin == nullptr &&
                                t.snapshot_write == nullptr && t.snapshot_end == nullptr &&
                                t.restore == nullptr;
-  if (!has_files_alone) {
+  if ((t.flags & RAFTCS_SM_OWN_DIRECTORY) != 0) {
+    const bool has_moment = (t.flags & RAFTCS_SM_CONCURRENT_SNAPSHOT) != 0 ||
+                            t.snapshot_begin != nullptr || t.snapshot_end != nullptr;
+    if (has_moment && t.snapshot_begin == nullptr) return "snapshot_begin";
+    if (has_moment && t.snapshot_end == nullptr) return "snapshot_end";
+    if (t.extension == nullptr) return "extension, for RAFTCS_SM_CHECKPOINT_EXTENSION";
+  } else if (!has_files_alone) {
     if (t.snapshot_begin == nullptr) return "snapshot_begin";
     if (t.snapshot_write == nullptr) return "snapshot_write";
     if (t.snapshot_end == nullptr) return "snapshot_end";
@@ -84,6 +90,9 @@ Status check_type(const raftcs_sm_type_t* type) {
   if (type->id == nullptr ||
       !rsm::is_type_id(std::string(type->id, strnlen(type->id, rsm::kNameBytesMax + 1))))
     return unfit("the id of a type is not 1 to 128 of a-z 0-9 . - _");
+  if ((type->flags & RAFTCS_SM_OWN_DIRECTORY) != 0 &&
+      (type->flags & (RAFTCS_SM_ON_DISK | RAFTCS_SM_TABLES)) != 0)
+    return unfit(quoted(type->id) + " cannot have state files or tables, and its own directory");
   if ((type->flags & RAFTCS_SM_TABLES) != 0) {
     const raftcs_table_service_t* service = tables::service_of(*type);
     return service == nullptr ? Status::ok()

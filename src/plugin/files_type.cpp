@@ -6,17 +6,17 @@
 
 #include <algorithm>
 #include <cstring>
-#include <map>
 #include <memory>
 #include <mutex>
 #include <string>
 #include <utility>
 
 #include "base/byte_io.hpp"
-#include "plugin/create_slots.hpp"
+#include "plugin/directory_type.hpp"
 #include "plugin/host_with.hpp"
 #include "plugin/readers.hpp"
 #include "plugin/store_files.hpp"
+#include "plugin/wrapped_type.hpp"
 #include "rsm/services.hpp"
 #include "state_files/copy.hpp"
 #include "state_files/home.hpp"
@@ -26,17 +26,11 @@ namespace raftcs::plugin {
 namespace {
 
 using files::Store;
-constexpr size_t kTypesWithFilesMax = 256;     // per process, at any one time
 constexpr uint32_t kStreamMagic = 0x31534652;  // "RFS1"
 constexpr char kChangedInCreate[] =
     "the plugin changed its state files in create (begin() in C++), so they differ from the "
     "checkpoint. The stored data is intact. Correct the plugin: create runs at each restart, and "
     "may change only the files of a new service";
-
-raftcs_status_t give(const Status& status) {
-  if (!status.is_ok()) rsm::words_of_failure() = status.text();
-  return status.code();
-}
 
 template <class Out>
 raftcs_writer_t writer_into(Out* out) {
@@ -51,24 +45,18 @@ raftcs_writer_t writer_into(Out* out) {
   return writer;
 }
 
-struct TypeWithFiles {
-  const raftcs_sm_type_t* plugins = nullptr;
-  raftcs_sm_type_t type{};
-  raftcs_status_t create(const raftcs_host_t* host, const raftcs_sm_args_t* args, void** out) const;
-};
-
-// A snapshot in progress. It is written concurrently with later calls.
-struct Frozen {
-  void* of_plugin = nullptr;
-  bool is_open = false;  // the plugin's snapshot has not been ended
-  ByteWriter head, rest;
-  files::Label durable;
-};
-
 class Instance {
  public:
-  Instance(const TypeWithFiles& type, const raftcs_host_t* host)
-      : type_(*type.plugins),
+  // A snapshot in progress. It is written concurrently with later calls.
+  struct Frozen {
+    void* of_plugin = nullptr;
+    bool is_open = false;  // the plugin's snapshot has not been ended
+    ByteWriter head, rest;
+    files::Label durable;
+  };
+
+  Instance(const raftcs_sm_type_t& type, const raftcs_host_t* host)
+      : type_(type),
         files_(numbers_, [this](const Status& status) { return lose(status); }),
         outer_(host),
         place_(files::home_of(host)),
@@ -104,6 +92,7 @@ class Instance {
     offer_readers();
     return status;
   }
+  bool is_created() const { return sm_ != nullptr; }
 
   // Runs a plugin call. Its writes are rolled back if it fails or throws, or if it is a query.
   template <class F>
@@ -124,6 +113,11 @@ class Instance {
     undo.keeps = keeps && status == RAFTCS_OK;
     if (home_ != nullptr) home_->sizes = {store_->bytes(), store_->changed_bytes()};
     return trouble_.is_ok() ? status : give(trouble_);
+  }
+
+  template <class F>
+  raftcs_status_t query(F&& run) {
+    return call(run, false);
   }
 
   // Replaces the readers after a create or restore, because they cache the previous files.
@@ -327,38 +321,13 @@ raftcs_status_t Instance::restore_older(const raftcs_snapshot_info_t* info, cons
                                         const raftcs_reader_t* rest) {
   if (type_.restore == nullptr || info->snapshot_version >= type_.snapshot_version_write)
     return give({RAFTCS_ERR_CORRUPT, "the snapshot is of a state machine without files"});
-  struct Both {
-    const Bytes& beginning;
-    const raftcs_reader_t* rest;
-    size_t at;
-  } both{beginning, rest, 0};
-  raftcs_reader_t reader{};
-  reader.struct_size = sizeof reader;
-  reader.ctx = &both;
-  reader.read = [](const raftcs_reader_t* r, void* out, size_t size, size_t* n) {
-    Both& all = *static_cast<Both*>(r->ctx);
-    if (all.at == all.beginning.size()) return all.rest->read(all.rest, out, size, n);
-    *n = std::min(size, all.beginning.size() - all.at);
-    std::memcpy(out, all.beginning.data() + all.at, *n);
-    all.at += *n;
-    return raftcs_status_t{RAFTCS_OK};
-  };
-  return type_.restore(sm_, info, &reader);
+  return restore_from(type_, sm_, info, beginning, rest);
 }
 
 raftcs_status_t Instance::restore(const raftcs_snapshot_info_t* info,
                                   const raftcs_reader_t* reader) {
   raftcs_status_t status = RAFTCS_OK;
-  const auto read = [&](size_t size) {
-    std::vector<uint8_t> bytes;
-    for (size_t n = 1; status == RAFTCS_OK && n > 0 && bytes.size() < size;) {
-      const size_t at = bytes.size(), more = std::min<size_t>(size - at, files::kRunBytes);
-      bytes.resize(at + more);
-      status = reader->read(reader, bytes.data() + at, more, &n);
-      bytes.resize(at + (status == RAFTCS_OK ? n : 0));
-    }
-    return Bytes::adopt(std::move(bytes));
-  };
+  const auto read = [&](size_t size) { return read_bytes(reader, size, &status); };
   // The snapshot may be of any feature level.
   const files::FreeSlots rule = set_free_slots(files::FreeSlots::reused_when_full);
   const raftcs_status_t restored = call([&]() -> raftcs_status_t {
@@ -385,65 +354,8 @@ raftcs_status_t Instance::restore(const raftcs_snapshot_info_t* info,
     return read(1).empty() ? status : give({RAFTCS_ERR_CORRUPT, "the snapshot has trailing data"});
   });
   set_free_slots(rule);
+  if (restored == RAFTCS_OK) offer_readers();
   return restored;
-}
-
-// --- as a type ----------------------------------------------------------------------------------
-
-Instance& of(void* sm) { return *static_cast<Instance*>(sm); }
-
-using SessionHook = raftcs_status_t (*)(void*, const raftcs_session_event_t*, const raftcs_sink_t*);
-
-template <SessionHook raftcs_sm_type_t::*kHook>
-raftcs_status_t session_hook(void* sm, const raftcs_session_event_t* event,
-                             const raftcs_sink_t* sink) {
-  return of(sm).call([&] { return (of(sm).type().*kHook)(of(sm).sm(), event, sink); });
-}
-
-raftcs_sm_type_t wrap(const raftcs_sm_type_t& plugins) {
-  raftcs_sm_type_t t{};
-  std::memcpy(&t, &plugins, std::min<size_t>(plugins.struct_size, sizeof t));
-  t.struct_size = sizeof t;
-  t.flags |= RAFTCS_SM_CONCURRENT_SNAPSHOT | RAFTCS_SM_HAS_DIGEST;
-  t.destroy = [](void* sm) { delete &of(sm); };
-  t.apply = [](void* sm, const raftcs_apply_batch_t* batch, const raftcs_sink_t* sink) {
-    return of(sm).call([&] { return of(sm).type().apply(of(sm).sm(), batch, sink); });
-  };
-  t.query = [](void* sm, const raftcs_query_t* query, const raftcs_sink_t* sink) {
-    return of(sm).call([&] { return of(sm).type().query(of(sm).sm(), query, sink); }, false);
-  };
-  if (t.session_started != nullptr)
-    t.session_started = &session_hook<&raftcs_sm_type_t::session_started>;
-  if (t.session_ended != nullptr) t.session_ended = &session_hook<&raftcs_sm_type_t::session_ended>;
-  if (t.session_presence != nullptr)
-    t.session_presence = &session_hook<&raftcs_sm_type_t::session_presence>;
-  t.snapshot_begin = [](void* sm, void** out) { return of(sm).begin_snapshot(out); };
-  t.snapshot_write = [](void* sm, void* snapshot, const raftcs_writer_t* writer) {
-    return of(sm).write(*static_cast<Frozen*>(snapshot), writer);
-  };
-  t.snapshot_end = [](void* sm, void* snapshot) { of(sm).end(static_cast<Frozen*>(snapshot)); };
-  t.restore = [](void* sm, const raftcs_snapshot_info_t* info, const raftcs_reader_t* reader) {
-    const raftcs_status_t status = of(sm).restore(info, reader);
-    if (status == RAFTCS_OK) of(sm).offer_readers();
-    return status;
-  };
-  t.digest = [](void* sm) { return of(sm).digest(); };
-  t.extension = [](void* sm, const char* id) { return of(sm).extension(id); };
-  if (t.timer != nullptr) {
-    t.next_timer_ns = [](void* sm) { return of(sm).type().next_timer_ns(of(sm).sm()); };
-    t.timer = [](void* sm, const raftcs_timer_t* timer, const raftcs_sink_t* sink) {
-      return of(sm).call([&] { return of(sm).type().timer(of(sm).sm(), timer, sink); });
-    };
-  }
-  return t;
-}
-
-raftcs_status_t TypeWithFiles::create(const raftcs_host_t* host, const raftcs_sm_args_t* args,
-                                      void** out) const {
-  auto made = std::make_unique<Instance>(*this, host);
-  const raftcs_status_t status = made->create(args);
-  if (status == RAFTCS_OK && made->sm() != nullptr) *out = made.release();
-  return status;
 }
 
 }  // namespace
@@ -457,23 +369,10 @@ std::optional<uint64_t> digest_of_files(const Bytes& beginning) {
 }
 
 Result<const raftcs_sm_type_t*> with_files(const raftcs_sm_type_t* type) {
+  if ((type->flags & RAFTCS_SM_OWN_DIRECTORY) != 0) return with_directory(type);
   if ((type->flags & RAFTCS_SM_ON_DISK) == 0) return type;
-  // The map is never destroyed, because a plugin's code and types are never unloaded.
-  static auto* const all = new std::map<const raftcs_sm_type_t*, std::unique_ptr<TypeWithFiles>>;
-  static std::mutex mutex;
-  const std::lock_guard lock(mutex);
-  std::unique_ptr<TypeWithFiles>& known = (*all)[type];
-  if (known != nullptr) return &known->type;
-  auto made = std::make_unique<TypeWithFiles>();
-  made->plugins = type;
-  made->type = wrap(*type);
-  made->type.create = CreateSlots<TypeWithFiles, kTypesWithFilesMax>::take(made.get());
-  if (made->type.create == nullptr)
-    return Status(RAFTCS_ERR_PLUGIN_LOAD, "this process already has the maximum of " +
-                                              std::to_string(kTypesWithFilesMax) +
-                                              " types with state files");
-  known = std::move(made);
-  return &known->type;
+  return WrappedType<Instance>::of(type, RAFTCS_SM_CONCURRENT_SNAPSHOT | RAFTCS_SM_HAS_DIGEST,
+                                   "state files");
 }
 
 }  // namespace raftcs::plugin

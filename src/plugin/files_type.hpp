@@ -13,7 +13,8 @@
 
 namespace raftcs::plugin {
 
-// Returns `type` itself unless it has RAFTCS_SM_ON_DISK. Repeated calls return the same wrapper.
+// Returns `type` itself unless it has RAFTCS_SM_ON_DISK, or RAFTCS_SM_OWN_DIRECTORY
+// (directory_type.hpp). Repeated calls return the same wrapper.
 // Requires: check_type() accepts the type.
 Result<const raftcs_sm_type_t*> with_files(const raftcs_sm_type_t* type);
 

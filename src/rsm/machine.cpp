@@ -235,7 +235,8 @@ Status Machine::try_service(CreateService* op, bool makes_apart) const {
   if (op->apply_version == 0 || (type->flags & RAFTCS_SM_BEGIN_HIGHEST) == 0)
     op->apply_version = type->apply_version_min;
   // Else each snapshot of the node would have all of its files.
-  if ((type->flags & RAFTCS_SM_ON_DISK) != 0) op->apart = true;
+  op->has_directory = (type->flags & RAFTCS_SM_OWN_DIRECTORY) != 0;
+  if ((type->flags & RAFTCS_SM_ON_DISK) != 0 || op->has_directory) op->apart = true;
   if (!op->apart || (type->flags & RAFTCS_SM_EARLY_REPLIES) == 0) op->early_replies = false;
   if (op->apart && !makes_apart) return Status::ok();
   return open_service(impl_->types, op->name, op->type, op->apply_version, Index()).status();
@@ -437,9 +438,10 @@ std::map<ServiceNum, Index> Machine::bases() const {
   return all;
 }
 
-void Machine::advance(ServiceNum num, Index at, Bytes base) {
+void Machine::advance(ServiceNum num, Index at, Bytes base, bool replaces) {
   Service* service = impl_->state.service(num);
-  if (service == nullptr || service->apart == nullptr || at <= service->apart->base_at) return;
+  if (service == nullptr || service->apart == nullptr || at < service->apart->base_at) return;
+  if (at == service->apart->base_at && !replaces) return;
   Apart& apart = *service->apart;
   while (!apart.work.empty() && apart.work.front().index <= at) apart.work.pop_front();
   while (!apart.logged.empty() && apart.logged.front().entry <= at) apart.logged.pop_front();

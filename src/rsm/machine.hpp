@@ -502,7 +502,7 @@ class Machine {
   std::vector<Beginning> beginnings(ServiceNum only = {}) const;
   std::map<ServiceNum, Index> bases() const;  // likewise, where each begins
   // Its copy has done all of its work up to here, and the log has its answers.
-  void advance(ServiceNum service, Index at, Bytes base);
+  void advance(ServiceNum service, Index at, Bytes base, bool replaces = false);
   // What a snapshot of the service takes, counted up to about bytes_max.
   Result<uint64_t> state_bytes(ServiceNum num, uint64_t bytes_max) const;
   // Undelivered pushes of a session with ids above `after`, oldest first, bounded.

@@ -110,6 +110,7 @@ struct CreateService {
   bool tables = false;         // a table service; requires kLevelTables, and excludes `apart`
   std::optional<ServiceCapabilities> capabilities{};  // requires kLevelCapabilities
   std::optional<ExportedService> exported{};          // requires `tables` and kLevelImports
+  bool has_directory = false;  // the result of a trial, and not stored; requires kLevelDirectories
 };
 // Raises the behaviour version of a service on every replica at the same entry. A replica whose
 // plugin does not cover it stops there and says so (D10). Never lowers.
@@ -176,6 +177,7 @@ constexpr uint32_t kLevelIdleReplies = 10;  // ReleaseReplies, and kReplyAllowan
 constexpr uint32_t kLevelTableUse = 10;     // Session::table_services; snapshots have format 10
 constexpr uint32_t kLevelFeeds = 10;        // table_store/feed.hpp
 constexpr uint32_t kLevelFileCount = 11;    // only existing state files count against their limit
+constexpr uint32_t kLevelDirectories = 11;  // RAFTCS_SM_OWN_DIRECTORY
 constexpr uint32_t kLevelMax = 11;
 
 // The codes with which a table service refuses a call before any method runs.

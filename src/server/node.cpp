@@ -260,6 +260,7 @@ void Node::Impl::apply_done(ApplyDone&& done, Mono now) {
 void Node::Impl::read_beside(std::vector<QueryDone>&& done, Mono now) {
   if (node_.finished) return;
   node_.set_now(Owner<Node>(), now);
+  directory_checks_.queried(done, now);
   services_.replicas.screen(done);
   services_.statuses.take_results(done);
   sessions_.replies.answer_queries(done);
@@ -274,6 +275,7 @@ void Node::Impl::service_done(ServiceNum service, ServiceDone&& done, Mono now) 
     for (const rsm::Answers& each : done.answers) commands += each.replies.size();
     budget->second.ran(commands, done.took_ns);
   }
+  directory_checks_.executed(service, done, now);
   services_.executed(service, std::move(done), now);
   members_.second_choice.look(now);
 }
@@ -292,9 +294,12 @@ void Node::Impl::snapshot_done(SnapshotDone&& done, Mono now) {
     return upkeep_.backups.was_read(std::move(*part));
   }
   if (!node_.can_take_part()) return;
+  if (const auto* swept = std::get_if<FilesSwept>(&done); swept != nullptr && swept->has_trash)
+    return node_.out.snapshot.push_back(FilesSweep{{}, true});
   if (auto* read = std::get_if<FilesWereRead>(&done))
     return services_.transfers.read(std::move(*read), now);
   if (const auto* read = std::get_if<FilesScrubbed>(&done)) {
+    if (read->next.is_check) return directory_checks_.read(*read, now);
     if (const auto damaged = files_scrubbing_.scrubbed(*read, now))
       services_.transfers.lost(*damaged, true, now);
     return;
@@ -342,7 +347,7 @@ void Node::Impl::chunk_written(const SnapshotChunkWritten& done, Mono now) {
     return node_.raft.snapshot_chunk_lost(done.meta, now);  // the sender tries again
   }
   if (!done.lacks.empty())
-    return services_.transfers.install(SnapshotWriteChunk(*done.later), done.lacks, now);
+    return services_.transfers.install(done, now);
   const bool complete = done.written.complete;
   services_.transfers.installed(done.meta, complete && done.meta.index > node_.raft.commit_index());
   if (complete) upkeep_.snapshots.received(done.meta);
@@ -382,6 +387,7 @@ void Node::Impl::tick(Mono now) {
   if (now >= sessions_.meter.next()) review_failing_calls();
   members_.second_choice.look(now);
   files_scrubbing_.tick(now);
+  directory_checks_.tick(now);
   const Upkeep::Wishes wishes = upkeep_.tick(now);
   if (wishes.lane_stands) end_what_waits_for_lane(node_.why(Trouble::stalled));
   if (wishes.snapshot) maybe_snapshot(now);
@@ -395,7 +401,8 @@ void Node::Impl::tick(Mono now) {
 Mono Node::Impl::next_deadline() const {
   if (node_.finished) return Mono::never();
   const Mono at = earliest(idle_sweep_at_, operations_at_, sessions_.next(), members_.next(),
-                           services_.next(), files_scrubbing_.next(), relays_.next(),
+                           services_.next(), files_scrubbing_.next(), directory_checks_.next(),
+                           relays_.next(),
                            upkeep_.next(), reads_.next(), checkpoints_.next(),
                            sessions_.meter.next(), feed_.next());
   return node_.can_take_part() ? std::min(at, node_.raft.next_deadline()) : at;

@@ -26,6 +26,7 @@
 #include "server/upkeep/apply_feed.hpp"
 #include "server/upkeep/checkpoints.hpp"
 #include "server/upkeep/code_changes.hpp"
+#include "server/upkeep/directory_checks.hpp"
 #include "server/upkeep/files_scrubbing.hpp"
 #include "server/upkeep/upkeep.hpp"
 
@@ -92,6 +93,7 @@ struct Node::Impl {
   CodeChanges code_changes_{node_};
   ApplyFeed feed_{node_};
   FilesScrubbing files_scrubbing_;
+  DirectoryChecks directory_checks_{node_, services_.replicas, services_.transfers};
   Reads reads_;
   Gateway gateway_;
   Relays relays_;

@@ -4,9 +4,13 @@
 #include <algorithm>
 
 #include "base/byte_io.hpp"
+#include "state_files/directory/manifest.hpp"
 
 namespace raftcs::files {
 namespace {
+
+// In place of the number of files, where earlier releases refuse it.
+constexpr uint64_t kDirectoryMark = 1 << 20;
 
 Status malformed(const char* what) {
   return {RAFTCS_ERR_MALFORMED, std::string("malformed ") + what + " of state files"};
@@ -26,6 +30,11 @@ uint64_t bytes_before(const CopyList& list, uint32_t file, uint64_t page) {
 Bytes encode(const CopyList& list) {
   ByteWriter out;
   out.u64(list.digest);
+  if (list.is_directory()) {
+    out.varint(kDirectoryMark);
+    put_directory_list(list, &out);
+    return out.take_bytes();
+  }
   out.varint(list.files.size());
   for (const CopyList::File& file : list.files) {
     out.text(file.name);
@@ -60,6 +69,7 @@ Result<CopyList> decode_list(const Bytes& bytes) {
   CopyList list;
   list.digest = in.u64();
   const uint64_t count = in.varint();
+  if (count == kDirectoryMark) return take_directory_list(list.digest, &in);
   if (count > kFilesMax) return malformed("list");
   for (uint64_t i = 0; i < count && !in.failed(); ++i) {
     CopyList::File file;

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -20,13 +21,21 @@ constexpr size_t kAskedHashesMax = 16'384;
 constexpr uint64_t kAskedPagesMax = 1 << 20;
 constexpr uint64_t kSavedBytes = 256 << 20;  // save interval: bounds what is transferred twice
 
+enum class FileKind : uint8_t { copied, linked, directory };  // stored: do not renumber
+
+// The files of a checkpoint.
 struct CopyList {
-  uint64_t digest = 0;  // Store::digest()
+  uint64_t digest = 0;  // Store::digest(), or digest_of_directory()
   struct File {
     std::string name;
     uint64_t size = 0;
+    FileKind kind = FileKind::copied;  // this and the hash only in a directory
+    uint64_t hash = 0;
   };
   std::vector<File> files;
+  std::optional<uint32_t> snapshot_version{};  // of a directory (directory/manifest.hpp)
+
+  bool is_directory() const { return snapshot_version.has_value(); }
 };
 struct CopyRequest {
   uint32_t file = 0;  // the index in the CopyList

@@ -11,7 +11,8 @@
 
 namespace raftcs::files {
 
-constexpr char kStateFiles[] = "files-";  // the name prefix within a node's data directory
+constexpr char kStateFiles[] = "files-";           // the name prefix within a node's data directory
+constexpr char kOwnDirectoryName[] = "directory";  // after a service's prefix (directory/root.hpp)
 
 struct Where {
   std::string directory;
@@ -27,12 +28,14 @@ struct Where {
       if (name.starts_with(prefix)) names.push_back(name.substr(prefix.size()));
     return names;
   }
-  Status remove_all(sys::FileSystem& fs) const {
-    RCS_ASSIGN(names, list(fs));
-    for (const std::string& name : names) RCS_TRY(fs.remove(path(name)));
-    return Status::ok();
-  }
+  Status remove_all(sys::FileSystem& fs) const;
 };
+
+// Removes a file of a data directory, or the root of a service with its own directory.
+Status remove_entry(sys::FileSystem& fs, const std::string& directory, const std::string& name);
+inline bool is_directory_root(std::string_view name) {
+  return name.starts_with(kStateFiles) && name.ends_with(kOwnDirectoryName);
+}
 
 inline Where of_service(const std::string& directory, uint64_t number) {
   return {directory, kStateFiles + std::to_string(number) + "-"};

@@ -64,6 +64,15 @@ enum class OpenMode {
   create,         // must not exist; read and write
 };
 
+struct FileInfo {
+  enum class Kind : uint8_t { file, directory, other };  // other: also a symbolic link
+  Kind kind = Kind::file;
+  uint64_t size = 0;
+  uint64_t links = 1;
+  uint64_t inode = 0;
+  int64_t modified_ns = 0;
+};
+
 class FileSystem {
  public:
   virtual ~FileSystem() = default;
@@ -74,6 +83,13 @@ class FileSystem {
   virtual Status rename(const std::string& from, const std::string& to) = 0;  // atomic, replaces
   virtual Status remove(const std::string& path) = 0;
   virtual Status sync_directory(const std::string& path) = 0;  // entries are durable on return
+  // For services with their own directory. None of these is durable before sync_directory().
+  virtual Result<FileInfo> info(const std::string&) { return lacks_trees(); }  // or NOT_FOUND
+  virtual Status create_directory(const std::string&) { return lacks_trees(); }
+  virtual Status remove_directory(const std::string&) { return lacks_trees(); }  // an empty one
+  virtual Status link(const std::string& /*from*/, const std::string& /*to*/) {
+    return lacks_trees();
+  }
   virtual Result<uint64_t> free_bytes(const std::string& path) = 0;
   // Whether what a file has can be written again on a full disk: copy on write needs new space.
   virtual bool overwrites_in_place(const std::string&) { return true; }
@@ -87,6 +103,9 @@ class FileSystem {
     virtual ~Lock() = default;
   };
   virtual Result<std::unique_ptr<Lock>> lock(const std::string& directory) = 0;
+
+ private:
+  static Status lacks_trees() { return {RAFTCS_ERR_UNSUPPORTED, "no directories or links here"}; }
 };
 
 // In a locked directory, where other hosts may have it open.

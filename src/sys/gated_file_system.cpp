@@ -89,7 +89,26 @@ class GatedFileSystem final : public FileSystem {
     RCS_TRY(check_base(path));
     return files_->sync_directory(path);
   }
+  Status create_directory(const std::string& path) override {
+    RCS_TRY(checks_->status());
+    RCS_TRY(check_base(path));
+    return files_->create_directory(path);
+  }
+  Status remove_directory(const std::string& path) override {
+    RCS_TRY(checks_->status());
+    RCS_TRY(check_base(path));
+    return files_->remove_directory(path);
+  }
+  Status link(const std::string& from, const std::string& to) override {
+    RCS_TRY(checks_->status());
+    RCS_TRY(check_base(to));
+    return files_->link(from, to);
+  }
 
+  Result<FileInfo> info(const std::string& path) override {
+    RCS_TRY(check_base(path));
+    return files_->info(path);
+  }
   Result<bool> exists(const std::string& path) override {
     RCS_TRY(check_base(path));
     return files_->exists(path);

@@ -284,6 +284,36 @@ class PosixFileSystem final : public FileSystem {
     }
   }
 
+  Result<FileInfo> info(const std::string& path) override {
+    struct stat found;
+    if (::lstat(path.c_str(), &found) != 0) {
+      const int error = errno;
+      const Status status = failure(error, "examining", path);
+      return error == ENOENT || error == ENOTDIR ? Status(RAFTCS_ERR_NOT_FOUND, status.text())
+                                                 : status;
+    }
+    return FileInfo{S_ISREG(found.st_mode)   ? FileInfo::Kind::file
+                    : S_ISDIR(found.st_mode) ? FileInfo::Kind::directory
+                                             : FileInfo::Kind::other,
+                    static_cast<uint64_t>(found.st_size), found.st_nlink, found.st_ino,
+                    found.st_mtim.tv_sec * int64_t{1'000'000'000} + found.st_mtim.tv_nsec};
+  }
+
+  Status create_directory(const std::string& path) override {
+    if (::mkdir(path.c_str(), 0750) != 0) return failure(errno, "creating directory", path);
+    return Status::ok();
+  }
+
+  Status remove_directory(const std::string& path) override {
+    if (::rmdir(path.c_str()) != 0) return failure(errno, "removing directory", path);
+    return Status::ok();
+  }
+
+  Status link(const std::string& from, const std::string& to) override {
+    if (::link(from.c_str(), to.c_str()) != 0) return failure(errno, "linking", from + " to " + to);
+    return Status::ok();
+  }
+
   Result<uint64_t> free_bytes(const std::string& path) override {
     struct statvfs info;
     for (;;) {

@@ -8,7 +8,10 @@
 #include <cstdlib>
 #include <fstream>
 #include <map>
+#include <memory>
+#include <set>
 #include <sstream>
+#include <utility>
 #include <vector>
 
 namespace raftcs::sys {
@@ -61,9 +64,21 @@ ChildUsage child_usage() {
 
 uint64_t allocated_bytes(const std::string& path) {
   constexpr uint64_t kStatBlockBytes = 512;
-  struct stat info {};
-  if (::stat(path.c_str(), &info) != 0) return 0;
-  return static_cast<uint64_t>(info.st_blocks) * kStatBlockBytes;
+  uint64_t bytes = 0;
+  std::set<ino_t> counted;
+  for (std::vector<std::string> todo{path}; !todo.empty();) {
+    const std::string next = std::move(todo.back());
+    todo.pop_back();
+    struct stat info {};
+    if (::lstat(next.c_str(), &info) != 0 || !counted.insert(info.st_ino).second) continue;
+    bytes += static_cast<uint64_t>(info.st_blocks) * kStatBlockBytes;
+    const std::unique_ptr<DIR, int (*)(DIR*)> directory(
+        S_ISDIR(info.st_mode) ? ::opendir(next.c_str()) : nullptr, &::closedir);
+    while (const dirent* entry = directory ? ::readdir(directory.get()) : nullptr)
+      if (const std::string name = entry->d_name; name != "." && name != "..")
+        todo.push_back(next + "/" + name);
+  }
+  return bytes;
 }
 
 }  // namespace raftcs::sys

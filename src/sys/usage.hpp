@@ -14,6 +14,7 @@ struct ChildUsage {
 
 ChildUsage child_usage();  // reads /proc; zeros without it
 
-uint64_t allocated_bytes(const std::string& path);  // 0 if the file is gone
+// Of a file, or of a directory with its contents, where hard links count once. 0 if it is gone.
+uint64_t allocated_bytes(const std::string& path);
 
 }  // namespace raftcs::sys

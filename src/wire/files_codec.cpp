@@ -16,7 +16,8 @@ Bytes encode_peer_files(const PeerEnvelope& envelope, const PeerFiles& f) {
   buffer.start(kBytesAboutFiles + f.data.size(), 0);
   Packer out(buffer);
   const EnvelopeAt at = pack_envelope(out, buffer, kPeerFilesType, envelope);
-  out.pack_array(kFilesFields + (f.bytes_max != 0 ? 1 : 0));
+  const uint32_t optional_fields = f.manifest != 0 ? 2 : f.bytes_max != 0 ? 1 : 0;
+  out.pack_array(kFilesFields + optional_fields);
   f.answers ? out.pack_true() : out.pack_false();
   out.pack_uint64(f.round);
   out.pack_uint64(f.service.value);
@@ -25,7 +26,8 @@ Bytes encode_peer_files(const PeerEnvelope& envelope, const PeerFiles& f) {
   out.pack_uint64(f.offset);
   out.pack_int64(f.status);
   pack_blob(out, f.data.data(), f.data.size());
-  if (f.bytes_max != 0) out.pack_uint64(f.bytes_max);
+  if (optional_fields > 0) out.pack_uint64(f.bytes_max);
+  if (optional_fields > 1) out.pack_uint64(f.manifest);
   fill_crc(buffer, at);
   return buffer.take(0);
 }
@@ -49,7 +51,8 @@ bool decode_peer_files(const Bytes& frame, const Limits& limits, PeerEnvelope* e
   f.status = static_cast<int32_t>(in.read_int("status", INT32_MIN, INT32_MAX));
   f.data = in.read_bin("data", limits.frame_bytes_max);
   if (fields > kFilesFields) f.bytes_max = in.read_uint("bytes_max", UINT64_MAX);
-  for (uint32_t i = kFilesFields + 1; i < fields && !in.failed(); ++i) in.skip("files");
+  if (fields > kFilesFields + 1) f.manifest = in.read_uint("manifest", UINT64_MAX);
+  for (uint32_t i = kFilesFields + 2; i < fields && !in.failed(); ++i) in.skip("files");
   if (!end_peer_frame(in, frame, read))
     return refuse(DecodeError::Kind::malformed, read.head, in.error_text(), error);
   *envelope = read.envelope;

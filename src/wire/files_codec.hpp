@@ -1,8 +1,8 @@
 // files_codec.hpp: frames by which a node gets the state files of a service from another.
 //
 // A frame of its own, of type kPeerFilesType: the envelope of all peer frames (codec.hpp), then
-// [answers, round, service, what, index, offset, status, data], and bytes_max unless it is 0. A
-// node that does not know this frame drops it.
+// [answers, round, service, what, index, offset, status, data], and then bytes_max and manifest
+// unless they are 0. A node that does not know this frame drops it.
 #pragma once
 
 #include "wire/codec.hpp"
@@ -28,6 +28,7 @@ struct PeerFiles {
   int32_t status = 0;  // BUSY: retry later; NOT_FOUND: the checkpoint is gone, so start over
   Bytes data;
   uint64_t bytes_max = 0;  // of the reply's data; 0: 1 MiB. Earlier releases ignore it
+  uint64_t manifest = 0;   // with `index`, identifies the checkpoint of a directory
 };
 Bytes encode_peer_files(const PeerEnvelope& envelope, const PeerFiles& files);
 bool decode_peer_files(const Bytes& frame, const Limits& limits, PeerEnvelope* envelope,

@@ -47,7 +47,7 @@ if(TARGET raftcs-server AND TARGET raftcs-cli AND TARGET kv)
     set_tests_properties(process_kubernetes PROPERTIES SKIP_RETURN_CODE 77)
   endif()
   if(TARGET hostile_sum_1 AND TARGET raftcs-plugin-check)
-    rcs_process_tests(replay state_files corrupt_readers)
+    rcs_process_tests(replay state_files corrupt_readers own_directory)
   endif()
   if(NOT RAFTCS_SANITIZE)  # its shim stands before the C library
     rcs_process_tests(slow_disk faults memory)

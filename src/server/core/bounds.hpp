@@ -48,6 +48,9 @@ struct Bounds {
   // a later checkpoint.
   uint64_t waiting_work_bytes = 128 << 20;
 
+  // Of a directory's checkpoint, requested from another member and not yet received.
+  uint64_t directory_window_bytes = 8 << 20;
+
   size_t late_checks = 60;  // replica comparisons (one per second) that still accept responses
 
   // Clients.

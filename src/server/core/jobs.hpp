@@ -135,11 +135,13 @@ struct ApplyFiles {  // state files that come from another member (lanes/files_r
   Index keep;           // with begins: the state that stays; none: all may go
   std::optional<uint64_t> own_digest;  // of `keep`, which is repaired in place if possible
   Bytes data;
+  uint64_t window_bytes = 0;  // of a directory: how much may be requested and not received
 };
 struct ApplyAdvance {  // a decoupled service has a new checkpoint
   ServiceNum service;
   Index at;
   Bytes base;
+  bool replaces = false;  // also one at the same index: another member's directory has arrived
 };
 struct ApplyFindOffers {  // of plugins: which versions are here? Likewise
   uint64_t token = 0;
@@ -227,7 +229,8 @@ struct OffersFound {
 struct FilesTaken {
   uint64_t round = 0;
   Status status;
-  Bytes ask;  // what is wanted next; empty: all of it is here
+  std::vector<Bytes> asks;  // what is wanted next
+  bool is_complete = false;
   uint64_t bytes = 0, bytes_all = 0;
   uint64_t bytes_done = 0;  // of all: those that came, and those that were here
   bool is_repaired = false;  // ApplyFiles::keep is intact, and nothing was copied
@@ -236,6 +239,7 @@ struct FilesTaken {
 struct FilesState : files::Sizes {
   std::shared_ptr<const files::Activity> activity;  // of any thread; null: nobody has them open
   DurationNs pause_ns = 0;                          // of commands, when their last save began
+  bool has_directory = false;                       // the type has RAFTCS_SM_OWN_DIRECTORY
 };
 // What state machines want of the leader.
 struct Wishes {
@@ -318,6 +322,7 @@ struct FilesRead {  // state files of a service apart, for another member
   Index at;
   Bytes ask;  // state_files/copy.hpp; empty: the list
   uint64_t bytes_max = 1 << 20;
+  uint64_t manifest = 0;  // files::CheckpointId
 };
 struct FilesScrub {  // state files are read again, from a page on
   ServiceNum service;
@@ -325,9 +330,13 @@ struct FilesScrub {  // state files are read again, from a page on
   uint32_t file = 0;
   uint64_t page = 0;
   uint64_t bytes = 0;  // at most
+  uint64_t manifest = 0;  // files::CheckpointId
+  std::string name{};     // of `file` in a directory, whose next checkpoint has other files
+  bool is_check = false;  // for upkeep/directory_checks.hpp
 };
 struct FilesSweep {  // of services that are not there any more; also closes all state files
   std::set<ServiceNum> there;
+  bool only_trash = false;  // of services with their own directory
 };
 using SnapshotJob =
     std::variant<SnapshotWrite, SnapshotReadChunk, SnapshotWriteChunk, ScrubRead, MarkReseed,
@@ -355,6 +364,7 @@ struct SnapshotChunkWritten {
   // here. So the chunk was not written: that comes when they are.
   std::map<ServiceNum, Index> lacks;
   std::optional<SnapshotWriteChunk> later;
+  std::map<ServiceNum, uint64_t> manifests{};  // of those that are directories
 };
 struct Scrubbed {
   storage::ScrubSlice slice;
@@ -387,7 +397,9 @@ struct FilesScrubbed {
   Status status;  // CORRUPT: damaged, and which page
   bool is_over = false;
 };
-struct FilesSwept {};
+struct FilesSwept {
+  bool has_trash = false;  // more than one job may delete
+};
 using SnapshotDone =
     std::variant<SnapshotWritten, SnapshotChunkRead, SnapshotChunkWritten, Scrubbed, ReseedMarked,
                  BackupPart, FilesWereRead, FilesScrubbed, FilesSwept, StaleFeedsUnmarked>;

@@ -38,11 +38,17 @@ struct TakeCheckpoint {
   Index merge_limit;  // state files of checkpoints up to here may be merged
   Status refusal{};   // an error: no thread could write it, so it fails for this reason
 };
+struct PruneCheckpoints {  // of a directory: discards those that nobody needs
+  Index keep_from;
+  std::set<Index> held{};  // earlier ones that are being read
+  bool operator==(const PruneCheckpoints&) const = default;
+};
 struct StoreAudit {  // runs ahead of all other jobs
   AuditRecord record;
 };
-using ServiceJob = std::variant<RestoreInstance, DiscardInstance, ApplyEntries, ApplyQueries,
-                                TakeCheckpoint, ApplyFiles, StoreAudit, ApplyTryServices>;
+using ServiceJob =
+    std::variant<RestoreInstance, DiscardInstance, ApplyEntries, ApplyQueries, TakeCheckpoint,
+                 ApplyFiles, StoreAudit, ApplyTryServices, PruneCheckpoints>;
 
 struct CheckpointWritten {
   ServiceNum service;
@@ -76,6 +82,7 @@ struct ServiceDone {
   std::vector<FilesTaken> files_taken;
   std::vector<ServicesTried> services_tried;
   bool is_dropped = false;
+  bool has_trash = false;  // in the service's directory, for the snapshot thread to delete
   uint64_t result_bytes = 0;
   DurationNs took_ns = 0;
   // Set if a signal has stopped or continued this epoch's process. The result then holds nothing

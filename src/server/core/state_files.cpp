@@ -11,11 +11,18 @@ namespace raftcs::server {
 
 std::vector<ServiceFiles> files_named_in(const rsm::SnapshotContents& contents) {
   std::vector<ServiceFiles> found;
-  for (const auto& service : contents.services)
+  for (const auto& service : contents.services) {
+    files::CopyList list;
     if (const auto digest = plugin::digest_of_files(service.beginning)) {
-      found.push_back({service.num, service.base_at, {}});
-      found.back().list.digest = *digest;
+      list.digest = *digest;
+    } else if (const auto directory = plugin::directory_reference(service.beginning)) {
+      list.digest = directory->id.manifest;
+      list.snapshot_version = service.snapshot_version;
+    } else {
+      continue;
     }
+    found.push_back({service.num, service.base_at, std::move(list)});
+  }
   return found;
 }
 
@@ -68,7 +75,14 @@ Result<Bytes> beginning_of_checkpoint(const Bytes& checkpoint) {
 bool references_files(const Bytes& checkpoint) {
   if (checkpoint.empty()) return false;
   const Result<Bytes> beginning = beginning_of_checkpoint(checkpoint);
-  return !beginning || plugin::digest_of_files(*beginning);
+  return !beginning || plugin::digest_of_files(*beginning) ||
+         plugin::directory_reference(*beginning);
+}
+
+std::optional<plugin::DirectoryReference> directory_of(const Bytes& checkpoint) {
+  if (checkpoint.empty()) return std::nullopt;
+  const Result<Bytes> beginning = beginning_of_checkpoint(checkpoint);
+  return beginning ? plugin::directory_reference(*beginning) : std::nullopt;
 }
 
 std::optional<uint64_t> files_digest(const Bytes& checkpoint) {

@@ -5,8 +5,9 @@
 #include <string>
 #include <vector>
 
+#include "plugin/directory_type.hpp"
 #include "rsm/snapshot.hpp"
-#include "state_files/copy.hpp"
+#include "state_files/checkpoint_reader.hpp"
 
 namespace raftcs::server {
 
@@ -19,6 +20,8 @@ struct ServiceFiles {
   ServiceNum service;
   Index at;
   files::CopyList list;
+
+  files::CheckpointId id() const { return files::id_of(at.value, list); }
 };
 
 // Returns the state files that a snapshot references. The snapshot has only their digests, not
@@ -31,6 +34,11 @@ Result<std::vector<ServiceFiles>> decode_service_files(const Bytes& bytes);
 
 // Whether a service's checkpoint needs state files. It does not if its type had none at the time.
 bool references_files(const Bytes& checkpoint);
-std::optional<uint64_t> files_digest(const Bytes& checkpoint);
+std::optional<uint64_t> files_digest(const Bytes& checkpoint);  // of paged files
+std::optional<plugin::DirectoryReference> directory_of(const Bytes& checkpoint);
+inline uint64_t manifest_of(const Bytes& checkpoint) {  // see files::CheckpointId
+  const auto directory = directory_of(checkpoint);
+  return directory ? directory->id.manifest : 0;
+}
 
 }  // namespace raftcs::server

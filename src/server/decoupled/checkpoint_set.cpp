@@ -29,9 +29,23 @@ uint64_t backlog_worth(uint64_t checkpoint_bytes) {
 }  // namespace
 
 CheckpointSet::CheckpointSet(const Options& options, Checkpoint first)
-    : options_(&options), latest_(std::move(first)), pins_{{Pin::node_snapshot, latest_.at}} {}
+    : options_(&options), pins_{{Pin::node_snapshot, first.at}} {
+  set_latest(std::move(first));
+}
+
+void CheckpointSet::set_latest(Checkpoint checkpoint) {
+  latest_ = std::move(checkpoint);
+  directory_ = directory_of(latest_.base);
+}
+
+void CheckpointSet::pin(Pin holder, Index at) {
+  pins_[holder] = at;
+  if (holder == Pin::next_snapshot && replaced_ == Replaced::yes)
+    replaced_ = Replaced::until_next_snapshot;
+}
 
 void CheckpointSet::snapshot_written() {
+  if (replaced_ == Replaced::until_next_snapshot) replaced_ = Replaced::no;
   if (const auto next = pins_.extract(Pin::next_snapshot))
     pin(Pin::node_snapshot, std::max(in_snapshot(), next.mapped()));
 }
@@ -61,6 +75,7 @@ bool CheckpointSet::has_shrunk() const {
 bool CheckpointSet::wants_snapshot(bool is_space_short) const {
   const Index pinned = in_snapshot();
   if ((pinned && pinned < oldest_) || pinned < shrunk_at_) return true;
+  if (directory_) return pinned < latest_.at || replaced_ != Replaced::no;
   if (layers_.size() > kLayersPerSnapshot &&
       layers_[layers_.size() - kLayersPerSnapshot].at > pinned)
     return true;
@@ -125,7 +140,7 @@ const Checkpoint* CheckpointSet::uncommitted() const {
 DurationNs CheckpointSet::commit() {
   Pending done = std::exchange(pending_, std::nullopt).value();
   if (done.written.value().at > latest_.at) {
-    latest_ = std::move(*done.written);
+    set_latest(std::move(*done.written));
     if (done.changed_bytes > 0) layers_.push_back({latest_.at, done.changed_bytes});
   }
   if (done.has_shrunk) {
@@ -154,15 +169,19 @@ void CheckpointSet::process_killed() {
   failure_ = Status::ok();
 }
 
-void CheckpointSet::adopt(Checkpoint checkpoint, bool has_arrived) {
+bool CheckpointSet::adopt(Checkpoint checkpoint, bool has_arrived) {
   RCS_CHECK(!pending_);
   if (has_arrived) {
     oldest_ = checkpoint.at;
     layers_.clear();
   }
-  if (checkpoint.at <= latest_.at) return;
-  latest_ = std::move(checkpoint);
-  entries_ = entry_bytes_ = 0;  // the rest of the backlog is bounded by the other member
+  const bool replaces = has_arrived && checkpoint.at == latest_.at &&
+                        manifest_of(checkpoint.base) != manifest_of(latest_.base);
+  if (replaces) replaced_ = Replaced::yes;
+  if (checkpoint.at > latest_.at)
+    entries_ = entry_bytes_ = 0;  // the rest of the backlog is bounded by the other member
+  if (checkpoint.at > latest_.at || replaces) set_latest(std::move(checkpoint));
+  return replaces;
 }
 
 }  // namespace raftcs::server

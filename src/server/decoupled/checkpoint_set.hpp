@@ -2,7 +2,8 @@
 // is due, and which older ones are pinned.
 //
 // The state files hold a layer for each checkpoint. Merging a layer destroys all earlier
-// checkpoints, and only merge_limit() permits that.
+// checkpoints, and only merge_limit() permits that. The checkpoints of a directory are independent,
+// so each is deleted as soon as nobody needs it.
 #pragma once
 
 #include <deque>
@@ -12,6 +13,7 @@
 #include "server/core/options.hpp"
 #include "server/core/replay_time.hpp"
 #include "server/core/service_jobs.hpp"
+#include "server/core/state_files.hpp"
 #include "server/decoupled/backlog.hpp"
 
 namespace raftcs::server {
@@ -29,7 +31,9 @@ class CheckpointSet {
   CheckpointSet(const Options& options, Checkpoint first);
 
   const Checkpoint& latest() const { return latest_; }
-  void pin(Pin holder, Index at) { pins_[holder] = at; }
+  // Of the latest checkpoint, if that is a directory.
+  const std::optional<plugin::DirectoryReference>& directory() const { return directory_; }
+  void pin(Pin holder, Index at);
   void unpin(Pin holder) { pins_.erase(holder); }
   void snapshot_written();
   Index in_snapshot() const { return pins_.at(Pin::node_snapshot); }
@@ -61,7 +65,8 @@ class CheckpointSet {
   const Checkpoint* uncommitted() const;
 
   // From another member. With `has_arrived`, its files have replaced all earlier checkpoints.
-  void adopt(Checkpoint checkpoint, bool has_arrived);
+  // Returns whether it replaces another directory at the same index.
+  bool adopt(Checkpoint checkpoint, bool has_arrived);
 
  private:
   struct Pending {
@@ -78,9 +83,13 @@ class CheckpointSet {
   };
   uint64_t layer_bytes_through(Index at) const;
   bool has_shrunk() const;
+  void set_latest(Checkpoint checkpoint);
 
   const Options* options_;
   Checkpoint latest_;
+  std::optional<plugin::DirectoryReference> directory_;
+  // Whether the node's snapshot references a directory that was replaced at the same index.
+  enum class Replaced : uint8_t { no, yes, until_next_snapshot } replaced_ = Replaced::no;
   Index oldest_;  // earlier checkpoints were replaced by another member's
   std::map<Pin, Index> pins_;
   std::optional<Pending> pending_;

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <compare>
 #include <map>
+#include <set>
 
 #include "server/core/jobs.hpp"
 
@@ -59,6 +60,11 @@ class FileHolds {
     std::map<ServiceNum, Index> found;
     for (const auto& [key, hold] : holds_)
       if ((key.kind == Kind::client) == of_clients) found.emplace(key.service, key.at);
+    return found;
+  }
+  std::map<ServiceNum, std::set<Index>> all() const {
+    std::map<ServiceNum, std::set<Index>> found;
+    for (const auto& [key, hold] : holds_) found[key.service].insert(key.at);
     return found;
   }
   Mono next_expiry() const {

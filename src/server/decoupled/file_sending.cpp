@@ -14,6 +14,14 @@ constexpr DurationNs kHeldNs = 600 * kNsPerSecond;  // after a client's last req
 constexpr DurationNs kSnapshotPollNs = 500 * kNsPerMs;
 constexpr size_t kFilesAskersMax = 64;
 
+// Services are fetched in ascending order. Pages do not count as stages, so that a long transfer
+// can resume from a newer snapshot and this node can merge its layers. A newer directory may have
+// few files in common with this one, so there all progress counts.
+uint64_t stage_of(ServiceNum service, uint64_t directory_bytes) {
+  constexpr unsigned kKibBits = 40;
+  return (service.value << kKibBits) + (directory_bytes >> 10);
+}
+
 using HoldKind = FileHolds::Kind;
 
 }  // namespace
@@ -38,6 +46,7 @@ void FileTransfers::update_pins(Mono now) {
   });
   if (has_ended) node_.out.snapshot.push_back(FilesSweep{});  // open layers keep their disk space
   std::erase_if(outgoing_transfers_, [&](const auto& each) { return now >= each.second.until; });
+  replicas_.hold(holds_.all());
   replicas_.pin(Pin::transfer, holds_.oldest(false));
   replicas_.pin(Pin::backup, holds_.oldest(true));
 }
@@ -110,14 +119,18 @@ void FileTransfers::asked(const wire::PeerEnvelope& e, wire::PeerFiles&& f, Mono
     if (!offered) return refuse(RAFTCS_ERR_BUSY);
     f.index = offered->at;
     f.offset = offered->base.size();
+    f.manifest = manifest_of(offered->base);
   }
   if (!is_available({{f.service, f.index}})) return refuse(RAFTCS_ERR_NOT_FOUND);
   const bool is_of_snapshot = holds_.has({f.service, f.index, HoldKind::snapshot, e.from.value});
-  // Services are fetched in ascending order. Pages do not count as stages, so that a long transfer
-  // can resume from a newer snapshot and this node can merge its layers.
   if (is_of_snapshot && f.what == wire::FilesPart::state)
-    node_.raft.snapshot_stage_reached(e.from, f.service.value);
-  const bool must_exist = offered ? references_files(offered->base) : is_of_snapshot;
+    node_.raft.snapshot_stage_reached(e.from, stage_of(f.service, 0));
+  // Another leader's directory has the same index if the service was idle.
+  const bool must_exist =
+      offered ? references_files(offered->base)
+              : is_of_snapshot &&
+                    (f.manifest == 0 || replicas_.latest_id(f.service) ==
+                                            files::CheckpointId{f.index.value, f.manifest});
   auto& hold = holds_.renew({f.service, f.index, HoldKind::member, e.from.value}, now + kKeptNs);
   if (offered) hold.base = offered->base;
   update_pins(now);
@@ -133,6 +146,7 @@ void FileTransfers::asked(const wire::PeerEnvelope& e, wire::PeerFiles&& f, Mono
   job.service = f.service;
   job.at = f.index;
   job.bytes_max = bytes_max;
+  job.manifest = f.manifest;
   if (f.what == wire::FilesPart::pages) job.ask = std::move(request);
   askers_[job.token] = {e.from, std::move(f), must_exist};
   node_.out.snapshot.push_back(std::move(job));
@@ -146,6 +160,9 @@ void FileTransfers::read(FilesWereRead&& done, Mono now) {
   answer.status = done.status.code();
   answer.data = std::move(done.data);
   send(to, answer);
+  if (answer.manifest != 0 &&
+      holds_.has({answer.service, answer.index, HoldKind::snapshot, to.value}))
+    node_.raft.snapshot_stage_reached(to, stage_of(answer.service, done.bytes_done));
   if (done.status.is_ok() && done.bytes_done < done.bytes_all) {
     outgoing_transfers_[{answer.service, to}] = {done.bytes_done, done.bytes_all, now + kKeptNs};
     return;
@@ -159,6 +176,7 @@ void FileTransfers::read(FilesWereRead&& done, Mono now) {
       read_failed(answer.service, answer.index, done.status, now);
   }
   if (done.status.is_ok() && answer.what == wire::FilesPart::begin) return;  // its base follows
+  if (done.status.is_ok() && answer.manifest != 0) return;  // an earlier piece may be asked again
   holds_.renew({answer.service, answer.index, HoldKind::member, to.value}, now);
   update_pins(now);
 }

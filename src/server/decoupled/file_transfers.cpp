@@ -64,6 +64,8 @@ void FileTransfers::worked(ServiceNum service, const ServiceDone& done, Mono now
     const auto it = wanted_.find(service);
     if (it == wanted_.end() || it->second.round != taken.round) continue;
     Wanted& wanted = it->second;
+    --wanted.parts_at_worker;
+    if (!taken.status.is_ok() && wanted.manifest != 0) wanted.round = ++count_;  // other pieces
     wanted.bytes_done = taken.bytes_done;
     wanted.bytes_all = taken.bytes_all;
     if (taken.is_repaired) {
@@ -82,8 +84,10 @@ void FileTransfers::worked(ServiceNum service, const ServiceDone& done, Mono now
                                              to_string(service) + " again: " + taken.status.text());
       wanted.doubts = true;
       wanted.again_at = now + kAnswerNs;
-    } else if (!taken.ask.empty()) {
-      ask(service, wanted, wire::FilesPart::pages, taken.ask, now);
+    } else if (!taken.is_complete) {
+      wanted.window.asked(taken.asks.size(), now);
+      for (const Bytes& each : taken.asks) ask(service, wanted, wire::FilesPart::pages, each, now);
+      wanted.again_at = wanted.parts_at_worker > 0 ? Mono::never() : now + wanted.timeout_ns;
     } else if (!wanted.is_exact && wanted.at < replicas_.begins_at(service)) {
       // The next round builds on the latest files here, which may still be the corrupt ones.
       wanted.doubts = wanted.own && wanted.at < wanted.own->at;
@@ -133,7 +137,7 @@ void FileTransfers::backlog_changed(Mono now) {
   // A later checkpoint is requested only once the worker thread receives pages. Until then the
   // replica may still resume from its own checkpoint.
   for (auto& [service, wanted] : wanted_) {
-    const bool is_under_way = !wanted.is_exact && wanted.bytes_all > 0;
+    const bool is_under_way = !wanted.is_exact && wanted.bytes_all > 0 && wanted.manifest == 0;
     if (!is_under_way || wanted.later != nullptr || !replicas_.has_much_waiting(service)) continue;
     wanted.later = std::make_unique<Wanted>();
     wanted.later->is_later = true;
@@ -141,8 +145,19 @@ void FileTransfers::backlog_changed(Mono now) {
   }
 }
 
+// Another member's directory would have other files.
+void FileTransfers::retry(ServiceNum service, Wanted& wanted, Mono now) {
+  if (wanted.is_exact || wanted.resumptions == 0) return begin(service, wanted, now);
+  --wanted.resumptions;
+  wanted.round = ++count_;
+  wanted.parts_at_worker = 0;
+  ask(service, wanted, wire::FilesPart::state, {}, now);
+}
+
 void FileTransfers::begin(ServiceNum service, Wanted& wanted, Mono now) {
   wanted.round = ++count_;
+  wanted.parts_at_worker = 0;
+  wanted.resumptions = 0;
   if (wanted.is_exact) {
     // A new leader may have the same snapshot, and can then continue the transfer.
     if (install_->unanswered++ > 0) wanted.from = next_member({});
@@ -158,6 +173,7 @@ void FileTransfers::begin(ServiceNum service, Wanted& wanted, Mono now) {
     wanted.at = std::max({wanted.at, wanted.least, replica->checkpoint_to_fetch()});
   wanted.rest.clear();
   wanted.list = {};
+  wanted.manifest = 0;
   ask(service, wanted, wire::FilesPart::begin, {}, now);
 }
 
@@ -184,6 +200,7 @@ void FileTransfers::ask(ServiceNum service, Wanted& wanted, wire::FilesPart what
   question.index = wanted.at;
   question.offset = wanted.rest.size();
   question.bytes_max = part_bytes();
+  question.manifest = wanted.manifest;
   question.data = std::move(data);
   if (wanted.from) send(wanted.from, question);
 }
@@ -194,8 +211,18 @@ void FileTransfers::answered(ServiceNum service, Wanted& wanted, wire::PeerFiles
     if (f.status != RAFTCS_OK)
       return give_up_install("node " + to_string(wanted.from) + " no longer has them", now);
   } else if (f.status != RAFTCS_OK || f.index > node_.applied) {  // its log is ahead of ours
+    if (wanted.manifest != 0) wanted.round = ++count_;            // the other pieces are of no use
+    wanted.resumptions = 0;
     wanted.again_at = now + kLaterNs;
     return;
+  }
+  if (wanted.manifest != 0 && f.what == wire::FilesPart::pages) {
+    wanted.resumptions = kUnansweredMax;
+    wanted.window.answered(f.data.size(), wanted.latency_ns, node_.options.election_timeout_ns,
+                           now);
+    ApplyFiles piece;
+    piece.data = std::move(f.data);
+    return pass_to_worker(service, wanted, std::move(piece));
   }
   const DurationNs took_ns = now - wanted.asked_at;
   const bool is_first = f.what == wire::FilesPart::state || f.what == wire::FilesPart::begin;
@@ -208,19 +235,26 @@ void FileTransfers::answered(ServiceNum service, Wanted& wanted, wire::PeerFiles
     wanted.list = std::move(f.data);
   } else if (f.what == wire::FilesPart::begin) {
     wanted.at = f.index;
+    wanted.manifest = f.manifest;
     wanted.rest_bytes = f.offset;
     wanted.list = std::move(f.data);
   } else if (f.what == wire::FilesPart::rest) {
     if (f.offset != wanted.rest.size() || f.data.empty()) return;
     wanted.rest.insert(wanted.rest.end(), f.data.data(), f.data.data() + f.data.size());
   } else {
-    wanted.again_at = Mono::never();
     ApplyFiles part;
-    part.round = wanted.round;
     part.data = std::move(f.data);
-    return node_.out.apart.push_back({service, std::move(part)});
+    return pass_to_worker(service, wanted, std::move(part));
   }
   go_on(service, wanted, now);
+}
+
+void FileTransfers::pass_to_worker(ServiceNum service, Wanted& wanted, ApplyFiles part) {
+  wanted.again_at = Mono::never();
+  ++wanted.parts_at_worker;
+  part.round = wanted.round;
+  part.window_bytes = wanted.window.bytes();
+  node_.out.apart.push_back({service, std::move(part)});
 }
 
 void FileTransfers::go_on(ServiceNum service, Wanted& wanted, Mono now) {
@@ -228,9 +262,10 @@ void FileTransfers::go_on(ServiceNum service, Wanted& wanted, Mono now) {
     return ask(service, wanted, wire::FilesPart::rest, {}, now);
   if (wanted.list.empty() && !wanted.is_exact && !wanted.is_later)  // it has no state files
     return took(service, std::move(wanted_.extract(service).mapped()));
-  const bool repairs = wanted.doubts && !wanted.is_exact;
+  const bool is_paged = wanted.manifest == 0;
+  const bool repairs = wanted.doubts && !wanted.is_exact && is_paged;
   wanted.own = repairs ? offer(service, {}) : std::nullopt;
-  const bool is_further_round = !wanted.is_exact && !wanted.own && wanted.bytes_all > 0;
+  const bool is_further_round = !wanted.is_exact && !wanted.own && wanted.bytes_all > 0 && is_paged;
   if (wanted.is_later || is_further_round)
     replicas_.begin_later(service,
                           {wanted.at, Bytes::copy(wanted.rest.data(), wanted.rest.size())});
@@ -241,9 +276,8 @@ void FileTransfers::go_on(ServiceNum service, Wanted& wanted, Mono now) {
     wanted.again_at = now + kLaterNs;
     return;
   }
-  wanted.again_at = Mono::never();
+  wanted.window = PieceWindow(node_.options.bounds.directory_window_bytes);
   ApplyFiles first;
-  first.round = wanted.round;
   first.at = wanted.at;
   first.begins = true;
   first.doubts = wanted.doubts;
@@ -254,7 +288,7 @@ void FileTransfers::go_on(ServiceNum service, Wanted& wanted, Mono now) {
   if (first.own_digest) first.keep = wanted.own->at;
   replicas_.begin_file_fetch(service);
   first.data = wanted.list;
-  node_.out.apart.push_back({service, std::move(first)});
+  pass_to_worker(service, wanted, std::move(first));
 }
 
 // --- installing a snapshot that references state files ------------------------------------------
@@ -265,8 +299,9 @@ void FileTransfers::write_chunk(raft::Effects::WriteChunk&& write) {
   node_.out.snapshot.push_back(std::move(job));
 }
 
-void FileTransfers::install(SnapshotWriteChunk&& last, const std::map<ServiceNum, Index>& lacks,
-                            Mono now) {
+void FileTransfers::install(const SnapshotChunkWritten& held_back, Mono now) {
+  SnapshotWriteChunk last = held_back.later.value();
+  const std::map<ServiceNum, Index>& lacks = held_back.lacks;
   // Services that already have this snapshot's files keep waiting. Otherwise two services could
   // alternate in lacking them.
   std::map<ServiceNum, Index> states = lacks;
@@ -275,7 +310,7 @@ void FileTransfers::install(SnapshotWriteChunk&& last, const std::map<ServiceNum
   else
     end_install();
   std::erase_if(wanted_, [](const auto& each) { return each.second.is_exact; });
-  install_ = Install{std::move(last), std::move(states), lacks};
+  install_ = Install{std::move(last), std::move(states), lacks, held_back.manifests};
   node_.log_line(RAFTCS_LOG_INFO, "received the snapshot at entry " +
                                       to_string(install_->last.write.chunk.meta.index) +
                                       "; fetching its state files");
@@ -290,6 +325,7 @@ void FileTransfers::fetch_next_lacking(NodeId from, Mono now) {
   wanted.is_exact = true;
   wanted.from = from;
   wanted.at = at;
+  if (install_->manifests.contains(service)) wanted.manifest = install_->manifests.at(service);
   begin(service, wanted, now);
 }
 
@@ -335,7 +371,9 @@ void FileTransfers::take(const wire::PeerEnvelope& e, wire::PeerFiles&& f, Mono 
   if (found == wanted_.end()) return;
   for (Wanted* wanted : {&found->second, found->second.later.get()}) {
     if (wanted == nullptr || wanted->round != f.round || wanted->from != e.from) continue;
-    if (wanted->again_at != Mono::never()) answered(f.service, *wanted, std::move(f), now);
+    const bool is_piece = wanted->manifest != 0 && f.what == wire::FilesPart::pages;
+    if (wanted->again_at != Mono::never() || is_piece)
+      answered(f.service, *wanted, std::move(f), now);
     return;
   }
   // A full part has arrived after its timeout: the link is slow, not down. A snapshot's files have
@@ -386,7 +424,7 @@ void FileTransfers::tick(Mono now) {
     give_up_install("no member answers", now);
   for (auto& [service, wanted] : wanted_)
     for (Wanted* each : {&wanted, wanted.later.get()})
-      if (each != nullptr && now >= each->again_at) begin(service, *each, now);
+      if (each != nullptr && now >= each->again_at) retry(service, *each, now);
 }
 
 Mono FileTransfers::next() const {

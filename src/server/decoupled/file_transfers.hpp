@@ -11,6 +11,9 @@
 // Commands that arrive meanwhile queue in memory. If there are many, the node requests a later
 // checkpoint and discards the commands before it. Another round fetches the pages changed since.
 //
+// A directory's checkpoint is instead fetched to its end, from one member and with several pieces
+// in flight: an engine that compacts may replace its files faster than they can be sent.
+//
 // A faulty replica takes no checkpoints, so its backlog grows while the others continue. When it
 // overflows, the replica takes over another member's checkpoint in the same way, with or without
 // state files.
@@ -32,6 +35,7 @@
 #include "base/part_size.hpp"
 #include "server/decoupled/file_holds.hpp"
 #include "server/decoupled/files_facts.hpp"
+#include "server/decoupled/piece_window.hpp"
 #include "server/decoupled/replicas.hpp"
 #include "wire/files_codec.hpp"
 
@@ -50,10 +54,10 @@ class FileTransfers {
   void take(const wire::PeerEnvelope& envelope, wire::PeerFiles&& files, Mono now);
   void read(FilesWereRead&& done, Mono now);            // a result of the snapshot thread
   void write_chunk(raft::Effects::WriteChunk&& write);  // of the leader's snapshot
-  // install() holds back the last chunk of a snapshot until the state files in `lacks` have
+  // install() holds back the last chunk of a snapshot until the state files that it lacks have
   // arrived. installed() reports the outcome; with `is_restored`, all services restart from that
   // snapshot.
-  void install(SnapshotWriteChunk&& last, const std::map<ServiceNum, Index>& lacks, Mono now);
+  void install(const SnapshotChunkWritten& held_back, Mono now);
   void installed(const raft::SnapshotMeta& snapshot, bool is_restored);
   // True while the snapshot whose files have arrived is being stored. The log must not reach it
   // meanwhile: it would not be restored, and the services would delete its files.
@@ -82,6 +86,10 @@ class FileTransfers {
     std::optional<Checkpoint> own;      // the local checkpoint that is being repaired
     Index least;                        // not 0: the backlog up to here has overflowed
     Index at;
+    uint64_t manifest = 0;  // not 0: the checkpoint is a directory
+    int resumptions = 0;    // of a directory: how often the same member is asked again
+    size_t parts_at_worker = 0;
+    PieceWindow window;
     Bytes list;
     std::vector<uint8_t> rest;  // the part of the checkpoint that is not in state files
     uint64_t rest_bytes = 0;
@@ -93,6 +101,7 @@ class FileTransfers {
     SnapshotWriteChunk last;
     std::map<ServiceNum, Index> states;
     std::map<ServiceNum, Index> lacking;  // the first one is being fetched
+    std::map<ServiceNum, uint64_t> manifests;
     int unanswered = 0;
     bool is_of(const raft::SnapshotMeta& snapshot) const {
       return last.write.chunk.meta == snapshot;
@@ -114,6 +123,8 @@ class FileTransfers {
   void fetch_next_lacking(NodeId from, Mono now);
   void end_install();
   void begin(ServiceNum service, Wanted& wanted, Mono now);
+  void retry(ServiceNum service, Wanted& wanted, Mono now);
+  void pass_to_worker(ServiceNum service, Wanted& wanted, ApplyFiles part);
   void ask(ServiceNum service, Wanted& wanted, wire::FilesPart what, Bytes data, Mono now);
   void answered(ServiceNum service, Wanted& wanted, wire::PeerFiles&& files, Mono now);
   void go_on(ServiceNum service, Wanted& wanted, Mono now);

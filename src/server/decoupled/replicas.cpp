@@ -78,6 +78,7 @@ void Replicas::executed(ServiceNum service, ServiceDone& done) {
     return deliver(service, [&](ServiceReplica& r) {
       if (r.epoch() == done.epoch) r.set_stopped(*done.is_stopped);
     });
+  if (done.has_trash) node_.out.snapshot.push_back(FilesSweep{{}, true});
   const auto found = replicas_.find(service);
   const bool is_current = found != replicas_.end() && found->second.epoch() == done.epoch;
   if (is_current) found->second.executed(done);
@@ -194,6 +195,13 @@ void Replicas::pin(Pin holder, std::map<ServiceNum, Index> oldest) {
   pins_[holder] = std::move(oldest);
 }
 
+void Replicas::hold(std::map<ServiceNum, std::set<Index>> checkpoints) {
+  if (context_.held == checkpoints) return;
+  context_.held = std::move(checkpoints);
+  for (auto& [service, replica] : replicas_)
+    if (replica.checkpoints().directory()) replica.advance();
+}
+
 void Replicas::snapshot_begins(const std::map<ServiceNum, Index>& checkpoints) {
   pin(Pin::next_snapshot, checkpoints);
 }
@@ -300,6 +308,10 @@ Result<Index> Replicas::given(ServiceNum service) const {
   if (replica == nullptr)
     return Status(RAFTCS_ERR_BAD_STATE,
                   "service '" + context_.info(service).name + "' has no state files");
+  if (const auto state = node_.state_files.find(service);
+      state != node_.state_files.end() && state->second.has_directory)
+    return Status(RAFTCS_ERR_BAD_STATE, "service '" + context_.info(service).name +
+                                            "' has its own directory, and no state files");
   if (const auto fault = replica->fault()) return fault->status;
   return replica->backlog().last();
 }
@@ -307,6 +319,13 @@ Result<Index> Replicas::given(ServiceNum service) const {
 Index Replicas::begins_at(ServiceNum service) const {
   const ServiceReplica* replica = find(service);
   return replica == nullptr ? Index() : replica->checkpoints().latest().at;
+}
+
+files::CheckpointId Replicas::latest_id(ServiceNum service) const {
+  const ServiceReplica* replica = find(service);
+  if (replica == nullptr) return {};
+  const auto& directory = replica->checkpoints().directory();
+  return {begins_at(service).value, directory ? directory->id.manifest : 0};
 }
 
 std::map<ServiceNum, Index> Replicas::staying() const {

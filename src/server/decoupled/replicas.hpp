@@ -52,7 +52,9 @@ class Replicas {
   std::map<ServiceNum, Index> staying() const;
   // The latest checkpoint, if it covers `at` and can be trusted. Otherwise requests a new one.
   std::optional<Checkpoint> checkpoint_covering(ServiceNum service, Index at);
-  void pin(Pin holder, std::map<ServiceNum, Index> oldest);  // replaces the holder's pins
+  void pin(Pin holder, std::map<ServiceNum, Index> oldest);      // replaces the holder's pins
+  void hold(std::map<ServiceNum, std::set<Index>> checkpoints);  // all that are being read
+  files::CheckpointId latest_id(ServiceNum service) const;
   bool may_be_merged(ServiceNum service, Index at) const;
   void set_corruption(ServiceNum service, const Status& found);  // OK: the files are intact
   void restart(ServiceNum service);

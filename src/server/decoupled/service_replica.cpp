@@ -80,6 +80,7 @@ void ServiceReplica::reset(const rsm::Beginning& from) {
   backlog_.drop_through(from.at);
   add_to_backlog(from.work);
   condemned_at_ = executed_to_ = {};
+  pruned_ = {};
   node_.edit(Owner<ServiceReplica>()).digests.erase(service_);
   restore({backlog_.last(), node_.now}, has_fault);
 }
@@ -178,9 +179,9 @@ void ServiceReplica::begin_fetch() {
 
 void ServiceReplica::adopt(Checkpoint checkpoint, bool has_arrived) {
   begin_fetch();
-  checkpoints_.adopt(std::move(checkpoint), has_arrived);
+  const bool replaces = checkpoints_.adopt(std::move(checkpoint), has_arrived);
   if (has_arrived) corruption_ = Status::ok();
-  drop_backlog();
+  drop_backlog(replaces);
 }
 
 void ServiceReplica::end_fetch() {
@@ -199,6 +200,7 @@ void ServiceReplica::advance() {
   request_engine_checkpoint();
   const Mono checkpoint_at = advance_checkpoints();
   pass_engine_barrier();
+  tend_directory();
   next_ = Mono::never();
   for (const Mono at : {retry_at(), checkpoint_at, send_dissent(), stalls_at()})
     if (at > node_.now) next_ = std::min(next_, at);
@@ -344,11 +346,25 @@ Mono ServiceReplica::advance_checkpoints() {
   return due_at;
 }
 
-void ServiceReplica::drop_backlog() {
+// Publishes the directory's size, and lets its obsolete checkpoints be deleted. An incoming
+// snapshot may reference an earlier checkpoint than this member's own, so nothing is deleted
+// meanwhile.
+void ServiceReplica::tend_directory() {
+  const auto& directory = checkpoints_.directory();
+  if (!directory) return;
+  node_.edit(Owner<ServiceReplica>()).state_files[service_].bytes = directory->bytes;
+  if (phase() == ReplicaPhase::fetching_files || node_.is_restoring()) return;
+  PruneCheckpoints prune{std::min(checkpoints_.in_snapshot(), checkpoints_.latest().at)};
+  if (const auto held = context_.held.find(service_); held != context_.held.end())
+    prune.held.insert(held->second.begin(), held->second.lower_bound(prune.keep_from));
+  if (prune != pruned_) post(pruned_ = std::move(prune));
+}
+
+void ServiceReplica::drop_backlog(bool replaces) {
   const Checkpoint& latest = checkpoints_.latest();
   backlog_.drop_through(latest.at);
   replies_.drop_through(latest.at);
-  node_.out.apply.push_back(ApplyAdvance{service_, latest.at, latest.base});
+  node_.out.apply.push_back(ApplyAdvance{service_, latest.at, latest.base, replaces});
 }
 
 void ServiceReplica::checkpoint_written(CheckpointWritten&& written) {

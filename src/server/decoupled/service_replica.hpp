@@ -10,6 +10,7 @@
 
 #include <deque>
 #include <optional>
+#include <set>
 #include <string>
 #include <variant>
 #include <vector>
@@ -32,6 +33,7 @@ struct ReplicaContext {  // shared by all replicas of the node
   std::map<std::string, plugin::Edition> leaders_plugins{};  // by type
   bool holds_checkpoints = false;  // until the leader's libraries are known
   uint64_t epoch = 0;
+  std::map<ServiceNum, std::set<Index>> held{};  // checkpoints that members and clients read
 
   const rsm::ServiceInfo& info(ServiceNum service) const;
   PluginFile plugin_file(const std::string& type) const;
@@ -128,7 +130,8 @@ class ServiceReplica {
   bool may_propose() const;
   Mono advance_checkpoints();
   void checkpoint_failed(const Status& why);
-  void drop_backlog();
+  void drop_backlog(bool replaces = false);
+  void tend_directory();
   uint64_t lag_bytes() const;
   Mono publish_backpressure();
   void publish_stop();
@@ -162,6 +165,7 @@ class ServiceReplica {
   ReplyLedger replies_;
   std::vector<rsm::EngineChange> engines_;
   Status corruption_;
+  PruneCheckpoints pruned_;  // the last such job
   Index condemned_at_;
   Index executed_to_;  // by any instance
   uint64_t pending_skips_ = 0;

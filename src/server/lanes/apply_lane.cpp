@@ -173,7 +173,7 @@ Status ApplyLane::run_one(ApplyJob& job, ApplyDone* out) {
     return Status::ok();
   }
   if (auto* advance = std::get_if<ApplyAdvance>(&job)) {
-    machine_.advance(advance->service, advance->at, std::move(advance->base));
+    machine_.advance(advance->service, advance->at, std::move(advance->base), advance->replaces);
   } else if (auto* queries = std::get_if<ApplyQueries>(&job)) {
     run_queries(*queries, out);
   } else if (auto* fetch = std::get_if<ApplyFetchPushes>(&job)) {

@@ -78,8 +78,8 @@ auto BackupSender::open_with_files(Index snapshot, BackupPart* out) -> Result<co
   if (opened->has_lists) return opened;
   for (ServiceFiles& each : opened->files) {
     out->unreadable = each.service;
-    RCS_ASSIGN(store, files_.store_of(each.service, each.at));
-    files::CopyList list = files::list_of(*store);
+    RCS_ASSIGN(reader, files_.reader_of(each.service, each.id()));
+    files::CopyList list = reader->list();
     if (list.digest != each.list.digest)
       return Status(RAFTCS_ERR_CORRUPT, "the state files of service " + to_string(each.service) +
                                             " are not those of the snapshot at entry " +
@@ -132,9 +132,9 @@ Result<Bytes> BackupSender::read_files(const Opened& opened, uint64_t offset, ui
       continue;
     }
     out->unreadable = each.service;
-    RCS_ASSIGN(store, files_.store_of(each.service, each.at));
+    RCS_ASSIGN(reader, files_.reader_of(each.service, each.id()));
     std::vector<uint8_t> data(bytes_max);
-    RCS_ASSIGN(n, files::read_stream(*store, each.list, offset, data.data(), data.size()));
+    RCS_ASSIGN(n, files::read_stream(*reader, offset, data.data(), data.size()));
     data.resize(n);
     out->unreadable = {};
     return Bytes::adopt(std::move(data));
@@ -146,8 +146,8 @@ Status BackupSender::read_service(const BackupRead& job, BackupPart* out) {
   ServiceFiles one{job.service, job.index, {}};
   out->files[one.service] = one.at;
   out->unreadable = one.service;
-  RCS_ASSIGN(store, files_.store_of(one.service, one.at));
-  one.list = files::list_of(*store);
+  RCS_ASSIGN(reader, files_.reader_of(one.service, one.id()));
+  one.list = reader->list();
   if (job.bytes_max > 0) {
     const uint64_t all = files::bytes_of(one.list);
     RCS_ASSIGN(data, read_files({0, {std::move(one)}}, job.offset, job.bytes_max, out));

@@ -49,6 +49,7 @@ void FilesReceiver::end() {
   if (copy_ != nullptr) (void)copy_->save();  // on failure the pages are fetched again
   copy_.reset();
   repair_.reset();
+  directory_.reset();
 }
 
 // A repair that lacks a page becomes a copy of the other member's checkpoint.
@@ -69,10 +70,6 @@ Result<Bytes> FilesReceiver::go_on(const ApplyFiles& job) {
   std::optional<files::CopyPart> part;
   if (job.begins) {
     end();
-    ++home_.openings;
-    first_ = job;
-    RCS_ASSIGN(list, files::decode_list(job.data));
-    list_ = std::move(list);
     if (job.keep && !job.doubts && is_here(home_, job.at, list_)) return Bytes();
     RCS_TRY(begin());
   } else {
@@ -87,12 +84,52 @@ Result<Bytes> FilesReceiver::go_on(const ApplyFiles& job) {
   return Bytes();
 }
 
+// A new round for the same checkpoint continues, also within a file.
+Status FilesReceiver::go_on_with_directory(const ApplyFiles& job, FilesTaken* done) {
+  const files::DirectoryRoot root = files::DirectoryRoot::of(home_.where);
+  const files::CheckpointId id = files::id_of(first_.at.value, list_);
+  if (!job.begins) {
+    if (directory_ == nullptr || job.round != first_.round)
+      return {RAFTCS_ERR_CANCELLED, "another transfer has started"};
+    RCS_ASSIGN(piece, files::decode_piece(job.data));
+    RCS_TRY(directory_->take(std::move(piece)));
+  } else if (directory_ != nullptr && directory_->id() == id) {
+    directory_->forget_requests();
+  } else {
+    end();
+    RCS_ASSIGN(copy, files::DirectoryCopy::begin(*home_.fs, root, id.index, list_));
+    directory_ = std::move(copy);
+  }
+  RCS_ASSIGN(pieces, directory_->next(job.window_bytes));
+  for (const files::Piece& piece : pieces) done->asks.push_back(files::encode(piece));
+  done->bytes = directory_->bytes();
+  done->bytes_all = directory_->bytes_all();
+  done->bytes_done = directory_->bytes_done();
+  done->is_complete = directory_->is_complete();
+  return done->is_complete ? directory_->finish() : Status::ok();
+}
+
 FilesTaken FilesReceiver::take(const ApplyFiles& job) {
   FilesTaken done;
   done.round = job.round;
+  if (job.begins) {
+    ++home_.openings;
+    first_ = job;
+    Result<files::CopyList> list = files::decode_list(job.data);
+    done.status = list.status();
+    if (!list) end();
+    if (!list) return done;
+    list_ = std::move(*list);
+  }
+  if (list_.is_directory()) {
+    done.status = go_on_with_directory(job, &done);
+    if (job.round == first_.round && (done.is_complete || !done.status.is_ok())) end();
+    return done;
+  }
   Result<Bytes> ask = go_on(job);
   done.status = ask.status();
-  if (ask) done.ask = std::move(*ask);
+  done.is_complete = ask && ask->empty();
+  if (ask && !ask->empty()) done.asks.push_back(std::move(*ask));
   if (copy_ != nullptr) {
     done.bytes = copy_->bytes();
     done.bytes_all = copy_->bytes_all();
@@ -101,9 +138,9 @@ FilesTaken FilesReceiver::take(const ApplyFiles& job) {
   if (repair_ != nullptr) {
     done.bytes_all = repair_->bytes_all();
     done.bytes_done = repair_->bytes_done();
-    done.is_repaired = ask && done.ask.empty();
+    done.is_repaired = done.is_complete;
   }
-  if (!done.ask.empty()) return done;
+  if (!done.asks.empty()) return done;
   copy_.reset();
   repair_.reset();
   return done;

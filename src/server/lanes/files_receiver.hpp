@@ -9,6 +9,7 @@
 
 #include "server/core/jobs.hpp"
 #include "state_files/copy.hpp"
+#include "state_files/directory/copy.hpp"
 #include "state_files/home.hpp"
 #include "state_files/repair.hpp"
 
@@ -25,12 +26,14 @@ class FilesReceiver {
   Status begin_copy();
   Result<files::CopyRequest> next(const std::optional<files::CopyPart>& part);
   Result<Bytes> go_on(const ApplyFiles& job);
+  Status go_on_with_directory(const ApplyFiles& job, FilesTaken* done);
 
   files::Home& home_;
   ApplyFiles first_;  // the job that began this round
   files::CopyList list_;
-  std::unique_ptr<files::Repair> repair_;  // at most one of repair_ and copy_ is set
+  std::unique_ptr<files::Repair> repair_;  // at most one of these three is set
   std::unique_ptr<files::Copy> copy_;
+  std::unique_ptr<files::DirectoryCopy> directory_;
 };
 
 }  // namespace raftcs::server

@@ -6,12 +6,13 @@
 #include <cstring>
 
 #include "server/lanes/service_home.hpp"
-#include "state_files/copy.hpp"
+#include "state_files/directory/root.hpp"
 
 namespace raftcs::server {
 namespace {
 
 constexpr size_t kOpenMax = 4;  // open services; each holds a descriptor per file
+constexpr uint64_t kTrashBytesPerJob = 128 << 20;
 
 }  // namespace
 
@@ -33,48 +34,61 @@ void FilesSender::sweep(const std::set<ServiceNum>& there) {
     if (!name.starts_with(files::kStateFiles)) continue;
     const ServiceNum service(
         std::strtoull(name.c_str() + std::strlen(files::kStateFiles), nullptr, 10));
+    if (!service && files::is_directory_root(name)) continue;  // a trial may be using it
     if (service < *there.rbegin() && !there.contains(service))
-      (void)fs_.remove(directory_ + "/" + name);
+      (void)files::remove_entry(fs_, directory_, name);
   }
 }
 
-Result<files::Store*> FilesSender::store_of(ServiceNum service, Index at) {
+// The thread also serves transfers, which must not time out meanwhile.
+bool FilesSender::empty_trash() {
+  const auto names = fs_.list(directory_);
+  if (!names) return false;
+  uint64_t budget_bytes = kTrashBytesPerJob;
+  for (const std::string& name : *names)
+    if (files::is_directory_root(name))
+      files::DirectoryRoot{directory_ + "/" + name}.empty_trash(fs_, &budget_bytes);
+  std::erase_if(open_, [](const auto& each) { return each.second.id.manifest != 0; });
+  return budget_bytes == 0;
+}
+
+Result<files::CheckpointReader*> FilesSender::reader_of(ServiceNum service,
+                                                        const files::CheckpointId& id) {
   Open& open = open_[service];
   open.used = ++uses_;
-  if (open.store == nullptr || open.at != at) {
-    open.store.reset();
-    open.at = at;
-    auto store = files::Store::open_to_read(fs_, files_of(directory_, service), {at.value, 0});
-    if (!store) {
+  if (open.reader == nullptr || open.id != id) {
+    open.reader.reset();
+    open.id = id;
+    auto reader = files::open_checkpoint(fs_, files_of(directory_, service), id);
+    if (!reader) {
       open_.erase(service);
-      return store.status();
+      return reader.status();
     }
-    open.store = std::move(*store);
+    open.reader = std::move(*reader);
   }
   if (open_.size() > kOpenMax)
     open_.erase(std::min_element(open_.begin(), open_.end(), [](const auto& a, const auto& b) {
       return a.second.used < b.second.used;
     }));
-  return open_.at(service).store.get();
+  return open_.at(service).reader.get();
 }
 
-Result<files::Store*> FilesSender::open_anew(ServiceNum service, Index at) {
+Result<files::CheckpointReader*> FilesSender::reopen(ServiceNum service,
+                                                     const files::CheckpointId& id) {
   open_.erase(service);
-  return store_of(service, at);
+  return reader_of(service, id);
 }
 
 Status FilesSender::answer(const FilesRead& job, FilesWereRead* done) {
-  RCS_ASSIGN(store, store_of(job.service, job.at));
-  const files::CopyList list = files::list_of(*store);
-  done->bytes_all = files::bytes_before(list, UINT32_MAX, 0);
+  RCS_ASSIGN(reader, reader_of(job.service, {job.at.value, job.manifest}));
+  done->bytes_all = files::bytes_before(reader->list(), UINT32_MAX, 0);
   if (job.ask.empty()) {
-    done->data = files::encode(list);
+    done->data = files::encode(reader->list());
     return Status::ok();
   }
-  RCS_ASSIGN(ask, files::decode_copy_request(job.ask));
-  RCS_ASSIGN(part, files::part_of(*store, ask, files::pages_of(job.bytes_max)));
-  done->bytes_done = files::bytes_before(list, ask.file, part.next);
-  done->data = files::encode(part);
+  RCS_ASSIGN(part, reader->answer(job.ask, job.bytes_max));
+  done->bytes_done = part.bytes_done;
+  done->data = std::move(part.data);
   return Status::ok();
 }
 
@@ -85,11 +99,12 @@ FilesScrubbed FilesSender::scrub(const FilesScrub& job) {
   done.next = job;
   // Only opening reads meta, the hashes and the layers' tables, so each pass opens the files.
   if (job.file == 0 && job.page == 0) open_.erase(job.service);
-  for (bool is_new = !open_.contains(job.service) || open_.at(job.service).at != job.at;;) {
-    const auto store = store_of(job.service, job.at);
-    done.status = store.status();
-    if (!store) return done;
-    done.status = read_again(**store, &done);
+  const files::CheckpointId id{job.at.value, job.manifest};
+  for (bool is_new = !open_.contains(job.service) || open_.at(job.service).id != id;;) {
+    const auto reader = reader_of(job.service, id);
+    done.status = reader.status();
+    if (!reader) return done;
+    done.status = read_again(**reader, &done);
     if (done.is_over) open_.erase(job.service);  // a merged layer takes space while it is open
     if (done.status.code() != RAFTCS_ERR_CORRUPT || is_new) return done;
     open_.erase(job.service);
@@ -97,17 +112,24 @@ FilesScrubbed FilesSender::scrub(const FilesScrub& job) {
   }
 }
 
-Status FilesSender::read_again(files::Store& store, FilesScrubbed* done) {
-  const std::vector<files::Store::Named> all = store.files();
+Status FilesSender::read_again(files::CheckpointReader& reader, FilesScrubbed* done) {
+  const std::vector<files::CopyList::File>& all = reader.list().files;
+  FilesScrub& at = done->next;
+  if (reader.list().is_directory()) {
+    const auto found = std::ranges::lower_bound(all, at.name, {}, &files::CopyList::File::name);
+    at.file = static_cast<uint32_t>(found - all.begin());
+    if (found == all.end() || found->name != at.name) at.page = 0;
+  }
   files::Page page;
-  for (FilesScrub& at = done->next; done->bytes < at.bytes; ++at.page) {
+  for (; done->bytes < at.bytes; ++at.page) {
     while (at.file < all.size() && at.page >= files::pages_of(all[at.file].size)) {
       ++at.file;
       at.page = 0;
     }
     done->is_over = at.file >= all.size();
     if (done->is_over) return Status::ok();
-    RCS_TRY(store.read(at.file, at.page * files::kPageBytes, &page, sizeof page).status());
+    at.name = all[at.file].name;
+    RCS_TRY(reader.read(at.file, at.page * files::kPageBytes, &page, sizeof page).status());
     done->bytes += sizeof page;
   }
   return Status::ok();

@@ -13,7 +13,7 @@
 
 #include "server/core/jobs.hpp"
 #include "server/core/library_record.hpp"
-#include "state_files/store.hpp"
+#include "state_files/checkpoint_reader.hpp"
 
 namespace raftcs::server {
 
@@ -30,20 +30,22 @@ class FilesSender {
   // Removes the files of dropped services, which remain if the process exited during the drop.
   // `there` lists the existing services.
   void sweep(const std::set<ServiceNum>& there);
+  // Deletes a part of what services with their own directory have discarded. True: there is more.
+  bool empty_trash();
   void close() { open_.clear(); }
-  // The returned store is valid until the next call.
-  Result<files::Store*> store_of(ServiceNum service, Index at);
-  // Like store_of(), but reopens the files: an open store stays readable after they are deleted.
-  Result<files::Store*> open_anew(ServiceNum service, Index at);
+  // The returned reader is valid until the next call.
+  Result<files::CheckpointReader*> reader_of(ServiceNum service, const files::CheckpointId& id);
+  // Like reader_of(), but reopens the files: open ones stay readable after they are deleted.
+  Result<files::CheckpointReader*> reopen(ServiceNum service, const files::CheckpointId& id);
 
  private:
   struct Open {
-    Index at;
-    std::unique_ptr<files::Store> store;
+    files::CheckpointId id;
+    std::unique_ptr<files::CheckpointReader> reader;
     uint64_t used = 0;
   };
   Status answer(const FilesRead& job, FilesWereRead* done);
-  static Status read_again(files::Store& store, FilesScrubbed* done);
+  static Status read_again(files::CheckpointReader& reader, FilesScrubbed* done);
 
   sys::FileSystem& fs_;
   const std::string directory_;

@@ -8,6 +8,7 @@
 #include "base/check.hpp"
 #include "server/core/state_files.hpp"
 #include "server/lanes/apply_lane.hpp"
+#include "state_files/directory/root.hpp"
 
 namespace raftcs::server {
 namespace {
@@ -126,7 +127,7 @@ void ServiceExecutor::refuse(ServiceJob&& job, const Status& why, ServiceDone* o
 void ServiceExecutor::report(ServiceDone* out) {
   out->epoch = epoch_;
   out->applied = machine_.applied();
-  out->files = {home_.home().sizes, home_.home().activity};
+  out->files = {home_.home().sizes, home_.home().activity, 0, home_.has_directory()};
 }
 
 // --- the instance -------------------------------------------------------------------------------
@@ -139,6 +140,12 @@ void ServiceExecutor::discard() {
   checkpoint_->epoch = 0;
   checkpoint_->snapshot.reset();
   machine_.clear();
+}
+
+// An instance's directory is unlocked once destroy has returned, or its process has died.
+void ServiceExecutor::sweep_instances(ServiceDone* out) {
+  const files::Home& home = home_.home();
+  if (files::DirectoryRoot::of(home.where).discard_dead_instances(*home.fs)) out->has_trash = true;
 }
 
 // Queries and checkpoints may fail without harm, unless they lose the process or the files.
@@ -165,12 +172,14 @@ void ServiceExecutor::fail(const Status& why, Index entry, ServiceDone* out) {
     out->files_lost = files::Lost::absent;
   out->failure = {classify(), why, entry};
   discard();
+  if (home_.has_directory()) sweep_instances(out);
 }
 
 bool ServiceExecutor::on(const DiscardInstance& job, ServiceDone* out) {
   discard();
   if (incoming_files_) incoming_files_->end();
   incoming_files_.reset();
+  if (home_.has_directory()) sweep_instances(out);
   if (job.is_dropped) (void)home_.home().where.remove_all(*home_.home().fs);
   out->is_dropped = job.is_dropped;
   return true;
@@ -190,6 +199,7 @@ bool ServiceExecutor::on(const RestoreInstance& job, ServiceDone* out) {
   home_.begins(job.leaders, job.stored, job.engines);
   if (const raftcs_sm_type_t* loaded = job.reloads_plugin ? home_.find(job.type) : nullptr)
     (void)home_.find_for(job.type, {loaded->apply_version_max, 0, loaded});
+  if (!home_.has_directory() && directory_of(job.from.base)) sweep_instances(out);
   if (const Status restored = restore(job.from, out); !restored.is_ok()) fail(restored, {}, out);
   return true;
 }
@@ -310,6 +320,12 @@ void ServiceExecutor::query(QueryItem&& item, bool as_call, ServiceDone* out) {
 bool ServiceExecutor::on(const TakeCheckpoint& job, ServiceDone* out) {
   if (!has_instance()) return true;
   out->checkpoint_failed = job.refusal.is_ok() ? home_.note_library() : job.refusal;
+  // The plugin of an older service may be replaced by one that migrates it.
+  if (home_.has_directory() && machine_.level() < rsm::kLevelDirectories)
+    out->checkpoint_failed = {RAFTCS_ERR_UNSUPPORTED,
+                              "a type with its own directory needs feature level " +
+                                  std::to_string(rsm::kLevelDirectories) +
+                                  ": upgrade all members, and run 'raftcs level raise'"};
   if (!out->checkpoint_failed.is_ok()) return true;
   home_.home().next = {machine_.applied().value, 0};
   home_.home().durable = {job.merge_limit.value, 0};
@@ -350,6 +366,17 @@ bool ServiceExecutor::on(const ApplyFiles& job, ServiceDone* out) {
 
 bool ServiceExecutor::on(ApplyTryServices& job, ServiceDone* out) {
   out->services_tried.push_back(try_services_in(machine_, std::move(job)));
+  if (home_.has_directory()) sweep_instances(out);
+  return true;
+}
+
+bool ServiceExecutor::on(const PruneCheckpoints& job, ServiceDone* out) {
+  std::set<uint64_t> held;
+  for (const Index at : job.held) held.insert(at.value);
+  const files::Home& home = home_.home();
+  if (files::DirectoryRoot::of(home.where).discard_checkpoints(*home.fs, job.keep_from.value, held))
+    out->has_trash = true;
+  sweep_instances(out);
   return true;
 }
 

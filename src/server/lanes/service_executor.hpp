@@ -59,6 +59,7 @@ class ServiceExecutor {
   bool on(const TakeCheckpoint& job, ServiceDone* out);
   bool on(const ApplyFiles& job, ServiceDone* out);
   bool on(ApplyTryServices& job, ServiceDone* out);
+  bool on(const PruneCheckpoints& job, ServiceDone* out);
   static bool on(const StoreAudit&, ServiceDone*) { return true; }
 
   Status restore(const Checkpoint& from, ServiceDone* out);
@@ -69,6 +70,7 @@ class ServiceExecutor {
   void fail(const Status& why, Index entry, ServiceDone* out);
   void report(ServiceDone* out);
   void discard();
+  void sweep_instances(ServiceDone* out);
   bool is_cancelled() const { return epoch_ < wanted_epoch_; }
   bool has_instance() const { return epoch_ != 0 && !is_cancelled(); }
   bool is_full(const ServiceDone& out) const {

@@ -35,8 +35,8 @@ SnapshotDone SnapshotLane::run(SnapshotJob& job, const std::function<bool()>& ca
   if (auto* files = std::get_if<FilesRead>(&job)) return files_.read(*files);
   if (auto* scrub = std::get_if<FilesScrub>(&job)) return files_.scrub(*scrub);
   if (auto* swept = std::get_if<FilesSweep>(&job)) {
-    files_.sweep(swept->there);
-    return FilesSwept{};
+    if (!swept->only_trash) files_.sweep(swept->there);
+    return FilesSwept{swept->only_trash && files_.empty_trash()};
   }
   auto& chunk_job = std::get<SnapshotWriteChunk>(job);
   const raft::SnapshotChunk& chunk = chunk_job.write.chunk;
@@ -47,7 +47,10 @@ SnapshotDone SnapshotLane::run(SnapshotJob& job, const std::function<bool()>& ca
     auto lacks = lacking(chunk_job);
     done.status = lacks.status();
     if (!lacks) return done;
-    done.lacks = std::move(*lacks);
+    for (const ServiceFiles& each : *lacks) {
+      done.lacks[each.service] = each.at;
+      if (each.list.is_directory()) done.manifests[each.service] = each.list.digest;
+    }
   }
   if (!done.lacks.empty()) {
     done.later = std::move(chunk_job);
@@ -62,7 +65,7 @@ SnapshotDone SnapshotLane::run(SnapshotJob& job, const std::function<bool()>& ca
 
 // SN-13: a snapshot is complete when the state files that it names are here too, and stay. Until
 // then this member has what it had before.
-Result<std::map<ServiceNum, Index>> SnapshotLane::lacking(const SnapshotWriteChunk& job) {
+Result<std::vector<ServiceFiles>> SnapshotLane::lacking(const SnapshotWriteChunk& job) {
   const raft::SnapshotChunk& last = job.write.chunk;
   Status read;
   const auto contents = rsm::contents_of_snapshot(
@@ -80,14 +83,13 @@ Result<std::map<ServiceNum, Index>> SnapshotLane::lacking(const SnapshotWriteChu
         return n;
       });
   RCS_TRY(read);
-  std::map<ServiceNum, Index> lacks;
+  std::vector<ServiceFiles> lacks;
   if (!contents) return lacks;  // who writes it will find what is wrong
   for (const ServiceFiles& each : files_named_in(*contents)) {
     const auto staying = job.staying.find(each.service);
     const bool may_go = staying != job.staying.end() && staying->second != each.at;
-    const auto store = files_.open_anew(each.service, each.at);
-    if (may_go || !store || files::list_of(**store).digest != each.list.digest)
-      lacks[each.service] = each.at;
+    const auto reader = files_.reopen(each.service, each.id());
+    if (may_go || !reader || (*reader)->list().digest != each.list.digest) lacks.push_back(each);
   }
   return lacks;
 }

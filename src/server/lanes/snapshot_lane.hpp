@@ -17,7 +17,7 @@ class SnapshotLane {
   SnapshotDone run(SnapshotJob& job, const std::function<bool()>& cancelled);
 
  private:
-  Result<std::map<ServiceNum, Index>> lacking(const SnapshotWriteChunk& job);
+  Result<std::vector<ServiceFiles>> lacking(const SnapshotWriteChunk& job);
   SnapshotWritten write(SnapshotWrite& job, const std::function<bool()>& cancelled);
   storage::DataDir& dir_;
   sys::FileSystem& fs_;

@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "server/core/state_files.hpp"
+#include "state_files/directory/manifest.hpp"
 #include "storage/record.hpp"
 #include "storage/snapshot_format.hpp"
 
@@ -34,13 +35,14 @@ std::vector<ServiceFiles> named_files(sys::FileSystem& fs, const std::string& di
   return {};
 }
 
-Status check_pages(files::Store& store, const std::string& name,
+// A directory has a hash for each block, so one finding covers the block's pages.
+Status check_pages(files::CheckpointReader& reader, const std::string& name,
                    std::vector<storage::Finding>* findings) {
-  for (const files::CopyList::File& file : files::list_of(store).files) {
-    RCS_ASSIGN(id, store.open_file(file.name, false));
-    files::Page page;
-    for (uint64_t at = 0; at < file.size; at += files::kPageBytes) {
-      const Status read = store.read(id, at, page.bytes, files::kPageBytes).status();
+  const files::CopyList& list = reader.list();
+  std::vector<uint8_t> part(list.is_directory() ? files::kHashedBlockBytes : files::kPageBytes);
+  for (uint32_t file = 0; file < list.files.size(); ++file) {
+    for (uint64_t at = 0; at < list.files[file].size; at += part.size()) {
+      const Status read = reader.read(file, at, part.data(), part.size()).status();
       if (read.code() == RAFTCS_ERR_CORRUPT)
         findings->push_back({true, name, at, read.text()});
       else
@@ -59,14 +61,14 @@ Result<std::vector<storage::Finding>> check_state_files(sys::FileSystem& fs,
   for (const ServiceFiles& each : named_files(fs, directory, names)) {
     const files::Where where = files_of(directory, each.service);
     const std::string name = where.prefix + "*";
-    const auto store = files::Store::open_to_read(fs, where, {each.at.value, 0});
-    if (!store) {
-      findings.push_back({true, name, 0, store.status().text()});
+    const auto reader = files::open_checkpoint(fs, where, each.id());
+    if (!reader) {
+      findings.push_back({true, name, 0, reader.status().text()});
       continue;
     }
-    if ((*store)->digest() != each.list.digest)
+    if ((*reader)->list().digest != each.list.digest)
       findings.push_back({true, name, 0, "they are not those that the snapshot references"});
-    RCS_TRY(check_pages(**store, name, &findings));
+    RCS_TRY(check_pages(**reader, name, &findings));
   }
   return findings;
 }

@@ -9,6 +9,7 @@
 #include "base/crc32c.hpp"
 #include "server/core/engine_plan.hpp"
 #include "server/core/library_record.hpp"
+#include "server/recovery/probe_types.hpp"
 #include "server/recovery/recovery.hpp"
 #include "server/recovery/restored_timers.hpp"
 #include "storage/identity_file.hpp"
@@ -185,7 +186,8 @@ Status leap_if_marked(sys::FileSystem& fs, const std::string& directory, storage
   // log, each restore of a backup has the same target. And the node may run after a failed jump.
   RCS_TRY(storage::mark_stale_feeds(fs, directory));
 
-  rsm::Machine machine(types, {});
+  ProbeTypes probes(types, fs, directory);
+  rsm::Machine machine(probes, {});
   RCS_TRY(bring_up(dir, *image, &machine)
               .with_context("applying the services' backlogs for the new cluster"));
   RCS_ASSIGN(engines, engine_services(fs, directory, types, machine));

@@ -98,7 +98,7 @@ Status empty_directory(sys::FileSystem& fs, const std::string& directory) {
   RCS_ASSIGN(names, fs.list(directory));
   for (const std::string& name : names)
     if (!storage::is_of_file_system(name) && name != kRestoringName)
-      RCS_TRY(fs.remove(storage::join_path(directory, name)));
+      RCS_TRY(files::remove_entry(fs, directory, name));
   return fs.sync_directory(directory);
 }
 
@@ -134,18 +134,9 @@ Result<raft::SnapshotMeta> copy_snapshot(storage::DataDir& dir, storage::Snapsho
 }
 
 Status copy_files(sys::FileSystem& fs, const std::string& directory, CheckedBackup& backup) {
-  for (const ServiceFiles& each : backup.files) {
-    const files::ReadAt read = reader_of(backup, each);
-    RCS_ASSIGN(copy,
-               files::Copy::begin(fs, files_of(directory, each.service), {}, each.list, false));
-    for (;;) {
-      RCS_ASSIGN(ask, copy->next());
-      if (ask.count == 0) break;
-      RCS_ASSIGN(part, files::part_of(each.list, read, ask));
-      RCS_TRY(copy->take(part));
-    }
-    RCS_TRY(copy->finish({each.at.value, 0}));
-  }
+  for (const ServiceFiles& each : backup.files)
+    RCS_TRY(files::store_stream(fs, files_of(directory, each.service), each.at.value, each.list,
+                                reader_of(backup, each)));
   for (const storage::BackedUpLibrary& each : backup.file.files.libraries)
     RCS_TRY(write_library_record(fs, files_of(directory, ServiceNum(each.service)),
                                  {each.plugin_version, each.apply_version}));

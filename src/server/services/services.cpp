@@ -43,6 +43,7 @@ std::string name_for(const std::string& type) { return type.substr(type.rfind('.
 // Members of an older release would halt at the operation.
 uint32_t level_needed(const rsm::CreateService& op) {
   if (op.exported) return rsm::kLevelImports;
+  if (op.has_directory) return rsm::kLevelDirectories;
   return op.tables ? rsm::kLevelTables : op.apart ? rsm::kLevelServices : 0;
 }
 

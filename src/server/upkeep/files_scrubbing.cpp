@@ -24,6 +24,7 @@ void FilesScrubbing::recheck(Mono now) {
   for (auto it = corrupt_.begin(); it != corrupt_.end();) {
     FilesScrub place = (it++)->second;
     place.at = replicas_.begins_at(place.service);
+    place.manifest = replicas_.latest_id(place.service).manifest;
     place.bytes = 1;
     if (place.at) {
       ++rechecks_;
@@ -48,7 +49,8 @@ bool FilesScrubbing::is_missing(const FilesScrubbed& done) {
       !replicas_.staying().contains(slice.service))
     return false;
   not_found_ = slice;
-  if (before.service != slice.service || before.at != slice.at) return false;
+  if (before.service != slice.service || before.at != slice.at || before.manifest != slice.manifest)
+    return false;
   const auto current = replicas_.checkpoint_covering(slice.service, slice.at);
   return current && current->at == slice.at && references_files(current->base);
 }
@@ -72,6 +74,7 @@ void FilesScrubbing::tick(Mono now) {
   }
   place_.service = todo_.back();
   place_.at = replicas_.begins_at(place_.service);
+  place_.manifest = replicas_.latest_id(place_.service).manifest;
   place_.bytes = kSliceBytes;
   at_ = Mono::never();
   node_.out.snapshot.push_back(place_);

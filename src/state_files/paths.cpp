@@ -1,0 +1,19 @@
+// paths.cpp: see paths.hpp.
+#include "state_files/paths.hpp"
+
+#include "state_files/directory/root.hpp"
+
+namespace raftcs::files {
+
+Status Where::remove_all(sys::FileSystem& fs) const {
+  RCS_ASSIGN(names, list(fs));
+  for (const std::string& name : names) RCS_TRY(remove_entry(fs, directory, prefix + name));
+  return Status::ok();
+}
+
+Status remove_entry(sys::FileSystem& fs, const std::string& directory, const std::string& name) {
+  const std::string path = directory + "/" + name;
+  return is_directory_root(name) ? DirectoryRoot{path}.remove(fs) : fs.remove(path);
+}
+
+}  // namespace raftcs::files

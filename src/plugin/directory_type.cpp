@@ -72,7 +72,7 @@ class DirectoryInstance {
   // If a checkpoint is to be restored, only the snapshot says which. So the engine opens then.
   raftcs_status_t create(const raftcs_sm_args_t* args) {
     if (place_.fs == nullptr)
-      return give({RAFTCS_ERR_UNSUPPORTED,
+      return fail({RAFTCS_ERR_UNSUPPORTED,
                    "a type with its own directory runs only as a decoupled service, and this one "
                    "is inline. Install the previous plugin file, and move the data to a new "
                    "service"});
@@ -86,7 +86,7 @@ class DirectoryInstance {
   // Nothing undoes a call that fails or throws, so the instance then refuses all others.
   template <class F>
   raftcs_status_t call(F&& run) {
-    if (const Status usable = check_usable(); !usable.is_ok()) return give(usable);
+    if (const Status usable = check_usable(); !usable.is_ok()) return fail(usable);
     struct Change {
       DirectoryInstance& of;
       bool has_succeeded = false;
@@ -103,7 +103,7 @@ class DirectoryInstance {
   template <class F>
   raftcs_status_t query(F&& run) {
     const Status usable = check_usable();
-    return usable.is_ok() ? run() : give(usable);
+    return usable.is_ok() ? run() : fail(usable);
   }
 
   raftcs_status_t begin_snapshot(void** out);
@@ -143,6 +143,12 @@ class DirectoryInstance {
     });
     return called == RAFTCS_OK ? status : called;
   }
+  // A host without a home, such as raftcs-plugin-check, learns the reason only from the log.
+  raftcs_status_t fail(const Status& why) const {
+    if (home_ == nullptr)
+      host_.get()->log(host_.get(), RAFTCS_LOG_ERROR, why.text().data(), why.text().size());
+    return give(why);
+  }
   void give_up(Status why) {
     const std::lock_guard lock(mutex_);
     if (trouble_.is_ok()) trouble_ = std::move(why);
@@ -156,7 +162,7 @@ class DirectoryInstance {
     if (home_ != nullptr && status.code() == RAFTCS_ERR_NOT_FOUND)
       home_->lost = files::Lost::absent;
     if (home_ != nullptr && status.code() == RAFTCS_ERR_CORRUPT) home_->lost = files::Lost::damaged;
-    return give({RAFTCS_ERR_PLUGIN_FAILED, "its directory: " + status.text()});
+    return fail({RAFTCS_ERR_PLUGIN_FAILED, "its directory: " + status.text()});
   }
   files::Progress progress() {
     return [this]() -> Status {
@@ -216,14 +222,14 @@ raftcs_status_t DirectoryInstance::open(files::DirectoryReader* from) {
   void* made = nullptr;
   const raftcs_status_t status = type_.create(host_.get(), &args, &made);
   if (status != RAFTCS_OK) return status;
-  if (made == nullptr) return give({RAFTCS_ERR_PLUGIN_FAILED, "create gave no instance"});
+  if (made == nullptr) return fail({RAFTCS_ERR_PLUGIN_FAILED, "create gave no instance"});
   sm_ = made;
   checkpoints_ = static_cast<const raftcs_checkpoint_functions_t*>(
       type_.extension(sm_, RAFTCS_SM_CHECKPOINT_EXTENSION));
   if (checkpoints_ == nullptr || checkpoints_->struct_size < sizeof *checkpoints_ ||
       checkpoints_->write == nullptr) {
     close();
-    return give({RAFTCS_ERR_PLUGIN_ABI,
+    return fail({RAFTCS_ERR_PLUGIN_ABI,
                  "a type with RAFTCS_SM_OWN_DIRECTORY needs RAFTCS_SM_CHECKPOINT_EXTENSION, with "
                  "its function write"});
   }
@@ -248,20 +254,20 @@ raftcs_status_t DirectoryInstance::write_files(Frozen& frozen) {
   const raftcs_status_t status = checkpoints_->write(sm_, frozen.of_plugin, directory.c_str());
   if (status != RAFTCS_OK) return status;
   Result<files::CopyList> list = sealer_->scan(frozen.draft, type_.snapshot_version_write);
-  if (!list) return give(list.status());
+  if (!list) return fail(list.status());
   frozen.list = std::move(*list);
   if (std::exchange(frozen.is_open, false)) type_.snapshot_end(sm_, frozen.of_plugin);
   return RAFTCS_OK;
 }
 
 raftcs_status_t DirectoryInstance::begin_snapshot(void** out) {
-  if (const Status usable = check_usable(); !usable.is_ok()) return give(usable);
+  if (const Status usable = check_usable(); !usable.is_ok()) return fail(usable);
   const auto ender = [this](Frozen* unfinished) { end(unfinished); };
   std::unique_ptr<Frozen, decltype(ender)> frozen(new Frozen, ender);
   frozen->draft = directory_->path + "/next-" + std::to_string(++drafts_);
   frozen->index = home_ == nullptr ? 0 : home_->begin_snapshot().index;
   for (const std::string& path : {frozen->draft, files::files_in(frozen->draft)})
-    if (const Status made = place_.fs->create_directory(path); !made.is_ok()) return give(made);
+    if (const Status made = place_.fs->create_directory(path); !made.is_ok()) return fail(made);
   if (type_.snapshot_begin != nullptr) {
     const raftcs_status_t begun = type_.snapshot_begin(sm_, &frozen->of_plugin);
     if (begun != RAFTCS_OK) return begun;
@@ -281,7 +287,7 @@ raftcs_status_t DirectoryInstance::write(Frozen& frozen, const raftcs_writer_t* 
       sealer_->seal(frozen.draft, *frozen.list, frozen.index, progress());
   if (sealed.status().code() == RAFTCS_ERR_IO)
     give_up({RAFTCS_ERR_PLUGIN_FAILED, "its directory: " + sealed.status().text()});
-  if (!sealed) return give(sealed.status());
+  if (!sealed) return fail(sealed.status());
   // An interrupted transfer is of no use to a replica that takes checkpoints again.
   if (const Result<bool> has = place_.fs->exists(place_.root.incoming()); has && *has)
     place_.root.discard(*place_.fs, place_.root.incoming());
@@ -314,13 +320,13 @@ raftcs_status_t DirectoryInstance::restore(const raftcs_snapshot_info_t* info,
   if (const auto reference = directory_reference(beginning))
     return beginning.size() == kReferenceBytes
                ? restore_checkpoint(reference->id)
-               : give({RAFTCS_ERR_CORRUPT, "the snapshot has trailing data"});
+               : fail({RAFTCS_ERR_CORRUPT, "the snapshot has trailing data"});
   if (digest_of_files(beginning))
-    return give({RAFTCS_ERR_UNSUPPORTED,
+    return fail({RAFTCS_ERR_UNSUPPORTED,
                  "the service has state files, which a type with its own directory cannot read. "
                  "Install the previous plugin file, and move the data to a new service"});
   if (type_.restore == nullptr || info->snapshot_version >= type_.snapshot_version_write)
-    return give({RAFTCS_ERR_CORRUPT,
+    return fail({RAFTCS_ERR_CORRUPT,
                  "the snapshot is a stream. To migrate it, a type with its own directory needs "
                  "restore, and a higher snapshot version than " +
                      std::to_string(info->snapshot_version)});

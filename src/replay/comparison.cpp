@@ -108,26 +108,33 @@ Comparison::Difference Comparison::compare_digests(const Side::Hosted& a,
                            "reported as diverged during an upgrade");
 }
 
+Result<Comparison::Difference> Comparison::compare_snapshots(const Side::Hosted& a,
+                                                             const Side::Hosted& b) {
+  // The files of an engine differ even between equal states.
+  if (((a.type->flags | b.type->flags) & RAFTCS_SM_OWN_DIRECTORY) != 0) return Difference();
+  RCS_ASSIGN(before, earlier_.save(a));
+  auto after = later_.save(b);
+  if (!after) return Difference(difference_at({}, b.service, after.status().text()));
+  // A typed service stores its defaults, so equal states of two builds can differ in bytes.
+  if (before.format != after->format || before.bytes != after->bytes) {
+    auto converted = later_.convert(b, before);
+    if (!converted) return Difference(difference_at({}, b.service, converted.status().text()));
+    before = std::move(*converted);
+  }
+  if (before.bytes == after->bytes) return Difference();
+  return Difference(
+      difference_at({}, b.service, "a different state, though all replies were equal"));
+}
+
 Result<Comparison::Difference> Comparison::compare_states(Index index) {
   for (const std::string& name : shared_services()) {
     const Side::Hosted& a = *earlier_.hosted(name);
     const Side::Hosted& b = *later_.hosted(name);
-    RCS_ASSIGN(before, earlier_.save(a));
-    auto after = later_.save(b);
-    if (!after) return Difference(difference_at(index, name, after.status().text()));
-    // A typed service stores its defaults, so equal states of two builds can differ in bytes.
-    if (before.format != after->format || before.bytes != after->bytes) {
-      auto converted = later_.convert(b, before);
-      if (!converted) return Difference(difference_at(index, name, converted.status().text()));
-      before = std::move(*converted);
-    }
-    if (before.bytes != after->bytes)
-      return Difference(
-          difference_at(index, name, "a different state, though all replies were equal"));
-    if (Difference found = compare_digests(a, b)) {
-      found->index = index;
-      return found;
-    }
+    RCS_ASSIGN(found, compare_snapshots(a, b));
+    if (!found) found = compare_digests(a, b);
+    if (!found) continue;
+    found->index = index;
+    return found;
   }
   return Difference();
 }

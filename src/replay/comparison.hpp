@@ -26,6 +26,7 @@ class Comparison {
 
   Result<Difference> apply(const raft::Entry& entry, Tally* tally);
   Difference compare_outputs(const AppliedEntry& earlier, const AppliedEntry& later) const;
+  Result<Difference> compare_snapshots(const Side::Hosted& a, const Side::Hosted& b);
   Result<Difference> compare_states(Index index);
   Status find_in_backlog(Source& source, Step* difference, const StepFn& tell);
   Difference compare_digests(const Side::Hosted& earlier, const Side::Hosted& later) const;

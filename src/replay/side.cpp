@@ -5,6 +5,7 @@
 #include <cstring>
 
 #include "base/statuses.hpp"
+#include "plugin/directory_type.hpp"
 #include "plugin/files_type.hpp"
 #include "replay/side_type.hpp"
 #include "rsm/services.hpp"
@@ -97,8 +98,8 @@ Status Side::restore_decoupled(const rsm::Beginning& from, rsm::Machine* apart) 
   RCS_ASSIGN(beginning, rsm::first_beginning(reader()));
   const auto service = std::find_if(services_.begin(), services_.end(),
                                     [&](const auto& s) { return s.num == from.service; });
-  has_files_ = plugin::digest_of_files(beginning) && service != services_.end() &&
-               type_ids().contains(service->type);
+  has_files_ = (plugin::digest_of_files(beginning) || plugin::directory_reference(beginning)) &&
+               service != services_.end() && type_ids().contains(service->type);
   if (has_files_ && files_directory_.empty())
     return {RAFTCS_ERR_UNSUPPORTED,
             "service '" + service->name +
@@ -149,6 +150,12 @@ Status Side::begins(const rsm::CallPlace& place) {
       !skips_.contains({place.entry, std::string(place.service)}))
     return Status::ok();
   return {rsm::kCallSkipped, ""};
+}
+
+Result<const raftcs_host_t*> Side::plugin_host() {
+  const bool has_directory = (opening_->flags & RAFTCS_SM_OWN_DIRECTORY) != 0;
+  if (has_directory) RCS_TRY(scratch_.create());
+  return has_files_ ? with_files_.get() : has_directory ? with_scratch_.get() : registry_.host();
 }
 
 void Side::add(Hosted* hosted) { hosted_.push_back(hosted); }

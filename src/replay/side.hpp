@@ -17,6 +17,7 @@
 #include "isolated/loader.hpp"
 #include "plugin/host_with.hpp"
 #include "plugin/registry.hpp"
+#include "replay/scratch_directory.hpp"
 #include "rsm/call_record.hpp"
 #include "rsm/machine.hpp"
 #include "state_files/home.hpp"
@@ -93,7 +94,7 @@ class Side final : public rsm::TypeSource, private rsm::CallRecord {
   void add(Hosted* hosted);
   void remove(const Hosted* hosted);
   const raftcs_sm_type_t* being_opened() const { return opening_; }
-  const raftcs_host_t* plugin_host() { return has_files_ ? with_files_.get() : registry_.host(); }
+  Result<const raftcs_host_t*> plugin_host();  // for that type
 
  private:
   struct Seen {  // the wrapper type that the machine sees
@@ -113,7 +114,10 @@ class Side final : public rsm::TypeSource, private rsm::CallRecord {
   files::Home home_;
   std::string files_directory_;
   bool has_files_ = false;  // the instance being created has state files
-  const plugin::HostWith with_files_{registry_.host(), files::kHomeExtension, &home_};
+  ScratchDirectory scratch_;
+  const plugin::HostWith with_scratch_{registry_.host(), RAFTCS_DIRECTORY_EXTENSION,
+                                       scratch_.offered()};
+  const plugin::HostWith with_files_{with_scratch_.get(), files::kHomeExtension, &home_};
   std::set<std::string> needed_;
   storage::Skips skips_;
   std::map<std::string, std::unique_ptr<Seen>> seen_;

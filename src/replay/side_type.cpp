@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstring>
 
+#include "plugin/wrapped_type.hpp"
 #include "rsm/services.hpp"
 
 namespace raftcs::replay {
@@ -22,8 +23,10 @@ raftcs_status_t open_instance(const raftcs_host_t* host, const raftcs_sm_args_t*
   hosted->service = args->service;
   hosted->type_id = hosted->type->id;
   hosted->apply_version = args->apply_version;
+  const Result<const raftcs_host_t*> own_host = side->plugin_host();
+  if (!own_host) return plugin::give(own_host.status());
   const Side::Inside inside(*hosted, "create");
-  const raftcs_status_t status = hosted->type->create(side->plugin_host(), args, &hosted->sm);
+  const raftcs_status_t status = hosted->type->create(*own_host, args, &hosted->sm);
   if (status != RAFTCS_OK || hosted->sm == nullptr) return status;
   side->add(hosted.get());
   *out = hosted.release();
@@ -62,6 +65,19 @@ constexpr char kApply[] = "apply", kQuery[] = "query", kStarted[] = "session_sta
                kRestore[] = "restore", kDigest[] = "digest", kExtension[] = "extension",
                kNextTimer[] = "next_timer_ns", kTimer[] = "timer";
 
+// The caller has only the wrapper's handle, but the plugin's functions need the plugin's own.
+const void* forward_extension(void* sm, const char* id) {
+  static constexpr raftcs_leap_functions_t kLeap{
+      sizeof(raftcs_leap_functions_t), 0, [](void* of, const raftcs_leap_t* to) {
+        const Hosted& hosted = hosted_of(of);
+        const Side::Inside inside(hosted, "leap");
+        const void* own = hosted.type->extension(hosted.sm, RAFTCS_SM_LEAP_EXTENSION);
+        return static_cast<const raftcs_leap_functions_t*>(own)->leap(hosted.sm, to);
+      }};
+  const void* found = Forward<&raftcs_sm_type_t::extension, kExtension>::call(sm, id);
+  return found != nullptr && std::strcmp(id, RAFTCS_SM_LEAP_EXTENSION) == 0 ? &kLeap : found;
+}
+
 raftcs_status_t read_all(void*, const raftcs_snapshot_info_t*, const raftcs_reader_t* reader) {
   char part[4096];
   size_t n = 0;
@@ -91,7 +107,7 @@ raftcs_sm_type_t forwarding_type(const raftcs_sm_type_t& real) {
   forward<&T::snapshot_end, kEnd>(&type);
   forward<&T::restore, kRestore>(&type);
   forward<&T::digest, kDigest>(&type);
-  forward<&T::extension, kExtension>(&type);
+  if (type.extension != nullptr) type.extension = &forward_extension;
   forward<&T::next_timer_ns, kNextTimer>(&type);
   forward<&T::timer, kTimer>(&type);
   return type;

@@ -3,7 +3,9 @@
  * A command appends a record, and its reply is the record's number. The query "N" returns record N,
  * and "count" their number. The command "fail" stores its record and then fails. Full segments
  * never change, so checkpoints link them and copy only the last one. Each record is followed by the
- * id of the process, so replicas have unequal bytes. */
+ * id of the process, so replicas have unequal bytes. An index jump appends the record "jump".
+ *
+ * With SEGMENTS_LINKS_TAIL it breaks the rules, and links the last segment too. */
 #define _POSIX_C_SOURCE 200809L
 #include <fcntl.h>
 #include <stdio.h>
@@ -77,21 +79,30 @@ static raftcs_status_t reply_number(const raftcs_sink_t* sink, uint32_t entry, u
   return sink->reply(sink, entry, 0, text, (size_t)snprintf(text, sizeof text, "%lu", n));
 }
 
+static int append(segments_t* self, const void* data, size_t size) {
+  record_t record = {{0}, 0, {0}};
+  if (size > 0) memcpy(record.text, data, size < kTextBytes ? size : kTextBytes - 1);
+  record.checksum = checksum_of(&record);
+  snprintf(record.writer, sizeof record.writer, "%ld", (long)getpid());
+  if (!transfer(self->directory, self->count, &record, 1)) return 0;
+  __atomic_fetch_add(&self->count, 1, __ATOMIC_SEQ_CST);
+  return 1;
+}
+
+static raftcs_status_t leap(void* sm, const raftcs_leap_t* to) {
+  (void)to;
+  return append(sm, "jump", 4) ? RAFTCS_OK : RAFTCS_ERR_IO;
+}
+
 static raftcs_status_t apply(void* sm, const raftcs_apply_batch_t* batch,
                              const raftcs_sink_t* sink) {
   segments_t* self = sm;
   for (uint32_t i = 0; i < batch->count; ++i) {
     const raftcs_command_t* command =
         (const void*)((const char*)batch->commands + (size_t)i * batch->entry_stride);
-    record_t record = {{0}, 0, {0}};
-    if (command->len > 0)
-      memcpy(record.text, command->data, command->len < kTextBytes ? command->len : kTextBytes - 1);
-    record.checksum = checksum_of(&record);
-    snprintf(record.writer, sizeof record.writer, "%ld", (long)getpid());
-    if (!transfer(self->directory, self->count, &record, 1)) return RAFTCS_ERR_IO;
-    const unsigned long number = __atomic_fetch_add(&self->count, 1, __ATOMIC_SEQ_CST);
-    if (strcmp(record.text, "fail") == 0) return RAFTCS_ERR_INTERNAL;
-    const raftcs_status_t replied = reply_number(sink, i, number);
+    if (!append(self, command->data, command->len)) return RAFTCS_ERR_IO;
+    if (command->len == 4 && memcmp(command->data, "fail", 4) == 0) return RAFTCS_ERR_INTERNAL;
+    const raftcs_status_t replied = reply_number(sink, i, self->count - 1);
     if (replied != RAFTCS_OK) return replied;
   }
   return RAFTCS_OK;
@@ -112,7 +123,11 @@ static raftcs_status_t query(void* sm, const raftcs_query_t* asked, const raftcs
 
 static raftcs_status_t write_checkpoint(void* sm, void* snapshot, const char* directory) {
   const segments_t* self = sm;
+#ifdef SEGMENTS_LINKS_TAIL
+  const unsigned long full = (self->count + kSegmentRecords - 1) / kSegmentRecords;
+#else
   const unsigned long full = self->count / kSegmentRecords;
+#endif
   char from[kPathBytes], to[kPathBytes];
   (void)snapshot;
   if (!make_subdirectory(directory)) return RAFTCS_ERR_IO;
@@ -129,7 +144,9 @@ static raftcs_status_t write_checkpoint(void* sm, void* snapshot, const char* di
 static const void* extension(void* sm, const char* id) {
   static const raftcs_checkpoint_functions_t checkpoints = {sizeof checkpoints, 0,
                                                             write_checkpoint};
+  static const raftcs_leap_functions_t leaps = {sizeof leaps, 0, leap};
   (void)sm;
+  if (strcmp(id, RAFTCS_SM_LEAP_EXTENSION) == 0) return &leaps;
   return strcmp(id, RAFTCS_SM_CHECKPOINT_EXTENSION) == 0 ? &checkpoints : NULL;
 }
 

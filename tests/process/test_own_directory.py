@@ -6,10 +6,120 @@ import os
 import re
 import shutil
 import signal
+import subprocess
+import sys
+import tarfile
+import tempfile
 import unittest
 
 from rig import ports, support
 from rig.support import cli, wait_until
+
+CHECK = os.path.join(support.BUILD, 'bin', 'raftcs-plugin-check')
+PLUGIN = os.path.join(support.BUILD, 'plugins-hostile', 'segments.so')
+SAMPLE = os.path.join(os.path.dirname(__file__), '..', 'released', 'directory', 'level-11.tar.xz')
+SAMPLE_RECORDS = 20
+
+
+def make_sample():
+    """Writes a stopped node and its backup: run this file with --make."""
+    with support.Cluster(1, ('log.segment_bytes=65536',)) as cluster:
+        cluster.add_service('store', 'org.test.segments', 'segments.so')
+        for number in range(SAMPLE_RECORDS):
+            cluster.must('call', 'store', f'record {number}')
+        backup = os.path.join(cluster.folder, 'backup')
+        cluster.must('backup', backup)
+        cluster.servers[1].stop()
+        os.makedirs(os.path.dirname(SAMPLE), exist_ok=True)
+        with tarfile.open(SAMPLE, 'w:xz') as archive:
+            archive.add(backup, 'backup')
+            archive.add(os.path.join(cluster.folder, 'node-1'), 'node')
+
+
+class SingleNode(unittest.TestCase):
+    def setUp(self):
+        self.folder = self.enterContext(tempfile.TemporaryDirectory())
+        with tarfile.open(SAMPLE) as archive:
+            archive.extractall(self.folder)
+        self.node = os.path.join(self.folder, 'node')
+
+    def start(self, *data):
+        plugins = support.plugins_only(os.path.join(self.folder, 'plugins'))
+        shutil.copy(PLUGIN, plugins)
+        client, peer = ports.free_ports(2)
+        self.server = support.Server(os.path.join(self.folder, 'log'), [
+            '--id', 1, *data, '--plugins', plugins, '--client-listen', f'tcp://127.0.0.1:{client}',
+            '--peer-listen', f'tcp://127.0.0.1:{peer}'])
+        self.server.start()
+        self.addCleanup(self.server.stop)
+        self.endpoint = f'127.0.0.1:{client}'
+
+    def has_all(self):
+        for number in range(SAMPLE_RECORDS):
+            done = cli('-e', self.endpoint, 'call', 'store', '--query', number)
+            self.assertEqual(done.stdout.strip(), f'record {number}', done.stderr)
+
+    def test_the_stored_node_opens(self):
+        """Its files have other modification times than the manifest has."""
+        self.start('--data', self.node)
+        self.has_all()
+
+    def test_the_stored_backup_restores(self):
+        self.start('--data', os.path.join(self.folder, 'new'), '--restore',
+                   os.path.join(self.folder, 'backup'))
+        self.has_all()
+
+    def test_a_corrupt_checkpoint_stays_and_is_named(self):
+        segment, = glob.glob(self.node + '/files-*/checkpoint-*/files/segments/00000001')
+        support.flip_byte(segment, 5)
+        self.assertIn('segments/00000001 is corrupt', cli('log', 'verify', '--data', self.node).stdout)
+        self.start('--data', self.node)
+        self.server.says('segments/00000001 is corrupt', 'restore a backup')
+        self.assertNotEqual(cli('-e', self.endpoint, 'call', 'store', '--query', 'count',
+                                timeout_ms=2000).returncode, 0)
+        self.server.stop()
+        support.flip_byte(segment, 5)
+        self.start('--data', self.node)
+        self.has_all()
+
+    def test_replay_leaves_the_directory_unchanged(self):
+        self.start('--data', self.node)
+        self.assertEqual(cli('-e', self.endpoint, 'call', 'store', 'more').returncode, 0)
+        self.server.kill()
+
+        def listing():
+            paths = glob.glob(self.node + '/**', recursive=True)
+            return {path: (os.stat(path)[:7], os.stat(path).st_mtime_ns) for path in paths}
+
+        before = listing()
+        scratch = os.path.join(self.folder, 'scratch')
+        os.mkdir(scratch)
+        same = subprocess.run([CHECK, '--against', PLUGIN, PLUGIN, '--data', self.node], text=True,
+                              capture_output=True, env={**os.environ, 'TMPDIR': scratch})
+        self.assertEqual(same.returncode, 0, same.stdout + same.stderr)
+        self.assertEqual(os.listdir(scratch), [])
+        replayed = cli('replay', '--data', self.node, '--plugin', PLUGIN)
+        self.assertIn(f'more  ->  {SAMPLE_RECORDS}', replayed.stdout, replayed.stderr)
+        self.assertEqual(before, listing())
+
+
+class PluginCheck(unittest.TestCase):
+    def check(self, plugin):
+        with tempfile.TemporaryDirectory() as scratch:
+            done = subprocess.run([CHECK, '--count', '100', plugin], text=True,
+                                  capture_output=True, env={**os.environ, 'TMPDIR': scratch})
+            self.assertEqual(os.listdir(scratch), [])
+        return done
+
+    def test_unequal_bytes_pass(self):
+        done = self.check(PLUGIN)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        self.assertIn('checkpoint during commands', done.stdout)
+
+    def test_a_linked_file_that_changes_is_named(self):
+        done = self.check(PLUGIN.replace('.so', '_links_tail.so'))
+        self.assertEqual(done.returncode, 1, done.stdout + done.stderr)
+        self.assertRegex(done.stdout, r"'segments/\d+' has changed after")
 
 
 class OwnDirectory(unittest.TestCase):
@@ -124,10 +234,18 @@ class OwnDirectory(unittest.TestCase):
         self.addCleanup(restored.stop)
         endpoint = f'127.0.0.1:{client}'
         wait_until(lambda: self.read(29, endpoint) == 'record 29', 'the last record')
-        self.assertEqual(cli('-e', endpoint, 'call', 'store', 'more').stdout.strip(), '30')
+        self.assertEqual(cli('-e', endpoint, 'call', 'store', 'more').stdout.strip(), '31')
+        self.assertEqual(self.read(30, endpoint), 'jump')
+        restored.kill()  # before a checkpoint has the index jump
+        replayed = cli('replay', '--data', os.path.join(self.cluster.folder, 'restored'),
+                       '--plugin', PLUGIN)
+        self.assertIn('more  ->  31', replayed.stdout, replayed.stderr)
         support.flip_byte(backup, os.path.getsize(backup) - 50_000)
         self.assertIn('corrupt', cli('backup', 'verify', backup).stderr)
 
 
 if __name__ == '__main__':
-    unittest.main()
+    if sys.argv[1:] == ['--make']:
+        make_sample()
+    else:
+        unittest.main()

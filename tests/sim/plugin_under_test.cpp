@@ -78,6 +78,10 @@ Status PluginUnderTest::find_type(const plugin::LoadedPlugin& loaded) {
     return Status(RAFTCS_ERR_NOT_FOUND,
                   "the plugin has no type " + wanted + "; --type may be one of: " + known);
   if (workload_ != nullptr && std::strcmp(workload_->type_id, type_->id) != 0) workload_ = nullptr;
+  if ((type_->flags & RAFTCS_SM_OWN_DIRECTORY) != 0)
+    return Status(RAFTCS_ERR_UNSUPPORTED,
+                  "the type has its own directory, which a simulated disk cannot give it; use "
+                  "raftcs-plugin-check");
   if (service() == "ledger")
     return Status(RAFTCS_ERR_INVALID_ARGUMENT,
                   "the last part of the type's id must not be \"ledger\" here: the simulator has "

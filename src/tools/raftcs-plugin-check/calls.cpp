@@ -9,6 +9,7 @@
 #include "common/methods.hpp"
 #include "common/msgpack.hpp"
 #include "common/payload.hpp"
+#include "scratch_directory.hpp"
 
 namespace plugin_check {
 namespace {
@@ -101,7 +102,9 @@ class ValueGenerator {
 std::vector<std::string> generate_calls(const raftcs_sm_type_t* type, const Options& options,
                                         const OnCall& on_call) {
   constexpr int kCallsPerCommand = 200, kCallsPerQuery = 50;
-  Instance instance(type, options.capabilities, type->apply_version_max, on_call);
+  const ScratchDirectory scratch(*type);
+  Instance instance(type, options.capabilities, type->apply_version_max, on_call, Machine::here,
+                    nullptr, scratch.path());
   std::string result;
   if (instance.create() != RAFTCS_OK ||
       instance.query(std::string(tools::kDescribeQuery), 0, &result) != RAFTCS_OK)

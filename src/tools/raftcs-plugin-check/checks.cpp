@@ -9,12 +9,13 @@
 
 #include "instance.hpp"
 #include "raftcs.h"
+#include "scratch_directory.hpp"
 
 namespace plugin_check {
 namespace {
 
 constexpr uint64_t kSessions = 5;
-constexpr size_t kCutsMax = 300;
+constexpr size_t kCutsMax = 300, kObservingQueries = 500;
 constexpr size_t kSpread = 7919;  // a prime, and more than kCutsMax
 // Where a session ends, another comes and goes, and time passes.
 constexpr uint32_t kStops = 8;
@@ -56,8 +57,13 @@ class Patience {
 class Checker {
  public:
   Checker(const raftcs_sm_type_t* type, const Options& options, uint32_t version,
-          const OnCall& on_call)
-      : type_(type), options_(options), version_(version), on_call_(on_call), bits_(options.seed) {
+          const OnCall& on_call, const std::string& directory)
+      : type_(type),
+        options_(options),
+        version_(version),
+        on_call_(on_call),
+        directory_(directory),
+        bits_(options.seed) {
     for (uint32_t i = 0; i < options.commands; ++i)
       commands_.push_back({1 + below(kSessions), some_command()});
   }
@@ -69,6 +75,7 @@ class Checker {
   Finding raised();
   Finding leapt();
   Finding concurrent_snapshot();
+  Finding lasting_checkpoint();
   Finding queries();
   Finding refusals();
   Finding cut_snapshots();
@@ -111,24 +118,41 @@ class Checker {
 
   Instance fresh(Machine machine = Machine::here) {
     return Instance(type_, options_.capabilities, version_, on_call_, machine,
-                    options_.in_process ? &asked_ : nullptr);
+                    options_.in_process ? &asked_ : nullptr, directory_);
   }
+
+  // Bytes that are equal for equal states. The files of an engine are not, so it answers queries.
+  raftcs_status_t observe(Instance* sm, std::string* out) const {
+    if (directory_.empty()) return sm->snapshot(out);
+    for (size_t i = 0; i < std::min(commands_.size(), kObservingQueries); ++i) {
+      std::string result;
+      const raftcs_status_t s = sm->query(commands_[i].data, commands_[i].session, &result);
+      if (s != RAFTCS_OK) return s;
+      *out += result + '\n';
+    }
+    return RAFTCS_OK;
+  }
+  std::string observation() const { return directory_.empty() ? "snapshot" : "query"; }
 
   // What an instance can be asked for, after which two are the same or not.
   struct State {
     std::string snapshot;
+    std::string answers;  // of an engine
     uint64_t digest = 0;
     int64_t timer_ns = 0;
   };
   std::string ask(Instance* sm, State* out) const {
     raftcs_status_t s = sm->snapshot(&out->snapshot);
     if (s != RAFTCS_OK) return status_text("snapshot", s, *sm);
+    if (!directory_.empty())
+      if (s = observe(sm, &out->answers); s != RAFTCS_OK) return status_text("query", s, *sm);
     if (s = sm->digest(&out->digest); s != RAFTCS_OK) return status_text("digest", s, *sm);
     s = sm->next_timer(&out->timer_ns);
     return s == RAFTCS_OK ? "" : status_text("next_timer_ns", s, *sm);
   }
-  static std::string difference(const State& a, const State& b) {
-    if (a.snapshot != b.snapshot) return "snapshot";
+  std::string difference(const State& a, const State& b) const {
+    if (directory_.empty() && a.snapshot != b.snapshot) return "snapshot";
+    if (a.answers != b.answers) return "result of a query";
     if (a.digest != b.digest) return "digest";
     return a.timer_ns != b.timer_ns ? "next_timer_ns" : "";
   }
@@ -279,6 +303,7 @@ class Checker {
   const Options& options_;
   const uint32_t version_;
   const OnCall& on_call_;
+  const std::string& directory_;  // empty unless the type has its own
   std::mt19937_64 bits_;
   std::vector<Command> commands_;
   Asked asked_;
@@ -296,7 +321,9 @@ Checker::Comparison Checker::compare(Way a, Way b, uint32_t count) {
               : one.pushes() != other.pushes() ? "push"
                                                : difference(one_state, other_state);
   c.seen = std::to_string(one.done()) + " done, " + std::to_string(one.refused()) +
-           " refused, snapshot of " + std::to_string(one_state.snapshot.size()) + " bytes";
+           " refused";
+  if (directory_.empty())
+    c.seen += ", snapshot of " + std::to_string(one_state.snapshot.size()) + " bytes";
   return c;
 }
 
@@ -342,13 +369,16 @@ Finding Checker::files() {
   Instance sm = fresh();
   const std::string wrong = play(&sm, 50);
   std::string names;
-  for (const std::string& file : asked_.files) names += (names.empty() ? "" : ", ") + file;
+  for (const std::string& file : asked_.files)
+    if (directory_.empty() || !file.starts_with("'" + directory_ + "/"))
+      names += (names.empty() ? "" : ", ") + file;
   Finding f =
       found(wrong, names.empty() ? "none"
                                  : "it writes " + names +
                                        ": after a restart these are ahead of the state, and "
                                        "commands run again. Keep state in files of the host "
-                                       "(RAFTCS_SM_ON_DISK), or in memory and in snapshots");
+                                       "(RAFTCS_SM_ON_DISK), in a directory from the host "
+                                       "(RAFTCS_SM_OWN_DIRECTORY), or in memory and in snapshots");
   f.doubtful = wrong.empty() && !names.empty();
   return f;
 }
@@ -385,14 +415,33 @@ Finding Checker::concurrent_snapshot() {
   return found(wrong, std::to_string(before.size()) + " bytes");
 }
 
+// A checkpoint holds the state of its beginning, and later commands do not change its files.
+Finding Checker::lasting_checkpoint() {
+  Instance sm = fresh(), copy = fresh();
+  State before, after;
+  std::string checkpoint, wrong = play_to(kStops / 2, &sm);
+  if (wrong.empty()) wrong = ask(&sm, &before);
+  if (!wrong.empty()) return found(wrong, "");
+  raftcs_status_t s = sm.snapshot(&checkpoint, UINT64_MAX, [&] { wrong = go_on(kStops / 2, &sm); });
+  if (wrong.empty() && s != RAFTCS_OK) wrong = status_text("snapshot", s, sm);
+  if (!wrong.empty()) return found(wrong, "");
+  if (s = copy.create(); s != RAFTCS_OK) return found(status_text("create", s, copy), "");
+  if (s = copy.restore(checkpoint, 100); s != RAFTCS_OK)
+    return found(status_text("restore", s, copy), "");
+  wrong = ask(&copy, &after);
+  if (const auto what = difference(before, after); wrong.empty() && !what.empty())
+    wrong = "the checkpoint gives a different " + what + " than the state at its beginning";
+  return found(wrong, "unchanged by later commands");
+}
+
 Finding Checker::queries() {
   Instance sm = fresh();
   std::string a, b, wrong = play(&sm, 50);
-  if (wrong.empty()) wrong = sm.snapshot(&a) == RAFTCS_OK ? "" : "snapshot failed";
+  if (wrong.empty()) wrong = observe(&sm, &a) == RAFTCS_OK ? "" : observation() + " failed";
   for (uint32_t i = 0; wrong.empty() && i < 500; ++i)
     if (const auto s = sm.query(some_command(), below(kSessions + 1)); s != RAFTCS_OK)
       wrong = status_text("query", s, sm);
-  if (wrong.empty() && (sm.snapshot(&b) != RAFTCS_OK || a != b))
+  if (wrong.empty() && (observe(&sm, &b) != RAFTCS_OK || a != b))
     wrong = "queries changed the state";
   return found(wrong, "500 queries");
 }
@@ -419,10 +468,10 @@ Finding Checker::refusals() {
     if (!samples.contains(at) || culprits.contains(samples[at].first)) return apply_one(&sm, at);
     const auto& [method, code] = samples[at];
     std::string before, after;
-    raftcs_status_t s = sm.snapshot(&before);
+    raftcs_status_t s = observe(&sm, &before);
     if (std::string failed = apply_one(&sm, at); !failed.empty()) return failed;
-    if (s == RAFTCS_OK) s = sm.snapshot(&after);
-    if (s != RAFTCS_OK) return status_text("snapshot", s, sm);
+    if (s == RAFTCS_OK) s = observe(&sm, &after);
+    if (s != RAFTCS_OK) return status_text(observation().c_str(), s, sm);
     if (before != after)
       culprits[method] = method + " changed the state and then refused with code " +
                          std::to_string(code) + ", " + describe(at + 1, &commands_[at], 1) + ". ";
@@ -506,6 +555,10 @@ struct Row {
   bool (*applies)(const raftcs_sm_type_t& type, uint32_t version, const Options&) = nullptr;
 };
 
+bool streams_snapshots(const raftcs_sm_type_t& type, uint32_t, const Options&) {
+  return !has_directory(type);
+}
+
 constexpr Row kRows[] = {
     {"same commands, other batches", &Checker::batches},
     {"files outside the state", &Checker::files,
@@ -518,16 +571,18 @@ constexpr Row kRows[] = {
     {"index jump after a restore", &Checker::leapt},
     {"snapshot during commands", &Checker::concurrent_snapshot,
      [](const raftcs_sm_type_t& t, uint32_t, const Options&) {
-       return (t.flags & RAFTCS_SM_CONCURRENT_SNAPSHOT) != 0;
+       return (t.flags & RAFTCS_SM_CONCURRENT_SNAPSHOT) != 0 && !has_directory(t);
      }},
+    {"checkpoint during commands", &Checker::lasting_checkpoint,
+     [](const raftcs_sm_type_t& t, uint32_t, const Options&) { return has_directory(t); }},
     {"queries only read", &Checker::queries},
     {"refusals change nothing", &Checker::refusals,
      [](const raftcs_sm_type_t&, uint32_t, const Options& options) {
        return options.refusing_method != nullptr;
      }},
-    {"truncated snapshots are refused", &Checker::cut_snapshots},
-    {"corrupt snapshots do no harm", &Checker::damaged_snapshots},
-    {"snapshot cancellation", &Checker::cancelled},
+    {"truncated snapshots are refused", &Checker::cut_snapshots, streams_snapshots},
+    {"corrupt snapshots do no harm", &Checker::damaged_snapshots, streams_snapshots},
+    {"snapshot cancellation", &Checker::cancelled, streams_snapshots},
 };
 
 }  // namespace
@@ -543,8 +598,11 @@ void check_type(const raftcs_sm_type_t* type, const Options& options, const RunC
     const auto version = static_cast<uint32_t>(v);
     for (const Row& row : kRows) {
       if (row.applies != nullptr && !row.applies(*type, version, options)) continue;
+      const ScratchDirectory scratch(*type);
+      if (has_directory(*type) && scratch.path().empty())
+        return tell({row.name, false, "cannot create a temporary directory; set TMPDIR"});
       Finding f = run([&](const OnCall& on_call) {
-        Checker checker(type, options, version, on_call);
+        Checker checker(type, options, version, on_call, scratch.path());
         return (checker.*row.run)();
       });
       f.check = (several ? "version " + std::to_string(v) + ", " : "") + row.name;

@@ -169,12 +169,13 @@ std::string describe(uint64_t first_index, const Command* commands, uint32_t cou
 }
 
 Instance::Instance(const raftcs_sm_type_t* type, const Capabilities& capabilities, uint32_t version,
-                   OnCall on_call, Machine machine, Asked* asked)
+                   OnCall on_call, Machine machine, Asked* asked, std::string directory)
     : type_(type),
       version_(version),
       on_call_(std::move(on_call)),
       machine_(machine),
-      asked_(asked) {
+      asked_(asked),
+      directory_(std::move(directory)) {
   for (const auto& [name, value] : capabilities) {
     names_.push_back(name.c_str());
     values_.push_back(value.c_str());
@@ -183,9 +184,18 @@ Instance::Instance(const raftcs_sm_type_t* type, const Capabilities& capabilitie
   host_.abi_minor = RAFTCS_PLUGIN_ABI_MINOR;
   host_.ctx = this;
   host_.log = [](const raftcs_host_t* host, int32_t level, const char* text, size_t size) {
-    if (level >= RAFTCS_LOG_ERROR) static_cast<Instance*>(host->ctx)->logged_.assign(text, size);
+    Instance& self = *static_cast<Instance*>(host->ctx);
+    // An engine also logs from threads of its own.
+    if (level >= RAFTCS_LOG_ERROR && std::this_thread::get_id() == self.thread_)
+      self.logged_.assign(text, size);
   };
-  host_.extension = [](const raftcs_host_t*, const char*) -> const void* { return nullptr; };
+  offered_.path = directory_.c_str();
+  host_.extension = [](const raftcs_host_t* host, const char* id) -> const void* {
+    const Instance& self = *static_cast<Instance*>(host->ctx);
+    const bool is_offered =
+        !self.directory_.empty() && std::strcmp(id, RAFTCS_DIRECTORY_EXTENSION) == 0;
+    return is_offered ? &self.offered_ : nullptr;
+  };
 }
 
 Instance::~Instance() {

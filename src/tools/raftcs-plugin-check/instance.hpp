@@ -8,6 +8,7 @@
 #include <functional>
 #include <map>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -30,9 +31,10 @@ class Instance {
   // Told before each call into the plugin, with what is known of it; and after it, with "".
   using OnCall = std::function<void(const char* function, const std::string& where)>;
   // `version`: the behaviour that is in force. `asked`: null for a plugin whose code does not run
-  // in this process.
+  // in this process. `directory`: see scratch_directory.hpp.
   Instance(const raftcs_sm_type_t* type, const Capabilities& capabilities, uint32_t version,
-           OnCall on_call = nullptr, Machine machine = Machine::here, Asked* asked = nullptr);
+           OnCall on_call = nullptr, Machine machine = Machine::here, Asked* asked = nullptr,
+           std::string directory = {});
   ~Instance();
   Instance(const Instance&) = delete;
   Instance& operator=(const Instance&) = delete;
@@ -96,7 +98,10 @@ class Instance {
   const OnCall on_call_;
   const Machine machine_;
   Asked* const asked_;
+  const std::thread::id thread_ = std::this_thread::get_id();
   raftcs_host_t host_{};
+  const std::string directory_;
+  raftcs_directory_t offered_{sizeof(raftcs_directory_t), 0, nullptr};
   void* sm_ = nullptr;
   int64_t time_ns_ = 1'000'000'000;
   uint64_t ahead_ = 0;  // of the numbers of commands

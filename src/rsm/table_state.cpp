@@ -69,7 +69,7 @@ raftcs_status_t restore_tables(void* sm, const raftcs_snapshot_info_t*,
     }
     Status stored;
     const auto put = [&](std::string_view key, std::optional<std::string_view> value) {
-      return value && (stored = as_store(sm).put(key, *value)).is_ok();
+      return value && (stored = as_store(sm).append(key, *value)).is_ok();
     };
     if (store::for_each_write(Bytes::borrow(block.data(), size), put)) continue;
     words_of_failure() = stored.text();

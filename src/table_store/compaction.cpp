@@ -5,8 +5,9 @@
 //
 // Afterwards a page lacks at most one cell, so leaves take at most 1.36 times their cells, and
 // inner pages have at least four children. The tree then takes at most 1.82 times its cells, and a
-// block 1.25 times its value. Only a store above twice its data is compacted, so the work is
-// proportional to the changes that caused it.
+// block 1.25 times its value. A store is compacted above 1.5 times its data, but only once it is
+// well above what its last compaction reached. So the work is proportional to the changes that
+// caused it.
 #include <algorithm>
 
 #include "table_store/page_edit.hpp"
@@ -18,6 +19,7 @@ namespace {
 constexpr uint64_t kCompactedBytesPerStep = 1 << 20;
 constexpr size_t kBlocksReleasedPerStep = 4096;
 constexpr uint64_t kUsefulSpareBytes = 12 << 20;  // or a quarter of the data
+constexpr uint64_t kRegrowthPercent = 15;         // of the data, between two compactions
 
 // Moves as many cells as fit to the preceding page. `separator` is the key between the two pages.
 void move_cells(Page& from, Page& to, std::string_view separator) {
@@ -43,13 +45,17 @@ void move_cells(Page& from, Page& to, std::string_view separator) {
 
 }  // namespace
 
-// Half of the slack is for partly used slabs and pages, and half for spare frames.
-bool Store::is_sparse() const {
-  return unpinned_bytes() > 2 * data_bytes() + kSettledSlackBytes / 2;
+// The bound for a store whose present memory is the least that this data can take.
+uint64_t Store::bound_percent_for(uint64_t of_data_bytes) const {
+  const uint64_t percent = 100 * unpinned_bytes() / std::max<uint64_t>(of_data_bytes, 1);
+  return std::clamp(percent + kRegrowthPercent, kBoundPercentMin, kBoundPercentMax);
 }
 
+// Half of the slack is for partly used slabs and pages, and half for spare frames.
+bool Store::is_sparse() const { return unpinned_bytes() > bound_bytes() + kSettledSlackBytes / 2; }
+
 uint64_t Store::spare_bytes_max() const {
-  const uint64_t room_bytes = 2 * data_bytes() - std::min(2 * data_bytes(), unpinned_bytes());
+  const uint64_t room_bytes = bound_bytes() - std::min(bound_bytes(), unpinned_bytes());
   const uint64_t useful_bytes = std::max(kUsefulSpareBytes, data_bytes() / 4);
   return kSettledSlackBytes / 2 + std::min(room_bytes, useful_bytes);
 }
@@ -63,7 +69,7 @@ bool Store::trim() {
   if (release_pins(kBlocksReleasedPerStep)) return true;
   if (compaction_ || rows_ == 0 || is_sparse()) allocator_->flush();
   if (!compaction_ && is_sparse() && changes_ != changes_compacted_) {
-    compaction_ = Compaction{.pins_from = version_};
+    compaction_ = Compaction{.pins_from = version_, .data_bytes = data_bytes()};
     changes_compacted_ = changes_;
     unchanged_.reset();
   }
@@ -78,9 +84,12 @@ bool Store::compact() {
   if (!pins_.empty() && pins_.front().version < compaction_->pins_from) return false;
   compaction_->pins_from = version_;
   for (uint64_t bytes = 0; bytes < kCompactedBytesPerStep;) {
+    const bool is_done = root_ == 0 || page(root_).height < compaction_->height;
+    // Rows that were deleted meanwhile have left gaps, which another compaction can close.
+    if (is_done)
+      bound_percent_ = bound_percent_for(std::max(data_bytes(), compaction_->data_bytes));
     // Without room for copies it gives up, and starts again after the next change.
-    if (root_ == 0 || page(root_).height < compaction_->height ||
-        !frames_->reserve(0, kChangeBytesMax).is_ok()) {
+    if (is_done || !frames_->reserve(0, kChangeBytesMax).is_ok()) {
       compaction_.reset();
       break;
     }

@@ -35,9 +35,14 @@ inline void write_head(Page& page, size_t i) {
   std::memcpy(page.room + Page::kSlotBytes * i + sizeof(uint16_t), &head, sizeof head);
 }
 
-// Requires: the gap between the slots and the cells has room, and the key has the page's prefix.
+// The gap is between the slots and the cells.
+inline bool fits_into_gap(const Page& page, const Cell& cell) {
+  return Page::kSlotBytes * (page.count + 1) + cell.bytes() <= page.cells_at;
+}
+
+// Requires: the cell fits into the gap, and its key has the page's prefix.
 inline void place_cell(Page& page, size_t i, const Cell& cell) {
-  RCS_CHECK(i <= page.count && Page::kSlotBytes * (page.count + 1) + cell.bytes() <= page.cells_at);
+  RCS_CHECK(i <= page.count && fits_into_gap(page, cell));
   page.cells_at = static_cast<uint16_t>(page.cells_at - cell.bytes());
   write_cell(page, page.cells_at, cell);
   char* slot = page.room + Page::kSlotBytes * i;

@@ -15,6 +15,8 @@ namespace {
 constexpr size_t kInlineBytesMax = 1024;  // of a key and its value
 constexpr size_t kSlotBytes = Page::kSlotBytes;
 constexpr size_t kSparseBytes = Page::kRoom / 3;  // a page below this tries to merge
+// Two leaves share their rows only if this much stays free, so that they need not do so again soon.
+constexpr size_t kSharedFreeBytesMin = Page::kRoom / 16;
 // A block may pass through several pins, and releasing must outpace retiring.
 constexpr size_t kReleasesPerRetired = 4;
 constexpr size_t kReleasesPerPin = 1024;
@@ -59,8 +61,8 @@ Status Store::reserve(uint64_t run_bytes) {
   return frames_->reserve(run_bytes, kChangeBytesMax);
 }
 
-// For each level, a change copies at most one page that is older than these changes. Splits and
-// merges each take one more. Replacing or deleting a value hashes all of it.
+// For each level, a change copies at most one page that is older than these changes. A split, a
+// merge or sharing with a neighbour takes one more. Replacing or deleting a value hashes all of it.
 bool Store::can_write_quickly(const WriteSizes& sizes) const {
   if (root_ == 0 || sizes.rows * longest_spill_bytes_ > kQuicklyHashedBytes) return false;
   const uint64_t pages = sizes.rows * (2 * (page(root_).height + 1) + 1);
@@ -73,7 +75,7 @@ Status Store::rebuild() {
   RCS_ASSIGN(fresh, create());
   Status status;
   tree().for_each([&, &to = *fresh](const Row& row) {
-    status = to.put(row.key, row.value);
+    status = to.append(row.key, row.value);
     return status.is_ok();
   });
   RCS_TRY(status);
@@ -94,6 +96,8 @@ void Store::collect_pins() {
 std::shared_ptr<const Version> Store::pin() {
   collect_pins();
   if (auto latest = unchanged_.lock()) return latest;
+  if (bound_percent_ > kBoundPercentMin)  // the rows that did not pack well may have gone
+    bound_percent_ = std::min(bound_percent_, bound_percent_for(data_bytes()));
   auto version = std::make_shared<Version>();
   version->state = std::make_shared<PinState>();
   version->memory = memory_;
@@ -219,10 +223,7 @@ Status Store::put(std::string_view key, std::string_view value) {
     RCS_TRY(reserve(0));
   }
   begin_change();
-  ++rows_;
-  row_hashes_ += row_hash(key, value);
-  row_bytes_ += key.size() + value.size();
-  spaces_.add(key, value);
+  count_row(key, value);
   root_ = root_ == 0 ? new_page(0, {}) : writable(root_);
   Page& root = page(root_);
   if (const std::optional<Split> split = insert(root, cell))
@@ -232,6 +233,28 @@ Status Store::put(std::string_view key, std::string_view value) {
   return Status::ok();
 }
 
+Status Store::append(std::string_view key, std::string_view value) {
+  if (root_ == 0 || !pins_.empty() || key.size() + value.size() > kInlineBytesMax)
+    return put(key, value);
+  Page* last = &page(root_);
+  while (last->height > 0) last = &page(last->cell(last->count - 1).child());
+  const Cell cell{key, value};
+  if (!fits_into_gap(*last, cell) || !is_before(last->key(last->count - 1), key))
+    return put(key, value);
+  begin_change();
+  count_row(key, value);
+  share_prefix(*last, key);
+  place_cell(*last, last->count, cell);
+  return Status::ok();
+}
+
+inline void Store::count_row(std::string_view key, std::string_view value) {
+  ++rows_;
+  row_hashes_ += row_hash(key, value);
+  row_bytes_ += key.size() + value.size();
+  spaces_.add(key, value);
+}
+
 void Store::grow_root(const Split& split) {
   const Offset left = root_;
   const Cell children[] = {{{}, bytes_of(left)}, {split.separator, bytes_of(split.right)}};
@@ -239,31 +262,90 @@ void Store::grow_root(const Split& split) {
 }
 
 std::optional<Store::Split> Store::insert(Page& into, const Cell& cell) {
-  if (into.height == 0) {
-    const auto [i, is_equal] = into.find(cell.key);
-    if (!is_equal) return add_cell(into, i, cell);
-    const size_t room = into.cell(i).bytes();
-    forget_row(into.cell(i));
-    if (cell.bytes() > room) {
-      drop_cell(into, i);
-      return add_cell(into, i, cell);
-    }
-    write_cell(into, into.place(i), cell);  // otherwise each update would compact a full leaf
-    into.used = static_cast<uint16_t>(into.used - room + cell.bytes());
-    return std::nullopt;
+  if (into.height == 0) {  // the root, which has no neighbour
+    const std::optional<size_t> place = insert_if_room(into, cell);
+    return place ? add_cell(into, *place, cell) : std::nullopt;
   }
   const size_t i = into.route(cell.key);
   Page& child = page(writable_child(into, i));
   const size_t used = child.used;
-  if (const std::optional<Split> split = insert(child, cell))
+  if (child.height == 0) {
+    if (const std::optional<size_t> place = insert_if_room(child, cell))
+      return insert_into_full(into, i, *place, cell);
+  } else if (const std::optional<Split> split = insert(child, cell)) {
     return add_cell(into, i + 1, {split->separator, bytes_of(split->right)});
+  }
   if (child.used < used && child.used < kSparseBytes && into.count > 1)
     merge_children(into, i == 0 ? 0 : i - 1);
   return std::nullopt;
 }
 
+// Without room it only removes the row that the cell replaces, and returns the cell's place.
+std::optional<size_t> Store::insert_if_room(Page& leaf, const Cell& cell) {
+  const auto [i, is_equal] = leaf.find(cell.key);
+  if (is_equal) {
+    const size_t room = leaf.cell(i).bytes();
+    forget_row(leaf.cell(i));
+    if (cell.bytes() <= room) {
+      write_cell(leaf, leaf.place(i), cell);  // otherwise each update would compact a full leaf
+      leaf.used = static_cast<uint16_t>(leaf.used - room + cell.bytes());
+      return std::nullopt;
+    }
+    drop_cell(leaf, i);
+  }
+  if (leaf.used + kSlotBytes + cell.bytes() > Page::kRoom) return i;
+  add_cell(leaf, i, cell);
+  return std::nullopt;
+}
+
+// The leaf shares its rows evenly with its emptier neighbour, and splits only if that is full too.
+// A key at its end may be one of many ascending ones, for which a split leaves it full.
+std::optional<Store::Split> Store::insert_into_full(Page& parent, size_t child, size_t place,
+                                                    const Cell& cell) {
+  const auto leaf = [&](size_t i) -> Page& { return page(parent.cell(i).child()); };
+  const auto split = [&] {
+    const Split halves = add_cell(leaf(child), place, cell).value();
+    return add_cell(parent, child + 1, {halves.separator, bytes_of(halves.right)});
+  };
+  if (parent.count == 1 || place == leaf(child).count) return split();
+  const bool is_left =
+      child == 0 || (child + 1 < parent.count && leaf(child + 1).used < leaf(child - 1).used);
+  const size_t left = is_left ? child : child - 1;
+  const size_t total = leaf(left).used + leaf(left + 1).used + kSlotBytes + cell.bytes();
+  if (total + kSharedFreeBytesMin > 2 * Page::kRoom) return split();
+
+  const Page first = leaf(left);
+  const Page second = leaf(left + 1);
+  std::vector<Cell> all;
+  all.reserve(size_t{first.count} + second.count + 1);
+  append_cells(first, &all);
+  append_cells(second, &all);
+  all.insert(all.begin() + static_cast<ptrdiff_t>(is_left ? place : first.count + place), cell);
+  size_t kept = 0;
+  size_t bytes = 0;
+  for (; 2 * bytes + kSlotBytes + all[kept].bytes() < total; ++kept)
+    bytes += kSlotBytes + all[kept].bytes();
+  if (bytes > Page::kRoom || total - bytes > Page::kRoom) return split();
+  fill_page(page(writable_child(parent, left)), std::span(all).first(kept));
+  const Offset right = writable_child(parent, left + 1);
+  fill_page(page(right), std::span(all).subspan(kept));
+  return replace_key(parent, left + 1, {all[kept].key, bytes_of(right)});
+}
+
+// Of an inner page. Keys often have one size, and then the page need not be compacted.
+std::optional<Store::Split> Store::replace_key(Page& in, size_t i, const Cell& cell) {
+  if (cell.key.size() != in.key(i).size()) {
+    drop_cell(in, i);
+    return add_cell(in, i, cell);
+  }
+  share_prefix(in, cell.key);
+  write_cell(in, in.place(i), cell);
+  write_head(in, i);
+  return std::nullopt;
+}
+
 std::optional<Store::Split> Store::add_cell(Page& to, size_t i, const Cell& cell) {
-  if (kSlotBytes * (to.count + 1) + cell.bytes() <= to.cells_at) {
+  if (fits_into_gap(to, cell)) {
     share_prefix(to, cell.key);
     place_cell(to, i, cell);
     return std::nullopt;

@@ -22,7 +22,8 @@ namespace raftcs::store {
 
 // A store's data is its keys and values, and this for each row: its slot and its two sizes.
 constexpr uint64_t kRowOverheadBytes = 10;
-// Without old pins, trim() brings a store's memory down to twice its data plus this.
+// Without old pins, trim() brings a store's memory down to 1.5 times its data plus this. If its
+// rows do not pack so well, as with long keys, the factor is at most 2.
 constexpr uint64_t kSettledSlackBytes = 8 << 20;
 
 // The size of each key space.
@@ -102,6 +103,8 @@ class Store {
 
   // Requires: sizes within kKeyBytesMax and kValueBytesMax. A failure changes nothing.
   Status put(std::string_view key, std::string_view value);
+  // The same as put(), but quicker if the key is above all others and no version is pinned.
+  Status append(std::string_view key, std::string_view value);
   Status erase(std::string_view key);
   // Erases the first `rows` rows from `key` on, with one search for each leaf. It may fail part
   // way.
@@ -134,6 +137,7 @@ class Store {
  private:
   // One change takes up to three pages for each level of the tree.
   static constexpr uint64_t kChangeBytesMax = 128 * kPageBytes;
+  static constexpr uint64_t kBoundPercentMin = 150, kBoundPercentMax = 200;
 
   struct Block {
     Offset offset;
@@ -154,9 +158,10 @@ class Store {
     size_t child;
   };
   struct Compaction {
-    uint8_t height = 0;      // of the page to fill next
-    std::string key{};       // that leads to this page
-    uint64_t pins_from = 0;  // the next step waits for the pins of lower versions
+    uint8_t height = 0;       // of the page to fill next
+    std::string key{};        // that leads to this page
+    uint64_t pins_from = 0;   // the next step waits for the pins of lower versions
+    uint64_t data_bytes = 0;  // when it began
   };
 
   explicit Store(std::shared_ptr<Memory> memory)
@@ -178,9 +183,13 @@ class Store {
   Offset new_page(uint8_t height, std::span<const Cell> cells);
   Offset writable(Offset offset);
   Offset writable_child(Page& parent, size_t i);
+  void count_row(std::string_view key, std::string_view value);
   void forget_row(const Cell& cell);
   std::optional<Split> add_cell(Page& to, size_t i, const Cell& cell);
   std::optional<Split> insert(Page& into, const Cell& cell);
+  std::optional<size_t> insert_if_room(Page& leaf, const Cell& cell);
+  std::optional<Split> insert_into_full(Page& parent, size_t child, size_t place, const Cell& cell);
+  std::optional<Split> replace_key(Page& in, size_t i, const Cell& cell);
   size_t remove(Page& from, std::string_view key, size_t rows_max);
   void merge_children(Page& parent, size_t left);
   void grow_root(const Split& split);
@@ -188,6 +197,8 @@ class Store {
 
   // In compaction.cpp.
   uint64_t unpinned_bytes() const { return frames_->taken_bytes() - retired_bytes_; }
+  uint64_t bound_bytes() const { return data_bytes() * bound_percent_ / 100; }
+  uint64_t bound_percent_for(uint64_t of_data_bytes) const;
   bool is_sparse() const;
   uint64_t spare_bytes_max() const;
   bool compact();
@@ -205,14 +216,15 @@ class Store {
   uint64_t rows_ = 0;
   uint64_t longest_spill_bytes_ = 0;  // that it has ever held
   SpaceBytes spaces_;
-  uint64_t version_ = 1;                    // above that of every pin
-  std::vector<Pin> pins_;                   // oldest first
-  std::weak_ptr<const Version> unchanged_;  // the latest pin, until the next change
-  uint64_t retired_bytes_ = 0;              // of the blocks that only pins contain
-  size_t newly_retired_ = 0;                // blocks, since the last call of pin()
-  uint64_t changes_ = 0;                    // of rows
-  uint64_t changes_compacted_ = 0;          // when the latest compaction began
-  std::optional<Compaction> compaction_;    // in progress
+  uint64_t version_ = 1;                       // above that of every pin
+  std::vector<Pin> pins_;                      // oldest first
+  std::weak_ptr<const Version> unchanged_;     // the latest pin, until the next change
+  uint64_t retired_bytes_ = 0;                 // of the blocks that only pins contain
+  size_t newly_retired_ = 0;                   // blocks, since the last call of pin()
+  uint64_t changes_ = 0;                       // of rows
+  uint64_t changes_compacted_ = 0;             // when the latest compaction began
+  std::optional<Compaction> compaction_;       // in progress
+  uint64_t bound_percent_ = kBoundPercentMin;  // of the data; a compaction begins above it
 };
 
 }  // namespace raftcs::store

@@ -130,6 +130,34 @@ TEST(Compaction, PacksTheWorstSizesBelowTwiceTheirData) {
   }
 }
 
+TEST(Compaction, BeginsAtOneAndAHalfTimesTheData) {
+  History history;
+  for (uint64_t n = 0; n < 100'000; ++n) history.put(n, 490);
+  for (uint64_t n = 0; n < 100'000; ++n)
+    if (n % 5 < 2) history.erase(n);
+  ASSERT_LT(history.store->memory_bytes(), history.store->data_bytes() * 19 / 10);
+  history.expect_to_settle();
+  EXPECT_LT(history.store->memory_bytes(), history.store->data_bytes() * 11 / 10);
+}
+
+TEST(Compaction, ThatCannotReachItsBoundRepeatsOnlyAfterGrowth) {
+  constexpr uint64_t kRows = 27'000;
+  History history(1007);
+  for (uint64_t n = 0; n < 2 * kRows; n += 2) history.put(n, 0);
+  history.expect_to_settle();
+  const uint64_t packed_bytes = history.store->memory_bytes();
+  ASSERT_GT(packed_bytes, history.store->data_bytes() * 3 / 2 + kSettledSlackBytes / 2);
+  for (uint64_t n = 1; n < 200; n += 2) {
+    history.put(n * 101, 0);
+    history.latest = history.store->pin();
+    ASSERT_FALSE(history.store->trim());
+    ASSERT_TRUE(history.store->is_pinned());
+  }
+  for (uint64_t n = 0; n < 2 * kRows; n += 6) history.erase(n);
+  history.expect_to_settle();
+  EXPECT_LT(history.store->memory_bytes(), packed_bytes * 3 / 4);
+}
+
 TEST(Compaction, ShrunkenAndDeletedRowsReturnTheirMemory) {
   for (const size_t row_bytes : {size_t{1000}, size_t{2500}}) {
     History history;

@@ -9,6 +9,7 @@
 
 #include "base/check.hpp"
 #include "base/prng.hpp"
+#include "table_store/verify.hpp"
 
 namespace raftcs::store::TEST_FILE {
 namespace {
@@ -79,6 +80,7 @@ TEST(Store, MatchesAMapAndKeepsEveryPinnedVersion) {
       ASSERT_EQ(contents(pin->first->tree()), pin->second) << "seed " << seed;
       pins.erase(pin);
     }
+    EXPECT_EQ(read_verified(*store->pin(), [](const Row&) { return true; }), Verdict::intact);
     const auto copy = Store::create().value();
     for (const auto& [key, value] : model) ASSERT_TRUE(copy->put(key, value).is_ok());
     EXPECT_EQ(copy->digest(), store->digest());
@@ -165,8 +167,43 @@ TEST(Store, PagesStayWellFilledInAnyOrderOfInsertion) {
     const auto store = Store::create().value();
     for (uint64_t n = 0; n < kRows; ++n)
       ASSERT_TRUE(store->put(key_number(n * stride % kRows), std::string(100, 'r')).is_ok());
-    EXPECT_LT(store->memory_bytes(), kRows * 108 * (stride == 1 ? 1.15 : 2.3)) << stride;
+    EXPECT_LT(store->memory_bytes(), kRows * 108 * (stride == 1 ? 1.15 : 1.45)) << stride;
   }
+}
+
+TEST(Store, FullLeavesShareTheirRowsInsteadOfSplitting) {
+  const auto store = Store::create().value();
+  const std::string row(100, 'r');
+  for (uint64_t n = 0; n < 20'000; ++n) ASSERT_TRUE(store->append(key_number(n), row).is_ok());
+  EXPECT_LT(store->memory_bytes(), store->data_bytes() * 105 / 100);
+  Prng random(1);
+  for (int added = 0; added < 2000; ++added)
+    ASSERT_TRUE(store->put(key_number(random.below(20'000)) + "+", row).is_ok());
+  EXPECT_LT(store->memory_bytes(), store->data_bytes() * 145 / 100);
+}
+
+TEST(Store, AppendEqualsPutForAnyKeyAndUnderPins) {
+  Prng random(1);
+  const auto store = Store::create().value();
+  const auto by_put = Store::create().value();
+  Model model;
+  std::optional<std::pair<std::shared_ptr<const Version>, Model>> pin;
+  for (uint64_t n = 1; n <= 6000; ++n) {
+    const std::string key =
+        key_number(random.chance(0.1) ? n - random.below(std::min(n, 60ul)) : n);
+    const std::string value(random.below(random.chance(0.05) ? 3000 : 100), static_cast<char>(n));
+    ASSERT_TRUE(store->append(key, value).is_ok() && by_put->put(key, value).is_ok());
+    model[key] = value;
+    if (n % 1000 == 500) pin.emplace(store->pin(), model);
+    if (n % 1000 != 600) continue;
+    ASSERT_EQ(contents(pin->first->tree()), pin->second);
+    pin.reset();
+    store->collect_pins();
+  }
+  EXPECT_EQ(contents(store->tree()), model);
+  EXPECT_EQ(store->digest(), by_put->digest());
+  EXPECT_EQ(store->data_bytes(), by_put->data_bytes());
+  EXPECT_EQ(read_verified(*store->pin(), [](const Row&) { return true; }), Verdict::intact);
 }
 
 TEST(Store, AnotherMappingReadsAVersionThatSpansSegments) {

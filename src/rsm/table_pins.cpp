@@ -45,13 +45,19 @@ void pin_changed(State& state, TableVersions* out) {
   state.changed_tables.clear();
 }
 
+void advance_reads_of_changed(State& state, uint64_t kept_bytes_max) {
+  for (const ServiceNum num : state.untrimmed_tables)
+    if (const Service* service = state.service(num))
+      store_of(*service).advance_long_reads(kept_bytes_max);
+}
+
 TablesTrimmed trim_changed(State& state) {
   TablesTrimmed trimmed;
   std::erase_if(state.untrimmed_tables, [&state](ServiceNum num) {
     const Service* service = state.service(num);
     if (service == nullptr) return true;
     store::Store& tables = store_of(*service);
-    const bool has_more = tables.trim() || tables.has_old_pins();
+    const bool has_more = tables.trim() || tables.has_old_pins() || tables.has_long_reads();
     if (!tables.is_pinned()) state.changed_tables.insert(num);
     return !has_more;
   });

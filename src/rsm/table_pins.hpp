@@ -10,6 +10,7 @@
 namespace raftcs::rsm {
 
 void pin_changed(State& state, TableVersions* out);
+void advance_reads_of_changed(State& state, uint64_t kept_bytes_max);
 TablesTrimmed trim_changed(State& state);
 std::vector<ServiceNum> find_quick_writers(const State& state, std::span<const raft::Entry> entries,
                                            uint64_t rows_max);

@@ -5,6 +5,8 @@
 #include "rsm/table_state.hpp"
 
 #include <cstring>
+#include <optional>
+#include <utility>
 
 #include "table_store/feed.hpp"
 #include "table_store/layout.hpp"
@@ -13,15 +15,18 @@
 namespace raftcs::rsm {
 namespace {
 
-using PinnedTables = std::shared_ptr<const store::Version>;
+using TablesToWrite = std::optional<store::VerifiedRead>;  // none once they are written
 
 constexpr size_t kTableBlockBytes = 256 << 10;
 constexpr size_t kTableBlockBytesMax = 2 * kTableBlockBytes + store::kValueBytesMax;
 
 store::Store& as_store(void* sm) { return *static_cast<store::Store*>(sm); }
 
+// The writer may block, so it is called between the parts of the read. The read ends here, because
+// the snapshot may have other services to write.
 raftcs_status_t write_tables(void*, void* snapshot, const raftcs_writer_t* writer) {
-  const store::Version& version = **static_cast<PinnedTables*>(snapshot);
+  TablesToWrite tables = std::exchange(*static_cast<TablesToWrite*>(snapshot), std::nullopt);
+  if (!tables) return RAFTCS_ERR_BAD_STATE;
   ByteWriter block;
   raftcs_status_t status = RAFTCS_OK;
   const auto flush = [&] {
@@ -31,12 +36,14 @@ raftcs_status_t write_tables(void*, void* snapshot, const raftcs_writer_t* write
     block.clear();
     return status == RAFTCS_OK;
   };
-  block.u64(version.head);
-  flush();
-  const store::Verdict verdict = store::read_verified(version, [&](const store::Row& row) {
-    store::append_write(&block, row.key, row.value);
-    return block.size() < kTableBlockBytes || flush();
-  });
+  block.u64(tables->head());
+  store::Verdict verdict = store::Verdict::stopped;
+  while (verdict == store::Verdict::stopped && flush())
+    verdict = tables->resume([&block](const store::Row& row) {
+      store::append_write(&block, row.key, row.value);
+      return block.size() < kTableBlockBytes;
+    });
+  tables.reset();
   if (verdict == store::Verdict::corrupt) return RAFTCS_ERR_CORRUPT;
   if (block.size() != 0) flush();
   flush();
@@ -103,11 +110,11 @@ constexpr raftcs_sm_type_t kTableStateType = [] {
     return RAFTCS_ERR_UNSUPPORTED;  // workers run the queries
   };
   type.snapshot_begin = [](void* sm, void** out) -> raftcs_status_t {
-    *out = new PinnedTables(as_store(sm).pin());
+    *out = new TablesToWrite(std::in_place, as_store(sm).pin());
     return RAFTCS_OK;
   };
   type.snapshot_write = &write_tables;
-  type.snapshot_end = [](void*, void* snapshot) { delete static_cast<PinnedTables*>(snapshot); };
+  type.snapshot_end = [](void*, void* snapshot) { delete static_cast<TablesToWrite*>(snapshot); };
   type.restore = &restore_tables;
   type.digest = [](void* sm) { return as_store(sm).digest(); };
   type.extension = &table_extension;

@@ -61,7 +61,7 @@ uint64_t Store::spare_bytes_max() const {
 }
 
 bool Store::may_need_trim() const {
-  return has_old_pins() || compaction_ || rows_ == 0 || is_sparse() ||
+  return has_old_pins() || has_long_reads() || compaction_ || rows_ == 0 || is_sparse() ||
          frames_->needs_trim(spare_bytes_max());
 }
 

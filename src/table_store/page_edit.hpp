@@ -46,7 +46,8 @@ inline void place_cell(Page& page, size_t i, const Cell& cell) {
   page.cells_at = static_cast<uint16_t>(page.cells_at - cell.bytes());
   write_cell(page, page.cells_at, cell);
   char* slot = page.room + Page::kSlotBytes * i;
-  std::memmove(slot + Page::kSlotBytes, slot, Page::kSlotBytes * (page.count - i));
+  if (i < page.count)
+    std::memmove(slot + Page::kSlotBytes, slot, Page::kSlotBytes * (page.count - i));
   std::memcpy(slot, &page.cells_at, sizeof page.cells_at);
   write_head(page, i);
   ++page.count;
@@ -60,6 +61,35 @@ inline void share_prefix(Page& page, std::string_view key) {
   if (!is_first && shared >= page.prefix_bytes) return;
   page.prefix_bytes = shared;
   for (size_t i = page.first(); i < page.count; ++i) write_head(page, i);
+}
+
+// Joins the room of dropped cells to the gap, and lengthens the prefix if they have kept it short.
+inline void defragment(Page& page) {
+  const Page before = page;
+  size_t at = Page::kRoom;
+  for (size_t i = 0; i < before.count; ++i) {
+    const size_t bytes = before.cell(i).bytes();
+    at -= bytes;
+    std::memmove(page.room + at, before.room + before.place(i), bytes);
+    const auto place = static_cast<uint16_t>(at);
+    std::memcpy(page.room + Page::kSlotBytes * i, &place, sizeof place);
+  }
+  page.cells_at = static_cast<uint16_t>(at);
+  if (page.count <= page.first()) return;
+  page.prefix_bytes = shared_bytes(page.key(page.first()), page.key(page.count - 1));
+  if (page.prefix_bytes == before.prefix_bytes) return;
+  for (size_t i = page.first(); i < page.count; ++i) write_head(page, i);
+}
+
+inline bool has_room(const Page& page, const Cell& cell) {
+  return page.used + Page::kSlotBytes + cell.bytes() <= Page::kRoom;
+}
+
+// Requires: has_room(), and the cell is not in this page.
+inline void insert_cell(Page& page, size_t i, const Cell& cell) {
+  if (!fits_into_gap(page, cell)) defragment(page);
+  share_prefix(page, cell.key);
+  place_cell(page, i, cell);
 }
 
 inline void drop_cell(Page& page, size_t i) {

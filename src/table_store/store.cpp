@@ -7,6 +7,7 @@
 
 #include "base/check.hpp"
 #include "table_store/digest.hpp"
+#include "table_store/long_read.hpp"
 #include "table_store/page_edit.hpp"
 
 namespace raftcs::store {
@@ -30,6 +31,38 @@ bool is_spilled(size_t key_bytes, size_t value_bytes) {
   return key_bytes + value_bytes > kInlineBytesMax && value_bytes > sizeof(Spill);
 }
 
+// A leaf that lacks room for a cell gives cells to a neighbour, until both are about equally full.
+struct Sharing {
+  Page& from;
+  size_t place;  // of the cell, as if `from` had it
+  const Cell& cell;
+  bool is_to_right;
+
+  // They may include the new cell. 0: the leaf must split.
+  size_t cells_to_move(const Page& to) const {
+    const size_t total = from.used + to.used + kSlotBytes + cell.bytes();
+    if (total + kSharedFreeBytesMin > 2 * Page::kRoom) return 0;
+    for (size_t cells = 0, used = to.used;; ++cells) {
+      const size_t i = is_to_right ? from.count - cells : cells;
+      const size_t bytes = kSlotBytes + (i == place ? cell : from.cell(i - (i > place))).bytes();
+      if (2 * used + bytes >= total) return std::max(used, total - used) <= Page::kRoom ? cells : 0;
+      used += bytes;
+    }
+  }
+
+  void move(size_t cells, Page& to) const {
+    const size_t count = from.count + 1u;
+    for (size_t n = 0; n < cells; ++n) {
+      const size_t i = is_to_right ? count - 1 - n : n;
+      insert_cell(to, is_to_right ? 0 : to.count, i == place ? cell : from.cell(i - (i > place)));
+    }
+    const bool has_moved_cell = is_to_right ? place >= count - cells : place < cells;
+    for (size_t n = has_moved_cell ? 1 : 0; n < cells; ++n)
+      drop_cell(from, is_to_right ? from.count - 1u : 0);
+    if (!has_moved_cell) insert_cell(from, is_to_right ? place : place - cells, cell);
+  }
+};
+
 }  // namespace
 
 void WriteSizes::add(size_t key_bytes, size_t value_bytes) {
@@ -38,9 +71,16 @@ void WriteSizes::add(size_t key_bytes, size_t value_bytes) {
     run_bytes += Allocator::run_bytes_for(sizeof(uint64_t) + value_bytes);
 }
 
-Result<std::unique_ptr<Store>> Store::create() {
+Store::Store(std::shared_ptr<Memory> memory, size_t key_bytes_max)
+    : memory_(std::move(memory)),
+      frames_(std::make_unique<Frames>(*memory_)),
+      allocator_(std::make_unique<Allocator>(*frames_)),
+      long_reads_(std::make_shared<LongReads>()),
+      key_bytes_max_(key_bytes_max) {}
+
+Result<std::unique_ptr<Store>> Store::create(size_t key_bytes_max) {
   RCS_ASSIGN(memory, Memory::create());
-  return std::unique_ptr<Store>(new Store(std::move(memory)));
+  return std::unique_ptr<Store>(new Store(std::move(memory), key_bytes_max));
 }
 
 // --- room ---------------------------------------------------------------------------------------
@@ -70,9 +110,9 @@ bool Store::can_write_quickly(const WriteSizes& sizes) const {
   return sizes.run_bytes == 0 ? frames_->free_bytes() >= bytes : frames_->has_run(bytes);
 }
 
-// Pins keep the old memory, as after a snapshot is installed. A failure changes nothing.
+// Pins keep the old memory, and long reads until they advance. A failure changes nothing.
 Status Store::rebuild() {
-  RCS_ASSIGN(fresh, create());
+  RCS_ASSIGN(fresh, create(key_bytes_max_));
   Status status;
   tree().for_each([&, &to = *fresh](const Row& row) {
     status = to.append(row.key, row.value);
@@ -81,6 +121,7 @@ Status Store::rebuild() {
   RCS_TRY(status);
   fresh->set_head(head_);
   if (fresh->digest() != digest()) return {RAFTCS_ERR_CORRUPT, "the tables are corrupt in memory"};
+  fresh->long_reads_ = long_reads_;
   std::swap(*this, *fresh);
   return Status::ok();
 }
@@ -109,6 +150,8 @@ std::shared_ptr<const Version> Store::pin() {
   version->digest = digest();
   version->state->free_bytes.store(frames_->free_bytes(), std::memory_order_relaxed);
   version->spaces = spaces_;
+  version->number = version_;
+  version->long_reads = long_reads_;
   pins_.push_back({version_++, version->state, {}});
   unchanged_ = version;
   return version;
@@ -210,7 +253,7 @@ uint64_t Store::digest() const { return digest_of(row_hashes_, head_); }
 // --- insertion ----------------------------------------------------------------------------------
 
 Status Store::put(std::string_view key, std::string_view value) {
-  RCS_CHECK(key.size() <= kKeyBytesMax && value.size() <= kValueBytesMax);
+  RCS_CHECK(key.size() <= key_bytes_max_ && value.size() <= kValueBytesMax);
   Cell cell{key, value};
   Spill spill{};
   if (is_spilled(key.size(), value.size())) {
@@ -239,12 +282,10 @@ Status Store::append(std::string_view key, std::string_view value) {
   Page* last = &page(root_);
   while (last->height > 0) last = &page(last->cell(last->count - 1).child());
   const Cell cell{key, value};
-  if (!fits_into_gap(*last, cell) || !is_before(last->key(last->count - 1), key))
-    return put(key, value);
+  if (!has_room(*last, cell) || !is_before(last->key(last->count - 1), key)) return put(key, value);
   begin_change();
   count_row(key, value);
-  share_prefix(*last, key);
-  place_cell(*last, last->count, cell);
+  insert_cell(*last, last->count, cell);
   return Status::ok();
 }
 
@@ -273,7 +314,7 @@ std::optional<Store::Split> Store::insert(Page& into, const Cell& cell) {
     if (const std::optional<size_t> place = insert_if_room(child, cell))
       return insert_into_full(into, i, *place, cell);
   } else if (const std::optional<Split> split = insert(child, cell)) {
-    return add_cell(into, i + 1, {split->separator, bytes_of(split->right)});
+    return add_split(into, i + 1, *split);
   }
   if (child.used < used && child.used < kSparseBytes && into.count > 1)
     merge_children(into, i == 0 ? 0 : i - 1);
@@ -293,43 +334,39 @@ std::optional<size_t> Store::insert_if_room(Page& leaf, const Cell& cell) {
     }
     drop_cell(leaf, i);
   }
-  if (leaf.used + kSlotBytes + cell.bytes() > Page::kRoom) return i;
-  add_cell(leaf, i, cell);
+  if (!has_room(leaf, cell)) return i;
+  insert_cell(leaf, i, cell);
   return std::nullopt;
 }
 
-// The leaf shares its rows evenly with its emptier neighbour, and splits only if that is full too.
-// A key at its end may be one of many ascending ones, for which a split leaves it full.
+// The leaf shares its rows with its emptier neighbour, and splits only if that is full too. A key
+// at its end may be one of many ascending ones, for which a split leaves it full.
 std::optional<Store::Split> Store::insert_into_full(Page& parent, size_t child, size_t place,
                                                     const Cell& cell) {
   const auto leaf = [&](size_t i) -> Page& { return page(parent.cell(i).child()); };
-  const auto split = [&] {
-    const Split halves = add_cell(leaf(child), place, cell).value();
-    return add_cell(parent, child + 1, {halves.separator, bytes_of(halves.right)});
-  };
-  if (parent.count == 1 || place == leaf(child).count) return split();
-  const bool is_left =
-      child == 0 || (child + 1 < parent.count && leaf(child + 1).used < leaf(child - 1).used);
-  const size_t left = is_left ? child : child - 1;
-  const size_t total = leaf(left).used + leaf(left + 1).used + kSlotBytes + cell.bytes();
-  if (total + kSharedFreeBytesMin > 2 * Page::kRoom) return split();
+  Page& full = leaf(child);
+  if (parent.count > 1 && place < full.count) {
+    const bool is_to_right =
+        child == 0 || (child + 1 < parent.count && leaf(child + 1).used < leaf(child - 1).used);
+    const size_t neighbour = is_to_right ? child + 1 : child - 1;
+    const Sharing sharing{.from = full, .place = place, .cell = cell, .is_to_right = is_to_right};
+    if (const size_t cells = sharing.cells_to_move(leaf(neighbour))) {
+      sharing.move(cells, page(writable_child(parent, neighbour)));
+      const size_t right = std::max(child, neighbour);
+      const Offset offset = parent.cell(right).child();
+      return replace_key(parent, right, {page(offset).key(0), bytes_of(offset)});
+    }
+  }
+  return add_split(parent, child + 1, add_cell(full, place, cell).value());
+}
 
-  const Page first = leaf(left);
-  const Page second = leaf(left + 1);
-  std::vector<Cell> all;
-  all.reserve(size_t{first.count} + second.count + 1);
-  append_cells(first, &all);
-  append_cells(second, &all);
-  all.insert(all.begin() + static_cast<ptrdiff_t>(is_left ? place : first.count + place), cell);
-  size_t kept = 0;
-  size_t bytes = 0;
-  for (; 2 * bytes + kSlotBytes + all[kept].bytes() < total; ++kept)
-    bytes += kSlotBytes + all[kept].bytes();
-  if (bytes > Page::kRoom || total - bytes > Page::kRoom) return split();
-  fill_page(page(writable_child(parent, left)), std::span(all).first(kept));
-  const Offset right = writable_child(parent, left + 1);
-  fill_page(page(right), std::span(all).subspan(kept));
-  return replace_key(parent, left + 1, {all[kept].key, bytes_of(right)});
+// Ascending keys leave full inner pages too. With long keys those take much of the memory.
+std::optional<Store::Split> Store::add_split(Page& parent, size_t i, const Split& split) {
+  const Cell cell{split.separator, bytes_of(split.right)};
+  if (!split.is_ascending || i < parent.count || has_room(parent, cell))
+    return add_cell(parent, i, cell);
+  const Cell first{{}, cell.value};
+  return Split{split.separator, new_page(parent.height, {&first, 1}), true};
 }
 
 // Of an inner page. Keys often have one size, and then the page need not be compacted.
@@ -345,27 +382,27 @@ std::optional<Store::Split> Store::replace_key(Page& in, size_t i, const Cell& c
 }
 
 std::optional<Store::Split> Store::add_cell(Page& to, size_t i, const Cell& cell) {
-  if (fits_into_gap(to, cell)) {
-    share_prefix(to, cell.key);
-    place_cell(to, i, cell);
+  if (has_room(to, cell)) {
+    insert_cell(to, i, cell);
     return std::nullopt;
   }
-  const size_t total = to.used + kSlotBytes + cell.bytes();
   // Ascending keys leave full leaves. The lowest possible separator sends all later keys of this
   // gap to the new leaf.
-  if (total > Page::kRoom && to.height == 0 && i == to.count)
-    return Split{std::string(to.key(i - 1)) + '\0', new_page(0, {&cell, 1})};
+  if (to.height == 0 && i == to.count)
+    return Split{std::string(to.key(i - 1)) + '\0', new_page(0, {&cell, 1}), true};
+  const size_t total = to.used + kSlotBytes + cell.bytes();
   const Page before = to;
   std::vector<Cell> all;
   all.reserve(before.count + 1);
   append_cells(before, &all);
   all.insert(all.begin() + static_cast<ptrdiff_t>(i), cell);
-  size_t kept = total <= Page::kRoom ? all.size() : 0;
+  size_t kept = 0;
   for (size_t bytes = 0; kept + 1 < all.size() && 2 * bytes < total; ++kept)
     bytes += kSlotBytes + all[kept].bytes();
   fill_page(to, std::span(all).first(kept));
-  if (kept == all.size()) return std::nullopt;
-  return Split{std::string(all[kept].key), new_page(to.height, std::span(all).subspan(kept))};
+  std::string separator(all[kept].key);
+  if (to.height > 0) all[kept].key = {};  // it is ignored
+  return Split{std::move(separator), new_page(to.height, std::span(all).subspan(kept))};
 }
 
 // --- removal ------------------------------------------------------------------------------------

@@ -2,7 +2,7 @@
 //
 // A reader pins a version, which then never changes. The writer copies a page only if a pinned
 // version contains it. A replaced block is freed as soon as no pinned version contains it, so a
-// long-lived pin costs at most one copy of the state.
+// long-lived pin costs at most one copy of the state. A LongRead usually costs far less.
 //
 // Threads: one writer. A Version may be read and destroyed on any thread, also after the Store.
 #pragma once
@@ -57,6 +57,8 @@ class SpaceBytes {
   std::vector<Size> sizes_;
 };
 
+class LongReads;
+
 // What the writer and the readers of a version share.
 struct PinState {
   std::atomic<bool> is_released{false};
@@ -84,6 +86,8 @@ struct Version {
   uint64_t digest = 0;
   SpaceBytes spaces;
   std::shared_ptr<PinState> state;
+  uint64_t number = 0;  // a later version in the same memory has a higher one
+  std::weak_ptr<LongReads> long_reads;
 };
 
 // What some changes need at most.
@@ -99,9 +103,10 @@ struct WriteSizes {
 
 class Store {
  public:
-  static Result<std::unique_ptr<Store>> create();
+  // Only the saved rows of a LongRead have longer keys.
+  static Result<std::unique_ptr<Store>> create(size_t key_bytes_max = kKeyBytesMax);
 
-  // Requires: sizes within kKeyBytesMax and kValueBytesMax. A failure changes nothing.
+  // Requires: sizes within `key_bytes_max` and kValueBytesMax. A failure changes nothing.
   Status put(std::string_view key, std::string_view value);
   // The same as put(), but quicker if the key is above all others and no version is pinned.
   Status append(std::string_view key, std::string_view value);
@@ -120,10 +125,14 @@ class Store {
   std::shared_ptr<const Version> pin();
   // Notices released pins, so that the next changes copy no page for them.
   void collect_pins();
+  // Moves each LongRead that keeps more than this, or delays a compaction, to the current version.
+  // It takes about as long as the changes that it passes.
+  void advance_long_reads(uint64_t kept_bytes_max);
+  bool has_long_reads() const;  // until advance_long_reads() has noticed their end
   // One short step of compacting the store and returning unused memory to the system. It counts as
   // a change for tree() and pin(). False: there is no more to do until a change or a pin's release.
   bool trim();
-  bool may_need_trim() const;  // now, or once pins are released
+  bool may_need_trim() const;  // or advance_long_reads(); now, or once pins are released
   // Whether trim() may have more to do once pins are released.
   bool has_old_pins() const { return pins_.size() > (is_pinned() ? 1u : 0u); }
   bool is_pinned() const { return !unchanged_.expired(); }  // in its current version
@@ -152,6 +161,7 @@ class Store {
   struct Split {
     std::string separator;
     Offset right;
+    bool is_ascending = false;  // the right page has only what was added
   };
   struct PathStep {
     Page* page;
@@ -164,10 +174,7 @@ class Store {
     uint64_t data_bytes = 0;  // when it began
   };
 
-  explicit Store(std::shared_ptr<Memory> memory)
-      : memory_(std::move(memory)),
-        frames_(std::make_unique<Frames>(*memory_)),
-        allocator_(std::make_unique<Allocator>(*frames_)) {}
+  Store(std::shared_ptr<Memory> memory, size_t key_bytes_max);
   Page& page(Offset offset) const { return *reinterpret_cast<Page*>(memory_->at(offset)); }
   static Block block_of(const Spill& spill) {
     return {spill.offset, static_cast<uint32_t>(sizeof(uint64_t) + spill.size), false};
@@ -189,6 +196,7 @@ class Store {
   std::optional<Split> insert(Page& into, const Cell& cell);
   std::optional<size_t> insert_if_room(Page& leaf, const Cell& cell);
   std::optional<Split> insert_into_full(Page& parent, size_t child, size_t place, const Cell& cell);
+  std::optional<Split> add_split(Page& parent, size_t i, const Split& split);
   std::optional<Split> replace_key(Page& in, size_t i, const Cell& cell);
   size_t remove(Page& from, std::string_view key, size_t rows_max);
   void merge_children(Page& parent, size_t left);
@@ -210,6 +218,8 @@ class Store {
   std::shared_ptr<Memory> memory_;
   std::unique_ptr<Frames> frames_;
   std::unique_ptr<Allocator> allocator_;
+  std::shared_ptr<LongReads> long_reads_;
+  size_t key_bytes_max_;
   Offset root_ = 0;
   uint64_t head_ = 0;
   uint64_t row_hashes_ = 0, row_bytes_ = 0;  // sums over all rows

@@ -6,10 +6,15 @@
 namespace raftcs::store {
 namespace {
 
+// Visits the rows from a key on, and checks the structure of the tree on its way.
+template <class Visit>
 class VerifyingReader {
  public:
-  VerifyingReader(const Version& version, const std::function<bool(const Row&)>& visit)
-      : memory_(*version.memory), end_(memory_.end_of_segments(version.segments)), visit_(visit) {}
+  VerifyingReader(const Version& version, std::string_view from, const Visit& visit)
+      : memory_(*version.memory),
+        end_(memory_.end_of_segments(version.segments)),
+        from_(from),
+        visit_(visit) {}
 
   // Heights fall and keys rise, so the walk ends whatever the pages hold.
   Verdict walk(Offset offset, unsigned parent_height) {
@@ -25,8 +30,6 @@ class VerifyingReader {
     }
     return Verdict::intact;
   }
-
-  uint64_t row_hashes() const { return row_hashes_; }
 
  private:
   bool is_block(Offset offset, uint64_t bytes) const {
@@ -52,6 +55,10 @@ class VerifyingReader {
       if (!follows_last_row(cell.key)) return Verdict::corrupt;
       separator_ = cell.key;
     }
+    // The leaf before `from_` is checked again, and so the key that separates the two.
+    if (!from_.empty() && i + 1 < page.count && has_valid_cell(page, i + 1) &&
+        is_before(page.key(i + 1), from_))
+      return Verdict::intact;
     return walk(cell.child(), page.height);
   }
 
@@ -64,31 +71,76 @@ class VerifyingReader {
       if (spill.size > kValueBytesMax || !is_block(spill.offset, sizeof(uint64_t) + spill.size))
         return Verdict::corrupt;
     }
+    if (!from_.empty() && is_before(cell.key, from_)) return Verdict::intact;
+    from_ = {};
     const Row row{.key = cell.key, .value = value_of(memory_, cell)};
-    if (!visit_(row)) return Verdict::stopped;
-    // After the visit, so that the hash also covers a change while the row was copied.
-    row_hashes_ += row_hash(row.key, row.value);
-    return Verdict::intact;
+    return visit_(row) ? Verdict::intact : Verdict::stopped;
   }
 
   const Memory& memory_;
   const Offset end_;
-  const std::function<bool(const Row&)>& visit_;
+  std::string_view from_;  // empty once it is reached
+  const Visit& visit_;
   std::optional<std::string_view> last_key_;
   std::string_view separator_;  // that leads to the next row
-  uint64_t row_hashes_ = 0;
 };
+
+template <class Visit>
+Verdict walk_checked(const Version& version, std::string_view from, const Visit& visit) {
+  if (version.root == 0) return Verdict::intact;
+  return VerifyingReader<Visit>(version, from, visit).walk(version.root, UINT8_MAX);
+}
+
+// The hash comes second, so that it also covers a change while the row was copied.
+bool visit_and_hash(const Row& row, const std::function<bool(const Row&)>& visit,
+                    uint64_t* hashes) {
+  const bool wants_more = visit(row);
+  *hashes += row_hash(row.key, row.value);
+  return wants_more;
+}
 
 }  // namespace
 
 Verdict read_verified(const Version& version, const std::function<bool(const Row&)>& visit) {
-  VerifyingReader reader(version, visit);
-  if (version.root != 0) {
-    const Verdict verdict = reader.walk(version.root, UINT8_MAX);
-    if (verdict != Verdict::intact) return verdict;
+  uint64_t row_hashes = 0;
+  const Verdict verdict = walk_checked(
+      version, "", [&](const Row& row) { return visit_and_hash(row, visit, &row_hashes); });
+  if (verdict != Verdict::intact) return verdict;
+  return digest_of(row_hashes, version.head) == version.digest ? verdict : Verdict::corrupt;
+}
+
+// It merges by itself, because an OldTree would follow pages that are not checked.
+Verdict VerifiedRead::resume(const std::function<bool(const Row&)>& visit) {
+  const ReadView view = read_->view();
+  const SavedRows saved = view.saved_rows();
+  std::optional<Row> next_saved = saved.first_from(next_key_);
+  std::optional<HiddenRange> next_hidden = saved.range_from(next_key_);
+  std::string_view last_key;
+  const auto pass = [&](const Row& row) {
+    last_key = row.key;
+    return visit_and_hash(row, visit, &row_hashes_);
+  };
+  const auto pass_saved = [&] {
+    const Row row = *next_saved;
+    next_saved = saved.first_from(key_after(row.key));
+    return pass(row);
+  };
+  Verdict verdict = walk_checked(*view.newer, next_key_, [&](const Row& row) {
+    while (next_saved && is_before(next_saved->key, row.key))
+      if (!pass_saved()) return false;
+    if (next_saved && next_saved->key == row.key) return pass_saved();
+    if (next_hidden && is_before(next_hidden->last, row.key))
+      next_hidden = saved.range_from(row.key);
+    return (next_hidden && !is_before(row.key, next_hidden->first)) || pass(row);
+  });
+  while (verdict == Verdict::intact && next_saved)
+    if (!pass_saved()) verdict = Verdict::stopped;
+  if (verdict == Verdict::stopped) {
+    next_key_ = key_after(last_key);
+    read_->forget_before(next_key_);
   }
-  const bool matches = digest_of(reader.row_hashes(), version.head) == version.digest;
-  return matches ? Verdict::intact : Verdict::corrupt;
+  if (verdict != Verdict::intact) return verdict;
+  return digest_of(row_hashes_, head()) == read_->digest() ? verdict : Verdict::corrupt;
 }
 
 }  // namespace raftcs::store

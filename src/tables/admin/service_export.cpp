@@ -58,7 +58,7 @@ SessionKeys unended_sessions(const store::Tree& tree, const SessionKeys& open) {
   return all;
 }
 
-void append_exported_timer(const store::Tree& tree, const store::Row& row, std::string* stream) {
+void append_exported_timer(const store::OldTree& tree, const store::Row& row, std::string* stream) {
   const Timer timer = timer_of(row);
   const std::string_view call = tree.get(due_key_of(row)).value_or("");
   append_export_record(stream, call.empty() ? ExportRecord::timer : ExportRecord::task,
@@ -156,7 +156,7 @@ void ServiceExport::read_keys(uint64_t first, ExportPage* page) const {
   }
 }
 
-Result<ExportPage> ServiceExport::read(const store::Tree& tree, uint64_t offset,
+Result<ExportPage> ServiceExport::read(const store::OldTree& tree, uint64_t offset,
                                        std::string_view key) const {
   if (offset < prologue_.size())
     return ExportPage{.bytes = prologue_.substr(offset, kExportPageBytes), .next_key = ""};

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "rsm/idempotency_keys.hpp"
+#include "table_store/old_tree.hpp"
 #include "tables/admin/tool_calls.hpp"
 
 namespace raftcs::tables {
@@ -41,7 +42,7 @@ struct ExportPage {
   std::optional<std::string> next_key{};  // nothing: the stream has ended
 };
 
-// Keeps what cannot be read from the state later. Every function needs the same `tree`.
+// Keeps what cannot be read from the state later. Every function needs the same state in `tree`.
 class ServiceExport {
  public:
   // `open` and `cluster_ms` are the cluster's sessions and time in that state.
@@ -49,7 +50,7 @@ class ServiceExport {
                 IdempotencyKeys keys = {});
 
   // The page after `offset` bytes. `key` comes from the previous page, and is empty at first.
-  Result<ExportPage> read(const store::Tree& tree, uint64_t offset, std::string_view key) const;
+  Result<ExportPage> read(const store::OldTree& tree, uint64_t offset, std::string_view key) const;
 
  private:
   void read_hashed_keys(uint64_t position, ExportPage* page) const;

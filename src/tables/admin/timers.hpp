@@ -6,12 +6,13 @@
 #include <string>
 #include <string_view>
 
+#include "table_store/old_tree.hpp"
 #include "tables/admin/tool_calls.hpp"
 
 namespace raftcs::tables {
 
 constexpr std::string_view kTimersPausedKey("\0\0paused", 8);
-inline bool are_timers_paused(const store::Tree& tree) {
+inline bool are_timers_paused(const store::OldTree& tree) {
   return tree.get(kTimersPausedKey).has_value();
 }
 

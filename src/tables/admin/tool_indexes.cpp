@@ -80,9 +80,9 @@ void list_indexes(const store::Tree& tree, const std::vector<Table>& tables, Out
   }
 }
 
-Result<ReadableIndex> find_ready_index(const store::Tree& tree, const std::vector<Table>& tables,
+Result<ReadableIndex> find_ready_index(const store::OldTree& tree, const std::vector<Table>& tables,
                                        std::string_view name) {
-  const IndexCatalog catalog = IndexCatalog::of(tree);
+  const IndexCatalog catalog(tree.get(kIndexCatalogKey).value_or(""));
   RCS_ASSIGN(stored, index_named(catalog, name));
   ReadableIndex found = resolve_stored_index(*stored, tables);
   if (stored->state != StoredIndex::State::ready)

@@ -1,6 +1,7 @@
 // tool_indexes.hpp: the calls of tools that list, scan, drop and retry indexes.
 #pragma once
 
+#include "table_store/old_tree.hpp"
 #include "tables/admin/tool_calls.hpp"
 #include "tables/rows/index_catalog.hpp"
 
@@ -14,7 +15,7 @@ struct ReadableIndex {
   TableIndex index{};
   std::string prefix{};
 };
-Result<ReadableIndex> find_ready_index(const store::Tree& tree, const std::vector<Table>& tables,
+Result<ReadableIndex> find_ready_index(const store::OldTree& tree, const std::vector<Table>& tables,
                                        std::string_view name);
 
 // [drop_index, name, is a dry run] or [retry_indexes]. The reply is the number of those indexes.

@@ -49,7 +49,7 @@ using NextPageKey = std::optional<std::string>;
 
 // The reply has [key, row] for each row, and the stored key to continue after, or nil at the end.
 // `range` has rows of the table, or entries of one of its indexes.
-Result<NextPageKey> read_page(const store::Tree& tree, const Table& table, KeyRange range,
+Result<NextPageKey> read_page(const store::OldTree& tree, const Table& table, KeyRange range,
                               PageRequest request, Out* out) {
   const std::string space = store::key_in(table.space);
   auto& [is_reverse, after, limit] = request;
@@ -75,15 +75,19 @@ Result<NextPageKey> read_page(const store::Tree& tree, const Table& table, KeyRa
   }
 }
 
-Result<NextPageKey> read_table_page(const store::Tree& tree, In* in, Out* out) {
-  RCS_ASSIGN(tables, stored_tables(tree));
+Result<std::vector<Table>> tables_in(const store::OldTree& tree) {
+  return stored_tables(tree.get(store::kSchemaKey).value_or(""));
+}
+
+Result<NextPageKey> read_table_page(const store::OldTree& tree, In* in, Out* out) {
+  RCS_ASSIGN(tables, tables_in(tree));
   RCS_ASSIGN(table, find_table(tables, in->text()));
   RCS_ASSIGN(range, key_range_of(*table, take_range(in)));
   return read_page(tree, *table, std::move(range), take_page_request(in), out);
 }
 
-Result<NextPageKey> read_index_page(const store::Tree& tree, In* in, Out* out) {
-  RCS_ASSIGN(tables, stored_tables(tree));
+Result<NextPageKey> read_index_page(const store::OldTree& tree, In* in, Out* out) {
+  RCS_ASSIGN(tables, tables_in(tree));
   RCS_ASSIGN(found, find_ready_index(tree, tables, in->text()));
   RCS_ASSIGN(range, index_range_of(*found.table, found.index, found.prefix, take_range(in)));
   return read_page(tree, *found.table, std::move(range), take_page_request(in), out);
@@ -142,7 +146,7 @@ CallResult ToolReader::answer(std::string_view payload, SessionNum session, Mono
   else if (verb == "timers")
     status = list_timers(tree, cluster.clocks, &in, &out);
   else
-    status = answer_for_holder(verb, {.tables = applied_, .session = session, .seen = now}, cluster,
+    status = answer_for_holder(verb, {.tables = nullptr, .session = session, .seen = now}, cluster,
                                &in, &out);
   if (status.is_ok() && !in->at_end()) status = malformed_tool_call();
   return status.is_ok() ? CallResult{.reply = Bytes::adopt(std::move(reply))}
@@ -164,7 +168,7 @@ Status ToolReader::answer_for_holder(std::string_view verb, Pin present,
   if (verb == "read" || verb == "read_index") {
     RCS_ASSIGN(state,
                state_for(holder, (*in)->read_uint("", UINT64_MAX), present.session, present.seen));
-    RCS_ASSIGN(key, (verb == "read" ? read_table_page : read_index_page)(state->tree(), in, out));
+    RCS_ASSIGN(key, (verb == "read" ? read_table_page : read_index_page)(state.tree(), in, out));
     if (pins_.contains(holder)) pins_.at(holder).next_key = std::move(key);
     return Status::ok();
   }
@@ -183,7 +187,7 @@ Status ToolReader::answer_for_holder(std::string_view verb, Pin present,
 Result<ToolReader::Pin*> ToolReader::pin_of(uint64_t holder, const Pin& present, In* in) {
   const uint64_t head = (*in)->read_uint("", UINT64_MAX);
   const auto found = pins_.find(holder);
-  if (found == pins_.end() || found->second.tables->head != head)
+  if (found == pins_.end() || found->second.tables->head() != head)
     return why_gone(holder, present.session);
   found->second.session = present.session;
   found->second.seen = present.seen;
@@ -201,7 +205,8 @@ Status ToolReader::why_gone(uint64_t holder, SessionNum session) const {
 
 Status ToolReader::read_export(Pin* pin, uint64_t offset, std::string_view key, Out* out) {
   if (!pin->whole) return state_is_gone();
-  RCS_ASSIGN(page, pin->whole->read(pin->tables->tree(), offset, key));
+  const store::ReadView view = pin->tables->view();
+  RCS_ASSIGN(page, pin->whole->read(view.tree(), offset, key));
   out->array(2).bytes(page.bytes);
   page.next_key ? out->bytes(*page.next_key) : out->raw(kNil);
   pin->next_offset = offset + page.bytes.size();
@@ -215,8 +220,9 @@ Status ToolReader::read_next(Pin* pin, std::string_view table_name, Out* out) {
   const std::string key = *pin->next_key;
   out->array(3).natural(pin->next_offset).bytes(key);
   if (table_name.empty()) return read_export(pin, pin->next_offset, key, out);
-  const store::Tree tree = pin->tables->tree();
-  RCS_ASSIGN(tables, stored_tables(tree));
+  const store::ReadView view = pin->tables->view();
+  const store::OldTree tree = view.tree();
+  RCS_ASSIGN(tables, tables_in(tree));
   RCS_ASSIGN(table, find_table(tables, table_name));
   RCS_ASSIGN(range, key_range_of(*table, raftcs_range_t{}));
   RCS_ASSIGN(next_key, read_page(tree, *table, std::move(range), {.after = key}, out));
@@ -261,18 +267,19 @@ Status ToolReader::hold(uint64_t holder, Pin pin) {
     pins_.erase(oldest);
   }
   std::erase_if(ended_, [holder](const EndedPin& each) { return each.holder == holder; });
+  if (pin.tables == nullptr) pin.tables = store::LongRead::begin(applied_);
   pins_.insert_or_assign(holder, std::move(pin));
   return Status::ok();
 }
 
-Result<Pinned> ToolReader::state_for(uint64_t holder, uint64_t head, SessionNum session, Mono now) {
+Result<store::ReadView> ToolReader::state_for(uint64_t holder, uint64_t head, SessionNum session,
+                                              Mono now) {
   const auto pin = pins_.find(holder);
-  Pinned state =
-      pin != pins_.end() && pin->second.tables->head == head ? pin->second.tables : applied_;
-  if (state->head != head) return why_gone(holder, session);
-  if (holder != 0)
-    (void)hold(holder, {state, session, now});  // without room it lasts until a write
-  return state;
+  const std::shared_ptr<store::LongRead> held =
+      pin != pins_.end() && pin->second.tables->head() == head ? pin->second.tables : nullptr;
+  if (held == nullptr && applied_->head != head) return why_gone(holder, session);
+  if (holder != 0) (void)hold(holder, {held, session, now});  // without room it lasts until a write
+  return held != nullptr ? held->view() : store::ReadView{.newer = applied_};
 }
 
 void ToolReader::expire(Mono now, const std::function<bool(SessionNum)>& is_open) {
@@ -292,16 +299,18 @@ void ToolReader::forget_sessions() {
   }
 }
 
-// A store that was rebuilt, or replaced by a snapshot, remains only for its pins.
+// A store that a snapshot has replaced remains only for its pins.
 uint64_t ToolReader::kept_bytes() const {
-  std::set<const store::Version*> versions;
-  std::set<const store::Memory*> replaced;
+  std::set<Pinned> versions;
+  std::set<std::shared_ptr<const store::Memory>> replaced;
   uint64_t bytes = 0;
   for (const auto& [holder, pin] : pins_) {
-    const store::Version& version = *pin.tables;
+    const store::ReadView view = pin.tables->view();
+    if (view.saved != nullptr) bytes += view.saved->resident_bytes();
+    const store::Version& version = *view.newer;
     if (version.memory == applied_->memory)
-      bytes += versions.insert(&version).second ? version.kept_bytes() : 0;
-    else if (replaced.insert(version.memory.get()).second)
+      bytes += versions.insert(view.newer).second ? version.kept_bytes() : 0;
+    else if (replaced.insert(version.memory).second)
       bytes += version.resident_bytes();
   }
   return bytes;
@@ -309,18 +318,21 @@ uint64_t ToolReader::kept_bytes() const {
 
 std::vector<SessionNum> ToolReader::sessions_with_old_states() const {
   std::vector<SessionNum> sessions;
-  for (const auto& [holder, pin] : pins_)
-    if (pin.tables != applied_ || pin.tables->kept_bytes() != 0) sessions.push_back(pin.session);
+  for (const auto& [holder, pin] : pins_) {
+    const store::ReadView view = pin.tables->view();
+    if (view.saved != nullptr || view.newer != applied_ || view.newer->kept_bytes() != 0)
+      sessions.push_back(pin.session);
+  }
   std::ranges::sort(sessions);
   return sessions;
 }
 
 std::vector<SessionNum> ToolReader::end_oldest(const std::string& why) {
   uint64_t head = UINT64_MAX;
-  for (const auto& [holder, pin] : pins_) head = std::min(head, pin.tables->head);
+  for (const auto& [holder, pin] : pins_) head = std::min(head, pin.tables->head());
   std::vector<SessionNum> sessions;
   std::erase_if(pins_, [&](const auto& each) {
-    if (each.second.tables->head != head) return false;
+    if (each.second.tables->head() != head) return false;
     sessions.push_back(each.second.session);
     if (ended_.size() == kEndedPinsMax) ended_.erase(ended_.begin());
     ended_.push_back({.holder = each.first, .session = SessionNum(), .why = why});

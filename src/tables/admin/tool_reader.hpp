@@ -1,9 +1,10 @@
 // tool_reader.hpp: answers the queries of `raftcs table`, and pins the states that they read.
 //
 // A state is named by its head, so any member whose tables are at that head can continue a read.
-// A pin costs at most one copy of the tables. It ends when its holder releases it, or some time
-// after the holder's session has ended or left this member, so that an interrupted export can
-// resume. The owner may also end a pin to free its memory. No I/O, clock or thread.
+// A pin is a store::LongRead that forgets no row, because its holder may read any table in any
+// order, or resume from an earlier page. It ends when its holder releases it, or some time after
+// the holder's session has ended or left this member, so that an interrupted export can resume. The
+// owner may also end a pin to free its memory. No I/O, clock or thread.
 #pragma once
 
 #include <functional>
@@ -11,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "table_store/long_read.hpp"
 #include "tables/admin/service_export.hpp"
 #include "tables/admin/tool_calls.hpp"
 #include "tables/worker/worker.hpp"
@@ -42,15 +44,15 @@ class ToolReader {
 
   const store::Version& applied() const { return *applied_; }
   bool has_pins() const { return !pins_.empty(); }
-  uint64_t kept_bytes() const;  // that the tables would not take without these pins
+  uint64_t kept_bytes() const;  // of old pages and saved rows, which only these pins need
   std::vector<SessionNum> sessions_with_old_states() const;
   // Ends all pins of the oldest state, and returns their sessions. The holders get `why`.
   std::vector<SessionNum> end_oldest(const std::string& why);
 
  private:
   struct Pin {
-    Pinned tables;
-    SessionNum session;  // 0: the holder has none here
+    std::shared_ptr<store::LongRead> tables;  // null until it is held: the applied ones
+    SessionNum session;                       // 0: the holder has none here
     Mono seen;
     bool has_holder = true;  // its session is open
     std::optional<ServiceExport> whole{};
@@ -73,7 +75,7 @@ class ToolReader {
   static Status read_export(Pin* pin, uint64_t offset, std::string_view key, Out* out);
   static Status read_next(Pin* pin, std::string_view table_name, Out* out);
   Status list(Out* out) const;
-  Result<Pinned> state_for(uint64_t holder, uint64_t head, SessionNum session, Mono now);
+  Result<store::ReadView> state_for(uint64_t holder, uint64_t head, SessionNum session, Mono now);
 
   Pinned applied_;
   std::map<uint64_t, Pin> pins_;  // by a number that the holder has chosen

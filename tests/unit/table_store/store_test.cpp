@@ -182,6 +182,15 @@ TEST(Store, FullLeavesShareTheirRowsInsteadOfSplitting) {
   EXPECT_LT(store->memory_bytes(), store->data_bytes() * 145 / 100);
 }
 
+TEST(Store, AscendingLongKeysFillTheInnerPagesToo) {
+  const auto store = Store::create().value();
+  const std::string prefix(kKeyBytesMax - 8, 'p');
+  for (uint64_t n = 0; n < 3000; ++n)
+    ASSERT_TRUE(store->append(prefix + key_number(n), "").is_ok());
+  EXPECT_LT(store->memory_bytes(), store->data_bytes() * 182 / 100);
+  EXPECT_EQ(read_verified(*store->pin(), [](const Row&) { return true; }), Verdict::intact);
+}
+
 TEST(Store, AppendEqualsPutForAnyKeyAndUnderPins) {
   Prng random(1);
   const auto store = Store::create().value();

@@ -381,6 +381,10 @@ Status Machine::put_table_row(ServiceNum service, std::string_view key, std::str
 
 bool Machine::may_need_trim() const { return !impl_->state.untrimmed_tables.empty(); }
 
+void Machine::advance_long_reads(uint64_t kept_bytes_max) {
+  if (impl_->applier.failed().is_ok()) advance_reads_of_changed(impl_->state, kept_bytes_max);
+}
+
 TablesTrimmed Machine::trim_tables() {
   return impl_->applier.failed().is_ok() ? trim_changed(impl_->state) : TablesTrimmed();
 }

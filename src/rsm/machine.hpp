@@ -494,6 +494,7 @@ class Machine {
   // Bypasses the log, so it is only for the initial state of a new cluster. Requires: has_tables().
   Status put_table_row(ServiceNum service, std::string_view key, std::string_view value);
   bool may_need_trim() const;
+  void advance_long_reads(uint64_t kept_bytes_max); // as that of Store, for all of them
   TablesTrimmed trim_tables(); // as Store::trim(), for all of them
   std::vector<bool> forecast(const std::vector<Command>& commands) const;  // see forecast.hpp
   // Back to how it was made.

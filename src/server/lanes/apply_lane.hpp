@@ -42,7 +42,10 @@ class ApplyLane {
   // in place unless a reader has pinned them. Requires: the node has all earlier results.
   std::optional<ApplyDone> run_in_loop(std::vector<ApplyJob>* jobs, bool is_awaited,
                                        const std::function<void(ServiceNum)>& unpin);
-  rsm::TablesTrimmed trim_tables() { return machine_.trim_tables(); }
+  rsm::TablesTrimmed trim_tables() {
+    machine_.advance_long_reads(bounds_.long_read_kept_bytes);  // past the writes of run_in_loop()
+    return machine_.trim_tables();
+  }
   const rsm::Machine& machine() const { return machine_; }
   static bool only_entries(const std::vector<ApplyJob>& jobs);
   // Must the plugins directory be scanned before this job? Such a job depends on no other.

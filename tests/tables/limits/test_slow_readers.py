@@ -35,6 +35,24 @@ class SlowReaders(unittest.TestCase):
         return [each['text'] for each in self.cluster.status(1)['troubles']
                 if each['kind'] == 'slow_readers']
 
+    def stores(self):
+        """The number of memory files for tables and saved rows that the member has mapped."""
+        maps = Path(f'/proc/{self.cluster.servers[1].process.pid}/maps').read_text()
+        return len({line.split()[4] for line in maps.splitlines() if 'raftcs-tables' in line})
+
+    def test_stalled_readers_save_their_rows_and_print_their_state(self):
+        self.rewrite_rows(b'a')
+        commands = ['table scan blobs rows', 'table scan blobs rows --reverse', 'table export blobs']
+        expected = [self.stalled(*words.split()).communicate()[0] for words in commands]
+        readers = [self.stalled(*words.split()) for words in commands]
+        self.rewrite_rows(b'b')
+        self.cluster.wait('a store for each reader', lambda: self.stores() == 1 + len(readers))
+        self.rewrite_rows(b'c')
+        for reader, output in zip(readers, expected):
+            self.assertGreaterEqual(output.count(b'\n'), ROWS)
+            self.assertTrue(reader.communicate() == (output, b''), reader.args)
+        self.cluster.wait('the end of the saved rows', lambda: self.stores() == 1)
+
     def test_the_oldest_readers_fail_and_the_member_continues(self):
         self.cluster.must('table', 'quota', 'off')
         self.rewrite_rows(b'a')

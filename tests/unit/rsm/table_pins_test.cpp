@@ -72,6 +72,29 @@ TEST_F(TablePins, AReaderKeepsItsVersion) {
   EXPECT_TRUE(log.machine.may_need_trim());
 }
 
+TEST_F(TablePins, ASnapshotAdvancesWhileItsWriterIsBlocked) {
+  constexpr int kRows = 1500;
+  for (int row = 0; row < kRows; ++row) log.apply({put(key_of(2 * row), std::string(900, 'a'))});
+  pins.clear();
+  const std::string expected = testing::bytes_of(log.machine);
+  const auto snapshot = log.machine.begin_snapshot().value();
+  std::string written;
+  int rounds = 0;
+  ASSERT_TRUE(snapshot->write([&](const void* data, size_t size) {
+    written.append(static_cast<const char*>(data), size);
+    const std::weak_ptr<const store::Version> before = log.machine.pin_tables().at(0).second;
+    for (int row = ++rounds % 7; row < 2 * kRows; row += 35)
+      log.apply({put(key_of(row), std::to_string(rounds))});
+    TableVersions changed;
+    log.machine.pin_changed_tables(&changed);
+    log.machine.advance_long_reads(0);
+    EXPECT_TRUE(before.expired());
+    return true;
+  }));
+  EXPECT_GT(rounds, 1);
+  EXPECT_TRUE(written == expected);
+}
+
 TEST_F(TablePins, OtherOperationsAreNotQuick) {
   EXPECT_FALSE(is_quick({put(key_of(1), ""), testing::new_session(1)}));
   EXPECT_FALSE(is_quick({Tick{}, put(key_of(1), "")}));

@@ -56,6 +56,7 @@ void Cluster::make_nodes() {
     if (p_.snapshot_log_bytes > 0) n->options.snapshot_log_bytes = p_.snapshot_log_bytes;
     n->options.auto_services = true;
     n->options.lane_bounds.result_bytes = p_.result_bytes;
+    n->options.lane_bounds.long_read_kept_bytes = 0;  // or no snapshot here would save a row
     n->options.scrub_bytes_per_second = p_.live_rot || p_.scrubbing ? 16 << 20 : 0;
     n->options.scrub_period_ns = (p_.scrubbing ? 2'000 : 300) * kNsPerMs;
     n->options.session_timeout_ms_min = 100;

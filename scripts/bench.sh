@@ -12,6 +12,7 @@
 #   scripts/bench.sh day DIR [--minutes 60] [--rate N] [--plot FILE]    a soak test of a shop
 #   scripts/bench.sh distance [raftcs] [etcd] SCENARIO...    delay, loss and slow syncs; as root
 #   scripts/bench.sh scan                         a scan in Python, beside sqlite3
+#   scripts/bench.sh store [ROWS [KEY_PADDING_BYTES]]    the memory of tables, without a node
 #   scripts/bench.sh embedded DIR [--rounds N] [--syncs]    beside Raft libraries; see its --help
 #
 # DIR must be on a real disk. Takes some 20 minutes, or 15 for SQL; installs what it needs from
@@ -20,6 +21,11 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 scripts/deps.sh run
+if [ "${1-}" = store ]; then
+  cmake --preset release -DRAFTCS_UNITY=ON -DRAFTCS_TESTS=ON >/dev/null
+  cmake --build --preset release --target bench_table_memory
+  exec build/release/tests/bench/bench_table_memory "${@:2}"
+fi
 program=bench.py
 targets=(raftcs-bench sql bench_tables)
 packages=(python3-matplotlib etcd-server etcd-client golang-go golang-etcd-server-dev

@@ -8,6 +8,8 @@ if(TARGET raftcs AND NOT RAFTCS_SANITIZE)
   target_link_libraries(bench_tables PRIVATE rcs_flags)
 
   # Only scripts/bench.sh builds these.
+  add_executable(bench_table_memory EXCLUDE_FROM_ALL table_memory.cpp)
+  target_link_libraries(bench_table_memory PRIVATE rcs_table_store rcs_flags)
   add_executable(bench_spike EXCLUDE_FROM_ALL spike/load.cpp)
   target_include_directories(bench_spike PRIVATE ${PROJECT_SOURCE_DIR}/bindings/cpp)
   target_link_libraries(bench_spike PRIVATE raftcs rcs_flags Threads::Threads)

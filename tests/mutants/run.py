@@ -82,6 +82,7 @@ FOCUS = {
     'T25': 'tables=1 indexes=1 code_changes=0 nodes=3 imports=0 nearest_reads=1 partitions=1 '
            'snapshot_entries=20 trailing_entries=0 field_drops=0',
     'T32': 'tables=1 feed=1 quota_bytes=0',
+    'T33': 'tables=1',
     'X11-space': 'nodes=1 witness=0 window=8 client_cuts=1 disk_full=1 disk_reserve=65536 '
                  f'takeovers=0 tables=0 {WHOLE_DISKS}',
 }
@@ -240,6 +241,8 @@ MUTANTS = [
            [replay(36, **dict(field.split('=') for field in FOCUS['T25'].split()))], ''),
     Mutant('T32', 'a change feed forgets which changes it has dropped',
            [('unit_tables', 'Feed.*')], ''),
+    Mutant('T33', "a row's second change replaces its saved value",
+           [('unit_table_store', 'LongRead.*')], ''),
     Mutant('X11-cache', 'a command overtakes one that the reply cache refused',
            [('unit_rsm', 'RefusedRange.*'), overload(7)], ''),
     Mutant('X11-ignored', 'a command overtakes a transaction that the log ignored',

@@ -30,8 +30,9 @@ COMMENTED = CODE + ('.py', '.sh', '.js', '.mjs', '.ts', '.go', '.rs', '.java', '
 DATA_FOLDERS = ('tests/fixtures/', 'tests/abi/frozen/')
 
 THREAD_FOLDERS = ('sys', 'server', 'net', 'http', 'capi', 'plugin', 'state_files')
-# The client's runtime, and the table of snapshot files that two lanes of a node share.
+# The client's runtime, and the snapshot files and long reads that two lanes of a node share.
 THREAD_FILES = re.compile(r'src/client/runtime[^/]*$|src/storage/snapshot_files\.hpp$'
+                          r'|src/table_store/long_read\.hpp$'
                           r'|src/isolated/snapshot_(sender|receiver)\.[ch]pp$'
                           r'|src/isolated/(serve_queries|(reply|query)_channels?)\.[ch]pp$')
 THREAD_HEADERS = {'thread', 'mutex', 'condition_variable', 'shared_mutex', 'future', 'semaphore',

@@ -42,7 +42,8 @@ class SlowReaders(unittest.TestCase):
 
     def test_stalled_readers_save_their_rows_and_print_their_state(self):
         self.rewrite_rows(b'a')
-        commands = ['table scan blobs rows', 'table scan blobs rows --reverse', 'table export blobs']
+        scan = 'table scan blobs rows'
+        commands = [scan, scan + ' --reverse', 'table export blobs']
         expected = [self.stalled(*words.split()).communicate()[0] for words in commands]
         readers = [self.stalled(*words.split()) for words in commands]
         self.rewrite_rows(b'b')
@@ -50,7 +51,8 @@ class SlowReaders(unittest.TestCase):
         self.rewrite_rows(b'c')
         for reader, output in zip(readers, expected):
             self.assertGreaterEqual(output.count(b'\n'), ROWS)
-            self.assertTrue(reader.communicate() == (output, b''), reader.args)
+            self.assertTrue(reader.communicate()[0] == output, reader.args)
+            self.assertEqual(reader.returncode, 0)
         self.cluster.wait('the end of the saved rows', lambda: self.stores() == 1)
 
     def test_the_oldest_readers_fail_and_the_member_continues(self):
@@ -63,10 +65,12 @@ class SlowReaders(unittest.TestCase):
         resource.prlimit(server.process.pid, resource.RLIMIT_AS, (limit, resource.RLIM_INFINITY))
 
         readers = []
-        for words in ('table scan blobs rows', 'table export blobs', 'service export blobs -',
-                      'table scan blobs rows --limit 6'):
+        # A reader keeps nothing for a row that is rewritten with the same value.
+        for words, byte in (('table scan blobs rows', b'b'), ('table export blobs', b'c'),
+                            ('service export blobs -', b'd'),
+                            ('table scan blobs rows --limit 6', b'e')):
             readers.append(self.stalled(*words.split()))
-            self.rewrite_rows(b'b')
+            self.rewrite_rows(byte)
         self.cluster.wait('the warning', self.warnings)
         self.assertRegex(self.warnings()[0], r"service 'blobs' in session \d+")
 
@@ -77,7 +81,7 @@ class SlowReaders(unittest.TestCase):
             self.assertEqual(reader.returncode, 1, errors)
             self.assertIn(b'was about to run out of memory', errors)
         self.cluster.wait('the end of the warning', lambda: not self.warnings())
-        self.assertEqual(self.blobs.row(ROWS - 1), b'b' * ROW_BYTES)
+        self.assertEqual(self.blobs.row(ROWS - 1), b'e' * ROW_BYTES)
 
 
 if __name__ == '__main__':

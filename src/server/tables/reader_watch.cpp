@@ -60,7 +60,9 @@ std::vector<ReaderWatch::Finding> ReaderWatch::review_limits(uint64_t kept_bytes
     const uint64_t mappable_bytes =
         *unmapped_bytes - std::min(*unmapped_bytes, store::Memory::kSegmentBytes);
     const MemoryRoom room{.free_bytes = mappable_bytes + largest.free_bytes()};
-    findings.push_back({address_space_.review(room, kept_bytes), "ulimit -v"});
+    uint64_t mapped_bytes = kept_bytes;
+    for (const auto& [num, reader] : readers_) mapped_bytes += reader.unused_mapped_bytes();
+    findings.push_back({address_space_.review(room, mapped_bytes), "ulimit -v"});
   }
   return findings;
 }

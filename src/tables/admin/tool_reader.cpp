@@ -316,6 +316,16 @@ uint64_t ToolReader::kept_bytes() const {
   return bytes;
 }
 
+uint64_t ToolReader::unused_mapped_bytes() const {
+  uint64_t bytes = 0;
+  for (const auto& [holder, pin] : pins_)
+    if (const Pinned saved = pin.tables->view().saved) {
+      const uint64_t mapped_bytes = saved->memory->segments() * store::Memory::kSegmentBytes;
+      bytes += mapped_bytes - std::min(mapped_bytes, saved->resident_bytes());
+    }
+  return bytes;
+}
+
 std::vector<SessionNum> ToolReader::sessions_with_old_states() const {
   std::vector<SessionNum> sessions;
   for (const auto& [holder, pin] : pins_) {

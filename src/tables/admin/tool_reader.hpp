@@ -44,7 +44,8 @@ class ToolReader {
 
   const store::Version& applied() const { return *applied_; }
   bool has_pins() const { return !pins_.empty(); }
-  uint64_t kept_bytes() const;  // of old pages and saved rows, which only these pins need
+  uint64_t kept_bytes() const;           // of old pages and saved rows, which only these pins need
+  uint64_t unused_mapped_bytes() const;  // the further address space that the saved rows take
   std::vector<SessionNum> sessions_with_old_states() const;
   // Ends all pins of the oldest state, and returns their sessions. The holders get `why`.
   std::vector<SessionNum> end_oldest(const std::string& why);

@@ -115,6 +115,7 @@ TEST_F(LongScans, TheirSavedRowsCountAsKept) {
   for (int i = 0; i < 300; ++i) change();
   store->advance_long_reads(0);
   EXPECT_GT(reader_.kept_bytes(), 100'000u);
+  EXPECT_EQ(reader_.kept_bytes() + reader_.unused_mapped_bytes(), store::Memory::kSegmentBytes);
   EXPECT_EQ(reader_.sessions_with_old_states(), std::vector{SessionNum(1)});
   reader_.end_oldest("no memory");
   EXPECT_EQ(reader_.kept_bytes(), 0u);

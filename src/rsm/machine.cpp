@@ -10,6 +10,7 @@
 #include "rsm/snapshot.hpp"
 #include "rsm/table_pins.hpp"
 #include "rsm/table_state.hpp"
+#include "table_store/feed.hpp"
 
 namespace raftcs::rsm {
 namespace {
@@ -65,6 +66,22 @@ raftcs_query_t query_of(const Service& service, SessionNum session, LogTime now,
   query.data = data.data();
   query.len = data.size();
   return query;
+}
+
+Result<std::unique_ptr<store::Store>> outline_of(const store::Store& tables) {
+  RCS_ASSIGN(outline, store::Store::create());
+  Status status;
+  for (const store::Space space : {store::Space::meta, store::Space::indexes}) {
+    const std::string prefix = store::key_in(space);
+    tables.tree().for_each_from(prefix, [&, &to = *outline](const store::Row& row) {
+      return row.key.starts_with(prefix) && (status = to.put(row.key, row.value)).is_ok();
+    });
+    RCS_TRY(status);
+  }
+  if (const auto feed = tables.tree().get(store::kFeedKey))
+    RCS_TRY(outline->put(store::kFeedKey, *feed));
+  outline->set_head(tables.head());
+  return outline;
 }
 
 }  // namespace
@@ -517,6 +534,23 @@ Result<std::vector<ServiceInfo>> Machine::leap(Index to, const std::vector<Servi
 Result<std::unique_ptr<Snapshot>> Machine::begin_snapshot() {
   RCS_TRY(impl_->applier.between_entries());
   return take_snapshot(impl_->state);
+}
+
+Result<TableVersions> Machine::drop_tables() {
+  std::vector<std::pair<const Service*, std::unique_ptr<store::Store>>> outlines;
+  for (const auto& service : impl_->state.services) {
+    if (!service->has_tables) continue;
+    RCS_ASSIGN(outline, outline_of(store_of(*service)));
+    outlines.emplace_back(service.get(), std::move(outline));
+  }
+  TableVersions pins;
+  for (const auto& [service, outline] : outlines) {
+    std::swap(store_of(*service), *outline);
+    pins.emplace_back(service->num, store_of(*service).pin());
+  }
+  impl_->state.changed_tables.clear();
+  impl_->state.untrimmed_tables.clear();
+  return pins;
 }
 
 Status Machine::restore(const ReadFn& read) {

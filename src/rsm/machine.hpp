@@ -524,6 +524,10 @@ class Machine {
   Result<std::unique_ptr<Snapshot>> begin_snapshot();
   // Into a machine in any state: all or nothing (on an error the state before stays).
   Status restore(const ReadFn& read);
+  // Makes room for a restore, which is then the only valid call. Each store is replaced by its
+  // outline, which has the schema, the deployments and the settings, but no rows or timers. Returns
+  // the outlines' pins. On an error nothing has changed.
+  Result<TableVersions> drop_tables();
 
  private:
   struct Impl;

@@ -22,6 +22,9 @@ void RealServer::start_service_lanes() {
   apply_lane_->set_pace([this] { return end_lanes_ || sys::mono_now() >= tell_at_; },
                         [this] { return end_lanes_.load(); });
   apply_lane_->set_clock(sys::mono_now);
+  apply_lane_->set_memory_meter([] {
+    return FreeMemory{sys::resident_usage(), sys::free_address_space_bytes()};
+  });
   snapshot_lane_ = std::make_unique<SnapshotLane>(*dir_, *fs_, options_.data_dir);
   service_threads_ = std::make_unique<ServiceThreads>(ServiceThreads::Environment{
       options_, *fs_, plugins_, outbox_, [this](bool is_busy) { hand_over(is_busy); }, end_lanes_,
@@ -95,15 +98,15 @@ void RealServer::start_lanes() {
 // Large results are handed over in parts. The next part is produced only when the outbox has room.
 void RealServer::run_apply(std::vector<ApplyJob>* jobs) {
   const bool from_files = !options_.plugins_dir.empty();
-  bool halted = false;
-  while (!jobs->empty() && !halted && outbox_.wait_for_room()) {
+  bool is_blocked = false;
+  while (!jobs->empty() && !is_blocked && outbox_.wait_for_room()) {
     const bool only_entries = ApplyLane::only_entries(*jobs);
     ApplyDone done;
     const Mono begun = sys::mono_now();
     tell_at_ = begun + kTellNs;
     apply_lane_->run(jobs, &done);
     if (from_files && !done.halted.is_ok() && plugins_.find_new()) apply_lane_->run(jobs, &done);
-    halted = !done.halted.is_ok();
+    is_blocked = done.is_blocked();
     done.took_ns = sys::mono_now() - begun;
     outbox_.leave([&](Handed& o) {
       o.result_bytes += done.result_bytes;
@@ -111,7 +114,7 @@ void RealServer::run_apply(std::vector<ApplyJob>* jobs) {
     });
     // The flag must be read after the results are in the outbox, because post_apply() sets the flag
     // and then looks for results.
-    if (awaits_applied_ || !only_entries || halted)
+    if (awaits_applied_ || !only_entries || is_blocked)
       hand_over(!jobs->empty() || apply_worker_->has_jobs());
   }
   trim_tables_while_busy();

@@ -108,6 +108,8 @@ void NodeHarness::start(uint64_t id) {
     const auto usage = memory_usages.find(id);
     return usage == memory_usages.end() ? std::nullopt : std::optional(usage->second);
   };
+  m.apply_lane->set_memory_meter(
+      [measure = environment.resident_usage] { return server::FreeMemory{.resident = measure()}; });
   environment.calls = calls;
   m.begin_node(std::move(*image), std::move(environment), now_);
   m.node->set_invariant_checks(true);
@@ -222,7 +224,7 @@ bool NodeHarness::run_lanes(Machine& m) {
       done = std::move(*quick);
     else
       m.apply_lane->run(&m.apply_jobs, &done);
-    if (done.halted.code() == RAFTCS_ERR_PLUGIN_LOAD)
+    if (done.halted.code() == RAFTCS_ERR_PLUGIN_LOAD || done.awaits_memory)
       m.apply_retry_at = now_ + kLaneRetryNs;
     else if (!done.halted.is_ok())
       give_up("applying halted: " + done.halted.text());

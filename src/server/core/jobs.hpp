@@ -280,6 +280,11 @@ struct ApplyDone {
   uint64_t pushes_dropped = 0;  // since index 1: to sessions that were not there
   rsm::NamesInfo names;
   rsm::SessionBytes session_bytes;
+  // `tables` has outlines (Machine::drop_tables), and no row may be read until a restore.
+  bool has_dropped_tables = false;
+  bool awaits_memory = false;  // a restore waits for the readers of old tables
+
+  bool is_blocked() const { return !halted.is_ok() || awaits_memory; }  // run again after a pause
 };
 
 // --- snapshot lane --------------------------------------------------------------------

@@ -14,10 +14,8 @@ namespace raftcs::server {
 struct OpenTables {  // load the type's code now, and whenever its file changes
   std::string type;
 };
-struct CloseTables {                     // the service was dropped
-  std::shared_ptr<const void> memory{};  // to free on another thread: a GiB takes half a second
-};
-struct KeepCode {  // gets a CodeKept
+struct CloseTables {};  // the service was dropped
+struct KeepCode {       // gets a CodeKept
   uint64_t token = 0;
   uint64_t number = 0;  // of the active deployment
   std::string digest{};

@@ -4,7 +4,9 @@
 #include <algorithm>
 #include <iterator>
 
+#include "base/check.hpp"
 #include "server/sessions/session_rows.hpp"
+#include "table_store/store.hpp"
 #include "tables/admin/tool_calls.hpp"
 
 namespace raftcs::server {
@@ -106,17 +108,34 @@ void ApplyLane::run(std::vector<ApplyJob>* jobs, ApplyDone* out) {
   size_t at = 0;
   for (; at < jobs->size() && !is_full(*out) && out->halted.is_ok(); ++at) {
     out->halted = run_one((*jobs)[at], out);
-    if (!out->halted.is_ok() || has_rest((*jobs)[at])) break;
+    if (out->is_blocked() || has_rest((*jobs)[at])) break;
   }
   erase_front(jobs, at);
   if (watch_) watch_->run_ends();
   next_timer_ = machine_.next_timer();
   describe_state(out);
-  machine_.pin_changed_tables(&out->tables);
+  pin_tables(out);
   machine_.advance_long_reads(bounds_.long_read_kept_bytes);
   for (const QueryItem& item : out->table_queries)
     if (tables::begins_export(item.payload.view()))
       out->idempotency_keys = machine_.idempotency_keys();
+}
+
+void ApplyLane::pin_tables(ApplyDone* out) {
+  const size_t first = out->tables.size();
+  machine_.pin_changed_tables(&out->tables);
+  for (const auto& [service, version] : std::span(out->tables).subspan(first))
+    old_stores_.track(service, version->memory);
+  for (const rsm::ServiceDropped& dropped : out->output.services_dropped)
+    old_stores_.retire(dropped.num);
+}
+
+rsm::TablesTrimmed ApplyLane::trim_tables() {
+  old_stores_.free_step();
+  machine_.advance_long_reads(bounds_.long_read_kept_bytes);  // past the writes of run_in_loop()
+  rsm::TablesTrimmed trimmed = machine_.trim_tables();
+  trimmed.has_more = trimmed.has_more || !old_stores_.is_empty();
+  return trimmed;
 }
 
 void ApplyLane::describe_state(ApplyDone* out) const {
@@ -165,6 +184,7 @@ std::optional<ApplyDone> ApplyLane::run_in_loop(std::vector<ApplyJob>* jobs, boo
 }
 
 Status ApplyLane::run_one(ApplyJob& job, ApplyDone* out) {
+  RCS_CHECK(!install_.has_dropped() || std::holds_alternative<ApplyRestore>(job));
   if (auto* entries = std::get_if<ApplyEntries>(&job)) return apply_entries(*entries, out);
   if (auto* restore_job = std::get_if<ApplyRestore>(&job)) return restore(*restore_job, out);
   if (auto* begin = std::get_if<ApplyBeginSnapshot>(&job)) {
@@ -305,16 +325,48 @@ Status ApplyLane::apply_entry(const raft::Entry& entry, ApplyDone* out) {
   return other_past_;
 }
 
+SnapshotInstall::Step ApplyLane::plan_install(const raft::SnapshotMeta& snapshot) {
+  while (old_stores_.free_step()) continue;
+  const size_t services = old_stores_.current_count();
+  return install_.next(
+      {.fits = !measure_memory_ || snapshot_fits(snapshot.size, services, measure_memory_()),
+       .has_tables = services != 0,
+       .has_old_stores = !old_stores_.is_empty()});
+}
+
+// No other job runs until a restore has succeeded, because the restore stays the first one.
+Status ApplyLane::drop_tables(ApplyDone* out) {
+  RCS_ASSIGN(outlines, machine_.drop_tables());
+  for (auto& [service, outline] : outlines) {
+    old_stores_.track(service, outline->memory);
+    out->tables.emplace_back(service, std::move(outline));
+  }
+  out->has_dropped_tables = true;
+  return Status::ok();
+}
+
+// A published snapshot is durable and verified, and the node starts from it after a crash.
 Status ApplyLane::restore(const ApplyRestore& job, ApplyDone* out) {
   // A later one may have been published since the job was made: it replaces the file.
   raft::SnapshotMeta meta = job.meta;
   if (auto latest = dir_.latest_snapshot(); latest && latest->index > meta.index) meta = *latest;
   if (meta.index <= machine_.applied()) return Status::ok();
   RCS_ASSIGN(reader, dir_.open_snapshot(meta.index));
+  const SnapshotInstall::Step step = plan_install(meta);
+  if (step != SnapshotInstall::Step::restore) {
+    // The node still serves queries, because it has yet to hear of the later snapshot.
+    if (job.meta.index <= machine_.applied()) return Status::ok();
+    if (step == SnapshotInstall::Step::drop_tables) RCS_TRY(drop_tables(out));
+    install_.took(step);
+    out->awaits_memory = true;
+    return Status::ok();
+  }
   RCS_TRY(machine_.restore([&](void* buffer, size_t size) -> Result<size_t> {
     if (ended_ && ended_()) return Status(RAFTCS_ERR_CANCELLED, "the server is stopping");
     return reader->read(buffer, size);
   }));
+  install_.took(step);
+  old_stores_.retire_all();
   if (machine_.applied() != meta.index)
     return {RAFTCS_ERR_CORRUPT, "the snapshot at index " + to_string(meta.index) +
                                     " holds a state of index " + to_string(machine_.applied())};

@@ -10,6 +10,8 @@
 #include "server/core/digest_schedule.hpp"
 #include "server/core/jobs.hpp"
 #include "server/lanes/apply_watch.hpp"
+#include "server/memory/old_stores.hpp"
+#include "server/memory/snapshot_install.hpp"
 
 namespace raftcs::server {
 
@@ -33,19 +35,18 @@ class ApplyLane {
   }
   // Without one, digests and snapshots take no time.
   void set_clock(const std::function<Mono()>& clock) { digests_.set_clock(clock_ = clock); }
+  // Without one, a restore keeps the old tables until it has succeeded.
+  void set_memory_meter(std::function<FreeMemory()> meter) { measure_memory_ = std::move(meter); }
   // Runs jobs from the front until all are done, an entry cannot be applied (then out->halted says
-  // why), or the results in *out are many or old. What is unfinished stays in *jobs. One entry is
-  // never divided, and one query or list is not.
+  // why), a restore waits for memory, or the results in *out are many or old. What is unfinished
+  // stays in *jobs. One entry is never divided, and one query or list is not.
   void run(std::vector<ApplyJob>* jobs, ApplyDone* out);
   // Runs the first job if it has only small table transactions, which neither run a user's code
   // nor use the disk. `unpin` must release the node's pins of a service, so that its pages change
   // in place unless a reader has pinned them. Requires: the node has all earlier results.
   std::optional<ApplyDone> run_in_loop(std::vector<ApplyJob>* jobs, bool is_awaited,
                                        const std::function<void(ServiceNum)>& unpin);
-  rsm::TablesTrimmed trim_tables() {
-    machine_.advance_long_reads(bounds_.long_read_kept_bytes);  // past the writes of run_in_loop()
-    return machine_.trim_tables();
-  }
+  rsm::TablesTrimmed trim_tables();  // one short step, which also frees old stores
   const rsm::Machine& machine() const { return machine_; }
   static bool only_entries(const std::vector<ApplyJob>& jobs);
   // Must the plugins directory be scanned before this job? Such a job depends on no other.
@@ -78,6 +79,9 @@ class ApplyLane {
   std::vector<ServiceNum> quick_writers(const ApplyEntries& job, bool is_awaited) const;
   void describe_state(ApplyDone* out) const;
   Status restore(const ApplyRestore& job, ApplyDone* out);
+  SnapshotInstall::Step plan_install(const raft::SnapshotMeta& snapshot);
+  Status drop_tables(ApplyDone* out);
+  void pin_tables(ApplyDone* out);
   Status begin_snapshot(const ApplyBeginSnapshot& job, ApplyDone* out);
 
   void note_hash();
@@ -104,6 +108,9 @@ class ApplyLane {
   LogTime next_timer_ = LogTime::never();  // of the inline services, after the last run()
   size_t in_loop_replies_ = 0;             // of the last run_in_loop(); only for reserving
   DigestSchedule digests_;
+  OldStores old_stores_;
+  SnapshotInstall install_;
+  std::function<FreeMemory()> measure_memory_;
   std::function<Mono()> clock_;
   std::function<bool()> enough_, ended_;
 };

@@ -166,8 +166,6 @@ void TableThreads::post(TableJob&& job) {
   } else {
     closing_.push_back(std::move(services_.extract(job.service).mapped()));
     closing_.back()->drop();
-    const auto closed = std::make_shared<CloseTables>(std::move(std::get<CloseTables>(job.what)));
-    reserve_.post({[closed] { closed->memory.reset(); }});
   }
 }
 

@@ -12,6 +12,8 @@ namespace raftcs::server {
 
 void TableServices::check_invariants() const {
   RCS_CHECK(!is_leading_ || node_.leads());
+  // Queries on callers' threads and commands rely on this.
+  RCS_CHECK(!has_only_outlines_ || (node_.is_restoring() && !is_leading_));
   RCS_CHECK(readers_.size() == services_.size() && schedule_.size() == services_.size());
   Totals sum;
   for (const auto& [num, service] : services_) {

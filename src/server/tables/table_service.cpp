@@ -54,8 +54,7 @@ TableService::TableService(NodeState& node, Clients& clients, Sessions& sessions
 }
 
 std::vector<tables::Request> TableService::close() {
-  add_table_job(&node_.out.tables, service_,
-                CloseTables{tables_ != nullptr ? tables_->memory : nullptr});
+  add_table_job(&node_.out.tables, service_, CloseTables{});
   node_.set_service_fault(Owner<TableService>(), service_, std::nullopt);
   sessions_.renewal.service_dropped(service_);
   queries_.close({RAFTCS_ERR_NOT_FOUND, "the service was dropped"});
@@ -513,7 +512,9 @@ Status TableService::refusal_without_code() const {
           why_no_code()};
 }
 
-void TableService::step_queries() {
+void TableService::step_queries(bool has_only_outline) {
+  if (has_only_outline)
+    queries_.refuse_waiting({RAFTCS_ERR_BUSY, "this node is installing a snapshot"});
   if (!queries_.watches().is_idle()) refuse_watches_if_cut_off();
   // An entry that failed half-way leaves no new pin, so `tables_` may lack applied entries.
   if (node_.has(Trouble::halted))

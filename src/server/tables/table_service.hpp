@@ -43,7 +43,7 @@ class TableService final : private tables::SessionView {
   void renamed() { publish_health(); }
   // For the arguments, see tables::Evaluator::Conditions.
   void step_commands(std::span<const std::string> deployed_digests, bool is_feed_stale);
-  void step_queries();
+  void step_queries(bool has_only_outline);  // see rsm::Machine::drop_tables()
   Mono next() const;
   bool is_idle() const;                          // without an event, it needs no step before next()
   void check_invariants(bool is_leading) const;  // table_invariants.cpp

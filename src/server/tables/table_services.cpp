@@ -128,7 +128,21 @@ void TableServices::unpin(ServiceNum service) {
   readers_.at(service).set_tables(nullptr);
 }
 
+// The restore waits until the old tables have no pin.
+void TableServices::tables_dropped() {
+  has_only_outlines_ = true;
+  const std::string cause = "node " + to_string(node_.identity.node) +
+                            " has dropped its tables, because the leader's snapshot might not "
+                            "fit into its memory together with them";
+  node_.log_line(RAFTCS_LOG_INFO, cause);
+  for (auto& [num, reader] : readers_)
+    while (reader.has_pins())
+      reader.end_oldest("the read was ended before it was complete: " + cause + ". Run it again");
+}
+
 void TableServices::applied(ApplyDone& done) {
+  if (done.has_dropped_tables) tables_dropped();
+  if (done.restored) has_only_outlines_ = false;
   if (services_.empty() && done.tables.empty()) return;
   for (const rsm::SessionEnded& ended : done.output.sessions_ended) session_ended(ended.num);
   std::set<std::pair<SessionNum, RequestId>> undecided;
@@ -316,6 +330,7 @@ void TableServices::ask(QueryItem&& item, const rsm::NamesView* idempotency_keys
         {std::move(item), {{RAFTCS_ERR_NOT_FOUND, "the service was dropped"}, 0, {}}, {}}};
     return sessions_.replies.answer_queries(refusal);
   }
+  RCS_CHECK(!has_only_outlines_);  // queries wait behind the restore
   if (tables::is_tool_call(item.payload.view())) {
     // Listings and exports name a position too. The client library repeats the query.
     if (feed_renewal_.is_stale(*service)) {
@@ -357,7 +372,7 @@ void TableServices::ask(QueryItem&& item, const rsm::NamesView* idempotency_keys
 void TableServices::step_queries() {
   if (node_.now >= reader_watch_.next()) reader_watch_.review();
   if (services_.empty()) return;
-  if (node_.applied >= node_.raft.commit_index()) {
+  if (node_.applied >= node_.raft.commit_index() && !has_only_outlines_) {
     std::erase_if(node_.out.apply, [this](ApplyJob& job) {
       auto* queries = std::get_if<ApplyQueries>(&job);
       if (queries == nullptr) return false;
@@ -372,7 +387,7 @@ void TableServices::step_queries() {
   }
   const auto is_open = [this](SessionNum of) { return sessions_.table.find(of) != nullptr; };
   for (const auto& [num, state] : schedule_.awake()) {
-    services_.at(num).step_queries();
+    services_.at(num).step_queries(has_only_outlines_);
     readers_.at(num).expire(node_.now, is_open);
   }
 }

@@ -71,6 +71,7 @@ class TableServices final : private Evaluators {
   void step_commands(TableService& service);
   void session_ended(SessionNum session);
   std::vector<std::string> deployed_digests(const std::string& type) const;
+  void tables_dropped();
   void wake_watchers(ApplyDone& done);
   void ask(QueryItem&& item, const rsm::NamesView* idempotency_keys);
 
@@ -91,6 +92,7 @@ class TableServices final : private Evaluators {
   ToolAudit audit_;
   FeedRenewal feed_renewal_;
   bool is_leading_ = false;
+  bool has_only_outlines_ = false;  // from ApplyDone::has_dropped_tables until the restore
 };
 
 }  // namespace raftcs::server

@@ -102,12 +102,14 @@ void Cluster::start(SimNode& n) {
   n.begin_lanes(make_types(), limits_of(p_));
   if (faulty_ && p_.plugin_faults && n.life > 0 && faults_.chance(0.2))
     n.types->faults().restores = static_cast<uint32_t>(faults_.between(1, 3));
+  if (p_.seed % 3 != 0)  // no snapshot fits together with the old tables
+    n.apply_lane->set_memory_meter([] { return server::FreeMemory{.address_space_bytes = 0}; });
   server::NodeEnvironment environment;
   environment.wall_ms = [this, &n] { return n.clock.local(now_).ns / kNsPerMs + n.wall_offset_ms; };
   environment.list_plugins = [this] { return plugin_files(); };
   environment.runs_apart = is_spare;
-  if (p_.tables > 0 && p_.quota_bytes > 0)  // the quota is a tenth of the smallest limit
-    environment.memory_limit_bytes = [this] { return uint64_t{10} * p_.quota_bytes; };
+  if (p_.tables > 0 && p_.quota_bytes > 0)  // the quota is a sixth of the smallest limit
+    environment.memory_limit_bytes = [this] { return uint64_t{6} * p_.quota_bytes; };
   n.begin_node(std::move(*image), std::move(environment), n.clock.local(now_));
   // Scanning the log after each input takes more than half of a run.
   n.node->set_invariant_checks(true, p_.seed % 16 == 3 ? 1 : 32);

@@ -183,7 +183,8 @@ void Cluster::run_apply_lane(SimNode& n) {
       hit("a state machine stood still");
     }
     no_snapshot(n, done->snapshot_failed);
-    if (!n.apply_jobs.empty() && done->halted.is_ok()) hit("results were handed over in parts");
+    if (!n.apply_jobs.empty() && !done->is_blocked()) hit("results were handed over in parts");
+    if (done->has_dropped_tables) hit("tables were dropped for a snapshot");
     check_applied(n, *done);
     if (done->restored) hit("a state was restored");
     n.apply_busy = false;

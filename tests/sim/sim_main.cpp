@@ -117,6 +117,7 @@ constexpr const char* kSometimes[] = {
     "a stale queue was flushed",
     "a start failed",
     "a state was restored",
+    "tables were dropped for a snapshot",
     "a table call failed",
     "a table command crashed",
     "a table command exceeded the quota",

@@ -8,6 +8,7 @@
 #   releases    mixed clusters, clients and plugins of every earlier release
 #   programs    the examples and service tests of releases since 0.5, with the present bindings
 #   procedures  the manual's procedures on a secured, nearly full cluster under load
+#   memory      nearly full members survive a cgroup limit of 2 GiB; needs root or systemd
 #   compiler    each source changed since the last release, compiled alone by the newest g++
 #   mutants     shows that the tests find each known bug
 #   soak        10,000 simulator seeds, new for each commit; an interrupted run continues
@@ -22,8 +23,8 @@ set -uo pipefail
 cd "$(dirname "$0")/.." || exit
 . scripts/common.sh
 
-all_stages=(slow sanitizers releases programs procedures compiler mutants soak volume sql-suites
-  packages platforms bare)
+all_stages=(slow sanitizers releases programs procedures memory compiler mutants soak volume
+  sql-suites packages platforms bare)
 
 build() { scripts/test.sh --stage full-deps,full-build; }
 
@@ -41,6 +42,14 @@ run_stage() {
       build && latest=$(scripts/build-earlier.sh "${earlier_releases[-1]}") &&
         RAFTCS_EARLIER_BUILD=$latest PYTHONPATH=$PWD/tests \
           python3 -B tests/tables/procedures/follow_manual.py ;;
+    memory)
+      # With cgroup v2, the test must be the only process in its cgroup.
+      local scope=()
+      if [ -e /sys/fs/cgroup/cgroup.controllers ] && [ -d /run/systemd/system ]; then
+        scope=(systemd-run --quiet --scope -p Delegate=yes)
+        [ "$EUID" -eq 0 ] || scope+=(--user)
+      fi
+      build && PYTHONPATH=$PWD/tests "${scope[@]}" python3 -B tests/tables/memory/survive_full.py ;;
     compiler) build && scripts/check-compiler.sh build/release --seconds inf ;;
     mutants) scripts/deps.sh test && scripts/mutants.sh ;;
     soak)

@@ -29,7 +29,7 @@
 //                     id lowest_pending digest[8] result(u8) app_code reply, then, if it has an
 //                     idempotency key: keep_ms same[8] owner name. If 128 is added to the
 //                     result, `after` follows it
-//  26 SetQuota        mode(u8) fixed_bytes
+//  26 SetQuota        mode(u8, plus 16 times the share if it is set) fixed_bytes
 //  27 SetMemoryLimit  member bytes
 //  28 CreateService   name type apply_version id head next_session, of an imported table service
 //  29 NoteWriter      session service name
@@ -301,7 +301,8 @@ Kind body_of(const ReleaseReplies& op, ByteWriter* out) {
   return Kind::release_replies;
 }
 Kind body_of(const SetQuota& op, ByteWriter* out) {
-  out->u8(static_cast<uint8_t>(op.setting.mode));
+  const int share = op.share ? static_cast<int>(*op.share) : 0;
+  out->u8(static_cast<uint8_t>(share << 4 | static_cast<int>(op.setting.mode)));
   out->varint(op.setting.fixed_bytes);
   return Kind::set_quota;
 }
@@ -501,9 +502,11 @@ bool decode(Kind kind, Bytes body, Op* op) {
       get_transaction(&in, op->emplace<Transaction>(), &ok);
       break;
     case Kind::set_quota: {
-      const QuotaSetting setting{static_cast<QuotaMode>(in.u8()), in.varint()};
-      ok = setting.is_valid();
-      *op = SetQuota{setting};
+      const uint8_t mode = in.u8();
+      SetQuota set{.setting = {static_cast<QuotaMode>(mode & 15), in.varint()}};
+      if (mode >> 4 != 0) set.share = static_cast<QuotaShare>(mode >> 4);
+      ok = set.setting.is_valid() && set.share.value_or(QuotaShare::third) <= QuotaShare::third;
+      *op = set;
       break;
     }
     case Kind::set_memory_limit:

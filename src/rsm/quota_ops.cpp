@@ -9,12 +9,14 @@ void Applier::introduce_quota(uint32_t level) {
   if (s_.services_made != 0 && !s_.sessions.has_id(bootstrap_session_id())) return;
   s_.table_quota.setting.mode = QuotaMode::automatic;
   s_.table_quota.is_shared = level >= kLevelKeyStore;
+  if (level >= kLevelQuotaShare) s_.table_quota.share = QuotaShare::third;
   out_->quota_changes.push_back(s_.table_quota);
 }
 
 Status Applier::on(const SetQuota& op, uint64_t* outcome) {
   if (s_.level < kLevelQuota) return Status::ok();
   s_.table_quota.setting = op.setting;
+  if (op.share && s_.level >= kLevelQuotaShare) s_.table_quota.share = *op.share;
   s_.table_quota.is_shared = s_.level >= kLevelKeyStore && op.setting.is_enforced();
   out_->quota_changes.push_back(s_.table_quota);
   *outcome = 1;

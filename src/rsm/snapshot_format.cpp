@@ -173,6 +173,8 @@ void get_logged(ChunkReader* in, const SnapshotHead& head, ServiceNum service, A
   }
 }
 
+constexpr uint8_t kIsQuotaShared = 1, kIsQuotaThird = 2;
+
 void put_quota(const TableQuota& quota, ByteWriter* out) {
   out->u8(static_cast<uint8_t>(quota.setting.mode));
   out->varint(quota.setting.fixed_bytes);
@@ -230,7 +232,8 @@ void encode(const SnapshotHead& head, ByteWriter* out) {
   if (head.version() >= 8) put_quota(head.table_quota, out);
   if (head.version() < 9) return;
   const MemoryBudget& budget = head.table_quota.budget;
-  out->u8(head.table_quota.is_shared ? 1 : 0);
+  out->u8(static_cast<uint8_t>((head.table_quota.is_shared ? kIsQuotaShared : 0) |
+                               (head.table_quota.share == QuotaShare::third ? kIsQuotaThird : 0)));
   for (const uint64_t bytes : {budget.key_bytes, budget.reply_bytes, budget.push_bytes})
     out->varint(bytes);
 }
@@ -256,7 +259,9 @@ SnapshotHead decode_head(ChunkReader* in) {
   h.level = in->version() >= 3 ? get_u32(in) : 1;
   if (in->version() >= 8) h.table_quota = get_quota(in);
   if (in->version() >= 9) {
-    h.table_quota.is_shared = in->u8() != 0;
+    const uint8_t flags = in->u8();
+    h.table_quota.is_shared = (flags & kIsQuotaShared) != 0;
+    if ((flags & kIsQuotaThird) != 0) h.table_quota.share = QuotaShare::third;
     h.table_quota.budget = {in->varint(), in->varint(), in->varint()};
   }
   if (in->ok() && in->version() >= 3 && (h.level < kLevelServices || h.level > kLevelMax))

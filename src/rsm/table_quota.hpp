@@ -18,6 +18,12 @@ enum class QuotaMode : uint8_t {  // stored: do not renumber
   off = 3,
 };
 
+// The automatic size, as a part of the memory that remains after the node's reserve.
+enum class QuotaShare : uint8_t {  // stored: do not renumber
+  fifth = 1,                       // a cluster that began below kLevelQuotaShare
+  third = 2,
+};
+
 struct QuotaSetting {
   QuotaMode mode = QuotaMode::warn;
   uint64_t fixed_bytes = 0;
@@ -46,6 +52,7 @@ struct TableQuota {
   MemoryLimits limits{};
   bool is_shared = false;  // with idempotency keys; the other bounds then follow the memory too
   MemoryBudget budget{};
+  QuotaShare share = QuotaShare::fifth;
 
   bool operator==(const TableQuota&) const = default;
 };

@@ -17,6 +17,7 @@ constexpr uint64_t kMemoryOfferUnitBytes = 1024;
 constexpr size_t kQuotaChangesMax = 64, kQuotaSurveysMax = 64;
 constexpr DurationNs kQuotaSurveyNs = kNsPerSecond;
 constexpr std::array kQuotaModeNames{"warn", "auto", "fixed", "off"};  // by rsm::QuotaMode
+constexpr std::array kQuotaShares{rsm::QuotaShare::fifth, rsm::QuotaShare::third};
 
 constexpr std::array<uint64_t, 2> kWarningPercents{80, 95};
 constexpr uint64_t kNotableKeysPercent = 10;  // of the used bytes
@@ -65,6 +66,18 @@ Result<rsm::QuotaSetting> parse_quota_setting(const nlohmann::json& args) {
                 "fixed with 'bytes' above 0");
 }
 
+const char* name_of_share(rsm::QuotaShare share) {
+  return share == rsm::QuotaShare::third ? "third" : "fifth";
+}
+
+Result<std::optional<rsm::QuotaShare>> parse_quota_share(const nlohmann::json& args) {
+  if (!args.contains("share")) return std::optional<rsm::QuotaShare>();
+  for (const rsm::QuotaShare share : kQuotaShares)
+    if (text_arg(args, "share") == name_of_share(share)) return std::optional(share);
+  return Status(RAFTCS_ERR_INVALID_ARGUMENT,
+                "the quota was not changed: 'share' must be third or fifth");
+}
+
 }  // namespace
 
 MemoryQuota::MemoryQuota(NodeState& node, Clients& clients, Proposals& proposals, Offers& offers,
@@ -100,7 +113,9 @@ void MemoryQuota::applied(const rsm::ApplyOutput& output, rsm::SessionBytes of_s
   for (const rsm::TableQuota& quota : output.quota_changes) {
     replicated_ = quota;
     update_size();
-    const auto is_in_force = [&](const rsm::QuotaSetting& asked) { return asked == quota.setting; };
+    const auto is_in_force = [&](const rsm::SetQuota& asked) {
+      return asked.setting == quota.setting && asked.share.value_or(quota.share) == quota.share;
+    };
     for (const auto& call : proposed_.take_if(is_in_force))
       clients_.answer(call.origin, Status::ok(), text_of(to_json()));
   }
@@ -151,17 +166,24 @@ void MemoryQuota::show_with(const MemberOffers& reported) {
         limit = each.max * kMemoryOfferUnitBytes;
     if (!limit.is_null()) smallest_bytes = std::min(smallest_bytes, limit.get<uint64_t>());
   }
-  if (smallest_bytes != UINT64_MAX)
-    answer["auto_bytes"] = tables::automatic_quota_bytes(smallest_bytes);
+  if (smallest_bytes != UINT64_MAX) {
+    answer["auto_bytes"] = tables::automatic_quota_bytes(smallest_bytes, replicated_.share);
+    for (const rsm::QuotaShare share : kQuotaShares)
+      answer["auto_bytes_by_share"][name_of_share(share)] =
+          tables::automatic_quota_bytes(smallest_bytes, share);
+  }
   surveys_.answer_all(Status::ok(), text_of(answer));
 }
 
 void MemoryQuota::set(const AdminOrigin& origin, const nlohmann::json& args) {
   const Result<rsm::QuotaSetting> setting = parse_quota_setting(args);
   if (!setting) return clients_.answer(origin, setting.status());
-  if (const Status level = check_level(node_, rsm::kLevelQuota); !level.is_ok())
-    return clients_.answer(origin, level);
-  if (proposed_.add(origin, *setting) != 0) proposals_.add_alone(rsm::SetQuota{*setting});
+  const Result<std::optional<rsm::QuotaShare>> share = parse_quota_share(args);
+  if (!share) return clients_.answer(origin, share.status());
+  const rsm::SetQuota op{.setting = *setting, .share = *share};
+  const Status level = check_level(node_, op.share ? rsm::kLevelQuotaShare : rsm::kLevelQuota);
+  if (!level.is_ok()) return clients_.answer(origin, level);
+  if (proposed_.add(origin, op) != 0) proposals_.add_alone(op);
 }
 
 // --- the limits of members ----------------------------------------------------------------------
@@ -238,7 +260,7 @@ void MemoryQuota::check_new_voter(NodeId member, DurationNs patience,
 
 // A full cluster must still be able to replace a machine with an equal one.
 Status MemoryQuota::check_voter_limit(uint64_t bytes) const {
-  const uint64_t quota_bytes = tables::automatic_quota_bytes(bytes);
+  const uint64_t quota_bytes = tables::automatic_quota_bytes(bytes, replicated_.share);
   if (facts_.used_bytes <= quota_bytes) return Status::ok();
   for (const raft::Member& voter : node_.raft.membership().members) {
     const std::optional<uint64_t> limit = limit_of(voter.id);
@@ -258,7 +280,7 @@ void MemoryQuota::update_size() {
   for (const raft::Member& member : node_.raft.membership().members) {
     const std::optional<uint64_t> limit = limit_of(member.id);
     if (!limit || !holds_tables(member)) continue;
-    const uint64_t bytes = tables::automatic_quota_bytes(*limit);
+    const uint64_t bytes = tables::automatic_quota_bytes(*limit, replicated_.share);
     if (facts_.automatic_bytes && *facts_.automatic_bytes <= bytes) continue;
     facts_.automatic_bytes = bytes;
     facts_.smallest_member = member.id;
@@ -359,6 +381,7 @@ nlohmann::json MemoryQuota::to_json() const {
           {"used_bytes", facts_.used_bytes},
           {"quota_bytes", or_null(facts_.quota_bytes)},
           {"auto_bytes", or_null(facts_.automatic_bytes)},
+          {"share", name_of_share(replicated_.share)},
           {"shared", replicated_.is_shared},
           {"parts", parts_json()},
           {"members", std::move(members)}};

@@ -62,7 +62,7 @@ class MemoryQuota {
   Proposals& proposals_;
   Offers& offers_;
   TableServices& services_;
-  WaitingCalls<rsm::QuotaSetting> proposed_;
+  WaitingCalls<rsm::SetQuota> proposed_;
   WaitingCalls<> surveys_;  // they wait for the members' present limits
 
   rsm::TableQuota replicated_;

@@ -11,9 +11,6 @@ namespace {
 
 // For the log, requests in flight, workers and other services.
 constexpr uint64_t kNodeReserveBytes = 512 << 20;
-// A store takes up to twice its data, and a pin up to as much again. A snapshot is installed into
-// a compact new store while the old one still exists.
-constexpr uint64_t kMemoryPerDataByte = 5;
 
 // Running batches reserve little, so that a slow method cannot take the room of other services.
 constexpr uint64_t kReservedBytesMax = 4 << 20;
@@ -23,9 +20,10 @@ constexpr uint64_t kQuotaPerUpdateByte = 16, kQuotaPerHeadroomByte = 8;
 
 }  // namespace
 
-uint64_t automatic_quota_bytes(uint64_t memory_limit_bytes) {
+// A store takes up to twice its data, and the rest is for the rows that pins keep.
+uint64_t automatic_quota_bytes(uint64_t memory_limit_bytes, rsm::QuotaShare share) {
   const uint64_t reserve_bytes = std::min(kNodeReserveBytes, memory_limit_bytes / 2);
-  return (memory_limit_bytes - reserve_bytes) / kMemoryPerDataByte;
+  return (memory_limit_bytes - reserve_bytes) / (share == rsm::QuotaShare::third ? 3 : 5);
 }
 
 uint64_t QuotaLedger::room_bytes(uint64_t extra_bytes) const {

@@ -11,12 +11,13 @@
 #include <cstdint>
 #include <deque>
 
+#include "rsm/table_quota.hpp"
 #include "tables/types/batch.hpp"
 
 namespace raftcs::tables {
 
 // The default quota if the smallest member may use this much memory.
-uint64_t automatic_quota_bytes(uint64_t memory_limit_bytes);
+uint64_t automatic_quota_bytes(uint64_t memory_limit_bytes, rsm::QuotaShare share);
 
 class QuotaLedger {
  public:

@@ -98,7 +98,7 @@ class Full(Limited):
         self.client = self.connect()
         self.shop = self.client.service('shop')
         self.shop.count(b'')
-        cluster.await_quota(256 * MIB // 5)
+        cluster.await_quota(256 * MIB // 3)
         # In this order, the keys get their half on top of full tables.
         self.rows = fill_table(self.shop, VALUE_BYTES)
         self.receipts = fill_keys(self.shop, VALUE_BYTES)

@@ -176,7 +176,7 @@ class Size(unittest.TestCase):
             heap = cluster.connect().service('heap')
             heap.put(0, 0)
             cluster.await_limits()
-            self.assertFalse(all(fits(heap, key, MIB) for key in range(70)))
+            self.assertFalse(all(fits(heap, key, MIB) for key in range(117)))
             support.wait_until(lambda: 'member 3' in cluster.troubles(3).get('table_quota', ''),
                                'the warning')
             cluster.must('kv', 'put', 'still', 'works')
@@ -201,7 +201,7 @@ class Size(unittest.TestCase):
             support.wait_until(lambda: cluster.status(3).get('health') == 'ok', 'good health')
 
     def test_it_follows_the_smallest_member(self):
-        limits = {1: f'--fsize={400 * MIB}', 3: f'--fsize={100 * MIB}', 4: f'--fsize={300 * MIB}'}
+        limits = {1: f'--fsize={240 * MIB}', 3: f'--fsize={100 * MIB}', 4: f'--fsize={180 * MIB}'}
         with QuotaCluster(4, limits=limits) as cluster:
             cluster.found((1, 2, 3), witness=3)
             cluster.connect().service('heap').put(0, 0)
@@ -210,7 +210,7 @@ class Size(unittest.TestCase):
             cluster.must('member', 'add', 4, cluster.peer[4], cluster.client[4])
             cluster.await_quota(30 * MIB)
             resource.prlimit(cluster.servers[4].process.pid, resource.RLIMIT_FSIZE,
-                             (200 * MIB, 200 * MIB))
+                             (120 * MIB, 120 * MIB))
             cluster.await_quota(20 * MIB)
 
             cluster.must('snapshot')
@@ -226,7 +226,7 @@ class Size(unittest.TestCase):
         with QuotaCluster(2, limits={2: f'--fsize={70 * MIB}:unlimited'}) as cluster:
             cluster.found()
             heap = cluster.connect().service('heap')
-            for key in range(8):
+            for key in range(12):
                 heap.put(key, MIB)
             cluster.start_joining(2)
             cluster.must('member', 'add', 2, cluster.peer[2], cluster.client[2])
@@ -234,7 +234,7 @@ class Size(unittest.TestCase):
             self.assertIn('its memory limit of 70 MiB',
                           cluster.cli('member', 'promote', 2, '--wait').stderr)
             resource.prlimit(cluster.servers[2].process.pid, resource.RLIMIT_FSIZE,
-                             (200 * MIB, 200 * MIB))
+                             (120 * MIB, 120 * MIB))
             cluster.await_quota(20 * MIB)
             cluster.must('member', 'promote', 2, '--wait')
 
@@ -255,12 +255,25 @@ class Size(unittest.TestCase):
             heap.put(1, 7 * MIB)
             self.assertIn('not enforced', cluster.troubles(1)['table_quota'])
             self.assertIn('raftcs level raise', cluster.cli('table', 'quota', 'auto').stderr)
+            self.assertIn('feature level 11',
+                          cluster.cli('table', 'quota', 'warn', '--share', 'third').stderr)
             cluster.must('level', 'raise', '--yes')
             self.assertTrue(fits(heap, 2, 1))
             for wrong in ('0', '1.5GiB', '4GB', 'on', '', '99999999999TiB'):
                 self.assertIn('is not a quota', cluster.cli('table', 'quota', wrong).stderr)
             self.assertIn('quota: 7.0 MiB', cluster.must('table', 'quota', 'auto').stdout)
             self.assertFalse(fits(heap, 3, 1))
+            third = 35 * MIB // 3
+            plan = cluster.quota('auto', '--share', 'third', '--dry-run')
+            self.assertEqual(plan['total']['limit_bytes'], third)
+            self.assertEqual(plan['needs'],
+                             {'memory_bytes': 6 * third, 'disk_bytes': 6 * third + 10 ** 9})
+            self.assertFalse(fits(heap, 3, 1))
+            cluster.quota('auto', '--share', 'third')
+            self.assertTrue(fits(heap, 3, 1))
+            cluster.quota('off')
+            self.assertEqual(cluster.quota('auto')['quota_bytes'], third)
+            self.assertEqual(cluster.quota('auto', '--share', 'fifth')['quota_bytes'], 7 * MIB)
 
 
 if __name__ == '__main__':

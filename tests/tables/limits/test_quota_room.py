@@ -89,7 +89,7 @@ class NewQuota(unittest.TestCase):
     def test_a_dry_run_and_a_warning_come_before_keys_are_refused(self):
         cluster = self.enterContext(QuotaCluster(2, names=(), limits={2: f'--fsize={70 * MIB}'}))
         cluster.found()
-        cluster.quota('warn')  # as after an upgrade
+        cluster.quota('warn', '--share', 'fifth')  # as after an upgrade
         cluster.add_voter(2)
         # Without table services, the leader has not asked for the smaller member's limit.
         self.assertIn('of 7.0 MiB', cluster.must('table', 'quota', 'auto', '--dry-run').stdout)

@@ -28,6 +28,7 @@ std::vector<Op> all_kinds() {
           TakeOver{SessionNum(7), HolderId(uint64_t{3} << 32 | 9)},
           RaiseLevel{2},
           SetQuota{{QuotaMode::fixed, 1 << 30}},
+          SetQuota{{QuotaMode::automatic}, QuotaShare::third},
           SetMemoryLimit{NodeId(2), 1 << 20},
           SetMemoryBudget{{1, 2, 3}},
           SetKeyRetention{ServiceNum(2), 1000},

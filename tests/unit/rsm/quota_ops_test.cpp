@@ -17,6 +17,35 @@ TEST(QuotaOps, OnlyANewClusterEnforcesTheQuota) {
   EXPECT_EQ(upgraded.machine.table_quota().setting.mode, QuotaMode::warn);
 }
 
+TEST(QuotaOps, OnlyANewClusterGetsAThirdWithoutAsking) {
+  const SetQuota third{.setting = {.mode = QuotaMode::automatic}, .share = QuotaShare::third};
+  Rig fresh;
+  fresh.apply({RaiseLevel{kLevelQuotaShare}, SetQuota{{.mode = QuotaMode::off}}});
+  EXPECT_EQ(fresh.machine.table_quota().share, QuotaShare::third);
+
+  Rig mixed;  // bootstrapped with a member of 0.8
+  mixed.apply({RaiseLevel{kLevelQuotaShare - 1}, third, RaiseLevel{kLevelQuotaShare},
+               SetQuota{third.setting}});
+  EXPECT_EQ(mixed.machine.table_quota().share, QuotaShare::fifth);
+  mixed.apply({third});
+  EXPECT_EQ(mixed.machine.table_quota().share, QuotaShare::third);
+
+  Rig upgraded;
+  upgraded.begin(1);
+  upgraded.apply({RaiseLevel{kLevelQuotaShare}});
+  EXPECT_EQ(upgraded.machine.table_quota().share, QuotaShare::fifth);
+}
+
+TEST(QuotaOps, ASnapshotHasTheShare) {
+  for (const QuotaShare share : {QuotaShare::fifth, QuotaShare::third}) {
+    Rig rig, restored;
+    rig.apply({RaiseLevel{kLevelQuotaShare}, SetQuota{{.mode = QuotaMode::warn}, share}});
+    ASSERT_TRUE(restored.machine.restore(reader_of(bytes_of(rig.machine))).is_ok());
+    EXPECT_EQ(restored.machine.table_quota().share, share);
+    EXPECT_FALSE(restored.machine.table_quota().is_shared);
+  }
+}
+
 TEST(QuotaOps, Format8HasTheQuotaAndTheRefusedRequests) {
   SnapshotHead head;
   head.level = kLevelQuota;

@@ -1,12 +1,30 @@
 // quota_plan.cpp: see quota_plan.hpp.
 #include "raftcs/table/quota_plan.hpp"
 
+#include <algorithm>
+
 #include "raftcs/table/table_quota.hpp"
 
 namespace tools {
 namespace {
 
-constexpr uint32_t kLevelWithQuota = 8, kLevelWithKeysInQuota = 9;
+constexpr uint32_t kLevelWithQuota = 8, kLevelWithKeysInQuota = 9, kLevelWithShares = 11;
+
+// The sizing rules of the production checklist.
+QuotaPlan::Needs needs_at_quota(uint64_t quota_bytes, const std::string& share) {
+  constexpr uint64_t kReserveBytesMax = 512 << 20;
+  constexpr uint64_t kDiskPerQuotaByte = 6, kSpareDiskBytes = 1'000'000'000;
+  const uint64_t bytes = std::min(quota_bytes, UINT64_MAX / 8);  // the products must not overflow
+  const uint64_t table_bytes = bytes * (share == "third" ? 3 : 5);
+  return {.memory_bytes = table_bytes + std::min(table_bytes, kReserveBytesMax),
+          .disk_bytes = kDiskPerQuotaByte * bytes + kSpareDiskBytes};
+}
+
+const Json& automatic_size(const Json& quota, const Json& setting) {
+  if (!setting.contains("share") || !quota.contains("auto_bytes_by_share"))
+    return quota.at("auto_bytes");
+  return quota.at("auto_bytes_by_share").at(setting.at("share").get<std::string>());
+}
 
 // Health warns of keys from here on too, because a service refuses them before their limit.
 bool is_nearly_full(const QuotaPlan::Use& use) {
@@ -23,7 +41,7 @@ std::string when_calls_fail(const QuotaPlan::Use& use) {
 
 std::vector<std::string> doubts_about_quota(const Json& quota, const Json& setting) {
   std::vector<std::string> doubts;
-  const Json& automatic = quota.at("auto_bytes");
+  const Json& automatic = automatic_size(quota, setting);
   if (setting.contains("bytes")) {
     if (automatic.is_number() && setting.at("bytes") > automatic)
       doubts.emplace_back("this is above the automatic quota, so a member may run out of memory");
@@ -44,12 +62,16 @@ bool enforces_quota(const Json& setting) {
 }
 
 QuotaPlan plan_quota(const Json& quota, const Json& setting, uint32_t cluster_level) {
-  QuotaPlan plan{.is_possible = cluster_level >= kLevelWithQuota,
+  const uint32_t level = setting.contains("share") ? kLevelWithShares : kLevelWithQuota;
+  QuotaPlan plan{.missing_level = cluster_level < level ? level : 0,
                  .mode = setting.at("mode").get<std::string>()};
-  if (!plan.is_possible || !enforces_quota(setting)) return plan;
+  if (plan.missing_level != 0 || !enforces_quota(setting)) return plan;
   plan.doubts = doubts_about_quota(quota, setting);
-  const Json& size = setting.contains("bytes") ? setting.at("bytes") : quota.at("auto_bytes");
+  const Json& size =
+      setting.contains("bytes") ? setting.at("bytes") : automatic_size(quota, setting);
   if (size.is_null()) return plan;
+  plan.needs =
+      needs_at_quota(size.get<uint64_t>(), setting.value("share", quota.value("share", "fifth")));
 
   QuotaPlan::Use total{quota.at("used_bytes").get<uint64_t>(), size.get<uint64_t>()};
   if (cluster_level >= kLevelWithKeysInQuota) {
@@ -76,6 +98,10 @@ std::string QuotaPlan::describe() const {
   std::string text = "mode: " + mode + (total ? " (enforced)\n" : " (not enforced)\n");
   if (total) text += "used: " + describe_use(*total) + "\n";
   if (keys) text += "keys: " + describe_use(*keys) + "\n";
+  if (needs)
+    text += "at this quota, each member needs " + quota_size_text(needs->memory_bytes) +
+            " of memory and " + quota_size_text(needs->disk_bytes) +
+            " of disk. Other services, plugin processes and clients need more\n";
   return text;
 }
 
@@ -85,8 +111,12 @@ Json QuotaPlan::to_json() const {
   };
   std::vector<std::string> warnings = shortages;
   warnings.insert(warnings.end(), doubts.begin(), doubts.end());
+  const Json needed =
+      needs ? Json{{"memory_bytes", needs->memory_bytes}, {"disk_bytes", needs->disk_bytes}}
+            : Json();
   return {{"dry_run", true},         {"mode", mode},          {"fits", shortages.empty()},
-          {"total", json_of(total)}, {"keys", json_of(keys)}, {"warnings", warnings}};
+          {"total", json_of(total)}, {"keys", json_of(keys)}, {"needs", needed},
+          {"warnings", warnings}};
 }
 
 }  // namespace tools

@@ -15,8 +15,13 @@ struct QuotaPlan {
     uint64_t used_bytes = 0, limit_bytes = 0;
   };
 
-  bool is_possible = true;  // at the cluster's feature level
+  struct Needs {  // of each member, for the tables and keys at the quota
+    uint64_t memory_bytes = 0, disk_bytes = 0;
+  };
+
+  uint32_t missing_level = 0;  // the feature level that it needs; 0: the cluster has that
   std::string mode{};
+  std::optional<Needs> needs{};          // present with `total`
   std::optional<Use> total{};            // nothing: no quota would be enforced
   std::optional<Use> keys{};             // nothing: they would keep their fixed limits
   std::vector<std::string> shortages{};  // why calls would fail, at once or soon

@@ -10,12 +10,18 @@
 namespace tools {
 namespace {
 
-Json quota_arguments(const std::string& text) {
+Json mode_arguments(const std::string& text) {
   if (text == "auto" || text == "warn" || text == "off") return {{"mode", text}};
   if (const auto bytes = parse_byte_size(text)) return {{"mode", "fixed"}, {"bytes", *bytes}};
   throw Failure(kUsage, "'" + text +
                             "' is not a quota: give auto, warn, off, or a whole size above 0 such "
                             "as 512MiB or 4GiB");
+}
+
+Json quota_arguments(const std::string& setting, const std::string& share) {
+  Json args = mode_arguments(setting);
+  if (!share.empty()) args["share"] = share;
+  return args;
 }
 
 std::string describe_quota(const Json& quota) {
@@ -26,6 +32,7 @@ std::string describe_quota(const Json& quota) {
   if (mode != "off") text += "\nquota: " + quota_size_text(quota.at("quota_bytes"));
   if (mode == "off" || mode == "fixed")
     text += "\nautomatic quota: " + quota_size_text(quota.at("auto_bytes"));
+  if (quota.contains("share")) text += "\nautomatic share: a " + quota.value("share", "");
   for (const Json& member : quota.at("members")) {
     text += "\nmemory limit of member " + cell_of(member.at("id"));
     text += ": " + quota_size_text(member.at("limit_bytes"));
@@ -49,18 +56,22 @@ QuotaPlan plan_with_leader(Session& session, const Json& args) {
   return plan_quota(quota, args, status.at("level").get<uint32_t>());
 }
 
+void require_quota_level(const QuotaPlan& plan) {
+  if (plan.missing_level != 0)
+    throw Failure(kFailed, "this setting needs feature level " +
+                               std::to_string(plan.missing_level) + "; run: raftcs level raise");
+}
+
 void print_quota_warnings(const QuotaPlan& plan) {
   for (const auto* texts : {&plan.shortages, &plan.doubts})
     for (const std::string& text : *texts)
       std::fprintf(stderr, "raftcs: warning: %s\n", text.c_str());
 }
 
-int check_table_quota(const Context& context, const std::string& setting) {
-  const Json args = quota_arguments(setting);
+int check_table_quota(const Context& context, const Json& args) {
   Session session(context.endpoint_list(), context.left_ms());
   const QuotaPlan plan = plan_with_leader(session, args);
-  if (!plan.is_possible)
-    throw Failure(kFailed, "setting the quota needs feature level 8; run: raftcs level raise");
+  require_quota_level(plan);
   if (context.json())
     print_json(plan.to_json());
   else
@@ -69,13 +80,17 @@ int check_table_quota(const Context& context, const std::string& setting) {
   return plan.shortages.empty() ? kDone : kFailed;
 }
 
-int run_table_quota(const Context& context, const std::optional<std::string>& setting) {
-  const std::string verb = setting ? "table_quota_set" : "table_quota";
-  const Json args = setting ? quota_arguments(*setting) : Json::object();
+int run_table_quota(const Context& context, const Json& args) {
+  const bool sets = !args.empty();
+  const std::string verb = sets ? "table_quota_set" : "table_quota";
   Session session(context.endpoint_list(), context.left_ms());
-  if (setting && enforces_quota(args)) print_quota_warnings(plan_with_leader(session, args));
+  if (sets && (enforces_quota(args) || args.contains("share"))) {
+    const QuotaPlan plan = plan_with_leader(session, args);
+    if (args.contains("share")) require_quota_level(plan);  // a leader of 0.8 would ignore it
+    print_quota_warnings(plan);
+  }
   const Json quota = parse_reply(session.admin({}, verb, args.dump()), verb);
-  const After after = setting ? After::kDoing : After::kAsking;
+  const After after = sets ? After::kDoing : After::kAsking;
   if (context.json())
     print_json(quota, after);
   else
@@ -99,13 +114,15 @@ void add_table_quota_command(CLI::App& table, Context& context) {
       ->add_flag("--dry-run", *dry_run,
                  "change nothing; exit with 1 if the rows or idempotency keys would lack room")
       ->needs(given);
-  command->callback([&context, text, given, dry_run] {
-    std::optional<std::string> setting;
-    if (given->count() != 0) setting = *text;
-    if (*dry_run)
-      context.action = [&context, text] { return check_table_quota(context, *text); };
-    else
-      context.action = [&context, setting] { return run_table_quota(context, setting); };
+  const auto share = std::make_shared<std::string>();
+  command->add_option("--share", *share, "the part of the memory that the automatic size takes")
+      ->check(CLI::IsMember({"third", "fifth"}))
+      ->needs(given);
+  command->callback([&context, text, share, given, dry_run] {
+    context.action = [&context, text, share, dry_run, sets = given->count() != 0] {
+      const Json args = sets ? quota_arguments(*text, *share) : Json::object();
+      return *dry_run ? check_table_quota(context, args) : run_table_quota(context, args);
+    };
   });
 }
 

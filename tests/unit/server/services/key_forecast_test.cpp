@@ -16,7 +16,8 @@ std::optional<KeyShortage> with_8_gib(uint64_t per_second, uint64_t after_s, uin
                             .oldest_age_ms = after_s * 1000,
                             .bytes_per_second = per_second * kKeyBytes,
                             .lasting_bytes_per_second = per_second * kKeyBytes};
-  const uint64_t bytes_max = tables::automatic_quota_bytes(uint64_t{8} << 30) / 2;
+  const uint64_t bytes_max =
+      tables::automatic_quota_bytes(uint64_t{8} << 30, rsm::QuotaShare::fifth) / 2;
   return forecast_keys({.bytes_max = bytes_max, .services = {usage}}, keep_s * 1000, 90);
 }
 

@@ -15,6 +15,7 @@ from raftcs import sql
 from raftcs.msgpack import pack
 
 MIB = 1 << 20
+QUOTA_BYTES = 256 * MIB // 3  # of members with 512 MiB
 VALUE_BYTES = 1_000_000
 SESSION_MS = 600_000
 HELLO, CREATE_SESSION, QUERY = 1, 2, 6
@@ -98,7 +99,7 @@ class Full(Limited):
         self.client = self.connect()
         self.shop = self.client.service('shop')
         self.shop.count(b'')
-        cluster.await_quota(256 * MIB // 3)
+        cluster.await_quota(QUOTA_BYTES)
         # In this order, the keys get their half on top of full tables.
         self.rows = fill_table(self.shop, VALUE_BYTES)
         self.receipts = fill_keys(self.shop, VALUE_BYTES)
@@ -115,7 +116,8 @@ class Full(Limited):
 
     def share_used(self, name: str) -> float:
         part = self.client.admin('table_quota')['parts'][name]
-        self.assertLessEqual(part['limit_bytes'], 32 * MIB)
+        limit_bytes = (QUOTA_BYTES + 1) // 2 if name == 'keys' else 32 * MIB
+        self.assertLessEqual(part['limit_bytes'], limit_bytes)
         return part['used_bytes'] / part['limit_bytes']
 
     def fill_pushes(self) -> None:

@@ -53,6 +53,7 @@ void read_limits(const config::Config& v, server::Options* o) {
   o->snapshot_log_bytes_grow = !v.is_set("snapshot.log_bytes");
   o->snapshot_work_ns = ms(v, "snapshot.work_ms");
   o->trailing_entries = u64(v, "snapshot.trailing_entries");
+  if (v.is_set("snapshot.absent_bytes")) o->absent_bytes = u64(v, "snapshot.absent_bytes");
   o->payload_bytes_max = u64(v, "limits.payload_bytes");
   o->name_keep_ms = u64(v, "limits.name_keep_ms");
   o->frame_bytes_max = u64(v, "limits.frame_bytes");

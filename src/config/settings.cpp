@@ -240,6 +240,10 @@ constexpr Setting kSettings[] = {
      nullptr},
     {"snapshot.trailing_entries", Type::integer, "1024", "0..1000000000", "",
      "Log entries before a snapshot that compaction keeps for lagging followers.", nullptr},
+    {"snapshot.absent_bytes", Type::bytes, "0", "0..1099511627776", "bytes",
+     "Log that an unreachable member may miss and still catch up without a snapshot. Unless it is "
+     "set, it is the size of the checkpoints of all services with their own directory.",
+     nullptr},
 
     {"limits.payload_bytes", Type::bytes, "1048576", "1..67108864", "bytes",
      "Maximum size of a command or query. Query results may have this size or 16 MiB, whichever is "

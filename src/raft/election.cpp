@@ -222,6 +222,7 @@ void Node::Impl::become_leader() {
   lead.clock = log_.last_time();  // D5: time goes on where the log stopped
   lead.clock_at = now_;
   lead.pace.since = now_;
+  lead.inherited_need = needed_from_ ? needed_from_ : log_.first();
   for (Index i = std::max(commit_.next(), log_.first()); i <= log_.last(); ++i)
     lead.uncommitted_bytes += log_.at(i).payload.size();
   role_ = std::move(lead);

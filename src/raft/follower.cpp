@@ -46,6 +46,7 @@ void Node::Impl::on_append(const Message& message, AppendRequest& request) {
   if (contradicted_by_ == message.from || contradicts_commit(request))
     return refuse_history(message.from);
   follow(message.from);
+  needed_from_ = request.needed_from;
   const Index prev = request.prev_index;
   if ((prev > commit_ || RCS_MUTANT("LR-07")) && !log_.term(prev).is(request.prev_term))
     return refuse_append(message, request);

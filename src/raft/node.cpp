@@ -44,13 +44,14 @@ Node::Impl::Impl(const Options& options, BootImage image, Mono now)
   if (image.snapshot) {
     snapshot_ = std::move(*image.snapshot);
     log_.reset({snapshot_.index, snapshot_.term, snapshot_.time});
+    adopt_covered(std::move(image.covered));
   }
   for (Entry& e : image.entries) {
     if (e.index != log_.last().next()) {
       RCS_CHECK(!"boot entries follow each other and the snapshot");
       break;
     }
-    const uint64_t place = e.index - log_.first();
+    const uint64_t place = e.index - snapshot_.index.next();
     append_entry(std::move(e));
     if (place < image.evicted_bytes.size()) log_.note_released(image.evicted_bytes[place]);
   }
@@ -216,6 +217,7 @@ void Node::Impl::take_write(Effects* out) {
 }
 
 Effects Node::Impl::take_effects() {
+  update_needed_from();
   if (compaction_goal_ > log_.base().index) cut_log(true);
   if (leading()) replicate();
   release_payloads();
@@ -330,6 +332,7 @@ void Node::set_passive(bool passive) {
 }
 
 void Node::keep_behind(Index index) { impl_->read_up_to_ = index; }
+void Node::set_retention(const Retention& retention) { impl_->retention_ = retention; }
 void Node::set_last_choice(bool last_choice) {
   InvariantGuard guard(*impl_);
   impl_->last_choice_ = last_choice;
@@ -444,7 +447,9 @@ bool Node::has_quorum_contact(Mono now) const { return impl_->has_quorum_contact
 Index Node::commit_index() const { return impl_->commit_; }
 NodeId Node::contradicted_by() const { return impl_->contradicted_by_; }
 Index Node::last_index() const { return impl_->log_.last(); }
-uint64_t Node::log_bytes() const { return impl_->log_.bytes(); }
+uint64_t Node::log_bytes() const {
+  return log_bytes_after(impl_->retention_.is_enabled() ? impl_->compaction_goal_ : Index());
+}
 uint64_t Node::log_memory_bytes() const { return impl_->log_.memory_bytes(); }
 Index Node::last_released(Index from, uint64_t bytes_max) const {
   const LogView& log = impl_->log_;

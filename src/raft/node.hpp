@@ -62,6 +62,23 @@ struct Options {
   uint64_t seed = 1;                       // election timeouts
 };
 
+// How much log stays for members that lack it, although a snapshot covers it (retention.cpp).
+struct Retention {
+  uint64_t absent_bytes = 0;         // that an unreachable member may lack
+  uint64_t referenced_bytes = 0;     // that a snapshot's receiver has to fetch in addition
+  uint64_t entries_max = 0;          // that any member may lack: each takes memory
+  uint64_t room_bytes = UINT64_MAX;  // that the disk can spare
+  bool is_enabled() const { return absent_bytes != 0 || referenced_bytes != 0; }
+  bool operator==(const Retention&) const = default;
+};
+
+// The entries up to a snapshot's index that are still on the disk. Only configurations have their
+// payload.
+struct CoveredLog {
+  std::vector<Entry> entries{};
+  std::vector<uint32_t> payload_bytes{};  // of each
+};
+
 // What storage found at start. Entries follow the snapshot (or start at 1) without a gap.
 struct BootImage {
   HardState hard_state;
@@ -70,6 +87,7 @@ struct BootImage {
   Index commit{};  // known to be committed when it was written; more may be
   // The payload sizes of the first entries, which are committed. Only configurations have theirs.
   std::vector<uint32_t> evicted_bytes{};
+  CoveredLog covered{};  // is cut at the first take_effects(), unless set_retention() keeps it
 };
 
 struct Outgoing {
@@ -245,6 +263,7 @@ class Node {
   // Somebody outside of the cluster reads the log and has it up to here: what is behind stays at
   // the next snapshot, within bounds. Index(): nobody does.
   void keep_behind(Index index);
+  void set_retention(const Retention& retention);  // takes effect without a further snapshot
   void entries_read(const Effects::ReadEntries& asked, std::vector<Entry> entries, Mono now);
   // `are_lost`: no other try will succeed. A snapshot takes their place: see wants_snapshot().
   void entries_failed(const Effects::ReadEntries& asked, bool are_lost, Mono now);
@@ -274,7 +293,7 @@ class Node {
   Index commit_index() const;
   NodeId contradicted_by() const;  // as in status()
   Index last_index() const;
-  uint64_t log_bytes() const;      // of the payloads since the first entry
+  uint64_t log_bytes() const;      // of all payloads but those that only Retention keeps
   uint64_t log_bytes_after(Index index) const;
   // Committed entries up to here may be released before they are applied.
   void allow_release(Index index);

@@ -8,6 +8,7 @@
 //   follower.cpp     follower side of the log: matching, truncation, answers (3.5)
 //   membership_change.cpp  configurations in the log (4)
 //   snapshot.cpp     compaction and the transfer of snapshots (5)
+//   retention.cpp    the log that stays for members that lack it
 //   evicted_entries.cpp     payloads that are on the disk only
 //   read_index.cpp   linearizable reads and quorum contact (6.4, 6.2)
 //   transfer.cpp     handing leadership over (3.10)
@@ -86,6 +87,7 @@ struct Leader {
   uint64_t round = 0;            // the last one started; never reused (RD-03)
   std::optional<Transfer> transfer;
   bool leaving = false;          // a committed configuration has no vote for this node (MB-11)
+  Index inherited_need;          // from where a peer may need the log until it has answered
   Pace pace;                     // where there is a witness
   Index told;                    // the highest position that a witness was sent
 
@@ -136,6 +138,8 @@ struct Node::Impl {
   SnapshotMeta snapshot_;     // the last one known durable here; index 0: none
   Index read_up_to_;          // by somebody outside of the cluster; 0: nobody reads
   Index compaction_goal_;     // the log is cut to here; beyond its base: when it can be
+  Retention retention_;
+  Index needed_from_;         // by some member, as the leader knows it; 0: by none
   std::vector<ConfigAt> configs_;  // every configuration entry in the log, in order
   VoterSets voters_;          // of membership()
   bool passive_ = false;      // seeks no election
@@ -286,6 +290,13 @@ struct Node::Impl {
   void chunk_lost(const SnapshotMeta& meta);
   void on_chunk_response(const Message& message, const SnapshotChunkResponse& response);
   void install(const SnapshotMeta& meta);
+
+  // --- retention.cpp ----------------------------------------------------------------------
+  void adopt_covered(CoveredLog covered);
+  bool can_retain(Index from, uint64_t bytes_max) const;
+  Index need_of(const Leader& lead, const Progress& peer) const;
+  void update_needed_from();
+  Index retained_from() const;
 
   // --- evicted_entries.cpp -----------------------------------------------------------------------
   void release_payloads();

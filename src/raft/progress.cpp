@@ -39,6 +39,7 @@ void Progress::to_snapshot(const SnapshotMeta& meta, Mono now) {
   notice_sent = false;
   commit_sent = Index();
   snapshot = SnapshotSend{meta, {}, {}, {}, now};
+  snapshot.begun_at = now;
   next = std::max(meta.index.next(), match.next());
 }
 

@@ -70,6 +70,7 @@ struct SnapshotSend {
   uint32_t unanswered = 0;  // tries since the last answer, while there is a newer snapshot
   uint32_t losses = 0;      // how often the peer has missed one of several chunks in flight
   uint64_t stage = 0;       // the highest one given to Node::snapshot_stage_reached()
+  Mono begun_at{};
 };
 
 // Of released entries, from the disk (evicted_entries.cpp).

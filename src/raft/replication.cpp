@@ -133,6 +133,7 @@ bool Node::Impl::send_append(Leader& lead, Progress& peer, bool with_entries) {
   request.prev_term = prev_term.term;
   request.commit = commit_;
   request.round = lead.round;
+  request.needed_from = needed_from_;
   if (with_entries && peer.next <= log_.last()) {
     request.entries = entries_for(peer);
     if (request.entries.empty()) return false;

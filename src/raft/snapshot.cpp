@@ -75,6 +75,7 @@ void Node::Impl::compact() {
     to = to.prev();
   }
   compaction_goal_ = to;
+  update_needed_from();
   cut_log(false);
 }
 
@@ -84,23 +85,28 @@ void Node::Impl::compact() {
 //
 // The log takes space, and state files may take hours to come. So a peer gets another snapshot
 // where too much would have to be held for it. A snapshot that is slower than twice its size of
-// log is on a line that could not carry the log either.
+// log is on a line that could not carry the log either. Retention may keep more.
 void Node::Impl::cut_log(bool later) {
   // A received snapshot may cover entries that the driver has yet to read and apply.
   Index to = std::min({compaction_goal_, durable_, applied_});
+  const bool retains = retention_.is_enabled();
+  if (const Index retained = retained_from()) to = std::min(to, retained.prev());
   if (const Leader* lead = leading()) {
     for (const Progress& p : lead->peers) {
       if (p.witness || !p.is_heard(now_, options_.election_timeout_ns)) continue;
-      if (p.mode != Progress::Mode::snapshot) {
-        if (later) to = std::min(to, p.match);
-        continue;
-      }
       const SnapshotMeta& sent = p.snapshot.meta;
-      const bool is_little = log_.bytes() <= std::max(options_.held_bytes, 2 * sent.size);
-      if (is_little && sent.index >= log_.base().index) to = std::min(to, sent.index);
+      const bool is_receiving = p.mode == Progress::Mode::snapshot;
+      const Index has = is_receiving ? sent.index : p.match;
+      const uint64_t bytes = retains ? log_.bytes_from(has.next()) : log_.bytes();
+      const bool is_little = bytes <= std::max(options_.held_bytes, 2 * sent.size);
+      const bool is_held = is_little && has >= log_.base().index;
+      // A peer that merely lags must not keep what Retention has released.
+      if (is_receiving ? is_held : later && (!retains || (is_held && p.snapshots_begun > 0)))
+        to = std::min(to, has);
     }
   }
-  if (to <= log_.base().index || (later && to < compaction_goal_)) return;
+  const bool may_wait = !retains || can_retain(log_.first(), retention_.absent_bytes);
+  if (to <= log_.base().index || (later && to < compaction_goal_ && may_wait)) return;
   log_.compact_to(to);
   configs_.erase(configs_.begin(), std::find_if(configs_.begin(), configs_.end(),
                                                 [&](const ConfigAt& c) { return c.index > to; }));

@@ -214,6 +214,13 @@ uint64_t state_hash(const Node::Impl& n) {
   h.add(n.second_choice_);
   h.add(std::max(n.compaction_goal_, n.log_.base().index));
   h.add(n.read_up_to_);
+  if (n.needed_from_) h.add(n.needed_from_);
+  if (const Retention& r = n.retention_; r.is_enabled()) {
+    for (uint64_t limit : {r.absent_bytes, r.referenced_bytes, r.entries_max, r.room_bytes})
+      h.add(limit);
+    if (const Leader* lead = n.leading())
+      for (const Progress& p : lead->peers) h.add(n.need_of(*lead, p));
+  }
   hash_log(n, &h);
   hash_writes(n, &h);
   h.add(n.contradicted_by_);

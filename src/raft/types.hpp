@@ -110,6 +110,7 @@ struct AppendRequest {
   Index commit;
   uint64_t round = 0;  // read round this message confirms when answered (RD-03); never reused
   std::vector<Entry> entries;  // contiguous, first at prev_index + 1; empty: heartbeat
+  Index needed_from{};  // a member may still need the log from here on (retention.cpp); 0: none
   bool operator==(const AppendRequest&) const = default;
 };
 struct AppendResponse {

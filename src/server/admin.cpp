@@ -369,7 +369,7 @@ std::string Node::Impl::status_json() const {
          {"durable_index", s.durable.value},
          {"snapshot_index", s.snapshot.value},
          {"store_us", members_.pace.typical_ns(node_.identity.node) / 1'000},
-         {"log_bytes", node_.raft.log_bytes()},
+         {"log_bytes", node_.raft.log_bytes_after(Index())},
          {"log_memory_bytes", node_.raft.log_memory_bytes()},
          {"log_file_bytes", log_file_bytes_},
          {"members", members},

@@ -37,6 +37,7 @@ NodeEffects Node::Impl::take_effects(Mono now) {
     reads_.step_clock();
     sessions_.propose(now);
     begin_read_round(now);
+    log_retention_.turn();
     run_raft(now);
     roles_changed(now);
     members_.drive_operations(now);

@@ -29,6 +29,7 @@ Node::Impl::Impl(const Options& options, const storage::Identity& identity,
       services_(node_, clients_, sessions_),
       checkpoints_(node_, clients_, sessions_.proposals, services_.replicas, upkeep_.snapshots),
       files_scrubbing_(node_, services_.replicas, upkeep_.scrubbing, now),
+      log_retention_(node_, image),
       reads_(node_, sessions_, services_.offers, services_.table_services),
       gateway_(node_, clients_, sessions_, reads_.rounds, services_.table_services,
                last_entry(image),
@@ -59,6 +60,7 @@ Node::Impl::Impl(const Options& options, const storage::Identity& identity,
     services_.quota.check_new_voter(member, patience, std::move(done));
   };
   node_.edit(Owner<Node>()).view.term = node_.raft.term();
+  log_retention_.turn();
   membership_changed(now);
   node_.update_health();
 }
@@ -188,6 +190,7 @@ void Node::Impl::log_done(const LogDone& done, Mono now) {
   if (!node_.can_take_part()) return;
   if (done.read) return log_was_read(*done.read, now);
   if (done.log_file_bytes != 0) log_file_bytes_ = done.log_file_bytes;
+  if (done.free_bytes) log_retention_.measured(*done.free_bytes);
   if (done.took_ns > 0) {
     node_.timings.log_writes.add(done.took_ns);
     members_.slow_disk.wrote(done.took_ns);

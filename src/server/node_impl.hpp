@@ -28,6 +28,7 @@
 #include "server/upkeep/code_changes.hpp"
 #include "server/upkeep/directory_checks.hpp"
 #include "server/upkeep/files_scrubbing.hpp"
+#include "server/upkeep/log_retention.hpp"
 #include "server/upkeep/upkeep.hpp"
 
 namespace raftcs::server {
@@ -94,6 +95,7 @@ struct Node::Impl {
   ApplyFeed feed_{node_};
   FilesScrubbing files_scrubbing_;
   DirectoryChecks directory_checks_{node_, services_.replicas, services_.transfers};
+  LogRetention log_retention_;
   Reads reads_;
   Gateway gateway_;
   Relays relays_;

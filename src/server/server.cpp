@@ -150,6 +150,7 @@ Status RealServer::start(const std::vector<plugin::EmbeddedType>& types) {
   RCS_TRY(bind_sockets());
   RCS_TRY(find_cluster());
   std::vector<std::string> notes;
+  options_.has_directories = has_directories(*fs_, options_.data_dir);
   RCS_ASSIGN(dir, open_data_dir(*fs_, options_, sys::os_random(), &notes));
   dir_ = std::move(dir);
   for (const std::string& note : notes) log(RAFTCS_LOG_WARNING, note);

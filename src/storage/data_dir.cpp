@@ -73,6 +73,10 @@ class DataDirFiles final : public DataDir {
   uint64_t first_segment() const override { return log_.first_segment(); }
   Status leave_segment(uint64_t number) override { return log_.leave(number); }
   Status space() const override { return log_.space(); }
+  std::optional<uint64_t> free_bytes() const override {
+    const Result<uint64_t> free = fs_.free_bytes(path_);
+    return free ? std::optional(*free) : std::nullopt;
+  }
   bool prepare_ahead() override { return log_.prepare_ahead(); }
   bool is_prepared() const override { return log_.is_prepared(); }
   uint64_t log_file_bytes() const override { return log_.bytes(); }

@@ -39,6 +39,7 @@ struct Options {
   // Opens a log whose files have lost their end, but are good as far as they go: see shortened().
   bool accept_shortened = false;
   uint64_t image_bytes_max = UINT64_MAX;  // beyond this, committed payloads stay on the disk
+  bool gives_covered = false;             // fills raft::BootImage::covered
   Bounds bounds;  // no settings
 };
 
@@ -157,6 +158,7 @@ class DataDir {
   // NO_SPACE: less is free than Options::reserve_bytes. Entries are stored still, so propose none
   // that can be refused.
   virtual Status space() const { return Status::ok(); }
+  virtual std::optional<uint64_t> free_bytes() const { return std::nullopt; }
   virtual uint64_t log_file_bytes() const = 0;  // from any thread
 
   // [snapshot lane]

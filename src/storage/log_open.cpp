@@ -31,8 +31,8 @@ Status LogFiles::open(const std::optional<raft::SnapshotMeta>& snapshot,
                       std::vector<std::string>* notes, raft::BootImage* image) {
   RCS_TRY(reread_segments());
   bool needs_reset = false;
-  auto recovered =
-      recover_log(fs_, directory_, incarnation_, snapshot, &needs_reset, options_.image_bytes_max);
+  auto recovered = recover_log(fs_, directory_, incarnation_, snapshot, &needs_reset,
+                               options_.image_bytes_max, options_.gives_covered);
   if (instead_of && (!recovered || needs_reset || !holds(*recovered, instead_of->meta)))
     return instead_of->status;
   RCS_TRY(recovered.status());
@@ -47,7 +47,10 @@ Status LogFiles::open(const std::optional<raft::SnapshotMeta>& snapshot,
   }
   RCS_TRY(adopt(state, notes));
   // The node asks for it when it takes the next snapshot, which may never fit.
-  if (snapshot && is_low_on_space()) RCS_TRY(compact(snapshot->index));
+  if (snapshot && is_low_on_space())
+    RCS_TRY(compact(snapshot->index));
+  else
+    image->covered = std::move(state.covered);
   if (state.torn && shortened_.is_ok())
     notes->push_back("the last write to " + path_of(segments_.back().number) +
                      " was truncated at offset " + std::to_string(end_) + ", after entry " +

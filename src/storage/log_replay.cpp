@@ -129,6 +129,18 @@ void LogReplay::evict_committed() {
   }
 }
 
+void LogReplay::keep_covered(size_t count) {
+  raft::CoveredLog& covered = state_.covered;
+  covered.entries.reserve(count);
+  for (size_t i = 0; i < count; ++i) {
+    raft::Entry& entry = covered.entries.emplace_back(state_.entries[i]);
+    covered.payload_bytes.push_back(i < state_.evicted_bytes.size()
+                                        ? state_.evicted_bytes[i]
+                                        : static_cast<uint32_t>(entry.payload.size()));
+    if (entry.type != raft::EntryType::config) entry.payload = {};
+  }
+}
+
 void LogReplay::keep_entries(size_t count) {
   state_.entries.resize(count);
   state_.evicted_bytes.resize(std::min(count, state_.evicted_bytes.size()));
@@ -184,7 +196,7 @@ LostEnd LogReplay::lost_end(uint64_t segment, uint64_t file_bytes, const std::st
 }
 
 Result<LogState> LogReplay::finish(const std::optional<raft::SnapshotMeta>& snapshot,
-                                   bool* needs_reset) {
+                                   bool* needs_reset, bool gives_covered) {
   *needs_reset = false;
   if (state_.segments.empty())
     return {RAFTCS_ERR_CORRUPT, "the directory " + directory_ +
@@ -212,6 +224,7 @@ Result<LogState> LogReplay::finish(const std::optional<raft::SnapshotMeta>& snap
       reset(snapshot->index, snapshot->term);
     } else {
       const auto drop = static_cast<ptrdiff_t>(covered - state_.base);
+      if (gives_covered) keep_covered(static_cast<size_t>(drop));
       state_.entries.erase(state_.entries.begin(), state_.entries.begin() + drop);
       std::vector<uint32_t>& evicted = state_.evicted_bytes;
       evicted.erase(evicted.begin(), evicted.begin() + std::min(drop, std::ssize(evicted)));
@@ -225,7 +238,7 @@ Result<LogState> LogReplay::finish(const std::optional<raft::SnapshotMeta>& snap
 Result<LogState> recover_log(sys::FileSystem& fs, const std::string& directory,
                              const Uuid& incarnation,
                              const std::optional<raft::SnapshotMeta>& snapshot, bool* needs_reset,
-                             uint64_t bytes_max) {
+                             uint64_t bytes_max, bool gives_covered) {
   RCS_ASSIGN(names, fs.list(directory));
   LogReplay replay(directory, bytes_max);
   for (const std::string& name : names) {
@@ -245,7 +258,7 @@ Result<LogState> recover_log(sys::FileSystem& fs, const std::string& directory,
     if (!scan) return scan.status().with_context(path);
     RCS_TRY(replay.add(*scan));
   }
-  return replay.finish(snapshot, needs_reset);
+  return replay.finish(snapshot, needs_reset, gives_covered);
 }
 
 }  // namespace raftcs::storage

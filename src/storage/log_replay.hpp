@@ -46,6 +46,7 @@ struct LogState {
   Term base_term;  // 0: unknown
   std::vector<raft::Entry> entries;
   std::vector<uint32_t> evicted_bytes;  // as in raft::BootImage
+  raft::CoveredLog covered;             // likewise, if it was asked for
   EntryPlaces places;  // of these, and perhaps of earlier ones
   uint64_t end = 0;  // of the last begun segment
   uint32_t end_checksum = 0;
@@ -74,7 +75,8 @@ class LogReplay {
   }
   // After the last one. Trims what the snapshot covers; *needs_reset when the log as it
   // lies on disk must be declared void (behind the snapshot, or in conflict with it).
-  Result<LogState> finish(const std::optional<raft::SnapshotMeta>& snapshot, bool* needs_reset);
+  Result<LogState> finish(const std::optional<raft::SnapshotMeta>& snapshot, bool* needs_reset,
+                          bool gives_covered = false);
 
  private:
   Status replay(const SegmentScan& scan);
@@ -82,6 +84,7 @@ class LogReplay {
   Status apply(const SegmentScan& scan, const ScannedRecord& record);
   Status apply_entry(const SegmentScan& scan, const ScannedRecord& record);
   void evict_committed();
+  void keep_covered(size_t count);
   void keep_entries(size_t count);
   void truncate(Index from);
   void reset(Index index, Term term);
@@ -99,6 +102,6 @@ class LogReplay {
 Result<LogState> recover_log(sys::FileSystem& fs, const std::string& directory,
                              const Uuid& incarnation,
                              const std::optional<raft::SnapshotMeta>& snapshot, bool* needs_reset,
-                             uint64_t bytes_max);
+                             uint64_t bytes_max, bool gives_covered = false);
 
 }  // namespace raftcs::storage

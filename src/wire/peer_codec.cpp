@@ -57,7 +57,7 @@ struct BodyPacker {
     out.pack_uint64(m.asked_term.value);
   }
   void operator()(const raft::AppendRequest& m) const {
-    pack_message_head(out, 5, Kind::append_request, term);
+    pack_message_head(out, m.needed_from ? 6 : 5, Kind::append_request, term);
     out.pack_uint64(m.prev_index.value);
     out.pack_uint64(m.prev_term.value);
     out.pack_uint64(m.commit.value);
@@ -71,6 +71,7 @@ struct BodyPacker {
       out.pack_int64(entry.time.ns);
       pack_blob(out, entry.payload.data(), entry.payload.size());
     }
+    if (m.needed_from) out.pack_uint64(m.needed_from.value);
   }
   void operator()(const raft::AppendResponse& m) const {
     pack_message_head(out, 6, Kind::append_response, term);
@@ -147,6 +148,12 @@ class PeerReader {
   void read(uint32_t fields, uint32_t known, Body* body) {
     if (fields < 2 + known) return in_.fail("message", "lacks fields");
     fill(body);
+    if constexpr (std::is_same_v<Body, raft::AppendRequest>) {
+      if (fields > 2 + known) {
+        body->needed_from = Index(u64("needed_from"));
+        ++known;
+      }
+    }
     for (uint32_t i = 2 + known; i < fields && !in_.failed(); ++i) in_.skip("message");
   }
   void fill(raft::VoteRequest* m) {

@@ -18,6 +18,7 @@ struct Bounds {
   uint32_t append_entries_max = 16'384;    // in one append
   uint64_t trailing_bytes = 16 << 20;      // log bytes retained before a snapshot's index
   uint64_t held_bytes = 512 << 20;         // log bytes retained for a snapshot's receiver
+  uint64_t absent_entries = 500'000;       // that a member may lack; each takes about 100 bytes
   uint64_t log_memory_bytes = 1 << 20;     // applied entries in memory; older ones are on disk
   uint64_t apply_window_bytes = 16 << 20;  // unapplied entries that the apply thread holds
   uint64_t snapshot_chunk_bytes = 256 << 10;

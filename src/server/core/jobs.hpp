@@ -47,6 +47,7 @@ struct LogJob {
   bool list_segments = false;         // for scrubbing (scrub_plan.hpp)
   std::optional<uint64_t> ask_about;  // is this segment still part of the log? ...
   bool leave = false;                 // ... then nothing more is written to it
+  bool measures_space = false;
 };
 struct LogDone {
   std::optional<LogWasRead> read;  // then it has nothing else
@@ -60,6 +61,7 @@ struct LogDone {
   std::optional<std::vector<storage::ScrubTarget>> listed;
   std::optional<uint64_t> asked_about;
   DurationNs took_ns = 0;  // of all that was written at once; 0: not measured, here and below
+  std::optional<uint64_t> free_bytes{};  // with measures_space
 };
 
 // --- apply lane -----------------------------------------------------------------------

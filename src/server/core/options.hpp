@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -47,11 +48,12 @@ struct Options {
   // Advertised to clients; default: from `cluster`, else the bound one.
   std::string client_advertise;
   std::string peer_advertise;
-  // The next three fields are not settings. Earlier runs stored them
+  // The next four fields are not settings. Earlier runs stored them
   // (start/advertised_addresses.hpp).
   Place other_place;                      // alternative addresses of this node; may be empty
   std::vector<std::string> left_clients;  // client addresses that are no longer advertised
   std::map<ServiceNum, plugin::Edition> known_libraries;  // core/library_record.hpp
+  bool has_directories = false;                           // a service has its own directory
   std::string http_listen;  // HOST:PORT of metrics, probes and a page; empty: none
   std::string plugins_dir;  // empty: no plugins
   DurationNs query_timeout_ns = 60 * kNsPerSecond;  // limits a concurrent query
@@ -92,6 +94,7 @@ struct Options {
   bool snapshot_entries_grow = false, snapshot_log_bytes_grow = false;  // with the snapshot's size
   DurationNs snapshot_work_ns = 5 * kNsPerSecond;  // ... or this much work (replay_time.hpp)
   uint64_t trailing_entries = 1'024;
+  std::optional<uint64_t> absent_bytes;  // nullopt: the size of the directories' checkpoints
   uint64_t payload_bytes_max = 1 << 20;
   uint64_t name_keep_ms = 24 * 3600 * 1000;  // retention of idempotency keys and their replies
   uint64_t frame_bytes_max = 64 << 20;

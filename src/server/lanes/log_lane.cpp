@@ -77,6 +77,7 @@ std::vector<LogDone> LogLane::run(std::vector<LogJob>* jobs) {
       if (!ahead.is_ok() && ahead.code() != RAFTCS_ERR_NO_SPACE) result.status = ahead;
     }
     result.space = space();
+    if (job.measures_space) result.free_bytes = dir_.free_bytes();
     result.log_file_bytes = dir_.log_file_bytes();
     bool failed = !result.status.is_ok();
     done.push_back(std::move(result));

@@ -200,6 +200,7 @@ Status leap_if_marked(sys::FileSystem& fs, const std::string& directory, storage
   image->snapshot = *snapshot;
   image->entries.clear();
   image->evicted_bytes.clear();
+  image->covered = {};
   image->commit = {};
   for (const rsm::ServiceInfo& s : *unaware) engines.changed.erase(s.num);  // an older plugin
   // An empty record, so that the old version can still take over if the rebuild fails.

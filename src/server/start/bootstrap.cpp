@@ -6,6 +6,7 @@
 #include "raft/membership.hpp"
 #include "server/recovery/restore.hpp"
 #include "server/start/damage.hpp"
+#include "state_files/paths.hpp"
 #include "storage/healing.hpp"
 #include "storage/identity_file.hpp"
 #include "storage/record.hpp"
@@ -163,6 +164,7 @@ Result<std::unique_ptr<storage::DataDir>> make_and_open(sys::FileSystem& fs, con
   storage_options.reserve_bytes = options.disk_reserve_bytes;
   storage_options.accept_shortened = accept_shortened;
   storage_options.image_bytes_max = options.bounds.apply_window_bytes;
+  storage_options.gives_covered = options.has_directories || options.absent_bytes > 0u;
   storage_options.bounds = options.storage_bounds;
   return storage::DataDir::open(fs, options.data_dir, storage_options, notes);
 }
@@ -187,6 +189,14 @@ bool is_witness(sys::FileSystem& fs, const Options& options) {
   if (const auto identity = storage::read_identity(fs, options.data_dir)) return identity->witness;
   const auto position = fs.exists(storage::join_path(options.data_dir, storage::kPositionName));
   return (position && *position) || founds_or_joins_as_witness(options);
+}
+
+bool has_directories(sys::FileSystem& fs, const std::string& data_dir) {
+  const std::string of_trials = files::of_service(data_dir, 0).prefix;
+  const auto names = fs.list(data_dir);
+  return names && std::ranges::any_of(*names, [&](const std::string& name) {
+           return files::is_directory_root(name) && !name.starts_with(of_trials);
+         });
 }
 
 Result<Uuid> founded_cluster(const Options& options, const Uuid& incarnation) {

@@ -26,6 +26,8 @@ Status check_owner(const Options& options, const storage::Identity& owner);
 
 // What the directory was made for, or will be.
 bool is_witness(sys::FileSystem& fs, const Options& options);
+// Whether a service has its own directory there.
+bool has_directories(sys::FileSystem& fs, const std::string& data_dir);
 
 // Makes or opens the directory. `notes` gets sentences about recovery for the log. Damage that is
 // no torn tail: see damage.hpp.

@@ -413,7 +413,22 @@ std::string settings_page() {
     page += "| `" + std::string(s.name) + "` | " + type_name(s.type) + " | " + value + " | " +
             range + " | " + s.unit + " | " + s.text + " |\n";
   }
-  return page;
+  return page +
+         "\n## Settings of a service\n\n"
+         "`services.NAME.KEY` passes a value to the state machine of the service `NAME` on this "
+         "node, such as the size of\na cache. A deterministic service in C or C++ reads it through "
+         "`RAFTCS_SETTINGS_EXTENSION`, in every execution\nmode. Members may have different "
+         "values, so a value must not affect results.\n\n"
+         "```toml\n[services.store]\ncache_bytes = \"512MiB\"\n```\n\n"
+         "- A key has 1 to 128 letters, digits, `_` or `-`. A service has at most 128 keys.\n"
+         "- A value is a string of at most 64 KiB, which the node neither interprets nor logs. "
+         "A TOML integer becomes its\n  decimal digits, and a list is joined with commas.\n"
+         "- A change takes effect when the node restarts.\n"
+         "- Settings belong to the name. They also apply to the trial of `raftcs service create`, "
+         "and a renamed service gets\n  those of its new name.\n"
+         "- The node logs a warning if no service has the name, or if the service cannot read "
+         "settings: a table service, one\n  in another language, or one in a "
+         "`raftcs-plugin-host` of release 0.8 or earlier.\n";
 }
 
 }  // namespace raftcs::config

@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "base/result.hpp"
+#include "config/service_settings.hpp"
 
 namespace raftcs::config {
 
@@ -67,8 +68,12 @@ class Config {
   int64_t integer(std::string_view name) const;
   bool boolean(std::string_view name) const;
   std::string text(std::string_view name) const;
+  const SettingsByService& services() const { return services_; }
 
  private:
+  Status set_for_service(std::string_view name, std::string_view value);
+
+  SettingsByService services_;
   std::map<std::string, std::string, std::less<>> values_;
 };
 

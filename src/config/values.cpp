@@ -147,9 +147,45 @@ Status check_witness(const std::vector<Member>& members) {
                  std::to_string(with_data));
 }
 
+constexpr std::string_view kServicesPrefix = "services.";
+constexpr size_t kServiceWordBytesMax = 128;
+constexpr size_t kServiceValueBytesMax = 64 << 10;
+constexpr size_t kServiceSettingsMax = 128;
+
+// The name of a service may have dots, so a key cannot.
+Result<std::pair<std::string, std::string>> service_and_key(std::string_view name) {
+  constexpr std::string_view kLower = "abcdefghijklmnopqrstuvwxyz0123456789_-";
+  const auto is_word = [&](std::string_view word, const char* more) {
+    return !word.empty() && word.size() <= kServiceWordBytesMax &&
+           word.find_first_not_of(std::string(kLower) + more) == std::string_view::npos;
+  };
+  const std::string_view rest = name.substr(kServicesPrefix.size());
+  const size_t dot = rest.rfind('.');
+  if (dot != std::string_view::npos && is_word(rest.substr(0, dot), ".") &&
+      is_word(rest.substr(dot + 1), "ABCDEFGHIJKLMNOPQRSTUVWXYZ"))
+    return std::pair(std::string(rest.substr(0, dot)), std::string(rest.substr(dot + 1)));
+  return Status(RAFTCS_ERR_UNKNOWN_OPTION,
+                "'" + std::string(name.substr(0, 300)) +
+                    "' is not services.NAME.KEY, with the name of a service and a key of 1 to 128 "
+                    "letters, digits, '_' or '-'");
+}
+
 }  // namespace
 
+Status Config::set_for_service(std::string_view name, std::string_view value) {
+  RCS_ASSIGN(parts, service_and_key(name));
+  if (value.size() > kServiceValueBytesMax || value.find('\0') != std::string_view::npos)
+    return invalid(std::string(name) + ": text without NUL of at most 64 KiB is expected");
+  ServiceSettings& settings = services_[parts.first];
+  if (settings.size() == kServiceSettingsMax && !settings.contains(parts.second))
+    return invalid(std::string(name) + ": a service has at most " +
+                   std::to_string(kServiceSettingsMax) + " settings");
+  settings[parts.second] = value;
+  return {};
+}
+
 Status Config::set(std::string_view name, std::string_view value) {
+  if (name.starts_with(kServicesPrefix)) return set_for_service(name, value);
   const Setting* setting = find(name);
   if (!setting) return unknown(name);
   Result<std::string> text = canonical(*setting, value);
@@ -159,6 +195,12 @@ Status Config::set(std::string_view name, std::string_view value) {
 }
 
 Result<std::string> Config::get(std::string_view name) const {
+  if (name.starts_with(kServicesPrefix)) {
+    RCS_ASSIGN(parts, service_and_key(name));
+    const auto service = services_.find(parts.first);
+    const bool has_key = service != services_.end() && service->second.contains(parts.second);
+    return has_key ? service->second.at(parts.second) : std::string();
+  }
   const Setting* setting = find(name);
   if (!setting) return unknown(name);
   auto it = values_.find(name);

@@ -27,6 +27,15 @@ raftcs_status_t fail_call(const Status& why) {
   return RAFTCS_ERR_PLUGIN_FAILED;
 }
 
+wire::Texts settings_in(const raftcs_host_t* host) {
+  const auto* offered = static_cast<const raftcs_service_settings_t*>(
+      host->extension(host, RAFTCS_SETTINGS_EXTENSION));
+  wire::Texts settings;
+  for (uint32_t i = 0; offered != nullptr && i < offered->count; ++i)
+    settings.emplace_back(offered->names[i], offered->values[i]);
+  return settings;
+}
+
 }  // namespace
 
 Instance::Instance(Launch launch, About about, const raftcs_host_t* host,
@@ -61,10 +70,16 @@ Status Instance::start_at(uint32_t apply_version) {
   };
   RCS_ASSIGN(program, Program::start(launch, say, &hello));
   program_ = std::move(program);
-  knows_level_ = std::ranges::any_of(
-      std::get<wire::ProgramHello>(hello.message).types,
-      [](const wire::ProgramType& type) { return (type.calls & wire::kHasLevel) != 0; });
-  wire::ProgramCreate message{about_.type, service_, apply_version, {}};
+  uint32_t calls = 0;
+  for (const wire::ProgramType& type : std::get<wire::ProgramHello>(hello.message).types)
+    calls |= type.calls;
+  knows_level_ = (calls & wire::kHasLevel) != 0;
+  wire::ProgramCreate message{about_.type, service_, apply_version, {}, settings_in(host_)};
+  if (!message.settings.empty() && (calls & wire::kHasSettings) == 0) {
+    message.settings.clear();
+    warn("the settings services." + service_ +
+         ".* are not used: they need a type in C or C++, and a raftcs-plugin-host of this release");
+  }
   if (home_ != nullptr) {
     program_->activity()->continue_totals_from(*home_->activity);
     home_->activity = program_->activity();

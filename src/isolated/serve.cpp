@@ -18,6 +18,7 @@
 #include "net/ipc_channel.hpp"
 #include "plugin/descriptor.hpp"
 #include "plugin/loader.hpp"
+#include "plugin/settings_hosts.hpp"
 #include "rsm/services.hpp"
 #include "state_files/home.hpp"
 #include "sys/clock.hpp"
@@ -61,6 +62,8 @@ class Serving {
       if (text != nullptr) self(host->ctx).log(level, {text, size});
     };
     host_.extension = [](const raftcs_host_t* host, const char* id) -> const void* {
+      const auto& settings = self(host->ctx).settings_;
+      if (settings && std::strcmp(id, RAFTCS_SETTINGS_EXTENSION) == 0) return settings->get();
       const auto& home = self(host->ctx).home_;
       return home && std::strcmp(id, files::kHomeExtension) == 0 ? &*home : nullptr;
     };
@@ -155,7 +158,7 @@ class Serving {
         told.calls |= wire::kHasSessionPresence;
       if (rsm::function_of(*t, &raftcs_sm_type_t::timer) != nullptr) told.calls |= wire::kHasTimer;
       if (t->extension != nullptr) told.calls |= wire::kHasLeap;  // checked at the jump itself
-      told.calls |= wire::kHasSave | wire::kHasQueries | wire::kHasLevel;
+      told.calls |= wire::kHasSave | wire::kHasQueries | wire::kHasLevel | wire::kHasSettings;
       if ((t->flags & RAFTCS_SM_CONCURRENT_QUERY) != 0)
         told.calls |= wire::kHasBeside | wire::kHasStreams;
     }
@@ -208,6 +211,8 @@ class Serving {
       return;
     }
     service_.type = *type;
+    if (!m.settings.empty())
+      settings_.emplace(std::map<std::string, std::string>(m.settings.begin(), m.settings.end()));
     for (const wire::ProgramFiles& files : m.files) {
       home_.emplace();
       home_->fs = disk_.get();
@@ -547,6 +552,7 @@ class Serving {
       sys::gate_writes(sys::posix_file_system(), current_check_sink());
   const std::shared_ptr<files::Activity> activity_;
   std::optional<files::Home> home_;  // location of the service's state files
+  std::optional<plugin::OfferedSettings> settings_;
   rsm::Service service_;
   Bytes answer_frame_;
   wire::ProgramMessage answer_;

@@ -70,6 +70,11 @@ class Registry : public rsm::TypeSource {
   void load_first(const std::vector<std::string>& files) {
     first_.insert(files.begin(), files.end());
   }
+  // Adds an extension to host(). Call it before the first instance is created.
+  void extend_host(const char* id, const void* offered) {
+    auto& [extension, host_with] = *contexts_.try_emplace(id).first;
+    service_host_ = host_with.emplace(service_host_, extension.c_str(), offered).get();
+  }
   // The type must outlive the registry.
   Status register_type(const EmbeddedType& embedded);
   Status register_type(const raftcs_sm_type_t* type) { return register_type(EmbeddedType{type}); }

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <cstddef>
 
+#include "rsm/service_hosts.hpp"
+
 namespace raftcs::rsm {
 namespace {
 
@@ -164,8 +166,9 @@ Result<std::shared_ptr<Service>> open_service(TypeSource& types, const std::stri
   args.service = service->name.c_str();
   std::string what;
   void* sm = nullptr;
+  const raftcs_host_t* const host = host_for(types.host(), name);
   const raftcs_status_t status =
-      service->call("create", entry, &what, [&] { return type->create(types.host(), &args, &sm); });
+      service->call("create", entry, &what, [&] { return type->create(host, &args, &sm); });
   if (status != RAFTCS_OK) return service->failure("create", entry, status, what);
   if (sm == nullptr) return service->failure("create", entry, status, "it returned no instance");
   service->sm = sm;

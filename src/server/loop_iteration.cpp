@@ -67,6 +67,7 @@ NodeEffects Node::Impl::take_effects(Mono now) {
     node_.log_line(RAFTCS_LOG_WARNING, std::move(refusal));
   const bool has_all = node_.identity.witness || node_.applied >= node_.raft.commit_index();
   caught_up_ = caught_up_ || (node_.view.leader && has_all);
+  if (caught_up_) unused_settings_.turn();
   feed_.step(feed_.holds_jobs() && services_.replicas.is_any_behind());
   for (const ApplyJob& job : node_.out.apply)
     if (const auto* batch = std::get_if<ApplyEntries>(&job))

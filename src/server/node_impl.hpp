@@ -22,6 +22,7 @@
 #include "server/relay/relays.hpp"
 #include "server/sending.hpp"
 #include "server/services/service_manager.hpp"
+#include "server/services/unused_settings.hpp"
 #include "server/sessions/sessions.hpp"
 #include "server/upkeep/apply_feed.hpp"
 #include "server/upkeep/checkpoints.hpp"
@@ -92,6 +93,7 @@ struct Node::Impl {
   ServiceManager services_;
   Checkpoints checkpoints_;
   CodeChanges code_changes_{node_};
+  UnusedSettings unused_settings_{node_};
   ApplyFeed feed_{node_};
   FilesScrubbing files_scrubbing_;
   DirectoryChecks directory_checks_{node_, services_.replicas, services_.transfers};

@@ -10,6 +10,7 @@
 
 #include <cstdint>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -37,6 +38,7 @@ enum ProgramCalls : uint32_t {  // optional functions that a type has
   kHasStreams = 128,  // knows unix:// addresses
   kHasQueries = 256,
   kHasLevel = 512,  // knows ProgramLevel
+  kHasSettings = 1024,  // passes ProgramCreate::settings on
 };
 
 struct ProgramType {
@@ -106,12 +108,14 @@ struct ProgramCreate {
   std::string_view type, service;
   uint32_t apply_version = 1;
   std::vector<ProgramFiles> files;  // one or none
+  Texts settings{};                 // not written if there are none
   template <class V, class Io>
   static void fields(V& v, Io& io) {
     io.text("type", v.type);
     io.text("service", v.service);
     io.number("apply_version", v.apply_version);
     io.list("files", v.files);
+    if (!std::is_const_v<V> || !v.settings.empty()) io.texts("settings", v.settings);
   }
 };
 

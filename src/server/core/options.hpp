@@ -10,6 +10,7 @@
 #include "base/time.hpp"
 #include "base/uuid.hpp"
 #include "config/moment.hpp"
+#include "config/service_settings.hpp"
 #include "isolated/options.hpp"
 #include "plugin/library.hpp"
 #include "server/core/bounds.hpp"
@@ -74,6 +75,7 @@ struct Options {
   bool restore_pauses_timers = false;
 
   SecurityFiles security;
+  config::SettingsByService service_settings;
 
   DurationNs heartbeat_ns = 50 * kNsPerMs;
   DurationNs election_timeout_ns = 500 * kNsPerMs;

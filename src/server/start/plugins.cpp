@@ -22,6 +22,8 @@ bool names(const std::vector<std::string>& files, const std::string& file) {
 }  // namespace
 
 Status Plugins::load(const std::vector<plugin::EmbeddedType>& types) {
+  for (const auto& [service, values] : options_.service_settings) settings_.add(service, values);
+  registry_.extend_host(rsm::kServiceHostsExtension, static_cast<rsm::ServiceHosts*>(&settings_));
   registry_.set_apart(&isolated_);
   registry_.inspect_first();
   registry_.keep_in_node(

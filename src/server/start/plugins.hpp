@@ -14,6 +14,7 @@
 
 #include "isolated/loader.hpp"
 #include "plugin/registry.hpp"
+#include "plugin/settings_hosts.hpp"
 #include "server/core/effects.hpp"
 #include "server/core/options.hpp"
 #include "server/plugins/plugin_errors.hpp"
@@ -65,6 +66,7 @@ class Plugins {
   const Log log_;
   std::mutex errors_mutex_;
   PluginErrors errors_;
+  plugin::SettingsHosts settings_;
   isolated::Loader isolated_;
   plugin::Registry registry_;
   std::map<std::string, std::string> embedded_files_;  // by type

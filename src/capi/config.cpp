@@ -68,6 +68,30 @@ void read_limits(const config::Config& v, server::Options* o) {
   o->session_timeout_ms_max = u64(v, "session.timeout_max_ms");
 }
 
+// Requires: the other options are read.
+Status read_import(const config::Config& v, server::Options* o) {
+  server::Import& import = o->import;
+  import = {v.text("server.import"), v.text("server.import_service"), v.text("server.import_type"),
+            v.text("server.import_into")};
+  if (import.into.ends_with('/')) import.into.pop_back();
+  if (import.source.empty()) {
+    for (const char* name : {"server.import_service", "server.import_type", "server.import_into"})
+      if (!v.text(name).empty()) return invalid(std::string(name) + " requires server.import");
+    return {};
+  }
+  if (import.service.empty() || import.type.empty())
+    return invalid("server.import requires server.import_service and server.import_type");
+  if (!o->join.empty() || !o->cluster.empty() || !o->restore.empty() || o->witness)
+    return invalid(
+        "server.import creates a single-node cluster that others join: remove server.cluster, "
+        "server.join, server.restore and server.witness");
+  if (!o->first_services.empty())
+    return invalid(
+        "server.import creates no other services: remove server.auto_services, and use 'raftcs "
+        "service create'");
+  return {};
+}
+
 class ConfiguredServerKeys final : public net::ServerKeyFiles {
  public:
   ConfiguredServerKeys(std::string setting, config::KeyList list)
@@ -218,6 +242,7 @@ Result<server::Options> server_options(const config::Config& v) {
   o.auto_services = v.text("server.auto_services") != "false";
   if (o.auto_services && !v.boolean("server.auto_services"))
     o.first_services = config::split_list(v.text("server.auto_services"));
+  RCS_TRY(read_import(v, &o));
   return o;
 }
 

@@ -36,7 +36,8 @@ constexpr int64_t kLogLinesUntakenMax = 20'000;
 
 Status make_server_paths_absolute(server::Options* options) {
   for (std::string* path : {&options->data_dir, &options->plugins_dir, &options->restore,
-                            &options->security.key, &options->security.allow})
+                            &options->import.source, &options->security.key,
+                            &options->security.allow})
     RCS_TRY(config::make_absolute(path));
   return config::make_key_list_absolute(&options->security.server_keys);
 }

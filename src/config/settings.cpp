@@ -57,6 +57,15 @@ Status check_cluster_id(std::string_view v) {
   return {RAFTCS_ERR_INVALID_ARGUMENT, "32 hexadecimal digits are expected"};
 }
 
+Status check_subdirectory(std::string_view v) {
+  const std::string path = "/" + std::string(v) + (v.empty() || v.ends_with('/') ? "" : "/");
+  for (const char* bad : {"//", "/./", "/../"})
+    if (path.find(bad) != std::string::npos)
+      return {RAFTCS_ERR_INVALID_ARGUMENT,
+              "a relative path without '.' and '..' is expected, such as db"};
+  return {};
+}
+
 // Besides true and false.
 Status check_first_services(std::string_view v) {
   constexpr std::string_view kNoNames[] = {"yes", "no", "on", "off"};
@@ -114,6 +123,19 @@ constexpr Setting kSettings[] = {
      "Recovery target for an archive in server.restore: a log index, or a time such as 2026-12-20 "
      "14:03:10 (UTC) or 2026-12-20T15:03:10+01:00. Empty: the whole archive.",
      check_moment},
+    {"server.import", Type::text, "", "", "",
+     "Directory of a closed database to copy into an empty data directory, as the only service of "
+     "a new single-node cluster.",
+     nullptr},
+    {"server.import_service", Type::text, "", "", "",
+     "Name of the service that server.import creates.", nullptr},
+    {"server.import_type", Type::text, "", "", "",
+     "State machine type of the service that server.import creates; a type with its own directory.",
+     nullptr},
+    {"server.import_into", Type::text, "", "", "",
+     "Subdirectory of the service's directory that receives the files of server.import, such as "
+     "db. Empty: the directory itself.",
+     check_subdirectory},
     {"server.log_level", Type::text, "debug", "debug|info|warning|error", "",
      "Minimum level that raftcs-server logs. Reloaded on SIGHUP.", nullptr},
     {"server.log_format", Type::text, "text", "text|json", "",

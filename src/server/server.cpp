@@ -7,6 +7,7 @@
 #include "server/core/state_files.hpp"
 #include "server/monitor/prometheus.hpp"
 #include "server/real_server.hpp"
+#include "server/recovery/import.hpp"
 #include "server/recovery/index_jump.hpp"
 #include "server/start/bootstrap.hpp"
 #include "server/start/damage.hpp"
@@ -149,6 +150,8 @@ Status RealServer::start(const std::vector<plugin::EmbeddedType>& types) {
   if (runs_services_) RCS_TRY(plugins_.load(types));
   RCS_TRY(bind_sockets());
   RCS_TRY(find_cluster());
+  RCS_TRY(import_if_asked(*fs_, options_, plugins_.registry().apart(), sys::os_random(),
+                          [this](const std::string& line) { log(RAFTCS_LOG_INFO, line); }));
   std::vector<std::string> notes;
   options_.has_directories = has_directories(*fs_, options_.data_dir);
   RCS_ASSIGN(dir, open_data_dir(*fs_, options_, sys::os_random(), &notes));

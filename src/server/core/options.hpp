@@ -40,6 +40,13 @@ struct SecurityFiles {
   bool allows_keyless = false;  // also accept members that require no key
 };
 
+// The settings server.import*: a closed database that becomes a service of a new cluster.
+struct Import {
+  std::string source;  // empty: there is no import
+  std::string service, type;
+  std::string into;  // the source's path within the service's directory; may be empty
+};
+
 struct Options {
   std::string version, version_commit;  // the library version that is reported
   NodeId id;
@@ -73,6 +80,7 @@ struct Options {
   std::string restore;                 // a backup or archive to restore into an empty directory
   config::Moment restore_until;        // the point in the archive; by default its end
   bool restore_pauses_timers = false;
+  Import import;
 
   SecurityFiles security;
   config::SettingsByService service_settings;

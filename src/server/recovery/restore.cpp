@@ -7,8 +7,8 @@
 #include "server/core/library_record.hpp"
 #include "server/recovery/archive.hpp"
 #include "server/recovery/index_jump.hpp"
+#include "server/recovery/prefilled_directory.hpp"
 #include "server/recovery/recovery.hpp"
-#include "storage/create.hpp"
 #include "storage/identity_file.hpp"
 #include "storage/record.hpp"
 
@@ -17,28 +17,6 @@ namespace {
 
 constexpr size_t kCopiedAtOnceBytes = 1 << 20;
 constexpr size_t kHeadBytesMax = 9 << 20;
-
-enum class Found { nothing, half, restored, other };
-
-struct RestoreDirectory {
-  Found found = Found::nothing;
-  std::string file;  // the name of one file in the directory
-};
-
-Result<RestoreDirectory> look_at(sys::FileSystem& fs, const std::string& directory) {
-  RCS_ASSIGN(there, fs.exists(directory));
-  if (!there) return RestoreDirectory{};
-  RCS_ASSIGN(names, fs.list(directory));
-  std::erase_if(names, [](const std::string& name) {
-    return storage::is_of_file_system(name) || storage::is_creation_leftover(name);
-  });
-  auto has = [&](const char* name) {
-    return std::find(names.begin(), names.end(), name) != names.end();
-  };
-  if (has(kRestoringName)) return RestoreDirectory{Found::half, kRestoringName};
-  if (has(kRestoredName)) return RestoreDirectory{Found::restored, kRestoredName};
-  return names.empty() ? RestoreDirectory{} : RestoreDirectory{Found::other, names.front()};
-}
 
 // A backup file, or an archive, whose log continues after its backups.
 struct Source {
@@ -91,28 +69,6 @@ Status go_on(sys::FileSystem& fs, const Options& options, std::vector<std::strin
                                       "data, or give an empty directory"};
   notes->push_back("server.restore completed at an earlier start; remove the setting");
   return Status::ok();
-}
-
-// Requires: the directory is locked, and holds only files that a restore created.
-Status empty_directory(sys::FileSystem& fs, const std::string& directory) {
-  RCS_ASSIGN(names, fs.list(directory));
-  for (const std::string& name : names)
-    if (!storage::is_of_file_system(name) && name != kRestoringName)
-      RCS_TRY(files::remove_entry(fs, directory, name));
-  return fs.sync_directory(directory);
-}
-
-Status make_directory(sys::FileSystem& fs, const std::string& directory, const Bytes& head,
-                      const storage::Identity& identity) {
-  RCS_TRY(fs.make_directories(directory));
-  RCS_ASSIGN(lock, fs.lock(directory));
-  RCS_ASSIGN(begun, fs.exists(storage::join_path(directory, kRestoringName)));
-  if (!begun) {
-    RCS_TRY(storage::write_new_file(fs, storage::join_path(directory, kRestoringName), head));
-    RCS_TRY(fs.sync_directory(directory));
-  }
-  RCS_TRY(empty_directory(fs, directory));
-  return storage::create_files(fs, directory, identity);
 }
 
 Result<raft::SnapshotMeta> copy_snapshot(storage::DataDir& dir, storage::SnapshotFile& from,
@@ -203,9 +159,10 @@ Status restore_if_asked(sys::FileSystem& fs, const Options& options, sys::Random
             "a restore into the data directory '" + directory +
                 "' was interrupted: give server.restore again, or an empty directory"};
   }
-  RCS_ASSIGN(place, look_at(fs, directory));
-  if (place.found == Found::restored) return go_on(fs, options, notes);
-  if (place.found == Found::other)
+  const PrefilledDirectory target(fs, directory, kRestoringName, kRestoredName);
+  RCS_ASSIGN(place, target.examine());
+  if (place.state == PrefilledDirectory::State::finished) return go_on(fs, options, notes);
+  if (place.state == PrefilledDirectory::State::other)
     return {RAFTCS_ERR_BAD_STATE, "the data directory '" + directory + "' is not empty, it holds " +
                                       place.file +
                                       ": nothing was changed. server.restore needs an empty one; "
@@ -217,11 +174,9 @@ Status restore_if_asked(sys::FileSystem& fs, const Options& options, sys::Random
   identity.node = options.id;
   identity.incarnation = random.uuid();
   const Bytes head = backup.head();
-  RCS_TRY(make_directory(fs, directory, head, identity));
+  RCS_TRY(target.begin(head, identity));
   RCS_ASSIGN(sessions, fill_directory(fs, options, source, identity));
-  RCS_TRY(fs.rename(storage::join_path(directory, kRestoringName),
-                    storage::join_path(directory, kRestoredName)));
-  RCS_TRY(fs.sync_directory(directory));
+  RCS_TRY(target.finish());
   const int64_t wall_ms = source.plan.wall_ms;
   notes->push_back("restored from " + options.restore + ", entry " + to_string(source.plan.last) +
                    (wall_ms == 0 ? "" : " (" + config::time_text(wall_ms) + ")") + " of cluster " +

@@ -37,6 +37,9 @@ Result<std::string> future_of(sys::FileSystem& fs, const Options& o) {
   const std::string empty =
       o.data_dir + " has no data yet: " + node + (is_witness(fs, o) ? ", a witness," : "");
   if (!o.restore.empty()) return empty + " bootstraps a new cluster from the backup " + o.restore;
+  if (!o.import.source.empty())
+    return empty + " bootstraps a new cluster, whose service '" + o.import.service +
+           "' gets a copy of " + o.import.source;
   if (!o.join.empty()) return empty + " joins the cluster that it finds at " + o.join.front();
   RCS_ASSIGN(cluster, founded_cluster(o, Uuid()));
   if (o.cluster.size() > 1)

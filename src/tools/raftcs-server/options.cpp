@@ -43,6 +43,12 @@ constexpr Flag kFlags[] = {
      "restore a backup as a new cluster; the data directory must be empty"},
     {"--until", "server.restore_until", "TIME|INDEX",
      "restore the archive in --restore up to this time or log index"},
+    {"--import", "server.import", "DIR",
+     "copy a closed database into a service of a new cluster; the data directory must be empty"},
+    {"--import-service", "server.import_service", "NAME", "with --import: the service's name"},
+    {"--import-type", "server.import_type", "TYPE", "with --import: its state machine type"},
+    {"--import-into", "server.import_into", "SUBDIR",
+     "with --import: the database's path within the service's directory, such as db"},
 };
 
 // A cell of a markdown table: a bar would end it.

@@ -268,6 +268,12 @@ void Cluster::check_bounds() {
       return p.recently_active && p.match < s.snapshot;
     });
     if (awaited) continue;
+    if (p_.absent_bytes != 0) {  // only the leader knows whether a member lacks the entries
+      SimNode* const leader = serving_leader();
+      const auto lacks = [&](const raft::PeerProgress& p) { return p.match < s.snapshot; };
+      if (leader == nullptr || std::ranges::any_of(leader->node->raft_status().peers, lacks))
+        continue;
+    }
     const uint64_t held = s.last.value + 1 - s.first.value;
     const uint64_t most = 2 * p_.snapshot_entries + p_.trailing_entries + 50;
     // What its lanes have in hand may be the snapshot that is due, or its end.

@@ -29,6 +29,7 @@ void Cluster::make_nodes() {
     n->options.disk_reserve_bytes = p_.disk_reserve;
     n->options.snapshot_entries = p_.snapshot_entries;
     n->options.trailing_entries = p_.trailing_entries;
+    if (p_.absent_bytes != 0) n->options.absent_bytes = p_.absent_bytes;
     n->options.election_timeout_ns = p_.election_ms * kNsPerMs;
     n->options.heartbeat_ns = n->options.election_timeout_ns / 10;
     n->options.spare_interval_ns = p_.spare_ms * kNsPerMs;

@@ -101,6 +101,7 @@ struct Profile {
   uint32_t append_entries = 16'384;    // in one of them
   uint64_t disk_reserve = 0;           // with less space commands are refused
   uint64_t chunk_bytes = 256 << 10;    // of a snapshot on its way
+  uint64_t absent_bytes = 0;           // 0: the setting is not given
   uint64_t trailing_entries = 8;       // that stay behind a snapshot
   uint64_t snapshot_entries = 100'000;
   uint64_t segment_bytes = 64 << 10;

@@ -88,6 +88,7 @@ constexpr Field kFields[] = {
     {"disk_reserve", &Profile::disk_reserve},
     {"chunk_bytes", &Profile::chunk_bytes},
     {"trailing_entries", &Profile::trailing_entries},
+    {"absent_bytes", &Profile::absent_bytes},
     {"snapshot_entries", &Profile::snapshot_entries},
     {"segment_bytes", &Profile::segment_bytes},
     {"skip", &Profile::skip},
@@ -348,6 +349,11 @@ void draw_spare_interval(Profile* p) {
   if (r.chance(0.5)) p->spare_ms = r.chance(0.4) ? 0 : static_cast<uint32_t>(r.between(1, 100));
 }
 
+void draw_absent_bytes(Profile* p) {
+  Prng r(p->seed * 6151 + 59);
+  if (r.chance(0.25)) p->absent_bytes = uint64_t{1} << r.between(8, 22);
+}
+
 // Changes no other field, so tables=0 gives the same seed without table services.
 void draw_tables(Profile* p) {
   Prng r(p->seed * 9377 + 53);
@@ -515,6 +521,7 @@ Profile profile_of(uint64_t seed) {
   draw_bounds(&p);
   draw_frequent_saves(&p);
   draw_spare_interval(&p);
+  draw_absent_bytes(&p);
   draw_tables(&p);
   // Whom a client reaches must be there in the end, and what it passes on stay in order.
   p.walls = seed % 4 == 1 && p.nodes > 1 && !p.churn && !p.wipes && !p.early_wipe && !p.reorder;

@@ -37,7 +37,8 @@ static const char* segment_path(char* path, const char* directory, unsigned long
 static int make_subdirectory(const char* directory) {
   char path[kPathBytes];
   snprintf(path, sizeof path, "%s/segments", directory);
-  return access(path, F_OK) == 0 || mkdir(path, 0700) == 0;
+  struct stat found;
+  return stat(path, &found) == 0 ? S_ISDIR(found.st_mode) : mkdir(path, 0700) == 0;
 }
 
 static char checksum_of(const record_t* record) {

@@ -53,6 +53,39 @@ TEST(Settings, RangesAreKept) {
   }
 }
 
+TEST(Settings, ValuesOfAServiceStayText) {
+  Config c;
+  const File file("[services.store]\ncache = \"64MiB\"\nthreads = 4\n[services.\"a.b\"]\nK = ''\n");
+  ASSERT_TRUE(c.load_file(file.path()).is_ok());
+  ASSERT_TRUE(c.set("services.store.threads", " 08\n").is_ok());
+  const SettingsByService expected{{"a.b", {{"K", ""}}},
+                                   {"store", {{"cache", "64MiB"}, {"threads", " 08\n"}}}};
+  EXPECT_EQ(c.services(), expected);
+  EXPECT_EQ(*c.get("services.store.cache"), "64MiB");
+  EXPECT_EQ(*c.get("services.other.cache"), "");
+}
+
+TEST(Settings, SettingsOfAServiceAreBounded) {
+  Config c;
+  for (const char* bad : {"services.", "services.a", "services.a.", "services..k", "services.A.k"})
+    EXPECT_EQ(c.set(bad, "v").code(), RAFTCS_ERR_UNKNOWN_OPTION) << bad;
+  const Status large = c.set("services.a.k", "secret" + std::string(64 << 10, 'x'));
+  EXPECT_EQ(large.code(), RAFTCS_ERR_INVALID_ARGUMENT);
+  EXPECT_EQ(large.text().find("secret"), std::string::npos);
+  EXPECT_TRUE(c.services().empty());
+  for (int i = 0; i <= 128; ++i)
+    EXPECT_EQ(c.set("services.a.k" + std::to_string(i), "v").is_ok(), i < 128);
+  EXPECT_TRUE(c.set("services.a.k0", "again").is_ok());
+}
+
+TEST(Settings, AnImportStaysWithinTheServicesDirectory) {
+  Config c;
+  for (const char* good : {"", "db", "db/", "a/b", "..a"})
+    EXPECT_TRUE(c.set("server.import_into", good).is_ok()) << good;
+  for (const char* bad : {"/", "/db", ".", "..", "a/../..", "a//b"})
+    EXPECT_FALSE(c.set("server.import_into", bad).is_ok()) << bad;
+}
+
 TEST(Settings, UnknownNamesAreToldWithTheNearest) {
   Config c;
   Status s = c.set("client.endpoint", "x");

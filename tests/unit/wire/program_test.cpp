@@ -52,6 +52,14 @@ std::string refusal(const std::string& hex) {
 
 }  // namespace
 
+TEST(Program, CreateHasAFieldForSettingsOnlyIfThereAreAny) {
+  ProgramCreate create{"t", "s", 1, {}};
+  EXPECT_EQ(encode_program(create), bytes_of("95 a6 63 72 65 61 74 65 a1 74 a1 73 01 90"));
+  create.settings = {{"cache", "1"}};
+  const Bytes frame = encode_program(create);
+  EXPECT_EQ(read<ProgramCreate>(frame).settings, create.settings);
+}
+
 TEST(Program, TheDocumentedExamplesMatchTheCodec) {
   const std::vector<Bytes> all = examples();
   ASSERT_EQ(all.size(), 2u);

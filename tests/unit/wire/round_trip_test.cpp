@@ -168,6 +168,7 @@ raft::MessageBody any_body(int kind) {
       m.entries.push_back({m.prev_index + i, any_term(),
                            static_cast<EntryType>(*rc::gen::inRange(1, 4)),
                            LogTime{any<int64_t>()}, any_bytes()});
+    if (any<bool>()) m.needed_from = any_index();
     return m;
   }
   if (kind == 3)

@@ -46,7 +46,8 @@ Index Node::Impl::need_of(const Leader& lead, const Progress& peer) const {
     if (!is_catching_up) return {};
   }
   const uint64_t transfer_bytes = snapshot_.size + retention_.referenced_bytes;
-  const uint64_t more_bytes = is_catching_up ? std::max(options_.held_bytes, 2 * transfer_bytes) : 0;
+  const uint64_t more_bytes =
+      is_catching_up ? std::max(options_.held_bytes, 2 * transfer_bytes) : 0;
   return can_retain(from, std::max(retention_.absent_bytes, more_bytes)) ? from : Index();
 }
 

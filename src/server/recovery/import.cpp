@@ -214,12 +214,13 @@ std::string describe_import(const Import& import) {
 
 // The source is not read again: it may have been deleted since.
 Status check_same_import(sys::FileSystem& fs, const Options& options) {
-  RCS_ASSIGN(marker, storage::read_small_file(
-                         fs, storage::join_path(options.data_dir, kImportedName),
-                         kImportMarkerBytesMax));
+  RCS_ASSIGN(marker,
+             storage::read_small_file(fs, storage::join_path(options.data_dir, kImportedName),
+                                      kImportMarkerBytesMax));
   if (marker.view() == describe_import(options.import)) return Status::ok();
   return {RAFTCS_ERR_BAD_STATE, "the data directory '" + options.data_dir +
-                                    "' began with another import, of " + std::string(marker.view()) +
+                                    "' began with another import, of " +
+                                    std::string(marker.view()) +
                                     ": nothing was changed. Remove server.import to keep its data, "
                                     "or give an empty directory"};
 }

@@ -19,7 +19,10 @@ LogRetention::LogRetention(NodeState& node, const raft::BootImage& image)
 bool LogRetention::knows_checkpoints() const {
   return node_.applied >= node_.snapshot_index &&
          std::ranges::all_of(node_.services, [this](const auto& each) {
-           return !each.second.apart || node_.state_files.contains(each.second.num);
+           const auto files = node_.state_files.find(each.second.num);
+           // Only an executor's report has the activity, and says whether there is a directory.
+           return !each.second.apart ||
+                  (files != node_.state_files.end() && files->second.activity != nullptr);
          });
 }
 

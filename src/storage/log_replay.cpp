@@ -226,6 +226,7 @@ Result<LogState> LogReplay::finish(const std::optional<raft::SnapshotMeta>& snap
       const auto drop = static_cast<ptrdiff_t>(covered - state_.base);
       if (gives_covered) keep_covered(static_cast<size_t>(drop));
       state_.entries.erase(state_.entries.begin(), state_.entries.begin() + drop);
+      if (gives_covered) state_.entries.shrink_to_fit();
       std::vector<uint32_t>& evicted = state_.evicted_bytes;
       evicted.erase(evicted.begin(), evicted.begin() + std::min(drop, std::ssize(evicted)));
       state_.base = covered;

@@ -96,7 +96,7 @@ class ImportDirectory(unittest.TestCase):
         server = self.start('again', self.importing())
         self.assertEqual(self.must('call', 'store', '--query', 'count'), str(RECORDS))
         server.stop()
-        self.assertNotIn('unknown file', self.must('log', 'verify', '--data', self.data))
+        self.assertNotIn('imported', self.must('log', 'verify', '--data', self.data))
         server.start()
 
     def test_a_refusal_leaves_the_data_directory_empty(self):

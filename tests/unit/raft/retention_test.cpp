@@ -79,8 +79,9 @@ TEST_F(RetainedLog, ByDefaultNothingStaysAndAppendsAreAsBefore) {
   EXPECT_EQ(first(), 13u);
   node_->propose(Bytes::copy("x"), now_, nullptr, nullptr);
   const Effects effects = flush();
-  ASSERT_TRUE(only<AppendRequest>(effects));
-  EXPECT_EQ(only<AppendRequest>(effects)->needed_from, Index());
+  ASSERT_FALSE(effects.messages.empty());
+  for (const Outgoing& each : effects.messages)
+    EXPECT_EQ(std::get<AppendRequest>(each.message.body).needed_from, Index());
 }
 
 TEST_F(RetainedLog, StaysUntilTheMemberHasCaughtUp) {

@@ -1,4 +1,5 @@
-// log_retention_test.cpp: snapshot.absent_bytes on whole nodes, through restarts and a filling disk.
+// log_retention_test.cpp: snapshot.absent_bytes on whole nodes, through restarts and a filling
+// disk.
 #include <gtest/gtest.h>
 
 #include "support/node_harness.hpp"
@@ -47,8 +48,8 @@ TEST_F(AbsentMember, CatchesUpFromTheLogAfterTheOthersHaveRestarted) {
   ASSERT_NE(leader, 0u);
   cluster_.run(2000 * kMs);
   cluster_.start(absent_);
-  EXPECT_TRUE(cluster_.run_until([&] { return !retains(leader_) && !retains(follower_); },
-                                 5000 * kMs));
+  EXPECT_TRUE(
+      cluster_.run_until([&] { return !retains(leader_) && !retains(follower_); }, 5000 * kMs));
   for (const raft::PeerProgress& peer : cluster_.node(leader).raft_status().peers) {
     EXPECT_GT(peer.match, had_ + 50);
     EXPECT_EQ(peer.snapshots_begun, 0u);

@@ -1,5 +1,5 @@
 // import_source.cpp: see import_source.hpp.
-#include "server/recovery/import_source.hpp"
+#include "server/import/import_source.hpp"
 
 #include <algorithm>
 #include <vector>

@@ -1,5 +1,5 @@
 // import.cpp: see import.hpp.
-#include "server/recovery/import.hpp"
+#include "server/import/import.hpp"
 
 #include <algorithm>
 #include <filesystem>
@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "plugin/descriptor.hpp"
+#include "server/import/import_source.hpp"
 #include "server/lanes/service_home.hpp"
-#include "server/recovery/import_source.hpp"
 #include "server/recovery/prefilled_directory.hpp"
 #include "server/services/services.hpp"
 #include "state_files/directory/sealer.hpp"

@@ -388,7 +388,9 @@ TableVersions Machine::pin_tables() {
 }
 
 void Machine::pin_changed_tables(TableVersions* out) {
-  if (impl_->applier.failed().is_ok()) pin_changed(impl_->state, out);
+  if (!impl_->applier.failed().is_ok()) return;
+  compact_changed(impl_->state);
+  pin_changed(impl_->state, out);
 }
 
 Status Machine::put_table_row(ServiceNum service, std::string_view key, std::string_view value) {

@@ -35,6 +35,11 @@ bool are_keys_quick(const State& state, LogTime now, uint64_t commands) {
 
 }  // namespace
 
+void compact_changed(State& state) {
+  for (const ServiceNum num : state.changed_tables)
+    if (const Service* service = state.service(num)) store_of(*service).keep_pace();
+}
+
 void pin_changed(State& state, TableVersions* out) {
   for (const ServiceNum num : state.changed_tables) {
     const Service* service = state.service(num);

@@ -9,6 +9,7 @@
 
 namespace raftcs::rsm {
 
+void compact_changed(State& state);  // Store::keep_pace(), which is too slow for the event loop
 void pin_changed(State& state, TableVersions* out);
 void advance_reads_of_changed(State& state, uint64_t kept_bytes_max);
 TablesTrimmed trim_changed(State& state);

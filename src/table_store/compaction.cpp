@@ -17,6 +17,9 @@ namespace raftcs::store {
 namespace {
 
 constexpr uint64_t kCompactedBytesPerStep = 1 << 20;
+// With long keys, a change can waste a page, and a step passes many full pages to regain one.
+constexpr uint64_t kCompactedBytesPerChange = 32 * kPageBytes;
+constexpr uint64_t kPacedStepBytesMax = 256 << 20;  // and a quarter of the data
 constexpr size_t kBlocksReleasedPerStep = 4096;
 constexpr uint64_t kUsefulSpareBytes = 12 << 20;  // or a quarter of the data
 constexpr uint64_t kRegrowthPercent = 15;         // of the data, between two compactions
@@ -54,6 +57,18 @@ uint64_t Store::bound_percent_for(uint64_t of_data_bytes) const {
 // Half of the slack is for partly used slabs and pages, and half for spare frames.
 bool Store::is_sparse() const { return unpinned_bytes() > bound_bytes() + kSettledSlackBytes / 2; }
 
+bool Store::is_very_sparse() const {
+  return unpinned_bytes() > data_bytes() * kBoundPercentMax / 100 + kSettledSlackBytes / 2;
+}
+
+// The pins keep the pages that a step replaces, so its size is limited.
+uint64_t Store::step_bytes() const {
+  if (!is_very_sparse()) return kCompactedBytesPerStep;
+  const uint64_t owed_bytes = (changes_ - compaction_->changes) * kCompactedBytesPerChange;
+  return std::max(kCompactedBytesPerStep,
+                  std::min({owed_bytes, data_bytes() / 4, kPacedStepBytesMax}));
+}
+
 uint64_t Store::spare_bytes_max() const {
   const uint64_t room_bytes = bound_bytes() - std::min(bound_bytes(), unpinned_bytes());
   const uint64_t useful_bytes = std::max(kUsefulSpareBytes, data_bytes() / 4);
@@ -69,12 +84,19 @@ bool Store::trim() {
   if (release_pins(kBlocksReleasedPerStep)) return true;
   if (compaction_ || rows_ == 0 || is_sparse()) allocator_->flush();
   if (!compaction_ && is_sparse() && changes_ != changes_compacted_) {
-    compaction_ = Compaction{.pins_from = version_, .data_bytes = data_bytes()};
+    compaction_ =
+        Compaction{.pins_from = version_, .data_bytes = data_bytes(), .changes = changes_};
     changes_compacted_ = changes_;
     unchanged_.reset();
   }
   const bool has_compacted = compact();
   return frames_->trim(spare_bytes_max()) || has_compacted;
+}
+
+void Store::keep_pace() {
+  if (!is_very_sparse()) return;
+  release_pins(SIZE_MAX);
+  trim();
 }
 
 // Each step waits until the blocks that the previous one replaced are free. Otherwise compacting
@@ -83,7 +105,9 @@ bool Store::compact() {
   if (!compaction_) return false;
   if (!pins_.empty() && pins_.front().version < compaction_->pins_from) return false;
   compaction_->pins_from = version_;
-  for (uint64_t bytes = 0; bytes < kCompactedBytesPerStep;) {
+  const uint64_t bytes_max = step_bytes();
+  compaction_->changes = changes_;
+  for (uint64_t bytes = 0; bytes < bytes_max;) {
     const bool is_done = root_ == 0 || page(root_).height < compaction_->height;
     // Rows that were deleted meanwhile have left gaps, which another compaction can close.
     if (is_done)

@@ -132,6 +132,9 @@ class Store {
   // One short step of compacting the store and returning unused memory to the system. It counts as
   // a change for tree() and pin(). False: there is no more to do until a change or a pin's release.
   bool trim();
+  // A step of trim() if the store takes over twice its data. It is then as long as the changes
+  // since the last step require, so call this after each batch of changes, before pin().
+  void keep_pace();
   bool may_need_trim() const;  // or advance_long_reads(); now, or once pins are released
   // Whether trim() may have more to do once pins are released.
   bool has_old_pins() const { return pins_.size() > (is_pinned() ? 1u : 0u); }
@@ -172,6 +175,7 @@ class Store {
     std::string key{};        // that leads to this page
     uint64_t pins_from = 0;   // the next step waits for the pins of lower versions
     uint64_t data_bytes = 0;  // when it began
+    uint64_t changes = 0;     // of the store, at the last step
   };
 
   Store(std::shared_ptr<Memory> memory, size_t key_bytes_max);
@@ -208,7 +212,9 @@ class Store {
   uint64_t bound_bytes() const { return data_bytes() * bound_percent_ / 100; }
   uint64_t bound_percent_for(uint64_t of_data_bytes) const;
   bool is_sparse() const;
+  bool is_very_sparse() const;
   uint64_t spare_bytes_max() const;
+  uint64_t step_bytes() const;
   bool compact();
   uint64_t compact_page(Compaction& at);
   bool fill_from(Page& subtree, Page& to, std::string* separator);

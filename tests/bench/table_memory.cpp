@@ -106,6 +106,7 @@ class Shop {
     require(store_->put(key(id), value).is_ok());
   }
   double end_batch() {
+    store_->keep_pace();
     applied_ = store_->pin();
     store_->advance_long_reads(kKeptBytesMax);
     if (store_->may_need_trim()) store_->trim();

@@ -72,6 +72,29 @@ TEST_F(TablePins, AReaderKeepsItsVersion) {
   EXPECT_TRUE(log.machine.may_need_trim());
 }
 
+// As on an apply thread that is too busy to trim.
+TEST_F(TablePins, CompactionKeepsPaceWithChangesOfLongKeys) {
+  constexpr int kRows = 15'000, kBatchRows = 100;
+  const auto change_rows = [&](int step, std::optional<std::string_view> value) {
+    for (int first = 0; first < kRows; first += kBatchRows) {
+      ByteWriter writes;
+      for (int row = first; row < first + kBatchRows; row += step)
+        store::append_write(&writes, key_of(kRows + row) + std::string(1020, 'k'), value);
+      log.apply(
+          {Transaction{.service = kFirst, .number = ++number, .writes = writes.take_bytes()}});
+      TableVersions next;
+      log.machine.pin_changed_tables(&next);
+      pins = std::move(next);
+    }
+  };
+  change_rows(1, "");
+  change_rows(2, std::nullopt);
+  const store::Version& tables = *pins.at(0).second;
+  ASSERT_EQ(tables.rows, 1u + kRows / 2);
+  const uint64_t taken_bytes = store::Memory::kSegmentBytes - tables.free_bytes();
+  EXPECT_LT(taken_bytes, 2 * tables.data_bytes() + store::kSettledSlackBytes);
+}
+
 TEST_F(TablePins, ASnapshotAdvancesWhileItsWriterIsBlocked) {
   constexpr int kRows = 1500;
   for (int row = 0; row < kRows; ++row) log.apply({put(key_of(2 * row), std::string(900, 'a'))});

@@ -130,6 +130,7 @@ uint64_t soft_limit(int resource) {
 
 // Thread stacks and allocator arenas take far more address space than memory. A memory file is
 // mapped in whole segments, so its first mapping counts as taken, in place of the last one's rest.
+// A file whose name continues with a dash is temporary, and must not make the limit vary.
 std::optional<uint64_t> address_space_for(std::string_view memfd_name) {
   uint64_t left = soft_limit(RLIMIT_AS);
   if (left == kNoMemoryLimit) return left;
@@ -140,7 +141,8 @@ std::optional<uint64_t> address_space_for(std::string_view memfd_name) {
     const std::vector<std::string_view> fields = split_at(line, ' ');
     if (fields.size() < 3) continue;
     const uint64_t offset = leading_number(fields[2], 16).value_or(0);
-    if (offset != 0 && !memfd_name.empty() && line.find(path) != std::string_view::npos) continue;
+    const bool is_data = line.find(offset != 0 ? path : path + "-") != std::string_view::npos;
+    if (is_data && !memfd_name.empty()) continue;
     const uint64_t begin = leading_number(line, 16).value_or(0);
     const uint64_t end = leading_number(line.substr(line.find('-') + 1), 16).value_or(begin);
     left -= std::min(left, end - begin);

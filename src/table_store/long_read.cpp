@@ -80,6 +80,11 @@ Status erase_saved_before(Store& saved, SavedKind kind, std::string_view key) {
   return saved.erase_from(first, entries);
 }
 
+// Saved rows map a whole segment. The old pages of a smaller store need no more address space.
+bool is_saving_worthwhile(const Store& store) {
+  return store.data_bytes() >= Memory::kSegmentBytes / 2 || !Memory::is_address_space_limited();
+}
+
 }  // namespace
 
 std::shared_ptr<LongRead> LongRead::begin(std::shared_ptr<const Version> state) {
@@ -137,7 +142,8 @@ void LongReads::advance(Store& store, const IsDue& is_due) {
   }
   for (auto entry = entries_.begin(); entry != entries_.end();) {
     const std::shared_ptr<LongRead> read = entry->read.lock();
-    const bool is_due_now = read != nullptr && is_due(*read->view().newer);
+    const bool is_due_now = read != nullptr && is_due(*read->view().newer) &&
+                            (entry->saved != nullptr || is_saving_worthwhile(store));
     if (read == nullptr || (is_due_now && !advance(store, *read, &entry->saved).is_ok()))
       entry = entries_.erase(entry);
     else
@@ -147,7 +153,7 @@ void LongReads::advance(Store& store, const IsDue& is_due) {
 
 Status LongReads::advance(Store& store, LongRead& read, std::unique_ptr<Store>* saved) {
   if (*saved == nullptr) {
-    RCS_ASSIGN(created, Store::create(kKeyBytesMax + SavedRows::kKindBytes));
+    RCS_ASSIGN(created, Store::create(Content::saved_rows));
     *saved = std::move(created);
   }
   RCS_TRY(read.advance(store.pin(), **saved));

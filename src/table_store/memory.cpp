@@ -3,6 +3,7 @@
 
 #include <fcntl.h>
 #include <sys/mman.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -28,15 +29,17 @@ Status memory_error(const char* what) {
 
 Memory::Memory() : bases_(std::make_unique_for_overwrite<uint8_t*[]>(kSegmentsMax)) {}
 
-Result<std::shared_ptr<Memory>> Memory::create() {
+Result<std::shared_ptr<Memory>> Memory::create(Content content) {
   std::shared_ptr<Memory> memory(new Memory());
   memory->writer_ = ::getpid();
   // The file ends below the limit, because a stray write at the limit would raise SIGXFSZ.
   const uint64_t allowed_bytes = std::max<uint64_t>(sys::file_size_limit_bytes(), 1) - 1;
   memory->capacity_bytes_ = std::min(kCapacityBytesMax, allowed_bytes / kFrameBytes * kFrameBytes);
-  const int fd = sys::create_memory_file("raftcs-tables", memory->capacity_bytes_);
+  const char* name = content == Content::tables ? "raftcs-tables" : "raftcs-tables-saved";
+  const int fd = sys::create_memory_file(name, memory->capacity_bytes_);
   if (fd < 0) return memory_error("create");
   memory->for_writer_.reset(fd);
+  if (content == Content::saved_rows) return memory;
 
   int read_only = sys::reopen_read_only(fd);
   // Without /proc, workers share the writer's open file, which also refuses write().
@@ -51,6 +54,11 @@ std::shared_ptr<Memory> Memory::open_read_only(int fd) {
   std::shared_ptr<Memory> memory(new Memory());
   memory->for_readers_.reset(fd);
   return memory;
+}
+
+bool Memory::is_address_space_limited() {
+  rlimit limit{};
+  return ::getrlimit(RLIMIT_AS, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY;
 }
 
 // Every pin owns the writer's Memory, so no worker reads any more. A forked child shares the file
@@ -94,7 +102,7 @@ void Memory::discard(Offset offset, uint64_t bytes) const {
 
 uint64_t Memory::resident_bytes() const {
   struct stat file {};
-  if (::fstat(fd(), &file) != 0) return 0;
+  if (::fstat(writer_ != 0 ? for_writer_.get() : fd(), &file) != 0) return 0;
   return static_cast<uint64_t>(file.st_blocks) * kStatBlockBytes;
 }
 

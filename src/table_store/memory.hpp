@@ -21,14 +21,18 @@ using Offset = uint64_t;  // of a block; 0: none
 // The unit in which memory is taken from the system and returned to it.
 constexpr uint64_t kFrameBytes = 4096;
 
+// No worker maps the saved rows of a LongRead, and they do not lower a member's memory limit.
+enum class Content : uint8_t { tables, saved_rows };
+
 class Memory {
  public:
   static constexpr unsigned kSegmentBits = 26;
   static constexpr uint64_t kSegmentBytes = uint64_t{1} << kSegmentBits;
   static constexpr size_t kSegmentsMax = 16'384;
 
-  static Result<std::shared_ptr<Memory>> create();
+  static Result<std::shared_ptr<Memory>> create(Content content = Content::tables);
   static std::shared_ptr<Memory> open_read_only(int fd);  // takes the descriptor over
+  static bool is_address_space_limited();                 // by `ulimit -v`
   // The writer's destructor frees the memory, even if idle workers still map it.
   ~Memory();
 

@@ -71,16 +71,17 @@ void WriteSizes::add(size_t key_bytes, size_t value_bytes) {
     run_bytes += Allocator::run_bytes_for(sizeof(uint64_t) + value_bytes);
 }
 
-Store::Store(std::shared_ptr<Memory> memory, size_t key_bytes_max)
+Store::Store(std::shared_ptr<Memory> memory, Content content)
     : memory_(std::move(memory)),
       frames_(std::make_unique<Frames>(*memory_)),
       allocator_(std::make_unique<Allocator>(*frames_)),
       long_reads_(std::make_shared<LongReads>()),
-      key_bytes_max_(key_bytes_max) {}
+      content_(content),
+      key_bytes_max_(kKeyBytesMax + (content == Content::saved_rows ? SavedRows::kKindBytes : 0)) {}
 
-Result<std::unique_ptr<Store>> Store::create(size_t key_bytes_max) {
-  RCS_ASSIGN(memory, Memory::create());
-  return std::unique_ptr<Store>(new Store(std::move(memory), key_bytes_max));
+Result<std::unique_ptr<Store>> Store::create(Content content) {
+  RCS_ASSIGN(memory, Memory::create(content));
+  return std::unique_ptr<Store>(new Store(std::move(memory), content));
 }
 
 // --- room ---------------------------------------------------------------------------------------
@@ -112,7 +113,7 @@ bool Store::can_write_quickly(const WriteSizes& sizes) const {
 
 // Pins keep the old memory, and long reads until they advance. A failure changes nothing.
 Status Store::rebuild() {
-  RCS_ASSIGN(fresh, create(key_bytes_max_));
+  RCS_ASSIGN(fresh, create(content_));
   Status status;
   tree().for_each([&, &to = *fresh](const Row& row) {
     status = to.append(row.key, row.value);

@@ -103,10 +103,10 @@ struct WriteSizes {
 
 class Store {
  public:
-  // Only the saved rows of a LongRead have longer keys.
-  static Result<std::unique_ptr<Store>> create(size_t key_bytes_max = kKeyBytesMax);
+  static Result<std::unique_ptr<Store>> create(Content content = Content::tables);
 
-  // Requires: sizes within `key_bytes_max` and kValueBytesMax. A failure changes nothing.
+  // Requires: sizes within kKeyBytesMax, plus the kind of a saved row, and kValueBytesMax. A
+  // failure changes nothing.
   Status put(std::string_view key, std::string_view value);
   // The same as put(), but quicker if the key is above all others and no version is pinned.
   Status append(std::string_view key, std::string_view value);
@@ -178,7 +178,7 @@ class Store {
     uint64_t changes = 0;     // of the store, at the last step
   };
 
-  Store(std::shared_ptr<Memory> memory, size_t key_bytes_max);
+  Store(std::shared_ptr<Memory> memory, Content content);
   Page& page(Offset offset) const { return *reinterpret_cast<Page*>(memory_->at(offset)); }
   static Block block_of(const Spill& spill) {
     return {spill.offset, static_cast<uint32_t>(sizeof(uint64_t) + spill.size), false};
@@ -225,6 +225,7 @@ class Store {
   std::unique_ptr<Frames> frames_;
   std::unique_ptr<Allocator> allocator_;
   std::shared_ptr<LongReads> long_reads_;
+  Content content_;
   size_t key_bytes_max_;
   Offset root_ = 0;
   uint64_t head_ = 0;

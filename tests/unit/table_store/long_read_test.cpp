@@ -5,12 +5,14 @@
 #include <sys/resource.h>
 
 #include <atomic>
+#include <filesystem>
 #include <list>
 #include <map>
 #include <thread>
 
 #include "base/check.hpp"
 #include "base/prng.hpp"
+#include "sys/memory_limit.hpp"
 #include "table_store/verify.hpp"
 
 namespace raftcs::store::TEST_FILE {
@@ -307,6 +309,41 @@ TEST_F(StalledRead, KeepsItsPagesIfItsRowsCannotBeSaved) {
   Model state;
   for (uint64_t n = 0; n < kRows; ++n) state[key_of(n)].assign(100, 'a');
   expect_rows_at(read_->view().tree(), state, "", SIZE_MAX);
+}
+
+// A snapshot reads all services at once, so their saved rows could take all the address space.
+TEST_F(StalledRead, OfASmallStoreMapsNothingUnderALimitOfAddressSpace) {
+  const Limit limit(RLIMIT_AS, uint64_t{1} << 62);
+  for (uint64_t n = 0; n < kRows; ++n) put(n, 'b');
+  store_->advance_long_reads(0);
+  EXPECT_EQ(read_->view().saved, nullptr);
+  for (const char* key : {"large", "rows"})
+    ASSERT_TRUE(store_->put(key, std::string(kValueBytesMax, 'v')).is_ok());
+  store_->advance_long_reads(0);
+  EXPECT_NE(read_->view().saved, nullptr);
+}
+
+// Under `ulimit -v`, the quota follows that limit. It must not fall during a snapshot.
+TEST_F(StalledRead, TakesOneDescriptorAndDoesNotLowerTheMemoryLimit) {
+  const auto descriptors = [] {
+    return std::distance(std::filesystem::directory_iterator("/proc/self/fd"), {});
+  };
+  const auto limit_bytes = [] {
+    const uint64_t mapped_bytes = [] {
+      const Limit huge(RLIMIT_AS, uint64_t{1} << 62);
+      return (uint64_t{1} << 62) - sys::free_address_space_bytes().value();
+    }();
+    const Limit limit(RLIMIT_AS, mapped_bytes + 100 * kMiB);
+    return sys::memory_limit_bytes("raftcs-tables").value();
+  };
+  const auto descriptors_before = descriptors();
+  const uint64_t bytes_before = limit_bytes();
+  put(0, 'b');
+  store_->advance_long_reads(0);
+  ASSERT_GT(read_->view().saved->resident_bytes(), 0u);
+  EXPECT_EQ(descriptors(), descriptors_before + 1);
+  // The second limit is higher by the new segment, and all of that is available for tables.
+  EXPECT_GT(limit_bytes(), bytes_before + Memory::kSegmentBytes - kMiB);
 }
 
 TEST_F(StalledRead, IsReadOnAnotherThreadWhileItAdvances) {

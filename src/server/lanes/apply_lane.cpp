@@ -356,16 +356,18 @@ Status ApplyLane::restore(const ApplyRestore& job, ApplyDone* out) {
   if (step != SnapshotInstall::Step::restore) {
     // The node still serves queries, because it has yet to hear of the later snapshot.
     if (job.meta.index <= machine_.applied()) return Status::ok();
-    if (step == SnapshotInstall::Step::drop_tables) RCS_TRY(drop_tables(out));
-    install_.took(step);
-    out->awaits_memory = true;
-    return Status::ok();
+    // Without room for the outlines, a snapshot with fewer services may still fit.
+    if (step == SnapshotInstall::Step::wait || drop_tables(out).is_ok()) {
+      install_.took(step);
+      out->awaits_memory = true;
+      return Status::ok();
+    }
   }
   RCS_TRY(machine_.restore([&](void* buffer, size_t size) -> Result<size_t> {
     if (ended_ && ended_()) return Status(RAFTCS_ERR_CANCELLED, "the server is stopping");
     return reader->read(buffer, size);
   }));
-  install_.took(step);
+  install_.took(SnapshotInstall::Step::restore);
   old_stores_.retire_all();
   if (machine_.applied() != meta.index)
     return {RAFTCS_ERR_CORRUPT, "the snapshot at index " + to_string(meta.index) +

@@ -1,6 +1,9 @@
 // snapshot_install_test.cpp: when a member drops its tables for a snapshot, and who frees them.
 #include "server/memory/snapshot_install.hpp"
 
+#include <sys/resource.h>
+#include <unistd.h>
+
 #include "server/lanes/apply_lane.hpp"
 #include "server/lanes/snapshot_lane.hpp"
 #include "table_store/store.hpp"
@@ -171,6 +174,27 @@ TEST_F(LaneInstall, WaitsForTheLastReaderAndThenForAPlugin) {
   EXPECT_TRUE(halted.tables.empty() && halted.table_queries.empty());
   types_.is_missing = false;
   expect_restore();
+}
+
+// Each outline needs descriptors and address space, also for a service that the snapshot lacks.
+TEST_F(LaneInstall, RestoresIfOnlyTheOutlinesLackRoom) {
+  std::vector<rsm::Op> ops{rsm::RaiseLevel{rsm::kLevelMax}};
+  for (const char* name : {"t", "u", "v"})
+    ops.emplace_back(rsm::CreateService{.name = name, .type = "org.test.t", .tables = true});
+  std::vector<ApplyJob> install = std::exchange(jobs_, {entry(1, ops)});
+  behind_.emplace(*dir_, types_, rsm::Limits());
+  ASSERT_EQ(run(*behind_).tables.size(), 3u);
+  jobs_ = std::move(install);
+  set_free_bytes(0);
+
+  const int free_descriptors[] = {::dup(2), ::dup(2), ::dup(2), ::dup(2)};
+  for (const int fd : free_descriptors) ::close(fd);
+  rlimit before{};
+  ASSERT_EQ(::getrlimit(RLIMIT_NOFILE, &before), 0);
+  const rlimit two_stores{static_cast<rlim_t>(free_descriptors[3]) + 1, before.rlim_max};
+  ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &two_stores), 0);
+  expect_restore();
+  ::setrlimit(RLIMIT_NOFILE, &before);
 }
 
 TEST_F(LaneInstall, DropsNothingForASnapshotThatItCannotOpen) {

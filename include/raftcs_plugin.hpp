@@ -378,6 +378,51 @@ class FilesMachine : public StateMachine {
   void restore(uint32_t, Reader& in) override { in.end(); }
 };
 
+// Has its state in a storage engine of its own (RAFTCS_DIRECTORY_EXTENSION), with the flag
+// RAFTCS_SM_OWN_DIRECTORY in kType. Hosts before minor 6 refuse its plugin.
+//
+// With RAFTCS_SM_CONCURRENT_QUERY, query() runs on several threads concurrently with all other
+// calls. Nothing that it can reach in this header changes after begin().
+class DirectoryMachine : public StateMachine {
+ public:
+  // The state at one point in time. write() and the destructor run concurrently with commands.
+  class Checkpoint {
+   public:
+    virtual ~Checkpoint() = default;
+    virtual void write(const std::string& directory) = 0;
+  };
+
+  // Opens the engine in directory(), which is empty or has the files of the last checkpoint.
+  virtual void begin() = 0;
+  // Fills the empty `directory` with the current state, between two commands. It may hard-link
+  // files that never change, and must copy the others.
+  virtual void checkpoint(const std::string& /*directory*/) {}
+  // Takes the place of checkpoint() with RAFTCS_SM_CONCURRENT_SNAPSHOT. It should be quick.
+  virtual std::unique_ptr<Checkpoint> begin_checkpoint() { return nullptr; }
+  // Loads a snapshot that an earlier version of the type streamed into the empty engine.
+  void restore(uint32_t, Reader&) override {
+    throw Error(RAFTCS_ERR_UNSUPPORTED, "the snapshot is a stream; override restore to migrate it");
+  }
+
+  // These two work from begin() on, not yet in the constructor.
+  const char* directory() const {
+    const void* const own = host()->extension(host(), RAFTCS_DIRECTORY_EXTENSION);
+    if (own == nullptr) throw Error(RAFTCS_ERR_UNSUPPORTED, "the host offers no directory");
+    return static_cast<const raftcs_directory_t*>(own)->path;
+  }
+  // This node's value for the service. Members may differ, so it must not affect results.
+  std::optional<std::string_view> setting(std::string_view name) const {
+    const auto* all = static_cast<const raftcs_service_settings_t*>(
+        host()->extension(host(), RAFTCS_SETTINGS_EXTENSION));
+    for (uint32_t i = 0; all != nullptr && i < all->count; ++i)
+      if (name == all->names[i]) return all->values[i];
+    return std::nullopt;
+  }
+
+ private:
+  std::unique_ptr<Snapshot> snapshot() final { return nullptr; }  // is not in the descriptor
+};
+
 namespace detail {
 
 template <class F>
@@ -442,6 +487,11 @@ raftcs_status_t create(const raftcs_host_t* host, const raftcs_sm_args_t* args, 
     auto sm = make<T>(host);
     sm->attach(host, args->service);
     if constexpr (std::is_base_of_v<FilesMachine, T>) sm->begin();
+    if constexpr (std::is_base_of_v<DirectoryMachine, T>) {
+      DirectoryMachine& engine = *sm;
+      const raftcs_status_t status = guard(&engine, "begin", [&] { engine.begin(); });
+      if (status != RAFTCS_OK) throw Error(status, "begin");
+    }
     *out = static_cast<StateMachine*>(sm.release());
   });
 }
@@ -531,8 +581,68 @@ template <class = void>
 raftcs_status_t leap(void* sm, const raftcs_leap_t* to) {
   return guard(of(sm), "leap", [&] { of(sm)->leap({to->index, to->apply_version}); });
 }
+
+inline DirectoryMachine* engine_of(void* sm) { return static_cast<DirectoryMachine*>(of(sm)); }
+
+template <class = void>
+raftcs_status_t checkpoint_begin(void* sm, void** out) {
+  return guard(of(sm), "begin_checkpoint", [&] {
+    *out = engine_of(sm)->begin_checkpoint().release();
+    if (*out == nullptr) throw Error(RAFTCS_ERR_PLUGIN_FAILED, "it returned null");
+  });
+}
+template <class = void>
+raftcs_status_t checkpoint_write(void* sm, void* begun, const char* directory) {
+  return guard(of(sm), "checkpoint", [&] {
+    if (begun == nullptr) return engine_of(sm)->checkpoint(directory);
+    static_cast<DirectoryMachine::Checkpoint*>(begun)->write(directory);
+  });
+}
+inline void checkpoint_end(void*, void* begun) {
+  delete static_cast<DirectoryMachine::Checkpoint*>(begun);
+}
+
+// An override has another type than the inherited function, or is not accessible.
+template <class Result, class... Arguments>
+std::true_type is_inherited(Result (DirectoryMachine::*)(Arguments...));
+template <class T, bool kConcurrent>
+auto lacks_checkpoint(int)
+    -> std::enable_if_t<!kConcurrent, decltype(is_inherited(&T::checkpoint))>;
+template <class T, bool kConcurrent>
+auto lacks_checkpoint(int)
+    -> std::enable_if_t<kConcurrent, decltype(is_inherited(&T::begin_checkpoint))>;
+template <class T, bool kConcurrent>
+std::false_type lacks_checkpoint(long);
+
+struct SnapshotFunctions {
+  decltype(raftcs_sm_type_t::snapshot_begin) begin = nullptr;
+  decltype(raftcs_sm_type_t::snapshot_write) write = nullptr;
+  decltype(raftcs_sm_type_t::snapshot_end) end = nullptr;
+};
+
+template <class T>
+constexpr SnapshotFunctions snapshot_functions() {
+  constexpr bool kHasDirectory = (T::kType.flags & RAFTCS_SM_OWN_DIRECTORY) != 0;
+  constexpr bool kConcurrent = (T::kType.flags & RAFTCS_SM_CONCURRENT_SNAPSHOT) != 0;
+  static_assert(kHasDirectory == std::is_base_of_v<DirectoryMachine, T>,
+                "derive from DirectoryMachine and set RAFTCS_SM_OWN_DIRECTORY, or do neither");
+  if constexpr (kHasDirectory) {
+    static_assert(!decltype(lacks_checkpoint<T, kConcurrent>(0))::value,
+                  "override checkpoint, or with RAFTCS_SM_CONCURRENT_SNAPSHOT begin_checkpoint");
+    if (kConcurrent) return {&checkpoint_begin<>, nullptr, &checkpoint_end};
+    return {};
+  } else {
+    return {&snapshot_begin<>, &snapshot_write<>, &snapshot_end};
+  }
+}
+
 template <class T>
 const void* extension(void* sm, const char* id) {
+  if constexpr (std::is_base_of_v<DirectoryMachine, T>) {
+    static constexpr raftcs_checkpoint_functions_t kCheckpoint = {
+        sizeof(raftcs_checkpoint_functions_t), 0, &checkpoint_write<>};
+    if (std::strcmp(id, RAFTCS_SM_CHECKPOINT_EXTENSION) == 0) return &kCheckpoint;
+  }
   static constexpr raftcs_leap_functions_t kLeap = {sizeof(raftcs_leap_functions_t), 0, &leap<>};
   if (T::kType.leaps && std::strcmp(id, RAFTCS_SM_LEAP_EXTENSION) == 0) return &kLeap;
   return std::strcmp(id, RAFTCS_SM_STATUS_EXTENSION) == 0 ? of(sm)->value_status() : nullptr;
@@ -546,6 +656,7 @@ const void* extension(void* sm, const char* id) {
 template <class T>
 __attribute__((visibility("hidden"))) const raftcs_sm_type_t* type_of() {
   constexpr Type d = T::kType;
+  constexpr detail::SnapshotFunctions snapshot = detail::snapshot_functions<T>();
   static const raftcs_sm_type_t type = {
       sizeof(raftcs_sm_type_t),
       d.flags,
@@ -560,9 +671,9 @@ __attribute__((visibility("hidden"))) const raftcs_sm_type_t* type_of() {
       &detail::query<>,
       &detail::session_started<>,
       &detail::session_ended<>,
-      &detail::snapshot_begin<>,
-      &detail::snapshot_write<>,
-      &detail::snapshot_end,
+      snapshot.begin,
+      snapshot.write,
+      snapshot.end,
       &detail::restore<>,
       (d.flags & RAFTCS_SM_HAS_DIGEST) != 0 ? &detail::digest<T> : nullptr,
       &detail::extension<T>,
@@ -605,7 +716,7 @@ constexpr uint32_t count_of() {
 }
 template <class... Ts>
 constexpr uint32_t host_minor_required() {
-  uint32_t most = 0;
+  uint32_t most = (std::is_base_of_v<DirectoryMachine, Ts> || ...) ? 6 : 0;
   for (uint32_t minor : {Ts::kType.host_minor_required...}) most = minor > most ? minor : most;
   return most;
 }

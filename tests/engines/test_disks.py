@@ -1,0 +1,232 @@
+#!/usr/bin/env python3
+"""examples/rocksdb through power cuts during checkpoints and transfers, and through a full disk.
+
+Each node has an ext4 file system on a loop device, in the test's own mount namespace. A power cut
+shuts that file system down without writing its cache or journal, so it loses what was not synced.
+Without root or loop devices, the test is counted as skipped (exit code 77).
+"""
+import contextlib
+import errno
+import fcntl
+import os
+import signal
+import struct
+import subprocess
+import sys
+import tempfile
+import time
+import unittest
+
+from engines.stores import IN_PROCESS, KEYS, StoreCluster
+from process.test_fsync_failure import INSIDE, run, skip
+from rig import support
+from rig.support import wait_until
+
+DISK_BYTES = 1 << 30
+EXT4_IOC_SHUTDOWN, NO_LOG_FLUSH = 0x8004587D, 2
+
+
+class Disk:
+    """A context manager for a new file system at `path`."""
+
+    def __init__(self, path):
+        self.path, self.image = path, path + '.image'
+
+    def __enter__(self):
+        os.mkdir(self.path)
+        with open(self.image, 'wb') as image:
+            image.truncate(DISK_BYTES)
+        run('mkfs.ext4', '-q', '-F', '-m', '0', self.image)
+        self.mount()
+        return self
+
+    def __exit__(self, *_):
+        subprocess.run(['umount', '--lazy', self.path], capture_output=True, check=False)
+
+    def mount(self):
+        run('mount', '-o', 'loop', self.image, self.path)
+
+    def cut_power(self):
+        if not os.path.ismount(self.path):  # or the call would shut down the machine's disk
+            raise AssertionError(f'{self.path} is not mounted')
+        root = os.open(self.path, os.O_RDONLY)
+        try:
+            fcntl.ioctl(root, EXT4_IOC_SHUTDOWN, struct.pack('I', NO_LOG_FLUSH))
+        finally:
+            os.close(root)
+
+    def restore_power(self):
+        wait_until(lambda: subprocess.run(['umount', self.path], capture_output=True,
+                                          check=False).returncode == 0, 'the last process to exit')
+        self.mount()
+
+    @contextlib.contextmanager
+    def full(self):
+        """Takes all free space. Yields a function that also takes what was freed since."""
+        path = os.path.join(self.path, 'filler')
+        with open(path, 'wb') as filler:
+            def fill():
+                for size in (64 << 20, 1 << 20, 4096):
+                    try:
+                        while True:
+                            os.posix_fallocate(filler.fileno(), os.path.getsize(path), size)
+                    except OSError as error:
+                        if error.errno != errno.ENOSPC:
+                            raise
+            fill()
+            yield fill
+        os.unlink(path)
+
+
+class DiskCluster(StoreCluster):
+    def data(self, node):
+        return os.path.join(self.folder, f'disk-{node}', 'node')
+
+
+class Isolated(unittest.TestCase):
+    SETTINGS = ()
+
+    def start(self, count):
+        self.c = c = self.enterContext(DiskCluster(count, 'rocksdb', 'store', self.SETTINGS + (
+            'snapshot.trailing_entries=0', 'log.segment_bytes=4194304')))
+        self.disks = {node: self.enterContext(Disk(os.path.dirname(c.data(node))))
+                      for node in c.client}
+        c.found((1, 2, 3))
+        return c
+
+    def send(self, nodes, number):
+        for process in [each for node in nodes for each in self.c.processes(node)]:
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(process, number)
+
+    def stop_while(self, node, pattern, is_over):
+        """Stops the node's processes at a moment when the path exists. False: it came too late.
+
+        Such a moment lasts milliseconds, which wait_until would miss."""
+        processes, deadline = self.c.processes(node), time.monotonic() + 60
+        while not self.c.paths(node, pattern):
+            if is_over() or time.monotonic() > deadline:
+                return False
+        for process in processes:
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(process, signal.SIGSTOP)
+        if self.c.paths(node, pattern):
+            return True
+        self.send([node], signal.SIGCONT)
+        return False
+
+    def cut_power(self, *nodes):
+        self.send(nodes, signal.SIGSTOP)  # so that none of them sees its disk fail
+        for node in nodes:
+            self.disks[node].cut_power()
+        self.send(nodes, signal.SIGKILL)
+        for node in nodes:
+            self.c.servers[node].process.wait()
+            self.disks[node].restore_power()
+        for node in nodes:
+            self.c.servers[node].start()
+
+    def stop_in_checkpoint(self, node, pattern):
+        with subprocess.Popen([support.CLI, '-e', self.c.endpoints(), 'snapshot'],
+                              stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as snapshot:
+            stopped = self.stop_while(node, pattern, lambda: snapshot.poll() is not None)
+            snapshot.kill()
+        return stopped
+
+    def assert_nothing_was_corrupt(self):
+        """A member could otherwise hide a missing sync by fetching from another."""
+        for server in self.c.servers.values():
+            with open(server.log, encoding='utf-8', errors='replace') as log:
+                self.assertNotRegex(log.read(), 'corrupt|diverged|has halted')
+
+    def test_power_cuts_of_all_members_during_checkpoints(self):
+        c = self.start(3)
+        with c.writing() as await_rounds:
+            # The engine flushes, the host hashes and syncs, and the host has finished.
+            for pattern in ('instance-*/next-*', 'instance-*/next-*/files/db', None) * 2:
+                await_rounds(80)
+                if pattern is None:
+                    c.must('snapshot')
+                else:
+                    wait_until(lambda: self.stop_in_checkpoint(c.leader(), pattern), pattern)
+                self.cut_power(1, 2, 3)
+            await_rounds(8)
+        c.check(1, 2, 3)
+        self.assert_nothing_was_corrupt()
+
+    def test_power_cuts_of_receiver_and_sender_during_a_transfer(self):
+        c = self.start(4)
+        for _ in range(3):
+            c.write(KEYS)
+            c.must('snapshot')
+        with c.writing(pause=0.1) as await_rounds:
+            c.start_joining(4)
+            adding = self.enterContext(subprocess.Popen(
+                [support.CLI, '-e', c.endpoints(), 'member', 'add', '4', c.peer[4], c.client[4]],
+                stdout=subprocess.DEVNULL))
+            self.assertTrue(self.stop_while(4, 'incoming/*/db/*.sst', lambda: False))
+            self.assertEqual(adding.wait(), 0)
+            self.cut_power(4)
+            self.assertTrue(self.stop_while(4, 'incoming/*/db/*.sst', lambda: False))
+            self.cut_power(1, 2, 3)
+            self.send([4], signal.SIGCONT)
+            wait_until(lambda: c.paths(4, 'checkpoint-*'), 'the received checkpoint')
+            self.cut_power(4)
+            c.must('member', 'promote', 4, '--wait', timeout_ms=90000)
+            c.in_cluster.add(4)
+            await_rounds(8)
+        c.check(1, 2, 3, 4)
+        self.assert_nothing_was_corrupt()
+
+    def test_a_full_disk_of_the_leader(self):
+        c = self.start(3)
+        with c.writing() as await_rounds:
+            await_rounds(80)
+            node = c.leader()
+            with self.disks[node].full() as fill:
+                for _ in range(3):
+                    c.cli('snapshot', timeout_ms=5000)  # the engine's flush finds no space
+                    fill()
+                    await_rounds(80)
+                c.servers[node].says('No space left')
+            await_rounds(80)
+        c.check(1, 2, 3)
+        c.must('snapshot')
+        wait_until(lambda: c.cli('status', '--check').returncode == 0, 'a healthy cluster')
+        self.cut_power(node)
+        c.check(node)
+
+
+class InProcess(Isolated):
+    SETTINGS = IN_PROCESS
+
+
+def loses_unsynced_data():
+    with tempfile.TemporaryDirectory() as folder, Disk(folder + '/disk') as disk:
+        with open(disk.path + '/probe', 'wb', buffering=0) as probe:
+            probe.write(b'synced')
+            run('sync', '-f', disk.path)
+            probe.write(b', and more')
+        disk.cut_power()
+        disk.restore_power()
+        with open(disk.path + '/probe', 'rb') as probe:
+            return probe.read() == b'synced'
+
+
+def main():
+    os.environ['PATH'] += ':/usr/sbin:/sbin'
+    private = ['unshare', '-m', '--propagation', 'private']
+    try:
+        if not os.environ.get(INSIDE):
+            run(*private, 'true')
+            os.execvpe('unshare', [*private, sys.executable, '-B', *sys.argv],
+                       {**os.environ, INSIDE: '1'})
+        if not loses_unsynced_data():
+            skip('a power cut loses nothing here')
+    except (OSError, subprocess.SubprocessError) as error:
+        skip(f'no file system of its own ({error})')
+    unittest.main()
+
+
+if __name__ == '__main__':
+    main()

@@ -1,6 +1,5 @@
 // node.cpp: a program that embeds a node with the store, and runs each line of its input.
-//
-//   node SETTING=VALUE...
+// Its arguments are settings, such as server.id=1.
 #include <raftcs.h>
 
 #include <iostream>

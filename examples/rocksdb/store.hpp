@@ -22,6 +22,7 @@ class Store : public raftcs_sm::DirectoryMachine {
     tables.block_cache = rocksdb::NewLRUCache(size_t{*cache_mib} << 20);
     rocksdb::Options options;
     options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(tables));
+    options.info_log = std::make_shared<NodeLog>(*this);
     options.create_if_missing = true;
     options.avoid_flush_during_shutdown = true;  // raftcs deletes the directory afterwards
     writing_.disableWAL = true;                  // the Raft log has every command
@@ -61,6 +62,17 @@ class Store : public raftcs_sm::DirectoryMachine {
 
  private:
   enum Refusal { kMalformed = 1, kNotFound = 2, kNotACounter = 3 };
+
+  // A LOG file would be deleted with the directory. Debian's build also aborts if it cannot grow.
+  struct NodeLog : rocksdb::Logger {
+    explicit NodeLog(const Store& of) : Logger(rocksdb::WARN_LEVEL), store(of) {}
+    using Logger::Logv;
+    void Logv(const char* format, va_list arguments) override {
+      char text[512];
+      if (vsnprintf(text, sizeof text, format, arguments) > 0) store.log(RAFTCS_LOG_WARNING, text);
+    }
+    const Store& store;
+  };
 
   // Not idempotent, and yet it needs no applied index: the state never has a command twice.
   void increment(std::string_view key, raftcs_sm::Answer& answer) {

@@ -28,7 +28,16 @@ endfunction()
 if(ROCKSDB_FOUND)
   rcs_engine_plugin(rocksdb ${PROJECT_SOURCE_DIR}/examples/rocksdb/plugin.cpp
     ${ROCKSDB_LINK_LIBRARIES})
-  target_include_directories(engine_rocksdb SYSTEM PRIVATE ${ROCKSDB_INCLUDE_DIRS})
+  rcs_engine_plugin(timed ${PROJECT_SOURCE_DIR}/tests/bench/engine/plugin.cpp
+    ${ROCKSDB_LINK_LIBRARIES})
+  set_target_properties(engine_timed PROPERTIES EXCLUDE_FROM_ALL ON)  # for scripts/bench.sh
+  # The test of the pages links and runs this. It is compiled here to keep up with the headers.
+  add_library(engine_node OBJECT ${PROJECT_SOURCE_DIR}/examples/rocksdb/node.cpp)
+  target_link_libraries(engine_node PRIVATE raftcs rcs_flags)
+  foreach(target engine_rocksdb engine_timed engine_node)
+    target_include_directories(${target} PRIVATE ${PROJECT_SOURCE_DIR})
+    target_include_directories(${target} SYSTEM PRIVATE ${ROCKSDB_INCLUDE_DIRS})
+  endforeach()
 endif()
 if(LMDB_FOUND)
   rcs_engine_plugin(lmdb lmdb_store.c ${LMDB_LINK_LIBRARIES})

@@ -6,12 +6,14 @@
  *   put KEY VALUE, incr KEY, get KEY   as in examples/rocksdb
  *   later MS KEY     after MS milliseconds, increments KEY and pushes the count to the caller
  *   anything else    a command takes the next ticket, and a query returns the last one */
+#define _POSIX_C_SOURCE 200809L
 #include <errno.h>
 #include <inttypes.h>
 #include <lmdb.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "raftcs_plugin.h"
 
@@ -314,6 +316,7 @@ static raftcs_status_t write_checkpoint(void* sm, void* snapshot, const char* di
   store_t copy;
   MDB_cursor* cursor = NULL;
   MDB_val key, value;
+  nanosleep(&(struct timespec){0, 50000000}, NULL); /* lets commands run, as a large copy would */
   raftcs_status_t status = open_store(&copy, directory, MDB_NOLOCK);
   if (status != RAFTCS_OK) return status;
   work_t work = begin(&copy, 0);

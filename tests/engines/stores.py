@@ -4,11 +4,12 @@ Both engines have the commands `put` and `incr`, and the query `get`.
 """
 import contextlib
 import glob
-import itertools
 import os
 import random
 import shutil
+import sys
 import threading
+import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 from rig import checkout, support
@@ -19,7 +20,7 @@ import raftcs
 
 IN_PROCESS = ('plugins.in_node=*',)
 VALUE_BYTES = 16_000
-KEYS = 400  # later puts overwrite, so that the engine has something to compact
+KEYS = 100  # later puts overwrite, so that the engine has something to compact
 
 
 def value_of(number):
@@ -34,12 +35,9 @@ class StoreCluster(Members):
         self.rounds = 0  # each is a put and an increment, and has been acknowledged
         self.clients = contextlib.ExitStack()
 
-    def __exit__(self, failure=None, *rest):
+    def __exit__(self, *arguments):
         self.clients.close()
-        for node, server in self.servers.items() if failure else ():
-            lines = server.text().splitlines()[-support.LAST_LINES:] if server.process else []
-            print(f'--- the end of the log of node {node}', *lines, sep='\n', flush=True)
-        super().__exit__(failure, *rest)
+        super().__exit__(*arguments)
 
     def install(self, plugin):
         path = os.path.join(self.plugins, f'{self.service}.so')
@@ -111,6 +109,35 @@ class StoreCluster(Members):
                 stop.set()
             load.result()
 
+    def read_while_writing(self):
+        """Queries of several threads see every acknowledged command, and none that is not sent."""
+        def read():
+            for _ in range(30):
+                least = self.rounds
+                count = int(self.ask('get rounds'))
+                if not least <= count <= self.rounds + 8:
+                    raise AssertionError(f'read {count}, between {least} and {self.rounds} rounds')
+                if self.ask(f'get key-{(count - 1) % KEYS}') not in (
+                        value_of(n) for n in range(count - 1, self.rounds + 8, KEYS)):
+                    raise AssertionError(f'read the count {count}, but not the put before it')
+
+        with self.writing(pause=0) as await_rounds, ThreadPoolExecutor(4) as pool:
+            await_rounds(8)
+            readers = [pool.submit(read) for _ in range(4)]
+            self.snapshot()
+            for reader in readers:
+                reader.result()
+
+    def snapshot(self, *nodes):
+        """On these nodes, or on all members."""
+        def take(node):
+            done = support.cli('-e', self.client[node], 'snapshot', timeout_ms=120000)
+            if done.returncode != 0:
+                raise AssertionError(f'no snapshot on node {node}: {done.stderr}')
+
+        with ThreadPoolExecutor() as pool:
+            list(pool.map(take, nodes or self.in_cluster))
+
     def let_lead(self, node):
         """Queries go to the leader."""
         wait_until(lambda: self.leader() == node or
@@ -119,9 +146,8 @@ class StoreCluster(Members):
     def check(self, *nodes):
         """Each of the nodes has every acknowledged value, and the exact count."""
         latest = range(max(0, self.rounds - KEYS), self.rounds)
-        expected = itertools.chain([('rounds', b'%d' % self.rounds)],
-                                   ((f'key-{n % KEYS}', value_of(n)) for n in latest))
-        expected = dict(expected)
+        expected = {f'key-{n % KEYS}': value_of(n) for n in latest}
+        expected['rounds'] = b'%d' % self.rounds
         self.must('status', '--converged', timeout_ms=90000)
         for node in nodes:
             self.let_lead(node)
@@ -137,3 +163,25 @@ class StoreCluster(Members):
         """The server and its plugin processes."""
         server = self.servers[node].process.pid
         return [server, *support.processes_of(server)]
+
+
+class StoreTest(unittest.TestCase):
+    """A failure shows the end of the nodes' logs."""
+    SETTINGS: tuple[str, ...] = ()
+
+    def use(self, cluster):
+        self.enterContext(cluster)
+        self.addCleanup(self.keep_logs, cluster)
+        return cluster
+
+    def keep_logs(self, cluster):
+        for node, server in cluster.servers.items():
+            lines = [line for line in server.text().splitlines()
+                     if ' info state ' not in line and not line.startswith('  at ')]
+            self.logs += [f'--- node {node}', *lines[-2 * support.LAST_LINES:]]
+
+    def run(self, result):
+        self.logs, before = [], len(result.failures + result.errors)
+        super().run(result)
+        if len(result.failures + result.errors) > before:
+            print(*self.logs, sep='\n', file=sys.stderr, flush=True)

@@ -17,7 +17,7 @@ import tempfile
 import time
 import unittest
 
-from engines.stores import IN_PROCESS, KEYS, StoreCluster
+from engines.stores import IN_PROCESS, StoreCluster, StoreTest
 from process.test_fsync_failure import INSIDE, run, skip
 from rig import support
 from rig.support import wait_until
@@ -62,10 +62,10 @@ class Disk:
 
     @contextlib.contextmanager
     def full(self):
-        """Takes all free space. Yields a function that also takes what was freed since."""
+        """Takes all free space. Yields a function that sets how many bytes are free."""
         path = os.path.join(self.path, 'filler')
         with open(path, 'wb') as filler:
-            def fill():
+            def leave(free_bytes):
                 for size in (64 << 20, 1 << 20, 4096):
                     try:
                         while True:
@@ -73,8 +73,9 @@ class Disk:
                     except OSError as error:
                         if error.errno != errno.ENOSPC:
                             raise
-            fill()
-            yield fill
+                filler.truncate(os.path.getsize(path) - free_bytes)
+            leave(0)
+            yield leave
         os.unlink(path)
 
 
@@ -83,11 +84,9 @@ class DiskCluster(StoreCluster):
         return os.path.join(self.folder, f'disk-{node}', 'node')
 
 
-class Isolated(unittest.TestCase):
-    SETTINGS = ()
-
+class Isolated(StoreTest):
     def start(self, count):
-        self.c = c = self.enterContext(DiskCluster(count, 'rocksdb', 'store', self.SETTINGS + (
+        self.c = c = self.use(DiskCluster(count, 'rocksdb', 'store', self.SETTINGS + (
             'snapshot.trailing_entries=0', 'log.segment_bytes=4194304')))
         self.disks = {node: self.enterContext(Disk(os.path.dirname(c.data(node))))
                       for node in c.client}
@@ -99,18 +98,18 @@ class Isolated(unittest.TestCase):
             with contextlib.suppress(ProcessLookupError):
                 os.kill(process, number)
 
-    def stop_while(self, node, pattern, is_over):
-        """Stops the node's processes at a moment when the path exists. False: it came too late.
+    def stop_while(self, node, condition, is_over=lambda: False):
+        """Stops the node's processes at a moment when the condition holds. False: there was none.
 
         Such a moment lasts milliseconds, which wait_until would miss."""
         processes, deadline = self.c.processes(node), time.monotonic() + 60
-        while not self.c.paths(node, pattern):
+        while not condition():
             if is_over() or time.monotonic() > deadline:
                 return False
         for process in processes:
             with contextlib.suppress(ProcessLookupError):
                 os.kill(process, signal.SIGSTOP)
-        if self.c.paths(node, pattern):
+        if condition():
             return True
         self.send([node], signal.SIGCONT)
         return False
@@ -127,9 +126,10 @@ class Isolated(unittest.TestCase):
             self.c.servers[node].start()
 
     def stop_in_checkpoint(self, node, pattern):
-        with subprocess.Popen([support.CLI, '-e', self.c.endpoints(), 'snapshot'],
+        with subprocess.Popen([support.CLI, '-e', self.c.client[node], 'snapshot'],
                               stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as snapshot:
-            stopped = self.stop_while(node, pattern, lambda: snapshot.poll() is not None)
+            stopped = self.stop_while(node, lambda: self.c.paths(node, pattern),
+                                      lambda: snapshot.poll() is not None)
             snapshot.kill()
         return stopped
 
@@ -146,7 +146,7 @@ class Isolated(unittest.TestCase):
             for pattern in ('instance-*/next-*', 'instance-*/next-*/files/db', None) * 2:
                 await_rounds(80)
                 if pattern is None:
-                    c.must('snapshot')
+                    c.snapshot()
                 else:
                     wait_until(lambda: self.stop_in_checkpoint(c.leader(), pattern), pattern)
                 self.cut_power(1, 2, 3)
@@ -156,18 +156,23 @@ class Isolated(unittest.TestCase):
 
     def test_power_cuts_of_receiver_and_sender_during_a_transfer(self):
         c = self.start(4)
-        for _ in range(3):
-            c.write(KEYS)
-            c.must('snapshot')
-        with c.writing(pause=0.1) as await_rounds:
+        for number in range(200):  # enough for several tables, and a transfer that takes a while
+            c.caller.submit('store', b'put ballast-%d %b' % (number, os.urandom(500_000)))
+            if number % 70 == 0:
+                c.snapshot()
+        c.write(8)
+        c.snapshot()
+
+        def received():
+            return set(c.paths(4, 'incoming/*-*'))
+
+        with c.writing(pause=0.5) as await_rounds:
             c.start_joining(4)
-            adding = self.enterContext(subprocess.Popen(
-                [support.CLI, '-e', c.endpoints(), 'member', 'add', '4', c.peer[4], c.client[4]],
-                stdout=subprocess.DEVNULL))
-            self.assertTrue(self.stop_while(4, 'incoming/*/db/*.sst', lambda: False))
-            self.assertEqual(adding.wait(), 0)
+            c.must('member', 'add', 4, c.peer[4], c.client[4])
+            self.assertTrue(self.stop_while(4, received))
+            earlier = received()
             self.cut_power(4)
-            self.assertTrue(self.stop_while(4, 'incoming/*/db/*.sst', lambda: False))
+            self.assertTrue(self.stop_while(4, lambda: received() - earlier))
             self.cut_power(1, 2, 3)
             self.send([4], signal.SIGCONT)
             wait_until(lambda: c.paths(4, 'checkpoint-*'), 'the received checkpoint')
@@ -183,15 +188,16 @@ class Isolated(unittest.TestCase):
         with c.writing() as await_rounds:
             await_rounds(80)
             node = c.leader()
-            with self.disks[node].full() as fill:
-                for _ in range(3):
-                    c.cli('snapshot', timeout_ms=5000)  # the engine's flush finds no space
-                    fill()
+            with self.disks[node].full() as leave:
+                # The host cannot create the checkpoint's directory, or the engine cannot flush.
+                for free_bytes in (0, 200_000, 0):
+                    leave(free_bytes)
+                    support.cli('-e', c.client[node], 'snapshot', timeout_ms=5000)
                     await_rounds(80)
-                c.servers[node].says('No space left')
+                c.servers[node].says('.sst: No space left')
             await_rounds(80)
         c.check(1, 2, 3)
-        c.must('snapshot')
+        c.snapshot()
         wait_until(lambda: c.cli('status', '--check').returncode == 0, 'a healthy cluster')
         self.cut_power(node)
         c.check(node)

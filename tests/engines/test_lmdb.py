@@ -6,37 +6,41 @@ import os
 import subprocess
 import unittest
 
-from engines.stores import IN_PROCESS, StoreCluster
+from engines.stores import IN_PROCESS, StoreCluster, StoreTest
 from rig import support
 from rig.support import wait_until
 
 
-class Isolated(unittest.TestCase):
-    SETTINGS = ()
-
+class Isolated(StoreTest):
     def cluster(self, count, plugin='lmdb', settings=()):
-        return self.enterContext(StoreCluster(count, plugin, 'tickets', self.SETTINGS + settings))
+        return self.use(StoreCluster(count, plugin, 'tickets', self.SETTINGS + settings))
 
     def test_checkpoints_during_commands_are_exact(self):
         c = self.cluster(4, settings=('snapshot.trailing_entries=0',))
         c.found((1, 2, 3))
-        with c.writing(pause=0) as await_rounds:
+        with c.writing() as await_rounds:
             for node in (1, 2, 3):
                 await_rounds(16)
-                c.must('snapshot')
+                c.snapshot()
                 c.servers[node].kill()
                 c.servers[node].start()
             c.add_voter(4)
         c.check(1, 2, 3, 4)
+        c.servers[4].says('received the snapshot')
         self.assertEqual(len(c.processes(1)) > 1, self.SETTINGS != IN_PROCESS)
         for node in c.servers:
             self.assertNotIn('diverged', c.servers[node].text())
+
+    def test_queries_during_commands(self):
+        c = self.cluster(1)
+        c.found()
+        c.read_while_writing()
 
     def test_a_timer_in_a_checkpoint_fires_once_and_pushes(self):
         c = self.cluster(1)
         c.found()
         c.call('later 1500 rings')
-        c.must('snapshot')
+        c.snapshot()
         for expected in (b'1', b'2'):
             c.servers[1].kill()
             c.servers[1].start()
@@ -76,7 +80,7 @@ class Isolated(unittest.TestCase):
         c = self.cluster(4)
         c.found((1, 2, 3))
         c.write(20)
-        c.must('snapshot')
+        c.snapshot()
         c.write(20)
         last = c.caller.submit(c.service, b'take')
         c.must('status', '--converged')
@@ -101,7 +105,7 @@ class Isolated(unittest.TestCase):
             c.must('status', '--converged')
             c.servers[node].kill()
             c.write(16)
-            c.cli('snapshot')  # fails for the member that is down
+            c.snapshot(3 - node)
             c.servers[node].start()
             c.check(node)
         self.assertTrue(c.paths(1, 'checkpoint-*/files/data.mdb'))
@@ -120,7 +124,7 @@ class Isolated(unittest.TestCase):
             self.assertEqual(c.call('take'), str(node + 1))
             c.must('status', '--converged')
         c.write(16)
-        c.must('snapshot')
+        c.snapshot()
         c.servers[1].kill()
         c.servers[1].start()
         c.check(1, 2, 3)

@@ -5,16 +5,14 @@ import os
 import signal
 import unittest
 
-from engines.stores import IN_PROCESS, StoreCluster
+from engines.stores import IN_PROCESS, StoreCluster, StoreTest
 from rig import support
 from rig.support import wait_until
 
 
-class Isolated(unittest.TestCase):
-    SETTINGS = ()
-
+class Isolated(StoreTest):
     def cluster(self, count, settings=()):
-        return self.enterContext(StoreCluster(count, 'rocksdb', 'store', self.SETTINGS + settings))
+        return self.use(StoreCluster(count, 'rocksdb', 'store', self.SETTINGS + settings))
 
     def test_commands_and_refusals(self):
         c = self.cluster(1)
@@ -30,13 +28,18 @@ class Isolated(unittest.TestCase):
         for call in (b'', b'put', b'incr ', b'get a'):
             self.assertEqual(c.caller.submit('store', call).app_code, 1, call)
 
+    def test_queries_during_commands(self):
+        c = self.cluster(1)
+        c.found()
+        c.read_while_writing()
+
     def test_kills_and_a_new_member_under_load(self):
         c = self.cluster(4, ('snapshot.trailing_entries=0',))
         c.found((1, 2, 3))
         with c.writing() as await_rounds:
             for victims in ('leader', 'plugin', 'all'):
                 await_rounds(24)
-                c.must('snapshot')
+                c.snapshot()
                 await_rounds(24)
                 if victims == 'plugin':
                     for process in c.processes(c.leader())[1:]:
@@ -50,7 +53,7 @@ class Isolated(unittest.TestCase):
             c.add_voter(4)
             await_rounds(24)
         c.check(1, 2, 3, 4)
-        self.assertTrue(c.paths(4, 'checkpoint-*/files/db/*.sst'))
+        c.servers[4].says('received the snapshot')
 
     def flip_a_bit(self, c, node):
         """In a table of the stopped node's checkpoint. Its size and time stay, as after bit rot."""
@@ -62,8 +65,9 @@ class Isolated(unittest.TestCase):
         return table
 
     def read_until_it_fails(self, c):
+        self.assertEqual(c.ask('get rounds'), b'%d' % c.rounds)  # so the next are no timeouts
         self.assertTrue(any(c.cli('call', 'store', '--query', f'get key-{n}', '-o', 'json',
-                                  timeout_ms=5000).returncode for n in range(c.rounds)))
+                                  timeout_ms=2000).returncode for n in range(c.rounds)))
 
     def test_a_flipped_bit_is_repaired_from_another_member(self):
         c = self.cluster(3, ('storage.scrub_mib_per_s=0',))

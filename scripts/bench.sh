@@ -14,6 +14,7 @@
 #   scripts/bench.sh scan                         a scan in Python, beside sqlite3
 #   scripts/bench.sh store [ROWS [KEY_PADDING_BYTES]]    the memory of tables, without a node
 #   scripts/bench.sh embedded DIR [--rounds N] [--syncs]    beside Raft libraries; see its --help
+#   scripts/bench.sh engine DIR [--megabytes N...]    a store on RocksDB; see its --help
 #
 # DIR must be on a real disk. Takes some 20 minutes, or 15 for SQL; installs what it needs from
 # Debian's packages.
@@ -79,6 +80,11 @@ elif [ "${1-}" = scan ]; then
   shift
   program=table_scan.py
   packages=(python3)
+elif [ "${1-}" = engine ]; then
+  shift
+  program=engine/run.py
+  targets=(engine_timed bench_engine bench_engine_craft)
+  packages=(librocksdb-dev libraft-dev libuv1-dev iproute2 python3)
 elif [ "${1-}" = embedded ]; then
   shift
   program=embedded
@@ -94,7 +100,7 @@ if [ $program = embedded ]; then
   fi
   exec tests/bench/embedded/embedded.sh "$@"
 fi
-if [ $program != caller/run.py ] || [ -z "${RAFTCS_BUILD_DIR-}" ]; then
+if [[ $program != caller/run.py && $program != engine/run.py || -z ${RAFTCS_BUILD_DIR-} ]]; then
   cmake --preset release -DRAFTCS_UNITY=ON -DRAFTCS_TESTS=ON >/dev/null
   cmake --build --preset release --target raftcs raftcs-server raftcs-plugin-host kv raftcs-cli \
     raftcs_python "${targets[@]}"

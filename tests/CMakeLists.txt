@@ -183,6 +183,7 @@ rcs_default_tier(
     tables_memory_limit_Full install_package_contents documents_c_pages
     documents_native_tasks process_aparts process_faults process_kubernetes process_long_log
     process_sql_engine tables_advice tables_incidents tables_moving tables_tool_development
-    typed_tutorial process_absent_member
+    typed_tutorial engines_lmdb_in_process engines_rocksdb_in_process engines_rocksdb_disks
+    engines_rocksdb_pages process_absent_member
     # CI runs the same tests in languages whose programs build and start faster.
     tables_project_java tables_project_typescript typed_cluster_java typed_cluster_node)

@@ -5,6 +5,7 @@ import json
 import os
 import subprocess
 import unittest
+from concurrent.futures import ThreadPoolExecutor, wait
 
 from engines.stores import IN_PROCESS, StoreCluster, StoreTest
 from rig import support
@@ -16,6 +17,25 @@ class Isolated(StoreTest):
         return self.use(StoreCluster(count, plugin, 'tickets', self.SETTINGS + settings))
 
     def test_checkpoints_during_commands_are_exact(self):
+        """Commands keep coming during the copy. The replay would repeat any that it included."""
+        c = self.cluster(1, settings=('snapshot.entries=30',))
+        c.found()
+        sent = []
+        for _ in range(3):
+            before = c.status(1)['snapshot_index']
+            with ThreadPoolExecutor(1) as pool:
+                taken = pool.submit(wait_until, lambda: c.status(1)['snapshot_index'] > before,
+                                    'a snapshot')
+                while not wait([taken], timeout=0.003).done:
+                    sent.append(c.caller.start_submit(c.service, b'incr count'))
+            taken.result()
+            c.servers[1].kill()
+            c.servers[1].start()
+            self.assertEqual([int(each.result().data) for each in sent],
+                             list(range(1, len(sent) + 1)))
+            self.assertEqual(int(c.ask('get count')), len(sent))
+
+    def test_kills_and_a_new_member_under_load(self):
         c = self.cluster(4, settings=('snapshot.trailing_entries=0',))
         c.found((1, 2, 3))
         with c.writing() as await_rounds:

@@ -26,8 +26,10 @@ class Store : public raftcs_sm::DirectoryMachine {
     options.create_if_missing = true;
     options.avoid_flush_during_shutdown = true;  // raftcs deletes the directory afterwards
     writing_.disableWAL = true;                  // the Raft log has every command
+    const std::string path = std::string(directory()) + "/db";
+    check(options.env->CreateDirIfMissing(path));  // Open would too, but logs an error first
     rocksdb::DB* opened = nullptr;
-    check(rocksdb::DB::Open(options, std::string(directory()) + "/db", &opened));
+    check(rocksdb::DB::Open(options, path, &opened));
     db_.reset(opened);
   }
 
@@ -40,8 +42,7 @@ class Store : public raftcs_sm::DirectoryMachine {
     check(writer->CreateCheckpoint(target + "/db", /*log_size_for_flush=*/0));
   }
 
-  // A command is a single write, so a concurrent query sees all of it or nothing. Use a
-  // WriteBatch for a command that changes several keys.
+  // A concurrent query must see all of a command or nothing: use a WriteBatch for several keys.
   void apply(const raftcs_sm::Command& command, raftcs_sm::Answer& answer) override {
     const auto [verb, arguments] = split(command.data);
     const auto [key, value] = split(arguments);

@@ -7,9 +7,13 @@
 namespace raftcs::sim {
 
 using Sector = std::array<uint8_t, kSimSectorBytes>;
+using InodeKind = sys::FileInfo::Kind;
 
 struct SimDisk::Inode {
   uint64_t id = 0;
+  InodeKind kind = InodeKind::file;
+  uint64_t links = 0;  // as the process sees them
+  int64_t modified_ns = 0;
   std::vector<uint8_t> durable;
   uint64_t size = 0;                   // as the process sees it
   std::map<uint64_t, Sector> pending;  // by sector number
@@ -113,6 +117,7 @@ class SimDisk::Handle final : public sys::File {
     }
     if (end > inode_->size) inode_->size_lost = false;
     inode_->size = end;
+    inode_->modified_ns = ++state_->disk->clock_ns_;
     return Status::ok();
   }
   Status sync_data() override {
@@ -156,6 +161,7 @@ class SimDisk::Handle final : public sys::File {
       std::fill(last->second.begin() + size % kSimSectorBytes, last->second.end(), uint8_t{0});
     if (size < inode_->size) inode_->cut = std::min(inode_->cut, size);
     inode_->size = size;
+    inode_->modified_ns = ++state_->disk->clock_ns_;
     return Status::ok();
   }
   Result<uint64_t> size() override {
@@ -230,6 +236,11 @@ std::string directory_of(const std::string& path) {
   return slash == std::string::npos ? "." : slash == 0 ? "/" : path.substr(0, slash);
 }
 
+bool is_below(const std::string& path, const std::string& directory) {
+  return path.size() > directory.size() && path[directory.size()] == '/' &&
+         path.starts_with(directory);
+}
+
 }  // namespace
 
 SimDisk::SimDisk() : state_(std::make_shared<State>()) { state_->disk = this; }
@@ -245,10 +256,11 @@ std::unique_ptr<SimDisk> SimDisk::clone() const {
     return mine;
   };
   for (const auto& [path, inode] : current_) copy->current_[path] = copy_of(inode);
-  for (const auto& [path, inode] : durable_) copy->durable_[path] = copy_of(inode);
+  for (const auto& [entry, inode] : durable_) copy->durable_[entry] = copy_of(inode);
   copy->changes_pending_ = changes_pending_;
   for (DirectoryChange& change : copy->changes_pending_) change.inode = copy_of(change.inode);
-  copy->directories_ = directories_;
+  for (const auto& [path, inode] : directories_) copy->directories_[path] = copy_of(inode);
+  copy->clock_ns_ = clock_ns_;
   copy->capacity_bytes_ = capacity_bytes_;
   copy->next_inode_ = next_inode_;
   return copy;
@@ -257,7 +269,7 @@ std::unique_ptr<SimDisk> SimDisk::clone() const {
 std::vector<SimDisk::InodePtr> SimDisk::inodes() const {
   std::map<uint64_t, InodePtr> all;
   for (const auto& [path, inode] : current_) all[inode->id] = inode;
-  for (const auto& [path, inode] : durable_) all[inode->id] = inode;
+  for (const auto& [entry, inode] : durable_) all[inode->id] = inode;
   for (const DirectoryChange& change : changes_pending_)
     if (change.inode) all[change.inode->id] = change.inode;
   std::vector<InodePtr> out;
@@ -278,11 +290,99 @@ size_t SimDisk::pending_count() const {
 }
 
 void SimDisk::apply_change(const DirectoryChange& change) {
-  if (!change.removed.empty()) {
-    auto it = durable_.find(change.removed);
-    if (it != durable_.end() && (!change.inode || it->second == change.inode)) durable_.erase(it);
+  if (change.removed) {
+    auto it = durable_.find(*change.removed);
+    if (it != durable_.end() && it->second == change.inode) durable_.erase(it);
   }
-  if (!change.added.empty()) durable_[change.added] = change.inode;
+  if (!change.added) return;
+  if (change.inode->kind == InodeKind::directory)  // it has only one name
+    std::erase_if(durable_, [&](const auto& each) { return each.second == change.inode; });
+  durable_[*change.added] = change.inode;
+}
+
+// A directory's earlier moves become durable with a later one, which they must not undo.
+void SimDisk::make_durable(uint64_t directory) {
+  std::map<const Inode*, size_t> last_move;
+  for (size_t i = 0; i < changes_pending_.size(); ++i)
+    if (const DirectoryChange& change = changes_pending_[i];
+        change.directory == directory && change.inode->kind == InodeKind::directory)
+      last_move[change.inode.get()] = i;
+  std::vector<DirectoryChange> rest;
+  for (size_t i = 0; i < changes_pending_.size(); ++i) {
+    DirectoryChange& change = changes_pending_[i];
+    const auto moved = last_move.find(change.inode.get());
+    if (change.directory == directory || (moved != last_move.end() && i < moved->second))
+      apply_change(change);
+    else
+      rest.push_back(std::move(change));
+  }
+  changes_pending_ = std::move(rest);
+  if (!last_move.empty()) forget_unreachable();
+}
+
+// Nobody can sync a removed directory, so its entries would stay pending for ever.
+void SimDisk::forget_unreachable() {
+  std::set<uint64_t> reachable{0};
+  for (const auto& [path, inode] : directories_) reachable.insert(inode->id);
+  for (size_t known = 0; known != reachable.size();) {
+    known = reachable.size();
+    const auto follow = [&](const Entry& entry, const Inode& inode) {
+      if (inode.kind == InodeKind::directory && reachable.contains(entry.first))
+        reachable.insert(inode.id);
+    };
+    for (const auto& [entry, inode] : durable_) follow(entry, *inode);
+    for (const DirectoryChange& change : changes_pending_)
+      if (change.added) follow(*change.added, *change.inode);
+  }
+  std::erase_if(durable_, [&](const auto& each) { return !reachable.contains(each.first.first); });
+  std::erase_if(changes_pending_, [&](const DirectoryChange& change) {
+    return !reachable.contains(change.directory);
+  });
+}
+
+void SimDisk::load_directory(uint64_t directory, const std::string& prefix) {
+  for (auto it = durable_.lower_bound({directory, ""});
+       it != durable_.end() && it->first.first == directory; ++it) {
+    const std::string path = prefix + it->first.second;
+    const bool is_directory = it->second->kind == InodeKind::directory;
+    (is_directory ? directories_ : current_)[path] = it->second;
+    ++it->second->links;
+    if (is_directory) load_directory(it->second->id, path + "/");
+  }
+}
+
+auto SimDisk::entry_of(const std::string& path) const -> Entry {
+  const size_t slash = path.find_last_of('/');
+  const auto parent = slash == std::string::npos || slash == 0
+                          ? directories_.end()
+                          : directories_.find(path.substr(0, slash));
+  if (parent == directories_.end()) return {0, path};
+  return {parent->second->id, path.substr(slash + 1)};
+}
+
+auto SimDisk::find(const std::string& path) const -> InodePtr {
+  for (const auto* all : {&current_, &directories_})
+    if (const auto it = all->find(path); it != all->end()) return it->second;
+  return nullptr;
+}
+
+auto SimDisk::new_inode(InodeKind kind) -> InodePtr {
+  auto inode = std::make_shared<Inode>();
+  inode->id = next_inode_++;
+  inode->kind = kind;
+  inode->modified_ns = ++clock_ns_;
+  return inode;
+}
+
+Status SimDisk::add_name(const std::string& path, const InodePtr& inode) {
+  if (find(path) != nullptr) return {RAFTCS_ERR_IO, "creating " + path + ": it exists"};
+  if (!directories_.contains(directory_of(path)))
+    return {RAFTCS_ERR_IO, "creating " + path + ": no directory"};
+  (inode->kind == InodeKind::directory ? directories_ : current_)[path] = inode;
+  ++inode->links;
+  const Entry entry = entry_of(path);
+  changes_pending_.push_back({entry.first, std::nullopt, entry, inode});
+  return Status::ok();
 }
 
 void SimDisk::crash(const std::vector<Fate>& fates, uint64_t garbage_seed) {
@@ -320,8 +420,12 @@ void SimDisk::crash(const std::vector<Fate>& fates, uint64_t garbage_seed) {
     inode->lost.clear();
     inode->size_lost = false;
     inode->size = inode->durable.size();
+    inode->links = 0;
   }
-  current_ = durable_;
+  current_.clear();
+  directories_.clear();
+  load_directory(0, "");
+  forget_unreachable();
   kill_handles();
 }
 
@@ -360,14 +464,14 @@ void SimDisk::clear_faults() {
 }
 
 bool SimDisk::flip(const std::string& path, uint64_t offset, uint8_t mask) {
-  auto it = durable_.find(path);
+  auto it = durable_.find(entry_of(path));
   if (it == durable_.end() || offset >= it->second->durable.size()) return false;
   it->second->durable[static_cast<size_t>(offset)] ^= mask;
   return true;
 }
 
 bool SimDisk::cut(const std::string& path, uint64_t size) {
-  auto it = durable_.find(path);
+  auto it = durable_.find(entry_of(path));
   if (it == durable_.end() || size >= it->second->durable.size()) return false;
   Inode& inode = *it->second;
   inode.durable.resize(static_cast<size_t>(size));
@@ -378,8 +482,8 @@ bool SimDisk::cut(const std::string& path, uint64_t size) {
 }
 
 bool SimDisk::lose(const std::string& path) {
-  current_.erase(path);
-  return durable_.erase(path) > 0;
+  if (const auto lost = current_.extract(path)) --lost.mapped()->links;
+  return durable_.erase(entry_of(path)) > 0;
 }
 
 void SimDisk::wipe() {
@@ -390,9 +494,15 @@ void SimDisk::wipe() {
   kill_handles();
 }
 
+Status SimDisk::create_special(const std::string& path) {
+  return add_name(path, new_inode(InodeKind::other));
+}
+
 uint64_t SimDisk::used_bytes() const {
   uint64_t used = 0;
-  for (const auto& [path, inode] : current_) used += inode->size;
+  std::set<uint64_t> counted;
+  for (const auto& [path, inode] : current_)
+    if (inode->links == 1 || counted.insert(inode->id).second) used += inode->size;
   return used;
 }
 
@@ -429,16 +539,8 @@ Status SimDisk::enter(Call call, const std::string& path, bool change) {
 Result<std::unique_ptr<sys::File>> SimDisk::open(const std::string& path, sys::OpenMode mode) {
   const bool create = mode == sys::OpenMode::create;
   RCS_TRY(enter(Call::open, path, create));
+  if (create) RCS_TRY(add_name(path, new_inode(InodeKind::file)));
   auto it = current_.find(path);
-  if (create) {
-    if (it != current_.end()) return {RAFTCS_ERR_IO, "creating " + path + ": it exists"};
-    if (directories_.count(directory_of(path)) == 0)
-      return {RAFTCS_ERR_IO, "creating " + path + ": no directory"};
-    auto inode = std::make_shared<Inode>();
-    inode->id = next_inode_++;
-    it = current_.emplace(path, inode).first;
-    changes_pending_.push_back({directory_of(path), "", path, inode});
-  }
   if (it == current_.end()) return {RAFTCS_ERR_IO, "opening " + path + ": no such file"};
   return std::unique_ptr<sys::File>(
       std::make_unique<Handle>(state_, it->second, path, mode != sys::OpenMode::read));
@@ -449,33 +551,76 @@ Result<bool> SimDisk::exists(const std::string& path) {
   return current_.count(path) + directories_.count(path) > 0;
 }
 
-// Directories are durable at once: storage makes one, before anything is in it.
+// These directories are durable at once, because the real function syncs each parent.
 Status SimDisk::make_directories(const std::string& path) {
   RCS_TRY(enter(Call::mkdir, path, true));
-  for (size_t at = 1; at <= path.size(); ++at)
-    if (at == path.size() || path[at] == '/') directories_.insert(path.substr(0, at));
+  for (size_t at = 1; at <= path.size(); ++at) {
+    if (at != path.size() && path[at] != '/') continue;
+    const std::string part = path.substr(0, at);
+    if (directories_.contains(part)) continue;
+    if (current_.contains(part)) return {RAFTCS_ERR_IO, "creating " + part + ": it is a file"};
+    const Entry entry = entry_of(part);
+    if (std::ranges::any_of(changes_pending_, [&](const DirectoryChange& change) {
+          return change.added == entry || change.removed == entry;
+        }))
+      make_durable(entry.first);
+    durable_[entry] = directories_[part] = new_inode(InodeKind::directory);
+  }
   return Status::ok();
+}
+
+std::vector<std::string> SimDisk::names_in(const std::string& directory) const {
+  const std::string prefix = directory == "." ? "" : directory == "/" ? "/" : directory + "/";
+  std::vector<std::string> names;
+  for (const auto* all : {&current_, &directories_})
+    for (auto it = all->lower_bound(prefix); it != all->end() && it->first.starts_with(prefix);
+         ++it)
+      if (it->first != directory && directory_of(it->first) == directory)
+        names.push_back(it->first.substr(it->first.find_last_of('/') + 1));
+  std::sort(names.begin(), names.end());
+  return names;
 }
 
 Result<std::vector<std::string>> SimDisk::list(const std::string& directory) {
   RCS_TRY(enter(Call::list, directory, false));
   if (directories_.count(directory) == 0)
     return {RAFTCS_ERR_IO, "listing " + directory + ": no such directory"};
-  std::vector<std::string> names;
-  for (const auto& [path, inode] : current_)
-    if (directory_of(path) == directory) names.push_back(path.substr(path.find_last_of('/') + 1));
-  std::sort(names.begin(), names.end());
-  return names;
+  return names_in(directory);
+}
+
+Status SimDisk::rename_directory(const std::string& from, const std::string& to) {
+  if (current_.contains(to) || is_below(to, from) || !names_in(to).empty())
+    return {RAFTCS_ERR_IO, "renaming " + from + ": " + to + " cannot be replaced"};
+  directories_[to] = directories_.extract(from).mapped();
+  for (auto* all : {&current_, &directories_})
+    for (auto it = all->lower_bound(from + "/"); it != all->end() && is_below(it->first, from);
+         it = all->lower_bound(from + "/")) {
+      auto moved = all->extract(it);
+      moved.key().replace(0, from.size(), to);
+      all->insert(std::move(moved));
+    }
+  return Status::ok();
 }
 
 Status SimDisk::rename(const std::string& from, const std::string& to) {
   RCS_TRY(enter(Call::rename, from, true));
-  auto it = current_.find(from);
-  if (it == current_.end()) return {RAFTCS_ERR_IO, "renaming " + from + ": no such file"};
-  const InodePtr inode = it->second;
-  current_.erase(it);
-  current_[to] = inode;
-  changes_pending_.push_back({directory_of(from), from, to, inode});
+  const InodePtr inode = find(from), replaced = find(to);
+  if (inode == nullptr) return {RAFTCS_ERR_IO, "renaming " + from + ": no such file"};
+  if (inode == replaced) return Status::ok();  // both names stay, as POSIX demands
+  if (!directories_.contains(directory_of(to)))
+    return {RAFTCS_ERR_IO, "renaming " + from + ": no directory for " + to};
+  const Entry source = entry_of(from), target = entry_of(to);
+  if (inode->kind == InodeKind::directory) {
+    RCS_TRY(rename_directory(from, to));
+  } else {
+    if (directories_.contains(to))
+      return {RAFTCS_ERR_IO, "renaming " + from + ": " + to + " is a directory"};
+    if (replaced != nullptr) --replaced->links;
+    current_.erase(from);
+    current_[to] = inode;
+  }
+  const uint64_t directory = is_below(to, directory_of(from)) ? source.first : target.first;
+  changes_pending_.push_back({directory, source, target, inode});
   return Status::ok();
 }
 
@@ -483,22 +628,52 @@ Status SimDisk::remove(const std::string& path) {
   RCS_TRY(enter(Call::remove, path, true));
   auto it = current_.find(path);
   if (it == current_.end()) return {RAFTCS_ERR_IO, "removing " + path + ": no such file"};
-  changes_pending_.push_back({directory_of(path), path, "", it->second});
+  const Entry entry = entry_of(path);
+  changes_pending_.push_back({entry.first, entry, std::nullopt, it->second});
+  --it->second->links;
   current_.erase(it);
   return Status::ok();
 }
 
 Status SimDisk::sync_directory(const std::string& path) {
   RCS_TRY(enter(Call::sync_directory, path, true));
-  std::vector<DirectoryChange> rest;
-  for (const DirectoryChange& change : changes_pending_) {
-    if (change.directory == path)
-      apply_change(change);
-    else
-      rest.push_back(change);
-  }
-  changes_pending_ = std::move(rest);
+  const bool is_top = path == "/" || path == ".";
+  if (is_top) make_durable(0);
+  if (const auto it = directories_.find(path); it != directories_.end())
+    make_durable(it->second->id);
+  else if (!is_top)
+    return {RAFTCS_ERR_IO, "syncing " + path + ": no such directory"};
   return Status::ok();
+}
+
+Result<sys::FileInfo> SimDisk::info(const std::string& path) {
+  RCS_TRY(enter(Call::exists, path, false));
+  const InodePtr inode = find(path);
+  if (inode == nullptr) return {RAFTCS_ERR_NOT_FOUND, "examining " + path + ": no such file"};
+  return sys::FileInfo{inode->kind, inode->size, inode->links, inode->id, inode->modified_ns};
+}
+
+Status SimDisk::create_directory(const std::string& path) {
+  RCS_TRY(enter(Call::mkdir, path, true));
+  return add_name(path, new_inode(InodeKind::directory));
+}
+
+Status SimDisk::remove_directory(const std::string& path) {
+  RCS_TRY(enter(Call::remove, path, true));
+  const auto it = directories_.find(path);
+  if (it == directories_.end() || !names_in(path).empty())
+    return {RAFTCS_ERR_IO, "removing " + path + ": it is not an empty directory"};
+  const Entry entry = entry_of(path);
+  changes_pending_.push_back({entry.first, entry, std::nullopt, it->second});
+  directories_.erase(it);
+  return Status::ok();
+}
+
+Status SimDisk::link(const std::string& from, const std::string& to) {
+  RCS_TRY(enter(Call::rename, from, true));
+  const auto it = current_.find(from);
+  if (it == current_.end()) return {RAFTCS_ERR_IO, "linking " + from + ": no such file"};
+  return add_name(to, it->second);
 }
 
 Result<uint64_t> SimDisk::free_bytes(const std::string& path) {

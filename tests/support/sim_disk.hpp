@@ -9,6 +9,10 @@
 //
 // A failed sync leaves its sectors readable but clean: a later sync succeeds without them,
 // and a crash or drop_cache() shows that they never arrived (PS-02).
+//
+// All names of a file share its bytes. An entry belongs to its directory, not to a path: it moves
+// with that directory, and is lost with it. A rename is atomic. It is durable after a sync of its
+// destination, or of its source if that contains the destination.
 #pragma once
 
 #include <array>
@@ -85,6 +89,8 @@ class SimDisk final : public sys::FileSystem {
   // It has lost a whole file; false: there is none.
   bool lose(const std::string& path);
   void wipe();
+  // Creates something that is neither a file nor a directory, such as a symbolic link.
+  Status create_special(const std::string& path);
 
   // --- observation ---------------------------------------------------------------------
   // Is told the file or directory, while what is to be synced is still pending.
@@ -106,6 +112,11 @@ class SimDisk final : public sys::FileSystem {
   Status rename(const std::string& from, const std::string& to) override;
   Status remove(const std::string& path) override;
   Status sync_directory(const std::string& path) override;
+  // For faults, these count as Call::exists, mkdir, remove and rename.
+  Result<sys::FileInfo> info(const std::string& path) override;
+  Status create_directory(const std::string& path) override;
+  Status remove_directory(const std::string& path) override;
+  Status link(const std::string& from, const std::string& to) override;
   Result<uint64_t> free_bytes(const std::string& path) override;
   uint64_t boot() override { return boots_; }
   Result<std::unique_ptr<Lock>> lock(const std::string& directory) override;
@@ -116,10 +127,12 @@ class SimDisk final : public sys::FileSystem {
   class Handle;
   class LockHandle;
   using InodePtr = std::shared_ptr<Inode>;
+  // The inode number of a directory, and a name in it. 0 has the paths of a single component.
+  using Entry = std::pair<uint64_t, std::string>;
   struct DirectoryChange {
-    std::string directory;
-    std::string removed;  // name that goes, or empty
-    std::string added;    // name that comes, or empty
+    uint64_t directory = 0;        // whose sync makes it durable
+    std::optional<Entry> removed;  // name that goes
+    std::optional<Entry> added;    // name that comes
     InodePtr inode;
   };
 
@@ -128,11 +141,20 @@ class SimDisk final : public sys::FileSystem {
   void kill_handles();
   std::vector<InodePtr> inodes() const;
   void apply_change(const DirectoryChange& change);
+  Entry entry_of(const std::string& path) const;
+  InodePtr find(const std::string& path) const;
+  InodePtr new_inode(sys::FileInfo::Kind kind);
+  Status add_name(const std::string& path, const InodePtr& inode);
+  std::vector<std::string> names_in(const std::string& directory) const;
+  Status rename_directory(const std::string& from, const std::string& to);
+  void make_durable(uint64_t directory);
+  void forget_unreachable();
+  void load_directory(uint64_t directory, const std::string& prefix);
 
   std::shared_ptr<State> state_;
-  std::map<std::string, InodePtr> current_, durable_;
+  std::map<std::string, InodePtr> current_, directories_;  // as the process sees them, by path
+  std::map<Entry, InodePtr> durable_;
   std::vector<DirectoryChange> changes_pending_;
-  std::set<std::string> directories_;
   std::set<std::string> locked_;
   std::array<uint64_t, kCallKinds> calls_{};
   struct Fault {
@@ -149,6 +171,7 @@ class SimDisk final : public sys::FileSystem {
   std::optional<uint64_t> capacity_bytes_;
   uint64_t next_inode_ = 1;
   uint64_t boots_ = 1;
+  int64_t clock_ns_ = 0;  // advances with each change of a file's contents
 };
 
 }  // namespace raftcs::sim

@@ -98,6 +98,7 @@ bool DirectWriter::begin() {
 }
 
 void DirectWriter::pause() {
+  if (!is_on_ && !kept_at_) return;  // so threads may share a file that is never written directly
   if (is_on_) (void)::fcntl(fd_, F_SETFL, 0);
   is_on_ = false;
   kept_at_.reset();

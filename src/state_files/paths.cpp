@@ -7,8 +7,11 @@ namespace raftcs::files {
 
 Status Where::remove_all(sys::FileSystem& fs) const {
   RCS_ASSIGN(names, list(fs));
-  for (const std::string& name : names) RCS_TRY(remove_entry(fs, directory, prefix + name));
-  return Status::ok();
+  Status failure;  // another thread may delete a file first, which must not keep the others
+  for (const std::string& name : names)
+    if (Status removed = remove_entry(fs, directory, prefix + name); !removed.is_ok())
+      failure = std::move(removed);
+  return failure;
 }
 
 Status remove_entry(sys::FileSystem& fs, const std::string& directory, const std::string& name) {

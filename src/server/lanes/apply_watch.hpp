@@ -36,6 +36,9 @@ class ApplyWatch final : public rsm::TypeSource, public CallWatch, private rsm::
   // Without a clock, every call has the duration zero.
   void set_clock(std::function<Mono()> clock) { clock_ = std::move(clock); }
 
+  sys::FileSystem& fs() const { return fs_; }
+  const std::string& directory() const { return directory_; }
+
   // Describes the call in which the previous process exited. The text is empty if there was no such
   // call, or if the node has since got past it.
   std::string last_end() const;

@@ -100,7 +100,7 @@ void Applier::give_command(const CommandView& op, Session* session, Service& ser
     apart.writers->tick_at = now_ + kIdleTickNs;
   }
   if (apart.next.empty() && !apart.work.empty())  // preallocate: batch sizes are similar
-    apart.next = OpsWriter(apart.work.back().payload.size());
+    apart.next = OpsWriter(apart.work.back().bytes());
   const RequestId number(++apart.commands);
   apart.next.add_command(op.session, number, number, ServiceNum(1), op.payload.data(),
                          op.payload.size());
@@ -138,9 +138,9 @@ void Applier::hand_out_work(const raft::Entry& entry) {
     if (apart.next.empty()) continue;
     raft::Entry work{entry.index, entry.term, entry.type, now_, apart.next.take_copy()};
     apart.next = OpsWriter();
-    apart.work.push_back(work);
-    out_->work.push_back({service->num, std::move(work), askers_of(apart, entry.index),
-                          entry.index <= service->early_until()});
+    out_->work.push_back({service->num,
+                          apart.add_work(std::move(work), service->num, s_.backlog_store),
+                          askers_of(apart, entry.index), entry.index <= service->early_until()});
   }
 }
 
@@ -262,8 +262,7 @@ void Applier::replay_answers(const Service& service, const Answers& op,
 // Removes a skipped entry's commands from the backlog, so that a recovering replica omits them.
 void Applier::forget_commands(Apart& apart, Index entry) {
   if (!apart.engines.empty() && apart.engines.back().at == entry) apart.engines.pop_back();
-  for (raft::Entry& work : apart.work)
-    if (work.index == entry) work.payload = without_commands(work.payload);
+  apart.skip_work(entry);
 }
 
 Bytes without_commands(const Bytes& work) {

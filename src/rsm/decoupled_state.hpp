@@ -64,10 +64,16 @@ struct Apart {
   // This member's recovery point. It differs between members, and is not part of any hash.
   Bytes base;  // checkpoint; if empty, replay starts at the first backlog entry
   Index base_at;
-  std::deque<raft::Entry> work;     // the backlog after `base_at`
+  std::deque<BacklogEntry> work;    // the backlog after `base_at`
+  uint64_t work_memory_bytes = 0;   // of its payloads
   std::deque<AnswersTaken> logged;  // the replies to `work`, against which a replay is checked
 
   OpsWriter next;  // backlog operations from the entry being applied
+
+  // Only these change `work`. `store` may be null.
+  const BacklogEntry& add_work(raft::Entry entry, ServiceNum service, BacklogStore* store);
+  void skip_work(Index index);
+  void drop_work_through(Index index);
 };
 
 }  // namespace raftcs::rsm

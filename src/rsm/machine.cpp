@@ -367,6 +367,8 @@ Result<uint64_t> Machine::state_bytes(ServiceNum num, uint64_t bytes_max) const 
   return measure(*service, impl_->state.applied, bytes_max);
 }
 
+void Machine::set_backlog_store(BacklogStore* store) { impl_->state.backlog_store = store; }
+
 void Machine::replay() { impl_->state.replays = true; }
 
 bool Machine::is_apart(ServiceNum num) const {
@@ -433,6 +435,7 @@ void Machine::clear() {
   State fresh;
   fresh.alone = impl_->state.alone;
   fresh.limits = impl_->state.limits;
+  fresh.backlog_store = impl_->state.backlog_store;
   impl_->state = std::move(fresh);
   impl_->applier.reset();
 }
@@ -466,7 +469,7 @@ void Machine::advance(ServiceNum num, Index at, Bytes base, bool replaces) {
   if (service == nullptr || service->apart == nullptr || at < service->apart->base_at) return;
   if (at == service->apart->base_at && !replaces) return;
   Apart& apart = *service->apart;
-  while (!apart.work.empty() && apart.work.front().index <= at) apart.work.pop_front();
+  apart.drop_work_through(at);
   while (!apart.logged.empty() && apart.logged.front().entry <= at) apart.logged.pop_front();
   apart.base_at = at;
   apart.base = std::move(base);
@@ -507,8 +510,8 @@ static raftcs_status_t leap_apart(TypeSource& types, const State& state, Service
   OpsWriter work;
   work.add(LeapNumbers{to});
   service.apart->engines.clear();  // the new cluster records its own
-  service.apart->work.push_back(
-      {to, state.term, raft::EntryType::ops, state.time, work.take()});
+  service.apart->add_work({to, state.term, raft::EntryType::ops, state.time, work.take()},
+                          service.num, nullptr);
   return RAFTCS_OK;
 }
 
@@ -556,7 +559,7 @@ Result<TableVersions> Machine::drop_tables() {
 }
 
 Status Machine::restore(const ReadFn& read) {
-  RCS_ASSIGN(state, read_snapshot(impl_->types, read));
+  RCS_ASSIGN(state, read_snapshot(impl_->types, read, impl_->state.backlog_store));
   state->alone = impl_->state.alone;
   state->replays = impl_->state.replays;
   state->limits.all_reply_bytes_max = impl_->state.limits.all_reply_bytes_max;

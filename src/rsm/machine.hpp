@@ -28,6 +28,7 @@
 #include "base/result.hpp"
 #include "raft/types.hpp"
 #include "raftcs_plugin.h"
+#include "rsm/backlog_entry.hpp"
 #include "rsm/concurrent_queries.hpp"
 #include "rsm/call_record.hpp"
 #include "rsm/key_usage.hpp"
@@ -222,7 +223,7 @@ struct Asker {
 };
 struct Work {  // for a service apart
   ServiceNum service;
-  raft::Entry entry;
+  BacklogEntry entry;
   std::vector<Asker> askers{};  // of its commands
   bool early_replies = false;
 };
@@ -351,7 +352,7 @@ struct Beginning {
   ServiceNum service;
   Index at;
   Bytes base;
-  std::vector<raft::Entry> work;
+  std::vector<BacklogEntry> work;
   Index answered;  // the log has what it said up to here
   std::vector<EngineChange> engines{};
   Index early_until{};
@@ -504,6 +505,7 @@ class Machine {
   std::map<ServiceNum, Index> bases() const;  // likewise, where each begins
   // Its copy has done all of its work up to here, and the log has its answers.
   void advance(ServiceNum service, Index at, Bytes base, bool replaces = false);
+  void set_backlog_store(BacklogStore* store);  // without one, backlogs stay in memory
   // What a snapshot of the service takes, counted up to about bytes_max.
   Result<uint64_t> state_bytes(ServiceNum num, uint64_t bytes_max) const;
   // Undelivered pushes of a session with ids above `after`, oldest first, bounded.

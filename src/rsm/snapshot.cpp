@@ -5,6 +5,7 @@
 // change. Restore builds a new state and gives it away only when all of it was read.
 #include "rsm/snapshot.hpp"
 
+#include <algorithm>
 #include <optional>
 
 #include "rsm/snapshot_format.hpp"
@@ -35,14 +36,8 @@ class StateSnapshot final : public Snapshot {
     if (head_.version() >= 4) names_ = state.names.view();
   }
   ~StateSnapshot() override {
-    std::string what;  // nothing can be done about a failure here
-    for (Part& p : parts_) {
-      if (p.apart) continue;
-      (void)guarded(&what, [&] {
-        p.service->type->snapshot_end(p.service->sm, p.handle);
-        return RAFTCS_OK;
-      });
-    }
+    for (Part& p : parts_)
+      if (!p.apart && !p.buffered) end(p);
   }
 
   Status begin(const std::shared_ptr<Service>& service) {
@@ -73,6 +68,29 @@ class StateSnapshot final : public Snapshot {
     concurrent_ = concurrent_ && service->concurrent_snapshot();
     parts_.push_back({service, handle, service->apply_version, service->name, {},
                       service->capabilities, service->callers});
+    return Status::ok();
+  }
+
+  // The caller would buffer the whole of a snapshot that is not concurrent. That must not bring a
+  // backlog back from the disk, so only the services that need it are buffered here.
+  Status buffer_if_backlog_is_stored() {
+    const auto has_stored = [](const Part& p) {
+      return p.apart && std::ranges::any_of(p.apart->work, [](const BacklogEntry& entry) {
+               return entry.stored != nullptr;
+             });
+    };
+    if (concurrent_ || std::ranges::none_of(parts_, has_stored)) return Status::ok();
+    for (Part& p : parts_) {
+      if (p.apart || p.service->concurrent_snapshot()) continue;
+      std::string bytes;
+      RCS_TRY(write_stream(p, [&](const void* data, size_t size) {
+        bytes.append(static_cast<const char*>(data), size);
+        return true;
+      }));
+      p.buffered = std::move(bytes);
+      end(p);
+    }
+    concurrent_ = true;
     return Status::ok();
   }
 
@@ -115,12 +133,22 @@ class StateSnapshot final : public Snapshot {
     std::optional<SnapshotApart> apart;
     std::optional<ServiceCapabilities> capabilities;
     std::optional<std::set<SessionNum>> callers;
+    std::optional<std::string> buffered{};  // its stream; `handle` has ended
   };
 
   struct ServiceStream {
-    ChunkWriter* out = nullptr;
+    const WriteFn& write;
     uint64_t bytes = 0;
+    bool is_stopped = false;
   };
+
+  static void end(const Part& p) {
+    std::string what;  // nothing can be done about a failure here
+    (void)guarded(&what, [&] {
+      p.service->type->snapshot_end(p.service->sm, p.handle);
+      return RAFTCS_OK;
+    });
+  }
 
   static Status cancelled() {
     return Status(RAFTCS_ERR_CANCELLED, "the snapshot was abandoned while it was written");
@@ -130,7 +158,8 @@ class StateSnapshot final : public Snapshot {
     if (data == nullptr && len != 0) return RAFTCS_ERR_INVALID_ARGUMENT;
     auto* stream = static_cast<ServiceStream*>(writer->ctx);
     stream->bytes += len;
-    return stream->out->raw(data, len) ? RAFTCS_OK : RAFTCS_ERR_CANCELLED;
+    stream->is_stopped = !stream->write(data, len);
+    return stream->is_stopped ? RAFTCS_ERR_CANCELLED : RAFTCS_OK;
   }
 
   Status write_service(const Part& p, ChunkWriter* out) {
@@ -148,10 +177,16 @@ class StateSnapshot final : public Snapshot {
     encode(about, head_.version(), &piece);
     out->add(piece);
     if (!out->end_section()) return cancelled();
-    if (about.apart)
-      return rsm::write(*p.apart, head_.version(), out) && out->end_section() ? Status::ok()
-                                                                               : cancelled();
-    ServiceStream stream{.out = out};
+    const WriteFn to_chunks = [out](const void* data, size_t size) { return out->raw(data, size); };
+    if (p.buffered)
+      to_chunks(p.buffered->data(), p.buffered->size());
+    else
+      RCS_TRY(p.apart ? rsm::write(*p.apart, head_.version(), out) : write_stream(p, to_chunks));
+    return out->ok() && out->end_section() ? Status::ok() : cancelled();
+  }
+
+  Status write_stream(const Part& p, const WriteFn& to) {
+    ServiceStream stream{to};
     raftcs_writer_t writer{};
     writer.struct_size = sizeof writer;
     writer.ctx = &stream;
@@ -159,12 +194,12 @@ class StateSnapshot final : public Snapshot {
     std::string what;
     const raftcs_status_t status = guarded(
         &what, [&] { return p.service->type->snapshot_write(p.service->sm, p.handle, &writer); });
-    if (!out->ok()) return cancelled();
-    if (about.tables && status == RAFTCS_ERR_CORRUPT) return corrupt_tables(p.name);
+    if (stream.is_stopped) return cancelled();
+    if (p.service->has_tables && status == RAFTCS_ERR_CORRUPT) return corrupt_tables(p.name);
     if (status != RAFTCS_OK)
       return p.service->failure("snapshot_write", head_.applied, status, what);
     *p.service->snapshot_bytes = stream.bytes;
-    return out->end_section() ? Status::ok() : cancelled();
+    return Status::ok();
   }
 
   SnapshotHead head_;
@@ -203,7 +238,7 @@ Status restore_service(TypeSource& types, ChunkReader* in, const SnapshotHead& h
     apart->type_id = about.type;
     apart->apply_version = about.apply_version;
     apart->capabilities = about.capabilities;
-    apart->apart = decode_apart(in, head, apart->num);
+    apart->apart = decode_apart(in, head, apart->num, state->backlog_store);
     in->end_section();
     state->services.push_back(std::move(apart));
     return in->status();
@@ -318,6 +353,7 @@ Result<SnapshotContents> read_contents(const ReadFn& read, bool is_base) {
 Result<std::unique_ptr<Snapshot>> take_snapshot(const State& state) {
   auto snapshot = std::make_unique<StateSnapshot>(state);
   for (const auto& service : state.services) RCS_TRY(snapshot->begin(service));
+  RCS_TRY(snapshot->buffer_if_backlog_is_stored());
   return std::unique_ptr<Snapshot>(std::move(snapshot));
 }
 
@@ -351,10 +387,12 @@ Result<Bytes> first_beginning(const ReadFn& read) {
   return beginning;
 }
 
-Result<std::unique_ptr<State>> read_snapshot(TypeSource& types, const ReadFn& read) {
+Result<std::unique_ptr<State>> read_snapshot(TypeSource& types, const ReadFn& read,
+                                             BacklogStore* backlog_store) {
   ChunkReader in(read);
   const SnapshotHead head = decode_head(&in);
   auto state = std::make_unique<State>();
+  state->backlog_store = backlog_store;
   state->limits = head.limits;
   state->applied = head.applied;
   state->term = head.term;

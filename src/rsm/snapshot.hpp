@@ -13,7 +13,8 @@ namespace raftcs::rsm {
 Result<std::unique_ptr<Snapshot>> take_snapshot(const State& state);
 
 // A new state from a stream, its services opened and restored. Nothing else is touched.
-Result<std::unique_ptr<State>> read_snapshot(TypeSource& types, const ReadFn& read);
+Result<std::unique_ptr<State>> read_snapshot(TypeSource& types, const ReadFn& read,
+                                             BacklogStore* backlog_store = nullptr);
 
 // The sessions of a snapshot, without its services: no plugin is needed.
 struct SnapshotSessions {

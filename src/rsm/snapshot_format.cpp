@@ -472,7 +472,7 @@ SnapshotService decode_service(ChunkReader* in) {
   return s;
 }
 
-bool write(const SnapshotApart& apart, uint32_t version, ChunkWriter* out) {
+Status write(const SnapshotApart& apart, uint32_t version, ChunkWriter* out) {
   ByteWriter piece;
   piece.varint(apart.answered.value);
   piece.varint(apart.at.value);
@@ -496,19 +496,21 @@ bool write(const SnapshotApart& apart, uint32_t version, ChunkWriter* out) {
   }
   piece.varint(apart.base_at.value);
   piece.varint(apart.base.size());
-  if (!out->add(piece) || !out->raw(apart.base.data(), apart.base.size())) return false;
+  if (!out->add(piece) || !out->raw(apart.base.data(), apart.base.size())) return Status::ok();
   piece.clear();
   piece.varint(apart.work.size());
-  for (const raft::Entry& work : apart.work) {
+  for (const BacklogEntry& entry : apart.work) {
+    RCS_ASSIGN(work, entry.load());
     piece.varint(work.index.value);
     piece.varint(work.term.value);
     piece.u64(static_cast<uint64_t>(work.time.ns));
     piece.blob(work.payload);
-    if (!out->add(piece)) return false;
+    if (!out->add(piece)) return Status::ok();
     piece.clear();
   }
   if (version >= 7) put_logged(apart.logged, &piece);
-  return out->add(piece);
+  out->add(piece);
+  return Status::ok();
 }
 
 std::unique_ptr<Apart> decode_before_base(ChunkReader* in, const SnapshotHead& head) {
@@ -540,9 +542,11 @@ std::unique_ptr<Apart> decode_before_base(ChunkReader* in, const SnapshotHead& h
   return apart;
 }
 
-std::unique_ptr<Apart> decode_apart(ChunkReader* in, const SnapshotHead& head, ServiceNum service) {
+std::unique_ptr<Apart> decode_apart(ChunkReader* in, const SnapshotHead& head, ServiceNum service,
+                                    BacklogStore* store) {
   std::unique_ptr<Apart> apart = decode_before_base(in, head);
   apart->base = in->blob();
+  if (store != nullptr && in->ok()) store->restoring(service, apart->base);
   Index before = apart->base_at;
   for (uint64_t n = in->varint(); n > 0 && in->ok(); --n) {
     raft::Entry work;
@@ -554,7 +558,7 @@ std::unique_ptr<Apart> decode_apart(ChunkReader* in, const SnapshotHead& head, S
     if (work.index <= before || work.index > head.applied)
       in->fail("the backlog of a service is not in order");
     before = work.index;
-    apart->work.push_back(std::move(work));
+    if (in->ok()) apart->add_work(std::move(work), service, store);
   }
   if (in->version() >= 7) get_logged(in, head, service, apart.get());
   return apart;

@@ -144,14 +144,16 @@ struct SnapshotApart {
   bool stands = false;
   Bytes base;
   Index base_at;
-  std::vector<raft::Entry> work;
+  std::vector<BacklogEntry> work;
   std::optional<Writers> writers;  // from format 6 on
   std::vector<EngineChange> engines{};
   std::optional<Index> early_until{};
   std::vector<AnswersTaken> logged{};  // from format 7 on
 };
-bool write(const SnapshotApart& apart, uint32_t version, ChunkWriter* out);
-std::unique_ptr<Apart> decode_apart(ChunkReader* in, const SnapshotHead& head, ServiceNum service);
+// Fails if a stored payload cannot be read. If `out` has stopped, only out->ok() says so.
+Status write(const SnapshotApart& apart, uint32_t version, ChunkWriter* out);
+std::unique_ptr<Apart> decode_apart(ChunkReader* in, const SnapshotHead& head, ServiceNum service,
+                                    BacklogStore* store);
 // Its beginning, up to the base itself, which comes as a blob.
 std::unique_ptr<Apart> decode_before_base(ChunkReader* in, const SnapshotHead& head);
 SnapshotHead decode_head(ChunkReader* in);

@@ -43,6 +43,8 @@ struct State {
   std::set<ServiceNum> untrimmed_tables;  // Store::trim() may have work
   std::vector<Service*> without_tables;   // in the order of `services`
 
+  BacklogStore* backlog_store = nullptr;  // not replicated; may be null
+
   // `more` keys are about to be added before that one.
   bool has_room_for_key(ServiceNum num, uint64_t more = 0) const {
     constexpr uint64_t kSmallKeyBytes = 52;

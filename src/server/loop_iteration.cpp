@@ -97,10 +97,9 @@ void Node::Impl::maybe_snapshot(Mono now) {
   // A snapshot removes entries that a new member must not or cannot receive: one that only the
   // current members know to skip, or one that this disk has lost.
   const bool hides_entries = node_.raft.wants_snapshot();
-  const bool is_wanted = upkeep_.scrubbing.wants_snapshot() ||
-                         services_.replicas.wants_snapshot() ||
-                         node_.replay.is_above(node_.options.snapshot_work_ns);
-  upkeep_.snapshots.take_if_due(is_wanted || hides_entries, now);
+  const bool is_wanted = upkeep_.scrubbing.wants_snapshot() || services_.replicas.wants_snapshot();
+  upkeep_.snapshots.take_if_due(is_wanted || hides_entries, now,
+                                services_.replicas.directory_backlogs());
 }
 
 // --- consensus ----------------------------------------------------------------------------------

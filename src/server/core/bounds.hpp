@@ -49,6 +49,12 @@ struct Bounds {
   // a later checkpoint.
   uint64_t waiting_work_bytes = 128 << 20;
 
+  // A service with its own directory keeps so many bytes of commands in memory, and further ones in
+  // files. A checkpoint in progress is about to release them, so it adds half as much.
+  uint64_t backlog_memory_bytes = 32 << 20;
+  // A node snapshot of up to this size follows every checkpoint of such a service.
+  uint64_t small_snapshot_bytes = 512 << 10;
+
   // Of a directory's checkpoint, requested from another member and not yet received.
   uint64_t directory_window_bytes = 8 << 20;
 

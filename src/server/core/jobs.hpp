@@ -91,6 +91,7 @@ struct ApplyEntries {
 };
 struct ApplyRestore {  // from the published snapshot at meta.index
   raft::SnapshotMeta meta;
+  uint64_t backlog_memory_bytes = 0;  // as in Bounds; 0: no limit
 };
 struct ApplyQueries {
   std::vector<QueryItem> items;
@@ -145,6 +146,10 @@ struct ApplyAdvance {  // a decoupled service has a new checkpoint
   Bytes base;
   bool replaces = false;  // also one at the same index: another member's directory has arrived
 };
+struct ApplyBacklogLimit {  // of a service with its own directory (lanes/backlog_files.hpp)
+  ServiceNum service;
+  uint64_t memory_bytes = 0;  // 0: the service was dropped
+};
 struct ApplyFindOffers {  // of plugins: which versions are here? Likewise
   uint64_t token = 0;
   std::vector<std::string> types;
@@ -157,7 +162,7 @@ struct ApplyLookup {  // which of these commands to a table service would run?
 using ApplyJob = std::variant<ApplyEntries, ApplyRestore, ApplyQueries, ApplyFetchPushes,
                               ApplyBeginSnapshot, ApplyFindSilent, ApplyList, ApplyHash,
                               ApplyTryServices, ApplyMeasure, ApplyFindOffers, ApplyAdvance,
-                              ApplyLookup>;
+                              ApplyLookup, ApplyBacklogLimit>;
 
 struct LookedUp {
   ServiceNum service;

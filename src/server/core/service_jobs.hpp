@@ -34,6 +34,9 @@ struct DiscardInstance {
   uint64_t epoch = 0;
   bool is_dropped = false;  // the last job of the service: deletes its files
 };
+struct ApplyBacklog {
+  std::vector<rsm::BacklogEntry> entries;
+};
 struct TakeCheckpoint {
   Index merge_limit;  // state files of checkpoints up to here may be merged
   Status refusal{};   // an error: no thread could write it, so it fails for this reason
@@ -47,7 +50,7 @@ struct StoreAudit {  // runs ahead of all other jobs
   AuditRecord record;
 };
 using ServiceJob =
-    std::variant<RestoreInstance, DiscardInstance, ApplyEntries, ApplyQueries, TakeCheckpoint,
+    std::variant<RestoreInstance, DiscardInstance, ApplyBacklog, ApplyQueries, TakeCheckpoint,
                  ApplyFiles, StoreAudit, ApplyTryServices, PruneCheckpoints>;
 
 struct CheckpointWritten {

@@ -20,6 +20,14 @@ constexpr DurationNs kCheckpointRetryNs = kNsPerSecond;  // doubles with each fa
 constexpr uint32_t kRetryDoublingsMax = 4;
 constexpr uint32_t kCheckpointKillsMax = 20;  // then the checkpoint may be the cause, by its memory
 
+// A directory's checkpoint makes the engine flush, so it waits for more backlog than others do:
+// most of what Bounds::backlog_memory_bytes keeps off the disk.
+constexpr uint64_t kDirectoryWorks = 3;        // times Bounds::apart_work_bytes
+constexpr uint64_t kCheapCopyBytes = 4 << 20;  // an engine that links still copies its metadata
+constexpr uint64_t kIdleCopyPerBacklog = 16;
+constexpr DurationNs kCopyNsPerByte = 5;  // assumed until this process has timed a checkpoint
+constexpr DurationNs kSpaceShortIntervalNs = kNsPerSecond;
+
 // A checkpoint costs as much as its size, so it waits for up to four times as much backlog. The
 // backlog is in memory, so it exceeds the checkpoint by at most 48 MiB.
 uint64_t backlog_worth(uint64_t checkpoint_bytes) {
@@ -31,9 +39,11 @@ uint64_t backlog_worth(uint64_t checkpoint_bytes) {
 CheckpointSet::CheckpointSet(const Options& options, Checkpoint first)
     : options_(&options), pins_{{Pin::node_snapshot, first.at}} {
   set_latest(std::move(first));
+  replay_.saved_in(took_ns_ = kCopyNsPerByte * static_cast<DurationNs>(copied_bytes()));
 }
 
 void CheckpointSet::set_latest(Checkpoint checkpoint) {
+  if (copied_bytes() > 0) superseded_.push_back({latest_.at, copied_bytes()});
   latest_ = std::move(checkpoint);
   directory_ = directory_of(latest_.base);
 }
@@ -48,6 +58,13 @@ void CheckpointSet::snapshot_written() {
   if (replaced_ == Replaced::until_next_snapshot) replaced_ = Replaced::no;
   if (const auto next = pins_.extract(Pin::next_snapshot))
     pin(Pin::node_snapshot, std::max(in_snapshot(), next.mapped()));
+  while (!superseded_.empty() && superseded_.front().at < in_snapshot()) superseded_.pop_front();
+}
+
+uint64_t CheckpointSet::superseded_bytes() const {
+  uint64_t bytes = 0;
+  for (const Layer& each : superseded_) bytes += each.bytes;
+  return bytes;
 }
 
 Index CheckpointSet::merge_limit() const {
@@ -75,7 +92,8 @@ bool CheckpointSet::has_shrunk() const {
 bool CheckpointSet::wants_snapshot(bool is_space_short) const {
   const Index pinned = in_snapshot();
   if ((pinned && pinned < oldest_) || pinned < shrunk_at_) return true;
-  if (directory_) return pinned < latest_.at || replaced_ != Replaced::no;
+  // Otherwise the snapshot's cost decides (decoupled/snapshot_timing.hpp).
+  if (directory_) return (is_space_short && has_superseded()) || replaced_ != Replaced::no;
   if (layers_.size() > kLayersPerSnapshot &&
       layers_[layers_.size() - kLayersPerSnapshot].at > pinned)
     return true;
@@ -95,6 +113,7 @@ Mono CheckpointSet::due_at(const Backlog& backlog, bool is_space_short) const {
     const uint32_t doublings = is_requested_ ? 0 : std::min(failures_ - 2, kRetryDoublingsMax);
     return std::max(rested_at_, failed_at_ + (kCheckpointRetryNs << doublings));
   }
+  if (has_directory()) return directory_due_at(backlog, is_space_short);
   if (entry_bytes_ > std::max<uint64_t>(options_->bounds.apart_work_bytes,
                                         backlog_worth(latest_.base.size())) ||
       files_.changed_bytes > options_->bounds.changed_bytes ||
@@ -109,6 +128,37 @@ Mono CheckpointSet::due_at(const Backlog& backlog, bool is_space_short) const {
   const bool may_shrink = entries_ > 0 && backlog.last_command() > latest_.at &&
                           backlog.bytes() + latest_.base.size() > kIdleWorthBytes;
   if (!may_shrink && layer_bytes_through(limit) <= kIdleWorthBytes) return Mono::never();
+  return idle_due_at(backlog);
+}
+
+uint64_t CheckpointSet::directory_due_bytes() const {
+  return std::max(kDirectoryWorks * options_->bounds.apart_work_bytes, copied_bytes());
+}
+
+// The cost is what the engine copies. It has written the linked files anyway.
+Mono CheckpointSet::directory_due_at(const Backlog& backlog, bool is_space_short) const {
+  if (backlog.applied() <= latest_.at) return Mono::never();
+  const Bounds& bounds = options_->bounds;
+  // Each entry takes memory, and so do payloads that could not be written.
+  const bool lacks_memory =
+      backlog.size() > bounds.backlog_entries_min ||
+      backlog.resident_bytes() >
+          kDirectoryWorks * std::max(bounds.backlog_memory_bytes, bounds.apart_work_bytes);
+  if (is_requested_ || lacks_memory || backlog.bytes() > directory_due_bytes()) return {};
+  const uint64_t costly_bytes = copied_bytes() - std::min(copied_bytes(), kCheapCopyBytes);
+  if ((entries_ >= options_->snapshot_entries && backlog.bytes() >= costly_bytes) ||
+      replay_.is_above(options_->snapshot_work_ns))
+    return rested_at_;
+  if (backlog.last_command() <= latest_.at) return Mono::never();
+  // The latest checkpoint keeps the files that the engine has replaced since.
+  if (is_space_short && costly_bytes == 0)
+    return std::max(rested_at_, begun_at_ + kSpaceShortIntervalNs);
+  if (backlog.bytes() <= std::max(kIdleWorthBytes, costly_bytes / kIdleCopyPerBacklog))
+    return Mono::never();
+  return idle_due_at(backlog);
+}
+
+Mono CheckpointSet::idle_due_at(const Backlog& backlog) const {
   return std::max(backlog.last_command_at() + kIdleServiceNs,
                   begun_at_ + std::max(kIdleServiceNs, kIdleTimesCheckpoint * took_ns_));
 }

@@ -33,6 +33,9 @@ class CheckpointSet {
   const Checkpoint& latest() const { return latest_; }
   // Of the latest checkpoint, if that is a directory.
   const std::optional<plugin::DirectoryReference>& directory() const { return directory_; }
+  // The service has its own directory, though perhaps no checkpoint of it yet.
+  bool has_directory() const { return is_directory_type_ || directory_; }
+  void set_directory_type() { is_directory_type_ = true; }
   void pin(Pin holder, Index at);
   void unpin(Pin holder) { pins_.erase(holder); }
   void snapshot_written();
@@ -40,6 +43,9 @@ class CheckpointSet {
   Index merge_limit() const;
   // Only a new node snapshot releases layers, or makes the snapshot usable again.
   bool wants_snapshot(bool is_space_short) const;
+  // Of a directory: a new node snapshot would release checkpoints, with so many bytes of copies.
+  bool has_superseded() const { return directory_ && in_snapshot() < latest_.at; }
+  uint64_t superseded_bytes() const;
 
   // What makes the next checkpoint due.
   void add_entry(uint64_t bytes);
@@ -49,6 +55,7 @@ class CheckpointSet {
   uint64_t entry_bytes() const { return entry_bytes_; }
   bool has_files() const { return files_.bytes > 0; }
   Mono due_at(const Backlog& backlog, bool is_space_short) const;
+  uint64_t directory_due_bytes() const;  // the backlog at which a directory's checkpoint is due
 
   // One at a time: begin(), captured(), written(), commit(); or abandon() at any point.
   TakeCheckpoint begin(Mono now);
@@ -83,11 +90,16 @@ class CheckpointSet {
   };
   uint64_t layer_bytes_through(Index at) const;
   bool has_shrunk() const;
+  Mono directory_due_at(const Backlog& backlog, bool is_space_short) const;
+  Mono idle_due_at(const Backlog& backlog) const;
+  uint64_t copied_bytes() const { return directory_ ? directory_->copied_bytes : 0; }
   void set_latest(Checkpoint checkpoint);
 
   const Options* options_;
   Checkpoint latest_;
   std::optional<plugin::DirectoryReference> directory_;
+  bool is_directory_type_ = false;
+  std::deque<Layer> superseded_;  // earlier directories, with their copied bytes
   // Whether the node's snapshot references a directory that was replaced at the same index.
   enum class Replaced : uint8_t { no, yes, until_next_snapshot } replaced_ = Replaced::no;
   Index oldest_;  // earlier checkpoints were replaced by another member's

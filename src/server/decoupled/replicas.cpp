@@ -24,7 +24,10 @@ void Replicas::start(const rsm::Beginning& from) {
 }
 
 void Replicas::drop(ServiceNum service) {
-  if (replicas_.erase(service) == 0) return;
+  const ServiceReplica* replica = find(service);
+  if (replica == nullptr) return;
+  if (replica->checkpoints().has_directory()) node_.out.apply.push_back(ApplyBacklogLimit{service});
+  replicas_.erase(service);
   ServiceReplica::unpublish(node_, service);
   reads_.erase(service);
   context_.lags.forget(service);
@@ -49,12 +52,13 @@ void Replicas::restored(const std::vector<rsm::Beginning>& services) {
       if (entry.index > each.answered)
         early().given(each.service, entry, {}, entry.index <= each.early_until);
   }
+  snapshot_backlog_bytes_ = directory_backlogs().bytes;
 }
 
 void Replicas::applied(const ApplyDone& done) {
   if (replicas_.empty() && done.output.work.empty() && !done.restored) return;
   if (done.restored) restored(done.restored->beginnings);
-  std::map<ServiceNum, std::vector<raft::Entry>> work;
+  std::map<ServiceNum, std::vector<rsm::BacklogEntry>> work;
   for (const rsm::Work& each : done.output.work) {
     if (!replicas_.contains(each.service)) start({each.service, {}, {}, {}, {}});
     work[each.service].push_back(each.entry);
@@ -161,12 +165,7 @@ void Replicas::tick() {
 }
 
 bool Replicas::is_any_behind() const {
-  return std::ranges::any_of(replicas_, [this](const auto& each) {
-    const ServiceReplica& replica = each.second;
-    return replica.backlog().memory_bytes() > 2 * node_.options.bounds.apply_window_bytes &&
-           (replica.backlog().lag() > 0 || replica.checkpoints().is_in_progress()) &&
-           !replica.fault();
-  });
+  return std::ranges::any_of(replicas_, [](const auto& each) { return each.second.is_behind(); });
 }
 
 Mono Replicas::next() const {
@@ -203,10 +202,12 @@ void Replicas::hold(std::map<ServiceNum, std::set<Index>> checkpoints) {
 }
 
 void Replicas::snapshot_begins(const std::map<ServiceNum, Index>& checkpoints) {
+  next_snapshot_backlog_bytes_ = directory_backlogs().bytes;
   pin(Pin::next_snapshot, checkpoints);
 }
 
 void Replicas::snapshot_written() {
+  snapshot_backlog_bytes_ = next_snapshot_backlog_bytes_;
   if (auto next = pins_.extract(Pin::next_snapshot))
     pins_[Pin::node_snapshot] = std::move(next.mapped());
   for (auto& [service, replica] : replicas_) replica.checkpoints().snapshot_written();
@@ -222,6 +223,20 @@ bool Replicas::wants_snapshot() const {
     return each.second.checkpoints().wants_snapshot(node_.has(Trouble::no_space)) ||
            each.second.engine_needs_snapshot();
   });
+}
+
+DirectoryBacklogs Replicas::directory_backlogs() const {
+  DirectoryBacklogs all;
+  all.in_snapshot_bytes = snapshot_backlog_bytes_;
+  for (const auto& [service, replica] : replicas_) {
+    const CheckpointSet& checkpoints = replica.checkpoints();
+    if (!checkpoints.has_directory()) continue;
+    all.bytes += replica.backlog().bytes();
+    all.due_bytes += checkpoints.directory_due_bytes();
+    all.has_superseded = all.has_superseded || checkpoints.has_superseded();
+    all.superseded_bytes += checkpoints.superseded_bytes();
+  }
+  return all;
 }
 
 // --- libraries of plugins -----------------------------------------------------------------------

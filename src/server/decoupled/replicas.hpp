@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "server/decoupled/service_replica.hpp"
+#include "server/decoupled/snapshot_timing.hpp"
 
 namespace raftcs::server {
 
@@ -38,6 +39,7 @@ class Replicas {
   void snapshot_begins(const std::map<ServiceNum, Index>& checkpoints);
   void snapshot_written();
   bool wants_snapshot() const;
+  DirectoryBacklogs directory_backlogs() const;
 
   // For leaders_plugins.hpp: no replica may run with another library than the leader's.
   void leader_runs(const std::string& type, const plugin::Edition& leaders);
@@ -109,6 +111,8 @@ class Replicas {
   std::map<ServiceNum, Reads> reads_;
   std::map<Pin, std::map<ServiceNum, Index>> pins_;  // also of services that have no replica now
   ServiceNum condemned_;
+  // The backlogs of directories in the node's snapshot, and in the one that is being written.
+  uint64_t snapshot_backlog_bytes_ = 0, next_snapshot_backlog_bytes_ = 0;
 };
 
 }  // namespace raftcs::server

@@ -28,7 +28,7 @@ constexpr DurationNs kHaltTimesAttempt = 4;
 // log refuses commands: the oldest one may have waited for another leader before.
 constexpr DurationNs kBehindNs = 3 * kNsPerSecond;
 
-// In multiples of Bounds::backlog_bytes_min: when a replica that takes no checkpoints fetches one
+// For backlog_exceeds(): when a replica that takes no checkpoints fetches one
 // from another member, and when the leader refuses commands instead.
 constexpr uint64_t kOverflowBacklogs = 2, kFullBacklogs = 4;
 
@@ -73,7 +73,9 @@ ServiceReplica::ServiceReplica(ReplicaContext& context, const rsm::Beginning& fr
 
 void ServiceReplica::reset(const rsm::Beginning& from) {
   const bool has_fault = fault().has_value();
+  const bool has_directory = checkpoints_.has_directory();
   checkpoints_ = CheckpointSet(node_.options, {from.at, from.base});
+  if (has_directory) checkpoints_.set_directory_type();
   replies_ = ReplyLedger(from, context_.log_at_start);
   engines_ = from.engines;
   backlog_ = {};
@@ -81,6 +83,7 @@ void ServiceReplica::reset(const rsm::Beginning& from) {
   add_to_backlog(from.work);
   condemned_at_ = executed_to_ = {};
   pruned_ = {};
+  backlog_memory_bytes_ = 0;  // the job also lets the files of the old backlog be deleted
   node_.edit(Owner<ServiceReplica>()).digests.erase(service_);
   restore({backlog_.last(), node_.now}, has_fault);
 }
@@ -121,7 +124,7 @@ void ServiceReplica::restore(Restoring restoring, bool reloads_plugin) {
   const Checkpoint& from = checkpoints_.latest();
   restoring.until = std::max({restoring.until, from.at, Index(1)});
   EnginePlan plan = engine_plan();
-  std::vector<raft::Entry> entries = backlog_.rewind(from.at, node_.now);
+  std::vector<rsm::BacklogEntry> entries = backlog_.rewind(from.at, node_.now);
   if (plan.barrier) {
     instance_.barrier = plan.barrier;
     std::erase_if(entries, [&](const raft::Entry& entry) { return entry.index >= plan.barrier; });
@@ -135,7 +138,7 @@ void ServiceReplica::restore(Restoring restoring, bool reloads_plugin) {
   }
   post(RestoreInstance{epoch_, from, type_, context_.leaders_plugins[type_], context_.log_at_start,
                        reloads_plugin, std::move(plan), instance_.call});
-  post(ApplyEntries{std::move(entries)});
+  post(ApplyBacklog{std::move(entries)});
 }
 
 void ServiceReplica::restart() {
@@ -201,6 +204,7 @@ void ServiceReplica::advance() {
   const Mono checkpoint_at = advance_checkpoints();
   pass_engine_barrier();
   tend_directory();
+  limit_backlog_memory();
   next_ = Mono::never();
   for (const Mono at : {retry_at(), checkpoint_at, send_dissent(), stalls_at()})
     if (at > node_.now) next_ = std::min(next_, at);
@@ -214,16 +218,16 @@ void ServiceReplica::advance() {
 
 // --- entries and their replies ------------------------------------------------------------------
 
-void ServiceReplica::add_to_backlog(const std::vector<raft::Entry>& entries) {
-  for (const raft::Entry& entry : entries) {
+void ServiceReplica::add_to_backlog(const std::vector<rsm::BacklogEntry>& entries) {
+  for (const rsm::BacklogEntry& entry : entries) {
     backlog_.add(entry, node_.now);
-    checkpoints_.add_entry(entry.payload.size());
+    checkpoints_.add_entry(entry.bytes());
     if (auto change = rsm::engine_change_of(entry.index, entry.payload))
       if (change->at > engine_changed_at()) engines_.push_back(std::move(*change));
   }
 }
 
-void ServiceReplica::committed(std::vector<raft::Entry> entries) {
+void ServiceReplica::committed(std::vector<rsm::BacklogEntry> entries) {
   if (backlog_.lag() == 0) instance_.progress_at = node_.now;
   const uint64_t bytes_before = backlog_.bytes();
   const Index changed_before = engine_changed_at();
@@ -233,7 +237,7 @@ void ServiceReplica::committed(std::vector<raft::Entry> entries) {
   follower_throttle_.given_to_follower(bytes, context_.lags.max_backlog_bytes(service_, node_.now),
                                        node_.now);
   if (engine_changed_at() != changed_before) return restart();
-  if (has_instance() && !instance_.barrier) post(ApplyEntries{std::move(entries)});
+  if (has_instance() && !instance_.barrier) post(ApplyBacklog{std::move(entries)});
 }
 
 void ServiceReplica::executed(ServiceDone& done) {
@@ -259,6 +263,7 @@ void ServiceReplica::executed(ServiceDone& done) {
   judge();
 
   checkpoints_.set_files(done.files);
+  if (done.files.has_directory) checkpoints_.set_directory_type();
   if (checkpoints_.is_in_progress() && has_progressed)
     throttle_.worked(done.took_ns, done.files.changed_bytes, node_.now);
   FilesState& files = node_.edit(Owner<ServiceReplica>()).state_files[service_];
@@ -360,6 +365,16 @@ void ServiceReplica::tend_directory() {
   if (prune != pruned_) post(pruned_ = std::move(prune));
 }
 
+// The commands that arrive during a checkpoint get memory of their own, so that the backlog of an
+// engine with cheap checkpoints stays off the disk.
+void ServiceReplica::limit_backlog_memory() {
+  if (!checkpoints_.has_directory()) return;
+  const uint64_t usual_bytes = std::max<uint64_t>(node_.options.bounds.backlog_memory_bytes, 1);
+  const uint64_t bytes = usual_bytes + (checkpoints_.is_in_progress() ? usual_bytes / 2 : 0);
+  if (std::exchange(backlog_memory_bytes_, bytes) != bytes)
+    node_.out.apply.push_back(ApplyBacklogLimit{service_, bytes});
+}
+
 void ServiceReplica::drop_backlog(bool replaces) {
   const Checkpoint& latest = checkpoints_.latest();
   backlog_.drop_through(latest.at);
@@ -372,7 +387,7 @@ void ServiceReplica::checkpoint_written(CheckpointWritten&& written) {
   if (written.status.is_ok())
     return checkpoints_.written(std::move(written.checkpoint), written.took_ns);
   checkpoint_failed(written.status);
-  post(ApplyEntries{});  // the executor reports whether the state files were the cause
+  post(ApplyBacklog{});  // the executor reports whether the state files were the cause
 }
 
 void ServiceReplica::checkpoint_failed(const Status& why) {
@@ -383,9 +398,32 @@ void ServiceReplica::checkpoint_failed(const Status& why) {
   throttle_.saved();
 }
 
+// A backlog on disk is measured against the directory, which costs as much to copy or to fetch.
+bool ServiceReplica::backlog_exceeds(uint64_t times) const {
+  const Bounds& bounds = node_.options.bounds;
+  const uint64_t usual_bytes = bounds.backlog_bytes_min;
+  if (!checkpoints_.has_directory()) return backlog_.memory_bytes() > times * usual_bytes;
+  const auto& directory = checkpoints_.directory();
+  return backlog_.bytes() > times * std::max(usual_bytes, directory ? directory->bytes : 0) ||
+         backlog_.resident_bytes() > times * usual_bytes ||
+         backlog_.size() > times * bounds.backlog_entries_min;
+}
+
 bool ServiceReplica::overflows() const {
-  return backlog_.memory_bytes() > kOverflowBacklogs * node_.options.bounds.backlog_bytes_min &&
-         (!checkpoints_.failure().is_ok() || fault());
+  return backlog_exceeds(kOverflowBacklogs) && (!checkpoints_.failure().is_ok() || fault());
+}
+
+// A long backlog is normal for a directory whose checkpoints are rare.
+bool ServiceReplica::is_behind() const {
+  const uint64_t window_bytes = node_.options.bounds.apply_window_bytes;
+  const bool is_saving = checkpoints_.is_in_progress();
+  const bool is_large =
+      checkpoints_.has_directory()
+          ? backlog_.unapplied_bytes() > window_bytes / 2 ||
+                (is_saving &&
+                 backlog_.bytes() > checkpoints_.directory_due_bytes() + window_bytes / 2)
+          : backlog_.memory_bytes() > 2 * window_bytes && (backlog_.lag() > 0 || is_saving);
+  return is_large && !fault();
 }
 
 // The backlog, if it is large and waits for a checkpoint of state files.
@@ -404,8 +442,7 @@ Mono ServiceReplica::publish_backpressure() {
   auto& published = node_.edit(Owner<ServiceReplica>());
   set_in(&published.catching_up, service_, now >= behind_at || awaits_engine());
   set_in(&published.backlog_full, service_,
-         !checkpoints_.failure().is_ok() &&
-             backlog_.memory_bytes() > kFullBacklogs * node_.options.bounds.backlog_bytes_min);
+         !checkpoints_.failure().is_ok() && backlog_exceeds(kFullBacklogs));
   set_in(&published.throttled, service_, now < throttled_until && is_healthy);
   Mono change_at = context_.lags.send_report(service_, lag_bytes(), now);
   for (const Mono at : {behind_at, throttled_until})

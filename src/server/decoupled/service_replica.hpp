@@ -47,7 +47,7 @@ class ServiceReplica {
   // Every event must be followed by advance().
   ServiceReplica(ReplicaContext& context, const rsm::Beginning& from);
   void reset(const rsm::Beginning& from);  // the node has restored a snapshot
-  void committed(std::vector<raft::Entry> entries);
+  void committed(std::vector<rsm::BacklogEntry> entries);
   void logged(const rsm::AnswersTaken& taken);
   void executed(ServiceDone& done);
   void failed(ServiceFault failure);
@@ -91,6 +91,7 @@ class ServiceReplica {
   CheckpointSet& checkpoints() { return checkpoints_; }
   // The backlog is large, and no checkpoint of this replica will shorten it.
   bool overflows() const;
+  bool is_behind() const;  // it is healthy, and works off a large backlog
   Wishes wishes() const;
   DurationNs busy_ns() const { return busy_ns_; }
 
@@ -125,13 +126,15 @@ class ServiceReplica {
   void check_invariants() const;
   void discard_instance();
   void restore(Restoring restoring, bool reloads_plugin);
-  void add_to_backlog(const std::vector<raft::Entry>& entries);
+  void add_to_backlog(const std::vector<rsm::BacklogEntry>& entries);
   void post(ServiceJob&& job) { node_.out.apart.push_back({service_, std::move(job)}); }
   bool may_propose() const;
   Mono advance_checkpoints();
   void checkpoint_failed(const Status& why);
   void drop_backlog(bool replaces = false);
   void tend_directory();
+  void limit_backlog_memory();
+  bool backlog_exceeds(uint64_t times) const;
   uint64_t lag_bytes() const;
   Mono publish_backpressure();
   void publish_stop();
@@ -165,7 +168,8 @@ class ServiceReplica {
   ReplyLedger replies_;
   std::vector<rsm::EngineChange> engines_;
   Status corruption_;
-  PruneCheckpoints pruned_;  // the last such job
+  PruneCheckpoints pruned_;            // the last such job
+  uint64_t backlog_memory_bytes_ = 0;  // of the last ApplyBacklogLimit
   Index condemned_at_;
   Index executed_to_;  // by any instance
   uint64_t pending_skips_ = 0;

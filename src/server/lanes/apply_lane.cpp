@@ -112,6 +112,7 @@ void ApplyLane::run(std::vector<ApplyJob>* jobs, ApplyDone* out) {
   }
   erase_front(jobs, at);
   if (watch_) watch_->run_ends();
+  if (backlog_files_) backlog_files_->delete_unused();
   next_timer_ = machine_.next_timer();
   describe_state(out);
   pin_tables(out);
@@ -195,6 +196,8 @@ Status ApplyLane::run_one(ApplyJob& job, ApplyDone* out) {
   }
   if (auto* advance = std::get_if<ApplyAdvance>(&job)) {
     machine_.advance(advance->service, advance->at, std::move(advance->base), advance->replaces);
+  } else if (auto* limit = std::get_if<ApplyBacklogLimit>(&job)) {
+    if (backlog_files_) backlog_files_->set_limit(limit->service, limit->memory_bytes);
   } else if (auto* queries = std::get_if<ApplyQueries>(&job)) {
     run_queries(*queries, out);
   } else if (auto* fetch = std::get_if<ApplyFetchPushes>(&job)) {
@@ -347,6 +350,7 @@ Status ApplyLane::drop_tables(ApplyDone* out) {
 
 // A published snapshot is durable and verified, and the node starts from it after a crash.
 Status ApplyLane::restore(const ApplyRestore& job, ApplyDone* out) {
+  if (backlog_files_) backlog_files_->set_restore_limit(job.backlog_memory_bytes);
   // A later one may have been published since the job was made: it replaces the file.
   raft::SnapshotMeta meta = job.meta;
   if (auto latest = dir_.latest_snapshot(); latest && latest->index > meta.index) meta = *latest;

@@ -10,6 +10,7 @@
 #include "server/core/digest_schedule.hpp"
 #include "server/core/jobs.hpp"
 #include "server/lanes/apply_watch.hpp"
+#include "server/lanes/backlog_files.hpp"
 #include "server/memory/old_stores.hpp"
 #include "server/memory/snapshot_install.hpp"
 
@@ -26,7 +27,9 @@ class ApplyLane {
       : ApplyLane(dir, types, nullptr, limits, bounds) {}
   ApplyLane(storage::DataDir& dir, ApplyWatch& watch, const rsm::Limits& limits,
             const LaneBounds& bounds = {})
-      : ApplyLane(dir, watch, &watch, limits, bounds) {}
+      : ApplyLane(dir, watch, &watch, limits, bounds) {
+    machine_.set_backlog_store(&backlog_files_.emplace(watch.fs(), watch.directory()));
+  }
   // Asked between two entries or queries. `enough`: results are to be told now, the rest is done in
   // the next run. `ended`: nobody waits for what is done, also not for a restore.
   void set_pace(std::function<bool()> enough, std::function<bool()> ended) {
@@ -89,6 +92,7 @@ class ApplyLane {
 
   storage::DataDir& dir_;
   ApplyWatch* const watch_;  // null: nobody looks
+  std::optional<BacklogFiles> backlog_files_;
   rsm::Machine machine_;
   Status other_past_;  // not OK: why nothing may be made of the state
   const LaneBounds bounds_;

@@ -221,7 +221,7 @@ Status ServiceExecutor::restore(const Checkpoint& from, ServiceDone* out) {
 
 // --- its calls ----------------------------------------------------------------------------------
 
-bool ServiceExecutor::on(ApplyEntries& job, ServiceDone* out) {
+bool ServiceExecutor::on(ApplyBacklog& job, ServiceDone* out) {
   auto entry = job.entries.begin();
   for (; entry != job.entries.end() && has_instance() && !is_full(*out); ++entry)
     if (const Status applied = apply(*entry, out); !applied.is_ok())
@@ -230,8 +230,9 @@ bool ServiceExecutor::on(ApplyEntries& job, ServiceDone* out) {
   return job.entries.empty() || !has_instance();
 }
 
-Status ServiceExecutor::apply(const raft::Entry& entry, ServiceDone* out) {
-  if (entry.index <= machine_.applied()) return Status::ok();
+Status ServiceExecutor::apply(const rsm::BacklogEntry& next, ServiceDone* out) {
+  if (next.index <= machine_.applied()) return Status::ok();
+  RCS_ASSIGN(entry, next.load());
   RCS_TRY(home_.before(entry));
   begun_ = entry.index.value;
   // On all members, a mark is the service's first entry after a multiple of the index or time.

@@ -54,7 +54,7 @@ class ServiceExecutor {
   // Each returns whether the job is finished.
   bool on(const RestoreInstance& job, ServiceDone* out);
   bool on(const DiscardInstance& job, ServiceDone* out);
-  bool on(ApplyEntries& job, ServiceDone* out);
+  bool on(ApplyBacklog& job, ServiceDone* out);
   bool on(ApplyQueries& job, ServiceDone* out);
   bool on(const TakeCheckpoint& job, ServiceDone* out);
   bool on(const ApplyFiles& job, ServiceDone* out);
@@ -63,7 +63,7 @@ class ServiceExecutor {
   static bool on(const StoreAudit&, ServiceDone*) { return true; }
 
   Status restore(const Checkpoint& from, ServiceDone* out);
-  Status apply(const raft::Entry& entry, ServiceDone* out);
+  Status apply(const rsm::BacklogEntry& next, ServiceDone* out);
   ptrdiff_t query_batch(std::span<QueryItem> items, ServiceDone* out);  // returns how many ran
   void query(QueryItem&& item, bool as_call, ServiceDone* out);
   bool is_broken();

@@ -44,7 +44,8 @@ void ApplyFeed::step(bool is_service_behind) {
 void ApplyFeed::hold(ApplyJob&& job) {
   // These run ahead of all entries, which may be waiting for a plugin, or for memory.
   if (std::holds_alternative<ApplyAdvance>(job) || std::holds_alternative<ApplyTryServices>(job) ||
-      std::holds_alternative<ApplyFindOffers>(job))
+      std::holds_alternative<ApplyFindOffers>(job) ||
+      std::holds_alternative<ApplyBacklogLimit>(job))
     return node_.out.apply.push_back(std::move(job));
   // The apply thread runs a restore before the jobs that reach it together with that.
   if (std::holds_alternative<ApplyRestore>(job)) drop_entries();

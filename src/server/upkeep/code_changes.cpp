@@ -3,28 +3,31 @@
 
 namespace raftcs::server {
 
-void CodeChanges::scan(const raft::Entry& entry, ServiceNum owner) {
+void CodeChanges::scan(const raft::Entry& entry, ServiceNum owner, bool has_stored_commands) {
   if (entry.type != raft::EntryType::ops) return;
   for (const ChangedCode& change : node_.environment.changed_code) {
     if (entry.index <= change.after || entry.index > change.through) continue;
+    const auto note = [&](const Replay& replay) {
+      if (seen_.insert(replay).second) unapplied_[replay] = entry.index;
+    };
+    if (has_stored_commands) note({owner, &change});
     rsm::OpsReader reader(entry.payload);
     for (rsm::Op op; reader.next(&op);)
       if (const auto* command = std::get_if<rsm::Command>(&op))
-        if (const Replay replay{owner ? owner : command->service, &change};
-            seen_.insert(replay).second)
-          unapplied_[replay] = entry.index;
+        note({owner ? owner : command->service, &change});
   }
 }
 
 void CodeChanges::committed(const std::vector<raft::Entry>& entries) {
   if (node_.environment.changed_code.empty()) return;
-  for (const raft::Entry& entry : entries) scan(entry, {});
+  for (const raft::Entry& entry : entries) scan(entry, {}, false);
 }
 
 void CodeChanges::applied(const ApplyDone& done) {
   if (done.restored)
     for (const rsm::Beginning& from : done.restored->beginnings)
-      for (const raft::Entry& entry : from.work) scan(entry, from.service);
+      for (const rsm::BacklogEntry& entry : from.work)
+        scan(entry, from.service, entry.stored != nullptr);
   std::erase_if(unapplied_, [this](const auto& each) {
     const auto& [service, change] = each.first;
     if (each.second > node_.applied) return false;

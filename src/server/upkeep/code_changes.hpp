@@ -29,7 +29,7 @@ class CodeChanges {
   using Replay = std::pair<ServiceNum, const ChangedCode*>;
 
   // `owner`: the service in whose backlog the entry is; 0: it is an entry of the log.
-  void scan(const raft::Entry& entry, ServiceNum owner);
+  void scan(const raft::Entry& entry, ServiceNum owner, bool has_stored_commands);
   void report(const std::string& service, const ChangedCode& change, Index first);
 
   NodeState& node_;

@@ -52,14 +52,18 @@ void Snapshots::handed_to_apply_thread(const std::vector<raft::Entry>& entries) 
   }
 }
 
-void Snapshots::take_if_due(bool mends, Mono now) {
+void Snapshots::take_if_due(bool mends, Mono now, const DirectoryBacklogs& directories) {
   if (running_ || !node_.can_take_part() || node_.has(Trouble::halted)) return;
+  const SnapshotTiming timing{node_.options.bounds, directories, bytes_, log_bytes_since()};
+  mends = mends || timing.follows_checkpoint() ||
+          node_.replay.is_above(timing.work_due_ns(node_.options.snapshot_work_ns));
   if (node_.applied < node_.snapshot_index || (!mends && node_.applied == node_.snapshot_index))
     return;
   if (node_.applied > node_.raft.commit_index()) return;  // Raft has yet to see the restored one
   if (now < not_before_) return;
-  if (!mends && !is_refused_ && asked_.empty() && log_bytes_since() < log_bytes_due()) {
-    if (node_.applied - node_.snapshot_index < entries_due()) return;
+  if (!mends && !is_refused_ && asked_.empty() &&
+      log_bytes_since() < timing.log_bytes_due(log_bytes_due())) {
+    if (node_.applied - node_.snapshot_index < timing.entries_due(entries_due())) return;
     if (now < rested_at_) return void(again_at_ = rested_at_);
   }
   running_ = true;

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "server/core/waiting_calls.hpp"
+#include "server/decoupled/snapshot_timing.hpp"
 
 namespace raftcs::server {
 
@@ -15,7 +16,7 @@ class Snapshots {
   Snapshots(NodeState& node, Clients& clients, Mono now);
 
   // `mends` forces a snapshot even if nothing was applied since the last one.
-  void take_if_due(bool mends, Mono now);
+  void take_if_due(bool mends, Mono now, const DirectoryBacklogs& directories = {});
   bool take_now(Mono now);  // returns whether a new snapshot has begun
   bool is_running() const { return running_; }
   void begun(ApplyDone& done, Mono now);  // the apply thread may have started one

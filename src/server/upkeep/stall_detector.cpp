@@ -32,7 +32,7 @@ constexpr uint64_t kLogsOfBacklog = 4;                // backlog limit, in snaps
 // Requires: all entries to apply before the snapshot were handed to the apply thread.
 void StallDetector::restoring(const raft::SnapshotMeta& snapshot, Mono now) {
   node_.edit(Owner<StallDetector>()).restoring_to = std::max(node_.restoring_to, snapshot.index);
-  node_.out.apply.push_back(ApplyRestore{snapshot});
+  node_.out.apply.push_back(ApplyRestore{snapshot, node_.options.bounds.backlog_memory_bytes});
   eligibility_.update();
   transfer_.look_again(now);
 }

@@ -76,7 +76,8 @@ TEST_F(LaneTest, ASaveThatOutlivesItsLaneWritesNothing) {
     rsm::OpsWriter ops;
     ops.add(rsm::CreateService{"s", "org.test.files"});
     std::vector<ServiceJob> jobs{RestoreInstance{1, {}, {}, {}, {}}};
-    jobs.push_back(ApplyEntries{{{Index(1), Term(1), raft::EntryType::ops, {}, ops.take()}}});
+    jobs.push_back(
+        ApplyBacklog{{raft::Entry{Index(1), Term(1), raft::EntryType::ops, {}, ops.take()}}});
     jobs.push_back(TakeCheckpoint{});
     for (int run = 0; run < 2; ++run) lane.run(&jobs, &done);
     ASSERT_TRUE(done.checkpoint) << done.checkpoint_failed.text();

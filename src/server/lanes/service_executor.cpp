@@ -87,6 +87,7 @@ void ServiceExecutor::run(std::vector<ServiceJob>* jobs, ServiceDone* out) {
     return audit != nullptr;
   });
   home_.difference().write();
+  const bool had_directory = home_.has_directory();
   auto job = jobs->begin();
   for (bool is_alone = false; job != jobs->end() && !is_alone && !is_full(*out); ++job) {
     // A checkpoint has its own run, so that replies do not wait for it and its time is known.
@@ -96,6 +97,7 @@ void ServiceExecutor::run(std::vector<ServiceJob>* jobs, ServiceDone* out) {
     if (!std::visit([&](auto& each) { return this->on(each, out); }, *job)) break;
   }
   jobs->erase(jobs->begin(), job);
+  if (home_.has_directory() && !had_directory) sweep_instances(out);  // of an earlier process
   if (!has_instance()) return;
   out->wishes = {machine_.next_timer(), machine_.wants_presence()};
   report(out);

@@ -16,6 +16,11 @@ constexpr uint64_t kTrashBytesPerJob = 128 << 20;
 
 }  // namespace
 
+void FilesSender::remove_dead_trials() {
+  const auto root = files::DirectoryRoot::of(files_of(directory_, {}));
+  if (root.discard_dead_instances(fs_)) root.empty_trash(fs_, nullptr);
+}
+
 bool FilesSender::has_any() const {
   const auto names = fs_.list(directory_);
   return names && std::any_of(names->begin(), names->end(), [](const std::string& name) {

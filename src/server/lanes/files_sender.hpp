@@ -30,6 +30,8 @@ class FilesSender {
   // Removes the files of dropped services, which remain if the process exited during the drop.
   // `there` lists the existing services.
   void sweep(const std::set<ServiceNum>& there);
+  // Deletes the directories of an earlier process's trial instances. Requires: no trial runs.
+  void remove_dead_trials();
   // Deletes a part of what services with their own directory have discarded. True: there is more.
   bool empty_trash();
   void close() { open_.clear(); }

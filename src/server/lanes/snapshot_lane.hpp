@@ -13,7 +13,9 @@ class SnapshotLane {
  public:
   // `directory`: what dir was opened on.
   SnapshotLane(storage::DataDir& dir, sys::FileSystem& fs, const std::string& directory)
-      : dir_(dir), fs_(fs), directory_(directory), files_(fs, directory), backups_(dir, files_) {}
+      : dir_(dir), fs_(fs), directory_(directory), files_(fs, directory), backups_(dir, files_) {
+    files_.remove_dead_trials();
+  }
   SnapshotDone run(SnapshotJob& job, const std::function<bool()>& cancelled);
 
  private:

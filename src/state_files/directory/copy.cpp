@@ -180,12 +180,13 @@ Result<std::vector<Piece>> DirectoryCopy::next(uint64_t window_bytes) {
   size_t file = requests_.empty() ? done_ : requests_.back().piece.file;
   uint64_t offset =
       requests_.empty() ? offset_ : requests_.back().piece.offset + requests_.back().piece.size;
-  while (requests_.size() < kPiecesInFlightMax && in_flight_bytes + piece_bytes <= window_bytes) {
+  while (requests_.size() < kPiecesInFlightMax) {
     if (offset == entry(file).size) {
       offset = 0;
       if (++file == manifest_.local.size() || !needs_fetch(file)) break;
     }
     const uint64_t size = std::min(piece_bytes, entry(file).size - offset);
+    if (in_flight_bytes + size > window_bytes) break;
     asked.push_back({static_cast<uint32_t>(file), offset, size});
     requests_.push_back({asked.back()});
     offset += size;

@@ -34,7 +34,7 @@ cmake --build build/fuzz -j "$(nproc)" --target "${targets[@]/#/fuzz_}"
 # Memory that a target may ask for at once, in MiB: lengths in the input must not be believed.
 malloc_limit_mb() {
   case "$1" in
-    segment | snapshot_file | session_table | config_entry | token | ops) echo 8 ;;
+    segment | snapshot_file | directory | session_table | config_entry | token | ops) echo 8 ;;
     *) echo 256 ;;
   esac
 }

@@ -58,7 +58,7 @@ asan_suites=(
   unit_{base,raft,rsm,table_store,tables,storage,sys,server,client,state_files}
   paper scenario
   replay_{{client,server,peer}_frame,config_entry,core_step,ops,segment,session_table,snapshot_file}
-  replay_table_{declaration,value,tool,reply}
+  replay_table_{declaration,value,tool,reply} replay_directory
 )
 asan_release_suites=(unit_{isolated,plugin,sql} tables_c tables_c_sanitized)
 

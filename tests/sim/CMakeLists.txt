@@ -3,7 +3,7 @@ if(TARGET rcs_test_support OR EXISTS ${PROJECT_SOURCE_DIR}/tests/support/sim_dis
   add_library(rcs_sim STATIC sim_cluster.cpp sim_lanes.cpp sim_net.cpp sim_clients.cpp
     sim_hostile.cpp sim_faults.cpp sim_partitions.cpp sim_disk_faults.cpp sim_rot.cpp sim_losses.cpp sim_founding.cpp
     sim_healing.cpp sim_members.cpp sim_plugin_faults.cpp sim_upgrades.cpp sim_services.cpp
-    sim_witness.cpp oracles_witness.cpp sim_power_cuts.cpp sim_replicas.cpp
+    sim_witness.cpp oracles_witness.cpp sim_power_cuts.cpp sim_replicas.cpp sim_engines.cpp
     sim_plugin.cpp plugin_under_test.cpp plugin_probe.cpp
     ${PROJECT_SOURCE_DIR}/src/tools/raftcs-plugin-check/fake_environment.cpp
     plugin_reference.cpp oracles.cpp oracles_elections.cpp oracles_members.cpp oracles_durable.cpp
@@ -48,7 +48,8 @@ if(TARGET rcs_test_support OR EXISTS ${PROJECT_SOURCE_DIR}/tests/support/sim_dis
   add_test(NAME sim_regress
            COMMAND raftcs-sim --list ${CMAKE_CURRENT_SOURCE_DIR}/regress_seeds.txt)
   add_test(NAME sim_replicas COMMAND raftcs-sim --from 50000000 --seeds 40)
-  set_tests_properties(sim_seeds sim_regress sim_replicas PROPERTIES
+  add_test(NAME sim_engines COMMAND raftcs-sim --from 51000000 --seeds 48)
+  set_tests_properties(sim_seeds sim_regress sim_replicas sim_engines PROPERTIES
     ENVIRONMENT "${RAFTCS_QUICK_MALLOC}")
   # COST starts the longest test first, so that both cores finish at about the same time.
   set_tests_properties(sim_seeds PROPERTIES TIMEOUT 1800 COST 1000)

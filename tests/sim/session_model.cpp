@@ -511,7 +511,7 @@ void SessionModel::spare_answers(const rsm::Reply& reply) {
 void SessionModel::on(const rsm::Answers& op) {
   Service* spare = service(op.service);
   if (spare == nullptr || op.entry <= spare->answered) return;
-  if (!op.pushes.empty() || op.part != 0 || !op.last)
+  if ((!op.pushes.empty() && !is_engine(spare->type)) || op.part != 0 || !op.last)
     broken_ = "a spare said what no spare says";
   if (spare->open.empty() || spare->open.front().entry != op.entry) return;
   if (op.refused) return refuse(*spare);
@@ -526,6 +526,22 @@ void SessionModel::on(const rsm::Answers& op) {
     if (replies[i].data.str() != op.replies[i].data.str()) broken_ = "a spare gave another answer";
     spare->said[{replies[i].session, replies[i].id}] = replies[i].data.str();
     spare_answers(replies[i]);
+  }
+  auto cause = replies.begin();
+  for (const rsm::Answers::Push& push : op.pushes) {
+    cause = std::find_if(cause, replies.end(), [&](const rsm::Reply& reply) {
+      return reply.session == push.session &&
+             std::string(kEnginePush) + reply.data.str() == push.payload.str();
+    });
+    if (cause == replies.end())
+      broken_ = "an engine pushed what none of its commands did";
+    else
+      ++cause;
+    if (Session* s = find(push.session)) {
+      s->push_bytes[++s->info.last_push] = push.payload.size();
+      expected_.back().pushes.push_back({push.session, s->info.last_push, push.payload, now_});
+      ++kinds_["an engine pushed"];
+    }
   }
   if (spare->open.empty()) spare->stands = false;
   ++kinds_["a service apart answered"];

@@ -70,6 +70,7 @@ const std::vector<BoundField>& bound_fields() {
       node<&Bounds::waiting_work_bytes>("waiting_work", 1, 2'000),
       node<&Bounds::log_memory_bytes>("log_memory_bytes", 0, 2'000),
       node<&Bounds::apply_window_bytes>("apply_window", 200, 4'000),
+      node<&Bounds::directory_window_bytes>("directory_window", 4'000, 100'000),
       node<&Bounds::absent_entries>("absent_entries", 1, 200),
   };
   return fields;

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "raftcs.h"
+#include "sim/engine_machine.hpp"
 #include "sim/sim_world.hpp"
 
 namespace raftcs::sim {
@@ -344,6 +345,7 @@ void Cluster::on_event(uint32_t c, const client::Event& e) {
       s->pushes = e.op_id;
       ++report_.pushes;
       if (tables_.check_push(e.data)) break;
+      if (e.data.view().starts_with(kEnginePush)) break;  // the model has checked it
       const auto pushed = decode_answer(e.data.data(), e.data.size());
       if (!pushed && plugin_ == nullptr) fail("a push that the ledger did not send");
       const uint64_t position = pushed.value_or(0);

@@ -181,6 +181,7 @@ void Cluster::come_back(SimNode& n) {
 void Cluster::stop_process(SimNode& n) {
   tables_.process_ended(n);
   n.end();
+  check_engines(n);
   n.up = false;
   ++n.life;
   for (auto& [key, link] : links_)
@@ -236,6 +237,7 @@ void Cluster::drive(SimNode& n) {
 
 void Cluster::begin() {
   g_check = nullptr;
+  engine_record_ = {};
   make_nodes();
   if (report_.ok) make_clients();
   if (p_.early_wipe) {
@@ -277,6 +279,7 @@ Report Cluster::run() {
   if (p_.hostile) make_hostile();
   if (p_.client_islands) schedule_islands();
   if (p_.replicas) begin_replicas();
+  if (p_.engines && !p_.replicas) create_replicas();
   if (p_.tables > 0 && p_.indexes) tables_.watches().step();
   if (p_.tables > 0 && p_.feed) tables_.feed().step();
   schedule_faults();
@@ -302,6 +305,7 @@ Report Cluster::run() {
   }
   if (report_.ok && !done) fail("the simulation ran dry");
   tables_.end_workload();
+  if (report_.ok && p_.engines && !all_is_lost_) settle_engines();
   if (report_.ok && p_.seed % 4 == 1 && plugin_ == nullptr && !p_.replicas) stay_calm();
   if (report_.ok && p_.pressure != 0 && !all_is_lost_) apply_pressure();
   finish();

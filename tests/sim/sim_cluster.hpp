@@ -130,6 +130,7 @@ struct Profile {
   bool replica_faults = false;  // calls and checkpoints fail or hang half-way
   bool corrupt_files = false;   // state files of a minority
   bool scrubbing = false;
+  bool engines = false;  // most of them, and of `services`, have their own directory
   uint64_t link_bytes_per_second = 0;  // between the last node and each other one; 0: no limit
   // Table services (sim_tables.cpp). Without any, the other fields have no effect.
   uint32_t tables = 0;         // how many, up to 2
@@ -151,6 +152,7 @@ struct Profile {
   std::string describe() const;
 };
 constexpr uint64_t kFirstReplicaSeed = 50'000'000;  // a million seeds with Profile::replicas
+constexpr uint64_t kFirstEngineSeed = 51'000'000;   // a million seeds with Profile::engines
 Profile profile_of(uint64_t seed);
 
 // A bound that is drawn, as a field of the profile.

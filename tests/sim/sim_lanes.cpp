@@ -225,6 +225,8 @@ void Cluster::run_apart(SimNode& n, ServiceNum service) {
     spares_fail_ = faulty_ && now_ < apart.fails_until;
     with_replica_fault(0.03, [&] { apart.lane->run(&apart.jobs, done.get()); });
     spares_fail_ = false;
+    check_engines(n);
+    if (p_.engines && n.disk.powered_off()) return crash(n, true);
     if (done->failure) hit("a service apart failed");
     if (done->files_lost != files::Lost::no) hit("state files were lost");
     if (!done->files_taken.empty()) hit("state files came from another member");
@@ -249,6 +251,7 @@ void Cluster::write_checkpoint(SimNode& n, const server::WriteCheckpoint& job) {
     const CheckScope scope(n.checks.get());
     auto done = std::make_shared<server::CheckpointWritten>();
     with_replica_fault(0.1, [&] { *done = job.run(); });
+    check_engines(n);
     if (n.disk.powered_off()) return crash(n, true);
     report(n, &n.snapshot_told,
            [this, &n, done] { n.node->checkpoint_done(std::move(*done), n.clock.local(now_)); });
@@ -266,6 +269,7 @@ void Cluster::run_beside(SimNode& n, ServiceNum service, server::ReadBeside&& re
     std::vector<server::QueryDone> done(1);
     const rsm::Patience patience{0, [is_over] { return is_over; }};
     with_replica_fault(0.02, [&] { done[0].result = job->run(patience); });
+    check_engines(n);
     done[0].item = std::move(job->item);
     done[0].applied = apart->second.lane->begun();
     if (done[0].result.status.code() != RAFTCS_ERR_BUSY) {

@@ -204,13 +204,29 @@ constexpr const char* kSometimes[] = {
     "two snapshots of an index were compared",
 };
 
+// What a campaign of 40 seeds or more must have met instead, if all of them have engines.
+constexpr const char* kSometimesWithEngines[] = {
+    "a file of a checkpoint was corrupted",
+    "a snapshot waited for state files",
+    "an engine began with a checkpoint",
+    "an engine compacted during a checkpoint",
+    "an engine pushed",
+    "an engine read a corrupt file",
+    "an engine wrote a checkpoint of an earlier state",
+    "an engine's timer ran",
+    "commands of a service apart were refused",
+    "state files came from another member",
+    "state files were lost",
+};
+
 struct Sum {
   Report total;
-  uint64_t seeds = 0;
+  uint64_t seeds = 0, engine_seeds = 0;
   std::map<uint32_t, uint64_t> sizes;  // nodes at the beginning -> seeds
   uint64_t late = 0, last = 0;         // seeds: the slowest to have a leader, to end
   void add(const Profile& p, const Report& r) {
     ++seeds;
+    engine_seeds += p.engines ? 1 : 0;
     ++sizes[p.nodes];
     total.events += r.events;
     total.ops_applied += r.ops_applied;
@@ -271,7 +287,19 @@ struct Sum {
       std::printf("note: no replica was restored from a snapshot\n");
     return true;
   }
+  bool enough_of_engines() const {
+    for (const auto& [event, times] : total.hits)
+      std::printf("  %" PRIu64 " x %s\n", times, event.c_str());
+    bool all = true;
+    for (const char* event : kSometimesWithEngines) {
+      if (total.hits.contains(event)) continue;
+      std::printf("never happened: %s\n", event);
+      all = false;
+    }
+    return all;
+  }
   bool enough() const {
+    if (seeds >= 40 && engine_seeds == seeds) return enough_of_engines();
     if (seeds < 50) return true;  // a replay or a look, no campaign
     for (const auto& [event, times] : total.hits)
       std::printf("  %" PRIu64 " x %s\n", times, event.c_str());
@@ -424,6 +452,7 @@ int main(int argc, char** argv) {
     if (plugin != nullptr) profile.hostile = false;
     // Nor is what the ledger does.
     if (plugin != nullptr) profile.plugin_faults = profile.upgrades = profile.services = false;
+    if (plugin != nullptr) profile.engines = false;
     if (plugin != nullptr) profile.tables = 0;
     // What the plugin is compared with has the usual limits.
     if (plugin != nullptr) profile.reply_bytes = profile.push_bytes = 0;

@@ -4,7 +4,7 @@
 // A random power cut rarely falls between two of their system calls, and a member with corrupt
 // files fetches new ones from its peers, so no client would notice. Instead, a copy of the disk
 // loses power before each sync, and must keep all that its last snapshot references (PS-15, PS-16,
-// SN-13).
+// SN-13, OD-03).
 #include "server/core/state_files.hpp"
 #include "server/recovery/files_check.hpp"
 #include "sim/sim_world.hpp"
@@ -12,11 +12,13 @@
 namespace raftcs::sim {
 
 void Cluster::cut_power_before_syncs(SimNode& n) {
-  if (!p_.services || p_.bit_rot) return;  // bit rot corrupts files on purpose
+  if (!(p_.services || p_.engines) || p_.bit_rot || p_.corrupt_files) return;  // on purpose
   n.disk.before_sync([this, &n](const std::string& path) {
     const bool matters =
         path == n.options.data_dir || path.find(files::kStateFiles) != std::string::npos;
-    if (matters && report_.ok) cut_power_of_a_copy(n);
+    // Nothing references a checkpoint of a directory before the sync of its root.
+    const bool is_in_root = path.find("-directory/") != std::string::npos;
+    if (matters && !is_in_root && report_.ok) cut_power_of_a_copy(n);
   });
 }
 

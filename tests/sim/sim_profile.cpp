@@ -114,6 +114,7 @@ constexpr Field kFields[] = {
     {"replica_faults", &Profile::replica_faults},
     {"corrupt_files", &Profile::corrupt_files},
     {"scrubbing", &Profile::scrubbing},
+    {"engines", &Profile::engines},
     {"link_bytes_per_second", &Profile::link_bytes_per_second},
     {"tables", &Profile::tables},
     {"hooks", &Profile::hooks},
@@ -429,10 +430,10 @@ rsm::Limits limits_of(const Profile& profile) {
   return limits;
 }
 
+namespace {
+
 // Swarm: each fault class is on or off by the seed, so that rare combinations get their turn.
-Profile profile_of(uint64_t seed) {
-  if (seed >= kFirstReplicaSeed && seed < kFirstReplicaSeed + 1'000'000)
-    return replica_profile(seed);
+Profile swarm_profile(uint64_t seed) {
   Prng r(seed * 7919 + 17);
   Profile p;
   p.seed = seed;
@@ -526,6 +527,32 @@ Profile profile_of(uint64_t seed) {
   // Whom a client reaches must be there in the end, and what it passes on stay in order.
   p.walls = seed % 4 == 1 && p.nodes > 1 && !p.churn && !p.wipes && !p.early_wipe && !p.reorder;
   return p;
+}
+
+// Half of these seeds have the faults of replicas, and the others all ordinary ones.
+Profile engine_profile(uint64_t seed) {
+  Prng r(seed * 9551 + 59);
+  Profile p = seed % 8 < 4 ? replica_profile(seed) : swarm_profile(seed);
+  p.engines = true;
+  p.services = !p.replicas;
+  p.tables = p.pressure = 0;
+  p.bounds.apart_work_bytes = r.between(100, 3'000);
+  if (r.chance(0.7)) p.bounds.directory_window_bytes = r.between(4'000, 100'000);
+  if (r.chance(0.5)) p.lane_bounds.mark_every = r.between(1, 60);
+  if (p.replicas && r.chance(0.3)) p.loss = 0.01 * static_cast<double>(r.between(1, 10));
+  if (p.replicas && r.chance(0.3)) p.duplicate = 0.01 * static_cast<double>(r.between(1, 30));
+  if (p.replicas) p.reorder = r.chance(0.3);
+  if (p.replicas) p.torn_writes = r.chance(0.3);
+  return p;
+}
+
+}  // namespace
+
+Profile profile_of(uint64_t seed) {
+  constexpr uint64_t kRange = 1'000'000;
+  if (seed >= kFirstReplicaSeed && seed < kFirstReplicaSeed + kRange) return replica_profile(seed);
+  if (seed >= kFirstEngineSeed && seed < kFirstEngineSeed + kRange) return engine_profile(seed);
+  return swarm_profile(seed);
 }
 
 }  // namespace raftcs::sim

@@ -48,8 +48,9 @@ void Cluster::create_replicas() {
   SimNode* const leader = serving_leader();
   if (leader == nullptr) return;
   if (next == 0) ask(*leader, "level_raise", "{}");
+  const std::string type = p_.engines && next < 2 ? engine_for(next) : kReplicaTypes[next];
   ask(*leader, "service_create",
-      R"({"name":")" + replica_name(next) + R"(","type":")" + kReplicaTypes[next] + "\"}");
+      R"({"name":")" + replica_name(next) + R"(","type":")" + type + "\"}");
 }
 
 // --- faults -------------------------------------------------------------------------------------
@@ -77,6 +78,7 @@ DurationNs Cluster::replica_hang(double chance) {
 void Cluster::corrupt_state_file() {
   if (p_.nodes < 3) return;
   SimNode& n = *nodes_[faults_.below((p_.nodes - 1) / 2)];
+  if (p_.engines) return corrupt_checkpoint(n);
   constexpr const char* kKinds[] = {"-pages-", "-pages-",  "-layer-",
                                     "-layer-", "-hashes-", "-meta"};
   const std::string kind = kKinds[faults_.below(std::size(kKinds))];
@@ -84,20 +86,24 @@ void Cluster::corrupt_state_file() {
   std::erase_if(paths, [&](const std::string& path) {
     return path.find(files::kStateFiles) == path.npos || path.find(kind) == path.npos;
   });
-  if (paths.empty()) return;
+  if (corrupt_one_of(n, paths)) hit(("a state file was corrupted: " + kind).c_str());
+}
+
+bool Cluster::corrupt_one_of(SimNode& n, const std::vector<std::string>& paths) {
+  if (paths.empty()) return false;
   const std::string& path = paths[faults_.below(paths.size())];
   const uint64_t size = n.disk.contents(path)->size();
-  if (size == 0) return;
+  if (size == 0) return false;
   // A layer ends with its table and trailer.
   const uint64_t at =
       size - 1 - faults_.below(faults_.chance(0.2) ? std::min<uint64_t>(size, 112) : size);
   const uint64_t how = faults_.below(10);
   if (!(how == 0 ? n.disk.lose(path) : how == 1 ? n.disk.cut(path, at) : n.disk.flip(path, at, 4)))
-    return;
-  hit(("a state file was corrupted: " + kind).c_str());
+    return false;
   note("node " + to_string(n.id) + ": " + path +
        (how == 0 ? " is lost"
                  : (how == 1 ? " is cut at " : " is flipped at ") + std::to_string(at)));
+  return true;
 }
 
 // Commands, merges, transfers, restarts and scrubbing read the files without being asked.
@@ -124,9 +130,10 @@ void Cluster::continue_backup(SimNode& n, const std::string& begun) {
 
 void Cluster::probe_replicas(SimNode& n) {
   wire::FrameBuilder builder;
-  for (uint64_t i = 0; i < model_.spares().size(); ++i)
-    builder.add(wire::ClientMessage(wire::Query{
-        0, i + 1, replica_name(i), Bytes::copy(kReadAllPages), wire::Consistency::stale}));
+  const std::vector<std::string> names = model_.spares();
+  for (uint64_t i = 0; i < names.size(); ++i)
+    builder.add(wire::ClientMessage(
+        wire::Query{0, i + 1, names[i], Bytes::copy(kReadAllPages), wire::Consistency::stale}));
   for (const Bytes& frame : builder.take())
     with_node(n, n.life, [this, &n, frame] {
       n.node->client_frame(kProbeConnection, frame, n.clock.local(now_));
@@ -143,7 +150,7 @@ bool Cluster::probe_answered(const SimNode& n, net::ConnId conn, const Bytes& fr
     if (response == nullptr) continue;
     const uint64_t service = response->correlation - 1;
     const std::string result = response->status == RAFTCS_OK ? response->result.str() : "";
-    if (response->status == RAFTCS_OK && !result.starts_with(replica_name(service)))
+    if (response->status == RAFTCS_OK && !result.starts_with(model_.spares().at(service)))
       fail("node " + to_string(n.id) + " answered a query from corrupt data: " + result);
     if (probe_at_ != Mono()) probed_[{n.id, service}] = result;
   }
@@ -153,10 +160,8 @@ bool Cluster::probe_answered(const SimNode& n, net::ConnId conn, const Bytes& fr
 // Returns an empty string if there is no such problem.
 std::string Cluster::unhealthy_replica() {
   if (!p_.replicas) return {};
-  const SimNode* first = nullptr;
   for (auto& n : nodes_) {
     if (!counts(*n) || !n->up) continue;
-    if (first == nullptr) first = n.get();
     const Status health = n->node->info().health;
     // With room for a dozen idempotency keys, health rightly warns once they are nearly all taken.
     const auto lacks_only_keys = [&] {
@@ -167,11 +172,20 @@ std::string Cluster::unhealthy_replica() {
     };
     if (!health.is_ok() && !(health.code() == RAFTCS_ERR_RESOURCE_LIMIT && lacks_only_keys()))
       return " node " + to_string(n->id) + " is unhealthy: " + health.text();
+  }
+  return unequal_replica();
+}
+
+std::string Cluster::unequal_replica() {
+  const SimNode* first = nullptr;
+  for (auto& n : nodes_) {
+    if (!counts(*n) || !n->up) continue;
+    if (first == nullptr) first = n.get();
     for (uint64_t i = 0; i < model_.spares().size(); ++i) {
       const std::string& result = probed_[{n->id, i}];
-      if (result.empty() || result != probed_[{first->id, i}])
-        return " node " + to_string(n->id) + " reports good health, but " + replica_name(i) +
-               " answers '" + result + "'";
+      if (result.empty() || result.ends_with(kAlarmPending) || result != probed_[{first->id, i}])
+        return " on node " + to_string(n->id) + ", " + model_.spares()[i] + " answers '" + result +
+               "'; " + n->node->info().health.text();
     }
   }
   return {};

@@ -21,7 +21,8 @@ void Cluster::change_services() {
   const auto fresh = [&] { return "\"" + spare_name(faults_.below(kSpareNames)) + "\""; };
   const uint64_t what = faults_.below(spares.empty() ? 4 : 10);
   if (what == 0) return ask(*lead, "level_raise", "{}");
-  const std::string type = what == 1 ? kSpareType : kOwnSpareType;
+  std::string type = what == 1 ? kSpareType : kOwnSpareType;
+  if (p_.engines && what != 1) type = engine_for(faults_.below(std::size(kEngineTypes)));
   if (what < 4)
     return ask(*lead, "service_create", "{\"name\":" + fresh() + ",\"type\":\"" + type + "\"}");
   if (what < 6) {
@@ -56,7 +57,8 @@ void Cluster::services_changed(const std::string& verb, const server::AdminResul
 
 // Redirects some operations to a spare service, which may be dropped already or not exist yet.
 void Cluster::for_spare(OpRecord* r) {
-  if (!(p_.services || p_.replicas) || r->plugin || !rng_.chance(p_.replicas ? 0.8 : 0.2)) return;
+  const double share = p_.replicas ? 0.8 : p_.engines ? 0.6 : 0.2;
+  if (!(p_.services || p_.replicas) || r->plugin || !rng_.chance(share)) return;
   const std::vector<std::string> spares = model_.spares();
   r->spare = spares.empty() || rng_.chance(0.2) ? spare_name(rng_.below(kSpareNames))
                                                 : spares[rng_.below(spares.size())];

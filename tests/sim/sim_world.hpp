@@ -371,13 +371,23 @@ class Cluster {
   void with_replica_fault(double chance, const std::function<void()>& calls);
   DurationNs replica_hang(double chance);
   void corrupt_state_file();
+  bool corrupt_one_of(SimNode& n, const std::vector<std::string>& paths);
   void read_state_files(SimNode& n);
   void continue_backup(SimNode& n, const std::string& begun);
   void probe_replicas(SimNode& n);
   bool probe_answered(const SimNode& n, net::ConnId conn, const Bytes& frame);
   bool replicas_healthy();
   std::string unhealthy_replica();
+  std::string unequal_replica();
   DurationNs replica_recovery() const;
+
+  // services with their own directory
+  std::string engine_for(uint64_t number) const;
+  void check_engines(const SimNode& n);
+  void corrupt_checkpoint(SimNode& n);
+  std::string engine_leftover(SimNode& n);
+  std::string unsettled_engine();
+  void settle_engines();
 
   // hostile
   void make_hostile();
@@ -546,6 +556,7 @@ class Cluster {
   std::map<std::pair<NodeId, NodeId>, Mono> link_busy_until_;
   std::map<std::pair<NodeId, uint64_t>, std::string> probed_;  // by node and service
   Mono probe_at_;
+  std::set<std::tuple<Uuid, uint64_t, std::string>> instance_paths_;  // disk, boot and path
   struct Late {
     NodeId from, to;
     Bytes frame;

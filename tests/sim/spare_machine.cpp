@@ -19,31 +19,13 @@ constexpr uint64_t kHistoryPageBytes = 4096;
 enum class SpareKind : uint8_t { files, growing, memory };
 
 // The whole state is in the file: the number of commands, then the slots.
-struct Spare {
+struct Spare : SpareProcess {
   std::string name;
   const raftcs_files_t* files = nullptr;
   uint32_t file = 0;
   SpareKind kind = SpareKind::files;
-  rsm::Supervision* supervision = nullptr;
   uint64_t in_memory = 0;  // the number of commands, if it has no files
-  raftcs_status_t death = RAFTCS_OK;
 
-  // Only a call on the service's own thread reports the death of the process.
-  raftcs_status_t failure_point(const char* event) {
-    const raftcs_status_t status = concurrent_failure_point(event);
-    if (death != RAFTCS_OK && supervision != nullptr)
-      supervision->exit =
-          death == RAFTCS_ERR_CLOSED ? rsm::ProcessExit::crashed : rsm::ProcessExit::killed;
-    return status;
-  }
-  raftcs_status_t concurrent_failure_point(const char* event) {
-    if (death != RAFTCS_OK) return death;
-    if (spare_fault_.status == RAFTCS_OK || spare_fault_.skipped-- > 0) return RAFTCS_OK;
-    spare_fault_.event = event;
-    const raftcs_status_t status = std::exchange(spare_fault_.status, RAFTCS_OK);
-    if (status == RAFTCS_ERR_CLOSED || status == RAFTCS_ERR_CANCELLED) death = status;
-    return status;
-  }
   bool append_history(uint64_t number) const {
     uint32_t history = 0;
     return kind != SpareKind::growing ||
@@ -104,9 +86,10 @@ struct Spare {
 
 template <SpareKind kKind>
 raftcs_status_t create_spare(const raftcs_host_t* host, const raftcs_sm_args_t* args, void** out) {
-  Spare spare{args->service,
+  Spare spare{{rsm::supervision_of(host)},
+              args->service,
               static_cast<const raftcs_files_t*>(host->extension(host, RAFTCS_FILES_EXTENSION)), 0,
-              kKind, rsm::supervision_of(host)};
+              kKind};
   const raftcs_status_t status = spare.failure_point("a replica failed in create");
   if (status == RAFTCS_OK) *out = new Spare(std::move(spare));
   return status;
@@ -193,7 +176,26 @@ raftcs_sm_type_t with_hooks(raftcs_sm_type_t t) {
 
 }  // namespace
 
+// Only a call on the service's own thread reports the death of the process.
+raftcs_status_t SpareProcess::failure_point(const char* event) {
+  const raftcs_status_t status = concurrent_failure_point(event);
+  if (death != RAFTCS_OK && supervision != nullptr)
+    supervision->exit =
+        death == RAFTCS_ERR_CLOSED ? rsm::ProcessExit::crashed : rsm::ProcessExit::killed;
+  return status;
+}
+
+raftcs_status_t SpareProcess::concurrent_failure_point(const char* event) {
+  if (death != RAFTCS_OK) return death;
+  if (spare_fault_.status == RAFTCS_OK || spare_fault_.skipped-- > 0) return RAFTCS_OK;
+  spare_fault_.event = event;
+  const raftcs_status_t status = std::exchange(spare_fault_.status, RAFTCS_OK);
+  if (status == RAFTCS_ERR_CLOSED || status == RAFTCS_ERR_CANCELLED) death = status;
+  return status;
+}
+
 const raftcs_sm_type_t* spare_type(const std::string& id) {
+  if (is_engine(id)) return engine_type(id);
   const auto named = [](const char* name) {
     raftcs_sm_type_t t{};
     t.struct_size = sizeof t;

@@ -9,6 +9,8 @@
 #include <string>
 
 #include "raftcs_plugin.h"
+#include "rsm/supervision.hpp"
+#include "sim/engine_machine.hpp"
 
 namespace raftcs::sim {
 
@@ -18,9 +20,10 @@ constexpr const char* kMemorySpareType = "sim.spare.memory";  // has no files
 // Also appends a page per command, which only the query kReadAllPages reads.
 constexpr const char* kGrowingSpareType = "sim.spare.growing";
 constexpr const char* kReadAllPages = "all";
+constexpr const char* kAlarmPending = " pending";  // ends an engine's result of that query
 inline bool is_spare(const std::string& type) {
   return type == kSpareType || type == kOwnSpareType || type == kMemorySpareType ||
-         type == kGrowingSpareType;
+         type == kGrowingSpareType || is_engine(type);
 }
 
 // While true, calls into all spare services fail without side effects.
@@ -34,6 +37,15 @@ struct SpareFault {
   const char* event = nullptr;  // set once the fault has occurred
 };
 inline SpareFault spare_fault_;
+
+// The imagined process of an instance.
+struct SpareProcess {
+  rsm::Supervision* supervision = nullptr;
+  raftcs_status_t death = RAFTCS_OK;
+
+  raftcs_status_t failure_point(const char* event);
+  raftcs_status_t concurrent_failure_point(const char* event);
+};
 
 const raftcs_sm_type_t* spare_type(const std::string& id);
 std::string spare_reply(const std::string& name, uint64_t number);

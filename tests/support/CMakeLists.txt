@@ -20,7 +20,7 @@ endforeach()
 
 # The simulator's state machine, which others use too.
 add_library(rcs_ledger STATIC ../sim/ledger_machine.cpp ../sim/ledger_bytes.cpp
-  ../sim/spare_machine.cpp)
+  ../sim/spare_machine.cpp ../sim/engine_machine.cpp)
 target_include_directories(rcs_ledger PUBLIC ${PROJECT_SOURCE_DIR}/tests)
 target_link_libraries(rcs_ledger PRIVATE rcs_flags PUBLIC rcs_rsm rcs_plugin)
 

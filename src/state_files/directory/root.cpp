@@ -9,6 +9,8 @@
 #include <string_view>
 #include <utility>
 
+#include "base/mutant.hpp"
+
 namespace raftcs::files {
 namespace {
 
@@ -93,7 +95,8 @@ bool DirectoryRoot::discard(sys::FileSystem& fs, const std::string& entry) const
 bool DirectoryRoot::discard_dead_instances(sys::FileSystem& fs) const {
   bool has_trash = false;
   for (const std::string& name : names_in(fs, path)) {
-    const bool is_dead = name.starts_with(kInstancePrefix) && fs.lock(path + "/" + name);
+    const bool is_dead =
+        name.starts_with(kInstancePrefix) && (RCS_MUTANT("OD-02") || fs.lock(path + "/" + name));
     if ((is_dead && discard(fs, path + "/" + name)) || name.starts_with(kTrashPrefix))
       has_trash = true;
   }
@@ -105,7 +108,8 @@ bool DirectoryRoot::discard_checkpoints(sys::FileSystem& fs, uint64_t keep_from,
   bool has_trash = false;
   for (const std::string& name : names_in(fs, path)) {
     const auto id = checkpoint_named(name);
-    const bool is_obsolete = id && id->index < keep_from && !held.contains(id->index);
+    const bool is_obsolete =
+        id && id->index < keep_from && (RCS_MUTANT("OD-04") || !held.contains(id->index));
     if ((is_obsolete && discard(fs, path + "/" + name)) || name.starts_with(kTrashPrefix))
       has_trash = true;
   }

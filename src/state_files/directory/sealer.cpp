@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/mutant.hpp"
 #include "state_files/directory/reader.hpp"
 
 namespace raftcs::files {
@@ -88,8 +89,8 @@ Result<Manifest::Local> DirectorySealer::seal_file(const std::string& path, Copy
     local.blocks.push_back(hash_block(local.blocks.size(), block.data(), n));
   }
   // The next sync of the file would succeed without the lost pages.
-  if (const Status synced = file->sync_data(); !synced.is_ok())
-    return Status(RAFTCS_ERR_IO, synced.text());
+  const Status synced = RCS_MUTANT("OD-03") ? Status::ok() : file->sync_data();
+  if (!synced.is_ok()) return Status(RAFTCS_ERR_IO, synced.text());
   RCS_ASSIGN(after, fs_.info(path));
   if (has_changed || after.size != info.size || after.modified_ns != info.modified_ns ||
       (known != nullptr && known->local.blocks != local.blocks))

@@ -1,0 +1,111 @@
+// sim_engines.cpp: faults and oracles for services with their own directory (engine_machine.hpp).
+#include <algorithm>
+#include <cstring>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "server/core/state_files.hpp"
+#include "sim/sim_world.hpp"
+#include "sim/spare_machine.hpp"
+#include "state_files/directory/root.hpp"
+
+namespace raftcs::sim {
+namespace {
+
+// A sender keeps a checkpoint for 30 s after a member's last request, and for 600 s after that of
+// a backup. The rest is for the slowest clock, and for the next snapshot.
+constexpr DurationNs kMemberHoldNs = 50 * kNsPerSecond, kBackupHoldNs = 620 * kNsPerSecond;
+
+// Returns the name of something in a service's root that should have been deleted.
+std::string leftover_in(SimDisk& disk, const std::string& root, size_t instances_max) {
+  const auto names = disk.list(root);
+  size_t instances = 0;
+  for (const std::string& name : *names) {
+    const bool is_instance = name.starts_with("instance-");
+    if (name.starts_with("trash-") || (is_instance && ++instances > instances_max)) return name;
+    if (is_instance && disk.list(root + "/" + name)->size() > 1) return name + "/next-*";
+  }
+  return {};
+}
+
+}  // namespace
+
+std::string Cluster::engine_for(uint64_t number) const {
+  return kEngineTypes[(p_.seed / 8 + number) % std::size(kEngineTypes)];
+}
+
+// OD-01, OD-02. No instance survives a power failure or the loss of its data directory.
+void Cluster::check_engines(const SimNode& n) {
+  if (!p_.engines) return;
+  for (const char* event : std::exchange(engine_record_.events, {})) hit(event);
+  for (const std::string& path : std::exchange(engine_record_.created, {}))
+    if (!instance_paths_.emplace(n.incarnation, n.files->boot(), path).second)
+      fail("node " + to_string(n.id) + " gives " + path + " to a second instance");
+  if (!engine_record_.violation.empty()) fail(engine_record_.violation);
+}
+
+// Only sealed files are durable, and the host can know only those to be corrupt.
+void Cluster::corrupt_checkpoint(SimNode& n) {
+  const char* const kind = faults_.chance(0.6) ? "/segments/" : faults_.chance(0.5) ? "/tail" : "/";
+  std::vector<std::string> paths = n.disk.files();
+  std::erase_if(paths, [&](const std::string& path) {
+    const bool is_sealed = path.find("-directory/checkpoint-") != path.npos ||
+                           path.find("-directory/incoming/") != path.npos;
+    return !is_sealed || path.find(kind) == path.npos;
+  });
+  if (corrupt_one_of(n, paths)) hit("a file of a checkpoint was corrupted");
+}
+
+// OD-05. Returns an empty string if there is none.
+std::string Cluster::engine_leftover(SimNode& n) {
+  const std::vector<ServiceNum> services = model_.services_apart();
+  const std::unique_ptr<SimDisk> disk = n.disk.clone();  // without the faults that are armed
+  const std::string& directory = n.options.data_dir;
+  const std::map<ServiceNum, Index> latest = n.apply_lane->machine().bases();
+  const auto names = disk->list(directory);
+  for (const std::string& name : *names) {
+    if (!files::is_directory_root(name)) continue;
+    const ServiceNum service(std::stoull(name.substr(std::strlen(files::kStateFiles))));
+    const std::string root = directory + "/" + name;
+    if (service && std::ranges::find(services, service) == services.end()) return root;
+    if (const std::string found = leftover_in(*disk, root, service ? 1 : 0); !found.empty())
+      return root + "/" + found;
+    const auto ids = files::DirectoryRoot{root}.checkpoints(*disk);
+    for (const files::CheckpointId& id : *ids)
+      if (!latest.contains(service) || id.index < latest.at(service).value)
+        return files::DirectoryRoot{root}.checkpoint(id);
+    if (ids->size() > 1) hit("an unused checkpoint waited for the next one");
+  }
+  return {};
+}
+
+std::string Cluster::unsettled_engine() {
+  if (std::string unequal = unequal_replica(); !unequal.empty()) return unequal;
+  for (auto& n : nodes_) {
+    if (!counts(*n) || !n->up) continue;
+    if (const std::string found = engine_leftover(*n); !found.empty())
+      return " node " + to_string(n->id) + " still has " + found;
+  }
+  return {};
+}
+
+// The cluster is idle meanwhile, so no later checkpoint can hide a leak.
+void Cluster::settle_engines() {
+  const Mono end = now_ + kMemberHoldNs + (p_.corrupt_files ? kBackupHoldNs : 0);
+  std::string unsettled;
+  for (DurationNs wait_ns = kNsPerSecond; report_.ok;
+       wait_ns = std::min(2 * wait_ns, 8 * kNsPerSecond)) {
+    probed_.clear();
+    probe_at_ = now_ + wait_ns;
+    for (auto& n : nodes_)
+      if (counts(*n)) probe_replicas(*n);
+    while (now_ < probe_at_ && step()) {
+    }
+    unsettled = unsettled_engine();
+    if (unsettled.empty() && replicas_equal()) return;
+    if (now_ >= end) fail("the engines do not settle:" + unsettled);
+  }
+}
+
+}  // namespace raftcs::sim

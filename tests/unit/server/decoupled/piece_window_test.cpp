@@ -1,0 +1,62 @@
+// The window of a directory's transfer follows the time that a whole window takes.
+#include "server/decoupled/piece_window.hpp"
+
+#include <gtest/gtest.h>
+
+namespace raftcs::server {
+namespace {
+
+class PieceWindowTest : public testing::Test {
+ protected:
+  static constexpr DurationNs kElectionNs = kNsPerSecond;
+  static constexpr uint64_t kBytesMax = 1 << 20;
+
+  void round_trip(size_t pieces, uint64_t piece_bytes, DurationNs takes_ns) {
+    window_.asked(pieces, now_);
+    now_ = now_ + takes_ns;
+    for (size_t i = 0; i < pieces; ++i) window_.answered(piece_bytes, 0, kElectionNs, now_);
+  }
+  void fill(int rounds, uint64_t bytes_per_second) {
+    for (int i = 0; i < rounds; ++i)
+      round_trip(4, window_.bytes() / 4,
+                 static_cast<DurationNs>(window_.bytes() * kNsPerSecond / bytes_per_second));
+  }
+
+  PieceWindow window_{kBytesMax};
+  Mono now_{kNsPerSecond};
+};
+
+TEST_F(PieceWindowTest, DoublesOnAFastLinkUpToItsBound) {
+  EXPECT_EQ(window_.bytes(), kSmallestPartBytes);
+  fill(1, 1 << 30);
+  EXPECT_EQ(window_.bytes(), 2 * kSmallestPartBytes);
+  fill(10, 1 << 30);
+  EXPECT_EQ(window_.bytes(), kBytesMax);
+}
+
+TEST_F(PieceWindowTest, ShrinksToHalfAnElectionTimeoutOfASlowLink) {
+  fill(10, 1 << 30);
+  fill(1, 512 << 10);
+  EXPECT_EQ(window_.bytes(), 256u << 10);
+  fill(1, 1'000);
+  EXPECT_EQ(window_.bytes(), kSmallestPartBytes);
+}
+
+TEST_F(PieceWindowTest, DoesNotGrowWithSmallFilesOrDuplicates) {
+  round_trip(16, 100, kNsPerMs);
+  window_.answered(kSmallestPartBytes, 0, kElectionNs, now_);
+  EXPECT_EQ(window_.bytes(), kSmallestPartBytes);
+  fill(1, 1 << 30);
+  EXPECT_EQ(window_.bytes(), 2 * kSmallestPartBytes);
+}
+
+TEST_F(PieceWindowTest, KeepsABoundBelowTheSmallestPart) {
+  window_ = PieceWindow(4'000);
+  fill(3, 1 << 30);
+  EXPECT_EQ(window_.bytes(), 4'000u);
+  fill(3, 100);
+  EXPECT_EQ(window_.bytes(), 4'000u);
+}
+
+}  // namespace
+}  // namespace raftcs::server

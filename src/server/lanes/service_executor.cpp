@@ -87,7 +87,7 @@ void ServiceExecutor::run(std::vector<ServiceJob>* jobs, ServiceDone* out) {
     return audit != nullptr;
   });
   home_.difference().write();
-  const bool had_directory = home_.has_directory();
+  const uint64_t openings = home_.home().openings;
   auto job = jobs->begin();
   for (bool is_alone = false; job != jobs->end() && !is_alone && !is_full(*out); ++job) {
     // A checkpoint has its own run, so that replies do not wait for it and its time is known.
@@ -97,7 +97,8 @@ void ServiceExecutor::run(std::vector<ServiceJob>* jobs, ServiceDone* out) {
     if (!std::visit([&](auto& each) { return this->on(each, out); }, *job)) break;
   }
   jobs->erase(jobs->begin(), job);
-  if (home_.has_directory() && !had_directory) sweep_instances(out);  // of an earlier process
+  // A new instance follows that of an earlier process, or the one with the name before a rename.
+  if (home_.has_directory() && home_.home().openings != openings) sweep_instances(out);
   if (!has_instance()) return;
   out->wishes = {machine_.next_timer(), machine_.wants_presence()};
   report(out);

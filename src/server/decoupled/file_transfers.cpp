@@ -371,19 +371,23 @@ void FileTransfers::take(const wire::PeerEnvelope& e, wire::PeerFiles&& f, Mono 
   if (found == wanted_.end()) return;
   for (Wanted* wanted : {&found->second, found->second.later.get()}) {
     if (wanted == nullptr || wanted->round != f.round || wanted->from != e.from) continue;
-    const bool is_piece = wanted->manifest != 0 && f.what == wire::FilesPart::pages;
-    if (wanted->again_at != Mono::never() || is_piece)
-      answered(f.service, *wanted, std::move(f), now);
+    const bool is_awaited = wanted->again_at != Mono::never() ||
+                            (wanted->manifest != 0 && f.what == wire::FilesPart::pages);
+    if (is_awaited) answered(f.service, *wanted, std::move(f), now);
     return;
   }
   // A full part has arrived after its timeout: the link is slow, not down. A snapshot's files have
   // only one source, so any late answer counts for them: that member's disk may be slow.
   const bool is_full = f.data.size() >= std::min(kSmallestPartBytes, part_bytes());
   const bool is_for_install = found->second.is_exact && found->second.from == e.from;
-  if (!is_full && !is_for_install) return;
+  const bool is_piece = f.manifest != 0 && f.what == wire::FilesPart::pages;
+  if (!is_full && !is_for_install && !is_piece) return;
   if (is_full) in_flight_bytes_ = kSmallestPartBytes;
   if (is_for_install) install_->unanswered = 0;
-  found->second.timeout_ns = std::min(2 * found->second.timeout_ns, kSlowestAnswerNs);
+  // A directory's small files never fill a piece, and many pieces are late at once.
+  DurationNs& timeout_ns = found->second.timeout_ns;
+  const DurationNs more_ns = is_piece ? now - found->second.asked_at : timeout_ns;
+  timeout_ns = std::min(timeout_ns + more_ns, kSlowestAnswerNs);
 }
 
 std::map<ServiceNum, FilesFacts> FileTransfers::facts(Mono now) const {

@@ -552,7 +552,10 @@ Profile profile_of(uint64_t seed) {
   constexpr uint64_t kRange = 1'000'000;
   if (seed >= kFirstReplicaSeed && seed < kFirstReplicaSeed + kRange) return replica_profile(seed);
   if (seed >= kFirstEngineSeed && seed < kFirstEngineSeed + kRange) return engine_profile(seed);
-  return swarm_profile(seed);
+  Profile p = swarm_profile(seed);
+  // Changes no other field. The first seeds stay as the mutants' table has measured them.
+  p.engines = seed >= kRange && p.services && p.tables == 0 && Prng(seed * 9551 + 61).chance(0.5);
+  return p;
 }
 
 }  // namespace raftcs::sim

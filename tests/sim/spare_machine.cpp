@@ -88,7 +88,8 @@ template <SpareKind kKind>
 raftcs_status_t create_spare(const raftcs_host_t* host, const raftcs_sm_args_t* args, void** out) {
   Spare spare{{rsm::supervision_of(host)},
               args->service,
-              static_cast<const raftcs_files_t*>(host->extension(host, RAFTCS_FILES_EXTENSION)), 0,
+              static_cast<const raftcs_files_t*>(host->extension(host, RAFTCS_FILES_EXTENSION)),
+              0,
               kKind};
   const raftcs_status_t status = spare.failure_point("a replica failed in create");
   if (status == RAFTCS_OK) *out = new Spare(std::move(spare));

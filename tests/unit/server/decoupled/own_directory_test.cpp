@@ -64,14 +64,16 @@ class OwnDirectoryTest : public MembershipTest {
 
 TEST_F(OwnDirectoryTest, ATransferFinishesItsCheckpointWhileTheSenderTakesNewerOnes) {
   c().kill(receiver_);
-  write(200);
+  write(100);
   checkpoint(sender_);
   const auto checkpoints_of = [&](uint64_t id) {
     return files::DirectoryRoot{kRoot}.checkpoints(c().disk(id)).value();
   };
   c().run(kNsPerSecond);
   const files::CheckpointId begun = checkpoints_of(sender_).at(0);
-  c().limit_bandwidth(receiver_, 20'000);  // The files take 40 s, which outlasts a hold.
+  // The files take 40 s, which outlasts a hold.
+  c().set_distance(receiver_, 100 * kMs);
+  c().options(receiver_).bounds.directory_window_bytes = 2'000;
   c().start(receiver_);
   const Mono start = c().now();
   const std::string manifest = files::DirectoryRoot{kRoot}.checkpoint(begun) + "/manifest";
@@ -84,7 +86,8 @@ TEST_F(OwnDirectoryTest, ATransferFinishesItsCheckpointWhileTheSenderTakesNewerO
   }
   EXPECT_GT(c().now() - start, 30 * kNsPerSecond);
   EXPECT_TRUE(c().run_until([&] { return has_all(receiver_); }, 10 * kNsPerSecond));
-  EXPECT_EQ(count_lines(receiver_, "fetching its state files"), 1u);
+  EXPECT_EQ(count_lines(receiver_, "received the snapshot"), 1u)
+      << json(c().lines(receiver_)).dump(1);
   EXPECT_TRUE(
       c().run_until([&] { return checkpoints_of(sender_).size() == 1; }, 40 * kNsPerSecond));
 }
@@ -97,6 +100,27 @@ TEST_F(OwnDirectoryTest, AStartWithoutACheckpointDeletesTheEarlierInstance) {
   EXPECT_EQ(count_names(receiver_, kRoot, "checkpoint-"), 0u);
   EXPECT_EQ(count_names(receiver_, kRoot, "instance-"), 1u);
   EXPECT_EQ(count_names(receiver_, kRoot, "trash-"), 0u);
+}
+
+TEST_F(OwnDirectoryTest, ARenameDeletesTheEarlierInstance) {
+  write(1);
+  const json arguments{{"name", "engine"}, {"to", "other"}};
+  ASSERT_TRUE(c().admin(sender_, "service_rename", arguments.dump()).status.is_ok());
+  c().run(kNsPerSecond);
+  EXPECT_EQ(count_names(receiver_, kRoot, "instance-"), 1u);
+  EXPECT_EQ(count_names(receiver_, kRoot, "trash-"), 0u);
+}
+
+// Each file is smaller than a piece, and yet takes longer than the first timeout.
+TEST_F(OwnDirectoryTest, LostFilesArriveOverAVerySlowLink) {
+  write(15);
+  for (const uint64_t id : {sender_, receiver_}) checkpoint(id);
+  c().kill(receiver_);
+  ASSERT_TRUE(files::remove_tree(c().disk(receiver_), kRoot).is_ok());
+  c().limit_bandwidth(receiver_, 8'000);
+  c().start(receiver_);
+  for (int i = 0; i < 30 && !has_all(receiver_); ++i) c().run(2 * kNsPerSecond);
+  EXPECT_TRUE(has_all(receiver_)) << json(c().lines(receiver_)).dump(1);
 }
 
 TEST_F(OwnDirectoryTest, AStartDeletesTheInstanceOfAnInterruptedTrial) {

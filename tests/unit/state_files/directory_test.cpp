@@ -11,7 +11,7 @@
 #include "state_files/directory/sealer.hpp"
 #include "tests/support/sim_disk.hpp"
 
-namespace raftcs::files {
+namespace raftcs::files::TEST_FILE {
 namespace {
 
 // By name. A name that ends in ".sst" is linked, and "sub" is the only subdirectory.
@@ -411,4 +411,4 @@ TEST(DirectoryPruning, KeepsHeldCheckpointsAndLiveInstances) {
 }
 
 }  // namespace
-}  // namespace raftcs::files
+}  // namespace raftcs::files::TEST_FILE

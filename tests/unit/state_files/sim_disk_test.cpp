@@ -9,7 +9,7 @@
 #include <map>
 #include <string>
 
-namespace raftcs::sim {
+namespace raftcs::sim::TEST_FILE {
 namespace {
 
 // The bytes, links and first name of each file, and "dir" for each directory.
@@ -184,4 +184,4 @@ TEST_F(SimDiskCrash, NothingStaysPendingInARemovedDirectory) {
 }
 
 }  // namespace
-}  // namespace raftcs::sim
+}  // namespace raftcs::sim::TEST_FILE

@@ -4,7 +4,7 @@
 #include "state_files/directory/root.hpp"
 #include "tests/unit/server/membership_fixture.hpp"
 
-namespace raftcs::test::TEST_PILE {
+namespace raftcs::test::TEST_FILE {
 namespace {
 
 class OwnDirectoryTest : public MembershipTest {
@@ -133,4 +133,4 @@ TEST_F(OwnDirectoryTest, AStartDeletesTheInstanceOfAnInterruptedTrial) {
 }
 
 }  // namespace
-}  // namespace raftcs::test::TEST_PILE
+}  // namespace raftcs::test::TEST_FILE

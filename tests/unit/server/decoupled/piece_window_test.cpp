@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-namespace raftcs::server {
+namespace raftcs::server::TEST_FILE {
 namespace {
 
 class PieceWindowTest : public testing::Test {
@@ -59,4 +59,4 @@ TEST_F(PieceWindowTest, KeepsABoundBelowTheSmallestPart) {
 }
 
 }  // namespace
-}  // namespace raftcs::server
+}  // namespace raftcs::server::TEST_FILE

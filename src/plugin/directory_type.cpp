@@ -14,8 +14,8 @@
 #include "plugin/wrapped_type.hpp"
 #include "rsm/snapshot.hpp"
 #include "rsm/supervision.hpp"
-#include "state_files/directory/reader.hpp"
-#include "state_files/directory/sealer.hpp"
+#include "state_files/directory_reader.hpp"
+#include "state_files/directory_sealer.hpp"
 #include "state_files/home.hpp"
 
 namespace raftcs::plugin {

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "raftcs_plugin.h"
-#include "state_files/directory/root.hpp"
+#include "state_files/directory_root.hpp"
 
 namespace raftcs::replay {
 

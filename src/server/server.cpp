@@ -13,7 +13,7 @@
 #include "server/start/damage.hpp"
 #include "server/start/join.hpp"
 #include "server/start/start_check.hpp"
-#include "state_files/directory/root.hpp"
+#include "state_files/directory_root.hpp"
 #include "storage/identity_file.hpp"
 #include "storage/stale_feeds_mark.hpp"
 #include "sys/clock.hpp"

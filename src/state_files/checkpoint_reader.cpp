@@ -3,7 +3,7 @@
 
 #include <utility>
 
-#include "state_files/directory/reader.hpp"
+#include "state_files/directory_reader.hpp"
 
 namespace raftcs::files {
 namespace {

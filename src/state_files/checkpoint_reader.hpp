@@ -1,6 +1,6 @@
 // checkpoint_reader.hpp: a service's checkpoint on disk, as transfers, backups, scrubbing and
 // checks read it. It consists of paged state files (store.hpp) or of a directory
-// (directory/manifest.hpp).
+// (directory_manifest.hpp).
 //
 // Threads: one at a time. The service may run meanwhile, if the checkpoint is held.
 #pragma once

@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "base/byte_io.hpp"
-#include "state_files/directory/manifest.hpp"
+#include "state_files/directory_manifest.hpp"
 
 namespace raftcs::files {
 namespace {

@@ -33,7 +33,7 @@ struct CopyList {
     uint64_t hash = 0;
   };
   std::vector<File> files;
-  std::optional<uint32_t> snapshot_version{};  // of a directory (directory/manifest.hpp)
+  std::optional<uint32_t> snapshot_version{};  // of a directory (directory_manifest.hpp)
 
   bool is_directory() const { return snapshot_version.has_value(); }
 };

@@ -1,7 +1,7 @@
 // paths.cpp: see paths.hpp.
 #include "state_files/paths.hpp"
 
-#include "state_files/directory/root.hpp"
+#include "state_files/directory_root.hpp"
 
 namespace raftcs::files {
 

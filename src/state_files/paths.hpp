@@ -12,7 +12,7 @@
 namespace raftcs::files {
 
 constexpr char kStateFiles[] = "files-";           // the name prefix within a node's data directory
-constexpr char kOwnDirectoryName[] = "directory";  // after a service's prefix (directory/root.hpp)
+constexpr char kOwnDirectoryName[] = "directory";  // after a service's prefix (directory_root.hpp)
 
 struct Where {
   std::string directory;

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "state_files/directory/copy.hpp"
+#include "state_files/directory_copy.hpp"
 
 namespace raftcs::files {
 namespace {

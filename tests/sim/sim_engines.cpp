@@ -8,7 +8,7 @@
 #include "server/core/state_files.hpp"
 #include "sim/sim_world.hpp"
 #include "sim/spare_machine.hpp"
-#include "state_files/directory/root.hpp"
+#include "state_files/directory_root.hpp"
 
 namespace raftcs::sim {
 namespace {

@@ -11,7 +11,7 @@
 #include "server/lanes/service_home.hpp"
 #include "server/recovery/prefilled_directory.hpp"
 #include "server/services/services.hpp"
-#include "state_files/directory/sealer.hpp"
+#include "state_files/directory_sealer.hpp"
 #include "storage/identity_file.hpp"
 #include "storage/record.hpp"
 

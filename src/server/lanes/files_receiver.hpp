@@ -9,7 +9,7 @@
 
 #include "server/core/jobs.hpp"
 #include "state_files/copy.hpp"
-#include "state_files/directory/copy.hpp"
+#include "state_files/directory_copy.hpp"
 #include "state_files/home.hpp"
 #include "state_files/repair.hpp"
 

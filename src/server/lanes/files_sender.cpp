@@ -6,7 +6,7 @@
 #include <cstring>
 
 #include "server/lanes/service_home.hpp"
-#include "state_files/directory/root.hpp"
+#include "state_files/directory_root.hpp"
 
 namespace raftcs::server {
 namespace {

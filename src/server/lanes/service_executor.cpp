@@ -8,7 +8,7 @@
 #include "base/check.hpp"
 #include "server/core/state_files.hpp"
 #include "server/lanes/apply_lane.hpp"
-#include "state_files/directory/root.hpp"
+#include "state_files/directory_root.hpp"
 
 namespace raftcs::server {
 namespace {

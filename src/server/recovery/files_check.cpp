@@ -5,7 +5,7 @@
 #include <optional>
 
 #include "server/core/state_files.hpp"
-#include "state_files/directory/manifest.hpp"
+#include "state_files/directory_manifest.hpp"
 #include "storage/record.hpp"
 #include "storage/snapshot_format.hpp"
 

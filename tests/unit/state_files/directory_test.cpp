@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "state_files/directory/copy.hpp"
-#include "state_files/directory/sealer.hpp"
+#include "state_files/directory_copy.hpp"
+#include "state_files/directory_sealer.hpp"
 #include "tests/support/sim_disk.hpp"
 
 namespace raftcs::files::TEST_FILE {

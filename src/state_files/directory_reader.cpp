@@ -1,5 +1,5 @@
-// reader.cpp: see reader.hpp.
-#include "state_files/directory/reader.hpp"
+// directory_reader.cpp: see directory_reader.hpp.
+#include "state_files/directory_reader.hpp"
 
 #include <algorithm>
 #include <cstring>

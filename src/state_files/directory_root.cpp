@@ -1,5 +1,5 @@
-// root.cpp: see root.hpp.
-#include "state_files/directory/root.hpp"
+// directory_root.cpp: see directory_root.hpp.
+#include "state_files/directory_root.hpp"
 
 #include <algorithm>
 #include <cinttypes>

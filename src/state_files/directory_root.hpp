@@ -1,4 +1,4 @@
-// root.hpp: the directory that has everything of a service with its own directory.
+// directory_root.hpp: the directory that has everything of a service with its own directory.
 //
 //   serial-N                     N is the number of the latest instance
 //   instance-N/data              an instance's private directory; instance-N is locked while in use

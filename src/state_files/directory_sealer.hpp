@@ -1,4 +1,4 @@
-// sealer.hpp: turns the directories that an engine fills into durable checkpoints.
+// directory_sealer.hpp: turns the directories that an engine fills into durable checkpoints.
 //
 // A linked file is hashed and synced only once: the sealer recognises it in the next checkpoint.
 //
@@ -8,8 +8,8 @@
 #include <map>
 #include <string>
 
-#include "state_files/directory/manifest.hpp"
-#include "state_files/directory/root.hpp"
+#include "state_files/directory_manifest.hpp"
+#include "state_files/directory_root.hpp"
 
 namespace raftcs::files {
 

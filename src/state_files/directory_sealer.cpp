@@ -1,11 +1,11 @@
-// sealer.cpp: see sealer.hpp.
-#include "state_files/directory/sealer.hpp"
+// directory_sealer.cpp: see directory_sealer.hpp.
+#include "state_files/directory_sealer.hpp"
 
 #include <algorithm>
 #include <utility>
 
 #include "base/mutant.hpp"
-#include "state_files/directory/reader.hpp"
+#include "state_files/directory_reader.hpp"
 
 namespace raftcs::files {
 

@@ -1,4 +1,4 @@
-// reader.hpp: reads a directory's checkpoint, and fills an instance's directory from it.
+// directory_reader.hpp: reads a directory's checkpoint, and fills an instance's directory from it.
 //
 // Threads: one at a time.
 #pragma once
@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "state_files/directory/manifest.hpp"
-#include "state_files/directory/root.hpp"
+#include "state_files/directory_manifest.hpp"
+#include "state_files/directory_root.hpp"
 
 namespace raftcs::files {
 

@@ -1,5 +1,5 @@
-// copy.hpp: receives a directory's checkpoint from another member or a backup, with several pieces
-// in flight.
+// directory_copy.hpp: receives a directory's checkpoint from another member or a backup, with
+// several pieces in flight.
 //
 // Each complete file is verified, synced and kept under its hash, so an interrupted transfer
 // resumes. A file that is already here, also in another checkpoint, is verified instead of fetched.
@@ -16,7 +16,7 @@
 #include <utility>
 #include <vector>
 
-#include "state_files/directory/reader.hpp"
+#include "state_files/directory_reader.hpp"
 
 namespace raftcs::files {
 

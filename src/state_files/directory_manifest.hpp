@@ -1,4 +1,5 @@
-// manifest.hpp: what a checkpoint of a service's own directory (RAFTCS_SM_OWN_DIRECTORY) contains.
+// directory_manifest.hpp: what a checkpoint of a service's own directory (RAFTCS_SM_OWN_DIRECTORY)
+// contains.
 //
 // The list has the name, kind, size and hash of each file, sorted by name, and is the same wherever
 // the checkpoint is sent. The manifest on disk adds the modification times and the hashes of the

@@ -1,5 +1,5 @@
-// manifest.cpp: see manifest.hpp.
-#include "state_files/directory/manifest.hpp"
+// directory_manifest.cpp: see directory_manifest.hpp.
+#include "state_files/directory_manifest.hpp"
 
 #include <algorithm>
 #include <set>

@@ -1,5 +1,5 @@
-// copy.cpp: see copy.hpp.
-#include "state_files/directory/copy.hpp"
+// directory_copy.cpp: see directory_copy.hpp.
+#include "state_files/directory_copy.hpp"
 
 #include <algorithm>
 

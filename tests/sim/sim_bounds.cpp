@@ -72,6 +72,8 @@ const std::vector<BoundField>& bound_fields() {
       node<&Bounds::apply_window_bytes>("apply_window", 200, 4'000),
       node<&Bounds::directory_window_bytes>("directory_window", 4'000, 100'000),
       node<&Bounds::absent_entries>("absent_entries", 1, 200),
+      node<&Bounds::backlog_memory_bytes>("backlog_memory", 1, 2'000),
+      node<&Bounds::small_snapshot_bytes>("small_snapshot", 0, 4'000),
   };
   return fields;
 }

@@ -543,6 +543,7 @@ Profile engine_profile(uint64_t seed) {
   if (p.replicas && r.chance(0.3)) p.duplicate = 0.01 * static_cast<double>(r.between(1, 30));
   if (p.replicas) p.reorder = r.chance(0.3);
   if (p.replicas) p.torn_writes = r.chance(0.3);
+  if (r.chance(0.5)) p.bounds.backlog_memory_bytes = r.between(1, 2'000);
   return p;
 }
 

@@ -20,10 +20,10 @@
 namespace raftcs::storage {
 namespace {
 
-// Besides log and snapshots. The last five are of src/server.
+// Besides log and snapshots. The last six are of src/server.
 constexpr std::string_view kLasting[] = {kIdentityName, kSharedName, kCallNoteName, kHistoryName,
                                          kSkipsName,    "addresses", "restored",    "plugins",
-                                         "passed",      "imported"};
+                                         "passed",      "imported",  "code"};
 
 std::string number(const char* name, uint64_t value) {
   return std::string("\"") + name + "\":" + std::to_string(value);

@@ -13,7 +13,6 @@
 #include "server/start/damage.hpp"
 #include "server/start/join.hpp"
 #include "server/start/start_check.hpp"
-#include "state_files/directory_root.hpp"
 #include "storage/identity_file.hpp"
 #include "storage/stale_feeds_mark.hpp"
 #include "sys/clock.hpp"
@@ -132,9 +131,6 @@ Status RealServer::leap(int64_t wall_ms, raft::BootImage* image) {
   const Status leapt = leap_if_marked(*fs_, options_.data_dir, *dir_, *apply_watch_, wall_ms, image,
                                       &notes, options_.restore_pauses_timers);
   apply_watch_->run_ends();
-  // The directories of its probes, and of trials before a crash.
-  const auto trials = files::DirectoryRoot::of(files_of(options_.data_dir, ServiceNum()));
-  if (trials.discard_dead_instances(*fs_)) trials.empty_trash(*fs_, nullptr);
   for (const std::string& note : notes) log(RAFTCS_LOG_WARNING, note);
   if (options_.restore_pauses_timers) return leapt.with_context("the timers cannot be paused");
   // The node will stand there too, and only one that runs can be told to go past that call.

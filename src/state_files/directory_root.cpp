@@ -16,6 +16,7 @@ namespace {
 
 constexpr std::string_view kSerialPrefix = "serial-", kInstancePrefix = "instance-",
                            kCheckpointPrefix = "checkpoint-", kTrashPrefix = "trash-";
+constexpr char kSuspectName[] = "/corrupt";
 constexpr uint64_t kRemovalBytes = 64 << 10;  // what removing a name counts against a budget
 
 std::optional<CheckpointId> checkpoint_named(const std::string& name) {
@@ -52,6 +53,20 @@ std::string DirectoryRoot::checkpoint(const CheckpointId& id) const {
   char digest[17];
   std::snprintf(digest, sizeof digest, "%016" PRIx64, id.manifest);
   return path + "/" + std::string(kCheckpointPrefix) + std::to_string(id.index) + "-" + digest;
+}
+
+bool DirectoryRoot::is_suspect(sys::FileSystem& fs) const {
+  const Result<bool> is_marked = fs.exists(path + kSuspectName);
+  return is_marked && *is_marked;
+}
+
+// Without the marker, scrubbing or the next failed call finds the corruption again.
+void DirectoryRoot::set_suspect(sys::FileSystem& fs, bool is_corrupt) const {
+  if (is_suspect(fs) == is_corrupt) return;
+  if (!is_corrupt)
+    (void)fs.remove(path + kSuspectName);
+  else if (fs.open(path + kSuspectName, sys::OpenMode::create))
+    (void)fs.sync_directory(path);
 }
 
 Result<std::vector<CheckpointId>> DirectoryRoot::checkpoints(sys::FileSystem& fs) const {

@@ -5,9 +5,11 @@
 //   instance-N/next-K            a checkpoint that it is writing
 //   checkpoint-INDEX-DIGEST      files/ and the manifest; never changed
 //   incoming                     the verified files of a checkpoint that is being received
+//   corrupt                      a checkpoint was found corrupt, and the next start verifies it
 //   trash-*                      waits for deletion, which is slow and so runs on another thread
 //
-// Threads: empty_trash() any. All else belongs to the service's thread, or to its instance.
+// Threads: empty_trash() and set_suspect() any. All else belongs to the service's thread, or to its
+// instance.
 #pragma once
 
 #include <memory>
@@ -25,6 +27,10 @@ struct DirectoryRoot {
   static DirectoryRoot of(const Where& where) { return {where.path(kOwnDirectoryName)}; }
   std::string checkpoint(const CheckpointId& id) const;
   std::string incoming() const { return path + "/incoming"; }
+
+  // Later checkpoints may link the corrupt file, and a start checks only sizes and times.
+  bool is_suspect(sys::FileSystem& fs) const;
+  void set_suspect(sys::FileSystem& fs, bool is_corrupt) const;
 
   Result<std::vector<CheckpointId>> checkpoints(sys::FileSystem& fs) const;
 

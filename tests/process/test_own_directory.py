@@ -82,6 +82,27 @@ class SingleNode(unittest.TestCase):
         self.start('--data', self.node)
         self.has_all()
 
+    def test_corruption_is_still_reported_after_a_restart(self):
+        """The stop takes a checkpoint that links the corrupt file, whose size and time match."""
+        self.start('--data', self.node)
+        self.assertEqual(cli('-e', self.endpoint, 'call', 'store', 'more').returncode, 0)
+        self.server.stop()
+        segment = max(glob.glob(self.node + '/files-*/checkpoint-*/files/segments/00000001'),
+                      key=os.path.getctime)
+        before = os.stat(segment)
+        support.flip_byte(segment, 5)
+        os.utime(segment, ns=(before.st_atime_ns, before.st_mtime_ns))
+        self.start('--data', self.node)
+        self.assertNotEqual(cli('-e', self.endpoint, 'call', 'store', '--query', 8).returncode, 0)
+        for _ in range(2):
+            wait_until(lambda: 'segments/00000001 is corrupt' in self.health(), 'the report')
+            self.assertEqual(cli('-e', self.endpoint, 'call', 'store', 'more').returncode, 0)
+            self.server.stop()
+            self.start('--data', self.node)
+
+    def health(self):
+        return cli('-e', self.endpoint, '-o', 'json', 'status').stdout
+
     def test_replay_leaves_the_directory_unchanged(self):
         self.start('--data', self.node)
         self.assertEqual(cli('-e', self.endpoint, 'call', 'store', 'more').returncode, 0)
@@ -98,6 +119,7 @@ class SingleNode(unittest.TestCase):
                               capture_output=True, env={**os.environ, 'TMPDIR': scratch})
         self.assertEqual(same.returncode, 0, same.stdout + same.stderr)
         self.assertEqual(os.listdir(scratch), [])
+        self.assertNotIn('unknown file', cli('log', 'verify', '--data', self.node).stdout)
         replayed = cli('replay', '--data', self.node, '--plugin', PLUGIN)
         self.assertIn(f'more  ->  {SAMPLE_RECORDS}', replayed.stdout, replayed.stderr)
         self.assertEqual(before, listing())

@@ -85,7 +85,8 @@ struct ServiceDone {
   std::vector<FilesTaken> files_taken;
   std::vector<ServicesTried> services_tried;
   bool is_dropped = false;
-  bool has_trash = false;  // in the service's directory, for the snapshot thread to delete
+  bool has_trash = false;   // in the service's directory, for the snapshot thread to delete
+  bool is_suspect = false;  // the restored directory was found corrupt earlier
   uint64_t result_bytes = 0;
   DurationNs took_ns = 0;
   // Set if a signal has stopped or continued this epoch's process. The result then holds nothing

@@ -165,6 +165,9 @@ std::string ServiceReplica::advice(const ServiceFault& found) const {
   if ((found.code == FaultCode::plugin_unavailable || found.code == FaultCode::call_failed) &&
       is_resource_limit(found.status))
     return ". The node keeps trying";
+  if (checkpoints_.has_directory() && found.code == FaultCode::call_failed &&
+      node_.has(Trouble::no_space))
+    return ". This member's disk is nearly full: free space. The node keeps trying";
   if (found.code == FaultCode::checkpoint_failed)
     return ". Its backlog grows until commands are refused. Remove the cause, or install a "
            "corrected plugin file and restart this member";

@@ -97,9 +97,17 @@ Status FilesSender::answer(const FilesRead& job, FilesWereRead* done) {
   return Status::ok();
 }
 
+FilesScrubbed FilesSender::scrub(const FilesScrub& job) {
+  FilesScrubbed done = scrub_slice(job);
+  const bool is_corrupt = done.status.code() == RAFTCS_ERR_CORRUPT;
+  if (job.manifest != 0 && (is_corrupt || (job.is_check && done.is_over)))
+    files::DirectoryRoot::of(files_of(directory_, job.service)).set_suspect(fs_, is_corrupt);
+  return done;
+}
+
 // Pages that were merged since the store was opened look corrupt, so the files are reopened before
 // corruption is reported.
-FilesScrubbed FilesSender::scrub(const FilesScrub& job) {
+FilesScrubbed FilesSender::scrub_slice(const FilesScrub& job) {
   FilesScrubbed done;
   done.next = job;
   // Only opening reads meta, the hashes and the layers' tables, so each pass opens the files.

@@ -47,6 +47,7 @@ class FilesSender {
     uint64_t used = 0;
   };
   Status answer(const FilesRead& job, FilesWereRead* done);
+  FilesScrubbed scrub_slice(const FilesScrub& job);
   static Status read_again(files::CheckpointReader& reader, FilesScrubbed* done);
 
   sys::FileSystem& fs_;

@@ -202,7 +202,10 @@ bool ServiceExecutor::on(const RestoreInstance& job, ServiceDone* out) {
   home_.begins(job.leaders, job.stored, job.engines);
   if (const raftcs_sm_type_t* loaded = job.reloads_plugin ? home_.find(job.type) : nullptr)
     (void)home_.find_for(job.type, {loaded->apply_version_max, 0, loaded});
-  if (!home_.has_directory() && directory_of(job.from.base)) sweep_instances(out);
+  if (directory_of(job.from.base)) {
+    if (!home_.has_directory()) sweep_instances(out);
+    out->is_suspect = files::DirectoryRoot::of(files.where).is_suspect(*files.fs);
+  }
   if (const Status restored = restore(job.from, out); !restored.is_ok()) fail(restored, {}, out);
   return true;
 }

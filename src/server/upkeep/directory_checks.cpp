@@ -16,7 +16,7 @@ void DirectoryChecks::executed(ServiceNum service, const ServiceDone& done, Mono
   queried(done.queries, now);
   const bool has_failed = done.failure && (done.failure->code == FaultCode::call_failed ||
                                            done.failure->code == FaultCode::process_crashed);
-  if (has_failed || !done.checkpoint_failed.is_ok()) suspect(service, now);
+  if (has_failed || done.is_suspect || !done.checkpoint_failed.is_ok()) suspect(service, now);
 }
 
 void DirectoryChecks::queried(const std::vector<QueryDone>& queries, Mono now) {

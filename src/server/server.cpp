@@ -4,7 +4,6 @@
 #include "net/endpoint.hpp"
 #include "server/core/admin_json.hpp"
 #include "server/core/library_record.hpp"
-#include "server/core/state_files.hpp"
 #include "server/import/import.hpp"
 #include "server/monitor/prometheus.hpp"
 #include "server/real_server.hpp"

@@ -349,6 +349,7 @@ struct FilesScrub {  // state files are read again, from a page on
 struct FilesSweep {  // of services that are not there any more; also closes all state files
   std::set<ServiceNum> there;
   bool only_trash = false;  // of services with their own directory
+  ServiceNum last{};        // the highest number that any service had then
 };
 using SnapshotJob =
     std::variant<SnapshotWrite, SnapshotReadChunk, SnapshotWriteChunk, ScrubRead, MarkReseed,

@@ -35,12 +35,12 @@ void Replicas::drop(ServiceNum service) {
   node_.out.apart.push_back({service, DiscardInstance{++context_.epoch, true}});
 }
 
-void Replicas::restored(const std::vector<rsm::Beginning>& services) {
+void Replicas::restored(const std::vector<rsm::Beginning>& services, uint64_t services_made) {
   std::set<ServiceNum> there;
   for (const rsm::Beginning& each : services) there.insert(each.service);
   for (auto next = replicas_.begin(); next != replicas_.end();)
     if (const ServiceNum service = (next++)->first; !there.contains(service)) drop(service);
-  node_.out.snapshot.push_back(FilesSweep{there});
+  node_.out.snapshot.push_back(FilesSweep{there, false, ServiceNum(services_made)});
   early().forget();
   condemned_ = {};
   pins_.erase(Pin::node_snapshot);
@@ -57,7 +57,7 @@ void Replicas::restored(const std::vector<rsm::Beginning>& services) {
 
 void Replicas::applied(const ApplyDone& done) {
   if (replicas_.empty() && done.output.work.empty() && !done.restored) return;
-  if (done.restored) restored(done.restored->beginnings);
+  if (done.restored) restored(done.restored->beginnings, done.restored->services_made);
   std::map<ServiceNum, std::vector<rsm::BacklogEntry>> work;
   for (const rsm::Work& each : done.output.work) {
     if (!replicas_.contains(each.service)) start({each.service, {}, {}, {}, {}});

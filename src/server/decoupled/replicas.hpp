@@ -94,7 +94,7 @@ class Replicas {
     event(found->second);
     found->second.advance();
   }
-  void restored(const std::vector<rsm::Beginning>& services);
+  void restored(const std::vector<rsm::Beginning>& services, uint64_t services_made);
   void start(const rsm::Beginning& from);
   void drop(ServiceNum service);
   void ask(std::vector<QueryItem> items);

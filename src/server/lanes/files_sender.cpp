@@ -28,19 +28,20 @@ bool FilesSender::has_any() const {
          });
 }
 
-// Service numbers only grow, so a concurrently created service has a higher one than all in
-// `there`, and keeps its files.
-void FilesSender::sweep(const std::set<ServiceNum>& there) {
+// Service numbers only grow, so a concurrently created service has a higher one than `last`, and
+// keeps its files.
+void FilesSender::sweep(const std::set<ServiceNum>& there, ServiceNum last) {
   close();
-  if (there.empty()) return;
+  if (!last) return;
   const auto names = fs_.list(directory_);
   if (!names) return;
   for (const std::string& name : *names) {
     if (!name.starts_with(files::kStateFiles)) continue;
     const ServiceNum service(
         std::strtoull(name.c_str() + std::strlen(files::kStateFiles), nullptr, 10));
-    if (!service && files::is_directory_root(name)) continue;  // a trial may be using it
-    if (service < *there.rbegin() && !there.contains(service))
+    // Trials use this number, and a restore leaves a record there for later services.
+    if (!service && (files::is_directory_root(name) || there.empty())) continue;
+    if (service <= last && !there.contains(service))
       (void)files::remove_entry(fs_, directory_, name);
   }
 }

@@ -28,8 +28,8 @@ class FilesSender {
   }
   bool has_any() const;  // whether any service has state files
   // Removes the files of dropped services, which remain if the process exited during the drop.
-  // `there` lists the existing services.
-  void sweep(const std::set<ServiceNum>& there);
+  // `there` lists the existing ones among the services up to `last`.
+  void sweep(const std::set<ServiceNum>& there, ServiceNum last);
   // Deletes the directories of an earlier process's trial instances. Requires: no trial runs.
   void remove_dead_trials();
   // Deletes a part of what services with their own directory have discarded. True: there is more.

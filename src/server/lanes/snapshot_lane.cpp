@@ -35,7 +35,7 @@ SnapshotDone SnapshotLane::run(SnapshotJob& job, const std::function<bool()>& ca
   if (auto* files = std::get_if<FilesRead>(&job)) return files_.read(*files);
   if (auto* scrub = std::get_if<FilesScrub>(&job)) return files_.scrub(*scrub);
   if (auto* swept = std::get_if<FilesSweep>(&job)) {
-    if (!swept->only_trash) files_.sweep(swept->there);
+    if (!swept->only_trash) files_.sweep(swept->there, swept->last);
     return FilesSwept{swept->only_trash && files_.empty_trash()};
   }
   auto& chunk_job = std::get<SnapshotWriteChunk>(job);

@@ -41,5 +41,14 @@ TEST(FilesSender, ServesMoreServicesThanItKeepsOpen) {  // kOpenMax
   }
 }
 
+TEST(FilesSender, SweepsTheFilesOfTheNewestDroppedService) {
+  sim::SimDisk disk;
+  ASSERT_TRUE(disk.make_directories("/data").is_ok());
+  for (uint64_t n = 1; n <= 3; ++n)
+    ASSERT_TRUE(disk.open(files_of("/data", ServiceNum(n)).path("meta"), sys::OpenMode::create));
+  FilesSender(disk, "/data").sweep({ServiceNum(1)}, ServiceNum(2));
+  EXPECT_EQ(*disk.list("/data"), (std::vector<std::string>{"files-1-meta", "files-3-meta"}));
+}
+
 }  // namespace
 }  // namespace raftcs::server::TEST_FILE

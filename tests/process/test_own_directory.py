@@ -2,6 +2,7 @@
 """A service with its own directory keeps every acknowledged record: after kills and skips, on
 members that lag or lose files, and in a restored cluster. The engine is tests/plugin/segments.c."""
 import glob
+import json
 import os
 import re
 import shutil
@@ -241,6 +242,13 @@ class OwnDirectory(unittest.TestCase):
         self.cluster.servers[2].start()
         self.has_all(2)
         self.cluster.converged()
+
+    def test_the_dry_run_of_a_drop_counts_the_files(self):
+        self.cluster.must('call', 'store', 'x' * 50_000)
+        self.write(40)  # so that a checkpoint is due
+        dry_run = ('-o', 'json', 'service', 'drop', 'store', '--dry-run')
+        wait_until(lambda: json.loads(self.cluster.must(*dry_run))['bytes'] > 50_000,
+                   "the size of the leader's checkpoint", 20)
 
     def test_a_backup_restores(self):
         self.write(30)

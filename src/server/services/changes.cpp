@@ -112,7 +112,9 @@ void ServiceChanges::measured(const Measured& measured) {
   const auto asked = measures_.take(measured.token);
   if (!asked) return;
   json reply = about(asked->about);
-  reply["bytes"] = measured.bytes;
+  // The checkpoint of a service with files only refers to them.
+  const auto files = node_.state_files.find(asked->about.num);
+  reply["bytes"] = measured.bytes + (files == node_.state_files.end() ? 0 : files->second.bytes);
   reply["bytes_are_all"] = measured.whole;
   clients_.answer(asked->origin, measured.status, text_of(reply));
 }

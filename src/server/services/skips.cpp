@@ -32,7 +32,8 @@ Status Skips::check(const Skip& skip, bool force) const {
   if (replicas_.early().may_have_been_sent(skip.service, skip.entry))
     return skip.needs_force("an earlier leader may have replied to its commands");
   if (node_.raft.status().membership_index > skip.entry)
-    return skip.needs_force("the membership has changed since, and former members cannot be asked");
+    return skip.needs_force(
+        "a change of members or a snapshot has followed it, and former members cannot be asked");
   return Status::ok();
 }
 

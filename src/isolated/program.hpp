@@ -114,7 +114,7 @@ class ProcessProgram final : public Program {
   net::IpcChannel ipc_;
   std::shared_ptr<files::Activity> activity_;
   ProgramOutput output_{
-      [this](const std::string& text) { log_line_(RAFTCS_LOG_INFO, name_ + " says: " + text); }};
+      [this](const std::string& text) { log_line_(output_.level(), name_ + " says: " + text); }};
   bool has_output_ = true;  // false once the process has closed its output
 };
 

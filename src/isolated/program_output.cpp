@@ -5,6 +5,8 @@
 
 #include <algorithm>
 
+#include "raftcs_plugin.h"
+
 namespace raftcs::isolated {
 namespace {
 
@@ -14,6 +16,9 @@ constexpr size_t kErrorLinesMax = 4, kLinesAfterErrorMax = 2;
 constexpr size_t kLinesUntilStale = 12;  // a program that prints more has survived its error
 constexpr int kOutputReadsMax = 64;      // per call, in case a program never stops writing
 
+constexpr std::string_view kLevelMark =
+    "\x1e"
+    "raftcs ";  // one digit and a space follow
 constexpr std::string_view kPythonPlace = "File \"";
 // What Node.js, Python, Java, Go and Rust print around an error.
 constexpr std::string_view kBoilerplate[] = {
@@ -41,6 +46,11 @@ bool is_node_place(std::string_view line) {
 
 }  // namespace
 
+std::string with_level(int level, std::string_view text) {
+  const int known = std::clamp<int>(level, RAFTCS_LOG_DEBUG, RAFTCS_LOG_ERROR);
+  return std::string(kLevelMark) + std::to_string(known) + " " + std::string(text);
+}
+
 void ProgramOutput::add(std::string_view bytes) {
   for (const char byte : bytes) {
     if (byte == '\n' || line_.size() == kOutputLineBytesMax) end_line();
@@ -49,6 +59,11 @@ void ProgramOutput::add(std::string_view bytes) {
 }
 
 void ProgramOutput::end_line() {
+  level_ = RAFTCS_LOG_INFO;
+  if (line_.starts_with(kLevelMark) && line_.size() >= kLevelMark.size() + 2) {
+    level_ = std::clamp<int>(line_[kLevelMark.size()] - '0', RAFTCS_LOG_DEBUG, RAFTCS_LOG_ERROR);
+    line_.erase(0, kLevelMark.size() + 2);
+  }
   if (line_.empty()) return;
   on_line_(line_);
   choose(std::string_view(line_).substr(0, line_.find_last_not_of('\r') + 1));

@@ -13,10 +13,14 @@
 
 namespace raftcs::isolated {
 
+// What a plugin's own threads log travels in the output. This marks it with its level.
+std::string with_level(int level, std::string_view text);
+
 class ProgramOutput {
  public:
   using OnLine = std::function<void(const std::string& line)>;
   explicit ProgramOutput(OnLine on_line) : on_line_(std::move(on_line)) {}
+  int level() const { return level_; }  // of the line that `on_line` is given
 
   void add(std::string_view bytes);
   void end_line();  // at the end of the output, where a line feed may be missing
@@ -30,6 +34,7 @@ class ProgramOutput {
 
   const OnLine on_line_;
   std::string line_;
+  int level_ = 0;
   std::deque<std::string> errors_;  // the latest error messages and source locations
   std::deque<std::string> others_;  // the latest other lines after those
   size_t others_seen_ = 0;

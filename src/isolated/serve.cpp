@@ -12,6 +12,7 @@
 #include <optional>
 
 #include "isolated/call_batcher.hpp"
+#include "isolated/program_output.hpp"
 #include "isolated/serve_queries.hpp"
 #include "isolated/shared_activity.hpp"
 #include "isolated/snapshot_sender.hpp"
@@ -463,7 +464,7 @@ class Serving {
 
   // Any thread may log. Only the main thread may use the channel, so the others write to stderr.
   void log(int32_t level, std::string_view text) {
-    if (::syscall(SYS_gettid) != thread_) return write_line(text);
+    if (::syscall(SYS_gettid) != thread_) return write_line(with_level(level, text));
     if (level >= RAFTCS_LOG_ERROR) last_error_ = text;
     (void)send(wire::ProgramLog{level, text});
   }

@@ -38,10 +38,11 @@ class FileHolds {
     hold.until = until;
     return hold;
   }
-  void expire(Kind kind, uint64_t reader) {
+  void renew_all(Kind kind, uint64_t reader, Mono until) {
     for (auto& [key, hold] : holds_)
-      if (key.kind == kind && key.reader == reader) hold.until = Mono();
+      if (key.kind == kind && key.reader == reader) hold.until = until;
   }
+  void expire(Kind kind, uint64_t reader) { renew_all(kind, reader, Mono()); }
   // Returns whether any hold has ended.
   template <class Which>
   bool release_if(const Which& which) {

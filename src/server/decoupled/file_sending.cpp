@@ -125,6 +125,9 @@ void FileTransfers::asked(const wire::PeerEnvelope& e, wire::PeerFiles&& f, Mono
   const bool is_of_snapshot = holds_.has({f.service, f.index, HoldKind::snapshot, e.from.value});
   if (is_of_snapshot && f.what == wire::FilesPart::state)
     node_.raft.snapshot_stage_reached(e.from, stage_of(f.service, 0));
+  // No chunk renews the holds for the other services while the snapshot thread is busy.
+  if (is_of_snapshot && f.manifest != 0)
+    holds_.renew_all(HoldKind::snapshot, e.from.value, now + kKeptNs);
   // Another leader's directory has the same index if the service was idle.
   const bool must_exist =
       offered ? references_files(offered->base)

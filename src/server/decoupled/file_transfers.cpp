@@ -161,6 +161,9 @@ void FileTransfers::begin(ServiceNum service, Wanted& wanted, Mono now) {
   if (wanted.is_exact) {
     // A new leader may have the same snapshot, and can then continue the transfer.
     if (install_->unanswered++ > 0) wanted.from = next_member({});
+    // The leader answers nothing while it writes a large snapshot. Its next directory may share no
+    // file with this one, so a transfer that gave up each time would never end.
+    if (wanted.manifest != 0 && wanted.from == node_.view.leader) install_->unanswered = 1;
     return ask(service, wanted, wire::FilesPart::state, {}, now);
   }
   if (is_queued(service)) {

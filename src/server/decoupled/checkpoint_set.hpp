@@ -55,6 +55,7 @@ class CheckpointSet {
   uint64_t entry_bytes() const { return entry_bytes_; }
   bool has_files() const { return files_.bytes > 0; }
   Mono due_at(const Backlog& backlog, bool is_space_short) const;
+  DurationNs took_ns() const { return took_ns_; }  // the last one; after a start, an estimate
   uint64_t directory_due_bytes() const;  // the backlog at which a directory's checkpoint is due
 
   // One at a time: begin(), captured(), written(), commit(); or abandon() at any point.

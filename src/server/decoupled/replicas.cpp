@@ -274,13 +274,18 @@ Index Replicas::last_change(const ServiceReplica& replica, Cover cover) {
   return has_hooks ? replica.backlog().last() : replica.backlog().last_command();
 }
 
-bool Replicas::checkpoint(Index index, Cover cover, Mono begun) {
+bool Replicas::checkpoint(Index index, Cover cover, Mono begun, DurationNs copy_ns_max) {
   bool is_pending = false;
   for (const auto& [service, replica] : replicas_) {
     const Index needed = std::min(index, last_change(replica, cover));
     const Index executed_to = replica.backlog().applied();
     if (begins_at(service) >= needed || replica.fault() ||
         replica.checkpoints().has_failed_since(begun))
+      continue;
+    // An engine that links most of its files is quick the second time.
+    const auto& directory = replica.checkpoints().directory();
+    if (directory && directory->copied_bytes > directory->bytes / 2 &&
+        replica.checkpoints().took_ns() > copy_ns_max)
       continue;
     // Only a leader can commit the replies, or confirm the library.
     if (!node_.view.leader &&

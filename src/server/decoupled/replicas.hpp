@@ -72,8 +72,9 @@ class Replicas {
   // For upkeep/checkpoints.hpp.
   enum class Cover : uint8_t { commands, all_entries };  // timers and session hooks too
   // Requests checkpoints up to `index`, except of replicas that are faulty or have given up on one
-  // since `begun`. Returns whether any is still to come.
-  bool checkpoint(Index index, Cover cover, Mono begun);
+  // since `begun`, and of directories that take longer than `copy_ns_max`. Returns whether any is
+  // still to come.
+  bool checkpoint(Index index, Cover cover, Mono begun, DurationNs copy_ns_max);
   // The names of the services that have commands after these checkpoints, up to the entry `last`.
   std::vector<std::string> need_replay(const std::map<ServiceNum, Index>& checkpoints,
                                        Index last) const;

@@ -87,8 +87,10 @@ void Checkpoints::begin(Mono now, DurationNs timeout_ns) {
 
 bool Checkpoints::waits_for(Index index, Replicas::Cover cover, Mono now) {
   if (now >= deadline_) return false;
+  // Commands would pause in vain for a copy that outlasts the pause.
+  const bool pauses = phase_ == Phase::second && !stops_;
   return node_.applied < std::min(index, node_.raft.commit_index()) ||
-         replicas_.checkpoint(index, cover, begun_at_);
+         replicas_.checkpoint(index, cover, begun_at_, pauses ? kCommandPauseMaxNs : INT64_MAX);
 }
 
 // The snapshot will include these entries, however long they take to apply.

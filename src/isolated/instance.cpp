@@ -15,6 +15,8 @@ namespace {
 
 constexpr size_t kPartBytes = 1 << 20;  // chunk size when restoring a snapshot
 constexpr int kFilesTimeouts = 10;  // all changed pages are stored before a snapshot's first part
+// A directory's checkpoint sends nothing until all of it is copied and hashed, however large it is.
+constexpr DurationNs kUnlimitedNs = INT64_MAX / 2;
 
 // Error statuses are negative. A positive one was probably meant as an app_code for the client.
 std::string reason_of(const wire::ProgramDone& done) {
@@ -290,7 +292,8 @@ raftcs_status_t Instance::snapshot(TakenSnapshot* out) {
     files.push_back({label.index, label.part, home_->durable.index, home_->durable.part});
   }
   // A concurrent snapshot needs memory and a thread, which the process may not have.
-  if (about_.saves && !supervision_.has_lost_save.exchange(false))
+  // A directory's needs little, and would hold up commands until plugins.timeout_ms ends it.
+  if (about_.saves && (!supervision_.has_lost_save.exchange(false) || about_.has_directory))
     saving_ = out->saving = save(about, files);
   if (out->saving != nullptr) return RAFTCS_OK;
   const Result<ReceivedMessage> word = complete([&] {
@@ -312,7 +315,9 @@ std::shared_ptr<SnapshotReceiver> Instance::save(const Image& about,
                                                  const std::vector<wire::ProgramState>& files) {
   std::shared_ptr<SnapshotReceiver> saving;
   const Result<ReceivedMessage> word = complete([&]() -> Result<ReceivedMessage> {
-    const DurationNs timeout_ns = launch_.timeout_ns * (home_ == nullptr ? 1 : kFilesTimeouts);
+    const DurationNs timeout_ns =
+        about_.has_directory ? kUnlimitedNs
+                             : launch_.timeout_ns * (home_ == nullptr ? 1 : kFilesTimeouts);
     // Over ZeroMQ the parts would delay the I/O thread that carries all of the node's traffic.
     using Kind = net::IpcChannel::Kind;
     auto begun = SnapshotReceiver::begin(launch_.is_program() ? Kind::kPair : Kind::kStream, about,

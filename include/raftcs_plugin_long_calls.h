@@ -1,5 +1,5 @@
 /* raftcs_plugin_long_calls.h: a host extension for calls that process gigabytes. It is offered to
- * types with RAFTCS_SM_ON_DISK. Older hosts do not have it. */
+ * types with RAFTCS_SM_ON_DISK or RAFTCS_SM_OWN_DIRECTORY. Older hosts do not have it. */
 #ifndef RAFTCS_PLUGIN_LONG_CALLS_H
 #define RAFTCS_PLUGIN_LONG_CALLS_H
 

@@ -184,6 +184,6 @@ rcs_default_tier(
     documents_native_tasks process_aparts process_faults process_kubernetes process_long_log
     process_sql_engine tables_advice tables_incidents tables_moving tables_tool_development
     typed_tutorial engines_lmdb_in_process engines_rocksdb_in_process engines_rocksdb_disks
-    engines_rocksdb_pages process_absent_member
+    engines_rocksdb_pages process_absent_member process_long_checkpoints
     # CI runs the same tests in languages whose programs build and start faster.
     tables_project_java tables_project_typescript typed_cluster_java typed_cluster_node)

@@ -49,6 +49,7 @@ if(TARGET raftcs-server AND TARGET raftcs-cli AND TARGET kv)
   if(TARGET hostile_sum_1 AND TARGET raftcs-plugin-check)
     rcs_process_tests(replay state_files corrupt_readers own_directory)
     rcs_process_tests(absent_member service_settings import_directory directory_backlog)
+    rcs_process_tests(long_checkpoints)
   endif()
   if(NOT RAFTCS_SANITIZE)  # its shim stands before the C library
     rcs_process_tests(slow_disk faults memory)

@@ -15,6 +15,7 @@ class OwnDirectoryTest : public MembershipTest {
     cluster_.emplace(3, [](server::Options& o) {
       o.trailing_entries = 5;
       o.bounds.trailing_bytes = 100;
+      o.absent_bytes = 0;  // otherwise the log would serve the receiver
     });
     sender_ = leader();
     receiver_ = follower();

@@ -44,6 +44,7 @@ class HealTest : public testing::Test {
     ASSERT_TRUE(c().disk(id).flip(kFirstSegment, sector * 512 + 60, 0x10));
     auto findings = storage::verify_directory(c().disk(id), "/data");
     ASSERT_TRUE(findings.is_ok());
+    std::erase_if(*findings, [](const storage::Finding& each) { return each.file == "damaged"; });
     ASSERT_FALSE(findings->empty());
     ASSERT_TRUE(findings->front().damage);
   }

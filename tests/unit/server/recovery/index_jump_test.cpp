@@ -174,8 +174,10 @@ TEST_F(LeapTest, AMarkerOfAnotherClusterIsIgnored) {
 TEST_F(LeapTest, TheJumpWaitsForAMissingPlugin) {
   struct None final : rsm::TypeSource {
     const raftcs_sm_type_t* find(const std::string&) override { return nullptr; }
-    const raftcs_host_t* host() override { return nullptr; }
+    const raftcs_host_t* host() override { return offered; }
+    const raftcs_host_t* offered = nullptr;
   } none;
+  none.offered = types_.host();
   const Status refused = start(disk(), none).status;
   EXPECT_EQ(refused.code(), RAFTCS_ERR_PLUGIN_LOAD);
   EXPECT_NE(refused.text().find(sim::kLedgerType), std::string::npos) << refused.text();

@@ -77,7 +77,7 @@ TEST_F(Skips, NeedForceAfterAMemberWasRemoved) {
   fail_on({first_, third_});
   ASSERT_EQ(total(second_), "1002");
   must({one("remove", second_)});
-  expect_needs_force("membership has changed");
+  expect_needs_force("a change of members");
 }
 
 // The command "set" starts a timer that pushes to its sender, and "fail" throws.

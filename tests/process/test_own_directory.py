@@ -73,7 +73,8 @@ class SingleNode(unittest.TestCase):
     def test_a_corrupt_checkpoint_stays_and_is_named(self):
         segment, = glob.glob(self.node + '/files-*/checkpoint-*/files/segments/00000001')
         support.flip_byte(segment, 5)
-        self.assertIn('segments/00000001 is corrupt', cli('log', 'verify', '--data', self.node).stdout)
+        verified = cli('log', 'verify', '--data', self.node)
+        self.assertIn('segments/00000001 is corrupt', verified.stdout)
         self.start('--data', self.node)
         self.server.says('segments/00000001 is corrupt', 'restore a backup')
         self.assertNotEqual(cli('-e', self.endpoint, 'call', 'store', '--query', 'count',

@@ -62,7 +62,18 @@ std::string Cluster::engine_leftover(SimNode& n) {
   const std::vector<ServiceNum> services = model_.services_apart();
   const std::unique_ptr<SimDisk> disk = n.disk.clone();  // without the faults that are armed
   const std::string& directory = n.options.data_dir;
-  const std::map<ServiceNum, Index> latest = n.apply_lane->machine().bases();
+  std::map<ServiceNum, Index> latest = n.apply_lane->machine().bases();
+  // A large snapshot does not follow each checkpoint, and keeps the one that it references.
+  const std::optional<raft::SnapshotMeta> snapshot = n.dir->latest_snapshot();
+  if (snapshot && snapshot->size > n.options.bounds.small_snapshot_bytes) {
+    const auto reader = n.dir->open_snapshot(snapshot->index);
+    if (!reader) return reader.status().text();
+    const auto contents = rsm::contents_of_snapshot(
+        [&](void* out, size_t size) { return (*reader)->read(out, size); });
+    if (!contents) return contents.status().text();
+    for (const server::ServiceFiles& each : server::files_named_in(*contents))
+      if (latest.contains(each.service)) latest[each.service] = each.at;
+  }
   const auto names = disk->list(directory);
   for (const std::string& name : *names) {
     if (!files::is_directory_root(name)) continue;

@@ -246,6 +246,7 @@ class OwnDirectory(unittest.TestCase):
 
     def test_the_dry_run_of_a_drop_counts_the_files(self):
         self.cluster.must('call', 'store', 'x' * 50_000)
+        self.count = 1
         self.write(40)  # so that a checkpoint is due
         dry_run = ('-o', 'json', 'service', 'drop', 'store', '--dry-run')
         wait_until(lambda: json.loads(self.cluster.must(*dry_run))['bytes'] > 50_000,

@@ -45,7 +45,8 @@ Status remove_tree(sys::FileSystem& fs, const std::string& path, uint64_t* budge
     return fs.remove(path);
   }
   RCS_ASSIGN(names, fs.list(path));
-  for (const std::string& name : names) RCS_TRY(remove_tree(fs, path + "/" + name, budget_bytes));
+  const std::string prefix = path + "/";
+  for (const std::string& name : names) RCS_TRY(remove_tree(fs, prefix + name, budget_bytes));
   return fs.remove_directory(path);
 }
 

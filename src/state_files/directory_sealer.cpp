@@ -25,9 +25,10 @@ Status DirectorySealer::remember(const std::string& checkpoint, const Manifest& 
 Status DirectorySealer::scan(const std::string& directory, const std::string& prefix,
                              CopyList* list) const {
   RCS_ASSIGN(names, fs_.list(directory));
+  const std::string parent = directory + "/";
   for (const std::string& name : names) {
     const std::string relative = prefix + name;
-    RCS_ASSIGN(info, fs_.info(directory + "/" + name));
+    RCS_ASSIGN(info, fs_.info(parent + name));
     if (info.kind == sys::FileInfo::Kind::other)
       return {RAFTCS_ERR_INVALID_ARGUMENT,
               "the checkpoint has '" + relative +
@@ -41,7 +42,7 @@ Status DirectorySealer::scan(const std::string& directory, const std::string& pr
           {relative, info.size, info.links > 1 ? FileKind::linked : FileKind::copied});
     } else {
       list->files.push_back({relative, 0, FileKind::directory});
-      RCS_TRY(scan(directory + "/" + name, relative + "/", list));
+      RCS_TRY(scan(parent + name, relative + "/", list));
     }
   }
   return Status::ok();

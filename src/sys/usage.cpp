@@ -74,9 +74,10 @@ uint64_t allocated_bytes(const std::string& path) {
     bytes += static_cast<uint64_t>(info.st_blocks) * kStatBlockBytes;
     const std::unique_ptr<DIR, int (*)(DIR*)> directory(
         S_ISDIR(info.st_mode) ? ::opendir(next.c_str()) : nullptr, &::closedir);
+    const std::string parent = next + "/";
     while (const dirent* entry = directory ? ::readdir(directory.get()) : nullptr)
       if (const std::string name = entry->d_name; name != "." && name != "..")
-        todo.push_back(next + "/" + name);
+        todo.push_back(parent + name);
   }
   return bytes;
 }

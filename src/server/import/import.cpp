@@ -250,7 +250,7 @@ Status run_import(sys::FileSystem& fs, const Options& options, rsm::TypeSource& 
   const std::string description = describe_import(options.import);
   log("importing " + description + ": " + std::to_string(source.bytes()) + " bytes");
   RCS_TRY(target.begin(Bytes::copy(description), identity));
-  if (const Status filled = importer.fill(source, identity); !filled.is_ok()) {
+  if (Status filled = importer.fill(source, identity); !filled.is_ok()) {
     (void)target.abandon();  // if this fails, the marker stays
     return filled;
   }

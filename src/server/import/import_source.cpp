@@ -83,9 +83,10 @@ Status ImportSource::copy_file(const std::string& name, uint64_t size,
 }
 
 Status ImportSource::copy_to(const std::string& to) const {
+  const std::string parent = to + "/";
   Status copied;
   for (const auto& [name, info] : entries_) {  // a directory precedes its entries
-    copied = info.kind == sys::FileInfo::Kind::directory ? fs_->create_directory(to + "/" + name)
+    copied = info.kind == sys::FileInfo::Kind::directory ? fs_->create_directory(parent + name)
                                                          : copy_file(name, info.size, to);
     if (!copied.is_ok()) break;
   }

@@ -111,7 +111,7 @@ Result<EmbeddedProgram> make_embedded_program(const Bytes& hello,
                                          "' wants its own directory, which needs C or C++"};
     offered.calls &= ~uint32_t{wire::kHasSave | wire::kHasBeside};  // these need further sockets
     offered.calls &= ~uint32_t{wire::kHasSettings};
-    offered.calls |= wire::kHasQueries;                             // the channel implements this
+    offered.calls |= wire::kHasQueries;  // the channel implements this
     RCS_ASSIGN(type, types->add(launch, options.bounds, offered));
     RCS_TRY(plugin::check_type(type));
     program.types.push_back({type, nullptr, std::string(parsed.version), launch.name});

@@ -5,6 +5,7 @@
 // the program takes in time uses none. Their events carry a ticket instead of an id.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <utility>

@@ -9,7 +9,7 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <system_error>
+#include <cstring>
 
 #include "sys/memory_file.hpp"
 
@@ -18,11 +18,11 @@ namespace {
 
 constexpr uint64_t kStatBlockBytes = 512;
 
+// UBSan needs a descriptor to check the virtual call of std::error_category, and none may be left.
 Status memory_error(const char* what) {
   const int error = errno;
   return {RAFTCS_ERR_NO_MEMORY, std::string("cannot ") + what + " the memory of a table service: " +
-                                    std::generic_category().message(error) +
-                                    sys::open_files_hint(error)};
+                                    std::strerror(error) + sys::open_files_hint(error)};
 }
 
 }  // namespace

@@ -26,15 +26,24 @@ constexpr int kDoublingsMax = 3;
 constexpr int kMoments = 16;  // in an election timeout, after the leader's connection has ended
 }  // namespace
 
-int Node::Impl::later_by() const {
-  return election_rank_ + (last_choice_ ? kLastChoiceRank : int{second_choice_});
+int Node::Impl::later_by(int rank) const {
+  return rank + (last_choice_ || unready_ ? kLastChoiceRank : int{second_choice_});
+}
+
+// A node that has become ready does not wait out a delay that it chose before.
+void Node::Impl::set_unready(bool unready) {
+  if (!std::exchange(unready_, unready) || unready || role() == Role::candidate) return;
+  const DurationNs t = options_.election_timeout_ns;
+  if (election_at_ > now_ + (later_by(election_rank_) + 2) * t) arm_election();
+  const bool has_lost_leader = lost_leader_ && role() == Role::follower;
+  if (has_lost_leader) election_at_ = std::min(election_at_, now_ + t / 2 + hurried_delay());
 }
 
 void Node::Impl::arm_election() {
   const auto t = static_cast<uint64_t>(std::max<DurationNs>(options_.election_timeout_ns, 1));
   // Randomised anew for each wait, so that split votes do not repeat (thesis 3.4). Who is of a
   // lower priority gives those above it time to go first, and goes then: it never waits for ever.
-  const uint64_t rank = static_cast<uint64_t>(later_by()) * t;
+  const uint64_t rank = static_cast<uint64_t>(later_by(election_rank_)) * t;
   election_at_ = now_ + static_cast<DurationNs>(rank + t + prng_.below(t));
 }
 
@@ -46,10 +55,31 @@ void Node::Impl::connection_ended(NodeId peer) {
   const DurationNs t = options_.election_timeout_ns;
   leader_contact_ = now_ + -t;
   hurry_until_ = now_ + t;
+  lost_leader_ = peer;
+  election_at_ = std::min(election_at_, now_ + hurried_delay());
+}
+
+// Nobody waits for the leader that is gone, whatever its priority.
+DurationNs Node::Impl::hurried_delay() const {
+  const DurationNs t = options_.election_timeout_ns;
   int64_t before = 0;
   for (const Member& m : membership().members)
-    before += m.id < options_.id && m.id != peer && voters_.contains(m.id);
-  election_at_ = std::min(election_at_, now_ + t / 64 + before * t / kMoments + later_by() * t / 2);
+    before += m.id < options_.id && m.id != lost_leader_ && voters_.contains(m.id);
+  return t / 64 + before * t / kMoments + later_by(election_rank(lost_leader_)) * t / 2;
+}
+
+// Distant voters all ask before they hear of each other, and each would then vote for itself. So a
+// voter that grants the pre-vote of a higher priority, or of a lower id of its own priority, gives
+// that one time to win. It does so only just after the leader was lost, because that one may fail.
+void Node::Impl::stand_back_for(NodeId asking) {
+  if (now_ >= hurry_until_ || role() == Role::candidate) return;
+  const Member* self = find_member(membership(), options_.id);
+  const Member* other = find_member(membership(), asking);
+  if (self == nullptr || other == nullptr) return;
+  if (other->priority != self->priority ? other->priority < self->priority : asking > self->id)
+    return;
+  if (role() == Role::pre_candidate) become_follower(hard_.term, NodeId());
+  election_at_ = now_ + options_.election_timeout_ns / 2 + hurried_delay();
 }
 
 void Node::Impl::set_term(Term term) {
@@ -98,6 +128,7 @@ void Node::Impl::follow(NodeId leader) {
   become_follower(hard_.term, leader);
   leader_contact_ = now_;
   hurry_until_ = Mono();
+  lost_leader_ = NodeId();
   elections_lost_ = 0;
   arm_election();
 }
@@ -216,7 +247,10 @@ void Node::Impl::on_vote_response(const Message& message, const VoteResponse& re
 void Node::Impl::become_leader() {
   leave_role();
   elections_lost_ = 0;
+  lost_leader_ = NodeId();
   Leader lead;
+  const auto* candidate = std::get_if<Candidate>(&role_);
+  lead.has_taken_over = candidate != nullptr && candidate->transfer;
   lead.heartbeat_at = now_ + options_.heartbeat_ns;
   lead.quorum_contact = now_;
   lead.clock = log_.last_time();  // D5: time goes on where the log stopped
@@ -274,6 +308,7 @@ void Node::Impl::on_pre_vote(const Message& message, const VoteRequest& request)
   const bool granted = (message.term > hard_.term || free_in_term) &&
                        !sticks_to_leader(message.from) && is_up_to_date(request);
   const VoteResponse response{true, granted, message.term};
+  if (granted) stand_back_for(message.from);
   if (granted) return send_in_term(message.from, message.term, response);
   send(message.from, response, hard_write());
   // A pre-candidate that lacks entries cannot win, so this node need not wait out its time slot.

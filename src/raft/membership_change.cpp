@@ -27,19 +27,6 @@ namespace {
 constexpr int kDepartingElectionTimeouts = 10;
 constexpr int kElectionRankMax = 3;
 
-// How many levels of priority among the voters are above this node's.
-int election_rank(const Membership& membership, NodeId id) {
-  const Member* self = find_member(membership, id);
-  if (!self) return 0;
-  std::vector<uint8_t> above;
-  for (const Member& m : membership.members) {
-    if (m.role != MemberRole::voter || m.priority <= self->priority) continue;
-    if (std::find(above.begin(), above.end(), m.priority) == above.end())
-      above.push_back(m.priority);
-  }
-  return std::min(static_cast<int>(above.size()), kElectionRankMax);
-}
-
 // A witness is not told what lacks its word before a configuration names its disk (MB-08). Other
 // voters could make that word needed for the very entry that names it, which is for ever.
 bool needs_a_nameless_witness(const Membership& current, const Membership& next) {
@@ -100,10 +87,23 @@ Membership Node::Impl::with_known_disks() const {
   return named;
 }
 
+// How many levels of priority among the voters that can lead are above this node's.
+int Node::Impl::election_rank(NodeId without) const {
+  const Member* self = find_member(membership(), options_.id);
+  if (!self) return 0;
+  std::vector<uint8_t> above;
+  for (const Member& m : membership().members) {
+    if (m.role != MemberRole::voter || m.witness || m.id == without) continue;
+    if (m.priority > self->priority && std::ranges::count(above, m.priority) == 0)
+      above.push_back(m.priority);
+  }
+  return std::min(static_cast<int>(above.size()), kElectionRankMax);
+}
+
 void Node::Impl::membership_changed() {
   ++membership_changes_;
   voters_ = voter_sets(membership());
-  election_rank_ = election_rank(membership(), options_.id);
+  election_rank_ = election_rank(NodeId());
   out_.status_changed = true;
   Leader* lead = leading();
   if (lead == nullptr) return;
@@ -154,22 +154,35 @@ void Node::Impl::on_config_committed(Leader& lead) {
     append_as_leader(lead, EntryType::config, encode_membership(leave_joint(membership())));
     return;
   }
-  if (!is_voter() && !lead.leaving) lead.leaving = true;
+  if (is_voter() || std::exchange(lead.leaving, true)) return;
+  if (Progress* p = lead.find(lead.successor)) p->poke = true;
 }
 
 // After the appends of this flush, which carry the commit index to the others.
 void Node::Impl::leave_if_removed() {
   Leader* lead = leading();
   if (!lead || !lead->leaving) return;
-  const Progress* best = nullptr;
-  int best_priority = -1;
-  for (const Progress& p : lead->peers) {
-    const Member* m = find_member(membership(), p.id);
-    if (!m || !voters_.contains(p.id) || p.witness || p.match != log_.last()) continue;
-    if (m->priority > best_priority) best = &p, best_priority = m->priority;
-  }
-  if (best) send(best->id, TimeoutNow{});
+  // A distant successor has been sent the whole log, but has yet to confirm that.
+  const Progress* named = voters_.contains(lead->successor) ? lead->find(lead->successor) : nullptr;
+  const bool is_sent =
+      named != nullptr && named->mode == Progress::Mode::replicate && named->next > log_.last();
+  const NodeId awaited = is_sent && named->match != log_.last() ? named->id : NodeId();
+  std::vector<Contender> complete = contenders();
+  std::erase_if(complete, [&](const Contender& each) {
+    return each.match != log_.last() || (is_sent && each.id != named->id);
+  });
+  if (const Contender* best = best_contender(complete)) send(best->id, TimeoutNow{});
   become_follower(hard_.term, NodeId());
+  role_ = Follower{awaited};
+}
+
+// Requires: message.term == hard_.term.
+void Node::Impl::finish_leaving(const Message& message, const AppendResponse& response) {
+  auto* follower = std::get_if<Follower>(&role_);
+  if (follower == nullptr || follower->successor != message.from) return;
+  if (!response.success || response.match != log_.last()) return;
+  follower->successor = NodeId();
+  send(message.from, TimeoutNow{});
 }
 
 }  // namespace raftcs::raft

@@ -343,6 +343,20 @@ void Node::set_second_choice(bool second_choice) {
   impl_->second_choice_ = second_choice;
 }
 
+void Node::set_unready(bool unready, Mono now) {
+  InvariantGuard guard(*impl_);
+  impl_->see(now);
+  impl_->set_unready(unready);
+}
+
+std::vector<Contender> Node::contenders() const { return impl_->contenders(); }
+
+void Node::name_successor(NodeId successor) {
+  if (Leader* lead = impl_->leading()) lead->successor = successor;
+}
+
+bool Node::has_taken_over() const { return impl_->leading() && impl_->leading()->has_taken_over; }
+
 void Node::know_disk(NodeId peer, const Uuid& incarnation) { impl_->disks_[peer] = incarnation; }
 
 void Node::connection_ended(NodeId peer, Mono now) {

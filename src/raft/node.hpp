@@ -27,6 +27,7 @@
 #include <optional>
 #include <vector>
 
+#include "raft/ranking.hpp"
 #include "raft/types.hpp"
 
 namespace raftcs::raft {
@@ -236,6 +237,11 @@ class Node {
   // The member waits for what is committed: it is told now, if it lacks something.
   void hurry(NodeId member);
   Refusal transfer_leadership(NodeId target, Mono now);
+  // The other voters with the data, as far as consensus can rank them. Empty unless it leads.
+  std::vector<Contender> contenders() const;
+  // If this leader loses its vote, it hands over to that voter, unless that one lags far behind.
+  void name_successor(NodeId successor);
+  bool has_taken_over() const;  // it leads, and because of a transfer
   // The driver wants to lead no more (stalled disk, shutdown): step down if leading.
   void step_down(Mono now);
   // While set this node seeks no election, also when it is asked to (its disk is in
@@ -247,6 +253,8 @@ class Node {
   void set_last_choice(bool last_choice);
   // Others of its priority seek election first. It takes over where it is asked to.
   void set_second_choice(bool second_choice);
+  // It could not serve yet, so it seeks election as late as a last choice. It takes over if asked.
+  void set_unready(bool unready, Mono now);
   // The disk that a peer was first heard with. A leader whose configuration names no disks yet
   // names those that are known (MB-08).
   void know_disk(NodeId peer, const Uuid& incarnation);

@@ -31,7 +31,9 @@
 
 namespace raftcs::raft {
 
-struct Follower {};
+struct Follower {
+  NodeId successor{};  // this node has just lost its vote as leader, and awaits that one's answer
+};
 
 // Grants are counted once per sender and only in their own phase (EL-05, EL-06): a new role
 // object starts without any.
@@ -87,6 +89,8 @@ struct Leader {
   uint64_t round = 0;            // the last one started; never reused (RD-03)
   std::optional<Transfer> transfer;
   bool leaving = false;          // a committed configuration has no vote for this node (MB-11)
+  bool has_taken_over = false;   // by a transfer
+  NodeId successor;              // whom the driver wants when this leader is leaving
   Index inherited_need;          // from where a peer may need the log until it has answered
   Pace pace;                     // where there is a witness
   Index told;                    // the highest position that a witness was sent
@@ -145,7 +149,8 @@ struct Node::Impl {
   bool passive_ = false;      // seeks no election
   bool last_choice_ = false;    // seeks one only after all others had time to
   bool second_choice_ = false;  // after those of its priority
-  int later_by() const;         // so many election timeouts
+  bool unready_ = false;        // as late as a last choice
+  int later_by(int rank) const;  // so many election timeouts
   uint64_t membership_changes_ = 0;
   int election_rank_ = 0;     // waits this many more election timeouts than the best voter
   Index commit_;
@@ -169,6 +174,7 @@ struct Node::Impl {
   Mono election_at_;
   int elections_lost_ = 0;  // in a row, for want of votes that a majority had promised
   Mono hurry_until_;  // the leader's connection ended: seek election as soon as can be
+  NodeId lost_leader_;  // whose connection that was
   std::optional<SnapshotReceive> receiving_;
   NodeId contradicted_by_;        // a leader of another history (follower.cpp)
   std::map<NodeId, Uuid> disks_;  // that peers were first heard with
@@ -220,6 +226,9 @@ struct Node::Impl {
   // --- election.cpp --------------------------------------------------------------------
   void arm_election();
   void connection_ended(NodeId peer);
+  DurationNs hurried_delay() const;
+  void stand_back_for(NodeId asking);
+  void set_unready(bool unready);
   void election_timeout();
   void campaign(bool transfer);
   void pre_campaign();
@@ -267,11 +276,13 @@ struct Node::Impl {
   // --- membership_change.cpp ---------------------------------------------------------------
   Refusal propose_membership(const Membership& membership, Index* index, Term* term);
   void membership_changed();
+  int election_rank(NodeId without) const;
   Membership with_known_disks() const;
   void sync_peers(Leader& lead);
   void drop_departed(Leader& lead);
   void on_config_committed(Leader& lead);
   void leave_if_removed();
+  void finish_leaving(const Message& message, const AppendResponse& response);
 
   // --- snapshot.cpp ----------------------------------------------------------------------
   void snapshot_taken(const SnapshotMeta& meta);
@@ -335,6 +346,7 @@ struct Node::Impl {
 
   // --- transfer.cpp -------------------------------------------------------------------------
   Refusal transfer_leadership(NodeId target);
+  std::vector<Contender> contenders() const;
   void drive_transfer(Leader& lead);
   void on_timeout_now(const Message& message);
 };

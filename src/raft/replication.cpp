@@ -162,7 +162,7 @@ void Node::Impl::send_bare_heartbeat(Leader& lead, Progress& peer) {
 void Node::Impl::on_append_response(const Message& message, const AppendResponse& response) {
   Leader* lead = leading();
   Progress* peer = lead ? lead->find(message.from) : nullptr;
-  if (!peer) return;
+  if (!peer) return finish_leaving(message, response);
   note_contact(*lead, *peer);
   peer->notice_sent = false;
   if (commit_ > peer->commit_sent && lead->notice_at == Mono::never())

@@ -119,6 +119,7 @@ void hash_leader(const Node::Impl& n, const Leader& lead, Hasher* h) {
   h->add(lead.uncommitted_bytes);
   h->add(lead.round);
   h->add(lead.leaving);
+  if (lead.successor) h->add(lead.successor);
   h->add(left(n.now_, lead.heartbeat_at));
   h->add(left(n.now_, lead.notice_at));
   if (lead.ask_spares_at != Mono::never()) h->add(left(n.now_, lead.ask_spares_at));
@@ -212,6 +213,8 @@ uint64_t state_hash(const Node::Impl& n) {
   h.add(n.passive_);
   h.add(n.last_choice_);
   h.add(n.second_choice_);
+  if (n.unready_) h.add(n.unready_);
+  if (const auto* f = std::get_if<Follower>(&n.role_); f && f->successor) h.add(f->successor);
   h.add(std::max(n.compaction_goal_, n.log_.base().index));
   h.add(n.read_up_to_);
   if (n.needed_from_) h.add(n.needed_from_);

@@ -25,6 +25,27 @@ Refusal Node::Impl::transfer_leadership(NodeId target) {
   return Refusal::none;
 }
 
+// Under writes, a distant voter never has the last commit. The age of the first entry that it lacks
+// shows how long it needs to catch up once proposals pause.
+std::vector<Contender> Node::Impl::contenders() const {
+  std::vector<Contender> all;
+  const Leader* lead = leading();
+  if (lead == nullptr) return all;
+  const DurationNs t = options_.election_timeout_ns;
+  for (const Progress& p : lead->peers) {
+    const Member* member = find_member(membership(), p.id);
+    if (member == nullptr || member->role != MemberRole::voter || member->witness) continue;
+    const Index lacked = p.match.next();
+    const bool is_close = log_.holds(lacked) && cluster_time(now_) - log_.at(lacked).time <= t / 2;
+    all.push_back({.id = p.id,
+                   .is_reachable = p.is_heard(now_, t),
+                   .keeps_up = p.match >= commit_ || (is_close && p.match),
+                   .priority = member->priority,
+                   .match = p.match});
+  }
+  return all;
+}
+
 void Node::Impl::drive_transfer(Leader& lead) {
   if (!lead.transfer || lead.transfer->sent) return;
   const Progress* p = lead.find(lead.transfer->target);

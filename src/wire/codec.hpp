@@ -124,6 +124,7 @@ enum class ContactReason : uint8_t {
   second_choice = 11,  // the sender is to lead only where no other can
   save_lags = 12,      // says: how many bytes of commands the sender keeps for a service
   code = 13,           // says: the code that the sender has for the table service `index`
+  ready = 14,          // says: the sender is a second choice no longer
 };
 struct PeerContact {
   std::string address;  // tcp://host:port of the sender's peer socket

@@ -52,7 +52,8 @@ DurationNs Cluster::election_max() const {
 }
 
 DurationNs Cluster::leader_bound() const {
-  return 6 * election_max() + 60 * (p_.delay_mean_ns + p_.disk_mean_ns);
+  // The only voter that can win may have the lowest priority, and wait three more timeouts.
+  return (p_.priorities ? 8 : 6) * election_max() + 60 * (p_.delay_mean_ns + p_.disk_mean_ns);
 }
 
 // How long it takes to send who is behind what it lacks where an append is small: then each takes
@@ -207,7 +208,8 @@ void Cluster::phase_ended() {
   // until that is committed, and then somebody else does (seed 8901018).
   // Leadership also follows the reports about code, and those may be out of date (seed 100287).
   const uint64_t asked =
-      (p_.transfers || p_.drains || p_.churn ? 1 : 0) + (p_.code_changes ? 1 : 0);
+      (p_.transfers || p_.drains || p_.churn ? 1 : 0) + (p_.code_changes ? 1 : 0) +
+      (p_.priorities ? 1 : 0);
   // Each node that was still stopping may transfer leadership once (seed 234).
   const uint64_t terms =
       kTermsAfterHealing * (1 + asked + static_cast<uint64_t>(more)) + stops_pending_;

@@ -212,7 +212,12 @@ void Cluster::drive(SimNode& n) {
   if (p_.churn && faulty_) leave_alone_with_a_change(n);
   if (n.broken && !e.peer_frames.empty())
     fail("node " + to_string(n.id) + " talks to peers after its disk failed");
-  for (const auto& f : e.peer_frames) send_peer(n, f.peer, f.frame);
+  for (const auto& f : e.peer_frames) {
+    if (p_.old_releases == 0 || f.peer.value > nodes_.size())
+      send_peer(n, f.peer, f.frame);
+    else if (const auto frame = priorities_.between_releases(n, f.peer, f.frame))
+      send_peer(n, f.peer, *frame);
+  }
   for (const auto& f : e.client_frames) send_client(n, f.conn, f.frame);
   for (const auto& line : e.lines) check_line(n, line.text);
   for (const auto& reply : e.local_replies) operation_ended(reply.token, reply.result);
@@ -282,6 +287,7 @@ Report Cluster::run() {
   if (p_.engines && !p_.replicas) create_replicas();
   if (p_.tables > 0 && p_.indexes) tables_.watches().step();
   if (p_.tables > 0 && p_.feed) tables_.feed().step();
+  if (p_.priorities) priorities_.change_priorities();
   schedule_faults();
   heal_at_ = now_ + p_.fault_phase_ns;
   bool done = false;
@@ -306,6 +312,7 @@ Report Cluster::run() {
   if (report_.ok && !done) fail("the simulation ran dry");
   tables_.end_workload();
   if (report_.ok && p_.engines && !all_is_lost_) settle_engines();
+  if (report_.ok && p_.priorities && !all_is_lost_) priorities_.check();
   if (report_.ok && p_.seed % 4 == 1 && plugin_ == nullptr && !p_.replicas) stay_calm();
   if (report_.ok && p_.pressure != 0 && !all_is_lost_) apply_pressure();
   finish();

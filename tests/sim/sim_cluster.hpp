@@ -132,6 +132,10 @@ struct Profile {
   bool scrubbing = false;
   bool engines = false;  // most of them, and of `services`, have their own directory
   uint64_t link_bytes_per_second = 0;  // between the last node and each other one; 0: no limit
+  // Who should lead (sim_priorities.cpp).
+  bool priorities = false;    // they change, and the best member must lead in the end
+  bool slow_starts = false;   // of the programs of table services
+  uint32_t old_releases = 0;  // a bit for each node that reports its readiness as release 0.8 does
   // Table services (sim_tables.cpp). Without any, the other fields have no effect.
   uint32_t tables = 0;         // how many, up to 2
   bool hooks = false;          // their code has session hooks
@@ -153,6 +157,7 @@ struct Profile {
 };
 constexpr uint64_t kFirstReplicaSeed = 50'000'000;  // a million seeds with Profile::replicas
 constexpr uint64_t kFirstEngineSeed = 51'000'000;   // a million seeds with Profile::engines
+constexpr uint64_t kFirstPrioritySeed = 52'000'000;  // a million seeds with Profile::priorities
 Profile profile_of(uint64_t seed);
 
 // A bound that is drawn, as a field of the profile.

@@ -33,6 +33,10 @@ void SimTables::load_code(SimNode& n, ServiceNum service) {
     cluster_.hit("a table service's code did not load");
     loaded.status = {RAFTCS_ERR_PLUGIN_LOAD, "the simulated file is corrupt"};
   }
+  if (cluster_.p_.slow_starts) {
+    Mono& told = hosts_[n.id].services[service].told;
+    told = std::max(told, cluster_.priorities_.code_loads_at(n));
+  }
   report_code(n, service, loaded);
 }
 

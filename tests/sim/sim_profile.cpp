@@ -8,6 +8,7 @@
 #include <variant>
 
 #include "sim/sim_cluster.hpp"
+#include "sim/sim_priorities.hpp"
 
 namespace raftcs::sim {
 namespace {
@@ -116,6 +117,9 @@ constexpr Field kFields[] = {
     {"scrubbing", &Profile::scrubbing},
     {"engines", &Profile::engines},
     {"link_bytes_per_second", &Profile::link_bytes_per_second},
+    {"priorities", &Profile::priorities},
+    {"slow_starts", &Profile::slow_starts},
+    {"old_releases", &Profile::old_releases},
     {"tables", &Profile::tables},
     {"hooks", &Profile::hooks},
     {"method_faults", &Profile::method_faults},
@@ -556,6 +560,11 @@ Profile profile_of(uint64_t seed) {
   Profile p = swarm_profile(seed);
   // Changes no other field. The first seeds stay as the mutants' table has measured them.
   p.engines = seed >= kRange && p.services && p.tables == 0 && Prng(seed * 9551 + 61).chance(0.5);
+  // No recorded seed is as high as this, and a third of the soaks before a release begin there.
+  constexpr uint64_t kFirstMixedSeed = 650'000'000;
+  if ((seed >= kFirstPrioritySeed && seed < kFirstPrioritySeed + kRange) ||
+      (seed >= kFirstMixedSeed && Prng(seed * 9733 + 71).chance(0.2)))
+    draw_priorities(&p);
   return p;
 }
 

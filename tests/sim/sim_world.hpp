@@ -16,6 +16,7 @@
 #include "sim/plugin_reference.hpp"
 #include "sim/session_model.hpp"
 #include "sim/sim_node.hpp"
+#include "sim/sim_priorities.hpp"
 #include "sim/sim_tables.hpp"
 #include "wire/client_messages.hpp"
 
@@ -153,6 +154,7 @@ class Cluster {
 
  protected:
   friend class SimTables;
+  friend class SimPriorities;
   friend class SimWatches;
   friend class SimFeed;
   friend class TablePressure;
@@ -618,6 +620,7 @@ class Cluster {
   uint64_t next_op_ = 0;
   std::set<std::pair<uint32_t, uint64_t>> named_again_;  // commands that were submitted twice
   SimTables tables_{*this};
+  SimPriorities priorities_{*this};
 };
 
 }  // namespace raftcs::sim

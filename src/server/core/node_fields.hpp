@@ -58,7 +58,7 @@ struct View {
 using ServicesByName = std::map<std::string, rsm::ServiceInfo, std::less<>>;
 using ServiceNameSet = std::set<std::string, std::less<>>;
 using DigestsByService = std::map<ServiceNum, std::vector<wire::ServiceDigest>>;
-using SecondChoiceReports = std::map<NodeId, std::pair<Mono, uint64_t>>;  // time, faulty services
+using SecondChoiceReports = std::map<NodeId, std::pair<Mono, uint64_t>>;  // time, handicap
 
 template <class Class>
 struct FieldsOf;
@@ -139,6 +139,14 @@ struct FieldsOf<ServiceReplica> {
   std::set<ServiceNum> backlog_full;  // checkpoints fail, and new commands are refused
 };
 
+// Each table service writes its own entries.
+template <>
+struct FieldsOf<TableService> {
+  std::set<ServiceNum> loading_code;  // or starting its command worker
+  // It lacks the active code, but only as is normal during a deployment, so it has no fault yet.
+  std::set<ServiceNum> awaiting_code;
+};
+
 template <>
 struct FieldsOf<Checkpoints> {
   Mono paused_until;  // new commands wait, except those of built-in inline services
@@ -170,6 +178,7 @@ struct NodeFields : FieldsOf<Node>,
                     FieldsOf<Levels>,
                     FieldsOf<MemoryQuota>,
                     FieldsOf<ServiceReplica>,
+                    FieldsOf<TableService>,
                     FieldsOf<Checkpoints>,
                     FieldsOf<Snapshots>,
                     FieldsOf<StallDetector>,

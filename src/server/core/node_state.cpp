@@ -110,7 +110,7 @@ const ServiceFault* NodeState::fault_or_warning(ServiceNum service) const {
 }
 
 uint64_t NodeState::unserved_services() const {
-  uint64_t count = service_faults_.size();
+  uint64_t count = service_faults_.size() + awaiting_code.size();
   for (const auto& [service, warning] : service_warnings_) count += warning.lacks_active_code();
   return count;
 }
@@ -215,10 +215,11 @@ bool NodeState::has_space(NodeId id, Mono at) const {
   return told == little_space.end() || at - told->second > kReportLifetimeNs;
 }
 
-uint64_t NodeState::faulty_services_of(NodeId id, Mono at) const {
+// Earlier releases send 0 for a plugin on trial, and for a refusal.
+uint64_t NodeState::handicap_of(NodeId id, Mono at) const {
   const auto told = second_choices.find(id);
   if (told == second_choices.end() || at - told->second.first > kReportLifetimeNs) return 0;
-  return told->second.second == 0 ? UINT64_MAX : told->second.second;
+  return told->second.second == 0 ? kHandicapOnTrial : told->second.second;
 }
 
 bool NodeState::majority_has_space(Mono at) const {

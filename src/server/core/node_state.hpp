@@ -62,6 +62,12 @@ constexpr uint64_t kRetrySoonMs = 20;  // during an election or the leader's fir
 constexpr DurationNs kReportIntervalNs = kNsPerSecond;
 constexpr DurationNs kReportLifetimeNs = 3 * kReportIntervalNs;
 
+// A member's handicap as leader is 0, the number of services that it could not serve, or one of
+// these. Earlier releases take them for numbers of services, which ranks them alike.
+constexpr uint64_t kHandicapOnTrial = uint64_t{1} << 32;   // a plugin file has never run on it
+constexpr uint64_t kHandicapNotReady = uint64_t{2} << 32;  // it loads code, or lags in applying
+constexpr uint64_t kHandicapRefuses = uint64_t{3} << 32;   // see refuses_leadership()
+
 struct Counters {
   uint64_t requests = 0, queries = 0, replies = 0, pushes = 0;
   uint64_t malformed_client = 0, malformed_peer = 0, foreign_peer = 0;
@@ -158,9 +164,9 @@ struct NodeState {
   bool majority_has_space(Mono now) const;
   // Whether the member has reported that it should lead only as a last resort
   // (members/leader_priority.hpp).
-  bool is_second_choice(NodeId id, Mono at) const { return faulty_services_of(id, at) != 0; }
-  uint64_t faulty_services_of(NodeId id, Mono now) const;  // the maximum if it gave no number
-  uint64_t unserved_services() const;  // that this node could not serve as leader
+  bool is_second_choice(NodeId id, Mono at) const { return handicap_of(id, at) != 0; }
+  uint64_t handicap_of(NodeId id, Mono now) const;  // as it has reported
+  uint64_t unserved_services() const;               // that this node could not serve as leader
   bool is_alone() const { return view.members.members.size() < 2; }
 
   const Options options;
@@ -217,6 +223,8 @@ struct NodeState {
   const std::set<ServiceNum>& catching_up = fields_.catching_up;
   const std::set<ServiceNum>& throttled = fields_.throttled;
   const std::set<ServiceNum>& backlog_full = fields_.backlog_full;
+  const std::set<ServiceNum>& loading_code = fields_.loading_code;
+  const std::set<ServiceNum>& awaiting_code = fields_.awaiting_code;
   const Mono& paused_until = fields_.paused_until;
   const Index& snapshot_index = fields_.snapshot_index;
   const ReplayTime& replay = fields_.replay;

@@ -262,6 +262,9 @@ void Contacts::take(const wire::PeerEnvelope& e, const wire::PeerContact& c, Mon
       if (c.about != node_.identity.node) return disk_is_known(e, c, now);
       if (c.disk == node_.identity.incarnation && admits(e, now)) eligibility_.vouched_for();
       return;
+    case wire::ContactReason::ready:
+      if (admits(e, now)) node_.edit(Owner<Contacts>()).second_choices.erase(e.from);
+      return;
     case wire::ContactReason::moved:
       return was_moved(e, now);
     default:

@@ -55,6 +55,7 @@ void Eligibility::update() {
   const bool votes = may_vote();
   node_.raft.set_passive(!votes);
   node_.raft.set_last_choice(node_.refuses_leadership());
+  if (on_update) on_update();
   if (votes == !node_.has(Trouble::nameless)) return;
   node_.set(Trouble::nameless);
   if (!votes && came_late_ && !other_disk_)

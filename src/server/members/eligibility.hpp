@@ -1,6 +1,7 @@
 // eligibility.hpp: whether this node may vote, campaign and bootstrap a cluster (eligibility.cpp).
 #pragma once
 
+#include <functional>
 #include <set>
 #include <vector>
 
@@ -15,6 +16,7 @@ class Eligibility {
   bool may_vote() const;
   // Passes the current eligibility to Raft. Call this after any change that affects it.
   void update();
+  std::function<void()> on_update;  // optional
 
   // Looks for vote requests in a member's messages. Requires: its frame was admitted.
   void asked(NodeId by, const std::vector<raft::Message>& messages);

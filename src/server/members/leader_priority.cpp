@@ -4,46 +4,82 @@
 #include <algorithm>
 #include <utility>
 
-#include "raft/membership.hpp"
-
 namespace raftcs::server {
 namespace {
 
 constexpr DurationNs kHandOnAgainNs = 30 * kNsPerSecond;  // after a failed transfer
 
-// Whether the leader could choose this node for its priority, although the node would refuse. Other
-// nodes send no report: it outlasts a restart, and would divert the next drain to a lower priority.
-bool declines_priority(const NodeState& node) {
-  if (!node.refuses_leadership()) return false;
-  const raft::Member* self = node.self();
-  const raft::Member* leader = raft::find_member(node.raft.membership(), node.view.leader);
-  return self != nullptr && leader != nullptr && leader->priority < self->priority;
-}
-
 }  // namespace
 
-void LeaderPriority::look(Mono now) {
+// A node that starts does not know its services until it has replayed its log, so it begins late.
+LeaderPriority::LeaderPriority(NodeState& node, LeadershipTransfer& transfer)
+    : node_(node),
+      transfer_(transfer),
+      round_{.goal = node.raft.commit_index(), .due = node.now},
+      may_be_listed_(node.raft.last_index() > Index(1)) {}
+
+// After a late round, the node must finish one in time, or have nothing left to apply.
+void LeaderPriority::follow_applying(Mono now) {
+  const bool is_overdue = now >= round_.due;
+  if (node_.applied < round_.goal) {
+    round_.is_late = round_.is_late || is_overdue;
+    return;
+  }
+  const Index commit = node_.raft.commit_index();
+  round_ = {};
+  if (node_.applied < commit)
+    round_ = {commit, now + node_.options.election_timeout_ns, is_overdue};
+}
+
+uint64_t LeaderPriority::find_handicap() const {
+  if (!node_.can_take_part()) return 0;
+  if (node_.refuses_leadership()) return kHandicapRefuses;
+  if (round_.is_late || !node_.loading_code.empty() || !node_.catching_up.empty())
+    return kHandicapNotReady;
+  if (faults_ > 0) return faults_;
   const CallWatch* calls = node_.environment.calls;
-  const bool on_trial = calls != nullptr && calls->any_on_trial() && !node_.is_alone();
-  const bool is = node_.can_take_part() &&
-                  (on_trial || node_.unserved_services() > 0 || declines_priority(node_));
-  if (std::exchange(faults_, node_.unserved_services()) < node_.unserved_services()) since_ = now;
-  if (is == is_) return;
-  is_ = is;
-  since_ = now;
-  tell_at_ = is ? now : Mono::never();
-  node_.raft.set_second_choice(is);
+  return calls != nullptr && calls->any_on_trial() && !node_.is_alone() ? kHandicapOnTrial : 0;
+}
+
+void LeaderPriority::look(Mono now) {
+  if (node_.identity.witness) return;
+  follow_applying(now);
+  if (const uint64_t faults = node_.unserved_services(); std::exchange(faults_, faults) < faults)
+    since_ = now;
+  if (const uint64_t handicap = find_handicap(); std::exchange(handicap_, handicap) != handicap) {
+    report_at_ = now;
+    node_.raft.set_second_choice(handicap != 0);
+    node_.raft.set_unready(handicap == kHandicapNotReady, now);
+  }
+  next_ = round_.is_late ? report_at_ : std::min(report_at_, round_.due);
+}
+
+// The report leaves together with this node's first answer to that leader.
+void LeaderPriority::leader_changed(Mono now) {
+  look(now);
+  report();
 }
 
 void LeaderPriority::tick(Mono now) {
   look(now);
-  if (!is_) return;
-  tell_at_ = node_.can_take_part() ? now + kReportIntervalNs : Mono::never();
-  if (node_.serving()) return hand_over_if_better(now);
-  if (node_.view.leader && !node_.leads())
-    node_.send_contact(node_.view.leader, node_.view.leader,
-                       {node_.own.peer_address, wire::ContactReason::second_choice,
-                        Index(node_.unserved_services()), ""});
+  if (now < report_at_) return;
+  report_at_ = handicap_ != 0 ? now + kReportIntervalNs : Mono::never();
+  if (node_.serving()) hand_over_if_better(now);
+  report();
+  look(now);
+}
+
+// Earlier releases read `ready` as a greeting, which has no effect without an address.
+void LeaderPriority::report() {
+  const NodeId leader = node_.view.leader;
+  if (!leader || node_.leads() || !node_.can_take_part() || node_.identity.witness) return;
+  if (handicap_ != 0)
+    node_.send_contact(
+        leader, leader,
+        {node_.own.peer_address, wire::ContactReason::second_choice, Index(handicap_), ""});
+  else if (may_be_listed_)
+    node_.send_contact(leader, leader, {"", wire::ContactReason::ready, Index(), ""});
+  may_be_listed_ = handicap_ != 0;
 }
 
 // Waits kReportLifetimeNs first, so that other members with the same fault have reported it.

@@ -1,12 +1,12 @@
-// leader_priority.hpp: deprioritizes a node as leader if a decoupled service is stalled on it or a
-// plugin file has never run on it (plugins/plugin_trials.hpp).
+// leader_priority.hpp: finds this node's handicap as a leader (core/node_state.hpp), and reports
+// it.
 //
-// Such a node campaigns later than the others and notifies the leader, which prefers other transfer
-// targets. A leader with a stalled service transfers leadership if a voter has fewer faulty
-// services; the contact's index carries that count. It backs off after a futile attempt.
+// A node with a handicap campaigns later than the others, and the leader ranks it lower
+// (raft/ranking.hpp). It reports each change at once, also to a new leader, and repeats the report
+// while the handicap lasts. A voter that reports nothing counts as ready.
 //
-// A voter with a higher priority than the leader also notifies it while the voter refuses
-// leadership, because every refused transfer pauses commands.
+// A leader with a faulty service transfers leadership if a voter has fewer faulty services. It
+// backs off after a futile attempt.
 //
 // Threads: none.
 #pragma once
@@ -17,22 +17,35 @@ namespace raftcs::server {
 
 class LeaderPriority {
  public:
-  LeaderPriority(NodeState& node, LeadershipTransfer& transfer)
-      : node_(node), transfer_(transfer) {}
+  LeaderPriority(NodeState& node, LeadershipTransfer& transfer);
 
-  void look(Mono now);  // call after any change that affects the priority
+  void look(Mono now);  // call after any change that affects the handicap
+  void leader_changed(Mono now);
   void tick(Mono now);
-  Mono next() const { return tell_at_; }
+  Mono next() const { return next_; }
 
  private:
+  // The time in which the node applies what was committed when the round began.
+  struct ApplyRound {
+    Index goal{};
+    Mono due = Mono::never();  // never: nothing was left to apply
+    bool is_late = false;      // this round, or the one before it
+  };
+
+  void follow_applying(Mono now);
+  uint64_t find_handicap() const;
+  void report();
   void hand_over_if_better(Mono now);
 
   NodeState& node_;
   LeadershipTransfer& transfer_;
-  bool is_ = false;
-  size_t faults_ = 0;
+  ApplyRound round_;
+  uint64_t handicap_ = 0;
+  bool may_be_listed_;  // the leader may still have a report, perhaps from before a restart
+  uint64_t faults_ = 0;
   Mono since_;  // time of the last new fault
-  Mono tell_at_ = Mono::never();
+  Mono report_at_ = Mono::never();
+  Mono next_ = Mono::never();
   Mono again_;  // earliest time of the next transfer attempt
 };
 

@@ -1,5 +1,7 @@
 // leadership_transfer.cpp: see leadership_transfer.hpp.
 //
+// Every choice of a successor uses the ranking in raft/ranking.hpp.
+//
 // A leader transfers leadership to the best voter while it is draining or stopping, its apply
 // thread is stalled or restoring a snapshot, or its state has diverged. It retries each voter in
 // turn, pausing between attempts to let blocked proposals through. Such a node also refuses
@@ -20,7 +22,6 @@
 #include "server/members/leadership_transfer.hpp"
 
 #include <algorithm>
-#include <tuple>
 #include <utility>
 
 #include "raft/membership.hpp"
@@ -40,13 +41,7 @@ constexpr DurationNs kDrainWaitNs = 10 * kNsPerSecond;
 constexpr size_t kDrainsMax = 256;
 constexpr size_t kTransfersWaitingMax = 64;
 constexpr DurationNs kPreferMaxNs = 300 * kNsPerSecond;
-
-// Returns the peer's member if it is a reachable voter with valid data, or null.
-const raft::Member* possible_successor(const NodeState& node, const raft::PeerProgress& peer) {
-  const raft::Member* m = raft::find_member(node.raft.membership(), peer.id);
-  if (m == nullptr || m->role != raft::MemberRole::voter || m->witness) return nullptr;
-  return peer.recently_active && !node.out_of_service.contains(peer.id) ? m : nullptr;
-}
+constexpr DurationNs kPreferForgetNs = 30 * kNsPerSecond;  // after the end of a pause
 
 }  // namespace
 
@@ -61,20 +56,34 @@ LeadershipTransfer::LeadershipTransfer(NodeState& node, Clients& clients, Eligib
                  "too many calls are waiting for this transfer"),
       drains_(clients, AnsweredBy::node, kDrainsMax, "too many drain calls wait already") {}
 
-const raft::Member* LeadershipTransfer::best_successor(uint64_t faults_max) const {
-  const raft::Member* best = nullptr;
-  std::tuple<bool, bool, uint64_t, bool, bool, uint8_t, Index> best_key;
-  for (const raft::PeerProgress& p : node_.raft.status().peers) {
-    const raft::Member* m = possible_successor(node_, p);
-    if (m == nullptr || node_.faulty_services_of(p.id, node_.now) > faults_max) continue;
-    const std::tuple key(!handed_to_.contains(p.id), node_.has_space(p.id, node_.now),
-                         ~node_.faulty_services_of(p.id, node_.now), !pace_.is_slow(p.id),
-                         p.match >= node_.raft.commit_index(), m->priority, p.match);
-    if (best != nullptr && key <= best_key) continue;
-    best = m;
-    best_key = key;
+// Returns the reachable voters with valid data.
+std::vector<raft::Contender> LeadershipTransfer::contenders() const {
+  std::vector<raft::Contender> all = node_.raft.contenders();
+  std::erase_if(all, [this](const raft::Contender& each) {
+    return !each.is_reachable || node_.out_of_service.contains(each.id);
+  });
+  for (raft::Contender& each : all) {
+    each.has_space = node_.has_space(each.id, node_.now);
+    each.handicap = node_.handicap_of(each.id, node_.now);
+    each.is_slow = pace_.is_slow(each.id);
   }
-  return best;
+  return all;
+}
+
+const raft::Member* LeadershipTransfer::best_successor(uint64_t faults_max) const {
+  std::vector<raft::Contender> all = contenders();
+  std::erase_if(all, [=](const raft::Contender& each) { return each.handicap > faults_max; });
+  for (raft::Contender& each : all) each.was_tried = handed_to_.contains(each.id);
+  const raft::Contender* best = raft::best_contender(all);
+  return best == nullptr ? nullptr : raft::find_member(node_.raft.membership(), best->id);
+}
+
+// A leader that loses its vote hands over as soon as that is committed.
+void LeadershipTransfer::membership_changed() {
+  const raft::Member* self = node_.self();
+  if (!node_.leads() || (self != nullptr && self->role == raft::MemberRole::voter)) return;
+  const raft::Member* best = best_successor();
+  node_.raft.name_successor(best != nullptr ? best->id : NodeId());
 }
 
 // Returns true while a transfer is in progress.
@@ -98,7 +107,7 @@ void LeadershipTransfer::began(Mono now) {
   }
   if (node_.drain == Drain::on) hand_over_at_ = now;
   prefer_at_ = now + kPreferNs;
-  prefer_goal_.reset();
+  if (node_.raft.has_taken_over()) backoff_ = {};
 }
 
 void LeadershipTransfer::lost() {
@@ -143,7 +152,8 @@ void LeadershipTransfer::set_drain(Drain drain) {
 
 void LeadershipTransfer::leader_cannot_serve(uint64_t services) {
   const bool is_drained_follower = node_.drain == Drain::on || node_.drain == Drain::needed;
-  if (is_drained_follower && services > node_.unserved_services()) set_drain(Drain::needed);
+  if (is_drained_follower && services > node_.unserved_services() && services < kHandicapOnTrial)
+    set_drain(Drain::needed);
 }
 
 // Without a table service, no code report would make this leader hand back.
@@ -292,44 +302,26 @@ void LeadershipTransfer::end_transfer(const Status& status) {
       status, text_of(json{{"leader", node_.view.leader.value}, {"transferring_to", op.to.value}}));
 }
 
-// Returns the voter with the highest priority above this node's that has the log up to `stored`, or
-// null. Its latency does not count, because a distant voter looks like one with a slow disk. A
-// voter that has found its own disk slow reports that it is a second choice.
-const raft::Member* LeadershipTransfer::preferred_voter(Index stored) const {
-  const raft::Member* const self = node_.self();
-  if (self == nullptr) return nullptr;
-  const raft::Member* best = self;
-  for (const raft::PeerProgress& p : node_.raft.status().peers) {
-    const raft::Member* m = possible_successor(node_, p);
-    if (m != nullptr && m->priority > best->priority && p.match >= stored &&
-        node_.has_space(p.id, node_.now) && !node_.is_second_choice(p.id, node_.now))
-      best = m;
-  }
-  return best == self ? nullptr : best;
-}
-
-// Transfers leadership to a reachable, caught-up voter with a higher priority. Attempts back off,
-// because a voter that keeps returning leadership (it drains or flaps) costs an election each time.
+// Transfers leadership to the best voter, if that is fit and has a higher priority.
+//
+// Attempts back off, because each pauses commands if it fails, or if its target soon crashes or is
+// cut off. The back-off ends if leadership comes back by a transfer (began()): an operator has
+// asked for that, or the target has a handicap, which it reports.
 void LeadershipTransfer::prefer(Mono now) {
   prefer_at_ = now + kPreferNs;
-  const std::optional<Index> goal = std::exchange(prefer_goal_, std::nullopt);
-  if (!node_.serving() || node_.stopping || node_.is_draining() || now < preferred_until_ || op_ ||
+  const raft::Member* const self = node_.self();
+  if (self == nullptr || !node_.serving() || node_.stopping || node_.is_draining() || op_ ||
       changes_.running())
     return;
-  const raft::Member* best = preferred_voter(goal.value_or(node_.raft.commit_index()));
-  if (best == nullptr) {
-    if (goal || preferred_voter(Index()) == nullptr) return;
-    // Under load, a voter that commits do not need never has the latest one. It has caught up if it
-    // stores the present one in half the time that a transfer allows.
-    prefer_goal_ = node_.raft.commit_index();
-    prefer_at_ = now + node_.options.election_timeout_ns / 2;
-    return;
-  }
-  node_.log_line(RAFTCS_LOG_INFO, "node " + to_string(best->id) +
-                                      " has a higher priority and is given "
-                                      "leadership");
-  prefer_pause_ns_ = std::clamp(2 * prefer_pause_ns_, kPreferNs, kPreferMaxNs);
-  preferred_until_ = now + prefer_pause_ns_;
+  const std::vector<raft::Contender> all = contenders();
+  const raft::Contender* best = raft::best_contender(all);
+  if (best == nullptr || !best->is_fit() || best->priority <= self->priority) return;
+  if (best->id != backoff_.target || now >= backoff_.until + kPreferForgetNs) backoff_ = {best->id};
+  if (now < backoff_.until) return;
+  node_.log_line(RAFTCS_LOG_INFO,
+                 "node " + to_string(best->id) + " has a higher priority and is given leadership");
+  backoff_.pause_ns = std::clamp(2 * backoff_.pause_ns, kPreferNs, kPreferMaxNs);
+  backoff_.until = now + backoff_.pause_ns;
   node_.raft.transfer_leadership(best->id, now);
 }
 

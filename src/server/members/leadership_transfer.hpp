@@ -19,9 +19,8 @@ class LeadershipTransfer {
   LeadershipTransfer(NodeState& node, Clients& clients, Eligibility& eligibility,
                      MemberChanges& changes, const StorageLatency& pace);
 
-  // Returns the best transfer target, or null. In order, it prefers a voter that has not been
-  // tried, has disk space, has fewer faulty services, has no slow disk, is caught up, has a higher
-  // priority, and has a longer log. It skips voters with more than `faults_max` faulty services.
+  // Returns the best transfer target (raft/ranking.hpp), or null. It skips voters whose handicap is
+  // above `faults_max`.
   const raft::Member* best_successor(uint64_t faults_max = UINT64_MAX) const;
   // Returns true while a transfer is in progress.
   bool hand_over(Mono now, uint64_t faults_max = UINT64_MAX);
@@ -31,6 +30,7 @@ class LeadershipTransfer {
 
   void began(Mono now);  // this node has started serving as leader
   void lost();           // this node has lost leadership
+  void membership_changed();
   void tick(Mono now);
   void drive(Mono now);  // called in each event-loop iteration
   bool running() const { return op_.has_value(); }
@@ -60,13 +60,18 @@ class LeadershipTransfer {
     Mono deadline;
     bool tried = false;
   };
+  struct Backoff {  // of the transfers by priority
+    NodeId target{};
+    DurationNs pause_ns = 0;
+    Mono until{};
+  };
 
+  std::vector<raft::Contender> contenders() const;
   void keep_handing_over(Mono now);
   void set_drain(Drain drain);
   void review_last_resort(Mono now);
   void decide_drain(Mono now);
   void drive_transfer(Mono now);
-  const raft::Member* preferred_voter(Index stored) const;
   void prefer(Mono now);
 
   NodeState& node_;
@@ -80,9 +85,7 @@ class LeadershipTransfer {
   std::optional<Transfer> op_;
   WaitingCalls<> transfers_;  // the callers that wait for op_
   Mono prefer_at_ = Mono::never();
-  std::optional<Index> prefer_goal_;  // what a preferred voter that lagged must have by then
-  Mono preferred_until_;              // earliest time of the next transfer by priority
-  DurationNs prefer_pause_ns_ = 0;
+  Backoff backoff_;
   WaitingCalls<> drains_;  // answered when another member leads
   Mono drains_until_ = Mono::never();
   Mono review_at_ = Mono::never();  // of Drain::needed and Drain::last_resort

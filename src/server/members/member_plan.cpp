@@ -67,7 +67,7 @@ Status add(Membership& m, const MemberChange& c) {
   fresh.peer_address = c.peer_address;
   fresh.client_address = c.client_address;
   fresh.incarnation = c.incarnation;
-  fresh.priority = c.priority;
+  fresh.priority = c.priority.value_or(raft::kPriorityDefault);
   fresh.role = c.witness ? MemberRole::voter : MemberRole::learner;
   fresh.witness = c.witness;
   if (const Member* witness = raft::find_witness(m); c.witness && witness != nullptr)
@@ -114,6 +114,10 @@ Status replace(Membership& m, const MemberChange& c, MemberPlan* plan) {
   if (old->role != MemberRole::voter)
     return bad_plan(name_of(c.id) + " does not vote: remove it, and promote the other");
   RCS_TRY(promote(m, c.other, plan));
+  // A learner that was given a priority keeps it. That of a witness has never had an effect.
+  Member& fresh = *find(m, c.other);
+  if (fresh.priority == raft::kPriorityDefault && !old->witness) fresh.priority = old->priority;
+  fresh.priority = c.priority.value_or(fresh.priority);
   return remove(m, c.id);
 }
 
@@ -131,6 +135,7 @@ Status readmit(Membership& m, const MemberChange& c) {
                                       " runs with the disk that the cluster knows; "
                                       "there is nothing to replace"};
   member->incarnation = c.incarnation;
+  member->priority = c.priority.value_or(member->priority);
   member->returning = member->returning || member->role == MemberRole::voter;
   member->role = MemberRole::learner;
   return check_addresses(m, *member);
@@ -138,7 +143,7 @@ Status readmit(Membership& m, const MemberChange& c) {
 
 Status set_priority(Membership& m, const MemberChange& c) {
   RCS_ASSIGN(member, existing(m, c.id));
-  member->priority = c.priority;
+  member->priority = c.priority.value_or(raft::kPriorityDefault);
   return Status::ok();
 }
 

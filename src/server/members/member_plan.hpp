@@ -16,6 +16,7 @@
 // Threads: none.
 #pragma once
 
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -43,7 +44,7 @@ struct MemberChange {
   std::string peer_address;
   std::string client_address;
   Uuid incarnation;  // zero: bound when the node is heard
-  uint8_t priority = raft::kPriorityDefault;
+  std::optional<uint8_t> priority;  // none: the default, or that of the member that is replaced
   bool witness = false;  // add
 };
 using MemberStep = std::vector<MemberChange>;

@@ -29,7 +29,11 @@ struct Members {
         slow_disk(node, eligibility, transfer, pace),
         second_choice(node, transfer),
         healing(node, standing, contacts, changes, now),
-        node_(node) {}
+        node_(node) {
+    eligibility.on_update = [this] { second_choice.look(node_.now); };
+  }
+  Members(const Members&) = delete;  // its components refer to each other
+  Members& operator=(const Members&) = delete;
 
   void tick(Mono now);
   Mono next() const;  // when tick() is to be called
@@ -54,6 +58,7 @@ struct Members {
   void membership_changed(const raft::Membership& before, Mono now) {
     contacts.membership_changed(before, now);
     healing.look_for_returning(now);
+    transfer.membership_changed();
   }
   void leader_changed(Mono now);
   void won(Mono now) { absences.began(now); }  // elected, but not serving yet

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "raft/membership.hpp"
 #include "server/core/library_record.hpp"
 #include "server/recovery/archive.hpp"
 #include "server/recovery/index_jump.hpp"
@@ -111,6 +112,11 @@ Result<size_t> fill_directory(sys::FileSystem& fs, const Options& options, Sourc
   self.incarnation = identity.incarnation;
   self.peer_address = options.peer_advertise;
   self.client_address = options.client_advertise;
+  const auto keep_priority = [&self](const raft::Membership& former) {
+    if (const raft::Member* same = raft::find_member(former, self.id))
+      self.priority = same->priority;
+  };
+  keep_priority(source.plan.backup.file.snapshot.meta.membership);
   RCS_ASSIGN(snapshot, copy_snapshot(*dir, source.plan.backup.file.snapshot, self));
   RCS_TRY(copy_files(fs, options.data_dir, source.plan.backup));
   storage::WriteBatch begin;
@@ -128,6 +134,7 @@ Result<size_t> fill_directory(sys::FileSystem& fs, const Options& options, Sourc
     for (raft::Entry& entry : entries) {
       sessions.add(entry);
       if (entry.type != raft::EntryType::config) continue;
+      if (const auto former = raft::decode_membership(entry.payload)) keep_priority(*former);
       entry.type = raft::EntryType::noop;  // so the former members are not contacted
       entry.payload = {};
     }

@@ -2,7 +2,6 @@
 #include "server/tables/code_leadership.hpp"
 
 #include <algorithm>
-#include <tuple>
 
 namespace raftcs::server {
 
@@ -11,7 +10,8 @@ void CodeLeadership::consider(const std::vector<Successor>& successors, size_t r
   if (!node_.serving() || node_.stopping || node_.now < attempt_.again_at) return;
   const uint64_t own = node_.unserved_services();
   const bool is_last_resort = node_.drain == Drain::last_resort;
-  std::vector<std::tuple<bool, uint64_t, bool, NodeId>> ranked;
+  const std::vector<raft::Contender> voters = node_.raft.contenders();
+  std::vector<raft::Contender> ranked;
   for (const Successor& one : successors) {
     uint64_t unserved = one.unserved;
     for (const Successor& each : successors)
@@ -24,11 +24,18 @@ void CodeLeadership::consider(const std::vector<Successor>& successors, size_t r
         is_last_resort && !one.is_drained &&
         static_cast<size_t>(std::ranges::count_if(successors, runs_service)) >= running_services;
     const bool wins_tie = one.activates || relieves;
-    if ((unserved < own || (unserved == own && wins_tie)) && node_.has_space(one.id, node_.now))
-      ranked.emplace_back(one.id == attempt_.target, unserved, one.is_drained, one.id);
+    const auto voter = std::ranges::find(voters, one.id, &raft::Contender::id);
+    const bool is_better = unserved < own || (unserved == own && wins_tie);
+    if (!is_better || voter == voters.end() || !node_.has_space(one.id, node_.now)) continue;
+    ranked.push_back(*voter);
+    ranked.back().was_tried = one.id == attempt_.target;
+    ranked.back().handicap = 2 * unserved + (one.is_drained ? 1 : 0);  // a drain only breaks a tie
   }
-  if (ranked.empty()) return;
-  const auto [was_tried, unserved, is_drained, target] = std::ranges::min(ranked);
+  const raft::Contender* best = raft::best_contender(ranked);
+  if (best == nullptr) return;
+  const NodeId target = best->id;
+  const uint64_t unserved = best->handicap / 2;
+  const bool is_drained = best->handicap % 2 == 1;
   attempt_.target = target;
   attempt_.pause_ns =
       std::max(2 * node_.options.election_timeout_ns, std::min(2 * attempt_.pause_ns, kPauseMaxNs));

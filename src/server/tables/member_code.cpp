@@ -303,13 +303,15 @@ ServiceFault MemberCode::why_no_commands(const std::string& name) const {
     for (const std::string& hazard : tables::review_code(applied_->tree(), *running_).hazards())
       text += ". It has a hazard: " + hazard;
   if (!missing_index_.empty()) text += ". It " + missing_index_text(missing_index_);
+  const FaultCode code =
+      is_digest_superseded ? FaultCode::code_superseded : FaultCode::code_inactive;
+  if (is_reloading()) return code_fault(code, text + ". Its new file is still loading");
   if (!is_digest_superseded) text += same_files_advice();
   text += ". Deploy the same code on every member";
   if (running_ || is_held)
     text += std::string(is_digest_superseded ? ", or roll the cluster back to" : ", or activate") +
             " this code with: " + accept_command(name, report_.digest);
-  return code_fault(is_digest_superseded ? FaultCode::code_superseded : FaultCode::code_inactive,
-                    text);
+  return code_fault(code, text);
 }
 
 std::optional<ServiceFault> MemberCode::warning(const std::string& name) const {

@@ -43,6 +43,7 @@ class MemberCode {
   const std::string& file_name() const { return file_name_; }
   bool is_level_outdated() const { return level_ != node_.cluster_level; }
   bool is_loading() const;  // its first file or its copy, so it cannot run commands yet
+  bool is_reloading() const { return stage_ == FileStage::reload; }  // its file has changed
   bool is_revived() const { return is_revived_; }  // the active code was adopted though superseded
   bool leaves_calls_to_others() const;
   bool may_await_index() const { return may_await_index_; }  // and it lacks the active code

@@ -16,6 +16,7 @@ namespace {
 // A leader without code first tries to transfer leadership (members/leader_priority.hpp).
 constexpr DurationNs kTransferPatienceNs = kReportLifetimeNs + 2 * kNsPerSecond;
 constexpr DurationNs kPendingWarningNs = 5 * kNsPerSecond;  // most deployments are done sooner
+constexpr DurationNs kReloadWarningNs = 30 * kNsPerSecond;  // also on a busy machine
 constexpr int64_t kLateTimerMs = 5000;
 constexpr DurationNs kLateErrorWarningNs = 300 * kNsPerSecond;
 constexpr DurationNs kHangWarningNs = 10 * kNsPerSecond;
@@ -31,6 +32,13 @@ tables::Limits table_limits(const Options& o) {
   if (o.frame_bytes_max > taken)
     limits.transaction_bytes = std::min(limits.transaction_bytes, o.frame_bytes_max - taken);
   return limits;
+}
+
+void list_service(std::set<ServiceNum>* services, ServiceNum service, bool is_listed) {
+  if (is_listed)
+    services->insert(service);
+  else
+    services->erase(service);
 }
 
 }  // namespace
@@ -56,6 +64,8 @@ TableService::TableService(NodeState& node, Clients& clients, Sessions& sessions
 std::vector<tables::Request> TableService::close() {
   add_table_job(&node_.out.tables, service_, CloseTables{});
   node_.set_service_fault(Owner<TableService>(), service_, std::nullopt);
+  node_.edit(Owner<TableService>()).loading_code.erase(service_);
+  node_.edit(Owner<TableService>()).awaiting_code.erase(service_);
   sessions_.renewal.service_dropped(service_);
   queries_.close({RAFTCS_ERR_NOT_FOUND, "the service was dropped"});
   sessions_.usage.close(service_);
@@ -131,8 +141,10 @@ void TableService::code_changed() {
   const auto since = [this](bool holds, Mono before) {
     return holds ? std::min(before, node_.now) : Mono::never();
   };
-  without_code_since_ =
-      since(!report.can_run_commands && !member_code_.is_loading(), without_code_since_);
+  const bool lacks_code = !report.can_run_commands && !member_code_.is_loading();
+  if (lacks_code && without_code_since_ == Mono::never() && code_ != nullptr)
+    outvoted_at_ = node_.now;
+  without_code_since_ = since(lacks_code, without_code_since_);
   pending_since_ = since(member_code_.unfinished_rollout({}) ||
                              (member_code_.is_loading() && member_code_.record().number != 0),
                          pending_since_);
@@ -151,7 +163,13 @@ void TableService::code_changed() {
   is_superseded_ = code_ != nullptr && !report.can_run_commands &&
                    tables::is_superseded(tables_->tree(), code_->digest);
   sessions_.renewal.set_table_service(service_, has_session_hooks());
+  publish_loading();
   publish_health();
+}
+
+void TableService::publish_loading() {
+  list_service(&node_.edit(Owner<TableService>()).loading_code, service_,
+               member_code_.is_loading() || command_worker_.is_starting(code_));
 }
 
 // The history has the findings of a deployment, also once the schema has changed.
@@ -188,6 +206,8 @@ CodeFacts TableService::code_facts() const {
 
 std::string TableService::why_no_code() const {
   const ServiceFault* fault = node_.fault_or_warning(service_);
+  if (node_.awaiting_code.contains(service_))
+    return label() + " is waiting for the newly deployed code on this member";
   return fault != nullptr ? fault->status.text() : label() + " has no code that it can run";
 }
 
@@ -320,14 +340,28 @@ Mono TableService::pending_warning_at() const {
   return pending_since_ == Mono::never() ? pending_since_ : pending_since_ + kPendingWarningNs;
 }
 
+// In every deployment, a majority may activate the code before the last member has loaded it.
+Mono TableService::outvoted_warning_at() const {
+  if (outvoted_at_ == Mono::never()) return outvoted_at_;
+  return outvoted_at_ + (member_code_.is_reloading() ? kReloadWarningNs : kPendingWarningNs);
+}
+
 void TableService::publish_health() {
   health_at_ = Mono::never();
   delay_review_at_ =
       sessions_.usage.has_lasting_delay(service_) ? node_.now + kNsPerSecond : Mono::never();
   for (const Mono at : {critical_at(), pending_warning_at(), late_warning_at_, late_error_until_,
-                        killed_warning_until_, delay_review_at_})
+                        killed_warning_until_, delay_review_at_, outvoted_warning_at()})
     if (at > node_.now) health_at_ = std::min(health_at_, at);
   std::optional<ServiceFault> fault = find_fault();
+  const bool awaits_code = outvoted_at_ != Mono::never() && node_.now < outvoted_warning_at() &&
+                           fault && fault->lacks_active_code() && code_ != nullptr &&
+                           !node_.is_alone();
+  list_service(&node_.edit(Owner<TableService>()).awaiting_code, service_, awaits_code);
+  if (awaits_code)
+    fault.reset();
+  else
+    outvoted_at_ = Mono::never();
   if (fault) fault->status = {fault->status.code(), label() + fault->status.text()};
   if (!node_.set_service_fault(Owner<TableService>(), service_, fault) || !fault ||
       fault->code == FaultCode::timer_failing)
@@ -356,6 +390,7 @@ void TableService::log_failure(const std::string& text) {
 void TableService::ran(TablesRan&& done) {
   if (done.worker == tables::kCommandWorker) {
     command_worker_.job_done(done.result, node_.now);
+    if (!node_.loading_code.empty()) publish_loading();
     if (evaluator_ && done.epoch == epoch_)
       evaluator_->batch_done(std::move(done.result), node_.now);
   } else {

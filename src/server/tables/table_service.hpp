@@ -97,9 +97,11 @@ class TableService final : private tables::SessionView {
   Mono fails_calls_at() const;
   Mono critical_at() const;
   Mono pending_warning_at() const;
+  Mono outvoted_warning_at() const;
   void watch_lateness(tables::Clocks now);
   void watch_running_batch();
   void watch_delay();
+  void publish_loading();
   void publish_health();
   void note_start_failure();
   void post(uint64_t epoch, tables::BatchJob&& job);
@@ -128,6 +130,7 @@ class TableService final : private tables::SessionView {
   uint64_t logged_deployment_ = 0;
   // Since when this member cannot run commands, and since when it loads or awaits a majority.
   Mono without_code_since_ = Mono::never(), pending_since_ = Mono::never();
+  Mono outvoted_at_ = Mono::never();  // its code stopped being active, and health has yet to warn
   Mono late_warning_at_ = Mono::never();  // unless the timers catch up before
   Mono late_error_until_;                 // the end of that warning
   std::array<Mono, 2> killed_at_{Mono::never(), Mono::never()};  // for each WorkerRole

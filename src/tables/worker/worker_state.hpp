@@ -28,6 +28,11 @@ class WorkerState {
   void job_done(const BatchResult& result, Mono now);
 
   Phase phase() const { return phase_; }
+  bool is_starting(
+      const std::shared_ptr<Code>& wanted) const {  // or is about to, for the first time
+    return wanted != nullptr &&
+           (wanted != code_ || (phase_ == Phase::changing && start_failure_.empty()));
+  }
   Mono since() const { return since_; }  // when the phase began
   Mono retry_at() const { return phase_ == Phase::failed ? since_ + retry_ns_ : Mono::never(); }
   const std::string& start_failure() const { return start_failure_; }  // until a start succeeds

@@ -69,6 +69,54 @@ TEST_F(ConnectionEnded, ANodeCampaignsAtOnceIfTheEarlierCandidateLacksEntries) {
   EXPECT_EQ(patience(), 0);
 }
 
+// Node 3 has lost its leader, node 2, and has asked for pre-votes.
+class StandingBack : public ConnectionEnded {
+ protected:
+  void ask_after_losing_the_leader(const Membership& members) {
+    options_.id = NodeId(3);
+    BootImage image;
+    image.hard_state.term = Term(2);
+    image.entries = {config_entry(1, 1, members)};
+    node_.emplace(options_, std::move(image), now_);
+    get(2, 2, append(1, 1, 1));
+    node_->connection_ended(NodeId(2), now_);
+    tick_election();
+    ASSERT_EQ(node_->role(), Role::pre_candidate);
+  }
+  bool grants_node_1() {
+    return only<VoteResponse>(get(1, 3, VoteRequest{true, false, Index(1), Term(1)}))->granted;
+  }
+  Role role_after_a_grant() {
+    get(1, 3, VoteResponse{true, true, Term(3)});
+    return node_->role();
+  }
+};
+
+TEST_F(StandingBack, AVoterThatGrantsALowerIdsPreVoteDoesNotCampaign) {
+  ask_after_losing_the_leader(three());
+  EXPECT_TRUE(grants_node_1());
+  EXPECT_EQ(role_after_a_grant(), Role::follower);
+}
+
+TEST_F(StandingBack, NotForALowerPriority) {
+  Membership members = three();
+  members.members[0].priority = 99;
+  ask_after_losing_the_leader(members);
+  EXPECT_TRUE(grants_node_1());
+  EXPECT_EQ(role_after_a_grant(), Role::candidate);
+}
+
+// Node 1 gets no replies, say, and asks for ever.
+TEST_F(StandingBack, ALowerIdThatCannotWinDelaysTheOthersOnlyBriefly) {
+  ask_after_losing_the_leader(three());
+  EXPECT_TRUE(grants_node_1());
+  EXPECT_LT(patience(), options_.election_timeout_ns * 2 / 3);
+  tick_election();
+  now_ = now_ + options_.election_timeout_ns / 2;
+  EXPECT_TRUE(grants_node_1());
+  EXPECT_EQ(role_after_a_grant(), Role::candidate);
+}
+
 // The node waits only as long as the write takes, not for an election timeout.
 TEST_F(ConnectionEnded, ThePreVoteWaitsForPendingWrites) {
   follow();

@@ -41,7 +41,8 @@ TEST(Contact, RoundTripForEveryReason) {
         ContactReason::other_cluster, ContactReason::heal, ContactReason::admitted,
         ContactReason::little_space, ContactReason::asks_disk, ContactReason::knows_disk,
         ContactReason::moved, ContactReason::time_of_day,
-        ContactReason::second_choice, ContactReason::save_lags, ContactReason::code}) {
+        ContactReason::second_choice, ContactReason::save_lags, ContactReason::code,
+        ContactReason::ready}) {
     PeerContact c = contact(), read;
     c.reason = reason;
     if (reason == ContactReason::asks_disk || reason == ContactReason::knows_disk) {

@@ -174,6 +174,21 @@ TEST_F(BackupTest, ABackupOfTheLargestClusterCanBeRead) {
   EXPECT_EQ(backup->snapshot.meta, meta);
 }
 
+TEST_F(BackupTest, ARestoredMemberKeepsThePriorityOfItsId) {
+  const std::string change = R"({"changes":[{"do":"priority","id":1,"priority":30}]})";
+  ASSERT_TRUE(cluster_.admin(lead_, "member_change", change).status.is_ok());
+  ASSERT_TRUE(cluster_.admin(lead_, "snapshot").status.is_ok());
+  NodeHarness fresh(1);
+  fresh.kill(1);
+  fresh.wipe(1);
+  put(fresh.disk(1), kFile, read_backup(cluster_, lead_, begin()));
+  fresh.options(1).cluster.clear();
+  fresh.options(1).restore = kFile;
+  fresh.start(1);
+  ASSERT_EQ(fresh.wait_for_leader(), 1u);
+  EXPECT_EQ(fresh.node(1).raft().membership().members.at(0).priority, 30);
+}
+
 TEST_F(BackupTest, RestoresIntoANewCluster) {
   NodeHarness fresh(1);
   fresh.kill(1);

@@ -1,0 +1,49 @@
+// sim_priorities.hpp: leader priorities, programs that start slowly, and members of release 0.8.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "sim/sim_node.hpp"
+
+namespace raftcs::sim {
+
+class Cluster;
+
+void draw_priorities(Profile* profile);
+
+class SimPriorities {
+ public:
+  explicit SimPriorities(Cluster& cluster);
+
+  void change_priorities();             // again and again, until the faults stop
+  Mono code_loads_at(const SimNode& n);  // of a program that the node starts now
+  // What arrives of the frame, if its sender or its receiver stands for release 0.8.
+  std::optional<Bytes> between_releases(const SimNode& from, NodeId to, const Bytes& frame) const;
+  void check();  // L10; requires: the cluster has healed
+
+ private:
+  bool is_old(NodeId id) const;
+  bool can_serve(const raft::Member& member) const;
+  int best_priority(NodeId without) const;
+  int priority_of(NodeId id) const;
+  bool await(const std::string& what, DurationNs bound_ns, const std::function<bool()>& condition);
+  SimNode* await_best(const std::string& after, DurationNs bound_ns);
+  DurationNs correction_ns() const;
+  void check_stays(const SimNode& leader);
+  void check_successor(const SimNode& former, const std::string& cause);
+  bool can_hand_over() const;
+  void drain(SimNode& leader);
+  void restart(SimNode& leader);
+  void replace(SimNode& leader);
+
+  Cluster& cluster_;
+  Prng random_;
+  raft::Membership members_;  // of the last leader that was seen
+  NodeId restarted_;          // by the check
+  std::map<NodeId, Mono> loads_until_;
+};
+
+}  // namespace raftcs::sim

@@ -249,8 +249,6 @@ void Node::Impl::become_leader() {
   elections_lost_ = 0;
   lost_leader_ = NodeId();
   Leader lead;
-  const auto* candidate = std::get_if<Candidate>(&role_);
-  lead.has_taken_over = candidate != nullptr && candidate->transfer;
   lead.heartbeat_at = now_ + options_.heartbeat_ns;
   lead.quorum_contact = now_;
   lead.clock = log_.last_time();  // D5: time goes on where the log stopped

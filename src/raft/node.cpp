@@ -355,8 +355,6 @@ void Node::name_successor(NodeId successor) {
   if (Leader* lead = impl_->leading()) lead->successor = successor;
 }
 
-bool Node::has_taken_over() const { return impl_->leading() && impl_->leading()->has_taken_over; }
-
 void Node::know_disk(NodeId peer, const Uuid& incarnation) { impl_->disks_[peer] = incarnation; }
 
 void Node::connection_ended(NodeId peer, Mono now) {

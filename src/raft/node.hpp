@@ -241,7 +241,6 @@ class Node {
   std::vector<Contender> contenders() const;
   // If this leader loses its vote, it hands over to that voter, unless that one lags far behind.
   void name_successor(NodeId successor);
-  bool has_taken_over() const;  // it leads, and because of a transfer
   // The driver wants to lead no more (stalled disk, shutdown): step down if leading.
   void step_down(Mono now);
   // While set this node seeks no election, also when it is asked to (its disk is in

@@ -89,7 +89,6 @@ struct Leader {
   uint64_t round = 0;            // the last one started; never reused (RD-03)
   std::optional<Transfer> transfer;
   bool leaving = false;          // a committed configuration has no vote for this node (MB-11)
-  bool has_taken_over = false;   // by a transfer
   NodeId successor;              // whom the driver wants when this leader is leaving
   Index inherited_need;          // from where a peer may need the log until it has answered
   Pace pace;                     // where there is a witness

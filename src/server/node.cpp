@@ -152,6 +152,8 @@ void Node::Impl::peer_contact(const wire::PeerEnvelope& e, const wire::PeerConta
     if (!members_.contacts.admits(e, now)) return;
     members_.contacts.note_second_choice(e.from, c, now);
     if (e.from == node_.view.leader) members_.transfer.leader_cannot_serve(c.index.value);
+  } else if (c.reason == wire::ContactReason::handover) {
+    if (members_.contacts.admits(e, now)) members_.transfer.handover_announced();
   } else if (c.reason == wire::ContactReason::time_of_day) {
     if (members_.contacts.admits(e, now)) members_.clocks.told(e.from, c);
   } else if (c.reason == wire::ContactReason::save_lags) {

@@ -125,6 +125,7 @@ enum class ContactReason : uint8_t {
   save_lags = 12,      // says: how many bytes of commands the sender keeps for a service
   code = 13,           // says: the code that the sender has for the table service `index`
   ready = 14,          // says: the sender is a second choice no longer
+  handover = 15,       // says: the sender hands leadership over on request, or in order to stop
 };
 struct PeerContact {
   std::string address;  // tcp://host:port of the sender's peer socket

@@ -76,7 +76,7 @@ std::optional<Bytes> SimPriorities::between_releases(const SimNode& from, NodeId
   wire::PeerContact contact;
   wire::DecodeError error;
   if (!wire::decode_peer_contact(frame, {}, &envelope, &contact, &error)) return frame;
-  if (contact.reason == wire::ContactReason::ready) {
+  if (contact.reason > wire::ContactReason::code) {
     if (is_old(from.id)) return std::nullopt;
     if (is_old(to)) contact.reason = wire::ContactReason::hello;
   } else if (contact.reason == wire::ContactReason::second_choice && is_old(from.id) &&
@@ -141,19 +141,22 @@ SimNode* SimPriorities::await_best(const std::string& after, DurationNs bound_ns
   return await(after + ", the best member does not lead", bound_ns, best_leads) ? leader : nullptr;
 }
 
-// A member that becomes healthy meanwhile may be a better one.
-void SimPriorities::check_stays(const SimNode& leader) {
-  const Term term = leader.node->raft().term();
+// A member whose health has only a warning can serve too, so leadership may still move to a higher
+// priority. Returns the leader that has stayed, or null if an earlier fault has taken effect.
+SimNode* SimPriorities::check_stays(SimNode* leader) {
+  const Term term = leader->node->raft().term();
   const Mono end = cluster_.now_ + kStaysNs;
   cluster_.at(end, [] {});
-  while (cluster_.now_ < end && cluster_.step()) {
-    if (!cluster_.is_undisturbed() && leader.up && leader.node->serving()) return;
-    if (leader.up && leader.node->raft().term() == term) continue;
-    if (priority_of(leader.id) >= best_priority(NodeId()))
-      cluster_.fail("leadership has left node " + to_string(leader.id) + ", the best member");
-    return;
+  while (leader->up && leader->node->serving() && leader->node->raft().term() == term) {
+    if (!cluster_.is_undisturbed() || !leader->node->info().health.is_ok()) return nullptr;
+    if (cluster_.now_ >= end) return leader;
+    if (!cluster_.step()) return nullptr;
   }
-  cluster_.hit("the best member led and stayed");
+  SimNode* next = await_best("after a change of leader", correction_ns());
+  if (next == nullptr) return nullptr;
+  if (priority_of(next->id) > priority_of(leader->id)) return check_stays(next);
+  cluster_.fail("leadership has left node " + to_string(leader->id) + ", the best member");
+  return nullptr;
 }
 
 void SimPriorities::check_successor(const SimNode& former, const std::string& cause) {
@@ -219,15 +222,16 @@ void SimPriorities::replace(SimNode& leader) {
   if (await_best("after a replacement", correction_ns()) == nullptr) return;
   cluster_.hit("the best member was replaced");
   if (priority_of(fresh) != priority)
-    cluster_.fail("node " + to_string(fresh) + " lacks the priority of the member that it replaces");
+    cluster_.fail("node " + to_string(fresh) +
+                  " lacks the priority of the member that it replaces");
 }
 
 void SimPriorities::check() {
   // A pause between attempts is at most as long as the attempts before it, and one check.
   const DurationNs first_ns = cluster_.p_.fault_phase_ns + kPriorityCheckNs + correction_ns();
   SimNode* leader = await_best("after healing", first_ns + kSlowStartMaxNs);
-  if (leader != nullptr) check_stays(*leader);
-  leader = await_best("after a calm", first_ns);
+  if (leader != nullptr) leader = check_stays(leader);
+  if (leader != nullptr) cluster_.hit("the best member led and stayed");
   if (leader != nullptr && can_hand_over()) {
     drain(*leader);
     leader = await_best("after a drain has ended", correction_ns());

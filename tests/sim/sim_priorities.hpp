@@ -18,7 +18,7 @@ class SimPriorities {
  public:
   explicit SimPriorities(Cluster& cluster);
 
-  void change_priorities();             // again and again, until the faults stop
+  void change_priorities();              // again and again, until the faults stop
   Mono code_loads_at(const SimNode& n);  // of a program that the node starts now
   // What arrives of the frame, if its sender or its receiver stands for release 0.8.
   std::optional<Bytes> between_releases(const SimNode& from, NodeId to, const Bytes& frame) const;
@@ -32,7 +32,7 @@ class SimPriorities {
   bool await(const std::string& what, DurationNs bound_ns, const std::function<bool()>& condition);
   SimNode* await_best(const std::string& after, DurationNs bound_ns);
   DurationNs correction_ns() const;
-  void check_stays(const SimNode& leader);
+  SimNode* check_stays(SimNode* leader);
   void check_successor(const SimNode& former, const std::string& cause);
   bool can_hand_over() const;
   void drain(SimNode& leader);

@@ -107,7 +107,6 @@ void LeadershipTransfer::began(Mono now) {
   }
   if (node_.drain == Drain::on) hand_over_at_ = now;
   prefer_at_ = now + kPreferNs;
-  if (node_.raft.has_taken_over()) backoff_ = {};
 }
 
 void LeadershipTransfer::lost() {
@@ -206,6 +205,7 @@ void LeadershipTransfer::begin_stop(Mono now) {
   node_.edit(Owner<LeadershipTransfer>()).stopping = true;
   stop_deadline_ = now + 2 * node_.options.election_timeout_ns;
   handing_over_ = hand_over(now);
+  announce_handover();
 }
 
 bool LeadershipTransfer::may_stop(Mono now) {
@@ -292,6 +292,7 @@ void LeadershipTransfer::drive_transfer(Mono now) {
   if (refusal == raft::Refusal::invalid)
     return end_transfer(
         {RAFTCS_ERR_NOT_MEMBER, "node " + to_string(op.to) + " does not vote any more"});
+  announce_handover();
   again_ = now + 2 * node_.options.election_timeout_ns;
 }
 
@@ -302,11 +303,23 @@ void LeadershipTransfer::end_transfer(const Status& status) {
       status, text_of(json{{"leader", node_.view.leader.value}, {"transferring_to", op.to.value}}));
 }
 
+// Earlier releases read this as a greeting, which has no effect without an address.
+void LeadershipTransfer::announce_handover() {
+  if (const NodeId to = node_.raft.status().transfer_target)
+    node_.send_contact(to, to, {"", wire::ContactReason::handover, Index(), ""});
+}
+
+void LeadershipTransfer::leader_changed(Mono now) {
+  if (now >= backoff_.settled_at) backoff_ = {};
+  const bool target_leads = backoff_.target && node_.view.leader == backoff_.target;
+  backoff_.settled_at = target_leads ? now + kPreferNs : Mono::never();
+}
+
 // Transfers leadership to the best voter, if that is fit and has a higher priority.
 //
-// Attempts back off, because each pauses commands if it fails, or if its target soon crashes or is
-// cut off. The back-off ends if leadership comes back by a transfer (began()): an operator has
-// asked for that, or the target has a handicap, which it reports.
+// Attempts back off, because each pauses commands if it fails, or if its target soon crashes or
+// returns leadership. The back-off ends once the target has led for a while, or announces that it
+// hands over only because it was asked to, or is stopped.
 void LeadershipTransfer::prefer(Mono now) {
   prefer_at_ = now + kPreferNs;
   const raft::Member* const self = node_.self();

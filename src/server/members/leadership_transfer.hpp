@@ -31,6 +31,8 @@ class LeadershipTransfer {
   void began(Mono now);  // this node has started serving as leader
   void lost();           // this node has lost leadership
   void membership_changed();
+  void leader_changed(Mono now);
+  void handover_announced() { backoff_ = {}; }
   void tick(Mono now);
   void drive(Mono now);  // called in each event-loop iteration
   bool running() const { return op_.has_value(); }
@@ -64,6 +66,7 @@ class LeadershipTransfer {
     NodeId target{};
     DurationNs pause_ns = 0;
     Mono until{};
+    Mono settled_at = Mono::never();  // if the target still leads then
   };
 
   std::vector<raft::Contender> contenders() const;
@@ -72,6 +75,7 @@ class LeadershipTransfer {
   void review_last_resort(Mono now);
   void decide_drain(Mono now);
   void drive_transfer(Mono now);
+  void announce_handover();
   void prefer(Mono now);
 
   NodeState& node_;

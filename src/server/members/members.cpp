@@ -52,6 +52,7 @@ MembersFacts Members::facts(Mono now) const {
 void Members::leader_changed(Mono now) {
   if (standing.is_refused()) standing.update();
   clocks.leader_changed(now);
+  transfer.leader_changed(now);
   second_choice.leader_changed(now);
   if (node_.view.leader) leaderless.tick(now);
 }

@@ -42,7 +42,7 @@ TEST(Contact, RoundTripForEveryReason) {
         ContactReason::little_space, ContactReason::asks_disk, ContactReason::knows_disk,
         ContactReason::moved, ContactReason::time_of_day,
         ContactReason::second_choice, ContactReason::save_lags, ContactReason::code,
-        ContactReason::ready}) {
+        ContactReason::ready, ContactReason::handover}) {
     PeerContact c = contact(), read;
     c.reason = reason;
     if (reason == ContactReason::asks_disk || reason == ContactReason::knows_disk) {

@@ -126,18 +126,36 @@ TEST_F(Ranking, EachHandoverIsCorrectedAtTheNextCheck) {
   }
 }
 
+TEST_F(Ranking, EachRestartOrDrainOfASettledLeaderIsCorrectedAtTheNextCheck) {
+  set_priority(first_, 200);
+  set_priority(near_, 150);
+  for (int round = 0; round < 4; ++round) {
+    c().node(first_).begin_stop(c().now());
+    ASSERT_TRUE(c().run_until([&] { return c().stopped(first_); }, kNsPerSecond));
+    c().kill(first_);
+    c().start(first_);
+    ASSERT_TRUE(leads_within(first_, kCorrectionNs)) << "restart " << round;
+  }
+  for (int round = 0; round < 4; ++round) {
+    c().run(kCorrectionNs);
+    ASSERT_TRUE(c().admin(first_, "drain").status.is_ok());
+    ASSERT_TRUE(c().admin(first_, "drain", R"({"on":false})").status.is_ok());
+    ASSERT_TRUE(leads_within(first_, kCorrectionNs)) << "drain " << round;
+  }
+}
+
 TEST_F(Ranking, TransfersToAVoterThatKeepsCrashingAsLeaderBackOff) {
   set_priority(near_, 150);
   set_priority(far_, 200);
   int crashes = 0;
-  for (const Mono end = c().now() + 160 * kNsPerSecond; leads_within(far_, end - c().now());) {
+  for (const Mono end = c().now() + 70 * kNsPerSecond; leads_within(far_, end - c().now());) {
     ++crashes;
     c().kill(far_);
     ASSERT_EQ(leader(), near_);
     c().start(far_);
   }
-  EXPECT_GE(crashes, 4);
-  EXPECT_LE(crashes, 7);
+  EXPECT_GE(crashes, 3);
+  EXPECT_LE(crashes, 5);
 }
 
 TEST_F(Ranking, AReplacementTakesOverThePriorityAndLeads) {
@@ -191,8 +209,9 @@ TEST_F(Ranking, APrioritySurvivesADemotionALostDiskAReseedAndAMove) {
   for (uint64_t id = 1; id <= 3; ++id) c().kill(id);
   c().move_all(1);
   for (uint64_t id = 1; id <= 3; ++id) c().start(id);
-  ASSERT_TRUE(c().run_until([&] { return member().peer_address == c().options(far_).peer_advertise; },
-                            20 * kNsPerSecond));
+  ASSERT_TRUE(
+      c().run_until([&] { return member().peer_address == c().options(far_).peer_advertise; },
+                    20 * kNsPerSecond));
   EXPECT_EQ(priority_of(far_), 30);
 }
 
@@ -218,7 +237,8 @@ class DistantFailover : public Ranking {
     const Term next = c().node(first_).raft().term().next();
     c().kill(first_);
     c().run(51 * kMs);
-    for (const uint64_t id : {near_, far_}) c().node(id).peer_connection_ended(NodeId(first_), c().now());
+    for (const uint64_t id : {near_, far_})
+      c().node(id).peer_connection_ended(NodeId(first_), c().now());
     c().run(time_ns);
     for (const uint64_t id : {near_, far_})
       if (c().node(id).serving() && c().node(id).raft().term() == next) return id;

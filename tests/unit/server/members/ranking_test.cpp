@@ -30,14 +30,15 @@ class Ranking : public MembershipTest {
   bool leads_within(uint64_t id, DurationNs time_ns) {
     return c().run_until([&] { return c().up(id) && c().node(id).serving(); }, time_ns);
   }
-  // The first leader gets a command every 5 ms from now on, for as long as it serves.
+  // The first leader gets commands from now on, for as long as it serves.
   void begin_writing() {
     writer_.emplace(c(), first_);
     ASSERT_TRUE(writer_->create(1, 1));
-    write_for(5 * kNsPerSecond);  // until the leader has measured how long each voter takes
+    write_for(4 * kNsPerSecond, 210 * kMs);  // the leader measures how long each voter takes
+    write_for(400 * kMs);
   }
-  void write_for(DurationNs time_ns) {
-    for (const Mono end = c().now() + time_ns; c().now() < end; c().run(5 * kMs))
+  void write_for(DurationNs time_ns, DurationNs gap_ns = 10 * kMs) {
+    for (const Mono end = c().now() + time_ns; c().now() < end; c().run(gap_ns))
       if (!c().stopped(first_) && c().node(first_).serving()) writer_->command(1, ++commands_);
   }
   void write_beside_a_distant_second_best(DurationNs one_way_ns) {

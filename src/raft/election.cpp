@@ -45,6 +45,7 @@ void Node::Impl::connection_ended(NodeId peer) {
   if (leading() || leader_ != peer) return;
   const DurationNs t = options_.election_timeout_ns;
   leader_contact_ = now_ + -t;
+  if (RCS_MUTANT("LS-02")) leader_heard_at_ = std::min(leader_heard_at_, leader_contact_);
   hurry_until_ = now_ + t;
   int64_t before = 0;
   for (const Member& m : membership().members)
@@ -77,6 +78,7 @@ void Node::Impl::leave_role() {
     for (const PendingRead& r : lead->reads_new) failed.push_back(r.token);
     for (const PendingRead& r : lead->reads_waiting) failed.push_back(r.token);
     out_.read_chunks.clear();
+    last_leader_ = {log_.last_term(), options_.id, options_.incarnation, true};
   }
   out_.status_changed = true;
 }
@@ -96,7 +98,7 @@ void Node::Impl::become_follower(Term term, NodeId leader) {
 // The rightful leader of this term was heard.
 void Node::Impl::follow(NodeId leader) {
   become_follower(hard_.term, leader);
-  leader_contact_ = now_;
+  leader_contact_ = leader_heard_at_ = now_;
   hurry_until_ = Mono();
   elections_lost_ = 0;
   arm_election();
@@ -157,7 +159,8 @@ void Node::Impl::campaign(bool transfer) {
   if (const int doublings = elections_lost_ - kQuickElections; doublings > 0)
     election_at_ = election_at_ + (options_.election_timeout_ns << doublings);
   // The own vote is a vote: durable before it is counted and before anybody is asked (EL-02).
-  role_ = Candidate{{}, RCS_MUTANT("EL-02") ? 0 : hard_write().seq, transfer};
+  role_ = Candidate{{}, RCS_MUTANT("EL-02") ? 0 : hard_write().seq, transfer,
+                    now_ + -vote_age_ns()};
   broadcast_vote_request(hard_.term, false, transfer);
   if (again || RCS_MUTANT("EL-02")) count_own_vote();
 }
@@ -198,7 +201,10 @@ void Node::Impl::on_vote_response(const Message& message, const VoteResponse& re
     if (pre && response.asked_term == pre->asked) grants = &pre->grants;
   } else {
     auto* candidate = std::get_if<Candidate>(&role_);
-    if (candidate && response.asked_term == hard_.term) grants = &candidate->grants;
+    if (candidate && response.asked_term == hard_.term) {
+      grants = &candidate->grants;
+      candidate->voters_heard_at = std::max(candidate->voters_heard_at, now_ + -response.age_ns);
+    }
   }
   if (!grants) return;
   if (std::find(grants->begin(), grants->end(), message.from) != grants->end()) return;
@@ -213,10 +219,12 @@ void Node::Impl::on_vote_response(const Message& message, const VoteResponse& re
   // be durable here before this node leads in it (EL-18).
 }
 
+// Requires: this node is a candidate.
 void Node::Impl::become_leader() {
   leave_role();
   elections_lost_ = 0;
   Leader lead;
+  lead.wait = lease_wait(std::get<Candidate>(role_).voters_heard_at);
   lead.heartbeat_at = now_ + options_.heartbeat_ns;
   lead.quorum_contact = now_;
   lead.clock = log_.last_time();  // D5: time goes on where the log stopped
@@ -298,7 +306,8 @@ void Node::Impl::on_vote(const Message& message, const VoteRequest& request) {
   }
   // A refusal waits too: a term that was spoken is never forgotten (S3; simulator seed 28).
   const bool early = RCS_MUTANT("EL-01");
-  send(message.from, VoteResponse{false, granted, message.term}, early ? Await{} : hard_write());
+  send(message.from, VoteResponse{false, granted, message.term, granted ? vote_age_ns() : 0},
+       early ? Await{} : hard_write());
 }
 
 }  // namespace raftcs::raft

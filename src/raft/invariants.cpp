@@ -35,6 +35,8 @@ void check_progress(const Node::Impl& n, const Leader& lead) {
   RCS_CHECK(n.hard_.vote == n.options_.id);
   RCS_CHECK(n.persisted_seq_ >= n.hard_seq_ && !n.hard_dirty_);  // EL-18
   RCS_CHECK(lead.ready == (n.commit_ >= lead.first_own));
+  RCS_CHECK(!lead.wait || !lead.ready);                  // LS-03
+  RCS_CHECK(lead.ready || lead.lease.duration_ns == 0);  // LS-01
 }
 
 // S5: indexes follow each other; terms and times never fall; LR-13: bytes are counted exactly.

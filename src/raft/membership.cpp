@@ -1,11 +1,12 @@
-// membership.cpp: formats 1 to 4 of configurations; snapshot descriptions.
+// membership.cpp: formats 1 to 5 of configurations; snapshot descriptions.
 //
 // membership: u8 format, u8 joint, varint count, then per member: varint id, text
 // peer_address, text client_address, 16 bytes incarnation, u8 role, u8 outgoing_voter and, in
-// formats from 2 on, u8 priority, from 3 on u8 returning, and from 4 on u8 witness. The lowest
-// format that can tell all is written (2: a priority other than the default, a leaving member; 3: a
-// returning one; 4: a witness), so that equal values have equal bytes and members that know only
-// format 1 understand everything that could be said before.
+// formats from 2 on, u8 priority, from 3 on u8 returning, and from 4 on u8 witness. Format 5
+// ends with varint lease_ns. The lowest format that can tell all is written (2: a priority other
+// than the default, a leaving member; 3: a returning one; 4: a witness; 5: a lease), so that equal
+// values have equal bytes and members that know only format 1 understand everything that could be
+// said before.
 // snapshot description: u64 index, u64 term, u64 time, u64 size, u32 checksum, membership.
 #include "raft/membership.hpp"
 
@@ -17,8 +18,10 @@ constexpr uint8_t kFormatPlain = 1;
 constexpr uint8_t kFormatPriorities = 2;
 constexpr uint8_t kFormatReturning = 3;
 constexpr uint8_t kFormatWitness = 4;  // members that do not know it drop such an entry for ever
+constexpr uint8_t kFormatLease = 5;
 
 uint8_t format_of(const Membership& membership) {
+  if (membership.lease_ns != 0) return kFormatLease;
   uint8_t format = kFormatPlain;
   for (const Member& m : membership.members) {
     if (m.witness) return kFormatWitness;
@@ -47,6 +50,7 @@ void encode_membership(const Membership& membership, ByteWriter* out) {
     if (format >= kFormatReturning) out->u8(m.returning ? 1 : 0);
     if (format >= kFormatWitness) out->u8(m.witness ? 1 : 0);
   }
+  if (format >= kFormatLease) out->varint(static_cast<uint64_t>(membership.lease_ns));
 }
 
 Bytes encode_membership(const Membership& membership) {
@@ -57,7 +61,7 @@ Bytes encode_membership(const Membership& membership) {
 
 bool decode_membership(ByteReader* in, Membership* out) {
   const uint8_t format = in->u8();
-  if (format < kFormatPlain || format > kFormatWitness) return false;
+  if (format < kFormatPlain || format > kFormatLease) return false;
   uint8_t joint = in->u8();
   uint64_t count = in->varint();
   if (in->failed() || joint > 1 || count > kMembersMax) return false;
@@ -88,6 +92,9 @@ bool decode_membership(ByteReader* in, Membership* out) {
     member.witness = witness == 1;
     m.members.push_back(std::move(member));
   }
+  const uint64_t lease_ns = format >= kFormatLease ? in->varint() : 0;
+  if (in->failed() || lease_ns > static_cast<uint64_t>(kLeaseMaxNs)) return false;
+  m.lease_ns = static_cast<DurationNs>(lease_ns);
   if (format != format_of(m)) return false;  // one encoding for one value
   *out = std::move(m);
   return true;

@@ -12,6 +12,7 @@ namespace raftcs::raft {
 
 constexpr uint32_t kMembersMax = 128;
 constexpr size_t kAddressBytesMax = 1024;  // of a member; a longer one cannot be read again
+constexpr DurationNs kLeaseMaxNs = 3600 * kNsPerSecond;
 
 void encode_membership(const Membership& membership, ByteWriter* out);
 Bytes encode_membership(const Membership& membership);

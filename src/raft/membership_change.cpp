@@ -71,6 +71,10 @@ Refusal Node::Impl::propose_membership(const Membership& membership_wanted, Inde
   if (!ready || membership_index() > commit_ || membership().joint)
     return Refusal::membership_pending;
   if (!is_valid_change(membership(), membership_wanted)) return Refusal::invalid;
+  // A longer lease would delay a failover by more than it takes to notice a silent leader.
+  const DurationNs lease_ns = membership_wanted.lease_ns;
+  if (lease_ns != membership().lease_ns && lease_ns > options_.election_timeout_ns)
+    return Refusal::invalid;
   if (!options_.incarnation.is_zero() &&
       (needs_a_nameless_witness(membership(), membership_wanted) ||
        needs_an_untold_witness(*lead, membership(), membership_index(), membership_wanted)))
@@ -108,6 +112,7 @@ void Node::Impl::membership_changed() {
   Leader* lead = leading();
   if (lead == nullptr) return;
   sync_peers(*lead);
+  update_lease_duration(*lead);
   confirm_reads(*lead);  // who has answered may be a majority now
 }
 

@@ -41,6 +41,7 @@ const Progress* Leader::find(NodeId id) const { return const_cast<Leader*>(this)
 Node::Impl::Impl(const Options& options, BootImage image, Mono now)
     : options_(options), prng_(options.seed ^ (options.id.value << 32)), now_(now) {
   hard_ = image.hard_state;
+  leader_heard_at_ = now;  // an earlier process may have confirmed a lease just now
   if (image.snapshot) {
     snapshot_ = std::move(*image.snapshot);
     log_.reset({snapshot_.index, snapshot_.term, snapshot_.time});
@@ -89,6 +90,7 @@ Mono Node::Impl::next_deadline() const {
   if (const Leader* lead = leading()) {
     Mono at = std::min({lead->heartbeat_at, lead->notice_at, lead->spares_at, lead->ask_spares_at});
     if (lead->transfer) at = std::min(at, lead->transfer->give_up);
+    if (lead->wait) at = std::min(at, lead->wait->until);
     return at;
   }
   return election_at_;
@@ -125,8 +127,9 @@ Await Node::Impl::log_write(Index index) const {
   return hard;
 }
 
-void Node::Impl::receive(Message message) {
+void Node::Impl::receive(Message message, const Uuid& incarnation) {
   if (message.to != options_.id || message.from == options_.id || !message.from) return;
+  watch_last_leader(message, incarnation);
   if (const auto* request = std::get_if<VoteRequest>(&message.body)) {
     if (ignores_vote_request(message, *request)) return;
     if (request->pre_vote) return on_pre_vote(message, *request);
@@ -283,11 +286,13 @@ void Node::tick(Mono now) {
   impl_->tick();
 }
 
-void Node::receive(Message message, Mono now) {
+void Node::receive(Message message, Mono now, const Uuid& incarnation) {
   InvariantGuard guard(*impl_);
   impl_->see(now);
-  impl_->receive(std::move(message));
+  impl_->receive(std::move(message), incarnation);
 }
+
+void Node::read_clock(Mono reading) { impl_->clock_reading_ = reading; }
 
 Refusal Node::propose(Bytes payload, Mono now, Index* index, Term* term) {
   InvariantGuard guard(*impl_);
@@ -315,7 +320,13 @@ void Node::hurry(NodeId member) { impl_->hurry(member); }
 void Node::read_index(uint64_t token, Mono now, bool may_wait) {
   InvariantGuard guard(*impl_);
   impl_->see(now);
-  impl_->read_index(token, may_wait);
+  impl_->read_index(token, may_wait, false);
+}
+
+void Node::time_round(uint64_t token, Mono now) {
+  InvariantGuard guard(*impl_);
+  impl_->see(now);
+  impl_->read_index(token, false, true);
 }
 
 Refusal Node::transfer_leadership(NodeId target, Mono now) {
@@ -444,6 +455,7 @@ bool Node::leader_ready() const {
   return lead && lead->ready;
 }
 bool Node::has_quorum_contact(Mono now) const { return impl_->has_quorum_contact(now); }
+LeaseStatus Node::lease() const { return impl_->lease_status(); }
 Index Node::commit_index() const { return impl_->commit_; }
 NodeId Node::contradicted_by() const { return impl_->contradicted_by_; }
 Index Node::last_index() const { return impl_->log_.last(); }

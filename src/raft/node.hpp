@@ -59,6 +59,8 @@ struct Options {
   DurationNs spare_interval_ns = 0;
   // What the other members may take to store an entry before a witness confirms it in their place.
   DurationNs witness_patience_ns = kNsPerSecond;
+  // A vote reports no higher age (lease.cpp). A low limit keeps an explorer's states few.
+  DurationNs vote_age_max_ns = INT64_MAX / 4;
   uint64_t seed = 1;                       // election timeouts
 };
 
@@ -99,6 +101,16 @@ struct Outgoing {
 struct ReadReady {
   uint64_t token;
   Index index;  // serve after applying up to here
+  bool by_lease = false;
+};
+
+// Its times are on the clock of Node::read_clock().
+struct LeaseStatus {
+  bool is_waiting = false;  // this new leader waits for an earlier leader's lease to end
+  bool is_held = false;
+  Mono ends_at{};   // until then no other leader commits; Mono(): there is no lease
+  Mono renew_at{};  // a read_index() from then on also starts a round; at most `ends_at`
+  std::optional<DurationNs> round_trip_ns{};  // to a majority
 };
 
 enum class Refusal : uint8_t {
@@ -218,7 +230,11 @@ class Node {
 
   // --- inputs -----------------------------------------------------------------
   void tick(Mono now);                 // call at or after next_deadline()
-  void receive(Message message, Mono now);
+  // `incarnation` is that of the sender's disk.
+  void receive(Message message, Mono now, const Uuid& incarnation = {});
+  // A reading of a clock that includes system suspend, for the lease. It must be taken after the
+  // next reads have arrived. If this is never called, `now` serves.
+  void read_clock(Mono reading);
   // Appends one ops entry. Refused unless this node leads and has room; on success the
   // entry's position is in *index and *term. The caller registers its waiters first by
   // knowing that nothing happens before take_effects().
@@ -233,6 +249,8 @@ class Node {
   // reads_failed, in every case.
   // `may_wait`: it costs no message, and is confirmed by the next heartbeats.
   void read_index(uint64_t token, Mono now, bool may_wait = false);
+  // Like read_index(), but takes a round trip even during a lease.
+  void time_round(uint64_t token, Mono now);
   // The member waits for what is committed: it is told now, if it lacks something.
   void hurry(NodeId member);
   Refusal transfer_leadership(NodeId target, Mono now);
@@ -290,6 +308,8 @@ class Node {
   bool leader_ready() const;       // may serve clients: leads, own-term entry committed
   // Leads and has heard from a quorum within an election timeout (for session expiry).
   bool has_quorum_contact(Mono now) const;
+  // Whoever reads by the lease must get the new status before the next effects are carried out.
+  LeaseStatus lease() const;
   Index commit_index() const;
   NodeId contradicted_by() const;  // as in status()
   Index last_index() const;

@@ -11,6 +11,7 @@
 //   retention.cpp    the log that stays for members that lack it
 //   evicted_entries.cpp     payloads that are on the disk only
 //   read_index.cpp   linearizable reads and quorum contact (6.4, 6.2)
+//   lease.cpp        reads without a round trip, and the wait of a new leader
 //   transfer.cpp     handing leadership over (3.10)
 //   witness.cpp      a voter whose log is one position
 //
@@ -24,6 +25,7 @@
 #include <vector>
 
 #include "base/prng.hpp"
+#include "raft/lease.hpp"
 #include "raft/log_view.hpp"
 #include "raft/node.hpp"
 #include "raft/progress.hpp"
@@ -44,6 +46,7 @@ struct Candidate {
   std::vector<NodeId> grants;
   uint64_t own_vote_seq = 0;  // own vote counts when this write is durable (EL-02)
   bool transfer = false;
+  Mono voters_heard_at{};  // none of the voters has heard a leader since (LS-03)
 };
 
 struct PendingRead {
@@ -51,6 +54,7 @@ struct PendingRead {
   Index index;
   uint64_t round = 0;
   bool may_wait = false;
+  bool is_timed = false;  // see Node::time_round()
 };
 
 struct Transfer {
@@ -85,6 +89,8 @@ struct Leader {
   std::vector<PendingRead> reads_new;
   std::deque<PendingRead> reads_waiting;
   uint64_t round = 0;            // the last one started; never reused (RD-03)
+  Lease lease;
+  std::optional<LeaseWait> wait;
   std::optional<Transfer> transfer;
   bool leaving = false;          // a committed configuration has no vote for this node (MB-11)
   Index inherited_need;          // from where a peer may need the log until it has answered
@@ -166,6 +172,9 @@ struct Node::Impl {
   std::variant<Follower, PreCandidate, Candidate, Leader> role_;
   NodeId leader_;             // 0: none known
   Mono leader_contact_;       // last heard of leader_
+  Mono leader_heard_at_;      // of any leader, or the start; a closed connection keeps it (LS-02)
+  LastLeader last_leader_;
+  std::optional<Mono> clock_reading_;
   Mono election_at_;
   int elections_lost_ = 0;  // in a row, for want of votes that a majority had promised
   Mono hurry_until_;  // the leader's connection ended: seek election as soon as can be
@@ -200,10 +209,11 @@ struct Node::Impl {
     return holds(snapshot_.membership);
   }
   void see(Mono now) { now_ = std::max(now_, now); }
+  Mono lease_clock() const { return clock_reading_.value_or(now_); }
 
   // --- node.cpp ----------------------------------------------------------------------
   void tick();
-  void receive(Message message);
+  void receive(Message message, const Uuid& incarnation);
   void dispatch_current(Message& message);
   void answer_stale(const Message& message);
   void persisted(uint64_t seq);
@@ -307,7 +317,7 @@ struct Node::Impl {
   void entries_failed(const Effects::ReadEntries& asked, bool are_lost);
 
   // --- read_index.cpp ---------------------------------------------------------------------
-  void read_index(uint64_t token, bool may_wait);
+  void read_index(uint64_t token, bool may_wait, bool is_timed);
   void start_round(Leader& lead);
   void confirm_reads(Leader& lead);
   void release_early_reads(Leader& lead);
@@ -316,6 +326,17 @@ struct Node::Impl {
   Mono quorum_contact(const Leader& lead, Mono now) const;
   bool has_quorum_contact(Mono now) const;
   LogTime cluster_time(Mono now) const;
+
+  // --- lease.cpp ---------------------------------------------------------------------------
+  void update_lease_duration(Leader& lead);
+  void next_round(Leader& lead);
+  void renew_lease(Lease& lease, uint64_t confirmed_round);
+  LeaseStatus lease_status() const;
+  bool read_by_lease(Leader& lead, uint64_t token, bool may_wait);
+  DurationNs vote_age_ns() const;
+  void watch_last_leader(const Message& message, const Uuid& incarnation);
+  std::optional<LeaseWait> lease_wait(Mono voters_heard_at) const;
+  void end_lease_wait_if_over(Leader& lead);
 
   // --- witness.cpp --------------------------------------------------------------------------
   Index agreed_with_witness(const Leader& lead, Index word) const;

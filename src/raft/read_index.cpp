@@ -18,14 +18,14 @@
 
 namespace raftcs::raft {
 
-void Node::Impl::read_index(uint64_t token, bool may_wait) {
+void Node::Impl::read_index(uint64_t token, bool may_wait, bool is_timed) {
   Leader* lead = leading();
   if (!lead) {
     out_.reads_failed.push_back(token);
   } else if (!lead->ready && !RCS_MUTANT("RD-01")) {
     lead->reads_early.push_back(token);
-  } else {
-    lead->reads_new.push_back({token, commit_, 0, may_wait});
+  } else if (lead->lease.duration_ns == 0 || is_timed || !read_by_lease(*lead, token, may_wait)) {
+    lead->reads_new.push_back({token, commit_, 0, may_wait, is_timed});
   }
 }
 
@@ -36,7 +36,7 @@ void Node::Impl::release_early_reads(Leader& lead) {
 
 void Node::Impl::start_round(Leader& lead) {
   if (lead.reads_new.empty()) return;
-  ++lead.round;
+  next_round(lead);
   bool may_wait = true;
   for (PendingRead& read : lead.reads_new) {
     may_wait = may_wait && read.may_wait;
@@ -49,12 +49,13 @@ void Node::Impl::start_round(Leader& lead) {
 }
 
 void Node::Impl::confirm_reads(Leader& lead) {
-  if (lead.reads_waiting.empty()) return;
+  if (lead.reads_waiting.empty() && lead.lease.unconfirmed.empty()) return;
   const uint64_t confirmed = quorum_value<uint64_t>(voters_, [&](NodeId id) {
     if (id == options_.id) return lead.round;
     const Progress* p = lead.find(id);
     return p ? p->round_acked : 0;
   });
+  renew_lease(lead.lease, confirmed);
   while (!lead.reads_waiting.empty() && lead.reads_waiting.front().round <= confirmed) {
     const PendingRead& read = lead.reads_waiting.front();
     out_.reads_ready.push_back({read.token, read.index});

@@ -67,6 +67,7 @@ void Node::Impl::append_as_leader(Leader& lead, EntryType type, Bytes payload) {
 
 void Node::Impl::replicate() {
   Leader* lead = leading();
+  if (lead->wait) end_lease_wait_if_over(*lead);
   start_round(*lead);
   ask_spares_if_late(*lead);
   drive_transfer(*lead);
@@ -207,7 +208,7 @@ void Node::Impl::on_append_response(const Message& message, const AppendResponse
 // Thesis 3.6.2: the highest index that a quorum holds durably, if it is of this term.
 void Node::Impl::leader_commit() {
   Leader* lead = leading();
-  if (!lead) return;
+  if (!lead || lead->wait) return;
   const Index agreed = quorum_value<Index>(voters_, [&](NodeId id) {
     if (id == options_.id) return RCS_MUTANT("CM-05") ? log_.last() : durable_;
     const Progress* p = lead->find(id);
@@ -235,6 +236,7 @@ void Node::Impl::commit_to(Index index) {
     out_.status_changed = true;
     release_early_reads(*lead);
   }
+  update_lease_duration(*lead);
   on_config_committed(*lead);
 }
 
@@ -248,6 +250,10 @@ void Node::Impl::leader_tick(Leader& lead) {
   // Check-quorum (thesis 6.2): who reaches no quorum serves nobody.
   if (!has_quorum_contact(now_)) return become_follower(hard_.term, NodeId());
   if (voters_.is_sole(options_.id)) note_own_contact(lead);
+  if (lead.lease.duration_ns != 0) {
+    next_round(lead);  // the heartbeats renew the lease
+    confirm_reads(lead);
+  }
   for (Progress& peer : lead.peers) {
     peer.poke = true;
     retry_snapshot(peer);

@@ -112,6 +112,37 @@ void hash_peer(const Node::Impl& n, const Progress& p, Hasher* h) {
   h->add(left(n.now_, p.snapshot.retry_at));
 }
 
+void hash_lease(const Node::Impl& n, const Leader& lead, Hasher* h) {
+  if (lead.wait) {
+    h->add(left(n.now_, lead.wait->until));
+    h->add(lead.wait->knows_holder);
+  }
+  const Lease& lease = lead.lease;
+  // A lease that is set later may be as long as the election timeout.
+  const DurationNs longest_ns = std::max(lease.duration_ns, n.options_.election_timeout_ns);
+  if (lease.duration_ns != 0) h->add(static_cast<uint64_t>(lease.duration_ns));
+  if (!lease.begins_at && lease.unconfirmed.empty()) return;
+  h->add(lease.begins_at ? age(n.lease_clock(), *lease.begins_at, longest_ns) : UINT64_MAX);
+  h->add(age(n.lease_clock(), lease.last_round_at, longest_ns));
+  for (const Lease::Round& round : lease.unconfirmed) {
+    h->add(round.number);
+    h->add(age(n.lease_clock(), round.sent_at, longest_ns));
+  }
+}
+
+// Without ages in votes, no configuration has a lease.
+void hash_contacts(const Node::Impl& n, Hasher* h) {
+  const DurationNs limit = n.options_.vote_age_max_ns;
+  if (limit == 0) return;
+  h->add(age(n.now_, n.leader_heard_at_, limit));
+  h->add(n.last_leader_.term);
+  h->add(n.last_leader_.id);
+  h->add(n.last_leader_.incarnation);
+  h->add(n.last_leader_.has_resigned);
+  if (const auto* candidate = std::get_if<Candidate>(&n.role_))
+    h->add(age(n.now_, candidate->voters_heard_at, limit));
+}
+
 void hash_leader(const Node::Impl& n, const Leader& lead, Hasher* h) {
   const DurationNs timeout = n.options_.election_timeout_ns;
   h->add(lead.first_own);
@@ -128,7 +159,7 @@ void hash_leader(const Node::Impl& n, const Leader& lead, Hasher* h) {
   for (uint64_t token : lead.reads_early) h->add(token);
   h->add(lead.reads_new.size());
   for (const PendingRead& r : lead.reads_new) {
-    h->add(uint64_t{r.may_wait});
+    h->add(uint64_t{r.may_wait} + 2 * uint64_t{r.is_timed});
     h->add(r.token);
     h->add(r.index);
   }
@@ -137,7 +168,9 @@ void hash_leader(const Node::Impl& n, const Leader& lead, Hasher* h) {
     h->add(r.token);
     h->add(r.index);
     h->add(r.round);
+    if (r.is_timed) h->add(uint64_t{1});
   }
+  hash_lease(n, lead, h);
   if (lead.transfer) {
     h->add(lead.transfer->target);
     h->add(lead.transfer->sent);
@@ -228,6 +261,7 @@ uint64_t state_hash(const Node::Impl& n) {
   if (n.leader_ && !n.leading())
     h.add(age(n.now_, n.leader_contact_, n.options_.election_timeout_ns));
   hash_role(n, &h);
+  hash_contacts(n, &h);
   for (const auto& [peer, disk] : n.disks_) {
     h.add(peer);
     h.add(disk);

@@ -5,8 +5,8 @@
 // stickiness and pre-vote, never the comparison of logs (LT-04). After one election timeout
 // the leader goes on as before (LT-02). Both sides look again at every step (LT-03).
 //
-// There are no read leases, so nothing has to be revoked (LT-05): reads are confirmed by
-// rounds, which an elector of the target no longer answers in the old term.
+// A transfer revokes no lease (LT-05). The target commits nothing until the old leader has answered
+// in the new term, or its lease has ended (lease.cpp).
 #include "base/mutant.hpp"
 #include "raft/node_impl.hpp"
 

@@ -67,6 +67,7 @@ struct Member {
 struct Membership {
   bool joint = false;
   std::vector<Member> members;
+  DurationNs lease_ns = 0;  // of the leader lease (lease.cpp); 0: off
 
   bool operator==(const Membership&) const = default;
 };
@@ -102,6 +103,7 @@ struct VoteResponse {
   bool pre_vote = false;
   bool granted = false;
   Term asked_term;  // the term of the request this answers (EL-05..07)
+  DurationNs age_ns = 0;  // of a grant: since the voter started, or last heard a leader (LS-02)
   bool operator==(const VoteResponse&) const = default;
 };
 struct AppendRequest {

@@ -200,6 +200,8 @@ void Node::Impl::admin(const AdminOrigin& asker, const std::string& name,
        [](Impl& n, auto& from, auto& with, Mono at) {
          n.members_.transfer.asked(from, with, at);
        }},
+      {"leader_lease", Needs::cluster, false,
+       [](Impl& n, auto& from, auto& with, Mono at) { n.members_.lease.set(from, with, at); }},
       {"member_change", Needs::leader, false,
        [](Impl& n, auto& from, auto& with, Mono at) { n.members_.changes.change(from, with, at); }},
       {"service_import", Needs::leader, false,
@@ -353,6 +355,7 @@ std::string Node::Impl::status_json() const {
          {"standing", members_.standing.name()},
          {"witness", node_.identity.witness},
          {"member_change", members_.changes.to_json()},
+         {"lease", members_.lease.to_json()},
          {"leader_address", node_.leader_hint().client_address},
          {"client_address", node_.own.client_address},
          {"relayed_connections", relays_.carrier.count()},

@@ -229,9 +229,9 @@ void RealServer::hand_over(bool lane_is_busy) {
 bool RealServer::turn(std::vector<net::ServerInput>* inputs) {
   const Mono begun = sys::mono_now();
   Mono now = begun;
-  node_->read_clock(sys::boot_now());
   take_outbox(now);
   sockets_->take_local(inputs);
+  node_->read_clock(sys::boot_now());
   if (foreign_frames_ == 0 && sockets_->foreign_frames() != 0)
     log(RAFTCS_LOG_WARNING,
         "ignored a connection with a custom ZeroMQ identity or multipart messages");

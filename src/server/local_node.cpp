@@ -43,6 +43,7 @@ void Node::local_news(const LocalNews& news, Mono now) {
          .wait_ns = static_cast<double>(tally.total_ns - tally.run_ns)});
   }
   sessions.meter.flush();
+  node.counters.lease_reads += news.lease_reads;
   for (const LocalNews::Failure& failure : news.failures)
     impl_->services_.table_services.log_failure(failure.service, failure.reason);
   if (news.ticket != 0) impl_->reads_.rounds.want_read_index(news.ticket, news.wants_time, now);
@@ -78,6 +79,9 @@ void Node::update_view(LocalView* view) const {
   view->is_serving = node.serving();
   view->applied = node.applied;
   view->fresh_as_of = reads.freshness.as_of();
+  // A follower may already have shown a committed entry that is not applied here.
+  const bool is_current = view->is_serving && node.applied >= node.raft.commit_index();
+  view->linearizable_until = is_current ? node.raft.lease().renew_at : Mono();
   view->applied_time = node.applied_time;
 }
 

@@ -34,11 +34,12 @@ NodeEffects Node::Impl::take_effects(Mono now) {
     services_.replicas.turn();
     services_.table_services.step_commands();
     services_.deployments.answer_accepted();
-    reads_.step_clock();
+    if (reads_.want_round()) reads_.refresh_time();
     sessions_.propose(now);
     begin_read_round(now);
     log_retention_.turn();
     run_raft(now);
+    reads_.committed();
     roles_changed(now);
     members_.drive_operations(now);
     run_raft(now);
@@ -85,7 +86,11 @@ Mono Node::Impl::operations_deadline(Mono now) const {
 
 void Node::Impl::begin_read_round(Mono now) {
   if (!sessions_.want_round() && !reads_.want_round()) return;
-  if (reads_.clock.holds_round()) return;
+  if (node_.raft.membership().lease_ns != 0 && sessions_.proposals.want_round()) {
+    sessions_.proposals.round_begins(++read_token_);
+    node_.raft.time_round(read_token_, now);
+    return begin_read_round(now);
+  }
   const bool may_wait = !sessions_.want_round() && reads_.may_wait();
   const uint64_t token = ++read_token_;
   sessions_.round_begins(token);
@@ -136,7 +141,7 @@ void Node::Impl::carry_out(raft::Effects&& e) {
   }
   for (const raft::ReadReady& ready : e.reads_ready) {
     sessions_.round_ready(ready.token, ready.index);
-    reads_.round_ready(ready.token, ready.index);
+    reads_.round_ready(ready);
   }
   for (const uint64_t token : e.reads_failed) {
     sessions_.round_failed(token);

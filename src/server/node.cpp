@@ -137,7 +137,7 @@ void Node::Impl::peer_frame(const Bytes& frame, Mono now) {
     const bool has_entries = append != nullptr && !append->entries.empty();
     if (has_entries && services_.transfers.is_completing_install()) continue;  // they are resent
     members_.standing.look_at(m);
-    node_.raft.receive(std::move(m), now);
+    node_.raft.receive(std::move(m), now, envelope.incarnation);
   }
 }
 
@@ -483,7 +483,10 @@ void Node::snapshot_done(SnapshotDone&& done, Mono now) {
 void Node::admin(uint64_t token, const std::string& verb, const std::string& args_json, Mono now) {
   impl_->admin({true, 0, token}, verb, args_json, now);
 }
-void Node::read_clock(Mono reading) { impl_->reads_.rounds.freshness.read_clock(reading); }
+void Node::read_clock(Mono reading) {
+  impl_->reads_.rounds.freshness.read_clock(reading);
+  impl_->node_.raft.read_clock(reading);
+}
 void Node::begin_stop(Mono now) { impl_->begin_stop(now); }
 void Node::tick(Mono now) { impl_->tick(now); }
 Facts Node::facts(Mono now) { return impl_->facts(now); }

@@ -56,7 +56,8 @@ class Node {
   void table_done(TableDone&& done, Mono now);
   void snapshot_done(SnapshotDone&& done, Mono now);
   void admin(uint64_t token, const std::string& verb, const std::string& args_json, Mono now);
-  // Before the inputs of a turn: of a clock that goes on while the machine sleeps. Else `now` does.
+  // Of a clock that includes system suspend; else `now` serves. Take it after an iteration's frames
+  // and local queries have arrived, because it decides whether a lease covers them.
   void read_clock(Mono reading);
   void begin_stop(Mono now);
   void tick(Mono now);

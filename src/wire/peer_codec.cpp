@@ -51,10 +51,11 @@ struct BodyPacker {
     out.pack_uint64(m.last_term.value);
   }
   void operator()(const raft::VoteResponse& m) const {
-    pack_message_head(out, 3, Kind::vote_response, term);
+    pack_message_head(out, m.age_ns != 0 ? 4 : 3, Kind::vote_response, term);
     pack_flag(out, m.pre_vote);
     pack_flag(out, m.granted);
     out.pack_uint64(m.asked_term.value);
+    if (m.age_ns != 0) out.pack_int64(m.age_ns);
   }
   void operator()(const raft::AppendRequest& m) const {
     pack_message_head(out, m.needed_from ? 6 : 5, Kind::append_request, term);
@@ -151,6 +152,12 @@ class PeerReader {
     if constexpr (std::is_same_v<Body, raft::AppendRequest>) {
       if (fields > 2 + known) {
         body->needed_from = Index(u64("needed_from"));
+        ++known;
+      }
+    }
+    if constexpr (std::is_same_v<Body, raft::VoteResponse>) {
+      if (fields > 2 + known) {
+        body->age_ns = in_.read_int("age_ns", 0, INT64_MAX / 2);
         ++known;
       }
     }

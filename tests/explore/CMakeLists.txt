@@ -7,7 +7,7 @@ target_link_libraries(rcs_explore PUBLIC rcs_flags rcs_raft)
 rcs_unity(rcs_explore)
 add_executable(raftcs-explore explore_main.cpp search.cpp)
 target_link_libraries(raftcs-explore PRIVATE rcs_explore)
-foreach(plan A B C D E F G H I J K)
+foreach(plan A B C D E F G H I J K L M N O)
   set(size "")
   if(RAFTCS_SANITIZE)
     set(size --states 20000)  # fewer states, because each takes many times as long

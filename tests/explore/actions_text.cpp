@@ -2,6 +2,7 @@
 //
 //   expire N | heartbeat N | quiet N | persist N | crash N keep K | propose N V | snapshot N
 //   change N I | read N | vote-first N | transfer N to M | elect N by A,B | settle A,B
+//   pass 1 | hang-up N I
 //   deliver MESSAGE     as describe() prints it
 #include <algorithm>
 #include <array>
@@ -15,6 +16,7 @@ namespace {
 constexpr std::array<const char*, kKinds> kNames = {
     "deliver", "expire",   "heartbeat", "quiet", "persist",  "crash",
     "propose", "snapshot", "change",    "read",  "transfer", "vote-first",
+    "pass",    "hang-up",
 };
 
 std::vector<std::string> words_of(const std::string& line) {
@@ -51,7 +53,8 @@ std::string Model::describe_action(const State& from, const Action& action) cons
   std::string out = name_of(action.kind) + " " + who;
   if (action.kind == Kind::crash) out += " keep " + std::to_string(action.arg);
   if (action.kind == Kind::transfer) out += " to " + std::to_string(action.arg);
-  if (action.kind == Kind::change) out += " " + std::to_string(action.arg);
+  if (action.kind == Kind::change || action.kind == Kind::hang_up)
+    out += " " + std::to_string(action.arg);
   if (action.kind == Kind::propose)
     out += std::string(" ") + static_cast<char>('a' + from.used[static_cast<size_t>(action.kind)]);
   return out;
@@ -104,7 +107,7 @@ bool Model::act(const std::string& line, State* state) {
       const auto kind = static_cast<Kind>(k);
       uint32_t arg = 0;
       if (kind == Kind::crash || kind == Kind::transfer) arg = number(words, 3);
-      if (kind == Kind::change) arg = number(words, 2);
+      if (kind == Kind::change || kind == Kind::hang_up) arg = number(words, 2);
       if (kind == Kind::propose) arg = s.used[k];
       if (kind == Kind::read) arg = (s.used[k] + 1u) << 16 | ledger_[s.ledger].length;
       ++s.used[k];

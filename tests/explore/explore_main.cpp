@@ -15,6 +15,7 @@
 #include <string>
 #include <vector>
 
+#include "raft/membership.hpp"
 #include "tests/explore/search.hpp"
 
 namespace {
@@ -50,7 +51,9 @@ std::string too_little(const Model& model, const Report& report) {
   if (plan.name == 'H' && m.handed == 0) return "no leadership was handed over";
   if (plan.name == 'I' && m.told == 0) return "a witness was told nothing";
   if (plan.name == 'K' && m.configurations == 0) return "no configuration was committed";
-  if (plan.name >= 'I' && m.spared == 0) return "no leader said that a minority may fail";
+  if (find_witness(plan.setup.first) != nullptr && m.spared == 0)
+    return "no leader said that a minority may fail";
+  if (plan.setup.has_leases && m.leases == 0) return "no lease outlasted an election";
   if (model.twins_compared() < 100) return "hardly any processes of equal hash were compared";
   return "";
 }
@@ -135,7 +138,7 @@ int main(int argc, char** argv) {
   Arguments arguments;
   if (!parse(argc, argv, &arguments)) {
     std::fprintf(stderr,
-                 "usage: raftcs-explore [--plan ABCDEFGHIJK] [--deep] [--states N] [--depth N]\n"
+                 "usage: raftcs-explore [--plan LETTERS] [--deep] [--states N] [--depth N]\n"
                  "       raftcs-explore --replay FILE\n");
     return 2;
   }

@@ -29,7 +29,9 @@ struct Hash {
 void add(Hash* h, const VoteRequest& m) {
   *h << m.pre_vote << m.transfer << m.last_index << m.last_term;
 }
-void add(Hash* h, const VoteResponse& m) { *h << m.pre_vote << m.granted << m.asked_term; }
+void add(Hash* h, const VoteResponse& m) {
+  *h << m.pre_vote << m.granted << m.asked_term << static_cast<uint64_t>(m.age_ns);
+}
 void add(Hash* h, const AppendRequest& m) {
   *h << m.prev_index << m.prev_term << m.commit << m.round << m.entries.size();
   for (const Entry& e : m.entries) {
@@ -61,7 +63,7 @@ std::string text(const VoteRequest& m) {
 }
 std::string text(const VoteResponse& m) {
   return std::string(m.pre_vote ? "pre-vote " : "vote ") + (m.granted ? "granted" : "refused") +
-         " asked " + n(m.asked_term);
+         " asked " + n(m.asked_term) + (m.age_ns != 0 ? " age " + std::to_string(m.age_ns) : "");
 }
 std::string text(const AppendRequest& m) {
   std::string out = "append prev " + n(m.prev_index) + "/" + n(m.prev_term) + " commit " +

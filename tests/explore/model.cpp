@@ -37,6 +37,7 @@ Model::Seen::Seen(Process p) : process(std::move(p)) {
   leads = process.node.role() == Role::leader;
   if (!leads) return;
   NodeStatus status = process.node.status();
+  has_lease = process.node.lease().is_held;
   minority_may_fail = status.minority_may_fail;
   peers = std::move(status.peers);
 }
@@ -138,6 +139,21 @@ std::string Model::describe_sent(const std::vector<uint32_t>& sent) const {
 // --- moving -----------------------------------------------------------------------------
 
 bool Model::move(State* s, unsigned node, Kind kind, uint32_t arg, std::vector<uint32_t>* sent) {
+  if (kind != Kind::pass) return move_one(s, node, kind, arg, sent);
+  // A wait that ends meanwhile must not see the lease of a process that has yet to be moved.
+  const State before = *s;
+  bool has_moved = false;
+  for (const bool with_lease : {true, false}) {
+    for (unsigned i = 0; i < plan_.nodes; ++i) {
+      if (processes_[before.process[i]].has_lease == with_lease)
+        has_moved = move_one(s, i, kind, 0, sent) || has_moved;
+    }
+  }
+  return has_moved;
+}
+
+bool Model::move_one(State* s, unsigned node, Kind kind, uint32_t arg,
+                     std::vector<uint32_t>* sent) {
   const bool led = processes_[s->process[node]].leads;
   const Step& step = step_of(s->process[node], kind, arg);
   if (step.refused) return false;
@@ -189,6 +205,7 @@ void Model::expand_node(const State& from, unsigned node, std::vector<Next>* out
   for (Kind kind : {Kind::expire, Kind::heartbeat, Kind::quiet, Kind::persist, Kind::snapshot,
                     Kind::vote_first})
     add_input(from, node, kind, 0, out);
+  if (node == 0) add_input(from, node, Kind::pass, 0, out);
   const Process& p = process(from, node);
   for (uint32_t kept = 0; kept <= p.writes.size(); ++kept)
     add_input(from, node, Kind::crash, kept, out);
@@ -238,12 +255,15 @@ bool Model::elect(State* s, unsigned node, uint32_t voters, std::vector<uint32_t
   for (unsigned i = 0; i < plan_.nodes; ++i) {
     if (!(voters >> i & 1)) continue;
     const bool leads = process(*s, i).node.role() == Role::leader;
-    move(s, i, leads ? Kind::expire : Kind::quiet, 0, &none);
+    move(s, i, plan_.setup.has_leases ? Kind::hang_up : leads ? Kind::expire : Kind::quiet, 0, &none);
     disk(i, &none);
   }
   std::vector<uint32_t> queue;
   disk(node, &none);
-  move(s, node, Kind::expire, 0, &queue);
+  if (plan_.setup.has_leases)
+    move(s, node, Kind::hang_up, 1, &queue);
+  else
+    move(s, node, Kind::expire, 0, &queue);
   disk(node, &queue);
   uint32_t heard = 0;
   for (size_t at = 0; at < queue.size() && at < 64 && error_.empty(); ++at) {
@@ -296,6 +316,10 @@ bool Model::act(const Action& action, State* state) {
       node = static_cast<unsigned>(messages_[arg - 1].to.value - 1);
       if (node >= plan_.nodes) return false;
     }
+    // More drift than a plan allows would break its leases.
+    const bool drifts = action.kind == Kind::quiet || action.kind == Kind::expire;
+    const uint8_t bound = plan_.bounds.times[static_cast<size_t>(action.kind)];
+    if (plan_.setup.has_leases && drifts && times(s, action.kind) >= bound) return false;
     if (action.kind == Kind::propose) arg = times(s, Kind::propose);
     if (action.kind == Kind::read)
       arg = (times(s, Kind::read) + 1u) << 16 | ledger_[s.ledger].length;

@@ -19,6 +19,7 @@
 //   S9 the ledger stays durable on a quorum (where the configuration does not change)
 //   S12 a leader believes nothing of a peer's log that is not on its disk (and so S11)
 //   S13 snapshots are of the ledger   and what process.cpp checks.
+//   LS  a node whose lease runs has committed the whole ledger
 //   WT  (model_witness.cpp) a position that a witness has is durable on a quorum; where a leader
 //       says that a minority may fail, the others go on without it and have the whole ledger
 #pragma once
@@ -59,7 +60,7 @@ struct State {
   std::array<uint8_t, kKinds> used{};
   uint8_t elections = 0;
   std::array<uint8_t, kTermsMax> leader_of{};  // by term
-  std::array<uint8_t, 3> unused{};
+  std::array<uint8_t, 1> unused{};
 
   uint64_t hash() const;
 };
@@ -79,6 +80,7 @@ struct Marks {  // what an exploration has seen
   uint64_t handed = 0;    // leaders that a message made campaign
   uint64_t told = 0;      // positions that a witness kept
   uint64_t spared = 0;    // losses of a minority that were thought through
+  uint64_t leases = 0;    // states in which one ran although a later term had a leader
   uint64_t cut = 0;       // steps not taken because there were too many messages
   std::array<uint64_t, kKinds> kinds{};
 };
@@ -127,6 +129,7 @@ class Model {
     std::optional<Process> twin;
     bool leads = false;
     bool minority_may_fail = false;   // a leader says so
+    bool has_lease = false;
     std::vector<PeerProgress> peers;  // of a leader
   };
   struct Committed {
@@ -146,8 +149,9 @@ class Model {
     return processes_[s.process[node]].process;
   }
 
-  // Moves one process; false: refused or without any effect. New messages go to *sent.
+  // Moves one process, or all if time passes; false: refused or without any effect. New messages go to *sent.
   bool move(State* s, unsigned node, Kind kind, uint32_t arg, std::vector<uint32_t>* sent);
+  bool move_one(State* s, unsigned node, Kind kind, uint32_t arg, std::vector<uint32_t>* sent);
   bool count(State* s, Kind kind) const;
   // False: too many different messages.
   bool send(State* s, const std::vector<uint32_t>& sent);
@@ -161,6 +165,7 @@ class Model {
   void note_applied(State* s, unsigned node, const Step& step);
   void check(State* s, unsigned node);
   void check_leader(State* s, unsigned node);
+  void check_lease(const State& s, unsigned node);
   void check_begins_to_lead(const State& s, unsigned node);
   void check_pair(const Process& a, const Process& b);
   void check_witness(const State& s, const Process& witness);

@@ -96,6 +96,7 @@ void Model::check(State* s, unsigned node) {
   }
   for (unsigned i = 0; i < plan_.nodes; ++i) {
     if (processes_[s->process[i]].leads) check_leader(s, i);
+    if (processes_[s->process[i]].has_lease) check_lease(*s, i);
     if (processes_[s->process[i]].minority_may_fail) check_losses(*s, i);
   }
   if (p.disk.witness) check_witness(*s, p);
@@ -108,6 +109,15 @@ void Model::check(State* s, unsigned node) {
   const Committed& end = ledger_[s->ledger];
   if (plan_.quorum_stays && !quorum_holds(*s, plan_.setup.first, end.entry.index, end.entry.chain))
     fail("S9: a committed entry is no longer durable on a quorum");
+}
+
+void Model::check_lease(const State& s, unsigned node) {
+  const Node& holder = process(s, node).node;
+  ++checks_;
+  const auto later = s.leader_of.begin() + std::min<size_t>(holder.term().value + 1, kTermsMax);
+  marks_.leases += std::any_of(later, s.leader_of.end(), [](uint8_t id) { return id != 0; });
+  if (holder.commit_index().value < ledger_[s.ledger].length)
+    fail("LS: node " + std::to_string(node + 1) + " has a lease, but another has committed more");
 }
 
 // S5: where index and term agree, everything up to there does.

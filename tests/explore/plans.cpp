@@ -1,4 +1,4 @@
-// plans.cpp: the explorations A to F of the test plan, G to K. Each begins where it gets
+// plans.cpp: the explorations A to F of the test plan, G to O. Each begins where it gets
 // interesting: how a leader comes to be is explored by A and G only.
 #include <algorithm>
 
@@ -202,6 +202,63 @@ Plan changes_beside_witness() {
   return p;
 }
 
+Membership with_lease(Membership m) {
+  m.lease_ns = 1;
+  return m;
+}
+
+// Node 1 leads, and has a lease that only node 2 has confirmed.
+Plan leased(char name, const char* what, const Membership& first) {
+  Plan p;
+  p.name = name;
+  p.what = what;
+  p.setup.has_leases = true;
+  p.setup.first = with_lease(first);
+  p.prefix = {"pass 1", "pass 1", "elect 1 by 2,3", "settle", "heartbeat 1", "settle 1,2"};
+  p.bounds.elections = 2;
+  allow(&p, Kind::pass, 2);
+  return p;
+}
+
+Plan leases() {
+  Plan p = leased('L', "a lease across elections, restarts and drifting clocks", voters({1, 2, 3}));
+  allow(&p, Kind::heartbeat, 1);
+  allow(&p, Kind::quiet, 1);
+  allow(&p, Kind::crash, 1);
+  return p;
+}
+
+Plan changing_leases() {
+  Plan p = leased('M', "a lease that changes, a joint configuration, a snapshot", voters({1, 2, 3}));
+  p.setup.memberships = {voters({1, 2, 3}), p.setup.first, with_lease(voters({2, 3})),
+                         with_lease(joint(p.setup.first, {3}))};
+  p.quorum_stays = false;
+  p.bounds.elections = 1;
+  allow(&p, Kind::change, 2);
+  allow(&p, Kind::heartbeat, 1);
+  allow(&p, Kind::snapshot, 1);
+  return p;
+}
+
+Plan leases_with_witness() {
+  Plan p = leased('N', "a lease with a witness and disks that lag", witness().setup.first);
+  p.setup.async = true;
+  p.prefix.back() = "settle 1,3";
+  p.bounds.elections = 1;
+  allow(&p, Kind::heartbeat, 1);
+  allow(&p, Kind::crash, 1);
+  return p;
+}
+
+Plan leases_in_transfers() {
+  Plan p = leased('O', "a lease during successive transfers", voters({1, 2, 3}));
+  p.bounds.elections = 1;
+  allow(&p, Kind::pass, 1);
+  allow(&p, Kind::transfer, 2);
+  allow(&p, Kind::heartbeat, 1);
+  return p;
+}
+
 }  // namespace
 
 Plan plan_of(char name) {
@@ -226,11 +283,19 @@ Plan plan_of(char name) {
       return patient_witness();
     case 'K':
       return changes_beside_witness();
+    case 'L':
+      return leases();
+    case 'M':
+      return changing_leases();
+    case 'N':
+      return leases_with_witness();
+    case 'O':
+      return leases_in_transfers();
     default:
       return transfers();
   }
 }
 
-std::string plan_names() { return "ABCDEFGHIJK"; }
+std::string plan_names() { return "ABCDEFGHIJKLMNO"; }
 
 }  // namespace raftcs::explore

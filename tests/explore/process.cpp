@@ -41,6 +41,7 @@ Options options_of(const Setup& setup, NodeId id) {
   o.append_bytes_max = 0;  // one entry in a message
   o.inflight_appends_max = 2;
   o.trailing_entries = 0;
+  o.vote_age_max_ns = setup.has_leases ? 2 : 0;
   return o;
 }
 
@@ -377,7 +378,7 @@ bool possible(const Process& p, const Input& input) {
 }  // namespace
 
 uint64_t hash_of(const Membership& membership) {
-  uint64_t h = membership.joint ? 2 : 1;
+  uint64_t h = (membership.joint ? 2 : 1) + 2 * static_cast<uint64_t>(membership.lease_ns);
   for (const Member& m : membership.members)
     h = mix(mix(h, m.id.value),
             static_cast<uint64_t>(m.role) * 2 + m.outgoing_voter + (m.witness ? 16 : 0));
@@ -490,7 +491,13 @@ StepResult step(const Setup& setup, Process* process, const Input& input) {
       p.node.tick(p.now);
       break;
     case Kind::quiet:
+    case Kind::pass:
       p.now = p.now + 1;
+      break;
+    case Kind::hang_up:
+      p.node.step_down(p.now);
+      p.node.connection_ended(p.node.leader(), p.now);
+      if (input.arg != 0) p.node.tick(p.now);
       break;
     case Kind::heartbeat:
       p.node.tick(p.now);

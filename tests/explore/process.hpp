@@ -7,6 +7,10 @@
 // once, and time passes only by the inputs expire (an election timeout passes and is noticed) and
 // quiet (it passes unnoticed: promises to an old leader run out).
 //
+// A lease needs clocks that agree. With `Setup::has_leases`, time passes for all processes together,
+// and quiet is the drift of one clock. A lease lasts 1 ns, so its wait is 2 ns and allows for one
+// such drift. Elections then start when a connection closes, which takes no time.
+//
 // The disk: what a crash leaves. Writes wait in a queue until `persist`; a crash keeps a prefix of
 // them. Without `async` each write is durable at once. Snapshot files are written, read and
 // published at once.
@@ -43,8 +47,10 @@ enum class Kind : uint8_t {
   read,        // arg: the token; its low 16 bits are the length of the ledger when it was asked
   transfer,    // arg: the target
   vote_first,  // the disk is full: the newest hard state becomes durable before the entries
+  pass,        // 1 ns passes for every process
+  hang_up,     // a leader steps down; a follower's connection to it closes. arg 1: and it campaigns
 };
-inline constexpr unsigned kKinds = 12;
+inline constexpr unsigned kKinds = 14;
 
 struct Input {
   Kind kind = Kind::deliver;
@@ -55,6 +61,7 @@ struct Input {
 // What all steps of one exploration share.
 struct Setup {
   bool async = false;
+  bool has_leases = false;
   // Before a witness is told what another member lacks. 0: at once; it never is else, for time does
   // not pass while all hear the leader.
   DurationNs witness_patience_ns = 0;

@@ -142,6 +142,10 @@ void Cluster::check_answers(const SimNode& n, net::ConnId conn, const Bytes& fra
     if (by == nullptr || answer->status != RAFTCS_OK || newest_config() != asked.config ||
         by->node->raft_status().membership_index != asked.config)
       continue;
+    if (asked.at <= leases_end_at_) {  // check_leases() is the rule for it
+      hit("a read was answered during a lease");
+      continue;
+    }
     hit("a read was held against its round");
     if (by->node->raft_status().role != raft::Role::leader)
       hit("a query was answered by a member that does not lead");

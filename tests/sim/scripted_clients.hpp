@@ -16,7 +16,7 @@ class ScriptedClients {
       : cluster_(cluster), world_(cluster.tables_.world()), service_(std::move(service)) {}
 
  protected:
-  enum class Target : uint8_t { command, keyed_command, query, ledger, second_service };
+  enum class Target : uint8_t { command, keyed_command, query, ledger, ledger_query, second_service };
   static constexpr uint32_t kFirstWho = 1000;
 
   // Each delay is at most twice its mean. A relayed call has six hops, and may wait for two earlier
@@ -119,10 +119,10 @@ class ScriptedClients {
     WorkSession& s = cluster_.clients_[client].sessions[session];
     OpRecord r;
     r.op = {.who = s.who, .what = s.next};
-    r.is_query = target == Target::query;
+    r.is_query = target == Target::query || target == Target::ledger_query;
     r.named = target == Target::keyed_command;
     r.begun = cluster_.now_;
-    if (target != Target::ledger)
+    if (target != Target::ledger && target != Target::ledger_query)
       cluster_.tables_.prepare(&r, target == Target::second_service ? chain_name(1) : service_,
                                call);
     client::Engine::Call made = cluster_.call_of(s, r);

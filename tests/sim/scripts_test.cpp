@@ -45,6 +45,14 @@ TEST(Scripts, AQuietClusterKeepsItsTime) {
   }
 }
 
+TEST(Scripts, AQueryThatReadsTheTimeTakesOneRoundTripAndDelaysNoOther) {
+  for (const uint64_t seed : {2, 3}) {
+    const Report report = run_script(Pressure::distant_reads, seed);
+    EXPECT_TRUE(report.ok) << seed << ": " << report.failure;
+    EXPECT_TRUE(report.hits.contains("the round trips of a query were counted"));
+  }
+}
+
 TEST(Scripts, AWrongClockFiresNoTimerEarly) {
   for (const uint64_t seed : {2, 3}) {
     const Report report = run_script(Pressure::wrong_clock, seed);

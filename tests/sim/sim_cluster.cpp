@@ -67,6 +67,7 @@ void Cluster::make_nodes() {
     n->clock.offset_ns = static_cast<int64_t>(rng_.below(1'000'000'000'000));
     nodes_.push_back(std::move(n));
   }
+  if (p_.leases) limit_clock_rates();
   for (auto& n : nodes_) start(*n);
   if (p_.churn) make_spares();
 }
@@ -199,6 +200,7 @@ void Cluster::with_node(SimNode& n, uint64_t life, std::function<void()> what) {
     return;
   }
   const CheckScope scope(n.checks.get());
+  n.node->read_clock(n.clock.with_suspends(now_));
   what();
   drive(n);
 }
@@ -207,7 +209,9 @@ void Cluster::drive(SimNode& n) {
   if (!n.up) return;
   const CheckScope scope(n.checks.get());
   Mono local = n.clock.local(now_);
+  n.node->read_clock(n.clock.with_suspends(now_));
   server::NodeEffects e = n.node->take_effects(local);
+  note_lease(n);
   n.take_jobs(&e);
   if (p_.churn && faulty_) leave_alone_with_a_change(n);
   if (n.broken && !e.peer_frames.empty())
@@ -218,6 +222,7 @@ void Cluster::drive(SimNode& n) {
   for (const auto& reply : e.local_replies) operation_ended(reply.token, reply.result);
   if (p_.churn) note_membership(n);
   check_node(n);
+  if (p_.leases) check_leases();
   if (e.stopped) return stopped(n);
   if (p_.tables > 0 && apply_in_loop(n, e.awaits_applied)) return drive(n);
   run_lanes(n);
@@ -278,6 +283,7 @@ Report Cluster::run() {
   begin();
   if (p_.hostile) make_hostile();
   if (p_.client_islands) schedule_islands();
+  if (p_.leases) schedule_lease_step();
   if (p_.replicas) begin_replicas();
   if (p_.engines && !p_.replicas) create_replicas();
   if (p_.tables > 0 && p_.indexes) tables_.watches().step();

@@ -29,7 +29,8 @@ enum class Pressure : uint8_t {
   none, commands, queries, timers, hooks, arguments, waiting, replies, keys, pushes, spike,
   access,        // sim_access.cpp
   shared_client,  // sim_shared_client.cpp; never drawn, because it needs ordinary limits
-  quiet_time, wrong_clock  // sim_time.cpp; never drawn, because they need clocks without drift
+  // sim_time.cpp; never drawn, because they need clocks without drift
+  quiet_time, wrong_clock, distant_reads
 };
 constexpr uint32_t kTinyReplyBytes = 300, kTinyInflightBytes = 5000;
 
@@ -56,6 +57,7 @@ struct Profile {
   bool skewed_clocks = false;  // rates 0.9 .. 1.1
   bool client_cuts = false;
   bool transfers = false;
+  bool leases = false;       // sim_leases.cpp; excludes clock_jumps and skewed_clocks
   bool stops = false;        // nodes are told to stop, and are started again
   bool drains = false;       // nodes are told to hand over leadership, and not any more
   bool asked_snapshots = false;
@@ -153,6 +155,7 @@ struct Profile {
 };
 constexpr uint64_t kFirstReplicaSeed = 50'000'000;  // a million seeds with Profile::replicas
 constexpr uint64_t kFirstEngineSeed = 51'000'000;   // a million seeds with Profile::engines
+constexpr uint64_t kFirstLeaseSeed = 53'000'000;    // a million seeds with Profile::leases
 Profile profile_of(uint64_t seed);
 
 // A bound that is drawn, as a field of the profile.

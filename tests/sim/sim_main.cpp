@@ -15,6 +15,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include <span>
 
 #include "sim/plugin_under_test.hpp"
 #include "sim/sim_cluster.hpp"
@@ -219,14 +220,28 @@ constexpr const char* kSometimesWithEngines[] = {
     "state files were lost",
 };
 
+// Likewise, if all of them have leases.
+constexpr const char* kSometimesWithLeases[] = {
+    "a lease outlasted an election",
+    "a lease ran in a joint configuration",
+    "a lease ran with a witness",
+    "a lease was ended",
+    "a lease was shortened",
+    "a new leader waited for a lease",
+    "a read was answered during a lease",
+    "a transfer was done",
+    "the holder of a lease was suspended",
+};
+
 struct Sum {
   Report total;
-  uint64_t seeds = 0, engine_seeds = 0;
+  uint64_t seeds = 0, engine_seeds = 0, lease_seeds = 0;
   std::map<uint32_t, uint64_t> sizes;  // nodes at the beginning -> seeds
   uint64_t late = 0, last = 0;         // seeds: the slowest to have a leader, to end
   void add(const Profile& p, const Report& r) {
     ++seeds;
     engine_seeds += p.engines ? 1 : 0;
+    lease_seeds += p.leases ? 1 : 0;
     ++sizes[p.nodes];
     total.events += r.events;
     total.ops_applied += r.ops_applied;
@@ -287,11 +302,11 @@ struct Sum {
       std::printf("note: no replica was restored from a snapshot\n");
     return true;
   }
-  bool enough_of_engines() const {
+  bool has_met(std::span<const char* const> events) const {
     for (const auto& [event, times] : total.hits)
       std::printf("  %" PRIu64 " x %s\n", times, event.c_str());
     bool all = true;
-    for (const char* event : kSometimesWithEngines) {
+    for (const char* event : events) {
       if (total.hits.contains(event)) continue;
       std::printf("never happened: %s\n", event);
       all = false;
@@ -299,7 +314,8 @@ struct Sum {
     return all;
   }
   bool enough() const {
-    if (seeds >= 40 && engine_seeds == seeds) return enough_of_engines();
+    if (seeds >= 40 && engine_seeds == seeds) return has_met(kSometimesWithEngines);
+    if (seeds >= 40 && lease_seeds == seeds) return has_met(kSometimesWithLeases);
     if (seeds < 50) return true;  // a replay or a look, no campaign
     for (const auto& [event, times] : total.hits)
       std::printf("  %" PRIu64 " x %s\n", times, event.c_str());

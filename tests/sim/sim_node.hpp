@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <utility>
 #include <vector>
 
 #include "sim/sim_cluster.hpp"
@@ -20,12 +21,27 @@ using test::SeededRandom;
 struct SimClock {
   int64_t offset_ns = 0;
   double rate = 1.0;
-  Mono local(Mono global) const {
+  Mono suspended_at{};             // global; the last system suspend
+  DurationNs suspended_ns = 0;     // its length
+  DurationNs suspended_before_ns = 0;  // of the earlier ones
+
+  Mono with_suspends(Mono global) const {
     return Mono{offset_ns + static_cast<int64_t>(static_cast<double>(global.ns) * rate)};
+  }
+  Mono local(Mono global) const {
+    const DurationNs last_ns = std::clamp<DurationNs>(global - suspended_at, 0, suspended_ns);
+    return with_suspends(global + -(suspended_before_ns + last_ns));
   }
   Mono global(Mono local_time) const {
     if (local_time == Mono::never()) return local_time;
-    return Mono{static_cast<int64_t>(static_cast<double>(local_time.ns - offset_ns) / rate) + 1};
+    const Mono at{static_cast<int64_t>(static_cast<double>(local_time.ns - offset_ns) / rate) + 1 +
+                  suspended_before_ns};
+    return at > suspended_at ? at + suspended_ns : at;
+  }
+  // Requires: the last suspend is over.
+  void suspend(Mono global, DurationNs length_ns) {
+    suspended_before_ns += std::exchange(suspended_ns, length_ns);
+    suspended_at = global;
   }
 };
 

@@ -41,6 +41,7 @@ constexpr Field kFields[] = {
     {"skewed_clocks", &Profile::skewed_clocks},
     {"client_cuts", &Profile::client_cuts},
     {"transfers", &Profile::transfers},
+    {"leases", &Profile::leases},
     {"stops", &Profile::stops},
     {"drains", &Profile::drains},
     {"asked_snapshots", &Profile::asked_snapshots},
@@ -554,8 +555,15 @@ Profile profile_of(uint64_t seed) {
   if (seed >= kFirstReplicaSeed && seed < kFirstReplicaSeed + kRange) return replica_profile(seed);
   if (seed >= kFirstEngineSeed && seed < kFirstEngineSeed + kRange) return engine_profile(seed);
   Profile p = swarm_profile(seed);
+  if (seed >= kFirstLeaseSeed && seed < kFirstLeaseSeed + kRange) {
+    p.leases = true;
+    p.clock_jumps = p.skewed_clocks = false;
+    return p;
+  }
   // Changes no other field. The first seeds stay as the mutants' table has measured them.
   p.engines = seed >= kRange && p.services && p.tables == 0 && Prng(seed * 9551 + 61).chance(0.5);
+  p.leases = seed >= kRange && !p.clock_jumps && !p.skewed_clocks &&
+             Prng(seed * 9551 + 67).chance(0.2);
   return p;
 }
 

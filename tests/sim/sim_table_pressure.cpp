@@ -21,6 +21,7 @@ class TablePressure : ScriptedClients {
       case Pressure::access:
       case Pressure::quiet_time:
       case Pressure::wrong_clock:
+      case Pressure::distant_reads:
         break;
       case Pressure::commands:
         slow_commands();
@@ -260,8 +261,7 @@ void Cluster::apply_pressure() {
   if (p_.pressure == static_cast<uint32_t>(Pressure::access))
     return change_access(services.begin()->second);
   if (p_.pressure == static_cast<uint32_t>(Pressure::shared_client)) return share_a_client();
-  if (p_.pressure == static_cast<uint32_t>(Pressure::quiet_time) ||
-      p_.pressure == static_cast<uint32_t>(Pressure::wrong_clock))
+  if (p_.pressure >= static_cast<uint32_t>(Pressure::quiet_time))
     return check_timekeeping(services.begin()->second);
   TablePressure(*this, services.begin()->second).run();
 }

@@ -1,4 +1,5 @@
-// sim_time.cpp: changes the leader of a quiet cluster, and lets a member with a wrong clock lead.
+// sim_time.cpp: changes the leader of a quiet cluster, lets a member with a wrong clock lead, and
+// reads the time of distant members.
 #include "sim/scripted_clients.hpp"
 
 namespace raftcs::sim {
@@ -57,7 +58,51 @@ class Timekeeping : ScriptedClients {
     await_calm();
   }
 
+  // T6. Clients are as far from the leader as its followers are.
+  void distant_reads() {
+    const uint32_t timed = connect(1), other = connect(1);
+    cluster_.has_exact_delays_ = true;
+    cluster_.p_.delay_mean_ns = kTripNs / 2;
+    cluster_.p_.disk_mean_ns = 2 * kNsPerMs;
+    for (const int lease_ms : {0, 400}) {
+      cluster_.ask(leader(), "leader_lease", R"({"duration_ms":)" + std::to_string(lease_ms) + "}");
+      pass(kNsPerSecond);
+      submit(timed, 0, Target::command, {});
+      await_replies(timed);
+      const int64_t before_ms = world_.runs.back().now_ms;
+      const Mono begun = cluster_.now_;
+      pass(kNsPerSecond);
+      const size_t first = cluster_.records_.size();
+      submit(timed, 0, Target::query, {});
+      submit(other, 0, Target::ledger_query, {});
+      pass(kTripNs / 4);
+      submit(timed, 0, Target::ledger_query, {});
+      submit(other, 0, Target::ledger_query, {});
+      await_replies(timed);
+      await_replies(other);
+      const int64_t seen_ms = world_.runs.back().now_ms;
+      const int64_t passed_ms = (cluster_.records_[first].begun - begun) / kNsPerMs;
+      if (seen_ms < before_ms + passed_ms) cluster_.fail("a query saw an old time");
+      const int trips = lease_ms == 0 ? 2 : 1;
+      expect_trips(first, 2, "a query that reads the time");
+      expect_trips(first + 1, trips, "a query of the same round");
+      expect_trips(first + 3, trips, "a query of a later round");
+      if (cluster_.records_[first].ended - cluster_.records_[first + 2].ended > kTripNs / 16)
+        cluster_.fail("a client's query overtook its earlier one");
+    }
+    await_calm();
+  }
+
  private:
+  static constexpr DurationNs kTripNs = 80 * kNsPerMs;
+
+  void expect_trips(size_t record, int trips, const std::string& what) {
+    const DurationNs took_ns = cluster_.records_[record].ended - cluster_.records_[record].begun;
+    if (took_ns < trips * kTripNs || took_ns > trips * kTripNs + kTripNs / 8)
+      cluster_.fail(what + " took " + std::to_string(took_ns / kNsPerMs) + " ms");
+    cluster_.hit("the round trips of a query were counted");
+  }
+
   static constexpr int64_t kQuietMs = 33'000, kLogTimeMs = 5000;
   static constexpr int64_t kErrorMs = int64_t{8} * 3600 * 1000, kDueInMs = 20'000;
   static constexpr DurationNs kComparedNs = 11 * kNsPerSecond;  // a report, then a comparison
@@ -121,6 +166,8 @@ void Cluster::check_timekeeping(const std::string& service) {
   Timekeeping script(*this, service);
   if (p_.pressure == static_cast<uint32_t>(Pressure::quiet_time))
     script.quiet_time();
+  else if (p_.pressure == static_cast<uint32_t>(Pressure::distant_reads))
+    script.distant_reads();
   else
     script.wrong_clock();
 }

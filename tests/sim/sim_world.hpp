@@ -148,7 +148,8 @@ class Cluster {
         oracle_(profile.seed ^ 0x0aacu),
         loads_(profile.seed ^ 0x10adu),
         names_(profile.seed ^ 0x9a3e5u),
-        islands_(profile.seed ^ 0x151au) {}
+        islands_(profile.seed ^ 0x151au),
+        leases_(profile.seed ^ 0x1ea5eu) {}
   Report run();
 
  protected:
@@ -389,6 +390,15 @@ class Cluster {
   std::string unsettled_engine();
   void settle_engines();
 
+  // the leader lease
+  void limit_clock_rates();
+  void schedule_lease_step();
+  void change_lease(SimNode& leader);
+  void depose(SimNode& leader);
+  void suspend(SimNode& n, DurationNs length_ns);
+  void note_lease(const SimNode& n);
+  void check_leases();
+
   // hostile
   void make_hostile();
   void hostile_turn();
@@ -529,7 +539,8 @@ class Cluster {
   PluginUnderTest* plugin_;
   std::unique_ptr<PluginReference> reference_;
   Index enough_;  // with a plugin: replicas need not stand still, but have applied this much
-  Prng rng_, faults_, net_, oracle_, loads_, names_, islands_;
+  Prng rng_, faults_, net_, oracle_, loads_, names_, islands_, leases_;
+  Mono leases_end_at_;  // no node has had a lease beyond this
   Mono now_{1'000'000'000};
   uint64_t seq_ = 0, hash_ = 0;
   std::vector<Item> queue_;  // a heap

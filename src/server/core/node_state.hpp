@@ -72,6 +72,7 @@ struct Counters {
   uint64_t pushes_dropped = 0, push_resets = 0, ticks = 0;
   uint64_t relayed_bytes = 0;   // between clients here and the leader
   uint64_t leader_changes = 0;  // counts a new leader even if there was no leaderless period
+  uint64_t lease_reads = 0;     // a follower's request counts as one
 };
 
 // The durations of operations that completed on this node.

@@ -8,6 +8,7 @@
 #include "server/members/leader_priority.hpp"
 #include "server/members/leaderless.hpp"
 #include "server/members/leadership_transfer.hpp"
+#include "server/members/lease_setting.hpp"
 #include "server/members/member_changes.hpp"
 #include "server/members/member_facts.hpp"
 #include "server/members/membership_state.hpp"
@@ -29,6 +30,7 @@ struct Members {
         slow_disk(node, eligibility, transfer, pace),
         second_choice(node, transfer),
         healing(node, standing, contacts, changes, now),
+        lease(node, clients),
         node_(node) {}
 
   void tick(Mono now);
@@ -46,8 +48,9 @@ struct Members {
   void drive_operations(Mono now) {
     changes.drive(now);
     transfer.drive(now);
+    if (lease.running()) lease.drive(now);
   }
-  bool has_operations() const { return changes.running() || transfer.running(); }
+  bool has_operations() const { return changes.running() || transfer.running() || lease.running(); }
 
   MembersFacts facts(Mono now) const;
 
@@ -77,6 +80,7 @@ struct Members {
   SlowDisk slow_disk;
   LeaderPriority second_choice;
   Healing healing;
+  LeaseSetting lease;
 
  private:
   NodeState& node_;

@@ -46,6 +46,8 @@ struct Facts : MembersFacts, SessionFacts {
   bool has_failed = false;   // does not participate until it is restarted
   bool has_loaded_files = false;
   bool is_caught_up = false;
+  DurationNs lease_ns = 0;
+  bool holds_lease = false;
   Index commit, applied, first, last, durable, snapshot;
 
   std::array<bool, kTroubles> troubles{};

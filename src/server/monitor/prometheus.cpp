@@ -268,6 +268,13 @@ void write_state(Writer& w, const Facts& f, const Surroundings& around) {
   w.gauge("raftcs_term", "Current Raft term.", f.term.value);
   w.counter("raftcs_leader_changes_total", "Leader changes seen by this member.",
             f.counters.leader_changes);
+  w.gauge("raftcs_lease_seconds", "Duration of the leader lease; 0 if it is off.",
+          seconds(f.lease_ns));
+  w.gauge("raftcs_lease_held", "1 if this leader can serve reads by its lease.",
+          int{f.holds_lease});
+  w.counter("raftcs_lease_reads_total",
+            "Reads that the leader lease confirmed; a follower's batch counts as one.",
+            f.counters.lease_reads);
 }
 
 void write_members(Writer& w, const Facts& f) {

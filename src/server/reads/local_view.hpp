@@ -34,6 +34,7 @@ struct LocalView {
   Index applied;
   std::optional<Mono> fresh_as_of;    // see Freshness
   uint64_t granted = 0, refused = 0;  // see ReadTickets
+  Mono linearizable_until;            // by the leader lease; on sys::boot_now()
   LogTime applied_time;
   uint32_t cluster_level = 0;
 };
@@ -55,6 +56,7 @@ struct LocalNews {
   };
   std::vector<Tally> tallies;
   std::vector<Failure> failures;
+  uint64_t lease_reads = 0;
   bool wants_time = false;  // a query that waits for `ticket` may read the time
   uint64_t ticket = 0;      // the highest one that was drawn; 0: none
 };

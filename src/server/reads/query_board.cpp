@@ -154,6 +154,11 @@ bool QueryBoard::is_fresh_enough(const LocalQuery& query) const {
   return bounds.are_met(view_.applied, view_.fresh_as_of, clock);
 }
 
+bool QueryBoard::is_covered_by_lease(const LocalQuery& query) const {
+  return view_.linearizable_until != Mono() && view_.applied >= query.bounds.min_index &&
+         sys::boot_now() < view_.linearizable_until;
+}
+
 bool QueryBoard::await_read_index(const LocalQuery& query, Mono until, Lock& lock) {
   const uint64_t ticket = ++tickets_;
   has_news_ = true;
@@ -177,6 +182,11 @@ std::optional<LocalAnswer> QueryBoard::run(const LocalQuery& query) {
   const LocalView::Service* service = admit(query, &grant);
   if (service == nullptr) return std::nullopt;
   const bool skips_clock = service->code->time_use().is_ignored_by(method_of(query.payload));
+  if (skips_clock && is_covered_by_lease(query)) {
+    std::optional<LocalAnswer> answer = evaluate(query, since, since, lock, true);
+    if (answer) ++news_.lease_reads;
+    return answer;
+  }
   news_.wants_time = news_.wants_time || !skips_clock;
   if (!await_read_index(query, std::min(query.deadline, since + patience_ns_), lock))
     return std::nullopt;

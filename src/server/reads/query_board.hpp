@@ -1,7 +1,8 @@
 // query_board.hpp: where the event loop posts the applied tables, and callers' threads read them.
 //
 // Invariant: a view is published before any reply of its iteration leaves. So a query here sees
-// every command and every state that this node has reported to a client.
+// every command and every state that this node has reported to a client. Frames to peers leave
+// after it too, so the lease is withdrawn here before another member can learn that it has ended.
 //
 // Threads: any. The lock is never held while a method or an iteration runs.
 #pragma once
@@ -49,6 +50,7 @@ class QueryBoard final : public LocalQueries {
   const LocalView::Service* find(std::string_view service) const;
   const LocalView::Service* admit(const LocalQuery& query, const config::Grant** grant) const;
   bool is_fresh_enough(const LocalQuery& query) const;
+  bool is_covered_by_lease(const LocalQuery& query) const;
   bool await_read_index(const LocalQuery& query, Mono until, Lock& lock);
   std::optional<LocalAnswer> evaluate(const LocalQuery& query, Mono since, Mono now, Lock& lock,
                                       bool skips_clock = false);

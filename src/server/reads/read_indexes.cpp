@@ -38,13 +38,35 @@ void ReadIndexes::take(const wire::PeerEnvelope& e, const wire::PeerRead& read) 
 
 // --- the leader ---------------------------------------------------------------------------------
 
-void ReadIndexes::round_begins(uint64_t token) {
-  if (!asked_.empty()) waiting_[token] = std::exchange(asked_, {});
+void ReadIndexes::round_begins(uint64_t token, const TimeWait& time_wait) {
+  if (asked_.empty()) return;
+  waiting_[token] = {std::exchange(asked_, {}), wants_time_ ? time_wait : TimeWait(), !may_wait_};
 }
 
-void ReadIndexes::round_ready(uint64_t token, Index index) {
-  if (const auto questions = waiting_.extract(token))
-    for (const auto& [member, number] : questions.mapped()) send(member, {true, number, index});
+// Requires: end_time_wait_if_over() was just called. A member asks for the time as long as any of
+// its queries needs it, so the reply to a later request does not release those early.
+void ReadIndexes::round_ready(const raft::ReadReady& ready) {
+  const auto found = waiting_.extract(ready.token);
+  if (!found) return;
+  const Round& round = found.mapped();
+  if (ready.by_lease && round.has_queries) node_.counters.lease_reads += round.members.size();
+  const bool awaits_time = !round.wait.is_over(node_);
+  if (awaits_time) held_.wait = round.wait;
+  const Index index = round.wait.index_after(ready.index, node_);
+  for (const auto& [member, number] : round.members) {
+    if (awaits_time)
+      held_.members[member] = number;
+    else
+      send(member, {true, number, index});
+    if (index != ready.index) node_.raft.hurry(member);
+  }
+}
+
+void ReadIndexes::answer_held() {
+  for (const auto& [member, number] : std::exchange(held_.members, {})) {
+    send(member, {true, number, node_.raft.commit_index()});
+    node_.raft.hurry(member);
+  }
 }
 
 // --- the follower -------------------------------------------------------------------------------

@@ -21,22 +21,36 @@ class ReadIndexes {
   // As a follower: requests read indexes for the queries that wait on this member.
   void turn(Mono now);
   void leader_changed(Mono now);
-  Mono next() const { return reads_.questions.next(); }
+  Mono next() const {
+    return std::min(reads_.questions.next(), held_.members.empty() ? Mono::never() : held_.wait.until);
+  }
 
   // As the leader: the requests of followers wait for a read round, like its own queries.
   bool want_round() const { return !asked_.empty(); }
   bool may_wait() const { return may_wait_; }  // all requests can wait for the next heartbeat
   bool wants_time() const { return want_round() && wants_time_; }  // see query_clock.hpp
-  void round_begins(uint64_t token);
-  void round_ready(uint64_t token, Index index);
+  void round_begins(uint64_t token, const TimeWait& time_wait);
+  void round_ready(const raft::ReadReady& ready);
+  void end_time_wait_if_over() {
+    if (!held_.members.empty() && held_.wait.is_over(node_)) answer_held();
+  }
   void round_failed(uint64_t token) { waiting_.erase(token); }
-  void lost_leadership() { asked_.clear(); }
+  void lost_leadership() {
+    asked_.clear();
+    held_ = {};
+  }
 
  private:
   using Questions = std::map<NodeId, uint64_t>;  // the latest request number of each member
+  struct Round {
+    Questions members;
+    TimeWait wait;
+    bool has_queries = false;  // otherwise the members only refresh their state's age
+  };
   enum class Leader : uint8_t { unknown, asked, answers, does_not };
   static constexpr DurationNs kAskSilentAgainNs = 10 * kNsPerSecond;
   static constexpr int kRefreshElectionTimeouts = 2;
+  void answer_held();
   void keep_fresh(Mono now);
   void probe_leader_support(Mono now);
   void send(NodeId to, const wire::PeerRead& read);
@@ -49,7 +63,8 @@ class ReadIndexes {
   Mono refresh_at_;
   Questions asked_;  // for the next round
   bool may_wait_ = true, wants_time_ = false;
-  std::map<uint64_t, Questions> waiting_;  // by token
+  std::map<uint64_t, Round> waiting_;  // by token
+  Round held_;  // confirmed requests that wait for the time
 };
 
 }  // namespace raftcs::server

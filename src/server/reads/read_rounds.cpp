@@ -10,7 +10,9 @@
 namespace raftcs::server {
 
 void ReadRounds::want_read_index(uint64_t ticket, bool wants_time, Mono now) {
+  const uint64_t callers = ticket - std::exchange(last_ticket_, ticket);
   if (node_.serving()) {
+    next_callers_ += callers;
     ticket_wants_time_ = wants_time || next_ticket_wants_time();
     next_ticket_ = ticket;
     return;
@@ -29,18 +31,22 @@ void ReadRounds::add(QueryItem&& item) {
 }
 
 // A round that runs only for other members also bounds the staleness of the local state.
-void ReadRounds::round_begins(uint64_t token) {
+void ReadRounds::round_begins(uint64_t token, const TimeWait& time_wait) {
   last_round_queries_ = reads_.size();
   start_early_queries(token);
-  waiting_[token] = {freshness.clock(node_.now), std::exchange(reads_, {}),
-                     std::exchange(next_ticket_, 0)};
+  waiting_[token] = {freshness.clock(node_.now),
+                     std::exchange(reads_, {}),
+                     std::exchange(next_ticket_, 0),
+                     ticket_wants_time_,
+                     last_round_queries_ + std::exchange(next_callers_, 0),
+                     time_wait};
 }
 
 // The round's read index is the present commit index. If that is applied, a query need not wait for
 // the majority before it runs, but only before it replies. A sole voter's round takes no time.
 // No query overtakes one that waits, or a client's later query could read an older state.
 void ReadRounds::start_early_queries(uint64_t token) {
-  if (reads_.empty() || node_.applied < node_.raft.commit_index() || node_.is_alone() ||
+  if (reads_.empty() || node_.applied < node_.raft.commit_index() || node_.is_alone() || held_ ||
       std::ranges::any_of(waiting_, [](const auto& round) { return !round.second.items.empty(); }))
     return;
   const auto first_waiting = std::ranges::find_if(reads_, [this](const QueryItem& item) {
@@ -67,16 +73,39 @@ void ReadRounds::refuse_round(uint64_t token, const Round& round, raftcs_status_
     replies_.refuse_accepted(early.item, status);
 }
 
-void ReadRounds::round_ready(uint64_t token, Index index) {
-  auto round = waiting_.extract(token);
-  if (!round) return;
-  freshness.confirmed(round.mapped().asked, index);
-  tickets.confirm(round.mapped().ticket, index);
-  if (std::vector<QueryDone> early = replies_.early_queries.round_ends(token, true); !early.empty())
-    replies_.answer_queries(early);
-  std::vector<QueryItem>& items = round.mapped().items;
-  std::erase_if(items, [&](const QueryItem& item) { return !sees_index(item, index); });
-  if (!items.empty()) node_.out.apply.push_back(ApplyQueries{std::move(items)});
+// Requires: end_time_wait_if_over() was just called.
+void ReadRounds::round_ready(const raft::ReadReady& ready) {
+  auto found = waiting_.extract(ready.token);
+  if (!found) return;
+  Round& round = found.mapped();
+  if (ready.by_lease) node_.counters.lease_reads += round.queries;
+  freshness.confirmed(round.asked, ready.index);
+  std::vector<QueryDone> early = replies_.early_queries.round_ends(ready.token, true);
+  if (!early.empty()) replies_.answer_queries(early);
+  std::erase_if(round.items, [&](const QueryItem& item) { return !sees_index(item, ready.index); });
+  if (held_ || !round.time_wait.is_over(node_)) hold_for_time(&round);
+  tickets.confirm(round.ticket, round.time_wait.index_after(ready.index, node_));
+  if (!round.items.empty()) node_.out.apply.push_back(ApplyQueries{std::move(round.items)});
+}
+
+// Leaves in the round what can run at once.
+void ReadRounds::hold_for_time(Round* round) {
+  const bool awaits_time = !round->time_wait.is_over(node_);
+  if (!held_) held_ = Held{round->time_wait};
+  // A ticket also stands for all lower ones.
+  if (round->ticket != 0 && (held_->ticket != 0 || (awaits_time && round->ticket_wants_time)))
+    held_->ticket = std::exchange(round->ticket, 0);
+  for (QueryItem& item : std::exchange(round->items, {})) {
+    if (awaits_time && !item.skips_clock) held_->connections.insert(item.conn);
+    (held_->connections.contains(item.conn) ? held_->items : round->items)
+        .push_back(std::move(item));
+  }
+}
+
+void ReadRounds::run_held() {
+  tickets.confirm(held_->ticket, node_.raft.commit_index());
+  if (!held_->items.empty()) node_.out.apply.push_back(ApplyQueries{std::move(held_->items)});
+  held_.reset();
 }
 
 void ReadRounds::round_failed(uint64_t token) {
@@ -96,6 +125,13 @@ bool ReadRounds::sees_index(const QueryItem& item, Index committed) {
 }
 
 void ReadRounds::refuse_reads() {
+  if (held_) {
+    tickets.refuse(held_->ticket);
+    for (const QueryItem& item : held_->items)
+      replies_.refuse_accepted(item, RAFTCS_ERR_NOT_LEADER);
+    held_.reset();
+  }
+  next_callers_ = 0;
   tickets.refuse(std::exchange(next_ticket_, 0));
   for (const QueryItem& item : std::exchange(reads_, {}))
     replies_.refuse_accepted(item, RAFTCS_ERR_NOT_LEADER);

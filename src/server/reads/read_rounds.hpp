@@ -4,12 +4,15 @@
 #pragma once
 
 #include <map>
+#include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "server/reads/read_requests.hpp"
 #include "server/reads/read_tickets.hpp"
+#include "server/reads/time_wait.hpp"
 #include "server/sessions/replies.hpp"
 
 namespace raftcs::server {
@@ -31,8 +34,12 @@ class ReadRounds {
   bool want_round() const { return !reads_.empty() || next_ticket_ != 0; }
   const std::vector<QueryItem>& next_reads() const { return reads_; }
   bool next_ticket_wants_time() const { return next_ticket_ != 0 && ticket_wants_time_; }
-  void round_begins(uint64_t token);
-  void round_ready(uint64_t token, Index index);
+  void round_begins(uint64_t token, const TimeWait& time_wait);
+  void round_ready(const raft::ReadReady& ready);
+  void end_time_wait_if_over() {
+    if (held_ && held_->wait.is_over(node_)) run_held();
+  }
+  Mono next() const { return held_ ? held_->wait.until : Mono::never(); }
   void round_failed(uint64_t token);
   void refuse_reads();  // except those whose read round is in progress
   void refuse_rounds();
@@ -51,7 +58,19 @@ class ReadRounds {
     Mono asked;
     std::vector<QueryItem> items;
     uint64_t ticket = 0;
+    bool ticket_wants_time = false;
+    uint64_t queries = 0;  // with those that have started early, and those on callers' threads
+    TimeWait time_wait;
   };
+  // Confirmed queries that wait for the time, and later ones that must not overtake them.
+  struct Held {
+    TimeWait wait;
+    std::vector<QueryItem> items{};
+    std::set<net::ConnId> connections{};  // of the items
+    uint64_t ticket = 0;
+  };
+  void hold_for_time(Round* round);
+  void run_held();
   void start_early_queries(uint64_t token);
   void refuse_round(uint64_t token, const Round& round, raftcs_status_t status);
   bool sees_index(const QueryItem& item, Index committed);
@@ -63,7 +82,10 @@ class ReadRounds {
   size_t last_round_queries_ = 0;
   bool ticket_wants_time_ = false;
   uint64_t next_ticket_ = 0;           // for the next round; 0: none
+  uint64_t last_ticket_ = 0;
+  uint64_t next_callers_ = 0;          // that wait for next_ticket_
   std::map<uint64_t, Round> waiting_;  // by token
+  std::optional<Held> held_;
 };
 
 }  // namespace raftcs::server

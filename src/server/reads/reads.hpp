@@ -19,22 +19,28 @@ struct Reads {
       : rounds(node, sessions.table, sessions.replies),
         indexes(node, rounds, offers),
         clock(node, sessions.proposals),
-        node_(node),
         tables_(tables) {}
 
-  void step_clock();  // before the iteration's proposals leave
-  Mono next() const;
+  // Before the iteration's proposals leave, if want_round(). round_begins() must follow.
+  void refresh_time();
+  // After committed entries were handed to the apply thread.
+  void committed() {
+    rounds.end_time_wait_if_over();
+    indexes.end_time_wait_if_over();
+  }
+  Mono next() const { return std::min(rounds.next(), indexes.next()); }
 
   bool want_round() const { return rounds.want_round() || indexes.want_round(); }
   // True if the round can wait for the next heartbeat.
   bool may_wait() const { return !rounds.want_round() && indexes.may_wait(); }
   void round_begins(uint64_t token) {
-    rounds.round_begins(token);
-    indexes.round_begins(token);
+    rounds.round_begins(token, time_wait_);
+    indexes.round_begins(token, std::exchange(time_wait_, {}));
   }
-  void round_ready(uint64_t token, Index index) {
-    rounds.round_ready(token, index);
-    indexes.round_ready(token, index);
+  void round_ready(const raft::ReadReady& ready) {
+    committed();
+    rounds.round_ready(ready);
+    indexes.round_ready(ready);
   }
   void round_failed(uint64_t token) {
     rounds.round_failed(token);
@@ -50,8 +56,8 @@ struct Reads {
   QueryClock clock;
 
  private:
-  const NodeState& node_;
   const TableServices& tables_;
+  TimeWait time_wait_;  // of the next round
 };
 
 }  // namespace raftcs::server

@@ -1,6 +1,7 @@
 // admin.cpp: leader, snapshots, sessions, services and plugins: one admin verb each.
 #include <cstdio>
 
+#include "raftcs/cluster/leader_lease.hpp"
 #include "raftcs/context.hpp"
 
 namespace tools {
@@ -53,7 +54,7 @@ int show_leader(const Context& context) {
 }
 
 void add_leader_commands(CLI::App& app, Context& context) {
-  CLI::App* leader = app.add_subcommand("leader", "show or transfer leadership");
+  CLI::App* leader = app.add_subcommand("leader", "show or transfer leadership, or set its lease");
   leader->require_subcommand(1);
   leader->add_subcommand("show", "print the leader's id and client address")->callback([&context] {
     context.action = [&context] { return show_leader(context); };
@@ -70,6 +71,7 @@ void add_leader_commands(CLI::App& app, Context& context) {
       return print_answer(context, answer, "node " + cell_of(answer["leader"]) + " leads");
     };
   });
+  add_leader_lease_command(*leader, context);
 }
 
 void add_service_commands(CLI::App& app, Context& context) {

@@ -14,6 +14,7 @@
 #include "common/text.hpp"
 #include "raftcs/cluster/status_poll.hpp"
 #include "raftcs/cluster/health_check.hpp"
+#include "raftcs/cluster/leader_lease.hpp"
 #include "raftcs/context.hpp"
 #include "raftcs/table/index_builds.hpp"
 
@@ -202,6 +203,8 @@ int run_status(const Context& context, StatusWait wait) {
   } else {
     print_table(nodes);
     for (const Json& lock : write_locks) print_write_lock(lock);
+    for (const Node& node : nodes)
+      if (node.reachable) print_lease_of_leader(node.status);
     print_unused_plugins(nodes);
     print_index_builds(nodes);
     if (const std::string advice = level_advice(nodes); !advice.empty())

@@ -61,6 +61,10 @@ if(TARGET raftcs-server AND TARGET raftcs-cli AND TARGET kv AND NOT RAFTCS_SANIT
     COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/python_page.py)
   set_tests_properties(documents_python_page PROPERTIES TIMEOUT 600 LABELS "documents;full"
     ENVIRONMENT "RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR}")
+  add_test(NAME documents_table_recipes
+    COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/table_recipes.py)
+  set_tests_properties(documents_table_recipes PROPERTIES TIMEOUT 600 LABELS documents
+    ENVIRONMENT "RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR}")
   add_test(NAME documents_protocol
     COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/check_protocol.py)
   set_tests_properties(documents_protocol PROPERTIES TIMEOUT 600 LABELS documents

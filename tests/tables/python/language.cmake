@@ -2,7 +2,6 @@
 rcs_tables_test(python/python_indexes)
 rcs_tables_test(python/python_watches)
 rcs_tables_test(python/python_breakpoint)
-rcs_tables_test(python/table_recipes)
 rcs_tables_test(languages/jobs python)
 set_property(TEST tables_jobs_python APPEND PROPERTY LABELS full)
 rcs_tables_test(languages/tasks python)

@@ -1,4 +1,4 @@
-"""Runs the code of docs/extend/table-recipes.md on a harness."""
+"""table_recipes.py: runs the code of docs/extend/table-recipes.md on a harness."""
 import re
 import unittest
 import warnings

@@ -12,7 +12,8 @@ set(CMAKE_INSTALL_DATADIR share)
 include([[{ROOT}/cmake/RaftcsManual.cmake]])
 '''
 CODE = re.compile(r'^```.*?^```|`[^`\n]+`', re.S | re.M)
-RELATIVE_LINK = re.compile(r'\]\((?!\w+://)([^)#\s]+)')
+# Matches [text](target), and a definition such as "[name]: target".
+RELATIVE_LINK = re.compile(r'(?:\]\(|^\[[^\]\n]+\]: +)(?!\w+://)([^)#\s]+)', re.M)
 
 
 class InstalledManual(unittest.TestCase):
@@ -28,6 +29,7 @@ class InstalledManual(unittest.TestCase):
             links = [(page, target) for page in manual.rglob('*.md')
                      for target in RELATIVE_LINK.findall(CODE.sub('', page.read_text()))]
             self.assertIn((manual / 'docs/README.md', 'use/concepts.md'), links)
+            self.assertIn((manual / 'tests/sim/README.md', '../../docs/use/guarantees.md'), links)
             dead = [f'{page.relative_to(manual)}: {target}' for page, target in links
                     if not (page.parent / target).exists()]
         self.assertFalse(dead, 'correct these links, or list their targets in RaftcsManual.cmake')

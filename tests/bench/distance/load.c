@@ -4,7 +4,7 @@
  *   rate      calls a second at random times, whatever the replies do. Or else
  *   window    calls in flight, and pause: ms after each reply
  *   second    the percentage of calls for the service "second"; with apart=1 by other clients
- *   seconds, count, bytes, keyed, timeout (ms), sessions */
+ *   seconds, count, bytes, keyed, stale, timeout (ms), sessions */
 #define _GNU_SOURCE
 #include <math.h>
 #include <raftcs_call.h>
@@ -73,6 +73,7 @@ int main(int argc, char** argv) {
   char key[64], *value = memset(calloc(bytes + 1, 1), ' ', bytes);
   const raftcs_call_options_t options = {.struct_size = sizeof options,
                                          .timeout_ms = number("timeout", 0),
+                                         .consistency = number("stale", 0) ? RAFTCS_STALE : 0,
                                          .name = number("keyed", 0) ? key : NULL};
 
   raftcs_client_t* clients[SESSIONS_MAX];

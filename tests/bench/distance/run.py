@@ -3,8 +3,10 @@
 
 import contextlib
 import http.client
+import itertools
 import os
 import socket
+import statistics
 import subprocess
 import sys
 import threading
@@ -313,6 +315,44 @@ def faults(kind, rtt=10):
             net.link(net.hosts, loss=0), time.sleep(2), c.lead(1)
 
 
+def lease(kind):
+    "Reads and changes of leader with and without a lease. The client is beside the leader."
+    if kind is not Raftcs:
+        return
+    for rtt, duration in itertools.product((0, 80), ('off', '200ms')):
+        with kind() as c:
+            c.place(rtt), c.cli('leader', 'lease', duration)
+            case = f'{rtt} ms, lease {duration}: '
+            calls = {'count': 20, 'pause': 100} if rtt else {'count': 5000}
+            reads = {'read': {}, 'stale read': {'stale': 1}}
+            turns = [[c.load(to=[1], op='get', **calls, **more).ms() for more in reads.values()]
+                     for _ in range(1 if rtt else 7)]
+            for what, times in zip(reads, zip(*turns)):
+                show(c, case + what, f'{statistics.median(times):.3f} ms')
+            if rtt:
+                timed = c.begin(to=[1], op='timed_get', **calls)
+                other = c.load(to=[1], op='get', count=20, pause=130)
+                show(c, case + 'read that uses the time; other reads',
+                     f'{timed.result().ms():.1f}; {other.ms():.1f} ms')
+            show(c, case + 'pause of commands at a transfer', spread(
+                pause_ms(c, lambda: c.cli('leader', 'transfer')) for _ in range(5)) + ' ms')
+            show(c, case + 'pause of commands at kill -9', spread(
+                pause_ms(c, lambda: c.kill(c.leader())) for _ in range(5)) + ' ms')
+
+
+def pause_ms(c, fault):
+    "The longest time without a reply, for a client that is beside every member."
+    c.net.link([CLIENT], rtt=0)
+    load = c.begin(rate=500, seconds=3, timeout=5000)
+    load.ready(), time.sleep(1), fault()
+    ends = sorted(map(sum, load.result().good))
+    for i in c.ids:
+        if c.servers[i].poll() is not None:
+            c.start(i)
+    until(lambda: all(map(c.ready, c.ids)), 60), time.sleep(1)
+    return 1000 * max(later - earlier for earlier, later in zip(ends, ends[1:]))
+
+
 def behind_proxies(kind):
     "Each member has a TCP proxy. After `forget(port)`, connections stay open but carry nothing."
     forgotten_at = {7001: 0, 7101: 0}
@@ -370,7 +410,8 @@ def proxies(kind):
 
 SCENARIOS = {
     f.__name__: f
-    for f in (single, keys, tools, steady, ceiling, services, unequal, bulk, faults, proxies)
+    for f in (single, keys, tools, steady, ceiling, services, unequal, bulk, faults, lease,
+              proxies)
 }
 if __name__ == '__main__':
     chosen = [

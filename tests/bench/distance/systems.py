@@ -256,6 +256,9 @@ class Cluster:
                 stderr=log,
             )
 
+    def kill(self, i):
+        end([self.servers[i]])
+
     def lead(self, i):
         if not until(lambda: self.leader() == i or self.transfer(i) and False, 40, 0.5):
             raise RuntimeError(f'{i} does not lead')

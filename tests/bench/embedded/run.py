@@ -8,6 +8,7 @@ DIR must be on a real disk. Single runs are recorded in DIR/runs.jsonl. The vari
                     py-tables py-deterministic pysyncobj
   PARTS             small large (the default); large-failover adds a kill to the large part
   ROWS              of the small part: put1 put64 put1024 futures stale get1 get64 failover
+  LEASE_MS          the leader lease of raftcs in C++, in the small part (0: off)
   RUN_SECONDS       length of a run of puts in the small part (1.5)
   LARGE_SECONDS     least length of the large part's load (5). A snapshot is requested only if
                     none has come 4.5 s before its end, so a long run shows the defaults alone
@@ -42,6 +43,7 @@ from typing import Any
 #   put N                   put number N; numbers start at 1, and decide key and value
 #   puts|gets IN_FLIGHT N   starts a load of puts, or of linearizable reads, from number N on
 #   futures IN_FLIGHT N     raftcs in C++ only: puts with futures instead of callbacks
+#   lease MILLISECONDS      raftcs in C++ only: sets the leader lease
 #   acknowledged            how many operations of that load have ended
 #   stop                    lets the load drain, and reports it; times are in microseconds
 #   stale MILLISECONDS      reads the local replica in a loop
@@ -81,6 +83,7 @@ PEERS = ('c-raft', 'etcd-raft', 'hashicorp', 'pysyncobj')
 CHOSEN = words('SYSTEMS', list(SYSTEMS))
 PARTS = words('PARTS', ['small', 'large', 'large-failover'], 'small large')
 ROWS = words('ROWS', 'put1 put64 put1024 futures stale get1 get64 failover'.split())
+LEASE_MS = int(os.environ.get('LEASE_MS', 0))
 SECONDS = float(os.environ.get('RUN_SECONDS', 1.5))
 LARGE_SECONDS = float(os.environ.get('LARGE_SECONDS', 5))
 LARGE_IN_FLIGHT = int(os.environ.get('LARGE_IN_FLIGHT', 64))
@@ -283,6 +286,8 @@ def small(system: str) -> Figures:
     rows = {}
     with Cluster(system, 10_000, 'rare') as cluster:
         cluster.fill()
+        if LEASE_MS and system.startswith('c++'):
+            cluster.ask(f'lease {LEASE_MS}')
         cluster.timed('puts', 64, 0.3)
         for in_flight in [each for each in (1, 64, 1024) if f'put{each}' in ROWS]:
             got = cluster.timed('puts', in_flight, SECONDS)

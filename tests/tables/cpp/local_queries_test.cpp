@@ -227,6 +227,27 @@ void test_deposed_leader(raftcs::TestCluster& cluster, std::vector<raftcs::Clien
   }));
 }
 
+// The lease lasts while the leader's followers answer, and then ends on callers' threads too.
+void test_lease() {
+  raftcs::TestCluster cluster(3, {raftcs::service_type<Pair>()}, kPatient);
+  std::vector<raftcs::Client> clients;
+  for (uint32_t i = 0; i < 3; ++i) clients.push_back(cluster[i].client());
+  for (raftcs::Client& client : clients) raftcs::Proxy<Pair>(client).call<&Pair::moves>();
+  WAIT_UNTIL(clients[0].admin_event("leader_lease", R"({"duration_ms":100})").ok());
+  test_readers_under_writes(cluster, clients);
+  test_deposed_leader(cluster, clients);
+  uint32_t leader = 0;
+  WAIT_UNTIL(leader = leader_of(cluster),
+             runs_here([&] { clients[leader].query_wait("pair", kMoves); }) &&
+                 !contains(cluster[leader].admin_wait("metrics"), "raftcs_lease_reads_total 0"));
+  CHECK(contains(cluster[leader].admin_wait("metrics"), "raftcs_lease_seconds 0.1"));
+  for (uint32_t i = 1; i < 3; ++i) cluster.stop((leader + i) % 3);
+  std::this_thread::sleep_for(100ms);
+  CHECK(!runs_here(
+      [&] { CHECK(!clients[leader].query_event("pair", kMoves, {.timeout = 100ms}).ok()); }));
+  for (raftcs::Client& client : clients) client.close(true);
+}
+
 // At first the leader does not know that it is alone.
 void test_lonely_leader(raftcs::TestCluster& cluster, std::vector<raftcs::Client>& clients) {
   const uint32_t leader = leader_of(cluster);
@@ -270,6 +291,7 @@ void test_stop_during_reads() {
 int main() try {
   test_one_node();
   test_stop_during_reads();
+  test_lease();
   raftcs::TestCluster cluster(3, {raftcs::service_type<Pair>()}, kPatient);
   std::vector<raftcs::Client> clients;
   for (uint32_t i = 0; i < 3; ++i) clients.push_back(cluster[i].client());

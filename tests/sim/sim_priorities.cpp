@@ -141,6 +141,15 @@ SimNode* SimPriorities::await_best(const std::string& after, DurationNs bound_ns
   return await(after + ", the best member does not lead", bound_ns, best_leads) ? leader : nullptr;
 }
 
+// Another member of the same priority may lead, and learns only later that this one is ready again.
+SimNode* SimPriorities::await_return(const std::string& after) {
+  const Mono known_at = cluster_.now_ + server::kReportLifetimeNs * 10 / 9;
+  cluster_.at(known_at, [] {});
+  while (cluster_.now_ < known_at && cluster_.step()) {
+  }
+  return await_best(after, kPriorityCheckNs + 2 * cluster_.election_max());
+}
+
 // A member whose health has only a warning can serve too, so leadership may still move to a higher
 // priority. Returns the leader that has stayed, or null if an earlier fault has taken effect.
 SimNode* SimPriorities::check_stays(SimNode* leader) {
@@ -234,11 +243,11 @@ void SimPriorities::check() {
   if (leader != nullptr) cluster_.hit("the best member led and stayed");
   if (leader != nullptr && can_hand_over()) {
     drain(*leader);
-    leader = await_best("after a drain has ended", correction_ns());
+    leader = await_return("after a drain has ended");
   }
   if (leader != nullptr && can_hand_over()) {
     restart(*leader);
-    leader = await_best("after a restart", correction_ns());
+    leader = await_return("after a restart");
     cluster_.hit("the best member was drained and restarted");
   }
   if (leader != nullptr && can_hand_over() && cluster_.p_.churn) replace(*leader);

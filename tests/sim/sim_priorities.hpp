@@ -31,6 +31,7 @@ class SimPriorities {
   int priority_of(NodeId id) const;
   bool await(const std::string& what, DurationNs bound_ns, const std::function<bool()>& condition);
   SimNode* await_best(const std::string& after, DurationNs bound_ns);
+  SimNode* await_return(const std::string& after);
   DurationNs correction_ns() const;
   SimNode* check_stays(SimNode* leader);
   void check_successor(const SimNode& former, const std::string& cause);

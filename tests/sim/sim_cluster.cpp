@@ -318,8 +318,9 @@ Report Cluster::run() {
   if (report_.ok && !done) fail("the simulation ran dry");
   tables_.end_workload();
   if (report_.ok && p_.engines && !all_is_lost_) settle_engines();
-  if (report_.ok && p_.priorities && !all_is_lost_) priorities_.check();
-  if (report_.ok && p_.seed % 4 == 1 && plugin_ == nullptr && !p_.replicas) stay_calm();
+  const bool is_settled = report_.ok && (!p_.priorities || (!all_is_lost_ && priorities_.check()));
+  if (is_settled && report_.ok && p_.seed % 4 == 1 && plugin_ == nullptr && !p_.replicas)
+    stay_calm();
   if (report_.ok && p_.pressure != 0 && !all_is_lost_) apply_pressure();
   finish();
   set_check_handler(before);

@@ -18,6 +18,7 @@ namespace {
 constexpr std::array kDrawnPriorities{0, 50, 100, 150, 200};  // few, so that some are equal
 constexpr DurationNs kPriorityCheckNs = 5'600 * kNsPerMs;     // on the slowest of clocks
 constexpr DurationNs kStaysNs = 2 * kPriorityCheckNs;
+constexpr DurationNs kPriorityPollNs = 50 * kNsPerMs;
 constexpr DurationNs kSlowStartMaxNs = 8 * kNsPerSecond;
 
 }  // namespace
@@ -94,10 +95,19 @@ std::optional<Bytes> SimPriorities::between_releases(const SimNode& from, NodeId
 
 // --- after healing ------------------------------------------------------------------------------
 
+// Judged by the member's health, and not by its reports to the leader.
 bool SimPriorities::can_serve(const raft::Member& member) const {
+  using enum server::Trouble;
   const SimNode& n = cluster_.node(member.id);
-  return member.role == raft::MemberRole::voter && !member.witness && n.up && !n.wiped &&
-         n.frozen == Frozen::no && n.node->info().health.is_ok();
+  if (member.role != raft::MemberRole::voter || member.witness || !n.up || n.wiped) return false;
+  if (n.node->info().health.is_ok()) return true;
+  const server::Facts now = n.node->facts(n.clock.local(cluster_.now_));
+  for (const server::Trouble trouble : {slow_disk, standing, nameless, contradicted, service,
+                                        no_space, quarantined, stalled, halted, failed})
+    if (now.troubles.at(static_cast<size_t>(trouble))) return false;
+  return std::ranges::none_of(now.services, [](const server::ServiceFacts& each) {
+    return each.fault && each.fault->lacks_active_code();
+  });
 }
 
 int SimPriorities::best_priority(NodeId without) const {
@@ -112,11 +122,18 @@ int SimPriorities::priority_of(NodeId id) const {
   return member == nullptr ? -1 : member->priority;
 }
 
+void SimPriorities::pass(DurationNs time_ns) {
+  const Mono until = cluster_.now_ + time_ns;
+  cluster_.at(until, [] {});
+  while (cluster_.now_ < until && cluster_.step()) {
+  }
+}
+
 bool SimPriorities::await(const std::string& what, DurationNs bound_ns,
                           const std::function<bool()>& condition) {
   const Mono until = cluster_.now_ + bound_ns;
-  while (cluster_.report_.ok && !condition())
-    if (cluster_.now_ > until || !cluster_.step())
+  for (; cluster_.report_.ok && !condition(); pass(kPriorityPollNs))
+    if (cluster_.now_ > until)
       cluster_.fail(what + " after " + std::to_string(bound_ns / kNsPerMs) +
                     " ms:" + cluster_.whom_they_follow());
   return cluster_.report_.ok;
@@ -135,31 +152,31 @@ SimNode* SimPriorities::await_best(const std::string& after, DurationNs bound_ns
     if (!(members_ == leader->node->raft().membership()))
       members_ = leader->node->raft().membership();
     const auto is_loading = [&](const auto& each) { return each.second >= cluster_.now_; };
-    return priority_of(leader->id) >= best_priority(NodeId()) &&
-           std::ranges::none_of(loads_until_, is_loading);
+    return std::ranges::none_of(loads_until_, is_loading) && priority_of(leader->id) >= 0 &&
+           priority_of(leader->id) >= best_priority(NodeId());
   };
   return await(after + ", the best member does not lead", bound_ns, best_leads) ? leader : nullptr;
 }
 
 // Another member of the same priority may lead, and learns only later that this one is ready again.
+// A new leader needs a moment to hear of all voters, before it can choose among them.
 SimNode* SimPriorities::await_return(const std::string& after) {
-  const Mono known_at = cluster_.now_ + server::kReportLifetimeNs * 10 / 9;
-  cluster_.at(known_at, [] {});
-  while (cluster_.now_ < known_at && cluster_.step()) {
-  }
-  return await_best(after, kPriorityCheckNs + 2 * cluster_.election_max());
+  pass(server::kReportLifetimeNs * 10 / 9);
+  if (await_best(after, kPriorityCheckNs + 2 * cluster_.election_max()) == nullptr) return nullptr;
+  pass(cluster_.election_max());
+  return await_best(after, correction_ns());
 }
 
-// A member whose health has only a warning can serve too, so leadership may still move to a higher
-// priority. Returns the leader that has stayed, or null if an earlier fault has taken effect.
+// Leadership may still move to a higher priority that has become able to serve. Returns the leader
+// that has stayed, or null if an earlier fault has taken effect.
 SimNode* SimPriorities::check_stays(SimNode* leader) {
   const Term term = leader->node->raft().term();
   const Mono end = cluster_.now_ + kStaysNs;
-  cluster_.at(end, [] {});
   while (leader->up && leader->node->serving() && leader->node->raft().term() == term) {
-    if (!cluster_.is_undisturbed() || !leader->node->info().health.is_ok()) return nullptr;
+    const raft::Member* self = raft::find_member(members_, leader->id);
+    if (!cluster_.report_.ok || !cluster_.is_undisturbed() || !can_serve(*self)) return nullptr;
     if (cluster_.now_ >= end) return leader;
-    if (!cluster_.step()) return nullptr;
+    pass(kPriorityPollNs);
   }
   SimNode* next = await_best("after a change of leader", correction_ns());
   if (next == nullptr) return nullptr;
@@ -235,7 +252,7 @@ void SimPriorities::replace(SimNode& leader) {
                   " lacks the priority of the member that it replaces");
 }
 
-void SimPriorities::check() {
+bool SimPriorities::check() {
   // A pause between attempts is at most as long as the attempts before it, and one check.
   const DurationNs first_ns = cluster_.p_.fault_phase_ns + kPriorityCheckNs + correction_ns();
   SimNode* leader = await_best("after healing", first_ns + kSlowStartMaxNs);
@@ -254,6 +271,7 @@ void SimPriorities::check() {
   await("the replicas are not equal", cluster_.end_bound(), [this] {
     return cluster_.clients_done() && cluster_.replicas_equal() && cluster_.operations_done();
   });
+  return leader != nullptr;
 }
 
 }  // namespace raftcs::sim

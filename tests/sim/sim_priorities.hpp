@@ -22,13 +22,15 @@ class SimPriorities {
   Mono code_loads_at(const SimNode& n);  // of a program that the node starts now
   // What arrives of the frame, if its sender or its receiver stands for release 0.8.
   std::optional<Bytes> between_releases(const SimNode& from, NodeId to, const Bytes& frame) const;
-  void check();  // L10; requires: the cluster has healed
+  // L10. Requires: the cluster has healed. False: an earlier fault may still move leadership.
+  bool check();
 
  private:
   bool is_old(NodeId id) const;
   bool can_serve(const raft::Member& member) const;
   int best_priority(NodeId without) const;
   int priority_of(NodeId id) const;
+  void pass(DurationNs time_ns);
   bool await(const std::string& what, DurationNs bound_ns, const std::function<bool()>& condition);
   SimNode* await_best(const std::string& after, DurationNs bound_ns);
   SimNode* await_return(const std::string& after);

@@ -63,7 +63,10 @@ void LeaderPriority::leader_changed(Mono now) {
 void LeaderPriority::tick(Mono now) {
   look(now);
   if (now < report_at_) return;
-  report_at_ = handicap_ != 0 ? now + kReportIntervalNs : Mono::never();
+  // The first reports of a node that starts are lost, until its connection to the leader is up.
+  const bool is_starting = handicap_ == kHandicapNotReady || node_.is_restoring();
+  const DurationNs gap_ns = is_starting ? node_.options.election_timeout_ns / 4 : kReportIntervalNs;
+  report_at_ = handicap_ != 0 ? now + std::min(gap_ns, kReportIntervalNs) : Mono::never();
   if (node_.serving()) hand_over_if_better(now);
   report();
   look(now);

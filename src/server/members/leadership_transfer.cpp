@@ -107,6 +107,7 @@ void LeadershipTransfer::began(Mono now) {
   }
   if (node_.drain == Drain::on) hand_over_at_ = now;
   prefer_at_ = now + kPreferNs;
+  preferred_ = NodeId();
 }
 
 void LeadershipTransfer::lost() {
@@ -322,6 +323,7 @@ void LeadershipTransfer::leader_changed(Mono now) {
 // hands over only because it was asked to, or is stopped.
 void LeadershipTransfer::prefer(Mono now) {
   prefer_at_ = now + kPreferNs;
+  const NodeId seen = std::exchange(preferred_, NodeId());
   const raft::Member* const self = node_.self();
   if (self == nullptr || !node_.serving() || node_.stopping || node_.is_draining() || op_ ||
       changes_.running())
@@ -331,6 +333,12 @@ void LeadershipTransfer::prefer(Mono now) {
   if (best == nullptr || !best->is_fit() || best->priority <= self->priority) return;
   if (best->id != backoff_.target || now >= backoff_.until + kPreferForgetNs) backoff_ = {best->id};
   if (now < backoff_.until) return;
+  // A voter that has just become reachable may have yet to report that it is not ready.
+  if (!seen) {
+    preferred_ = best->id;
+    prefer_at_ = now + node_.options.election_timeout_ns / 2;
+  }
+  if (seen != best->id) return;
   node_.log_line(RAFTCS_LOG_INFO,
                  "node " + to_string(best->id) + " has a higher priority and is given leadership");
   backoff_.pause_ns = std::clamp(2 * backoff_.pause_ns, kPreferNs, kPreferMaxNs);

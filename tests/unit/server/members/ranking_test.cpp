@@ -8,7 +8,7 @@ namespace raftcs::test::TEST_FILE {
 namespace {
 
 constexpr DurationNs kTimeoutNs = 500 * kMs;  // of elections, by default
-constexpr DurationNs kCorrectionNs = 5'200 * kMs;
+constexpr DurationNs kCorrectionNs = 5'400 * kMs;
 
 class Ranking : public MembershipTest {
  protected:

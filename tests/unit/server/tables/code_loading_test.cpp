@@ -110,9 +110,23 @@ TEST_F(CodeLoading, ARestartedPreferredVoterLeadsOnlyOnceItsCodeAndItsWorkerHave
     restart(first_, 4 * kNsPerSecond - worker_start_ns, worker_start_ns);
     run(3'900 * kMs);
     EXPECT_TRUE(c_.node(second_).serving());
-    run(4'500 * kMs);
+    run(5 * kNsPerSecond);
     ASSERT_TRUE(c_.node(first_).serving());
   }
+}
+
+// Its frames get through only just before the leader's check.
+TEST_F(CodeLoading, ARestartedPreferredVoterDoesNotLeadBecauseItsFirstReportsWereLost) {
+  set_priority(first_, 200);
+  ASSERT_TRUE(c_.admin(first_, "transfer", json{{"to", second_}}.dump()).status.is_ok());
+  c_.kill(first_);
+  run(4'500 * kMs);
+  c_.loses = [this](uint64_t from, std::string_view) { return from == first_; };
+  restart(first_, 4 * kNsPerSecond);
+  run(400 * kMs);
+  c_.loses = nullptr;
+  run(3 * kNsPerSecond);
+  EXPECT_TRUE(c_.node(second_).serving());
 }
 
 TEST_F(CodeLoading, AHandoverPrefersAReadyVoterOfALowerPriority) {

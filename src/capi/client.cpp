@@ -9,6 +9,7 @@
 #include "capi/config.hpp"
 #include "capi/error.hpp"
 #include "capi/guard.hpp"
+#include "capi/io_threads.hpp"
 #include "capi/lock_claim.hpp"
 #include "client/token.hpp"
 #include "config/paths.hpp"
@@ -188,6 +189,7 @@ Status create(const raftcs_config& config, raftcs_queue_t* queue, uint64_t tag,
       static_cast<uint64_t>(values.integer("limits.frame_bytes")) - kFrameOverheadBytes;
   limits.timeout_ms = values.integer("client.request.timeout_ms");
   auto handle = std::make_unique<raftcs_client>();
+  RCS_ASSIGN(context, start_io_threads(values, 1));
   RCS_ASSIGN(runtime, client::Runtime::acquire(&ClientCore::deliver));
   handle->runtime = std::move(runtime);
   handle->settings = values;

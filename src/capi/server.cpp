@@ -20,6 +20,7 @@
 #include "capi/config.hpp"
 #include "capi/error.hpp"
 #include "capi/guard.hpp"
+#include "capi/io_threads.hpp"
 #include "capi/queue.hpp"
 #include "capi/server_peers.hpp"
 #include "capi/server_program.hpp"
@@ -27,6 +28,7 @@
 #include "plugin/descriptor.hpp"
 #include "server/lanes/worker.hpp"
 #include "server/start/bootstrap.hpp"
+#include "sys/cpu_limit.hpp"
 #include "sys/file_system.hpp"
 
 namespace raftcs::capi {
@@ -355,6 +357,14 @@ class ServerCore final : public server::Observer {
     // Not earlier, because a daemon may change its directory between create and start.
     RCS_TRY(make_server_paths_absolute(&options_));
     RCS_TRY(config::make_client_paths_absolute(&settings_));
+    // Before the plugins load, because a channel to a plugin process would start a single thread.
+    const int default_count = net::server_io_threads(sys::usable_cores());
+    RCS_ASSIGN(context, start_io_threads(settings_, default_count));
+    if (settings_.integer("network.io_threads") == 0 && context->io_threads() < default_count)
+      log(RAFTCS_LOG_INFO, "an earlier client or server of this process has fixed "
+                           "network.io_threads at " + std::to_string(context->io_threads()) +
+                               ". Set it there to get this server's default of " +
+                               std::to_string(default_count));
     RCS_ASSIGN(started, server::Server::start(options_, types_, this));
     *server = std::move(started);
     *info = (*server)->info();

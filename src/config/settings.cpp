@@ -212,6 +212,11 @@ constexpr Setting kSettings[] = {
      "(they do). Both still trust servers without a key.",
      nullptr},
 
+    {"network.io_threads", Type::integer, "0", "0..16", "",
+     "Number of ZeroMQ I/O threads for the client connections of the whole process. 0: 1 for a "
+     "client; for a server, half of the cores that it may use, from 1 to 4.",
+     nullptr},
+
     {"raft.heartbeat_ms", Type::duration_ms, "50", "1..60000", "ms",
      "Interval between the heartbeats of an idle leader.", nullptr},
     {"raft.election_timeout_ms", Type::duration_ms, "500", "10..600000", "ms",
@@ -436,6 +441,18 @@ std::string settings_page() {
             range + " | " + s.unit + " | " + s.text + " |\n";
   }
   return page +
+         "\n## I/O threads\n\n"
+         "One thread carries all traffic of a client connection, and encrypts it. So more "
+         "`network.io_threads` help a\nserver with many busy connections and idle cores, but not a "
+         "single client. Each takes two file descriptors. Traffic\nbetween members always has one "
+         "thread of its own.\n\n"
+         "- The default counts the cores of the CPU affinity, or the cgroup's CPU quota if that is "
+         "lower. A server starts 2\n  threads from 4 cores, 3 from 6, and 4 from 8.\n"
+         "- All clients and servers of a process share the threads. The first client that is "
+         "created, or server that is\n  started, fixes their number until the last is destroyed.\n"
+         "- With 0, a later client or server uses the threads that exist. Another number than "
+         "theirs fails with\n  `INVALID_ARGUMENT`. So if your program creates a client before it "
+         "starts a server, set the number on that client.\n"
          "\n## Settings of a service\n\n"
          "`services.NAME.KEY` passes a value to the state machine of the service `NAME` on this "
          "node, such as the size of\na cache. A deterministic service in C or C++ reads it through "

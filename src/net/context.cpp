@@ -47,7 +47,8 @@ constexpr int kHandshakeMs = 10'000;  // who says less than a greeting in it is 
 constexpr int kQueueFramesMax = 20'000;
 constexpr int kNeverAgainMs = 24 * 3600 * 1000;
 constexpr int kInterruptionsMax = 1000;
-constexpr size_t kDescriptorsForContext = 16;  // libzmq takes six, other threads may take some
+constexpr size_t kDescriptorsForContext = 14;  // libzmq takes four, other threads may take some
+constexpr size_t kDescriptorsPerIoThread = 2;  // its mailbox and its poller
 
 struct OwnedMessage {
   zmq_msg_t msg;
@@ -68,16 +69,23 @@ int uninterrupted(Call call) {
   return result;
 }
 
-// A libzmq that cannot start its two threads ends the process.
-Status probe_threads() {
+// A libzmq that cannot start its reaper and its I/O threads ends the process.
+Status probe_threads(size_t io_threads) {
   std::mutex gate;
-  std::array<std::jthread, 2> threads;
-  const std::lock_guard closed(gate);  // so that both exist at once
+  std::vector<std::jthread> threads(io_threads + 1);
+  const std::lock_guard closed(gate);  // so that all exist at once
   try {
     for (std::jthread& each : threads) each = std::jthread([&gate] { std::lock_guard pass(gate); });
   } catch (const std::system_error& error) {
     return {RAFTCS_ERR_RESOURCE_LIMIT, sys::no_thread_text(error)};
   }
+  return Status::ok();
+}
+
+// A libzmq whose threads find no descriptor ends the process.
+Status probe_descriptors(size_t io_threads) {
+  const std::vector<Waker> probe(kDescriptorsForContext + io_threads * kDescriptorsPerIoThread);
+  for (const Waker& each : probe) RCS_TRY(each.status());
   return Status::ok();
 }
 
@@ -111,7 +119,7 @@ std::string zmq_error_text() {
   return zmq_strerror(error) + sys::open_files_hint(error);
 }
 
-Result<std::shared_ptr<Context>> Context::get(Users users) {
+Result<std::shared_ptr<Context>> Context::get(Users users, int io_threads) {
   static std::mutex mutex;
   static std::array<std::pair<std::weak_ptr<Context>, pid_t>, 2> all;
   std::lock_guard lock(mutex);
@@ -119,18 +127,14 @@ Result<std::shared_ptr<Context>> Context::get(Users users) {
   if (owner != sys::process_id()) shared.reset();  // a forked child makes its own
   if (auto existing = shared.lock()) return existing;
 
-  // The I/O thread inherits the signal mask of its creator.
+  // The I/O threads inherit the signal mask of their creator.
   const sys::BlockedSignals blocked;
-  RCS_TRY(probe_threads());
-  // A libzmq whose threads find no descriptor ends the process. So this check comes last, to leave
-  // other threads no time to take the descriptors.
-  {
-    const std::array<Waker, kDescriptorsForContext> probe;
-    for (const Waker& each : probe) RCS_TRY(each.status());
-  }
+  RCS_TRY(probe_threads(static_cast<size_t>(io_threads)));
+  // This check comes last, to leave other threads no time to take the descriptors.
+  RCS_TRY(probe_descriptors(static_cast<size_t>(io_threads)));
   void* handle = zmq_ctx_new();
   if (handle != nullptr) {
-    zmq_ctx_set(handle, ZMQ_IO_THREADS, 1);
+    zmq_ctx_set(handle, ZMQ_IO_THREADS, io_threads);
     zmq_ctx_set(handle, ZMQ_MAX_SOCKETS, 4096);
     zmq_ctx_set(handle, ZMQ_THREAD_NAME_PREFIX, 0);
     void* probe = zmq_socket(handle, ZMQ_PAIR);  // starts the threads now, under this mask
@@ -145,14 +149,18 @@ Result<std::shared_ptr<Context>> Context::get(Users users) {
   }
   if (handle == nullptr)
     return {RAFTCS_ERR_RESOURCE_LIMIT, "cannot create a ZeroMQ context: " + zmq_error_text()};
-  std::shared_ptr<Context> context(new Context(handle, users));
+  std::shared_ptr<Context> context(new Context(handle, users, io_threads));
   shared = context;
   owner = sys::process_id();
   return context;
 }
 
-Context::Context(void* handle, Users users)
-    : handle_(handle), users_(users), owner_(sys::process_id()) {}
+Context::Context(void* handle, Users users, int io_threads)
+    : handle_(handle), users_(users), io_threads_(io_threads), owner_(sys::process_id()) {}
+
+int64_t Context::next_affinity() {
+  return static_cast<int64_t>(uint64_t{1} << (affinities_++ % static_cast<uint64_t>(io_threads_)));
+}
 
 bool Context::is_of_this_process() const { return owner_ == sys::process_id(); }
 
@@ -183,11 +191,17 @@ Result<Socket> Socket::open(int type, Users users) {
   void* handle = zmq_socket((*context)->handle(), type);
   if (handle == nullptr)
     return {RAFTCS_ERR_RESOURCE_LIMIT, "cannot create a ZeroMQ socket: " + zmq_error_text()};
-  return Socket(std::move(*context), handle);
+  Socket socket(std::move(*context), handle);
+  // libzmq may connect on one thread and run the connection on another, which then reports the
+  // handshake or its failure before ZMQ_EVENT_CONNECTED. So a socket stays on one thread. Only a
+  // ROUTER spreads its connections: it never connects, and Listener reads only the events of the
+  // thread that accepts.
+  if (type != ZMQ_ROUTER) RCS_TRY(socket.set64(ZMQ_AFFINITY, socket.context().next_affinity()));
+  return socket;
 }
 
 // A connection outlives its socket for a while: it lingers, or is still being made. libzmq reports
-// what becomes of it, and its only I/O thread blocks for good when the reader of that is gone. So
+// what becomes of it, and its I/O thread blocks for good when the reader of that is gone. So
 // the reports end before their reader. (After a fork their lock may be held by a thread that is not
 // here, and nothing is reported.)
 void Socket::close() {

@@ -5,6 +5,7 @@
 // so a payload is never copied for the sake of the transport.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <memory>
@@ -27,25 +28,37 @@ struct KeyPair;       // credentials.hpp
 // Peers have a context of their own, so that no number of clients or handshakes delays Raft.
 enum class Users : uint8_t { clients, peers };
 
-// A shared context; made with its first user, ended with its last. Its I/O thread blocks
+// The I/O threads for clients that a server starts by default. It leaves half of the cores to its
+// other threads.
+constexpr int server_io_threads(uint64_t cores) {
+  return static_cast<int>(std::clamp<uint64_t>(cores / 2, 1, 4));
+}
+
+// A shared context; made with its first user, ended with its last. Its I/O threads block
 // signals like every thread of the library.
 class Context {
  public:
-  static Result<std::shared_ptr<Context>> get(Users users = Users::clients);
+  // `io_threads`, from 1 to 64, applies only if the process has no context for these users yet.
+  static Result<std::shared_ptr<Context>> get(Users users = Users::clients, int io_threads = 1);
   ~Context();
   void* handle() const { return handle_; }
   Users users() const { return users_; }
+  int io_threads() const { return io_threads_; }
+  // A mask for ZMQ_AFFINITY that selects one I/O thread, and each in turn.
+  int64_t next_affinity();
   bool is_of_this_process() const;               // not so in a forked child
   uint64_t next_number() { return ++numbers_; }  // for names that only the process sees
   Result<Authenticator*> authenticator();        // made with its first user
   LocalRoutes& local_routes() { return local_routes_; }
 
  private:
-  Context(void* handle, Users users);
+  Context(void* handle, Users users, int io_threads);
   void* handle_;
   const Users users_;
+  const int io_threads_;
   const int owner_;  // the process
   std::atomic<uint64_t> numbers_{0};
+  std::atomic<uint64_t> affinities_{0};
   std::mutex authenticator_mutex_;
   std::unique_ptr<Authenticator> authenticator_;
   LocalRoutes local_routes_;

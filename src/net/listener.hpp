@@ -4,7 +4,7 @@
 // a wildcard, one of this machine's addresses.
 //
 // When the process has no file descriptor left, libzmq tries to accept without a pause and keeps
-// its only thread busy. So one descriptor is held in reserve, which lets libzmq accept the
+// an I/O thread busy. So one descriptor is held in reserve, which lets libzmq accept the
 // connection that waits, and new connections are refused at once while descriptors are few.
 // Existing connections stay. (Unbinding would close all connections that were ever accepted.)
 //

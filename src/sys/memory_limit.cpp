@@ -1,101 +1,17 @@
 // memory_limit.cpp: see memory_limit.hpp. proc(5) and cgroups(7) describe the files.
 #include "sys/memory_limit.hpp"
 
-#include <fcntl.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
-#include <cerrno>
-#include <charconv>
 #include <vector>
 
-#include "sys/descriptors.hpp"
+#include "sys/cgroups.hpp"
+#include "sys/kernel_file.hpp"
 
 namespace raftcs::sys {
 namespace {
-
-// A missing file reads as empty. A lack of descriptors must not pass for the absence of a limit.
-std::optional<std::string> read_kernel_file(const std::string& path) {
-  const Descriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
-  std::string text;
-  if (file.get() < 0) {
-    if (errno == EMFILE || errno == ENFILE || errno == ENOMEM) return std::nullopt;
-    return text;
-  }
-  std::array<char, 4096> buffer{};
-  while (true) {
-    const ssize_t size = ::read(file.get(), buffer.data(), buffer.size());
-    if (size < 0 && errno == EINTR) continue;
-    if (size <= 0) return text;
-    text.append(buffer.data(), static_cast<size_t>(size));
-  }
-}
-
-std::vector<std::string_view> split_at(std::string_view text, char separator) {
-  std::vector<std::string_view> parts;
-  while (!text.empty()) {
-    const size_t end = std::min(text.find(separator), text.size());
-    parts.push_back(text.substr(0, end));
-    text.remove_prefix(std::min(end + 1, text.size()));
-  }
-  return parts;
-}
-
-std::optional<uint64_t> leading_number(std::string_view text, int base = 10) {
-  uint64_t number = 0;
-  if (std::from_chars(text.data(), text.data() + text.size(), number, base).ec != std::errc())
-    return std::nullopt;
-  return number;
-}
-
-bool lists_memory(std::string_view controllers) {
-  return std::ranges::count(split_at(controllers, ','), "memory") != 0;
-}
-
-// mountinfo writes spaces and backslashes as a backslash and three octal digits.
-std::string unescape_mount_path(std::string_view text) {
-  std::string path;
-  while (!text.empty()) {
-    const bool is_escape = text.front() == '\\' && text.size() >= 4;
-    path += is_escape ? static_cast<char>(leading_number(text.substr(1, 3), 8).value_or('?'))
-                      : text.front();
-    text.remove_prefix(is_escape ? 4 : 1);
-  }
-  return path;
-}
-
-struct CgroupMount {
-  std::string group{};  // the group that is mounted; empty for the root
-  std::string directory{};
-  bool is_version_2 = false;
-};
-
-std::optional<CgroupMount> parse_memory_mount(std::string_view line) {
-  const size_t dash = line.find(" - cgroup");
-  if (dash == std::string_view::npos) return std::nullopt;
-  const std::vector<std::string_view> mount = split_at(line.substr(0, dash), ' ');
-  const std::vector<std::string_view> file_system = split_at(line.substr(dash + 3), ' ');
-  if (mount.size() < 5 || file_system.size() < 3) return std::nullopt;
-  const bool is_version_2 = file_system[0] == "cgroup2";
-  if (!is_version_2 && !lists_memory(file_system[2])) return std::nullopt;
-  return CgroupMount{.group = mount[3] == "/" ? "" : unescape_mount_path(mount[3]),
-                     .directory = unescape_mount_path(mount[4]),
-                     .is_version_2 = is_version_2};
-}
-
-// The path of the process's group below the mount, if the mount contains that group.
-std::optional<std::string> own_group_below(const CgroupMount& mount, std::string_view groups) {
-  for (const std::string_view line : split_at(groups, '\n')) {
-    const std::vector<std::string_view> fields = split_at(line, ':');
-    if (fields.size() < 3) continue;
-    if (mount.is_version_2 ? !fields[1].empty() : !lists_memory(fields[1])) continue;
-    const std::string path(line.substr(fields[0].size() + fields[1].size() + 2));
-    if ((path + "/").starts_with(mount.group + "/")) return path.substr(mount.group.size());
-  }
-  return std::nullopt;
-}
 
 std::optional<uint64_t> limit_of_group(const std::string& directory, bool is_version_2) {
   struct Source {
@@ -163,23 +79,14 @@ struct CgroupLimit {
 };
 
 std::optional<std::vector<CgroupLimit>> cgroup_limits(const std::string& root) {
-  const std::optional<std::string> groups = read_kernel_file(root + "/proc/self/cgroup");
-  const std::optional<std::string> mounts = read_kernel_file(root + "/proc/self/mountinfo");
-  if (!groups || !mounts) return std::nullopt;
+  const std::optional<std::vector<Cgroup>> groups = own_cgroups("memory", root);
+  if (!groups) return std::nullopt;
   std::vector<CgroupLimit> limits;
-  for (const std::string_view line : split_at(*mounts, '\n')) {
-    const std::optional<CgroupMount> mount = parse_memory_mount(line);
-    if (!mount) continue;
-    const std::optional<std::string> group = own_group_below(*mount, *groups);
-    if (!group) continue;
-    const std::string top = root + mount->directory;
-    for (std::string path = *group;; path.resize(path.rfind('/'))) {
-      const std::optional<uint64_t> limit = limit_of_group(top + path, mount->is_version_2);
-      if (!limit) return std::nullopt;
-      limits.push_back(
-          {.directory = top + path, .is_version_2 = mount->is_version_2, .bytes = *limit});
-      if (path.size() <= 1) break;
-    }
+  for (const Cgroup& group : *groups) {
+    const std::optional<uint64_t> limit = limit_of_group(group.directory, group.is_version_2);
+    if (!limit) return std::nullopt;
+    limits.push_back(
+        {.directory = group.directory, .is_version_2 = group.is_version_2, .bytes = *limit});
   }
   return limits;
 }

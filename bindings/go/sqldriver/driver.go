@@ -93,8 +93,8 @@ func (n *named) set(option, value string) (err error) {
 		if !n.Locks && value != "deferred" {
 			err = errors.New("must be deferred, immediate or exclusive")
 		}
-	case strings.HasPrefix(option, "client."): // the library knows which ones there are
-		n.options.Settings[option] = value
+	case strings.HasPrefix(option, "client."), strings.HasPrefix(option, "network."):
+		n.options.Settings[option] = value // the library knows which ones there are
 	default:
 		return fmt.Errorf("raftcs: unknown option %q: use timeout, stale, _txlock and client.SETTING",
 			option)

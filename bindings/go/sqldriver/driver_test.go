@@ -30,9 +30,10 @@ func TestANameHasServersAServiceAndOptions(t *testing.T) {
 			t.Error(name, " has ", servers, " and ", found.Service)
 		}
 	}
-	found, err := openNamed("/shop?timeout=59999001us&stale=true&client.endpoints=a%3A1")
+	found, err := openNamed("/shop?timeout=59999001us&stale=true&client.endpoints=a%3A1" +
+		"&network.io_threads=2")
 	settings := map[string]string{"client.request.timeout_ms": "60000", "client.endpoints": "a:1",
-		"client.expiry": "renew_any"}
+		"client.expiry": "renew_any", "network.io_threads": "2"}
 	if err != nil || !found.Stale || !reflect.DeepEqual(found.options.Settings, settings) {
 		t.Error(found, err)
 	}

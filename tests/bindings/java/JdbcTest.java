@@ -74,7 +74,8 @@ final class JdbcTest {
         for (String bad : List.of("?tiemout=5", "?timeout=soon", "?stale=no", "?client.none=1")) {
             Tests.fails(SQLException.class, () -> DriverManager.getConnection(URL + bad));
         }
-        String url = URL + "?timeout=20&transaction_mode=immediate&client.name=shop";
+        String url = URL + "?timeout=20&transaction_mode=immediate&client.name=shop"
+                + "&network.io_threads=0";
         try (Connection connection = DriverManager.getConnection(url, "user", "password")) {
             Tests.isTrue(connection.isValid(5), "it is valid");
             connection.setAutoCommit(false);

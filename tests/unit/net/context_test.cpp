@@ -3,15 +3,21 @@
 
 #include <arpa/inet.h>
 #include <gtest/gtest.h>
+#include <pthread.h>
 #include <signal.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/time.h>
 #include <sys/wait.h>
 #include <unistd.h>
+#include <zmq.h>
 
 #include <algorithm>
 #include <chrono>
 #include <filesystem>
+#include <fstream>
+#include <functional>
+#include <set>
 #include <thread>
 
 #include "net/client_links.hpp"
@@ -92,6 +98,79 @@ TEST(Context, FewDescriptorsAreAnErrorAndNoAbort) {  // kDescriptorsForContext
     EXPECT_TRUE(outcome == 0 || outcome == 1) << free << ": " << outcome;
   }
   EXPECT_EQ(outcome_with(40), 0);
+}
+
+// Creates a context in a child process, after `limit`. Returns as outcome_with().
+int outcome_of_context(int io_threads, const std::function<void()>& limit) {
+  const pid_t child = ::fork();
+  if (child == 0) {
+    limit();
+    const auto context = Context::get(Users::clients, io_threads);
+    ::_exit(context ? 0 : context.status().code() == RAFTCS_ERR_RESOURCE_LIMIT ? 1 : 2);
+  }
+  int status = 0;
+  ::waitpid(child, &status, 0);
+  return WIFSIGNALED(status) ? -WTERMSIG(status) : WEXITSTATUS(status);
+}
+
+TEST(Context, TheProbeOfDescriptorsGrowsWithTheIoThreads) {  // kDescriptorsPerIoThread
+  for (size_t free = 0; free <= 50; ++free) {
+    const auto limit = [free] { static const test::Descriptors few(free); };
+    EXPECT_EQ(outcome_of_context(16, limit), free < 46 ? 1 : 0) << free;
+  }
+}
+
+// Root ignores RLIMIT_NPROC, so this limits the address space for the threads' stacks.
+void leave_room_for_threads(size_t count) {
+  constexpr size_t kStackBytes = size_t{1} << 30;
+  pthread_attr_t attributes;
+  ::pthread_attr_init(&attributes);
+  ::pthread_attr_setstacksize(&attributes, kStackBytes);
+  ::pthread_setattr_default_np(&attributes);
+  size_t pages = 0;
+  std::ifstream("/proc/self/statm") >> pages;
+  const rlim_t bytes =
+      pages * static_cast<size_t>(::getpagesize()) + count * kStackBytes + kStackBytes * 3 / 4;
+  const rlimit limit{bytes, bytes};
+  ::setrlimit(RLIMIT_AS, &limit);
+}
+
+TEST(Context, TheProbeOfThreadsGrowsWithTheIoThreads) {
+  for (size_t room = 0; room <= 5; ++room) {
+    const auto limit = [room] { leave_room_for_threads(room); };
+    EXPECT_EQ(outcome_of_context(4, limit), room < 5 ? 1 : 0) << room;
+  }
+}
+
+TEST(Context, AServerUsesHalfOfItsCoresForOneToFourIoThreads) {
+  const std::pair<uint64_t, int> expected[] = {{1, 1}, {2, 1}, {3, 1}, {4, 2},
+                                               {6, 3}, {8, 4}, {192, 4}};
+  for (const auto& [cores, threads] : expected) EXPECT_EQ(server_io_threads(cores), threads);
+}
+
+TEST(Context, ItsFirstUserFixesTheIoThreadsUntilItsLastIsGone) {
+  for (const int first : {4, 2}) {
+    const auto context = Context::get(Users::clients, first).value();
+    EXPECT_EQ(zmq_ctx_get(context->handle(), ZMQ_IO_THREADS), first);
+    EXPECT_EQ(Context::get(Users::clients, 3).value()->io_threads(), first);
+    EXPECT_EQ(Context::get(Users::peers).value()->io_threads(), 1);
+  }
+}
+
+uint64_t affinity_of_new_socket(int type) {
+  const auto socket = Socket::open(type);
+  uint64_t mask = UINT64_MAX;
+  size_t size = sizeof mask;
+  zmq_getsockopt(socket->handle(), ZMQ_AFFINITY, &mask, &size);
+  return mask;
+}
+
+TEST(Context, OnlyARouterUsesSeveralIoThreads) {
+  const auto context = Context::get(Users::clients, 4).value();
+  EXPECT_EQ(affinity_of_new_socket(ZMQ_ROUTER), 0u);
+  std::set<uint64_t> masks;
+  for (int n = 0; n < 8; ++n) masks.insert(affinity_of_new_socket(ZMQ_DEALER));
+  EXPECT_EQ(masks, (std::set<uint64_t>{1, 2, 4, 8}));
 }
 
 TEST(ClientLinks, WithoutADescriptorForTheWakerThereAreNone) {

@@ -62,7 +62,8 @@ record Address(
         for (Map.Entry<String, String> each : options.entrySet()) {
             String name = each.getKey();
             String value = each.getValue();
-            if (name.startsWith("client.") || name.startsWith("security.")) {
+            if (name.startsWith("client.") || name.startsWith("network.")
+                    || name.startsWith("security.")) {
                 settings.put(name, value); // the library knows which ones there are
             } else if (name.equals("timeout")) {
                 settings.put("client.request.timeout_ms", milliseconds(value));

@@ -53,6 +53,12 @@ if(TARGET raftcs-server AND TARGET raftcs-cli AND TARGET kv AND NOT RAFTCS_SANIT
     set_tests_properties(documents_first_year PROPERTIES TIMEOUT 600 LABELS documents
       ENVIRONMENT "RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR};CC=${CMAKE_C_COMPILER}")
   endif()
+  if(TARGET raftcs-plugin-host)
+    add_test(NAME documents_outgrow_a_cluster
+      COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/outgrow_a_cluster.py)
+    set_tests_properties(documents_outgrow_a_cluster PROPERTIES TIMEOUT 600 LABELS documents
+      ENVIRONMENT "RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR};CC=${CMAKE_C_COMPILER}")
+  endif()
   add_test(NAME documents_native_tasks
     COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/native_tasks.py)
   set_tests_properties(documents_native_tasks PROPERTIES TIMEOUT 600 LABELS "documents;full"

@@ -88,9 +88,12 @@ if(TARGET raftcs AND TARGET raftcs-server AND TARGET raftcs-cli AND TARGET kv AN
   endfunction()
   foreach(name session_management command_submission leadership session_durability
                server_requests client_connection_states client_event_stream session_timeouts
-               numbers resumed_failures)
+               numbers resumed_failures io_threads)
     rcs_process_suite(process_${name} ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py)
   endforeach()
+  add_library(eight_cores MODULE eight_cores.c)  # for process_io_threads
+  set_target_properties(eight_cores PROPERTIES PREFIX "" C_STANDARD 11 C_EXTENSIONS ON
+    C_VISIBILITY_PRESET default)
   if(TARGET hostile_sum_1)
     rcs_process_suite(process_upgrade ${CMAKE_CURRENT_SOURCE_DIR}/test_upgrade.py)
     rcs_process_suite(process_failed_calls ${CMAKE_CURRENT_SOURCE_DIR}/test_failed_calls.py)

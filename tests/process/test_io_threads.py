@@ -9,6 +9,7 @@ import signal
 import subprocess
 import sys
 import tempfile
+import textwrap
 import unittest
 from collections.abc import Iterator
 from pathlib import Path
@@ -192,16 +193,15 @@ class Default(WithFolder):
             await_io_threads(cluster.servers[1].process.pid, 4 + 1)
 
     def test_a_client_on_eight_cores_starts_one_and_a_later_server_says_so(self) -> None:
-        program = f"""if True:
+        program = textwrap.dedent("""
             import os, raftcs
             from process.test_io_threads import await_io_threads
-            settings = {{'server.id': 1, 'server.data': 'data',
-                         'server.client_listen': '127.0.0.1:0', 'server.peer_listen': '127.0.0.1:0',
-                         'log.segment_bytes': '1MiB'}}
+            settings = {'server.id': 1, 'server.data': 'data', 'log.segment_bytes': '1MiB',
+                        'server.client_listen': '127.0.0.1:0', 'server.peer_listen': '127.0.0.1:0'}
             with raftcs.Client('127.0.0.1:1', open=False), raftcs.Server(settings) as server:
                 print(next(server.events()).data)
                 await_io_threads(os.getpid(), 1 + 1)
-        """
+        """)
         ran = subprocess.run([*EIGHT_CORES, sys.executable, '-B', '-c', program], cwd=self.folder,
                              capture_output=True, text=True, timeout=120, check=False)
         self.assertEqual(ran.returncode, 0, ran.stderr)

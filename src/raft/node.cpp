@@ -190,9 +190,13 @@ void Node::Impl::persisted(uint64_t seq) {
 
 // --- effects ------------------------------------------------------------------------------
 
+bool Node::Impl::has_write() const {
+  return hard_dirty_ || truncate_ || reset_log_ || first_unwritten_ <= log_.last();
+}
+
 void Node::Impl::take_write(Effects* out) {
+  if (!has_write()) return;
   const bool has_entries = first_unwritten_ <= log_.last();
-  if (!hard_dirty_ && !truncate_ && !reset_log_ && !has_entries) return;
   PendingWrite write;
   write.seq = ++last_seq_;
   write.first = reset_log_ ? Index() : Index(UINT64_MAX);
@@ -219,11 +223,15 @@ void Node::Impl::take_write(Effects* out) {
   writes_.push_back(write);
 }
 
-Effects Node::Impl::take_effects() {
+bool Node::Impl::prepare_effects() {
   update_needed_from();
   if (compaction_goal_ > log_.base().index) cut_log(true);
   if (leading()) replicate();
   release_payloads();
+  return !out_.empty() || has_write() || restore_ || handed_out_ < commit_;
+}
+
+Effects Node::Impl::take_prepared_effects() {
   Effects out = std::exchange(out_, Effects());
   take_write(&out);
   out.restore = std::exchange(restore_, std::nullopt);
@@ -439,10 +447,19 @@ void Node::snapshot_chunk_lost(const SnapshotMeta& meta, Mono now) {
   impl_->chunk_lost(meta);
 }
 
-Effects Node::take_effects(Mono now) {
+bool Node::prepare_effects(Mono now) {
   InvariantGuard guard(*impl_);
   impl_->see(now);
-  return impl_->take_effects();
+  return impl_->prepare_effects();
+}
+
+Effects Node::take_prepared_effects() {
+  InvariantGuard guard(*impl_);
+  return impl_->take_prepared_effects();
+}
+
+Effects Node::take_effects(Mono now) {
+  return prepare_effects(now) ? take_prepared_effects() : Effects();
 }
 
 Mono Node::next_deadline() const { return impl_->next_deadline(); }

@@ -300,6 +300,9 @@ class Node {
 
   // --- outputs ----------------------------------------------------------------
   Effects take_effects(Mono now);  // sends what replication now allows; clears
+  // The same in two steps, because most calls have no effects, and even empty ones are costly.
+  bool prepare_effects(Mono now);  // returns whether there are any
+  Effects take_prepared_effects();
   Mono next_deadline() const;
   NodeStatus status() const;
   Role role() const;

@@ -217,7 +217,9 @@ struct Node::Impl {
   void dispatch_current(Message& message);
   void answer_stale(const Message& message);
   void persisted(uint64_t seq);
-  Effects take_effects();
+  bool prepare_effects();
+  Effects take_prepared_effects();
+  bool has_write() const;
   void take_write(Effects* out);
   Mono next_deadline() const;
   NodeStatus status() const;

@@ -406,6 +406,10 @@ void Machine::advance_long_reads(uint64_t kept_bytes_max) {
   if (impl_->applier.failed().is_ok()) advance_reads_of_changed(impl_->state, kept_bytes_max);
 }
 
+void Machine::advance_long_reads(const TableVersions& pinned, uint64_t kept_bytes_max) {
+  if (impl_->applier.failed().is_ok()) advance_reads_of(impl_->state, pinned, kept_bytes_max);
+}
+
 TablesTrimmed Machine::trim_tables() {
   return impl_->applier.failed().is_ok() ? trim_changed(impl_->state) : TablesTrimmed();
 }

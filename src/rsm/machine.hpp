@@ -496,6 +496,7 @@ class Machine {
   Status put_table_row(ServiceNum service, std::string_view key, std::string_view value);
   bool may_need_trim() const;
   void advance_long_reads(uint64_t kept_bytes_max); // as that of Store, for all of them
+  void advance_long_reads(const TableVersions& pinned, uint64_t kept_bytes_max);  // only for these
   TablesTrimmed trim_tables(); // as Store::trim(), for all of them
   std::vector<bool> forecast(const std::vector<Command>& commands) const;  // see forecast.hpp
   // Back to how it was made.

@@ -50,6 +50,13 @@ void pin_changed(State& state, TableVersions* out) {
   state.changed_tables.clear();
 }
 
+void advance_reads_of(State& state, const TableVersions& pinned, uint64_t kept_bytes_max) {
+  for (const auto& [num, version] : pinned)
+    if (const Service* service = state.service(num); service != nullptr && service->has_tables)
+      if (store::Store& tables = store_of(*service); tables.has_long_reads())
+        tables.advance_long_reads(kept_bytes_max);
+}
+
 void advance_reads_of_changed(State& state, uint64_t kept_bytes_max) {
   for (const ServiceNum num : state.untrimmed_tables)
     if (const Service* service = state.service(num))

@@ -11,6 +11,7 @@ namespace raftcs::rsm {
 
 void compact_changed(State& state);  // Store::keep_pace(), which is too slow for the event loop
 void pin_changed(State& state, TableVersions* out);
+void advance_reads_of(State& state, const TableVersions& pinned, uint64_t kept_bytes_max);
 void advance_reads_of_changed(State& state, uint64_t kept_bytes_max);
 TablesTrimmed trim_changed(State& state);
 std::vector<ServiceNum> find_quick_writers(const State& state, std::span<const raft::Entry> entries,

@@ -110,8 +110,7 @@ void Node::Impl::maybe_snapshot(Mono now) {
 // --- consensus ----------------------------------------------------------------------------------
 
 void Node::Impl::run_raft(Mono now) {
-  raft::Effects effects = node_.raft.take_effects(now);
-  if (!effects.empty()) carry_out(std::move(effects));
+  if (node_.raft.prepare_effects(now)) carry_out(node_.raft.take_prepared_effects());
   sessions_.proposals.committed(node_.raft.commit_index(), now);
 }
 

@@ -72,9 +72,18 @@ void Cluster::suspend(SimNode& n, DurationNs length_ns) {
   n.clock.suspend(now_, length_ns);
 }
 
-void Cluster::note_lease(const SimNode& n) {
+// Its followers elect again once they have its first entry. It hears of that, and resigns.
+void Cluster::hurry_successor(SimNode& waiting) {
+  hit("a new leader waited for a lease");
+  if (!faulty_ || now_ < lull_until_ || leases_.chance(0.5)) return;
+  after(2 * (p_.delay_mean_ns + p_.disk_mean_ns), [this, &waiting] {
+    if (faulty_) connections_end(waiting);
+  });
+}
+
+void Cluster::note_lease(SimNode& n) {
   const raft::LeaseStatus lease = n.node->raft().lease();
-  if (lease.is_waiting) hit("a new leader waited for a lease");
+  if (lease.is_waiting && n.led_term != n.node->raft().term()) hurry_successor(n);
   if (!lease.is_held) return;
   const DurationNs left_ns = lease.ends_at - n.clock.with_suspends(now_);
   const auto global_ns = static_cast<DurationNs>(static_cast<double>(left_ns) / n.clock.rate);

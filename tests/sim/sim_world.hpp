@@ -396,7 +396,8 @@ class Cluster {
   void change_lease(SimNode& leader);
   void depose(SimNode& leader);
   void suspend(SimNode& n, DurationNs length_ns);
-  void note_lease(const SimNode& n);
+  void hurry_successor(SimNode& waiting);
+  void note_lease(SimNode& n);
   void check_leases();
 
   // hostile

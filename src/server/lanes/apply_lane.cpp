@@ -116,7 +116,7 @@ void ApplyLane::run(std::vector<ApplyJob>* jobs, ApplyDone* out) {
   next_timer_ = machine_.next_timer();
   describe_state(out);
   pin_tables(out);
-  machine_.advance_long_reads(bounds_.long_read_kept_bytes);
+  if (!out->tables.empty()) machine_.advance_long_reads(out->tables, bounds_.long_read_kept_bytes);
   for (const QueryItem& item : out->table_queries)
     if (tables::begins_export(item.payload.view()))
       out->idempotency_keys = machine_.idempotency_keys();

@@ -83,27 +83,14 @@ class DirectoryInstance {
   }
   static bool is_created() { return true; }
 
-  // Nothing undoes a call that fails or throws, so the instance then refuses all others.
   template <class F>
   raftcs_status_t call(F&& run) {
-    if (const Status usable = check_usable(); !usable.is_ok()) return fail(usable);
-    struct Change {
-      DirectoryInstance& of;
-      bool has_succeeded = false;
-      ~Change() {
-        if (!has_succeeded) of.give_up({RAFTCS_ERR_PLUGIN_FAILED, "an earlier call has failed"});
-        if (of.queries_ != nullptr) of.queries_->end_change(has_succeeded);
-      }
-    } change{*this};
-    if (queries_ != nullptr) queries_->begin_change();
-    const raftcs_status_t status = run();
-    change.has_succeeded = status == RAFTCS_OK;
-    return status;
+    return change_state([&] { return note(run()); });
   }
   template <class F>
   raftcs_status_t query(F&& run) {
     const Status usable = check_usable();
-    return usable.is_ok() ? run() : fail(usable);
+    return usable.is_ok() ? note(run()) : fail(usable);
   }
 
   raftcs_status_t begin_snapshot(void** out);
@@ -128,6 +115,29 @@ class DirectoryInstance {
   }
 
  private:
+  // Nothing undoes a call that fails or throws, so the instance then refuses all others.
+  template <class F>
+  raftcs_status_t change_state(F&& run) {
+    if (const Status usable = check_usable(); !usable.is_ok()) return fail(usable);
+    struct Change {
+      DirectoryInstance& of;
+      bool has_succeeded = false;
+      ~Change() {
+        if (!has_succeeded) of.give_up({RAFTCS_ERR_PLUGIN_FAILED, "an earlier call has failed"});
+        if (of.queries_ != nullptr) of.queries_->end_change(has_succeeded);
+      }
+    } change{*this};
+    if (queries_ != nullptr) queries_->begin_change();
+    const raftcs_status_t status = run();
+    change.has_succeeded = status == RAFTCS_OK;
+    return status;
+  }
+  // Takes a status of the engine, on any thread. The node reads the marker after a failed call.
+  raftcs_status_t note(raftcs_status_t status) const {
+    if (status == RAFTCS_ERR_CORRUPT && home_ != nullptr)
+      place_.root.set_engine_corrupt(*place_.fs, true);
+    return status;
+  }
   raftcs_status_t open(files::DirectoryReader* from);
   void close();
   raftcs_status_t restore_checkpoint(const files::CheckpointId& id);
@@ -208,7 +218,10 @@ raftcs_status_t DirectoryInstance::open(files::DirectoryReader* from) {
     data_path_ = directory_.emplace(std::move(made)).path + "/data";
     RCS_TRY(fs.create_directory(data_path_));
     sealer_.emplace(fs, place_.root);
-    if (from == nullptr) return Status::ok();
+    if (from == nullptr) {  // no file of an earlier instance is used
+      place_.root.set_engine_corrupt(fs, false);
+      return Status::ok();
+    }
     const bool is_own = from->path().starts_with(place_.root.path + "/");
     RCS_TRY(from->fill(data_path_, is_own, [&, go_on = progress()] {
       if (home_ != nullptr) ++home_->activity->heartbeats;  // a long copy is not a stall
@@ -220,7 +233,7 @@ raftcs_status_t DirectoryInstance::open(files::DirectoryReader* from) {
   offered_.path = data_path_.c_str();
   const raftcs_sm_args_t args{sizeof args, apply_version_, service_.c_str()};
   void* made = nullptr;
-  const raftcs_status_t status = type_.create(host_.get(), &args, &made);
+  const raftcs_status_t status = note(type_.create(host_.get(), &args, &made));
   if (status != RAFTCS_OK) return status;
   if (made == nullptr) return fail({RAFTCS_ERR_PLUGIN_FAILED, "create gave no instance"});
   sm_ = made;
@@ -234,7 +247,8 @@ raftcs_status_t DirectoryInstance::open(files::DirectoryReader* from) {
                  "its function write"});
   }
   if ((type_.flags & RAFTCS_SM_CONCURRENT_QUERY) != 0)
-    beside_ = queries_ = std::make_shared<SharedQueries>(type_, sm_);
+    beside_ = queries_ = std::make_shared<SharedQueries>(
+        type_, sm_, [this](raftcs_status_t failure) { note(failure); });
   return RAFTCS_OK;
 }
 
@@ -252,7 +266,7 @@ void DirectoryInstance::close() {
 raftcs_status_t DirectoryInstance::write_files(Frozen& frozen) {
   const std::string directory = files::files_in(frozen.draft);
   const raftcs_status_t status = checkpoints_->write(sm_, frozen.of_plugin, directory.c_str());
-  if (status != RAFTCS_OK) return status;
+  if (status != RAFTCS_OK) return note(status);
   Result<files::CopyList> list = sealer_->scan(frozen.draft, type_.snapshot_version_write);
   if (!list) return fail(list.status());
   frozen.list = std::move(*list);
@@ -270,7 +284,7 @@ raftcs_status_t DirectoryInstance::begin_snapshot(void** out) {
     if (const Status made = place_.fs->create_directory(path); !made.is_ok()) return fail(made);
   if (type_.snapshot_begin != nullptr) {
     const raftcs_status_t begun = type_.snapshot_begin(sm_, &frozen->of_plugin);
-    if (begun != RAFTCS_OK) return begun;
+    if (begun != RAFTCS_OK) return note(begun);
     frozen->is_open = true;
   }
   if ((type_.flags & RAFTCS_SM_CONCURRENT_SNAPSHOT) == 0)
@@ -332,7 +346,8 @@ raftcs_status_t DirectoryInstance::restore(const raftcs_snapshot_info_t* info,
                      std::to_string(info->snapshot_version)});
   if (sm_ == nullptr)
     if (const raftcs_status_t opened = open(nullptr); opened != RAFTCS_OK) return opened;
-  return call([&] { return restore_from(type_, sm_, info, beginning, reader); });
+  // Here CORRUPT is about the stream, not the directory.
+  return change_state([&] { return restore_from(type_, sm_, info, beginning, reader); });
 }
 
 }  // namespace

@@ -44,6 +44,7 @@ Status SharedQueries::query(const raftcs_query_t& query, const raftcs_sink_t& si
   std::string what;
   const raftcs_status_t status =
       rsm::guarded(&what, [&] { return type_.query(sm_, &query, &sink); });
+  if (status != RAFTCS_OK) on_failure_(status);
   lock.lock();
   if (--running_ == 0 && !is_open_) changed_.notify_all();
   for (const uint64_t seen = begun_; succeeded_ < seen;) {

@@ -8,7 +8,9 @@
 
 #include <condition_variable>
 #include <cstdint>
+#include <functional>
 #include <mutex>
+#include <utility>
 
 #include "raftcs_plugin.h"
 #include "rsm/concurrent_queries.hpp"
@@ -17,7 +19,10 @@ namespace raftcs::plugin {
 
 class SharedQueries final : public rsm::Beside {
  public:
-  SharedQueries(const raftcs_sm_type_t& type, void* sm) : type_(type), sm_(sm) {}
+  // `on_failure` gets the status of a failed query, on its thread and before end() returns.
+  SharedQueries(const raftcs_sm_type_t& type, void* sm,
+                std::function<void(raftcs_status_t)> on_failure)
+      : type_(type), sm_(sm), on_failure_(std::move(on_failure)) {}
 
   // Surround each call that may change the state.
   void begin_change();
@@ -31,6 +36,7 @@ class SharedQueries final : public rsm::Beside {
  private:
   const raftcs_sm_type_t& type_;
   void* const sm_;
+  const std::function<void(raftcs_status_t)> on_failure_;
   std::mutex mutex_;
   std::condition_variable changed_;
   uint64_t begun_ = 0, succeeded_ = 0;  // changes

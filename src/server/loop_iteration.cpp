@@ -143,7 +143,8 @@ void Node::Impl::carry_out(raft::Effects&& e) {
     reads_.round_failed(token);
   }
   for (const auto& read : e.read_entries) out.log.emplace_back().read = ReadLog{read};
-  for (auto& read : e.read_chunks) out.snapshot.push_back(SnapshotReadChunk{read});
+  for (auto& read : e.read_chunks)
+    out.snapshot.push_back(SnapshotReadChunk{services_.transfers.shorten(read)});
   for (auto& write : e.write_chunks) services_.transfers.write_chunk(std::move(write));
 }
 

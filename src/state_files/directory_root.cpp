@@ -33,6 +33,28 @@ std::vector<std::string> names_in(sys::FileSystem& fs, const std::string& direct
   return names ? std::move(*names) : std::vector<std::string>();
 }
 
+bool has_marker(sys::FileSystem& fs, const std::string& marker) {
+  const Result<bool> is_marked = fs.exists(marker);
+  return is_marked && *is_marked;
+}
+
+// If this fails, scrubbing or the next failed call finds the corruption again.
+void set_marker(sys::FileSystem& fs, const std::string& root, const std::string& marker, bool on) {
+  if (has_marker(fs, marker) == on) return;
+  if (on ? fs.open(marker, sys::OpenMode::create).status().is_ok() : fs.remove(marker).is_ok())
+    (void)fs.sync_directory(root);
+}
+
+uint64_t tree_bytes(sys::FileSystem& fs, const std::string& path) {
+  const Result<sys::FileInfo> info = fs.info(path);
+  if (!info) return 0;
+  if (info->kind != sys::FileInfo::Kind::directory) return info->size;
+  const std::string prefix = path + "/";
+  uint64_t bytes = 0;
+  for (const std::string& name : names_in(fs, path)) bytes += tree_bytes(fs, prefix + name);
+  return bytes;
+}
+
 }  // namespace
 
 Status remove_tree(sys::FileSystem& fs, const std::string& path, uint64_t* budget_bytes) {
@@ -57,17 +79,26 @@ std::string DirectoryRoot::checkpoint(const CheckpointId& id) const {
 }
 
 bool DirectoryRoot::is_suspect(sys::FileSystem& fs) const {
-  const Result<bool> is_marked = fs.exists(path + kSuspectName);
-  return is_marked && *is_marked;
+  return has_marker(fs, path + kSuspectName);
 }
 
-// Without the marker, scrubbing or the next failed call finds the corruption again.
 void DirectoryRoot::set_suspect(sys::FileSystem& fs, bool is_corrupt) const {
-  if (is_suspect(fs) == is_corrupt) return;
-  if (!is_corrupt)
-    (void)fs.remove(path + kSuspectName);
-  else if (fs.open(path + kSuspectName, sys::OpenMode::create))
-    (void)fs.sync_directory(path);
+  set_marker(fs, path, path + kSuspectName, is_corrupt);
+}
+
+bool DirectoryRoot::is_engine_corrupt(sys::FileSystem& fs) const {
+  return has_marker(fs, engine_marker());
+}
+
+void DirectoryRoot::set_engine_corrupt(sys::FileSystem& fs, bool is_corrupt) const {
+  set_marker(fs, path, engine_marker(), is_corrupt);
+}
+
+uint64_t DirectoryRoot::instance_bytes(sys::FileSystem& fs) const {
+  uint64_t bytes = 0;
+  for (const std::string& name : names_in(fs, path))
+    if (name.starts_with(kInstancePrefix)) bytes += tree_bytes(fs, path + "/" + name + "/data");
+  return bytes;
 }
 
 Result<std::vector<CheckpointId>> DirectoryRoot::checkpoints(sys::FileSystem& fs) const {

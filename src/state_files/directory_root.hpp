@@ -6,9 +6,10 @@
 //   checkpoint-INDEX-DIGEST      files/ and the manifest; never changed
 //   incoming                     the verified files of a checkpoint that is being received
 //   corrupt                      a checkpoint was found corrupt, and the next start verifies it
+//   engine-corrupt               the engine has reported corrupt data, which may have valid hashes
 //   trash-*                      waits for deletion, which is slow and so runs on another thread
 //
-// Threads: empty_trash() and set_suspect() any. All else belongs to the service's thread, or to its
+// Threads: empty_trash() and the markers any. All else belongs to the service's thread, or to its
 // instance.
 #pragma once
 
@@ -31,6 +32,10 @@ struct DirectoryRoot {
   // Later checkpoints may link the corrupt file, and a start checks only sizes and times.
   bool is_suspect(sys::FileSystem& fs) const;
   void set_suspect(sys::FileSystem& fs, bool is_corrupt) const;
+  // A file that went bad before it was first hashed passes every check, in all later checkpoints.
+  std::string engine_marker() const { return path + "/engine-corrupt"; }
+  bool is_engine_corrupt(sys::FileSystem& fs) const;
+  void set_engine_corrupt(sys::FileSystem& fs, bool is_corrupt) const;
 
   Result<std::vector<CheckpointId>> checkpoints(sys::FileSystem& fs) const;
 
@@ -40,6 +45,8 @@ struct DirectoryRoot {
   };
   // Creates an empty directory, under a name that no instance has had.
   Result<Instance> create_instance(sys::FileSystem& fs) const;
+  // The size of the instances' private directories, without the files that cannot be examined.
+  uint64_t instance_bytes(sys::FileSystem& fs) const;
 
   // These move things to the trash, and return whether it has anything.
   bool discard(sys::FileSystem& fs, const std::string& entry) const;

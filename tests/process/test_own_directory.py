@@ -146,6 +146,74 @@ class PluginCheck(unittest.TestCase):
         self.assertRegex(done.stdout, r"'segments/\d+' has changed after")
 
 
+class EarlyCorruption(unittest.TestCase):
+    """A file goes bad before its first checkpoint, so its hash is valid."""
+    SETTINGS: tuple[str, ...] = ()
+
+    def faults(self) -> dict[int, str]:
+        nodes = json.loads(self.cluster.cli('-o', 'json', 'status').stdout)['nodes']
+        return {node['id']: service['fault']['text'] for node in nodes
+                for service in node.get('services', []) if service.get('fault')}
+
+    def meet_it(self, member: int) -> None:
+        self.cluster.let_lead(member)
+        self.assertNotEqual(self.cluster.cli('call', 'store', '--query', 0).returncode, 0)
+        wait_until(lambda: f'member reseed {member}' in self.faults().get(member, ''), 'the fault')
+
+    def backup(self) -> tuple[set[int], str]:
+        """The members whose corrupt record it has, and the warnings."""
+        path = os.path.join(self.cluster.folder, 'backup')
+        done = self.cluster.cli('-o', 'json', 'backup', path, timeout_ms=60000)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        sizes = {each['name']: each['files_bytes'] for each in json.loads(done.stdout)['services']}
+        self.assertEqual(sizes, {'kv': 0, 'store': 8 * 40_000})
+        with open(path, 'rb') as backup:
+            data = backup.read()
+        return {member for member in (1, 2, 3) if b'broken %d' % member in data}, done.stderr
+
+    def test_backups_avoid_the_member_until_it_is_reseeded(self) -> None:
+        self.cluster = c = self.enterContext(support.Cluster(3, self.SETTINGS))
+        c.add_service('store', 'org.test.segments', 'segments.so')
+        for number in range(8):
+            c.must('call', 'store', f'record {number}')
+        c.converged()
+        for member in (1, 2):
+            segment, = glob.glob(f'{c.folder}/node-{member}/files-[1-9]*/instance-*/data/*/*')
+            self.assertEqual(os.stat(segment).st_nlink, 1)
+            with open(segment, 'r+b') as file:
+                file.write(b'broken %d' % member)
+            self.meet_it(member)
+        self.assertEqual(self.backup(), (set(), ''))
+        self.assertIn('member reseed', c.cli('explain').stdout)
+
+        wait_until(lambda: c.leader() == 3, 'the healthy member to lead')
+        c.must('member', 'reseed', 1)
+        c.servers[1].stop()
+        c.servers[1].start()
+        wait_until(lambda: c.leader() == 1 or c.cli('leader', 'transfer', 1).returncode == 0,
+                   'the reseeded member to lead')
+        self.assertEqual(c.must('call', 'store', '--query', 0).strip(), 'record 0')
+        self.assertEqual(set(self.faults()), {2})
+
+    def test_a_backup_warns_if_no_other_member_can_serve(self) -> None:
+        self.cluster = c = self.enterContext(support.Cluster(1, self.SETTINGS))
+        c.add_service('store', 'org.test.segments', 'segments.so')
+        for number in range(8):
+            c.must('call', 'store', f'record {number}')
+        segment, = glob.glob(f'{c.folder}/node-1/files-[1-9]*/instance-*/data/*/*')
+        with open(segment, 'r+b') as file:
+            file.write(b'broken 1')
+        self.assertNotEqual(c.cli('call', 'store', '--query', 0).returncode, 0)
+        wait_until(lambda: 'restore a backup' in self.faults().get(1, ''), 'the fault')
+        members, warnings = self.backup()
+        self.assertEqual(members, {1})
+        self.assertIn('may be corrupt', warnings)
+
+
+class EarlyCorruptionInProcess(EarlyCorruption):
+    SETTINGS = ('plugins.in_node=*',)
+
+
 class OwnDirectory(unittest.TestCase):
     SETTINGS = ('snapshot.entries=40', 'snapshot.trailing_entries=10')
 

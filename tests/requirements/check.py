@@ -16,7 +16,7 @@ import sys
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
 COUNTS = {'SES': 23, 'CMD': 21, 'QRY': 10, 'SRQ': 19, 'KAL': 14, 'CLI': 25, 'LDR': 12, 'SRV': 12,
-          'SSM': 14, 'PRO': 7}
+          'SSM': 16, 'PRO': 7}
 WEAKNESSES = {'W-S': 17, 'W-C': 20, 'W-M': 16, 'W-P': 8}
 IDS = ([f'{kind}-{n:02}' for kind, count in COUNTS.items() for n in range(1, count + 1)] +
        [f'{kind}{n}' for kind, count in WEAKNESSES.items() for n in range(1, count + 1)])

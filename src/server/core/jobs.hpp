@@ -247,6 +247,7 @@ struct FilesState : files::Sizes {
   std::shared_ptr<const files::Activity> activity;  // of any thread; null: nobody has them open
   DurationNs pause_ns = 0;                          // of commands, when their last save began
   bool has_directory = false;                       // the type has RAFTCS_SM_OWN_DIRECTORY
+  std::string engine_marker{};  // the file's path, if the engine has reported corrupt data
 };
 // What state machines want of the leader.
 struct Wishes {
@@ -268,6 +269,7 @@ struct ApplyDone {
   std::vector<QueryItem> apart_queries;  // of decoupled services
   std::vector<QueryItem> table_queries;
   std::vector<LookedUp> looked_up;
+  std::map<ServiceNum, Status> backlog_writes;  // the last one of each service in this run
   rsm::TableVersions tables;  // at `applied`, of the services that have changed
   rsm::NamesView idempotency_keys;  // at `applied`, if one of `table_queries` begins an export
   std::vector<HashFound> hashes;               // none for an index that is too long ago

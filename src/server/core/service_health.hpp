@@ -25,6 +25,7 @@ enum class FaultCode : uint8_t {
   diverged,
   engine_mismatch,    // see engine_plan.hpp
   checkpoint_failed,  // repeatedly; the replica still serves
+  engine_corrupt,     // a storage engine says so; the replica serves unless it has halted
   // All further ones are warnings.
   deployment_refused,  // the previous code of a table service still runs
   timer_failing,       // or a session hook; it is retried
@@ -45,19 +46,43 @@ enum class FaultCode : uint8_t {
   task_waiting,     // it is due, and the active code cannot take its call
   calls_delayed,    // they keep waiting for a busy worker
   worker_killed,    // repeatedly, at its memory limit or by a signal from outside
+  checkpoint_slow,
+  backlog_unwritten,  // so it stays in memory
 };
-constexpr const char* kFaultCodeNames[] = {
-    "call_failed",        "process_crashed",  "process_killed",
-    "plugin_unavailable", "stalled",          "disk_error",
-    "files_missing",      "files_corrupt",    "files_in_transfer",
-    "diverged",           "engine_mismatch",  "checkpoint_failed",
-    "deployment_refused", "timer_failing",    "deployment_held",
-    "deployment_pending", "duplicate_plugin", "code_not_kept",
-    "import_unfinished",  "timers_paused",    "timers_late",
-    "index_failed",       "code_superseded",  "code_inactive",
-    "late_error",         "code_revived",     "files_differ",
-    "index_missing",      "task_waiting",     "calls_delayed",
-    "worker_killed"};
+constexpr const char* kFaultCodeNames[] = {"call_failed",
+                                           "process_crashed",
+                                           "process_killed",
+                                           "plugin_unavailable",
+                                           "stalled",
+                                           "disk_error",
+                                           "files_missing",
+                                           "files_corrupt",
+                                           "files_in_transfer",
+                                           "diverged",
+                                           "engine_mismatch",
+                                           "checkpoint_failed",
+                                           "engine_corrupt",
+                                           "deployment_refused",
+                                           "timer_failing",
+                                           "deployment_held",
+                                           "deployment_pending",
+                                           "duplicate_plugin",
+                                           "code_not_kept",
+                                           "import_unfinished",
+                                           "timers_paused",
+                                           "timers_late",
+                                           "index_failed",
+                                           "code_superseded",
+                                           "code_inactive",
+                                           "late_error",
+                                           "code_revived",
+                                           "files_differ",
+                                           "index_missing",
+                                           "task_waiting",
+                                           "calls_delayed",
+                                           "worker_killed",
+                                           "checkpoint_slow",
+                                           "backlog_unwritten"};
 
 inline const char* text_of(ReplicaPhase phase) {
   return kReplicaPhaseNames[static_cast<size_t>(phase)];

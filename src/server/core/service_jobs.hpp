@@ -37,21 +37,27 @@ struct DiscardInstance {
 struct ApplyBacklog {
   std::vector<rsm::BacklogEntry> entries;
 };
+struct CheckpointRoom {  // the disk space that a directory's checkpoint needs
+  uint64_t copy_bytes_min = 0, copy_bytes_max = 0;  // within these, it copies the whole directory
+  uint64_t reserve_bytes = 0;                       // must stay free
+};
 struct TakeCheckpoint {
   Index merge_limit;  // state files of checkpoints up to here may be merged
   Status refusal{};   // an error: no thread could write it, so it fails for this reason
+  std::optional<CheckpointRoom> room{};
 };
 struct PruneCheckpoints {  // of a directory: discards those that nobody needs
   Index keep_from;
   std::set<Index> held{};  // earlier ones that are being read
   bool operator==(const PruneCheckpoints&) const = default;
 };
-struct StoreAudit {  // runs ahead of all other jobs
+struct InspectFiles {};  // after a failed call on another thread: were corrupt files the cause?
+struct StoreAudit {      // runs ahead of all other jobs
   AuditRecord record;
 };
 using ServiceJob =
     std::variant<RestoreInstance, DiscardInstance, ApplyBacklog, ApplyQueries, TakeCheckpoint,
-                 ApplyFiles, StoreAudit, ApplyTryServices, PruneCheckpoints>;
+                 ApplyFiles, StoreAudit, ApplyTryServices, PruneCheckpoints, InspectFiles>;
 
 struct CheckpointWritten {
   ServiceNum service;

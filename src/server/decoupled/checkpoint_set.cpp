@@ -27,6 +27,7 @@ constexpr uint64_t kCheapCopyBytes = 4 << 20;  // an engine that links still cop
 constexpr uint64_t kIdleCopyPerBacklog = 16;
 constexpr DurationNs kCopyNsPerByte = 5;  // assumed until this process has timed a checkpoint
 constexpr DurationNs kSpaceShortIntervalNs = kNsPerSecond;
+constexpr DurationNs kSlowCheckpointNs = 60 * kNsPerSecond, kSlowTimesCheckpoint = 4;
 
 // A checkpoint costs as much as its size, so it waits for up to four times as much backlog. The
 // backlog is in memory, so it exceeds the checkpoint by at most 48 MiB.
@@ -93,7 +94,8 @@ bool CheckpointSet::wants_snapshot(bool is_space_short) const {
   const Index pinned = in_snapshot();
   if ((pinned && pinned < oldest_) || pinned < shrunk_at_) return true;
   // Otherwise the snapshot's cost decides (decoupled/snapshot_timing.hpp).
-  if (directory_) return (is_space_short && has_superseded()) || replaced_ != Replaced::no;
+  const bool needs_space = is_space_short || failure_.code() == RAFTCS_ERR_NO_SPACE;
+  if (directory_) return (needs_space && has_superseded()) || replaced_ != Replaced::no;
   if (layers_.size() > kLayersPerSnapshot &&
       layers_[layers_.size() - kLayersPerSnapshot].at > pinned)
     return true;
@@ -163,11 +165,28 @@ Mono CheckpointSet::idle_due_at(const Backlog& backlog) const {
                   begun_at_ + std::max(kIdleServiceNs, kIdleTimesCheckpoint * took_ns_));
 }
 
-TakeCheckpoint CheckpointSet::begin(Mono now) {
+// An engine that has linked nothing copies what its directory has grown, too. A cheap checkpoint
+// may use the reserve, because it releases the files that the engine has replaced.
+std::optional<CheckpointRoom> CheckpointSet::room(const Backlog& backlog) const {
+  const bool copies_all = !directory_ || directory_->copied_bytes >= directory_->bytes;
+  const uint64_t bytes_max = copied_bytes() + (copies_all ? backlog.bytes() : 0);
+  if (!has_directory() || bytes_max <= kCheapCopyBytes) return std::nullopt;
+  return CheckpointRoom{copied_bytes(), bytes_max, options_->disk_reserve_bytes};
+}
+
+DurationNs CheckpointSet::slow_ns() const {
+  return std::max(kSlowCheckpointNs, kSlowTimesCheckpoint * took_ns_);
+}
+
+Mono CheckpointSet::slow_at() const {
+  return has_directory() && pending_ && !pending_->written ? begun_at_ + slow_ns() : Mono::never();
+}
+
+TakeCheckpoint CheckpointSet::begin(const Backlog& backlog, Mono now) {
   RCS_CHECK(!pending_);
   begun_at_ = now;
   pending_ = Pending{merge_limit(), files_.changed_bytes, replay_.take(), entries_, has_shrunk()};
-  return {pending_->merge_limit};
+  return {pending_->merge_limit, {}, room(backlog)};
 }
 
 void CheckpointSet::captured(DurationNs pause_ns, Mono now) {

@@ -59,7 +59,7 @@ class CheckpointSet {
   uint64_t directory_due_bytes() const;  // the backlog at which a directory's checkpoint is due
 
   // One at a time: begin(), captured(), written(), commit(); or abandon() at any point.
-  TakeCheckpoint begin(Mono now);
+  TakeCheckpoint begin(const Backlog& backlog, Mono now);
   void captured(DurationNs pause_ns, Mono now);  // commands waited this long for it
   void written(Checkpoint checkpoint, DurationNs took_ns);
   DurationNs commit();  // returns the replay time that it saves
@@ -71,6 +71,9 @@ class CheckpointSet {
   bool has_failed_since(Mono at) const { return !failure_.is_ok() && failed_at_ >= at; }
   bool is_in_progress() const { return pending_.has_value(); }
   const Checkpoint* uncommitted() const;
+  // A directory's checkpoint has no time limit, but is reported once it has run for slow_ns().
+  DurationNs slow_ns() const;
+  Mono slow_at() const;
 
   // From another member. With `has_arrived`, its files have replaced all earlier checkpoints.
   // Returns whether it replaces another directory at the same index.
@@ -92,6 +95,7 @@ class CheckpointSet {
   uint64_t layer_bytes_through(Index at) const;
   bool has_shrunk() const;
   Mono directory_due_at(const Backlog& backlog, bool is_space_short) const;
+  std::optional<CheckpointRoom> room(const Backlog& backlog) const;
   Mono idle_due_at(const Backlog& backlog) const;
   uint64_t copied_bytes() const { return directory_ ? directory_->copied_bytes : 0; }
   void set_latest(Checkpoint checkpoint);

@@ -51,6 +51,14 @@ void FileTransfers::update_pins(Mono now) {
   replicas_.pin(Pin::backup, holds_.oldest(true));
 }
 
+raft::Effects::ReadChunk FileTransfers::shorten(raft::Effects::ReadChunk read) {
+  const std::pair chunk{read.index, read.offset};
+  for (auto& [copy, transfer] : outgoing_transfers_)
+    if (copy.second == read.peer && std::exchange(transfer.last_chunk, chunk) == chunk)
+      read.size_max = 1;  // the member's answer, if it has given up, says where to continue
+  return read;
+}
+
 bool FileTransfers::chunk_read(NodeId to, const std::map<ServiceNum, Index>& checkpoints,
                                Mono now) {
   if (!is_available(checkpoints)) return false;
@@ -65,7 +73,10 @@ bool FileTransfers::chunk_read(NodeId to, const std::map<ServiceNum, Index>& che
 
 void FileTransfers::backup_read(BackupPart* part, Mono now) {
   const bool is_intact = is_available(part->files);
-  if (part->unreadable)
+  if (part->unreadable && replicas_.find(part->unreadable) == nullptr)
+    part->status = {part->status.code(),
+                    "a service was dropped while its files were being read: begin again"};
+  else if (part->unreadable)
     read_failed(part->unreadable, part->files[part->unreadable], part->status, now);
   // Pages are checked against their hashes, so a repeated last part needs no hold.
   if (!is_intact && part->step != BackupPart::Step::last)
@@ -96,6 +107,8 @@ void FileTransfers::read_failed(ServiceNum service, Index at, const Status& why,
 // --- requests of members ------------------------------------------------------------------------
 
 std::optional<Checkpoint> FileTransfers::offer(ServiceNum service, Index least) {
+  // The receiver would stop its instance for a transfer that cannot finish.
+  if (corrupt_.contains(service) && replicas_.latest_id(service).manifest != 0) return std::nullopt;
   const auto repair = wanted_.find(service);
   if (repair != wanted_.end() && repair->second.own) {
     const Checkpoint& own = *repair->second.own;
@@ -167,7 +180,8 @@ void FileTransfers::read(FilesWereRead&& done, Mono now) {
       holds_.has({answer.service, answer.index, HoldKind::snapshot, to.value}))
     node_.raft.snapshot_stage_reached(to, stage_of(answer.service, done.bytes_done));
   if (done.status.is_ok() && done.bytes_done < done.bytes_all) {
-    outgoing_transfers_[{answer.service, to}] = {done.bytes_done, done.bytes_all, now + kKeptNs};
+    OutgoingTransfer& transfer = outgoing_transfers_[{answer.service, to}];
+    transfer = {done.bytes_done, done.bytes_all, now + kKeptNs, transfer.last_chunk};
     return;
   }
   outgoing_transfers_.erase({answer.service, to});

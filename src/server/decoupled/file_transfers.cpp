@@ -160,7 +160,9 @@ void FileTransfers::begin(ServiceNum service, Wanted& wanted, Mono now) {
   wanted.resumptions = 0;
   if (wanted.is_exact) {
     // A new leader may have the same snapshot, and can then continue the transfer.
-    if (install_->unanswered++ > 0) wanted.from = next_member({});
+    // On a slow link the leader is unknown at times, and no other member has its directory.
+    if (install_->unanswered++ > 0 && (wanted.manifest == 0 || node_.view.leader))
+      wanted.from = next_member({});
     // The leader answers nothing while it writes a large snapshot. Its next directory may share no
     // file with this one, so a transfer that gave up each time would never end.
     if (wanted.manifest != 0 && wanted.from == node_.view.leader) install_->unanswered = 1;
@@ -214,7 +216,11 @@ void FileTransfers::answered(ServiceNum service, Wanted& wanted, wire::PeerFiles
     if (f.status != RAFTCS_OK)
       return give_up_install("node " + to_string(wanted.from) + " no longer has them", now);
   } else if (f.status != RAFTCS_OK || f.index > node_.applied) {  // its log is ahead of ours
-    if (wanted.manifest != 0) wanted.round = ++count_;            // the other pieces are of no use
+    if (wanted.manifest != 0) {
+      wanted.round = ++count_;  // the other pieces are of no use
+      // No member may have an intact directory, and the transfer has not harmed this one's.
+      if (f.status == RAFTCS_ERR_CORRUPT) replicas_.end_file_fetch(service);
+    }
     wanted.resumptions = 0;
     wanted.again_at = now + kLaterNs;
     return;

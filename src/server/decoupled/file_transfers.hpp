@@ -62,6 +62,9 @@ class FileTransfers {
   // True while the snapshot whose files have arrived is being stored. The log must not reach it
   // meanwhile: it would not be restored, and the services would delete its files.
   bool is_completing_install() const { return install_ && install_->lacking.empty(); }
+  // The leader repeats a snapshot's last chunk until the member has the files. This shortens the
+  // repetitions, which would fill a slow link.
+  raft::Effects::ReadChunk shorten(raft::Effects::ReadChunk read);
   // Holds the checkpoints of a snapshot that is being sent. False: they may be merged already.
   bool chunk_read(NodeId to, const std::map<ServiceNum, Index>& checkpoints, Mono now);
   // Holds or releases those of a backup or export. Fails the part if they may be merged already.
@@ -115,6 +118,7 @@ class FileTransfers {
   struct OutgoingTransfer {
     uint64_t bytes_done = 0, bytes_all = 0;
     Mono until;
+    std::optional<std::pair<Index, uint64_t>> last_chunk{};  // snapshot and offset, sent meanwhile
   };
 
   NodeId next_member(NodeId after) const;

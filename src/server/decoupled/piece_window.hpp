@@ -1,6 +1,8 @@
 // piece_window.hpp: how many bytes of a directory's checkpoint may be in flight.
 //
-// Heartbeats queue behind the pieces, so the window follows the time that a whole window takes.
+// Heartbeats queue behind the pieces, so the window follows the time that a whole window takes. A
+// request that times out is repeated with all others, so the window starts small, and on a very
+// slow link it stays below the smallest part of other transfers.
 #pragma once
 
 #include <algorithm>
@@ -12,9 +14,12 @@ namespace raftcs::server {
 
 class PieceWindow {
  public:
+  static constexpr uint64_t kFirstBytes = 8 << 10, kBytesMin = 4 << 10;
+  static constexpr DurationNs kWindowMaxNs = kNsPerSecond;  // half of the timeout of a request
+
   PieceWindow() = default;
   explicit PieceWindow(uint64_t bytes_max)
-      : bytes_max_(bytes_max), bytes_(std::min(kSmallestPartBytes, bytes_max)) {}
+      : bytes_max_(bytes_max), bytes_(std::min(kFirstBytes, bytes_max)) {}
   uint64_t bytes() const { return bytes_; }
 
   void asked(size_t pieces, Mono now) {
@@ -29,7 +34,13 @@ class PieceWindow {
     --in_flight_;
     received_bytes_ += piece_bytes;
     if (awaited_ == 0 || --awaited_ > 0) return;
-    const uint64_t next = next_part_bytes(bytes_, now - since_, latency_ns, election_ns);
+    const DurationNs took_ns = std::max<DurationNs>(now - since_, 1);
+    const double share =
+        static_cast<double>(latency_ns + kWindowMaxNs) / static_cast<double>(took_ns);
+    const auto in_time_bytes = static_cast<uint64_t>(
+        std::min(share * static_cast<double>(received_bytes_), 2.0 * static_cast<double>(bytes_)));
+    const uint64_t next = std::min(next_part_bytes(bytes_, took_ns, latency_ns, election_ns),
+                                   std::max(in_time_bytes, share < 1 ? kBytesMin : bytes_));
     // Small files say nothing about the room on the link.
     if (next < bytes_ || 2 * received_bytes_ >= bytes_) bytes_ = std::min(next, bytes_max_);
   }

@@ -160,8 +160,51 @@ ServiceFault ServiceReplica::divergence() const {
   return {FaultCode::diverged, {RAFTCS_ERR_VERSION_MISMATCH, text}, first->expected.entry};
 }
 
+// What is wrong with a replica that may still serve, the worst first.
+std::optional<ServiceFault> ServiceReplica::serving_fault() const {
+  if (!corruption_.is_ok()) return ServiceFault{FaultCode::files_corrupt, corruption_};
+  if (is_engine_corrupt())
+    return ServiceFault{FaultCode::engine_corrupt, {RAFTCS_ERR_CORRUPT, "a call has failed"}};
+  if (!checkpoints_.failure().is_ok())
+    return ServiceFault{FaultCode::checkpoint_failed,
+                        checkpoints_.failure().with_context("its checkpoints keep failing")};
+  if (!backlog_failure_.is_ok())
+    return ServiceFault{FaultCode::backlog_unwritten,
+                        backlog_failure_.with_context("its backlog cannot be written to disk")};
+  if (node_.now < checkpoints_.slow_at()) return std::nullopt;
+  return ServiceFault{
+      FaultCode::checkpoint_slow,
+      {RAFTCS_ERR_TIMED_OUT, "a checkpoint has been running for more than " +
+                                 std::to_string(checkpoints_.slow_ns() / kNsPerSecond) + " s"}};
+}
+
+// The node repairs nothing itself: all members may have the same file, and would stop serving.
+std::string ServiceReplica::corruption_advice() const {
+  const std::string remedy =
+      node_.is_alone() ? "No other member has its files: restore a backup from before the fault"
+                       : "Run 'raftcs member reseed " + to_string(node_.identity.node) +
+                             "' and restart this member. If all members report this, restore a "
+                             "backup from before the fault";
+  return ". Its storage engine has reported corrupt data, which this member's checkpoints and "
+         "backups may have too. " +
+         remedy + (is_engine_corrupt() ? ". If the data is intact, delete " + engine_marker_ : "");
+}
+
 std::string ServiceReplica::advice(const ServiceFault& found) const {
   if (found.code == FaultCode::files_in_transfer || found.code == FaultCode::disk_error) return {};
+  // Corrupt data can also make a good command crash or hang, so none is to be skipped.
+  const bool is_of_call = found.code == FaultCode::stalled ||
+                          found.code == FaultCode::process_crashed ||
+                          found.code == FaultCode::process_killed;
+  if (found.code == FaultCode::engine_corrupt || (is_engine_corrupt() && is_of_call))
+    return corruption_advice();
+  if (found.code == FaultCode::backlog_unwritten)
+    return ". The commands stay in memory instead. Check the disk, and free space on it";
+  if (found.code == FaultCode::checkpoint_slow)
+    return ". Its backlog grows meanwhile. If the disk is idle, the engine hangs: correct the "
+           "plugin and restart this member";
+  if (found.code == FaultCode::checkpoint_failed && found.status.code() == RAFTCS_ERR_NO_SPACE)
+    return ". Its backlog grows until commands are refused. Free disk space; the node keeps trying";
   if ((found.code == FaultCode::plugin_unavailable || found.code == FaultCode::call_failed) &&
       is_resource_limit(found.status))
     return ". The node keeps trying";
@@ -218,10 +261,7 @@ std::string ServiceReplica::advice(const ServiceFault& found) const {
 
 void ServiceReplica::publish_health() {
   std::optional<ServiceFault> found = fault();
-  if (!found && !corruption_.is_ok()) found = {FaultCode::files_corrupt, corruption_};
-  if (!found && !checkpoints_.failure().is_ok())
-    found = {FaultCode::checkpoint_failed,
-             checkpoints_.failure().with_context("its checkpoints keep failing")};
+  if (!found || (found->is_warning() && is_engine_corrupt())) found = serving_fault();
   if (found)
     found->status = {found->status.code(), label() + " is unhealthy on this node: " +
                                                found->status.text() + advice(*found)};

@@ -67,6 +67,8 @@ void Replicas::applied(const ApplyDone& done) {
   }
   for (auto& each : work)
     deliver(each.first, [&](ServiceReplica& r) { r.committed(std::move(each.second)); });
+  for (const auto& each : done.backlog_writes)
+    deliver(each.first, [&](ServiceReplica& r) { r.backlog_written(each.second); });
   for (const rsm::AnswersTaken& taken : done.output.answers_taken) {
     early().taken(taken);
     deliver(taken.service, [&](ServiceReplica& r) { r.logged(taken); });

@@ -79,6 +79,7 @@ void ServiceReplica::reset(const rsm::Beginning& from) {
   replies_ = ReplyLedger(from, context_.log_at_start);
   engines_ = from.engines;
   backlog_ = {};
+  backlog_failure_ = Status::ok();
   backlog_.drop_through(from.at);
   add_to_backlog(from.work);
   condemned_at_ = executed_to_ = {};
@@ -151,6 +152,8 @@ void ServiceReplica::restart() {
 void ServiceReplica::failed(ServiceFault failure) {
   RCS_CHECK(has_instance());
   failure.call = instance_.call->get();
+  if (is_engine_corrupt() && failure.code == FaultCode::call_failed)
+    failure.code = FaultCode::engine_corrupt;
   if (checkpoints_.is_in_progress()) checkpoint_failed(failure.status);
   if (failure.code == FaultCode::process_killed) checkpoints_.process_killed();
   if (auto* diverged = std::get_if<Diverged>(&phase_)) {
@@ -206,7 +209,8 @@ void ServiceReplica::advance() {
   tend_directory();
   limit_backlog_memory();
   next_ = Mono::never();
-  for (const Mono at : {retry_at(), checkpoint_at, send_dissent(), stalls_at()})
+  for (const Mono at :
+       {retry_at(), checkpoint_at, send_dissent(), stalls_at(), checkpoints_.slow_at()})
     if (at > node_.now) next_ = std::min(next_, at);
   next_ = std::min(next_, publish_backpressure());
   if (instance_.is_stopped && has_instance() && phase() != ReplicaPhase::diverged)
@@ -263,6 +267,7 @@ void ServiceReplica::executed(ServiceDone& done) {
   judge();
 
   checkpoints_.set_files(done.files);
+  engine_marker_ = done.files.engine_marker;
   if (done.files.has_directory) checkpoints_.set_directory_type();
   if (checkpoints_.is_in_progress() && has_progressed)
     throttle_.worked(done.took_ns, done.files.changed_bytes, node_.now);
@@ -347,7 +352,7 @@ Mono ServiceReplica::advance_checkpoints() {
   if (context_.holds_checkpoints || node_.is_restoring() || !node_.can_take_part())
     return Mono::never();
   const Mono due_at = checkpoints_.due_at(backlog_, node_.has(Trouble::no_space));
-  if (node_.now >= due_at) post(checkpoints_.begin(node_.now));
+  if (node_.now >= due_at) post(checkpoints_.begin(backlog_, node_.now));
   return due_at;
 }
 
@@ -379,6 +384,8 @@ void ServiceReplica::drop_backlog(bool replaces) {
   const Checkpoint& latest = checkpoints_.latest();
   backlog_.drop_through(latest.at);
   replies_.drop_through(latest.at);
+  if (backlog_.resident_bytes() <= node_.options.bounds.backlog_memory_bytes)
+    backlog_failure_ = Status::ok();
   node_.out.apply.push_back(ApplyAdvance{service_, latest.at, latest.base, replaces});
 }
 
@@ -387,7 +394,7 @@ void ServiceReplica::checkpoint_written(CheckpointWritten&& written) {
   if (written.status.is_ok())
     return checkpoints_.written(std::move(written.checkpoint), written.took_ns);
   checkpoint_failed(written.status);
-  post(ApplyBacklog{});  // the executor reports whether the state files were the cause
+  post(InspectFiles{});
 }
 
 void ServiceReplica::checkpoint_failed(const Status& why) {

@@ -59,6 +59,7 @@ class ServiceReplica {
   void end_fetch();
   // Another reader than the instance has found the state files corrupt; OK: they are intact.
   void set_corruption(Status found) { corruption_ = std::move(found); }
+  void backlog_written(const Status& status) { backlog_failure_ = status; }
   void set_stopped(bool is_stopped) { instance_.is_stopped = is_stopped; }  // by a signal
 
   void dissent_received(NodeId from, const wire::PeerDissent& dissent);
@@ -80,6 +81,7 @@ class ServiceReplica {
   bool has_instance() const;
   // Why the replica cannot serve, without advice.
   std::optional<ServiceFault> fault() const;
+  bool is_engine_corrupt() const { return !engine_marker_.empty(); }
   uint64_t epoch() const { return epoch_; }
   const std::string& type() const { return type_; }
   bool uses_engine() const {
@@ -153,6 +155,8 @@ class ServiceReplica {
   Mono stalls_at() const;
   void check_heartbeats();
   ServiceFault divergence() const;
+  std::optional<ServiceFault> serving_fault() const;
+  std::string corruption_advice() const;
   std::string advice(const ServiceFault& found) const;
   void publish_health();
   std::string label() const { return "service '" + context_.info(service_).name + "'"; }
@@ -168,7 +172,9 @@ class ServiceReplica {
   ReplyLedger replies_;
   std::vector<rsm::EngineChange> engines_;
   Status corruption_;
-  PruneCheckpoints pruned_;            // the last such job
+  std::string engine_marker_;  // see FilesState
+  Status backlog_failure_;     // of the last write to its files, while the backlog needs them
+  PruneCheckpoints pruned_;    // the last such job
   uint64_t backlog_memory_bytes_ = 0;  // of the last ApplyBacklogLimit
   Index condemned_at_;
   Index executed_to_;  // by any instance

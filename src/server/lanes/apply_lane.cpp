@@ -112,7 +112,10 @@ void ApplyLane::run(std::vector<ApplyJob>* jobs, ApplyDone* out) {
   }
   erase_front(jobs, at);
   if (watch_) watch_->run_ends();
-  if (backlog_files_) backlog_files_->delete_unused();
+  if (backlog_files_) {
+    backlog_files_->delete_unused();
+    out->backlog_writes = backlog_files_->take_writes();
+  }
   next_timer_ = machine_.next_timer();
   describe_state(out);
   pin_tables(out);

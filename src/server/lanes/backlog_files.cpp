@@ -92,18 +92,20 @@ bool BacklogFiles::needs_segment(ServiceNum service, const Segments& segments) c
 std::shared_ptr<const rsm::StoredPayload> BacklogFiles::store(ServiceNum service,
                                                               const Bytes& payload) {
   Segments& segments = segments_[service];
+  Status& written = writes_[service];
   if (needs_segment(service, segments)) {
     std::string path =
         files_of(directory_, service).path(kBacklogFileName + std::to_string(++serial_));
     auto file = fs_.open(path, sys::OpenMode::create);
     if (file)
       segments.push_back(std::make_shared<Segment>(Segment{std::move(path), std::move(*file)}));
-    else if (segments.empty())
-      return nullptr;
+    else
+      written = file.status();
   }
+  if (segments.empty()) return nullptr;
   const std::shared_ptr<Segment>& segment = segments.back();
-  if (!segment->file->write_at(segment->bytes, payload.data(), payload.size()).is_ok())
-    return nullptr;
+  written = segment->file->write_at(segment->bytes, payload.data(), payload.size());
+  if (!written.is_ok()) return nullptr;
   const uint64_t offset = std::exchange(segment->bytes, segment->bytes + payload.size());
   return std::make_shared<Payload>(segment, offset, payload);
 }

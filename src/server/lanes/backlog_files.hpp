@@ -10,6 +10,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "rsm/backlog_entry.hpp"
@@ -31,6 +32,8 @@ class BacklogFiles final : public rsm::BacklogStore {
   void set_restore_limit(uint64_t memory_bytes) { restore_bytes_ = memory_bytes; }
   // Other threads only drop references, so that the core never waits for a deletion.
   void delete_unused();
+  // The outcome of each service's last write since the previous call.
+  std::map<ServiceNum, Status> take_writes() { return std::exchange(writes_, {}); }
 
   void restoring(ServiceNum service, const Bytes& checkpoint) override;
   uint64_t memory_bytes_max(ServiceNum service) const override;
@@ -49,6 +52,7 @@ class BacklogFiles final : public rsm::BacklogStore {
   std::map<ServiceNum, uint64_t> limits_;
   uint64_t restore_bytes_ = 0;
   std::map<ServiceNum, Segments> segments_;
+  std::map<ServiceNum, Status> writes_;
   uint64_t serial_ = 0;
 };
 

@@ -106,7 +106,10 @@ Status FilesReceiver::go_on_with_directory(const ApplyFiles& job, FilesTaken* do
   done->bytes_all = directory_->bytes_all();
   done->bytes_done = directory_->bytes_done();
   done->is_complete = directory_->is_complete();
-  return done->is_complete ? directory_->finish() : Status::ok();
+  if (!done->is_complete) return Status::ok();
+  RCS_TRY(directory_->finish());
+  root.set_engine_corrupt(*home_.fs, false);
+  return Status::ok();
 }
 
 FilesTaken FilesReceiver::take(const ApplyFiles& job) {

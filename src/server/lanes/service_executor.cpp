@@ -131,6 +131,10 @@ void ServiceExecutor::report(ServiceDone* out) {
   out->epoch = epoch_;
   out->applied = machine_.applied();
   out->files = {home_.home().sizes, home_.home().activity, 0, home_.has_directory()};
+  if (!home_.has_directory() || !may_be_corrupt_) return;
+  const files::DirectoryRoot root = files::DirectoryRoot::of(home_.home().where);
+  may_be_corrupt_ = root.is_engine_corrupt(*home_.home().fs);
+  if (may_be_corrupt_) out->files.engine_marker = root.engine_marker();
 }
 
 // --- the instance -------------------------------------------------------------------------------
@@ -169,6 +173,7 @@ void ServiceExecutor::fail(const Status& why, Index entry, ServiceDone* out) {
     return home_.verdict() == EngineVerdict::Kind::mismatch ? FaultCode::engine_mismatch
                                                             : FaultCode::plugin_unavailable;
   };
+  may_be_corrupt_ = true;
   report(out);
   out->files_lost = home_.home().lost;
   if (home_.verdict() == EngineVerdict::Kind::needs_checkpoint)
@@ -193,6 +198,7 @@ bool ServiceExecutor::on(const RestoreInstance& job, ServiceDone* out) {
   if (job.epoch < wanted_epoch_) return true;
   RCS_CHECK(out->answers.empty());
   epoch_ = job.epoch;
+  may_be_corrupt_ = true;
   files::Home& files = home_.home();
   files.at = references_files(job.from.base) ? files::Label{job.from.at.value, 0} : files::Label();
   files.next = files.durable = {};
@@ -324,21 +330,41 @@ void ServiceExecutor::query(QueryItem&& item, bool as_call, ServiceDone* out) {
   out->queries.push_back({std::move(item), std::move(result), machine_.applied()});
 }
 
+bool ServiceExecutor::on(const InspectFiles&, ServiceDone*) {
+  may_be_corrupt_ = true;
+  return true;
+}
+
+// The text has no figure that changes, because health logs each new one.
+Status ServiceExecutor::check_room(const CheckpointRoom& room) {
+  const files::Home& home = home_.home();
+  const Result<uint64_t> free = home.fs->free_bytes(home.where.directory);
+  if (!free || *free >= room.reserve_bytes + room.copy_bytes_max) return Status::ok();
+  const uint64_t bytes = std::clamp(files::DirectoryRoot::of(home.where).instance_bytes(*home.fs),
+                                    room.copy_bytes_min, room.copy_bytes_max);
+  if (*free >= room.reserve_bytes + bytes) return Status::ok();
+  return {RAFTCS_ERR_NO_SPACE, "the disk has no room for a copy of about " +
+                                   std::to_string((bytes >> 20) + 1) +
+                                   " MiB above log.disk_reserve_bytes, so the copy is postponed"};
+}
+
 bool ServiceExecutor::on(const TakeCheckpoint& job, ServiceDone* out) {
   if (!has_instance()) return true;
   out->checkpoint_failed = job.refusal.is_ok() ? home_.note_library() : job.refusal;
   // The plugin of an older service may be replaced by one that migrates it.
-  if (home_.has_directory() && machine_.level() < rsm::kLevelDirectories)
+  if (home_.runs_directory() && machine_.level() < rsm::kLevelDirectories)
     out->checkpoint_failed = {RAFTCS_ERR_UNSUPPORTED,
                               "a type with its own directory needs feature level " +
                                   std::to_string(rsm::kLevelDirectories) +
                                   ": upgrade all members, and run 'raftcs level raise'"};
+  if (out->checkpoint_failed.is_ok() && job.room) out->checkpoint_failed = check_room(*job.room);
   if (!out->checkpoint_failed.is_ok()) return true;
   home_.home().next = {machine_.applied().value, 0};
   home_.home().durable = {job.merge_limit.value, 0};
   auto snapshot = take_concurrent_snapshot(machine_);
   if (!snapshot) {
     out->checkpoint_failed = snapshot.status();
+    may_be_corrupt_ = true;
     if (is_broken()) fail(snapshot.status(), {}, out);
     return true;
   }

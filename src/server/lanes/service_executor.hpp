@@ -60,12 +60,14 @@ class ServiceExecutor {
   bool on(const ApplyFiles& job, ServiceDone* out);
   bool on(ApplyTryServices& job, ServiceDone* out);
   bool on(const PruneCheckpoints& job, ServiceDone* out);
+  bool on(const InspectFiles& job, ServiceDone* out);
   static bool on(const StoreAudit&, ServiceDone*) { return true; }
 
   Status restore(const Checkpoint& from, ServiceDone* out);
   Status apply(const rsm::BacklogEntry& next, ServiceDone* out);
   ptrdiff_t query_batch(std::span<QueryItem> items, ServiceDone* out);  // returns how many ran
   void query(QueryItem&& item, bool as_call, ServiceDone* out);
+  Status check_room(const CheckpointRoom& room);
   bool is_broken();
   void fail(const Status& why, Index entry, ServiceDone* out);
   void report(ServiceDone* out);
@@ -88,7 +90,8 @@ class ServiceExecutor {
   const std::shared_ptr<OpenCheckpoint> checkpoint_;
   std::optional<FilesReceiver> incoming_files_;
   DigestSchedule digests_;
-  Index fatal_digest_at_;  // a digest is optional, so the replay omits those up to here
+  Index fatal_digest_at_;       // a digest is optional, so the replay omits those up to here
+  bool may_be_corrupt_ = true;  // the engine's marker was there, or may have been written since
   std::function<bool()> enough_;
   bool has_later_jobs_ = false, has_later_queries_ = false;  // more are queued
   std::atomic<uint64_t> stopped_epoch_{0};

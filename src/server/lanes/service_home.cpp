@@ -108,7 +108,8 @@ bool ServiceHome::may_run(const std::string& type_id, const raftcs_sm_type_t* ty
   other_library_.clear();
   verdict_ = EngineVerdict::Kind::runs;
   if (type == nullptr) return true;
-  if ((type->flags & RAFTCS_SM_OWN_DIRECTORY) != 0) has_directory_ = true;
+  runs_directory_ = (type->flags & RAFTCS_SM_OWN_DIRECTORY) != 0;
+  has_directory_ = has_directory_ || runs_directory_;
   const rsm::TypeOrigin origin = types_.origin(type_id);
   runs_ = {origin.version, type->apply_version_max};
   file_ = origin.file;

@@ -50,6 +50,7 @@ class ServiceHome final : public rsm::TypeSource {
   Status note_library();
   EngineVerdict::Kind verdict() const { return verdict_; }  // on the plugin that was found last
   bool has_directory() const { return has_directory_; }     // any type that was found has one
+  bool runs_directory() const { return runs_directory_; }   // the type that was found last has one
 
   const raftcs_sm_type_t* find(const std::string& type_id) override { return types_.find(type_id); }
   const raftcs_sm_type_t* find_for(const std::string& type_id,
@@ -87,7 +88,7 @@ class ServiceHome final : public rsm::TypeSource {
   bool is_assumed_ = false;       // see LibraryRecord
   bool has_new_command_ = false;  // one that was not in the log at startup
   bool has_warned_ = false;
-  bool has_directory_ = false;
+  bool has_directory_ = false, runs_directory_ = false;
   std::string other_library_;  // why the plugin found last may not run; empty if it may
 };
 

@@ -45,7 +45,8 @@ Probe is_service_ready(Phase phase, const Facts& f, std::string_view name, Mono 
   for (const ServiceFacts& service : f.services) {
     if (service.name != name) continue;
     if (service.fault && !service.fault->is_warning() &&
-        service.fault->code != FaultCode::checkpoint_failed)
+        service.fault->code != FaultCode::checkpoint_failed &&
+        service.fault->code != FaultCode::engine_corrupt)
       return {false, service.fault->status.text()};
     return {service.phase == ReplicaPhase::running, text_of(service.phase)};
   }

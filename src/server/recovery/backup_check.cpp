@@ -75,12 +75,16 @@ std::string backup_json(const CheckedBackup& backup) {
   const raft::SnapshotMeta& meta = backup.file.snapshot.meta;
   nlohmann::json members = nlohmann::json::array(), services = nlohmann::json::array();
   for (const raft::Member& m : meta.membership.members) members.push_back(member_json(m));
+  std::map<ServiceNum, uint64_t> files_bytes;
+  for (const ServiceFiles& each : backup.files)
+    files_bytes[each.service] = files::bytes_before(each.list, UINT32_MAX, 0);
   for (const auto& s : backup.contents.services)
     services.push_back({{"name", s.name},
                         {"type", s.type},
                         {"apply_version", s.apply_version},
                         {"snapshot_version", s.snapshot_version},
-                        {"bytes", s.bytes}});
+                        {"bytes", s.bytes},
+                        {"files_bytes", files_bytes[s.num]}});
   return text_of({{"cluster", backup.file.origin.cluster.hex()},
                   {"index", meta.index.value},
                   {"term", meta.term.value},

@@ -165,10 +165,15 @@ void Checkpoints::finish(const Status& status, const raft::SnapshotMeta& snapsho
                        status.text());
   // Under load, a member that leaves a running cluster always has commands to catch up with.
   if (stops_ ? is_last_ || !node_.service_faults.empty() : !calls_.empty()) warn_of_replay();
+  std::vector<std::string> corrupt;
+  for (const auto& [name, service] : node_.services)
+    if (const ServiceReplica* replica = replicas_.find(service.num))
+      if (replica->is_engine_corrupt()) corrupt.push_back(name);
   calls_.answer_all(status, text_of(nlohmann::json{{"index", snapshot.index.value},
                                                    {"size", snapshot.size},
                                                    {"needs_replay", !replayed_.empty()},
                                                    {"replayed", replayed_},
+                                                   {"corrupt", corrupt},
                                                    {"unhealthy", node_.service_faults.size()}}));
 }
 

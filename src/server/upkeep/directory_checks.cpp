@@ -2,6 +2,7 @@
 #include "server/upkeep/directory_checks.hpp"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 namespace raftcs::server {
@@ -16,12 +17,21 @@ void DirectoryChecks::executed(ServiceNum service, const ServiceDone& done, Mono
   queried(done.queries, now);
   const bool has_failed = done.failure && (done.failure->code == FaultCode::call_failed ||
                                            done.failure->code == FaultCode::process_crashed);
-  if (has_failed || done.is_suspect || !done.checkpoint_failed.is_ok()) suspect(service, now);
+  const bool has_checkpoint_failed =
+      !done.checkpoint_failed.is_ok() && done.checkpoint_failed.code() != RAFTCS_ERR_NO_SPACE;
+  if (has_failed || done.is_suspect || has_checkpoint_failed) suspect(service, now);
 }
 
 void DirectoryChecks::queried(const std::vector<QueryDone>& queries, Mono now) {
+  std::set<ServiceNum> failed;
   for (const QueryDone& query : queries)
-    if (query.result.status.code() == RAFTCS_ERR_PLUGIN_FAILED) suspect(query.item.service, now);
+    if (query.result.status.code() == RAFTCS_ERR_PLUGIN_FAILED) failed.insert(query.item.service);
+  for (const ServiceNum service : failed) {
+    const ServiceReplica* replica = replicas_.find(service);
+    if (replica == nullptr || !replica->checkpoints().has_directory()) continue;
+    node_.out.apart.push_back({service, InspectFiles{}});
+    suspect(service, now);
+  }
 }
 
 void DirectoryChecks::suspect(ServiceNum service, Mono now) {

@@ -39,6 +39,7 @@ constexpr Remedy kRemedies[] = {
     {"failed", kRestart, nullptr},
     {"contradicted", "raftcs force-new-cluster --data DIR", nullptr},
     {"quarantined", nullptr, "member reseed N"},
+    {"engine_corrupt", nullptr, "member reseed N", "member reseed"},
     {"diverged", nullptr, "plugin list --here"},
     {"call_failed", kReplacePlugin, nullptr},
     {"process_crashed", kReplacePlugin, nullptr},

@@ -58,7 +58,7 @@ TEST(CheckpointPause, CountsTheEncodingAndNotOnlyTheCopy) {  // kWorkPerSave
   const server::Options options;
   server::CheckpointSet checkpoints(options, {});
   const Mono captured_at = Mono() + kHourNs;
-  (void)checkpoints.begin(captured_at);
+  (void)checkpoints.begin({}, captured_at);
   checkpoints.captured(2 * kNsPerSecond, captured_at);
   checkpoints.written({Index(1), {}}, kNsPerMs);
   (void)checkpoints.commit();

@@ -1,4 +1,5 @@
-// A service with its own directory keeps a long backlog on disk, and is checkpointed by cost.
+// A service with its own directory keeps a long backlog on disk, is checkpointed by cost, and shows
+// its faults in health.
 #include <cstring>
 
 #include "base/crc32c.hpp"
@@ -15,7 +16,7 @@ constexpr uint64_t kCostlyBytes = 40'000;
 // Counts and hashes its commands. A checkpoint copies that state, padded to `copied_bytes`.
 struct Engine {
   static inline uint64_t copied_bytes = 0;
-  static inline std::function<bool()> has_bug, checkpoints_fail;
+  static inline std::function<bool()> has_bug, checkpoints_fail, is_corrupt;
   static inline std::function<void()> on_checkpoint;
 
   sys::FileSystem* fs = nullptr;
@@ -38,6 +39,7 @@ struct Engine {
     for (uint32_t i = 0; i < batch->count; ++i) {
       const raftcs_command_t& command = batch->commands[i];
       if (has_bug() && *static_cast<const char*>(command.data) == '!') return RAFTCS_ERR_INTERNAL;
+      if (is_corrupt()) return RAFTCS_ERR_CORRUPT;
       ++self.state[0];
       self.state[1] = crc32c(self.state[1], command.data, command.len);
       sink->reply(sink, i, 0, self.text().data(), self.text().size());
@@ -47,6 +49,7 @@ struct Engine {
   static raftcs_status_t write(void* sm, void*, const char* directory) {
     const auto& self = *static_cast<Engine*>(sm);
     if (checkpoints_fail()) return RAFTCS_ERR_INTERNAL;
+    if (is_corrupt()) return RAFTCS_ERR_CORRUPT;
     on_checkpoint();
     std::vector<uint8_t> bytes(std::max<uint64_t>(copied_bytes, sizeof self.state));
     std::memcpy(bytes.data(), self.state, sizeof self.state);
@@ -65,7 +68,8 @@ struct Engine {
       t.create = create;
       t.destroy = [](void* sm) { delete static_cast<Engine*>(sm); };
       t.apply = apply;
-      t.query = [](void* sm, const raftcs_query_t*, const raftcs_sink_t* sink) {
+      t.query = [](void* sm, const raftcs_query_t*, const raftcs_sink_t* sink) -> raftcs_status_t {
+        if (is_corrupt()) return RAFTCS_ERR_CORRUPT;
         const std::string reply = static_cast<Engine*>(sm)->text();
         return sink->reply(sink, 0, 0, reply.data(), reply.size());
       };
@@ -86,6 +90,7 @@ class DirectoryBacklog : public FaultyCluster {
     Engine::copied_bytes = copied_bytes;
     Engine::has_bug = has_bug;
     Engine::checkpoints_fail = [this] { return checkpoints_fail_; };
+    Engine::is_corrupt = [this] { return corrupt_.contains(running_->at_work); };
     Engine::on_checkpoint = [this] { ++checkpoints_[running_->at_work]; };
     const auto small = [&](server::Options& o) {
       o.bounds.apart_work_bytes = kDueBytes / 3;
@@ -130,7 +135,20 @@ class DirectoryBacklog : public FaultyCluster {
   server::AdminResult plain_snapshot(uint64_t node) {
     return c().admin(node, "snapshot", R"({"checkpoint":false})");
   }
+  json snapshot(uint64_t node) {
+    return json::parse(c().admin(node, "snapshot", R"({"checkpoint":true})").json);
+  }
+  std::string path_of(uint64_t node, std::string_view end) {
+    for (const std::string& path : c().disk(node).files())
+      if (path.ends_with(end) && !contains(path, "/files-0-")) return path;
+    return {};
+  }
+  void leave_free(uint64_t node, uint64_t bytes_above_reserve) {
+    c().disk(node).set_capacity(c().disk(node).used_bytes() + c().options(node).disk_reserve_bytes +
+                                bytes_above_reserve);
+  }
 
+  std::set<uint64_t> corrupt_;           // the nodes whose engine says so
   std::map<uint64_t, int> checkpoints_;  // by node
   bool checkpoints_fail_ = false;
   uint32_t count_ = 0, hash_ = 0;
@@ -269,6 +287,18 @@ TEST_F(DirectoryBacklog, ADropDeletesItsFiles) {
     EXPECT_TRUE(!contains(path, "/files-") || contains(path, "/files-0-")) << path;
 }
 
+TEST_F(DirectoryBacklog, ABackupThatADropInterruptsSaysSo) {
+  begin(1, kCostlyBytes);
+  snapshot(1);
+  const json begun = json::parse(c().admin(1, "backup", R"({"wall_time_ms":1})").json);
+  ASSERT_TRUE(c().admin(1, "service_drop", R"({"name":"apart"})").status.is_ok());
+  c().run(kNsPerSecond);
+  const json part{{"index", begun["index"]}, {"offset", begun["size"].get<uint64_t>() - 30'000}};
+  const std::string refusal = c().admin(1, "backup_read", part.dump()).status.text();
+  EXPECT_TRUE(contains(refusal, "dropped"));
+  EXPECT_FALSE(contains(refusal, "/data"));
+}
+
 TEST_F(DirectoryBacklog, ShortSpaceReleasesCheckpointsThatACostlySnapshotKeeps) {
   begin(1, 0, [](server::Options& o) { o.bounds.small_snapshot_bytes = 0; });
   for (int i = 0; i < 100; ++i) connect();  // sessions make the snapshot large
@@ -281,6 +311,143 @@ TEST_F(DirectoryBacklog, ShortSpaceReleasesCheckpointsThatACostlySnapshotKeeps) 
   c().node(1).log_done(little, c().now());
   c().run(100 * kMs);
   EXPECT_EQ(checkpoints_on_disk(1), 1u);
+}
+
+TEST_F(DirectoryBacklog, CorruptionThatOnlyTheEngineSeesOutlastsARestartAndMovesTheLeadership) {
+  begin(3, 0);
+  corrupt_ = {first_};
+  ASSERT_EQ(total(first_), "refused");
+  corrupt_.clear();  // other calls do not meet the file
+  for (int start = 0; start < 2; ++start) {
+    c().run(15 * kNsPerSecond);
+    EXPECT_EQ(service(first_)["fault"]["code"], "engine_corrupt");
+    EXPECT_TRUE(contains(health(first_), "service 'apart'"));
+    EXPECT_TRUE(contains(health(first_), "raftcs member reseed " + std::to_string(first_)));
+    EXPECT_EQ(snapshot(first_)["corrupt"], json::array({"apart"}));
+    EXPECT_EQ(total(first_), state());
+    EXPECT_NE(leader(), first_);
+    reboot(first_);
+  }
+  EXPECT_FALSE(contains(snapshot(second_).dump(), "apart"));
+  expect_healthy({second_}, state());
+}
+
+TEST_F(DirectoryBacklog, ACommandThatMeetsCorruptionIsNeverToBeSkipped) {
+  begin(1, 0);
+  corrupt_ = {1};
+  write(1);
+  c().run(30 * kNsPerSecond);
+  EXPECT_EQ(service(1)["phase"], "halted");
+  EXPECT_EQ(service(1)["fault"]["code"], "engine_corrupt");
+  EXPECT_TRUE(contains(health(1), "restore a backup"));
+  for (const std::string& line : c().lines(1)) EXPECT_FALSE(contains(line, "service skip"));
+  // The engine was wrong.
+  corrupt_.clear();
+  const std::string marker = path_of(1, "/engine-corrupt");
+  EXPECT_TRUE(contains(health(1), marker));
+  ASSERT_TRUE(c().disk(1).remove(marker).is_ok());
+  reboot(1);
+  expect_healthy({1}, state());
+}
+
+TEST_F(DirectoryBacklog, ACheckpointThatMeetsCorruptionReportsIt) {
+  begin(1, 0);
+  write(1);
+  corrupt_ = {1};
+  EXPECT_EQ(snapshot(1)["corrupt"], json::array({"apart"}));
+  EXPECT_EQ(service(1)["fault"]["code"], "engine_corrupt");
+}
+
+TEST_F(DirectoryBacklog, AnotherMembersCheckpointEndsTheReportOfCorruption) {
+  begin(3, 0, [](server::Options& o) { o.bounds.backlog_bytes_min = 5 * kCommandBytes; });
+  corrupt_ = {second_};
+  write(1);
+  ASSERT_EQ(service(second_)["fault"]["code"], "engine_corrupt");
+  corrupt_.clear();
+  write(14);  // the backlog of the halted replica overflows
+  c().run(5 * kNsPerSecond);
+  expect_healthy({1, 2, 3}, state());
+}
+
+TEST_F(DirectoryBacklog, MembersKeepServingIfAllCheckpointsAreCorrupt) {
+  begin(3, 0);
+  for (const uint64_t node : {1, 2, 3}) {
+    ASSERT_TRUE(c().disk(node).flip(path_of(node, "/files/state"), 1, 1));
+    corrupt_ = {node};  // a failed call has the checkpoint verified
+    ASSERT_EQ(total(node), "refused");
+    corrupt_.clear();
+    for (const uint64_t other : {1, 2, 3})
+      if (node == 1 && other != 1) c().slow_snapshots(other, 600 * kMs);
+  }
+  c().run(20 * kNsPerSecond);
+  for (const uint64_t node : {1, 2, 3}) {
+    EXPECT_NE(health(node), "ok");
+    EXPECT_NE(service(node)["phase"], "fetching_files") << node;
+  }
+}
+
+TEST_F(DirectoryBacklog, ACopyThatWouldUseTheReserveIsPostponed) {
+  begin(1, 5 << 20);
+  write(1);
+  leave_free(1, 4 << 20);
+  EXPECT_EQ(snapshot(1)["needs_replay"], true);
+  c().run(30 * kNsPerSecond);
+  EXPECT_EQ(checkpoints_[1], 0);
+  EXPECT_EQ(service(1)["fault"]["code"], "checkpoint_failed");
+  EXPECT_TRUE(contains(health(1), "Free disk space"));
+  write(1);
+  EXPECT_EQ(total(1), state());
+  leave_free(1, 6 << 20);
+  c().run(20 * kNsPerSecond);
+  EXPECT_EQ(checkpoints_[1], 1);
+  expect_healthy({1}, state());
+}
+
+TEST_F(DirectoryBacklog, ACopyNeedsRoomForWhatTheDirectoryHasGrown) {
+  begin(1, 5 << 20);
+  reboot(1);  // its directory has the file of the checkpoint then
+  connect();
+  write(4, 'x', 500'000);
+  const std::string ballast = path_of(1, "/data/state") + ".more";
+  ASSERT_TRUE((*c().disk(1).open(ballast, sys::OpenMode::create))->truncate(2 << 20).is_ok());
+  leave_free(1, 6 << 20);
+  EXPECT_EQ(snapshot(1)["needs_replay"], true);
+  ASSERT_TRUE(c().disk(1).remove(ballast).is_ok());  // as if the commands had only overwritten
+  leave_free(1, 6 << 20);
+  c().run(100 * kMs);
+  EXPECT_EQ(snapshot(1)["needs_replay"], false);
+}
+
+TEST_F(DirectoryBacklog, ACheckpointThatDoesNotEndIsReportedAndNotAborted) {
+  begin(1, 0);
+  write(2);
+  c().slow_aparts(1, 90 * kNsPerSecond);
+  write(1);
+  c().slow_aparts(1, 0);
+  c().run(50 * kNsPerSecond);
+  EXPECT_EQ(health(1), "ok");
+  c().run(15 * kNsPerSecond);
+  EXPECT_EQ(status(1)["troubles"][0]["code"], "checkpoint_slow");
+  EXPECT_TRUE(contains(health(1), "service 'apart'"));
+  c().run(30 * kNsPerSecond);
+  EXPECT_EQ(checkpoints_[1], 1);
+  expect_healthy({1}, state());
+}
+
+TEST_F(DirectoryBacklog, FailedWritesShowInHealthUntilOneSucceedsOrNoneIsNeeded) {
+  begin(1, kCostlyBytes);
+  c().disk(1).fail_nth(sim::Call::open, 1);
+  write(1, 'x', 2 * kMemoryBytes);
+  EXPECT_EQ(status(1)["troubles"][0]["code"], "backlog_unwritten");
+  write(1);
+  expect_healthy({1}, state());
+  snapshot(1);
+  c().run(kNsPerSecond);
+  c().disk(1).fail_nth(sim::Call::open, 1);
+  write(1, 'x', 2 * kMemoryBytes);
+  EXPECT_TRUE(contains(health(1), "service 'apart'"));
+  snapshot(1);
+  expect_healthy({1}, state());
 }
 
 TEST(BacklogFiles, AFailedWriteLosesNothing) {

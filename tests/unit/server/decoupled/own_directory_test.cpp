@@ -124,6 +124,35 @@ TEST_F(OwnDirectoryTest, LostFilesArriveOverAVerySlowLink) {
   EXPECT_TRUE(has_all(receiver_)) << json(c().lines(receiver_)).dump(1);
 }
 
+class SlowInstall : public OwnDirectoryTest, public testing::WithParamInterface<uint64_t> {};
+
+// The sender keeps taking snapshots, and repeats the last chunk on the same link.
+TEST_P(SlowInstall, FinishesTheFirstSnapshot) {
+  c().kill(receiver_);
+  for (uint64_t session = 100; session < 200; ++session)  // the snapshot exceeds a retried chunk
+    ASSERT_TRUE(TestClient(c(), sender_).create(1, session, 600'000));
+  write(100);
+  checkpoint(sender_);
+  c().run(kNsPerSecond);
+  const files::DirectoryRoot root{kRoot};
+  const files::CheckpointId begun = root.checkpoints(c().disk(sender_)).value().at(0);
+  c().limit_bandwidth(receiver_, GetParam());
+  c().start(receiver_);
+  const Mono start = c().now();
+  const std::string manifest = root.checkpoint(begun) + "/manifest";
+  const auto files_ns = static_cast<DurationNs>(commands_ * 400 * kNsPerSecond / GetParam());
+  while (!c().run_until([&] { return *c().disk(receiver_).exists(manifest); }, 10 * kNsPerSecond)) {
+    ASSERT_LT(c().now() - start, 2 * files_ns) << json(c().lines(receiver_)).dump(1);
+    write(1);
+    checkpoint(sender_);
+  }
+  for (int i = 0; i < 30 && !has_all(receiver_); ++i) c().run(kNsPerSecond);
+  EXPECT_TRUE(has_all(receiver_));
+  EXPECT_EQ(count_lines(receiver_, "received the snapshot"), 1u)
+      << json(c().lines(receiver_)).dump(1);
+}
+INSTANTIATE_TEST_SUITE_P(BytesPerSecond, SlowInstall, testing::Values(10'000, 15'000));
+
 TEST_F(OwnDirectoryTest, AStartDeletesTheInstanceOfAnInterruptedTrial) {
   const files::DirectoryRoot trials{"/data/files-0-directory"};
   c().kill(receiver_);

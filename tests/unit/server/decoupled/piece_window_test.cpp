@@ -27,9 +27,9 @@ class PieceWindowTest : public testing::Test {
 };
 
 TEST_F(PieceWindowTest, DoublesOnAFastLinkUpToItsBound) {
-  EXPECT_EQ(window_.bytes(), kSmallestPartBytes);
+  EXPECT_EQ(window_.bytes(), PieceWindow::kFirstBytes);
   fill(1, 1 << 30);
-  EXPECT_EQ(window_.bytes(), 2 * kSmallestPartBytes);
+  EXPECT_EQ(window_.bytes(), 2 * PieceWindow::kFirstBytes);
   fill(10, 1 << 30);
   EXPECT_EQ(window_.bytes(), kBytesMax);
 }
@@ -38,16 +38,23 @@ TEST_F(PieceWindowTest, ShrinksToHalfAnElectionTimeoutOfASlowLink) {
   fill(10, 1 << 30);
   fill(1, 512 << 10);
   EXPECT_EQ(window_.bytes(), 256u << 10);
-  fill(1, 1'000);
+  fill(1, 100'000);
   EXPECT_EQ(window_.bytes(), kSmallestPartBytes);
+}
+
+TEST_F(PieceWindowTest, TakesASecondOnAVerySlowLink) {
+  fill(5, 10'000);
+  EXPECT_NEAR(static_cast<double>(window_.bytes()), 10'000, 10);
+  fill(1, 1'000);
+  EXPECT_EQ(window_.bytes(), PieceWindow::kBytesMin);
 }
 
 TEST_F(PieceWindowTest, DoesNotGrowWithSmallFilesOrDuplicates) {
   round_trip(16, 100, kNsPerMs);
   window_.answered(kSmallestPartBytes, 0, kElectionNs, now_);
-  EXPECT_EQ(window_.bytes(), kSmallestPartBytes);
+  EXPECT_EQ(window_.bytes(), PieceWindow::kFirstBytes);
   fill(1, 1 << 30);
-  EXPECT_EQ(window_.bytes(), 2 * kSmallestPartBytes);
+  EXPECT_EQ(window_.bytes(), 2 * PieceWindow::kFirstBytes);
 }
 
 TEST_F(PieceWindowTest, KeepsABoundBelowTheSmallestPart) {

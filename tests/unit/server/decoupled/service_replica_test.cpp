@@ -110,7 +110,7 @@ TEST(CheckpointSet, EntriesDuringACheckpointCountForTheNext) {
   options.snapshot_entries = 1;
   server::CheckpointSet checkpoints(options, {});
   for (const bool has_entry : {true, false}) {
-    (void)checkpoints.begin({});
+    (void)checkpoints.begin({}, {});
     if (has_entry) checkpoints.add_entry(10);
     checkpoints.written({Index(1), {}}, 0);
     (void)checkpoints.commit();

@@ -8,6 +8,7 @@
 #include "server/lanes/apply_lane.hpp"
 #include "server/lanes/service_executor.hpp"
 #include "server/lanes/snapshot_lane.hpp"
+#include "sim/engine_machine.hpp"
 #include "sim/ledger_machine.hpp"
 #include "support/sim_disk.hpp"
 
@@ -86,6 +87,30 @@ TEST_F(LaneTest, ASaveThatOutlivesItsLaneWritesNothing) {
   EXPECT_FALSE(done.checkpoint->run().status.is_ok());
   done.checkpoint.reset();
   EXPECT_EQ(*disk_.list("/data"), before);
+}
+
+TEST_F(LaneTest, ThePreviousPluginTakesCheckpointsAfterAFailedMigrationToADirectory) {
+  struct Types : sim::LedgerTypes {
+    const raftcs_sm_type_t* installed = sim::engine_type(sim::kEngineTypes[0]);
+    const raftcs_sm_type_t* find(const std::string&) override { return installed; }
+    const raftcs_sm_type_t* find_for(const std::string&, const rsm::TypeNeeds&) override {
+      return installed;
+    }
+  } types;
+  ServiceExecutor lane(ServiceNum(1), types, {}, {}, disk_, "/data");
+  ServiceDone done;
+  std::vector<ServiceJob> jobs{RestoreInstance{1, {}, {}, {}, {}, true}};
+  lane.run(&jobs, &done);
+  ASSERT_TRUE(done.files.has_directory);
+
+  types.installed = *plugin::with_files(raftcs_sm::type_of<WithFiles>());
+  rsm::OpsWriter ops;
+  ops.add(rsm::CreateService{"s", "org.test.files"});
+  jobs = {RestoreInstance{2, {}, {}, {}, {}, true},
+          ApplyBacklog{{raft::Entry{Index(1), Term(1), raft::EntryType::ops, {}, ops.take()}}},
+          TakeCheckpoint{}};
+  for (int run = 0; run < 2; ++run) lane.run(&jobs, &done);
+  EXPECT_TRUE(done.checkpoint) << done.checkpoint_failed.text();
 }
 
 class ResultsInParts : public LaneTest {

@@ -43,6 +43,10 @@ void Cluster::check_engines(const SimNode& n) {
     if (!instance_paths_.emplace(n.incarnation, n.files->boot(), path).second)
       fail("node " + to_string(n.id) + " gives " + path + " to a second instance");
   if (!engine_record_.violation.empty()) fail(engine_record_.violation);
+  // Only the leader can skip a command, and it is rarely the first to fail.
+  if (n.node == nullptr || !n.node->serving()) return;
+  for (const auto& [service, apart] : n.aparts)
+    if (apart.fails_until > now_) refuse_later(service, 0);
 }
 
 // Only sealed files are durable, and the host can know only those to be corrupt.

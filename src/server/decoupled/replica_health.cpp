@@ -164,7 +164,7 @@ ServiceFault ServiceReplica::divergence() const {
 std::optional<ServiceFault> ServiceReplica::serving_fault() const {
   if (!corruption_.is_ok()) return ServiceFault{FaultCode::files_corrupt, corruption_};
   if (is_engine_corrupt())
-    return ServiceFault{FaultCode::engine_corrupt, {RAFTCS_ERR_CORRUPT, "a call has failed"}};
+    return ServiceFault{FaultCode::engine_corrupt, {RAFTCS_ERR_CORRUPT, "an earlier call failed"}};
   if (!checkpoints_.failure().is_ok())
     return ServiceFault{FaultCode::checkpoint_failed,
                         checkpoints_.failure().with_context("its checkpoints keep failing")};

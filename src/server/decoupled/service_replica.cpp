@@ -391,6 +391,8 @@ void ServiceReplica::drop_backlog(bool replaces) {
 
 void ServiceReplica::checkpoint_written(CheckpointWritten&& written) {
   if (written.epoch != epoch_ || !checkpoints_.is_in_progress()) return;
+  // The checkpoint may have moved an interrupted transfer to the trash. This deletes nothing else.
+  if (checkpoints_.has_directory()) post(PruneCheckpoints{});
   if (written.status.is_ok())
     return checkpoints_.written(std::move(written.checkpoint), written.took_ns);
   checkpoint_failed(written.status);

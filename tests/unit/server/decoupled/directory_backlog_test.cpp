@@ -299,6 +299,18 @@ TEST_F(DirectoryBacklog, ABackupThatADropInterruptsSaysSo) {
   EXPECT_FALSE(contains(refusal, "/data"));
 }
 
+TEST_F(DirectoryBacklog, ACheckpointDeletesAnInterruptedTransferWithoutASnapshot) {
+  begin(1, 0, [](server::Options& o) { o.bounds.small_snapshot_bytes = 0; });
+  for (int i = 0; i < 100; ++i) connect();  // sessions make the snapshot large
+  ASSERT_TRUE(plain_snapshot(1).status.is_ok());
+  const std::string incoming = "/data/files-2-directory/incoming";
+  ASSERT_TRUE(c().disk(1).create_directory(incoming).is_ok());
+  ASSERT_TRUE(c().disk(1).open(incoming + "/part", sys::OpenMode::create));
+  write(3);
+  ASSERT_EQ(checkpoints_[1], 1);
+  EXPECT_EQ(path_of(1, "/part"), "");
+}
+
 TEST_F(DirectoryBacklog, ShortSpaceReleasesCheckpointsThatACostlySnapshotKeeps) {
   begin(1, 0, [](server::Options& o) { o.bounds.small_snapshot_bytes = 0; });
   for (int i = 0; i < 100; ++i) connect();  // sessions make the snapshot large

@@ -23,8 +23,11 @@ void Node::Impl::release_payloads() {
   };
   if (read_up_to_) keep_from(read_up_to_.next());
   if (const Leader* lead = leading()) {
-    for (const Progress& p : lead->peers)
-      if (!p.witness && p.is_heard(now_, options_.election_timeout_ns)) keep_from(p.next);
+    for (const Progress& p : lead->peers) {
+      // A snapshot may take so long that the entries are evicted anyway before they are sent.
+      const bool gets_entries = !p.witness && p.mode != Progress::Mode::snapshot;
+      if (gets_entries && p.is_heard(now_, options_.election_timeout_ns)) keep_from(p.next);
+    }
   }
   log_.release(to, options_.memory_bytes);
 }

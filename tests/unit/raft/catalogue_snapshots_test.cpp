@@ -112,6 +112,19 @@ TEST_F(Catalogue, SN_09_WhatSomebodyReadsStaysWithinBounds) {
   EXPECT_EQ(cut_at(9, 0), 9u);
 }
 
+TEST_F(Catalogue, NoPayloadStaysInMemoryForAPeerThatReceivesASnapshot) {
+  options_.memory_bytes = 0;
+  lead_beside_one_that_needs(snapshot_meta(2, 2));
+  ASSERT_TRUE(status().peers.back().snapshotting);
+  ASSERT_EQ(node_->propose(Bytes::copy("payload"), now_, nullptr, nullptr), Refusal::none);
+  flush();
+  persist();
+  get(2, 2, ack(3));
+  node_->applied(Index(3));
+  flush();
+  EXPECT_EQ(node_->log_memory_bytes(), 0u);
+}
+
 // Simulator seed 104144: likewise, what a peer needed behind the snapshot that it was sent.
 TEST_F(Catalogue, SN_09_TheLogIsCutWhenAPeerHasWhatFollowsItsSnapshot) {
   options_.trailing_entries = 0;

@@ -255,7 +255,8 @@ bool Model::elect(State* s, unsigned node, uint32_t voters, std::vector<uint32_t
   for (unsigned i = 0; i < plan_.nodes; ++i) {
     if (!(voters >> i & 1)) continue;
     const bool leads = process(*s, i).node.role() == Role::leader;
-    move(s, i, plan_.setup.has_leases ? Kind::hang_up : leads ? Kind::expire : Kind::quiet, 0, &none);
+    const Kind lapse = leads ? Kind::expire : Kind::quiet;
+    move(s, i, plan_.setup.has_leases ? Kind::hang_up : lapse, 0, &none);
     disk(i, &none);
   }
   std::vector<uint32_t> queue;

@@ -149,7 +149,8 @@ class Model {
     return processes_[s.process[node]].process;
   }
 
-  // Moves one process, or all if time passes; false: refused or without any effect. New messages go to *sent.
+  // Moves one process, or all if time passes; false: refused or without any effect. New messages
+  // go to *sent.
   bool move(State* s, unsigned node, Kind kind, uint32_t arg, std::vector<uint32_t>* sent);
   bool move_one(State* s, unsigned node, Kind kind, uint32_t arg, std::vector<uint32_t>* sent);
   bool count(State* s, Kind kind) const;

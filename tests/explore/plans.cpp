@@ -229,7 +229,7 @@ Plan leases() {
 }
 
 Plan changing_leases() {
-  Plan p = leased('M', "a lease that changes, a joint configuration, a snapshot", voters({1, 2, 3}));
+  Plan p = leased('M', "a changing lease, a joint configuration, a snapshot", voters({1, 2, 3}));
   p.setup.memberships = {voters({1, 2, 3}), p.setup.first, with_lease(voters({2, 3})),
                          with_lease(joint(p.setup.first, {3}))};
   p.quorum_stays = false;

@@ -7,7 +7,7 @@
 // once, and time passes only by the inputs expire (an election timeout passes and is noticed) and
 // quiet (it passes unnoticed: promises to an old leader run out).
 //
-// A lease needs clocks that agree. With `Setup::has_leases`, time passes for all processes together,
+// A lease needs clocks that agree. With `Setup::has_leases`, time passes for all processes at once,
 // and quiet is the drift of one clock. A lease lasts 1 ns, so its wait is 2 ns and allows for one
 // such drift. Elections then start when a connection closes, which takes no time.
 //

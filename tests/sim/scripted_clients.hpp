@@ -16,7 +16,14 @@ class ScriptedClients {
       : cluster_(cluster), world_(cluster.tables_.world()), service_(std::move(service)) {}
 
  protected:
-  enum class Target : uint8_t { command, keyed_command, query, ledger, ledger_query, second_service };
+  enum class Target : uint8_t {
+    command,
+    keyed_command,
+    query,
+    ledger,
+    ledger_query,
+    second_service
+  };
   static constexpr uint32_t kFirstWho = 1000;
 
   // Each delay is at most twice its mean. A relayed call has six hops, and may wait for two earlier

@@ -44,7 +44,8 @@ void Cluster::change_lease(SimNode& leader) {
   const uint64_t duration_ms = choices_ms[leases_.below(std::size(choices_ms))];
   const auto before_ms =
       static_cast<uint64_t>(leader.node->raft().membership().lease_ns / kNsPerMs);
-  if (duration_ms < before_ms) hit(duration_ms == 0 ? "a lease was ended" : "a lease was shortened");
+  if (duration_ms < before_ms)
+    hit(duration_ms == 0 ? "a lease was ended" : "a lease was shortened");
   note("the lease is set to " + std::to_string(duration_ms) + " ms");
   ask(leader, "leader_lease", R"({"duration_ms":)" + std::to_string(duration_ms) + "}");
   // The entry has left, and the leader never learns that it has arrived.

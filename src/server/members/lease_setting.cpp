@@ -50,8 +50,8 @@ void LeaseSetting::set(const AdminOrigin& origin, const nlohmann::json& args, Mo
     return clients_.answer(origin, level);
   if (running() && *wanted_ns != wanted_ns_)
     return clients_.answer(
-        origin, {RAFTCS_ERR_CONFIG_IN_PROGRESS, "the lease is being changed to " +
-                                                    lease_ms_text(wanted_ns_) + "; try again"});
+        origin, {RAFTCS_ERR_CONFIG_IN_PROGRESS,
+                 "the lease is being changed to " + lease_ms_text(wanted_ns_) + "; try again"});
   if (!running()) deadline_ = now + std::max(kLeaseChangeNs, 4 * node_.options.election_timeout_ns);
   wanted_ns_ = *wanted_ns;
   calls_.add(origin);

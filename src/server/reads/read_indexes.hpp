@@ -22,7 +22,8 @@ class ReadIndexes {
   void turn(Mono now);
   void leader_changed(Mono now);
   Mono next() const {
-    return std::min(reads_.questions.next(), held_.members.empty() ? Mono::never() : held_.wait.until);
+    const Mono held_until = held_.members.empty() ? Mono::never() : held_.wait.until;
+    return std::min(reads_.questions.next(), held_until);
   }
 
   // As the leader: the requests of followers wait for a read round, like its own queries.
@@ -64,7 +65,7 @@ class ReadIndexes {
   Questions asked_;  // for the next round
   bool may_wait_ = true, wants_time_ = false;
   std::map<uint64_t, Round> waiting_;  // by token
-  Round held_;  // confirmed requests that wait for the time
+  Round held_;                         // confirmed requests that wait for the time
 };
 
 }  // namespace raftcs::server

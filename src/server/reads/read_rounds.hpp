@@ -81,7 +81,7 @@ class ReadRounds {
   std::vector<QueryItem> reads_;  // for the next round
   size_t last_round_queries_ = 0;
   bool ticket_wants_time_ = false;
-  uint64_t next_ticket_ = 0;           // for the next round; 0: none
+  uint64_t next_ticket_ = 0;  // for the next round; 0: none
   uint64_t last_ticket_ = 0;
   uint64_t next_callers_ = 0;          // that wait for next_ticket_
   std::map<uint64_t, Round> waiting_;  // by token

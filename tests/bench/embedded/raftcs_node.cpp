@@ -235,7 +235,8 @@ int main(int, char** argv) {
       for (uint64_t first = a; first < a + b; first += kFillRowsMax)
         map.call<&Tables::fill>(first, std::min(kFillRowsMax, a + b - first));
     if (verb == "put") map.call<&Tables::put>(bench::key_of(a, keys), Bytes{bench::value_of(a)});
-    if (verb == "lease") node.admin_wait("leader_lease", R"({"duration_ms":)" + std::to_string(a) + "}");
+    if (verb == "lease")
+      node.admin_wait("leader_lease", R"({"duration_ms":)" + std::to_string(a) + "}");
     if (verb == "snapshot") node.admin("snapshot", "{}", [](raftcs::Event) {});
     if (verb == "puts" || verb == "gets" || verb == "futures") {
       newest = node.info().applied_index;

@@ -258,7 +258,8 @@ TEST(LeaseFormat, IsWrittenOnlyWhileALeaseIsSet) {
 
 // This sample stays for good.
 TEST(LeaseFormat, ReadsFormat5) {
-  const std::string stored = std::string("\x05\x00\x01\x07\x01p\x01q", 8) + std::string(16, '\x2a') +
+  const std::string stored = std::string("\x05\x00\x01\x07\x01p\x01q", 8) +
+                             std::string(16, '\x2a') +
                              std::string("\x01\x00\x64\x00\x00\x80\x84\xaf\x5f", 9);
   const Result<Membership> read = decode_membership(Bytes::copy(stored));
   ASSERT_TRUE(read.is_ok());

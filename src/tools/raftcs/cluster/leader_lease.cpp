@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "common/text.hpp"
+#include "raftcs/cluster/node_answer.hpp"
 
 namespace tools {
 namespace {

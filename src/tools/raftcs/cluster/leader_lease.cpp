@@ -5,7 +5,7 @@
 #include <cstdio>
 #include <memory>
 
-#include "common/text.hpp"
+#include "common/payload.hpp"
 #include "raftcs/cluster/node_answer.hpp"
 
 namespace tools {

@@ -110,8 +110,7 @@ void Node::Impl::maybe_snapshot(Mono now) {
 // --- consensus ----------------------------------------------------------------------------------
 
 void Node::Impl::run_raft(Mono now) {
-  raft::Effects effects = node_.raft.take_effects(now);
-  if (!effects.empty()) carry_out(std::move(effects));
+  if (node_.raft.prepare_effects(now)) carry_out(node_.raft.take_prepared_effects());
   sessions_.proposals.committed(node_.raft.commit_index(), now);
 }
 
@@ -148,7 +147,8 @@ void Node::Impl::carry_out(raft::Effects&& e) {
     reads_.round_failed(token);
   }
   for (const auto& read : e.read_entries) out.log.emplace_back().read = ReadLog{read};
-  for (auto& read : e.read_chunks) out.snapshot.push_back(SnapshotReadChunk{read});
+  for (auto& read : e.read_chunks)
+    out.snapshot.push_back(SnapshotReadChunk{services_.transfers.shorten(read)});
   for (auto& write : e.write_chunks) services_.transfers.write_chunk(std::move(write));
 }
 

@@ -44,7 +44,8 @@ void Cluster::change_lease(SimNode& leader) {
   const uint64_t duration_ms = choices_ms[leases_.below(std::size(choices_ms))];
   const auto before_ms =
       static_cast<uint64_t>(leader.node->raft().membership().lease_ns / kNsPerMs);
-  if (duration_ms < before_ms) hit(duration_ms == 0 ? "a lease was ended" : "a lease was shortened");
+  if (duration_ms < before_ms)
+    hit(duration_ms == 0 ? "a lease was ended" : "a lease was shortened");
   note("the lease is set to " + std::to_string(duration_ms) + " ms");
   ask(leader, "leader_lease", R"({"duration_ms":)" + std::to_string(duration_ms) + "}");
   // The entry has left, and the leader never learns that it has arrived.
@@ -72,9 +73,18 @@ void Cluster::suspend(SimNode& n, DurationNs length_ns) {
   n.clock.suspend(now_, length_ns);
 }
 
-void Cluster::note_lease(const SimNode& n) {
+// Its followers elect again once they have its first entry. It hears of that, and resigns.
+void Cluster::hurry_successor(SimNode& waiting) {
+  hit("a new leader waited for a lease");
+  if (!faulty_ || now_ < lull_until_ || leases_.chance(0.5)) return;
+  after(2 * (p_.delay_mean_ns + p_.disk_mean_ns), [this, &waiting] {
+    if (faulty_) connections_end(waiting);
+  });
+}
+
+void Cluster::note_lease(SimNode& n) {
   const raft::LeaseStatus lease = n.node->raft().lease();
-  if (lease.is_waiting) hit("a new leader waited for a lease");
+  if (lease.is_waiting && n.led_term != n.node->raft().term()) hurry_successor(n);
   if (!lease.is_held) return;
   const DurationNs left_ns = lease.ends_at - n.clock.with_suspends(now_);
   const auto global_ns = static_cast<DurationNs>(static_cast<double>(left_ns) / n.clock.rate);

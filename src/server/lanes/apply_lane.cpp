@@ -112,11 +112,14 @@ void ApplyLane::run(std::vector<ApplyJob>* jobs, ApplyDone* out) {
   }
   erase_front(jobs, at);
   if (watch_) watch_->run_ends();
-  if (backlog_files_) backlog_files_->delete_unused();
+  if (backlog_files_) {
+    backlog_files_->delete_unused();
+    out->backlog_writes = backlog_files_->take_writes();
+  }
   next_timer_ = machine_.next_timer();
   describe_state(out);
   pin_tables(out);
-  machine_.advance_long_reads(bounds_.long_read_kept_bytes);
+  if (!out->tables.empty()) machine_.advance_long_reads(out->tables, bounds_.long_read_kept_bytes);
   for (const QueryItem& item : out->table_queries)
     if (tables::begins_export(item.payload.view()))
       out->idempotency_keys = machine_.idempotency_keys();

@@ -16,7 +16,8 @@ Bytes encode_peer_files(const PeerEnvelope& envelope, const PeerFiles& f) {
   buffer.start(kBytesAboutFiles + f.data.size(), 0);
   Packer out(buffer);
   const EnvelopeAt at = pack_envelope(out, buffer, kPeerFilesType, envelope);
-  const uint32_t optional_fields = f.manifest != 0 ? 2 : f.bytes_max != 0 ? 1 : 0;
+  uint32_t optional_fields = f.manifest != 0 ? 2 : f.bytes_max != 0 ? 1 : 0;
+  if (f.is_engine_corrupt) optional_fields = 3;
   out.pack_array(kFilesFields + optional_fields);
   f.answers ? out.pack_true() : out.pack_false();
   out.pack_uint64(f.round);
@@ -28,6 +29,7 @@ Bytes encode_peer_files(const PeerEnvelope& envelope, const PeerFiles& f) {
   pack_blob(out, f.data.data(), f.data.size());
   if (optional_fields > 0) out.pack_uint64(f.bytes_max);
   if (optional_fields > 1) out.pack_uint64(f.manifest);
+  if (optional_fields > 2) out.pack_true();
   fill_crc(buffer, at);
   return buffer.take(0);
 }
@@ -52,7 +54,8 @@ bool decode_peer_files(const Bytes& frame, const Limits& limits, PeerEnvelope* e
   f.data = in.read_bin("data", limits.frame_bytes_max);
   if (fields > kFilesFields) f.bytes_max = in.read_uint("bytes_max", UINT64_MAX);
   if (fields > kFilesFields + 1) f.manifest = in.read_uint("manifest", UINT64_MAX);
-  for (uint32_t i = kFilesFields + 2; i < fields && !in.failed(); ++i) in.skip("files");
+  if (fields > kFilesFields + 2) f.is_engine_corrupt = in.read_bool("is_engine_corrupt");
+  for (uint32_t i = kFilesFields + 3; i < fields && !in.failed(); ++i) in.skip("files");
   if (!end_peer_frame(in, frame, read))
     return refuse(DecodeError::Kind::malformed, read.head, in.error_text(), error);
   *envelope = read.envelope;

@@ -29,6 +29,7 @@ struct PeerFiles {
   Bytes data;
   uint64_t bytes_max = 0;  // of the reply's data; 0: 1 MiB. Earlier releases ignore it
   uint64_t manifest = 0;   // with `index`, identifies the checkpoint of a directory
+  bool is_engine_corrupt = false;  // in a reply: the sender's engine has reported corrupt data
 };
 Bytes encode_peer_files(const PeerEnvelope& envelope, const PeerFiles& files);
 bool decode_peer_files(const Bytes& frame, const Limits& limits, PeerEnvelope* envelope,

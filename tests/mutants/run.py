@@ -68,6 +68,7 @@ NOT_BEFORE_SERVING = 'a whole node asks its core for that only when it serves: a
 
 # These bugs need a rare combination of faults, so their campaigns set it in every seed.
 WHOLE_DISKS = 'wipes=0 early_wipe=0 bit_rot=0 live_rot=0'
+LEASES = 'leases=1 clock_jumps=0 skewed_clocks=0 tables=0'
 FOCUS = {
     'X11-ignored': 'nodes=1 witness=0 tables=2 window=8 tiny_limits=1 pressure=0 takeovers=0 '
                    f'indexes=0 imports=0 {WHOLE_DISKS}',
@@ -79,8 +80,9 @@ FOCUS = {
     **dict.fromkeys(('T20', 'T21', 'T22', 'T23', 'T24'),
                     'tables=1 indexes=1 code_changes=1 nodes=3 imports=0'),
     **dict.fromkeys(('OD-02', 'OD-03'), 'engines=1 services=1 tables=0 apart_work=500'),
-    **dict.fromkeys(('LS-01', 'LS-02', 'LS-03', 'LS-04', 'LS-05'),
-                    'leases=1 clock_jumps=0 skewed_clocks=0 tables=0'),
+    **dict.fromkeys(('LS-01', 'LS-02', 'LS-03', 'LS-04'), LEASES),
+    'LS-05': f'{LEASES} nodes=5 witness=0 delay_mean_ns=2000000 disk_mean_ns=1000000 '
+             'election_ms=500 loss=0',
     'T5-period': 'tables=1 pressure=3 imports=0 quota_bytes=0',
     'T25': 'tables=1 indexes=1 code_changes=0 nodes=3 imports=0 nearest_reads=1 partitions=1 '
            'snapshot_entries=20 trailing_entries=0 field_drops=0',

@@ -4,6 +4,7 @@ members that lag or lose files, and in a restored cluster. The engine is tests/p
 import glob
 import json
 import os
+import pathlib
 import re
 import shutil
 import signal
@@ -155,6 +156,14 @@ class EarlyCorruption(unittest.TestCase):
         return {node['id']: service['fault']['text'] for node in nodes
                 for service in node.get('services', []) if service.get('fault')}
 
+    def break_segment(self, member: int) -> None:
+        pattern = f'{self.cluster.folder}/node-{member}/files-[1-9]*/instance-*/data/*/*'
+        wait_until(lambda: [*map(os.path.getsize, glob.glob(pattern))] == [8 * 40_000], 'a segment')
+        segment, = glob.glob(pattern)
+        self.assertEqual(os.stat(segment).st_nlink, 1)
+        with open(segment, 'r+b') as file:
+            file.write(b'broken %d' % member)
+
     def meet_it(self, member: int) -> None:
         self.cluster.let_lead(member)
         self.assertNotEqual(self.cluster.cli('call', 'store', '--query', 0).returncode, 0)
@@ -178,10 +187,7 @@ class EarlyCorruption(unittest.TestCase):
             c.must('call', 'store', f'record {number}')
         c.converged()
         for member in (1, 2):
-            segment, = glob.glob(f'{c.folder}/node-{member}/files-[1-9]*/instance-*/data/*/*')
-            self.assertEqual(os.stat(segment).st_nlink, 1)
-            with open(segment, 'r+b') as file:
-                file.write(b'broken %d' % member)
+            self.break_segment(member)
             self.meet_it(member)
         self.assertEqual(self.backup(), (set(), ''))
         self.assertIn('member reseed', c.cli('explain').stdout)
@@ -195,19 +201,37 @@ class EarlyCorruption(unittest.TestCase):
         self.assertEqual(c.must('call', 'store', '--query', 0).strip(), 'record 0')
         self.assertEqual(set(self.faults()), {2})
 
-    def test_a_backup_warns_if_no_other_member_can_serve(self) -> None:
+    def test_a_corrupt_backup_never_replaces_a_good_one(self) -> None:
         self.cluster = c = self.enterContext(support.Cluster(1, self.SETTINGS))
         c.add_service('store', 'org.test.segments', 'segments.so')
         for number in range(8):
             c.must('call', 'store', f'record {number}')
-        segment, = glob.glob(f'{c.folder}/node-1/files-[1-9]*/instance-*/data/*/*')
-        with open(segment, 'r+b') as file:
-            file.write(b'broken 1')
+        self.break_segment(1)
         self.assertNotEqual(c.cli('call', 'store', '--query', 0).returncode, 0)
         wait_until(lambda: 'restore a backup' in self.faults().get(1, ''), 'the fault')
-        members, warnings = self.backup()
-        self.assertEqual(members, {1})
-        self.assertIn('may be corrupt', warnings)
+        earlier = pathlib.Path(c.folder, 'backup')
+        earlier.write_text('an earlier backup')
+        done = c.cli('backup', earlier, timeout_ms=60000)
+        self.assertEqual(done.returncode, 1, done.stderr)
+        self.assertIn('has reported corrupt data', done.stderr)
+        self.assertEqual(earlier.read_text(), 'an earlier backup')
+
+    def test_the_fault_travels_with_the_files(self) -> None:
+        settings = (*self.SETTINGS, 'snapshot.trailing_entries=0', 'snapshot.absent_bytes=0')
+        self.cluster = c = self.enterContext(support.Cluster(3, settings))
+        c.add_service('store', 'org.test.segments', 'segments.so')
+        c.converged()
+        c.servers[3].stop()
+        for number in range(8):
+            c.must('call', 'store', f'record {number}')
+        for member in (1, 2):
+            self.break_segment(member)
+            self.meet_it(member)
+        for member in (1, 2):
+            taken = cli('-e', f'127.0.0.1:{c.client_ports[member]}', 'snapshot')
+            self.assertEqual(taken.returncode, 0, taken.stderr)
+        c.servers[3].start()
+        wait_until(lambda: 'member reseed 3' in self.faults().get(3, ''), 'the inherited fault')
 
 
 class EarlyCorruptionInProcess(EarlyCorruption):

@@ -139,6 +139,7 @@ struct ApplyFiles {  // state files that come from another member (lanes/files_r
   std::optional<uint64_t> own_digest;  // of `keep`, which is repaired in place if possible
   Bytes data;
   uint64_t window_bytes = 0;  // of a directory: how much may be requested and not received
+  bool is_engine_corrupt = false;  // at the sender, so the copy may be corrupt too
 };
 struct ApplyAdvance {  // a decoupled service has a new checkpoint
   ServiceNum service;

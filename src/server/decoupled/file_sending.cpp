@@ -175,6 +175,8 @@ void FileTransfers::read(FilesWereRead&& done, Mono now) {
   wire::PeerFiles& answer = asker.mapped().answer;
   answer.status = done.status.code();
   answer.data = std::move(done.data);
+  const ServiceReplica* replica = replicas_.find(answer.service);
+  answer.is_engine_corrupt = replica != nullptr && replica->is_engine_corrupt();
   send(to, answer);
   if (answer.manifest != 0 &&
       holds_.has({answer.service, answer.index, HoldKind::snapshot, to.value}))

@@ -225,6 +225,7 @@ void FileTransfers::answered(ServiceNum service, Wanted& wanted, wire::PeerFiles
     wanted.again_at = now + kLaterNs;
     return;
   }
+  if (f.what != wire::FilesPart::rest) wanted.is_engine_corrupt = f.is_engine_corrupt;
   if (wanted.manifest != 0 && f.what == wire::FilesPart::pages) {
     wanted.resumptions = kUnansweredMax;
     wanted.window.answered(f.data.size(), wanted.latency_ns, node_.options.election_timeout_ns,
@@ -263,6 +264,7 @@ void FileTransfers::pass_to_worker(ServiceNum service, Wanted& wanted, ApplyFile
   ++wanted.parts_at_worker;
   part.round = wanted.round;
   part.window_bytes = wanted.window.bytes();
+  part.is_engine_corrupt = wanted.is_engine_corrupt;
   node_.out.apart.push_back({service, std::move(part)});
 }
 

@@ -180,14 +180,11 @@ std::optional<ServiceFault> ServiceReplica::serving_fault() const {
 
 // The node repairs nothing itself: all members may have the same file, and would stop serving.
 std::string ServiceReplica::corruption_advice() const {
-  const std::string remedy =
-      node_.is_alone() ? "No other member has its files: restore a backup from before the fault"
-                       : "Run 'raftcs member reseed " + to_string(node_.identity.node) +
-                             "' and restart this member. If all members report this, restore a "
-                             "backup from before the fault";
-  return ". Its storage engine has reported corrupt data, which this member's checkpoints and "
-         "backups may have too. " +
-         remedy + (is_engine_corrupt() ? ". If the data is intact, delete " + engine_marker_ : "");
+  return ". Its storage engine has reported corrupt data, here or on the member that sent these "
+         "files. If another member is healthy, run 'raftcs member reseed " +
+         to_string(node_.identity.node) +
+         "' and restart this member. If none is, restore a backup from before the fault" +
+         (is_engine_corrupt() ? ". If the data is intact, delete " + engine_marker_ : "");
 }
 
 std::string ServiceReplica::advice(const ServiceFault& found) const {

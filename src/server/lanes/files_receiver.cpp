@@ -107,8 +107,9 @@ Status FilesReceiver::go_on_with_directory(const ApplyFiles& job, FilesTaken* do
   done->bytes_done = directory_->bytes_done();
   done->is_complete = directory_->is_complete();
   if (!done->is_complete) return Status::ok();
+  if (job.is_engine_corrupt) root.set_engine_corrupt(*home_.fs, true);
   RCS_TRY(directory_->finish());
-  root.set_engine_corrupt(*home_.fs, false);
+  if (!job.is_engine_corrupt) root.set_engine_corrupt(*home_.fs, false);
   return Status::ok();
 }
 

@@ -45,47 +45,32 @@ Json ask_with_backoff(const Context& context, const std::string& member, const s
   }
 }
 
-// From best to worst. A storage engine's report of corrupt data is the only sign of it.
-enum class SourceHealth { healthy, unhealthy, corrupt };
-
-// Another member may have a better state.
+// The member has an unhealthy replica, so another one may have a better state.
 struct UnhealthySource : Failure {
-  UnhealthySource(const std::string& source, SourceHealth found)
-      : Failure(kUnavailable, source + " has an unhealthy service"), health(found) {}
-  SourceHealth health;
+  explicit UnhealthySource(const std::string& source)
+      : Failure(kUnavailable, source + " has an unhealthy service") {}
 };
-
-SourceHealth health_at_snapshot(const Json& taken) {
-  if (!taken.value("corrupt", Json::array()).empty()) return SourceHealth::corrupt;
-  return taken.value("unhealthy", 0) > 0 ? SourceHealth::unhealthy : SourceHealth::healthy;
-}
-
-void warn_of_snapshot(const std::string& source, const Json& taken) {
-  if (health_at_snapshot(taken) == SourceHealth::corrupt)
-    std::fprintf(stderr,
-                 "raftcs: warning: the storage engine of %s has reported corrupt data (services: "
-                 "%s), and no other member can serve the backup. It may be corrupt even though it "
-                 "verifies, so keep the earlier backups\n",
-                 source.c_str(), taken["corrupt"].dump().c_str());
-  if (!taken.value("needs_replay", false)) return;
-  const Json replayed = taken.value("replayed", Json::array({"sql"}));
-  std::fprintf(stderr,
-               "raftcs: warning: %s could not checkpoint all commands (services: %s). The backup "
-               "is complete, but restores only with plugins of the same behaviour, and an SQL "
-               "service only with the same SQLite version\n",
-               source.c_str(), replayed.dump().c_str());
-}
 
 // Makes the member write a snapshot that covers the index `least`.
 void take_snapshot(const Context& context, const std::string& source, uint64_t least,
-                   SourceHealth tolerated) {
+                   bool must_be_healthy) {
   for (int asked = 0; asked < kAskedMax; ++asked, usleep(kPauseMs * 1'000)) {
     if (status_of(context, source).value("applied", uint64_t{0}) < least) continue;
     const Json taken = ask_with_backoff(context, source, "snapshot", R"({"checkpoint":true})");
     if (taken.value("index", uint64_t{0}) < least) continue;  // an older one was in progress
-    if (const SourceHealth health = health_at_snapshot(taken); health > tolerated)
-      throw UnhealthySource(source, health);
-    return warn_of_snapshot(source, taken);
+    // Such a backup would verify, and could take the place of the last good one.
+    if (const Json corrupt = taken.value("corrupt", Json::array()); !corrupt.empty())
+      throw Failure(kFailed, source + " serves no backup, because a storage engine has reported " +
+                                 "corrupt data there (services: " + corrupt.dump() +
+                                 "). Keep the earlier backups, and see: raftcs status");
+    if (must_be_healthy && taken.value("unhealthy", 0) > 0) throw UnhealthySource(source);
+    if (taken.value("needs_replay", false))
+      std::fprintf(stderr,
+                   "raftcs: warning: %s could not checkpoint all commands (services: %s). The "
+                   "backup is complete, but restores only with plugins of the same behaviour, and "
+                   "an SQL service only with the same SQLite version\n",
+                   source.c_str(), taken.value("replayed", Json::array({"sql"})).dump().c_str());
+    return;
   }
   throw Failure(kUnavailable, source + " is behind the leader");
 }
@@ -275,7 +260,7 @@ Json leader_status(const Context& context) {
 namespace {
 
 using FetchFrom =
-    std::function<Json(const std::string& source, uint64_t least, SourceHealth tolerated)>;
+    std::function<Json(const std::string& source, uint64_t least, bool must_be_healthy)>;
 
 // The replies of an inline service are not in the log, so a follower learns only later that its
 // state is not the one that clients saw. Only decoupled services report their size.
@@ -288,27 +273,22 @@ bool has_inline_plugin(const Json& leader) {
 }
 
 // Fetches from the first member that covers `least`, the leader's commit index. Followers with an
-// unhealthy service come after the leader, and members with corrupt data last.
+// unhealthy service come after the leader.
 Json fetch_from_any(const Context& context, BackupTarget& target, bool has_inline_state,
                     const FetchFrom& fetch_from) {
   const Json leader = leader_status(context);
   const uint64_t least = leader.value("commit", uint64_t{0});
-  std::vector<std::pair<std::string, SourceHealth>> sources;  // with the health that is tolerated
-  for (std::string& source : sources_of(leader))
-    sources.emplace_back(std::move(source), SourceHealth::healthy);
-  sources.back().second = SourceHealth::unhealthy;
+  std::vector<std::string> sources = sources_of(leader);
+  const std::string leader_address = sources.back();
+  const size_t members = sources.size();
   if (has_inline_state && has_inline_plugin(leader))
     std::rotate(sources.begin(), sources.end() - 1, sources.end());
   for (size_t i = 0;; ++i) {
-    const auto [source, tolerated] = sources[i];
+    const std::string source = sources[i];
     try {
-      return fetch_from(source, least, tolerated);
-    } catch (const UnhealthySource& unhealthy) {
-      auto place = sources.end();
-      while (unhealthy.health != SourceHealth::corrupt &&
-             (place - 1)->second == SourceHealth::corrupt)
-        --place;
-      sources.emplace(place, source, unhealthy.health);
+      return fetch_from(source, least, i < members && source != leader_address);
+    } catch (const UnhealthySource&) {
+      sources.push_back(source);
     } catch (const LocalFailure&) {
       throw;
     } catch (const Failure& failure) {
@@ -325,8 +305,8 @@ Json fetch_from_any(const Context& context, BackupTarget& target, bool has_inlin
 }  // namespace
 
 Json fetch_backup(const Context& context, BackupTarget& target) {
-  const auto fetch_from = [&](const std::string& source, uint64_t least, SourceHealth tolerated) {
-    take_snapshot(context, source, least, tolerated);
+  const auto fetch_from = [&](const std::string& source, uint64_t least, bool must_be_healthy) {
+    take_snapshot(context, source, least, must_be_healthy);
     return fetch(context, source, target);
   };
   return fetch_from_any(context, target, true, fetch_from);
@@ -334,12 +314,11 @@ Json fetch_backup(const Context& context, BackupTarget& target) {
 
 Json fetch_state_file(const Context& context, const std::string& service, const std::string& name,
                       BackupTarget& target) {
-  return fetch_from_any(
-      context, target, false, [&](const auto& source, uint64_t least, SourceHealth) {
-        SourceHold hold(context, source);
-        const Json state = state_of(context, source, service, least, hold);
-        return read_state_file(context, source, service, state, name, hold, target);
-      });
+  return fetch_from_any(context, target, false, [&](const auto& source, uint64_t least, bool) {
+    SourceHold hold(context, source);
+    const Json state = state_of(context, source, service, least, hold);
+    return read_state_file(context, source, service, state, name, hold, target);
+  });
 }
 
 Json fetch_checkpoint_file(const Context& context, const std::string& source,

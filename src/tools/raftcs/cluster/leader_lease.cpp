@@ -29,7 +29,12 @@ void print_lease_warning(const Json& lease) {
 
 Json ask_about_lease(const Context& context, const std::string& verb, const Json& args) {
   Session session(context.endpoint_list(), context.left_ms());
-  return parse_reply(session.admin({}, verb, args.dump()), verb);
+  const raftcs::Event reply = session.admin({}, verb, args.dump());
+  if (reply.status() == RAFTCS_ERR_UNSUPPORTED)
+    throw Failure(kFailed,
+                  "the leader's release has no lease. Upgrade all members, and run: raftcs level "
+                  "raise");
+  return parse_reply(reply, verb);
 }
 
 int show_lease(const Context& context) {

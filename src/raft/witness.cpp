@@ -83,7 +83,11 @@ void Node::Impl::tell_witness(Leader& lead, Progress& peer) {
   peer.told = position;
   peer.tell_again_at = now_ + options_.election_timeout_ns;
   lead.told = std::max(lead.told, position);
-  send(peer.id, SnapshotChunk{position_at(position), 0, Bytes(), true});
+  SnapshotMeta meta = position_at(position);
+  // A witness has no use for the lease. It applies nothing, so one of an earlier release runs at
+  // any feature level, and would drop every position with a lease.
+  meta.membership.lease_ns = 0;
+  send(peer.id, SnapshotChunk{std::move(meta), 0, Bytes(), true});
 }
 
 // Requires: the cluster has a witness. A leader cannot know that all voters are up, so it settles

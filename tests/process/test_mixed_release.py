@@ -277,6 +277,25 @@ class StateFilesOf08(unittest.TestCase):
             cluster.must('status', '--converged')
 
 
+class WitnessOf08(unittest.TestCase):
+    build: pathlib.Path
+
+    def test_the_leader_may_be_lost_while_a_lease_is_set(self) -> None:
+        with members.Members(3) as cluster:
+            cluster.found((1, 2))
+            cluster.must('kv', 'put', 'key', 'before', timeout_ms=60000)
+            cluster.must('leader', 'lease', '200ms')
+            server = cluster.servers[3] = cluster.server(3, '--join', cluster.endpoints(),
+                                                         '--witness')
+            server.arguments[len(support.WITH_US)] = str(self.build / 'bin/raftcs-server')
+            server.start()
+            cluster.must('member', 'add', 3, cluster.peer[3], cluster.client[3], '--witness')
+            cluster.wait('any one may be lost',
+                         lambda: 'any one may be lost' in cluster.cli('status', '--check').stdout)
+            cluster.servers[cluster.leader()].kill()
+            cluster.must('kv', 'put', 'key', 'after', timeout_ms=60000)
+
+
 def load_tests(loader: unittest.TestLoader, *_: object) -> unittest.TestSuite:
     """Runs the tests once for each earlier release. Select some with -k, such as -k eb4dfb2a."""
     suite = unittest.TestSuite()
@@ -285,7 +304,7 @@ def load_tests(loader: unittest.TestLoader, *_: object) -> unittest.TestSuite:
         case = type(earlier.name, (MixedRelease,), {'builds': builds})
         suite.addTests(loader.loadTestsFromTestCase(case))
         if support.release_of(earlier)[0] == '0.8':
-            for base in PluginHostOf08, StateFilesOf08:
+            for base in PluginHostOf08, StateFilesOf08, WitnessOf08:
                 case = type(earlier.name, (base,), {'build': earlier})
                 suite.addTests(loader.loadTestsFromTestCase(case))
     return suite

@@ -61,9 +61,10 @@ void Cluster::check_membership(SimNode& n, const raft::NodeStatus& s) {
   if (std::exchange(n.seen_config, last) == last) return;
   const auto committed = configs_.upper_bound(last);
   if (!in_log && (committed == configs_.begin() || last > model_.applied())) return;
-  const raft::Membership expected =
-      in_log ? *raft::decode_membership(n.node->raft().entry(last)->payload)
-             : std::prev(committed)->second;
+  raft::Membership expected = in_log
+                                  ? *raft::decode_membership(n.node->raft().entry(last)->payload)
+                                  : std::prev(committed)->second;
+  if (n.witness) expected.lease_ns = 0;  // a position has none
   hit("a configuration in force was checked");
   if (n.node->raft().membership() != expected)
     fail("node " + to_string(n.id) + " goes by another configuration than that at index " +

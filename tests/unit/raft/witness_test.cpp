@@ -59,6 +59,21 @@ class WitnessTest : public Catalogue {
 
 // --- the leader -------------------------------------------------------------------------
 
+// A witness of an earlier release cannot decode a configuration with a lease.
+TEST_F(WitnessTest, APositionOmitsTheLease) {
+  lead_with_both();
+  persist();
+  Membership leased = two_and_a_witness();
+  leased.lease_ns = 200 * kNsPerMs;
+  ASSERT_EQ(node_->propose_membership(leased, now_, nullptr, nullptr), Refusal::none);
+  flush();
+  persist();
+  const auto told = wait(kSecond + options_.heartbeat_ns);
+  ASSERT_TRUE(told);
+  EXPECT_EQ(told->meta.index, Index(3));
+  EXPECT_EQ(told->meta.membership, two_and_a_witness());
+}
+
 TEST_F(WitnessTest, WT_01_ThePositionIsSentAfterTheDataMemberTimesOut) {
   lead_with_both();
   write();

@@ -270,7 +270,7 @@ void Cluster::check_bounds() {
       return p.recently_active && p.match < s.snapshot;
     });
     if (awaited) continue;
-    if (p_.absent_bytes != 0) {  // only the leader knows whether a member lacks the entries
+    if (p_.absent_bytes != 0 || p_.engines) {  // only the leader knows who lacks the entries
       SimNode* const leader = serving_leader();
       const auto lacks = [&](const raft::PeerProgress& p) { return p.match < s.snapshot; };
       if (leader == nullptr || std::ranges::any_of(leader->node->raft_status().peers, lacks))

@@ -222,6 +222,7 @@ struct NodeState {
   const std::map<ServiceNum, FilesState>& state_files = fields_.state_files;
   const DigestsByService& digests = fields_.digests;
   const std::set<ServiceNum>& catching_up = fields_.catching_up;
+  const std::set<ServiceNum>& comparing_engine = fields_.comparing_engine;
   const std::set<ServiceNum>& throttled = fields_.throttled;
   const std::set<ServiceNum>& backlog_full = fields_.backlog_full;
   const std::set<ServiceNum>& loading_code = fields_.loading_code;

@@ -43,7 +43,6 @@ Index ServiceReplica::checkpoint_to_fetch() const {
 // A command that enters the log now would need the old engine, which may be uninstalled.
 bool ServiceReplica::awaits_engine() const {
   if (is_changing_engine()) return true;
-  if (context_.holds_checkpoints && uses_engine()) return true;  // see leaders_plugins.cpp
   if (phase() == ReplicaPhase::running) return false;
   if (const auto found = fault()) return found->code == FaultCode::engine_mismatch;
   return uses_engine() && checkpoints_.latest().at && !executed_to_;  // not checked yet

@@ -450,6 +450,7 @@ Mono ServiceReplica::publish_backpressure() {
   const Mono throttled_until = std::max(throttle_.until(), follower_throttle_.until());
   auto& published = node_.edit(Owner<ServiceReplica>());
   set_in(&published.catching_up, service_, now >= behind_at || awaits_engine());
+  set_in(&published.comparing_engine, service_, context_.holds_checkpoints && uses_engine());
   set_in(&published.backlog_full, service_,
          !checkpoints_.failure().is_ok() && backlog_exceeds(kFullBacklogs));
   set_in(&published.throttled, service_, now < throttled_until && is_healthy);
@@ -475,6 +476,7 @@ void ServiceReplica::unpublish(NodeState& node, ServiceNum service) {
   published.state_files.erase(service);
   published.digests.erase(service);
   published.catching_up.erase(service);
+  published.comparing_engine.erase(service);
   published.throttled.erase(service);
   published.backlog_full.erase(service);
   node.set_service_fault(Owner<ServiceReplica>(), service, std::nullopt);

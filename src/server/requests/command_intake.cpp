@@ -113,7 +113,8 @@ void CommandIntake::submit(Connection& c, Session& s, const wire::Request& m,
   if (call.has_tables && node_.has(Trouble::halted)) return Refusal::node_halted;
   if (!call.is_new) return std::nullopt;
   // If a service lags, the log may declare it stalled and reject the command permanently.
-  if (node_.catching_up.contains(call.num)) return Refusal::catching_up;
+  if (node_.catching_up.contains(call.num) || node_.comparing_engine.contains(call.num))
+    return Refusal::catching_up;
   if (call.now < node_.paused_until && call.service != nullptr && !call.has_tables &&
       (call.service->apart || !plugin::is_builtin_type(call.service->type)))
     return Refusal::paused;

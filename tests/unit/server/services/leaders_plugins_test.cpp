@@ -90,6 +90,19 @@ TEST_F(LeadersPlugins, ALeaderWithAnotherLibraryHandsOver) {
   EXPECT_NE(health(one).find("SQLite 3.53.2"), std::string::npos);
 }
 
+// All followers compare after each election, so none of them would be ready for the next one.
+TEST_F(LeadersPlugins, AFollowerCampaignsAtOnceWhileItCompares) {
+  ask(3);
+  const uint64_t former = leader(), next = follower(), third = next % 3 + 1;
+  c().node(former).admin(99, "transfer", nlohmann::json{{"to", next}}.dump(), c().now());
+  const raft::Node& raft = c().node(third).raft();
+  ASSERT_TRUE(c().run_until([&] { return raft.leader() == NodeId(next); }, kNsPerSecond));
+  c().isolate(third);
+  c().run(100 * kMs);
+  c().node(third).peer_connection_ended(NodeId(next), c().now());
+  EXPECT_LT(raft.next_deadline() - c().now(), 100 * kMs);
+}
+
 // No member has the old library, so only the stored state records which one was used.
 TEST_F(LeadersPlugins, AllReplicasHaltIfAllChangeTheLibraryAtOnce) {
   ask(40);

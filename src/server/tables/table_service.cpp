@@ -208,6 +208,9 @@ std::string TableService::why_no_code() const {
   const ServiceFault* fault = node_.fault_or_warning(service_);
   if (node_.awaiting_code.contains(service_))
     return label() + " is waiting for the newly deployed code on this member";
+  // Health does not mention a short load, and may have an unrelated warning meanwhile.
+  if (member_code_.is_loading() && without_code_since_ == Mono::never())
+    return label() + ": its code is still loading on node " + to_string(node_.identity.node);
   return fault != nullptr ? fault->status.text() : label() + " has no code that it can run";
 }
 

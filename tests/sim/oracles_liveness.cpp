@@ -273,7 +273,11 @@ void Cluster::check_bounds() {
     if (p_.absent_bytes != 0 || p_.engines) {  // only the leader knows who lacks the entries
       SimNode* const leader = serving_leader();
       const auto lacks = [&](const raft::PeerProgress& p) { return p.match < s.snapshot; };
-      if (leader == nullptr || std::ranges::any_of(leader->node->raft_status().peers, lacks))
+      const auto has_just_returned = [&](const auto& other) {  // the next heartbeat says so
+        return now_ - other->started_at < static_cast<DurationNs>(p_.election_ms) * kNsPerMs;
+      };
+      if (leader == nullptr || std::ranges::any_of(leader->node->raft_status().peers, lacks) ||
+          (n.get() != leader && std::ranges::any_of(nodes_, has_just_returned)))
         continue;
     }
     const uint64_t held = s.last.value + 1 - s.first.value;

@@ -160,6 +160,7 @@ void SessionModel::on(const rsm::TakeOver& op) {
   if (generation_of(op.holder) > generation_of(s->info.holder)) {
     s->info.holder = op.holder;
     if (level_ >= rsm::kLevelOrder) s->overtaken_below = s->info.highest_request.value;
+    s->resumed_after = s->info.highest_request;
     heard(*s);
     ++kinds_["a new holder took a session"];
   } else {
@@ -353,6 +354,7 @@ rsm::Reply SessionModel::decide(Session& s, const rsm::Command& op, const rsm::T
   } else {
     if (!ran_.insert({op.session.value, op.id.value}).second) broken_ = "an id ran twice";  // X1
     has_run_passed_id_ |= level_ >= rsm::kLevelOrder && op.id < s.info.highest_request;
+    if (level_ < rsm::kLevelOrder && op.id < s.resumed_after) promises_order_ = false;
     s.info.highest_request = std::max(s.info.highest_request, op.id);
     const size_t at = expected_.back().replies.size();
     if (done != nullptr) {

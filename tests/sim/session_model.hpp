@@ -105,6 +105,7 @@ class SessionModel {
     uint64_t floor = 1;
     uint64_t refused_from = 1, refused_to = 0;  // ids that later ones must not overtake
     uint64_t overtaken_below = 0;               // ids that a new holder cannot run any more
+    RequestId resumed_after;                    // the highest id at the last takeover
     std::map<uint64_t, CachedReply> replies;
     std::map<PushId, uint64_t> push_bytes;  // of those that are not acknowledged
     Index acknowledged_in;                  // the last entry that removed one of them

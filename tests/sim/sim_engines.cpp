@@ -17,6 +17,10 @@ namespace {
 // a backup. The rest is for the slowest clock, and for the next snapshot.
 constexpr DurationNs kMemberHoldNs = 50 * kNsPerSecond, kBackupHoldNs = 620 * kNsPerSecond;
 
+ServiceNum service_of_root(const std::string& name) {
+  return ServiceNum(std::stoull(name.substr(std::strlen(files::kStateFiles))));
+}
+
 // Returns the name of something in a service's root that should have been deleted.
 std::string leftover_in(SimDisk& disk, const std::string& root, size_t instances_max) {
   const auto names = disk.list(root);
@@ -39,9 +43,13 @@ std::string Cluster::engine_for(uint64_t number) const {
 void Cluster::check_engines(const SimNode& n) {
   if (!p_.engines) return;
   for (const char* event : std::exchange(engine_record_.events, {})) hit(event);
-  for (const std::string& path : std::exchange(engine_record_.created, {}))
-    if (!instance_paths_.emplace(n.incarnation, n.files->boot(), path).second)
+  for (const std::string& path : std::exchange(engine_record_.created, {})) {
+    if (instance_paths_.emplace(n.incarnation, n.files->boot(), path).second) continue;
+    // A drop deletes the serial number, and a restart may replay the service's creation.
+    const ServiceNum service = service_of_root(path.substr(path.find(files::kStateFiles)));
+    if (!service || std::ranges::count(model_.services_apart(), service) > 0)
       fail("node " + to_string(n.id) + " gives " + path + " to a second instance");
+  }
   if (!engine_record_.violation.empty()) fail(engine_record_.violation);
   // Only the leader can skip a command, and it is rarely the first to fail.
   if (n.node == nullptr || !n.node->serving()) return;
@@ -75,13 +83,13 @@ std::string Cluster::engine_leftover(SimNode& n) {
     const auto contents = rsm::contents_of_snapshot(
         [&](void* out, size_t size) { return (*reader)->read(out, size); });
     if (!contents) return contents.status().text();
-    for (const server::ServiceFiles& each : server::files_named_in(*contents))
-      if (latest.contains(each.service)) latest[each.service] = each.at;
+    for (const auto& each : contents->services)  // at 0 before its first checkpoint
+      if (latest.contains(each.num)) latest[each.num] = each.base_at;
   }
   const auto names = disk->list(directory);
   for (const std::string& name : *names) {
     if (!files::is_directory_root(name)) continue;
-    const ServiceNum service(std::stoull(name.substr(std::strlen(files::kStateFiles))));
+    const ServiceNum service = service_of_root(name);
     const std::string root = directory + "/" + name;
     if (service && std::ranges::find(services, service) == services.end()) return root;
     if (const std::string found = leftover_in(*disk, root, service ? 1 : 0); !found.empty())

@@ -6,6 +6,7 @@
 #include <cstdlib>
 #include <cstring>
 
+#include "plugin/library.hpp"
 #include "server/recovery/index_jump.hpp"
 #include "wire/codec.hpp"
 
@@ -100,6 +101,12 @@ void NodeHarness::start(uint64_t id) {
   environment.runs_apart = [](const std::string& type) {
     return type.find("apart") != std::string::npos;
   };
+  if (declares_libraries) {
+    environment.capabilities_of = [this, id](const std::string&) {
+      const bool has_library = plugin::names_library(plugins[id]);
+      return rsm::ServiceCapabilities{has_library ? rsm::ServiceCapabilities::kEngine : 0u};
+    };
+  }
   environment.memory_limit_bytes = [this, id]() -> std::optional<uint64_t> {
     const auto limit = memory_limits.find(id);
     return limit == memory_limits.end() ? std::nullopt : std::optional(limit->second);

@@ -103,6 +103,7 @@ class NodeHarness {
   void send(uint64_t id, net::ConnId conn, const Bytes& frame);
   std::map<uint64_t, int64_t> wall_ahead_ms;  // by node: its time of day
   std::map<uint64_t, std::string> plugins;    // likewise: the version of its plugin, from now on
+  bool declares_libraries = false;            // new services record that they use such a library
   std::map<uint64_t, uint64_t> memory_limits;  // by node, in bytes; without one it is unknown
   std::map<uint64_t, sys::MemoryUsage> memory_usages;  // by node; without one it is unknown
   // If set, decides whether a frame between nodes is lost.

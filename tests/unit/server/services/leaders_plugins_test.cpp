@@ -92,6 +92,10 @@ TEST_F(LeadersPlugins, ALeaderWithAnotherLibraryHandsOver) {
 
 // All followers compare after each election, so none of them would be ready for the next one.
 TEST_F(LeadersPlugins, AFollowerCampaignsAtOnceWhileItCompares) {
+  c().declares_libraries = true;
+  restart_with({1, 2, 3}, kOld);
+  const nlohmann::json service{{"name", "second"}, {"type", "org.test.apart"}};
+  ASSERT_TRUE(c().admin(leader(), "service_create", service.dump()).status.is_ok());
   ask(3);
   const uint64_t former = leader(), next = follower(), third = next % 3 + 1;
   c().node(former).admin(99, "transfer", nlohmann::json{{"to", next}}.dump(), c().now());
@@ -99,6 +103,7 @@ TEST_F(LeadersPlugins, AFollowerCampaignsAtOnceWhileItCompares) {
   ASSERT_TRUE(c().run_until([&] { return raft.leader() == NodeId(next); }, kNsPerSecond));
   c().isolate(third);
   c().run(100 * kMs);
+  c().node(third).tick(c().now());  // it reviews its handicap at each timer
   c().node(third).peer_connection_ended(NodeId(next), c().now());
   EXPECT_LT(raft.next_deadline() - c().now(), 100 * kMs);
 }

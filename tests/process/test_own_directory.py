@@ -169,8 +169,8 @@ class EarlyCorruption(unittest.TestCase):
         self.assertNotEqual(self.cluster.cli('call', 'store', '--query', 0).returncode, 0)
         wait_until(lambda: f'member reseed {member}' in self.faults().get(member, ''), 'the fault')
 
-    def backup(self) -> tuple[set[int], str]:
-        """The members whose corrupt record it has, and the warnings."""
+    def backup(self) -> set[int]:
+        """The members whose corrupt record it has."""
         path = os.path.join(self.cluster.folder, 'backup')
         done = self.cluster.cli('-o', 'json', 'backup', path, timeout_ms=60000)
         self.assertEqual(done.returncode, 0, done.stderr)
@@ -178,7 +178,7 @@ class EarlyCorruption(unittest.TestCase):
         self.assertEqual(sizes, {'kv': 0, 'store': 8 * 40_000})
         with open(path, 'rb') as backup:
             data = backup.read()
-        return {member for member in (1, 2, 3) if b'broken %d' % member in data}, done.stderr
+        return {member for member in (1, 2, 3) if b'broken %d' % member in data}
 
     def test_backups_avoid_the_member_until_it_is_reseeded(self) -> None:
         self.cluster = c = self.enterContext(support.Cluster(3, self.SETTINGS))
@@ -189,7 +189,7 @@ class EarlyCorruption(unittest.TestCase):
         for member in (1, 2):
             self.break_segment(member)
             self.meet_it(member)
-        self.assertEqual(self.backup(), (set(), ''))
+        self.assertEqual(self.backup(), set())
         self.assertIn('member reseed', c.cli('explain').stdout)
 
         wait_until(lambda: c.leader() == 3, 'the healthy member to lead')

@@ -27,8 +27,8 @@ struct PeerFiles {
   uint64_t offset = 0;
   int32_t status = 0;  // BUSY: retry later; NOT_FOUND: the checkpoint is gone, so start over
   Bytes data;
-  uint64_t bytes_max = 0;  // of the reply's data; 0: 1 MiB. Earlier releases ignore it
-  uint64_t manifest = 0;   // with `index`, identifies the checkpoint of a directory
+  uint64_t bytes_max = 0;          // of the reply's data; 0: 1 MiB. Earlier releases ignore it
+  uint64_t manifest = 0;           // with `index`, identifies the checkpoint of a directory
   bool is_engine_corrupt = false;  // in a reply: the sender's engine has reported corrupt data
 };
 Bytes encode_peer_files(const PeerEnvelope& envelope, const PeerFiles& files);

@@ -133,8 +133,8 @@ struct FieldsOf<Levels> {
 template <>
 struct FieldsOf<ServiceReplica> {
   std::map<ServiceNum, FilesState> state_files;
-  DigestsByService digests;           // the latest, for comparison with other members
-  std::set<ServiceNum> catching_up;   // making progress through an old backlog
+  DigestsByService digests;          // the latest, for comparison with other members
+  std::set<ServiceNum> catching_up;  // making progress through an old backlog
   // See services/leaders_plugins.cpp. All members do so after an election, so it is no handicap.
   std::set<ServiceNum> comparing_engine;
   std::set<ServiceNum> throttled;     // checkpoints lag behind

@@ -89,8 +89,8 @@ class FileTransfers {
     std::optional<Checkpoint> own;      // the local checkpoint that is being repaired
     Index least;                        // not 0: the backlog up to here has overflowed
     Index at;
-    uint64_t manifest = 0;  // not 0: the checkpoint is a directory
-    int resumptions = 0;    // of a directory: how often the same member is asked again
+    uint64_t manifest = 0;           // not 0: the checkpoint is a directory
+    int resumptions = 0;             // of a directory: how often the same member is asked again
     bool is_engine_corrupt = false;  // at the sender
     size_t parts_at_worker = 0;
     PieceWindow window;

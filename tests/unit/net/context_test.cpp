@@ -123,6 +123,7 @@ TEST(Context, TheProbeOfDescriptorsGrowsWithTheIoThreads) {  // kDescriptorsPerI
 // Root ignores RLIMIT_NPROC, so this limits the address space for the threads' stacks.
 void leave_room_for_threads(size_t count) {
   constexpr size_t kStackBytes = size_t{1} << 30;
+  std::thread([] {}).join();  // ThreadSanitizer starts a thread of its own with the first one
   pthread_attr_t attributes;
   ::pthread_attr_init(&attributes);
   ::pthread_attr_setstacksize(&attributes, kStackBytes);

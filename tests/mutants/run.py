@@ -84,10 +84,10 @@ FOCUS = {
     'LS-05': f'{LEASES} nodes=5 witness=0 delay_mean_ns=2000000 disk_mean_ns=1000000 '
              'election_ms=500 loss=0',
     'T5-period': 'tables=1 pressure=3 imports=0 quota_bytes=0',
+    'T14': 'tables=1 code_changes=1 nodes=3 indexes=0 imports=0 feed=0',
     'T25': 'tables=1 indexes=1 code_changes=0 nodes=3 imports=0 nearest_reads=1 partitions=1 '
            'snapshot_entries=20 trailing_entries=0 field_drops=0',
-    'T32': 'tables=1 feed=1 quota_bytes=0',
-    'T33': 'tables=1',
+    **dict.fromkeys(('T32', 'T33'), 'tables=1 feed=1 quota_bytes=0'),
     'X11-space': 'nodes=1 witness=0 window=8 client_cuts=1 disk_full=1 disk_reserve=65536 '
                  f'takeovers=0 tables=0 {WHOLE_DISKS}',
 }
@@ -254,7 +254,7 @@ MUTANTS = [
     Mutant('T14', 'a leader runs commands with code that is not active',
            [replay(40, tables=1, code_changes=1, nodes=3)], ''),
     Mutant('T20', 'code does not maintain an index that it lacks', [indexed(1)], ''),
-    Mutant('T21', 'a write does not look for duplicates in a pending index', [indexed(11)], ''),
+    Mutant('T21', 'a write does not look for duplicates in a pending index', [indexed(2)], ''),
     Mutant('T22', 'a write during the run of a watched query wakes nobody', [indexed(2)], ''),
     Mutant('T23', 'watchers share a result that depends on the caller', [indexed(1)], ''),
     Mutant('T24', 'a watch forgets the index of its last result', [indexed(11)], ''),
@@ -278,7 +278,8 @@ MUTANTS = [
 
 def limit(sanitized):
     if not sanitized:  # a sanitizer asks for terabytes of addresses
-        resource.setrlimit(resource.RLIMIT_AS, (MEMORY_BYTES, MEMORY_BYTES))
+        # Not RLIMIT_AS, under which a small store's long reads save no rows.
+        resource.setrlimit(resource.RLIMIT_DATA, (MEMORY_BYTES, MEMORY_BYTES))
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
 
 

@@ -187,6 +187,8 @@ class Isolated(StoreTest):
         c = self.start(3)
         with c.writing() as await_rounds:
             await_rounds(80)
+            c.snapshot()  # until the engine has linked a file, a full disk postpones its flush
+            await_rounds(8)
             node = c.leader()
             with self.disks[node].full() as leave:
                 # The host cannot create the checkpoint's directory, or the engine cannot flush.

@@ -184,11 +184,18 @@ class Isolated(StoreTest):
         self.assert_nothing_was_corrupt()
 
     def test_a_full_disk_of_the_leader(self):
+        self.fill_the_disk_of_the_leader('.sst: No space left', has_checkpoint=True)
+
+    def test_a_full_disk_postpones_the_first_checkpoint(self):
+        self.fill_the_disk_of_the_leader('the copy is postponed', has_checkpoint=False)
+
+    def fill_the_disk_of_the_leader(self, message, has_checkpoint):
         c = self.start(3)
         with c.writing() as await_rounds:
             await_rounds(80)
-            c.snapshot()  # until the engine has linked a file, a full disk postpones its flush
-            await_rounds(8)
+            if has_checkpoint:
+                c.snapshot()
+                await_rounds(8)
             node = c.leader()
             with self.disks[node].full() as leave:
                 # The host cannot create the checkpoint's directory, or the engine cannot flush.
@@ -196,7 +203,7 @@ class Isolated(StoreTest):
                     leave(free_bytes)
                     support.cli('-e', c.client[node], 'snapshot', timeout_ms=5000)
                     await_rounds(80)
-                c.servers[node].says('.sst: No space left')
+                c.servers[node].says(message)
             await_rounds(80)
         c.check(1, 2, 3)
         c.snapshot()

@@ -242,7 +242,7 @@ void test_lease() {
                  !contains(cluster[leader].admin_wait("metrics"), "raftcs_lease_reads_total 0"));
   CHECK(contains(cluster[leader].admin_wait("metrics"), "raftcs_lease_seconds 0.1"));
   for (uint32_t i = 1; i < 3; ++i) cluster.stop((leader + i) % 3);
-  std::this_thread::sleep_for(100ms);
+  std::this_thread::sleep_for(100ms);  // the lease lasts at most this long
   CHECK(!runs_here(
       [&] { CHECK(!clients[leader].query_event("pair", kMoves, {.timeout = 100ms}).ok()); }));
   for (raftcs::Client& client : clients) client.close(true);

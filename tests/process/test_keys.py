@@ -211,7 +211,7 @@ class Keys(unittest.TestCase):
             self.assertEqual(server.stop(), 0)
             self.give(server, f'node{i}', stage)
             server.start()
-            cluster.converged()
+            cluster.must('status', '--caught-up', timeout_ms=60000)
 
     def test_a_running_cluster_gets_keys_and_changes_them(self):
         nodes = ['node1', 'node2', 'node3']
@@ -238,8 +238,9 @@ class Keys(unittest.TestCase):
             self.allow(node1=None)
             for i in (2, 3):
                 cluster.servers[i].process.send_signal(signal.SIGHUP)
-            cluster.converged()
+            cluster.must('status', '--caught-up', timeout_ms=60000)
             load.finish(cluster)
+            cluster.converged()
             self.be()
             self.done(cluster.cli('kv', 'get', 'counter-0', timeout_ms=2000), 4)
 

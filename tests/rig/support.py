@@ -298,6 +298,7 @@ class Cluster:
             raise AssertionError('no session: ' + result.stderr)
 
     def converged(self):
+        """While clients write, the members have equal states only by chance: use --caught-up."""
         result = self.cli('-o', 'json', 'status', '--converged', timeout_ms=60000)
         if result.returncode != 0:
             raise AssertionError(f'not converged: {result.stdout} {result.stderr}')

@@ -3,8 +3,8 @@
 
   growth.py DIR [--seconds S] [--only members,values,sessions,state,log]
 
-DIR must be on a real disk. Prints the tables of docs/internals/benchmarks.md in some ten minutes. 4
-GiB of state take 16 GiB of memory. Everything it starts ends with it.
+DIR must be on a real disk. Prints a table for each of these, in about ten minutes. 4 GiB of state
+take 16 GiB of memory. Everything it starts ends with it.
 """
 from __future__ import annotations
 

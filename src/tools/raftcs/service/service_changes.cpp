@@ -84,11 +84,27 @@ int show_level(const Context& context) {
   return kDone;
 }
 
+// A leader of an older release reports success at the highest level that it knows itself.
+std::string why_level_stays(const Json& plan) {
+  const auto level = plan.value("level", uint64_t{0});
+  std::vector<std::string> older;
+  bool has_newer = false;
+  for (const Json& member : plan.value("members", Json::array())) {
+    const auto max = member.value("max", uint64_t{0});
+    if (max == level) older.push_back("member " + cell_of(member.at("id")));
+    has_newer = has_newer || max > level;
+  }
+  if (!has_newer) return "the cluster is at level " + std::to_string(level) + " already";
+  return "the cluster stays at level " + std::to_string(level) +
+         ", because not every member supports a higher one. Upgrade " + join(older, " and ") +
+         ", and repeat this command";
+}
+
 int raise_level(const Context& context, const Wish& wish) {
   const Json plan = request_change(context, "level_raise", {{"dry_run", true}});
   const std::string to = cell_of(plan["level"]);
   const bool changes = plan["level"] != plan["from"];
-  if (!changes) return tell(context, plan, false, "the cluster is at level " + to + " already");
+  if (!changes) return tell(context, plan, false, why_level_stays(plan));
   const std::string is_final =
       "level " + to +
       ". That is final: members of older releases of raftcs can no longer participate";

@@ -95,15 +95,16 @@ class Procedures(unittest.TestCase):
             self.loads[name] = Load(name, client, gateway)
             self.programs.callback(self.loads[name].stop)
 
-    def fill(self):
+    def fill(self, share):
+        quota_bytes = QUOTA_BYTES[share]
         self.site.wait('the services', lambda: set(SERVICES) <= set(
             self.site.shell('raftcs service list').split()))
         for name, percent in PERCENTS.items():
-            rows = QUOTA_BYTES // 100 // (ROW_BYTES + 18)
+            rows = quota_bytes // 100 // (ROW_BYTES + 18)
             self.site.shell(f'raftcs invoke {name} fill {rows * percent // 4} {ROW_BYTES}\n' * 4)
         quota = self.ask('table quota')
-        self.assertEqual((quota['enforced'], quota['quota_bytes']), (True, QUOTA_BYTES))
-        self.assertAlmostEqual(quota['used_bytes'] / QUOTA_BYTES, 0.75, delta=0.01)
+        self.assertEqual((quota['enforced'], quota['quota_bytes']), (True, quota_bytes))
+        self.assertAlmostEqual(quota['used_bytes'] / quota_bytes, 0.75, delta=0.01)
 
     def restart_members(self, change):
         caught_up = Section('restart-and-upgrade', 'Restart a cluster node by node').quote(
@@ -126,7 +127,7 @@ class SecuredCluster(Procedures):
             self.site.releases[node] = support.EARLIER_BUILDS[-1]
         self.site.bootstrap()
         self.site.shell(use_keys)
-        self.fill()
+        self.fill('fifth')
         self.start_programs()
         self.counters = self.site.load(2)  # so the log never stands still during the restarts
         self.addCleanup(self.counters.end)
@@ -318,7 +319,7 @@ class SecuredCluster(Procedures):
 class ClusterWithoutKeys(Procedures):
     def test_no_call_fails(self):
         self.site.bootstrap()
-        self.fill()
+        self.fill('third')
         self.start_programs(key=None)
         self.follow(self.secure)
 

@@ -92,6 +92,7 @@ class Installation(Installed):
     def test_building(self):
         for name, example in (('program.c', 'poll_loop.c'), ('tickets.c', 'tickets.c')):
             shutil.copy(os.path.join(ROOT, 'examples', example), os.path.join(self.folder, name))
+        self.script(blocks(self.page, 'With pkg-config', 'sh')[0])
         self.script(blocks(self.page, 'Static linking', 'sh')[0])
         found, source, *_, target, plugin = filter(
             None, blocks(self.page, 'From CMake', 'cmake')[0].splitlines())

@@ -157,25 +157,30 @@ void Cluster::told_too_late() {
   why << "no end " << end_bound() / kNsPerMs << " ms after healing: clients "
       << (clients_done() ? "done" : "not done") << ", operations "
       << (operations_done() ? "done" : "not done") << ";";
-  if (!log_.empty()) why << " committed up to " << log_.back().index.value << ";";
+  fail(why.str() + describe_nodes() + who_waits() + tables_.unfinished() +
+       (probed_.empty() ? "" : unhealthy_replica()));
+}
+
+std::string Cluster::describe_nodes() {
+  std::ostringstream text;
+  if (!log_.empty()) text << " committed up to " << log_.back().index.value << ";";
   for (auto& n : nodes_)
     if (n->up) {
       server::Info i = n->node->info();
-      why << " node " << n->id.value << (n->frozen != Frozen::no ? " (frozen)" : "") << " term "
-          << i.term.value << " commit " << i.commit.value << " applied " << i.applied.value
-          << (i.leads ? " leads" : "") << (n->node->serving() ? " and serves;" : ";");
+      text << " node " << n->id.value << (n->frozen != Frozen::no ? " (frozen)" : "") << " term "
+           << i.term.value << " commit " << i.commit.value << " applied " << i.applied.value
+           << (i.leads ? " leads" : "") << (n->node->serving() ? " and serves;" : ";");
       const auto* ledger = n->types->ledger();
-      if (ledger == nullptr) why << " it has no ledger;";
+      if (ledger == nullptr) text << " it has no ledger;";
       if (ledger != nullptr && ledger->alarm_ns != INT64_MAX)
-        why << " it owes an alarm of " << ledger->alarm_ns / kNsPerMs << " ms at "
-            << n->apply_lane->machine().time().ns / kNsPerMs << " ms;";
-      if (n->rotten || n->rots || !counts(*n)) why << " it is not whole;";
+        text << " it owes an alarm of " << ledger->alarm_ns / kNsPerMs << " ms at "
+             << n->apply_lane->machine().time().ns / kNsPerMs << " ms;";
+      if (n->rotten || n->rots || !counts(*n)) text << " it is not whole;";
       for (const raft::PeerProgress& p : n->node->raft_status().peers)
-        why << " it has node " << p.id.value << " at " << p.match.value
-            << (p.snapshotting ? ", with a snapshot;" : ";");
+        text << " it has node " << p.id.value << " at " << p.match.value
+             << (p.snapshotting ? ", with a snapshot;" : ";");
     }
-  fail(why.str() + who_waits() + tables_.unfinished() +
-       (probed_.empty() ? "" : unhealthy_replica()));
+  return text.str();
 }
 
 std::string Cluster::who_waits() {
@@ -207,9 +212,8 @@ void Cluster::phase_ended() {
   // Where a leader is stopped in the middle of a replacement, the one that leaves may have to lead
   // until that is committed, and then somebody else does (seed 8901018).
   // Leadership also follows the reports about code, and those may be out of date (seed 100287).
-  const uint64_t asked =
-      (p_.transfers || p_.drains || p_.churn ? 1 : 0) + (p_.code_changes ? 1 : 0) +
-      (p_.priorities ? 1 : 0);
+  const uint64_t asked = (p_.transfers || p_.drains || p_.churn ? 1 : 0) +
+                         (p_.code_changes ? 1 : 0) + (p_.priorities ? 1 : 0);
   // Each node that was still stopping may transfer leadership once (seed 234).
   const uint64_t terms =
       kTermsAfterHealing * (1 + asked + static_cast<uint64_t>(more)) + stops_pending_;

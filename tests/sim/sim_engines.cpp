@@ -125,9 +125,12 @@ void Cluster::settle_engines() {
       if (counts(*n)) probe_replicas(*n);
     while (now_ < probe_at_ && step()) {
     }
+    // Sessions log their activity at regular times, so an entry may be under way at each probe.
+    while (!replicas_equal() && now_ < probe_at_ + kNsPerSecond && step()) {
+    }
     unsettled = unsettled_engine();
     if (unsettled.empty() && replicas_equal()) return;
-    if (now_ >= end) fail("the engines do not settle:" + unsettled);
+    if (now_ >= end) fail("the engines do not settle:" + unsettled + describe_nodes());
   }
 }
 

@@ -515,6 +515,7 @@ class Cluster {
   DurationNs end_bound() const;
   void look_for_leader();
   std::string whom_they_follow();
+  std::string describe_nodes();
   std::string who_waits();
   static bool may_lead(const SimNode& n);
   void told_too_late();

@@ -95,11 +95,23 @@ std::optional<Bytes> SimPriorities::between_releases(const SimNode& from, NodeId
 
 // --- after healing ------------------------------------------------------------------------------
 
+// A witness can keep the quorum while too few members with a state are left to compare results.
+bool SimPriorities::can_end_trials() const {
+  size_t voters = 0, present = 0;
+  for (const raft::Member& m : members_.members) {
+    if (m.role != raft::MemberRole::voter || m.witness) continue;
+    ++voters;
+    present += cluster_.node(m.id).up && !cluster_.node(m.id).wiped;
+  }
+  return present > voters / 2;
+}
+
 // Judged by the member's health, and not by its reports to the leader.
 bool SimPriorities::can_serve(const raft::Member& member) const {
   using enum server::Trouble;
   const SimNode& n = cluster_.node(member.id);
   if (member.role != raft::MemberRole::voter || member.witness || !n.up || n.wiped) return false;
+  if (n.watch->any_on_trial() && !can_end_trials()) return false;
   if (n.node->info().health.is_ok()) return true;
   const server::Facts now = n.node->facts(n.clock.local(cluster_.now_));
   for (const server::Trouble trouble : {slow_disk, standing, nameless, contradicted, service,

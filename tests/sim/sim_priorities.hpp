@@ -27,6 +27,7 @@ class SimPriorities {
 
  private:
   bool is_old(NodeId id) const;
+  bool can_end_trials() const;
   bool can_serve(const raft::Member& member) const;
   int best_priority(NodeId without) const;
   int priority_of(NodeId id) const;

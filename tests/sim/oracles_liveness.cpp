@@ -261,6 +261,17 @@ bool Cluster::replicas_equal() {
   return true;
 }
 
+void Cluster::note_needed_logs() {
+  Index lowest;
+  if (const SimNode* leader = serving_leader()) {
+    const raft::NodeStatus status = leader->node->raft_status();
+    lowest = status.last;
+    for (const raft::PeerProgress& peer : status.peers) lowest = std::min(lowest, peer.match);
+  }
+  for (auto& n : nodes_)
+    if (n->up && lowest < n->node->raft_status().snapshot) n->log_needed_at = now_;
+}
+
 // L8, S24: when all is quiet, logs have been cut, and nobody who is frozen keeps them long. (A
 // snapshot that failed is tried again after ten seconds, which may be after the end; who was
 // removed and started again may never hear what is committed (seed 1450216). A leader keeps what
@@ -274,15 +285,11 @@ void Cluster::check_bounds() {
       return p.recently_active && p.match < s.snapshot;
     });
     if (awaited) continue;
-    if (p_.absent_bytes != 0 || p_.engines) {  // only the leader knows who lacks the entries
-      SimNode* const leader = serving_leader();
-      const auto lacks = [&](const raft::PeerProgress& p) { return p.match < s.snapshot; };
-      const auto has_just_returned = [&](const auto& other) {  // the next heartbeat says so
-        return now_ - other->started_at < static_cast<DurationNs>(p_.election_ms) * kNsPerMs;
-      };
-      if (leader == nullptr || std::ranges::any_of(leader->node->raft_status().peers, lacks) ||
-          (n.get() != leader && std::ranges::any_of(nodes_, has_just_returned)))
-        continue;
+    if (keeps_log_for_absent()) {
+      // Only the leader knows who lacks the entries. A follower learns it from the next heartbeat.
+      const DurationNs news_ns =
+          n.get() == serving_leader() ? 0 : static_cast<DurationNs>(p_.election_ms) * kNsPerMs;
+      if (now_ - std::max(n->log_needed_at, n->started_at) <= news_ns) continue;
     }
     const uint64_t held = s.last.value + 1 - s.first.value;
     const uint64_t most = 2 * p_.snapshot_entries + p_.trailing_entries + 50;

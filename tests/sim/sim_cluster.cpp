@@ -269,6 +269,7 @@ bool Cluster::step() {
   now_ = item.at;
   ++report_.events;
   item.what();
+  if (healed_ && keeps_log_for_absent()) note_needed_logs();
   if (p_.planted) planted_failure();
   return true;
 }

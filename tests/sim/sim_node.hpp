@@ -88,6 +88,7 @@ struct SimNode : test::NodeProcess {
   bool lacks_plugin = false;  // it stands, and somebody brings the newer file
   bool in_doubt = false;      // its state machine failed in the middle of something
   Mono no_snapshot_until;     // global; its state machine failed in one
+  Mono log_needed_at;         // global; a peer last lacked entries that its snapshot covers
   Mono disk_retry_until;      // global; a snapshot did not fit on the disk
   bool wiped = false;         // out of the cluster for good
   Mono lost_at;               // global; its last data loss, or a later reply from before that

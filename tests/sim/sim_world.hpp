@@ -531,6 +531,8 @@ class Cluster {
   void change_access(const std::string& service);  // sim_access.cpp
   void stay_calm();
   double touches_per_second(const SimNode& leader);
+  bool keeps_log_for_absent() const { return p_.absent_bytes != 0 || p_.engines; }
+  void note_needed_logs();
   void check_bounds();
   void check_replay();
   void check_program_order();

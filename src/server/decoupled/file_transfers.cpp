@@ -118,7 +118,9 @@ void FileTransfers::took(ServiceNum service, Wanted&& wanted) {
   const raft::Entry* entry = node_.raft.entry(snapshot.index);
   const bool is_in_log = snapshot.index <= node_.raft.commit_index() ||
                          (entry != nullptr && entry->term == snapshot.term);
-  if (!is_in_log) return write_chunk(SnapshotWriteChunk(install_->last).write);
+  // If Raft has begun to receive another snapshot, this one must not displace that install.
+  if (!is_in_log && incoming_ == snapshot)
+    return write_chunk(SnapshotWriteChunk(install_->last).write);
   end_install();
   node_.raft.snapshot_chunk_lost(snapshot, node_.now);
 }
@@ -305,6 +307,7 @@ void FileTransfers::go_on(ServiceNum service, Wanted& wanted, Mono now) {
 // --- installing a snapshot that references state files ------------------------------------------
 
 void FileTransfers::write_chunk(raft::Effects::WriteChunk&& write) {
+  incoming_ = write.chunk.meta;
   SnapshotWriteChunk job{std::move(write), {}};
   if (job.write.chunk.last) job.staying = replicas_.staying();
   node_.out.snapshot.push_back(std::move(job));

@@ -151,6 +151,7 @@ class FileTransfers {
   uint64_t count_ = 0;
   std::map<ServiceNum, Wanted> wanted_;
   std::optional<Install> install_;
+  raft::SnapshotMeta incoming_;   // of the last chunk that went to the snapshot thread
   std::set<ServiceNum> corrupt_;  // until repaired, also if a snapshot interrupts the repair
   uint64_t in_flight_bytes_ = kSmallestPartBytes;  // limit for the parts of all services together
   FileHolds holds_;

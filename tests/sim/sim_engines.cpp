@@ -75,9 +75,20 @@ std::string Cluster::engine_leftover(SimNode& n) {
   const std::unique_ptr<SimDisk> disk = n.disk.clone();  // without the faults that are armed
   const std::string& directory = n.options.data_dir;
   std::map<ServiceNum, Index> latest = n.apply_lane->machine().bases();
-  // A large snapshot does not follow each checkpoint, and keeps the one that it references.
+  const auto names = disk->list(directory);
+  // A large snapshot does not follow each checkpoint, and keeps the one that it references. The
+  // next one would also copy the engines' backlogs.
   const std::optional<raft::SnapshotMeta> snapshot = n.dir->latest_snapshot();
-  if (snapshot && snapshot->size > n.options.bounds.small_snapshot_bytes) {
+  uint64_t snapshot_bytes = snapshot ? snapshot->size : 0;
+  for (const std::string& name : *names) {
+    if (!files::is_directory_root(name) || !latest.contains(service_of_root(name))) continue;
+    for (const rsm::Beginning& each : n.apply_lane->machine().beginnings(service_of_root(name)))
+      for (const rsm::BacklogEntry& entry : each.work) snapshot_bytes += entry.bytes();
+  }
+  const bool is_large = snapshot_bytes > n.options.bounds.small_snapshot_bytes;
+  if (is_large && !snapshot) {
+    for (auto& [service, at] : latest) at = {};
+  } else if (is_large) {
     const auto reader = n.dir->open_snapshot(snapshot->index);
     if (!reader) return reader.status().text();
     const auto contents = rsm::contents_of_snapshot(
@@ -86,7 +97,6 @@ std::string Cluster::engine_leftover(SimNode& n) {
     for (const auto& each : contents->services)  // at 0 before its first checkpoint
       if (latest.contains(each.num)) latest[each.num] = each.base_at;
   }
-  const auto names = disk->list(directory);
   for (const std::string& name : *names) {
     if (!files::is_directory_root(name)) continue;
     const ServiceNum service = service_of_root(name);

@@ -172,9 +172,10 @@ SimNode* SimPriorities::await_best(const std::string& after, DurationNs bound_ns
 
 // Another member of the same priority may lead, and learns only later that this one is ready again.
 // A new leader needs a moment to hear of all voters, before it can choose among them.
-SimNode* SimPriorities::await_return(const std::string& after) {
+SimNode* SimPriorities::await_return(const std::string& after, DurationNs backoff_ns) {
   pass(server::kReportLifetimeNs * 10 / 9);
-  if (await_best(after, kPriorityCheckNs + 2 * cluster_.election_max()) == nullptr) return nullptr;
+  const DurationNs bound_ns = backoff_ns + kPriorityCheckNs + 2 * cluster_.election_max();
+  if (await_best(after, bound_ns) == nullptr) return nullptr;
   pass(cluster_.election_max());
   return await_best(after, correction_ns());
 }
@@ -275,8 +276,10 @@ bool SimPriorities::check() {
     leader = await_return("after a drain has ended");
   }
   if (leader != nullptr && can_hand_over()) {
+    // Release 0.8 announces no stop, and may lead too early and hand back. The pause then doubles.
+    const bool may_hand_back = is_old(leader->id) && cluster_.p_.slow_starts;
     restart(*leader);
-    leader = await_return("after a restart");
+    leader = await_return("after a restart", may_hand_back ? 2 * kPriorityCheckNs : 0);
     cluster_.hit("the best member was drained and restarted");
   }
   if (leader != nullptr && can_hand_over() && cluster_.p_.churn) replace(*leader);

@@ -34,7 +34,7 @@ class SimPriorities {
   void pass(DurationNs time_ns);
   bool await(const std::string& what, DurationNs bound_ns, const std::function<bool()>& condition);
   SimNode* await_best(const std::string& after, DurationNs bound_ns);
-  SimNode* await_return(const std::string& after);
+  SimNode* await_return(const std::string& after, DurationNs backoff_ns = 0);
   DurationNs correction_ns() const;
   SimNode* check_stays(SimNode* leader);
   void check_successor(const SimNode& former, const std::string& cause);

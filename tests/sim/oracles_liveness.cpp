@@ -22,6 +22,8 @@ constexpr DurationNs kFounderNs = 2'300 * kNsPerMs;
 // within 3 s. Both are on the slowest of clocks.
 constexpr DurationNs kLateMemberNs = 37 * kNsPerSecond;
 constexpr uint64_t kSmallAppendBytes = 1024;
+constexpr uint64_t kSmallApplyWindowBytes = 1024;  // a read of the log then holds one entry
+constexpr DurationNs kPacedNs = 200 * kNsPerSecond;  // a thousand reads
 
 }  // namespace
 
@@ -112,8 +114,11 @@ DurationNs Cluster::end_bound() const {
       std::ranges::any_of(nodes_, [](const auto& n) { return n->frozen == Frozen::stands; });
   const DurationNs late_member =
       (is_bootstrapping && lacks_member) || may_lack_report ? kLateMemberNs : 0;
+  // A member pauses between reads of its log while a decoupled service is behind.
+  const bool is_paced = p_.services && p_.bounds.apply_window_bytes < kSmallApplyWindowBytes;
+  const DurationNs paced_ns = is_paced ? kPacedNs : 0;
   return 15 * kNsPerSecond + 15 * election_max() + claims + sending + searching + catching_up_ns_ +
-         300 * (p_.delay_mean_ns + p_.disk_mean_ns) + replica_recovery() + late_member;
+         300 * (p_.delay_mean_ns + p_.disk_mean_ns) + replica_recovery() + late_member + paced_ns;
 }
 
 // L1, at every event.

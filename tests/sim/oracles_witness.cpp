@@ -75,8 +75,10 @@ void Cluster::check_leads_with_confirmed(const SimNode& n, const raft::NodeStatu
 // WT-01, WT-04. Requires: n reports that a minority may fail. After the loss of any minority of the
 // voters, some node must be electable, and every electable node must have all committed entries.
 void Cluster::check_promise(const SimNode& n) {
+  // A leader's timeouts stand still while its machine is suspended.
   for (const auto& lost : nodes_)
-    if (lost->wiped && !votes_again(*lost, n) && now_ > lost->lost_at + 2 * election_max())
+    if (lost->wiped && !votes_again(*lost, n) &&
+        now_ > std::max(lost->lost_at, n.paused_until) + 2 * election_max())
       return fail("leader " + to_string(n.id) + " says that a minority may fail, and node " +
                   to_string(lost->id) + " is lost already");
   // A claim that comes too early is wrong only at first, so a new one is always checked.

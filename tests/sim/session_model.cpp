@@ -353,7 +353,7 @@ rsm::Reply SessionModel::decide(Session& s, const rsm::Command& op, const rsm::T
     return reply;
   } else {
     if (!ran_.insert({op.session.value, op.id.value}).second) broken_ = "an id ran twice";  // X1
-    has_run_passed_id_ |= level_ >= rsm::kLevelOrder && op.id < s.info.highest_request;
+    if (level_ >= rsm::kLevelOrder && op.id < s.info.highest_request) reordered_.insert(s.info.id);
     if (level_ < rsm::kLevelOrder && op.id < s.resumed_after) promises_order_ = false;
     s.info.highest_request = std::max(s.info.highest_request, op.id);
     const size_t at = expected_.back().replies.size();

@@ -81,7 +81,8 @@ class SessionModel {
   const std::vector<std::pair<SessionNum, LedgerOp>>& order() const { return order_; }
   // False if the reply cache refused a command at a feature level that lets others overtake it.
   bool promises_order() const { return promises_order_; }
-  bool has_run_passed_id() const { return has_run_passed_id_; }  // from level 8
+  // The sessions in which a command ran after one with a higher request id, from level 8.
+  const std::set<Uuid>& reordered() const { return reordered_; }
 
   // For table services (session_model_tables.cpp).
   void set_observer(TransactionObserver* observer) { observer_ = observer; }
@@ -176,7 +177,7 @@ class SessionModel {
   TransactionObserver* observer_ = nullptr;
   std::vector<std::pair<SessionNum, LedgerOp>> order_;
   bool promises_order_ = true;
-  bool has_run_passed_id_ = false;
+  std::set<Uuid> reordered_;
   struct Service {
     std::string name;  // empty: it was dropped
     std::string type;

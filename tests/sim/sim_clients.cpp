@@ -1,6 +1,8 @@
 // sim_clients.cpp: clients: what they ask, what they are told.
 #include <algorithm>
+#include <utility>
 
+#include "client/token.hpp"
 #include "raftcs.h"
 #include "sim/engine_machine.hpp"
 #include "sim/sim_world.hpp"
@@ -122,6 +124,11 @@ void Cluster::resume_all(uint32_t c, const client::Engine& before) {
       s.last_push_position = s.token_push_position;
       Status status = client.engine->resume(s.handle, s.token, time_of(c));
       if (!status.is_ok()) return fail("a token is refused: " + status.text());
+      // A new command with the same contents would get the id of one that is left out.
+      const auto is_command = [this](const auto& each) { return !records_[each.second].is_query; };
+      if (std::cmp_less(std::ranges::count_if(s.open, is_command),
+                        client::decode_token(s.token)->unanswered.size()))
+        resumed_in_part_.insert(s.token_session);
     } else {
       client.engine->open(s.handle, time_of(c));
     }

@@ -86,9 +86,9 @@ std::string Cluster::engine_leftover(SimNode& n) {
       for (const rsm::BacklogEntry& entry : each.work) snapshot_bytes += entry.bytes();
   }
   const bool is_large = snapshot_bytes > n.options.bounds.small_snapshot_bytes;
-  if (is_large && !snapshot) {
+  if (is_large)  // the snapshot may not have the service yet
     for (auto& [service, at] : latest) at = {};
-  } else if (is_large) {
+  if (is_large && snapshot) {
     const auto reader = n.dir->open_snapshot(snapshot->index);
     if (!reader) return reader.status().text();
     const auto contents = rsm::contents_of_snapshot(

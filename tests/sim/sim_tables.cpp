@@ -229,7 +229,11 @@ void SimTables::heal() {
 
 // T12
 std::string SimTables::unfinished() {
-  if (const std::string task = oracle_.pending_task(); !task.empty())
+  // A halted voter can keep different builds protected, and no leader may then have both codes.
+  const bool may_lack_code =
+      packaging_ == Packaging::own_builds && cluster_.p_.tables > 1 &&
+      std::ranges::any_of(cluster_.nodes_, [](auto& n) { return n->frozen == Frozen::stands; });
+  if (const std::string task = oracle_.pending_task(); !task.empty() && !may_lack_code)
     return " " + task + " of a table service has not run;";
   for (const auto& [id, host] : hosts_) {
     if (!cluster_.counts(cluster_.node(id))) continue;

@@ -634,6 +634,7 @@ class Cluster {
   Index told_index_;   // the highest index
   uint64_t next_op_ = 0;
   std::set<std::pair<uint32_t, uint64_t>> named_again_;  // commands that were submitted twice
+  std::set<Uuid> resumed_in_part_;  // sessions whose process has left out a command of its token
   SimTables tables_{*this};
   SimPriorities priorities_{*this};
 };

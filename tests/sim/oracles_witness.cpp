@@ -17,10 +17,10 @@ constexpr double kPromisesHeld = 0.02;  // the fraction of the leader's claims t
 
 // A readmitted member votes as soon as its log names its new disk, even if the entry that promotes
 // it has not arrived yet (EL-17).
-bool votes_again(const SimNode& n, const SimNode& leader) {
+bool is_missed(const SimNode& n, const SimNode& leader) {
   const raft::Member* member = raft::find_member(leader.node->raft().membership(), n.id);
-  return n.up && n.node->raft().disk_is_named() && member != nullptr &&
-         member->role == raft::MemberRole::voter && member->incarnation == n.incarnation;
+  if (member == nullptr || member->role != raft::MemberRole::voter) return false;
+  return !n.up || !n.node->raft().disk_is_named() || member->incarnation != n.incarnation;
 }
 
 }  // namespace
@@ -77,7 +77,7 @@ void Cluster::check_leads_with_confirmed(const SimNode& n, const raft::NodeStatu
 void Cluster::check_promise(const SimNode& n) {
   // A leader's timeouts stand still while its machine is suspended.
   for (const auto& lost : nodes_)
-    if (lost->wiped && !votes_again(*lost, n) &&
+    if (lost->wiped && is_missed(*lost, n) &&
         now_ > std::max(lost->lost_at, n.paused_until) + 2 * election_max())
       return fail("leader " + to_string(n.id) + " says that a minority may fail, and node " +
                   to_string(lost->id) + " is lost already");

@@ -106,7 +106,8 @@ std::string Cluster::engine_leftover(SimNode& n) {
       return root + "/" + found;
     const auto ids = files::DirectoryRoot{root}.checkpoints(*disk);
     for (const files::CheckpointId& id : *ids)
-      if (!latest.contains(service) || id.index < latest.at(service).value)
+      if (!latest.contains(service) || (id.index < latest.at(service).value &&
+                                        !n.unused_fetches.contains({service, Index(id.index)})))
         return files::DirectoryRoot{root}.checkpoint(id);
     if (ids->size() > 1) hit("an unused checkpoint waited for the next one");
   }

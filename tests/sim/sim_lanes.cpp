@@ -187,6 +187,8 @@ void Cluster::run_apply_lane(SimNode& n) {
     if (done->has_dropped_tables) hit("tables were dropped for a snapshot");
     check_applied(n, *done);
     if (done->restored) hit("a state was restored");
+    if (!n.unused_fetches.empty())
+      for (const auto& base : n.apply_lane->machine().bases()) n.unused_fetches.erase(base);
     n.apply_busy = false;
     ++n.unreported_applies;
     report(n, &n.apply_told, [this, &n, done] {
@@ -222,6 +224,9 @@ void Cluster::run_apart(SimNode& n, ServiceNum service) {
       apart.fails_until = now_ + static_cast<DurationNs>(faults_.between(1, 40'000)) * kNsPerMs;
       refuse_later(service, apart.fails_until - now_);
     }
+    for (const server::ServiceJob& job : apart.jobs)
+      if (const auto* files = std::get_if<server::ApplyFiles>(&job); files && files->begins)
+        n.unused_fetches.emplace(service, files->at);
     spares_fail_ = faulty_ && now_ < apart.fails_until;
     with_replica_fault(0.03, [&] { apart.lane->run(&apart.jobs, done.get()); });
     spares_fail_ = false;

@@ -36,6 +36,17 @@ bool needs_a_nameless_witness(const Membership& current, const Membership& next)
          voter_sets(next).incoming != voter_sets(current).incoming;
 }
 
+// An initial member that came late votes only once a configuration names its disk. Only a leader
+// can write that, so no election may need the member before.
+bool needs_a_nameless_voter(const Membership& current, const Membership& next) {
+  const VoterSets before = voter_sets(current), voters = voter_sets(next);
+  const auto can_vote = [&](NodeId id) {
+    const Member* member = find_member(next, id);
+    return !before.contains(id) || member == nullptr || !member->incarnation.is_zero();
+  };
+  return names_disks(current) && voters != before && !has_quorum(voters, can_vote);
+}
+
 // A witness that came later votes only when it has the configuration that names its disk. Without
 // a leader nobody tells it, so where no leader can be elected without it, it must know before.
 bool needs_an_untold_witness(const Leader& lead, const Membership& current, Index current_at,
@@ -64,6 +75,7 @@ Refusal Node::Impl::propose_membership(const Membership& membership_wanted, Inde
     return Refusal::invalid;
   if (!options_.incarnation.is_zero() &&
       (needs_a_nameless_witness(membership(), membership_wanted) ||
+       needs_a_nameless_voter(membership(), membership_wanted) ||
        needs_an_untold_witness(*lead, membership(), membership_index(), membership_wanted)))
     return Refusal::membership_pending;
   Bytes payload = encode_membership(membership_wanted);

@@ -135,7 +135,31 @@ TEST_F(Catalogue, MB_08_WhoIsRemovedAndAddedAgainBeginsAtNothing) {
   EXPECT_EQ(status().peers[0].match, Index());
 }
 
-// A priority delays an election and never prevents one: three levels above cost three timeouts.
+TEST_F(Catalogue, MB_08_NoChangeLetsElectionsDependOnAnUnnamedDisk) {
+  Membership members = three();
+  for (uint8_t id : {1, 2}) members.members[id - 1u].incarnation.bytes[0] = id;
+  options_.incarnation = members.members[0].incarnation;
+  BootImage image;
+  image.hard_state.term = Term(1);
+  image.entries = {config_entry(1, 1, members)};
+  node_.emplace(options_, std::move(image), now_);
+  lead();
+  get(2, 2, ack(2));
+  const auto remove_leader = [&] {
+    Membership next = members;
+    next.members.erase(next.members.begin());
+    return node_->propose_membership(next, now_, nullptr, nullptr);
+  };
+  ASSERT_EQ(status().commit, Index(2));
+  EXPECT_EQ(remove_leader(), Refusal::membership_pending);
+  members.members[2].incarnation.bytes[0] = 3;
+  ASSERT_EQ(node_->propose_membership(members, now_, nullptr, nullptr), Refusal::none);
+  flush();
+  persist();
+  get(2, 2, ack(3));
+  EXPECT_EQ(remove_leader(), Refusal::none);
+}
+
 // Simulator seed 200696: back with an empty disk and taken in as a learner, a node sought election
 // by the configuration before, in which its id was a voter's.
 TEST_F(Catalogue, MB_08_AnOldConfigurationIsNoReasonToLeadForAnotherDisk) {
@@ -159,6 +183,7 @@ TEST_F(Catalogue, MB_08_AnOldConfigurationIsNoReasonToLeadForAnotherDisk) {
   }
 }
 
+// A priority delays an election and never prevents one: three levels above cost three timeouts.
 TEST_F(Catalogue, PriorityOrdersElectionsAndNeverPreventsOne) {
   Membership m = three();
   m.members[1].priority = 120;

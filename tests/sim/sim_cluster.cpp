@@ -174,7 +174,10 @@ void Cluster::lose_power(SimNode& n) {
 
 void Cluster::come_back(SimNode& n) {
   const uint64_t most = faulty_ && faults_.chance(0.1) ? 30'000 : 3'000;
-  after(static_cast<DurationNs>(faults_.below(most)) * kNsPerMs, [this, &n, life = n.life] {
+  const DurationNs down_ns = static_cast<DurationNs>(faults_.below(most)) * kNsPerMs;
+  // A stop that began before the healing may end after it, and a leader may need this node.
+  if (!faulty_ && leader_at_ == Mono::never()) awake_at_ = std::max(awake_at_, now_ + down_ns);
+  after(down_ns, [this, &n, life = n.life] {
     if (!n.up && n.life == life) start(n);
   });
 }

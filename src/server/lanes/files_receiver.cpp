@@ -70,7 +70,9 @@ Result<Bytes> FilesReceiver::go_on(const ApplyFiles& job) {
   std::optional<files::CopyPart> part;
   if (job.begins) {
     end();
-    if (job.keep && !job.doubts && is_here(home_, job.at, list_)) return Bytes();
+    // An interrupted merge may have overwritten pages of a checkpoint before the member's own.
+    if (job.keep && job.at >= job.keep && !job.doubts && is_here(home_, job.at, list_))
+      return Bytes();
     RCS_TRY(begin());
   } else {
     if ((copy_ == nullptr && repair_ == nullptr) || job.round != first_.round)

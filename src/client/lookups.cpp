@@ -367,6 +367,11 @@ Queries::SessionNews Queries::on_response(Link& link, wire::QueryResponse& m, Mo
     return {};
   }
   if (here && !c.query.is_outside) s.queries.answered_at = now;
+  // The last attempt of a query that was put off has almost no time, so even an idle server may
+  // shed it. The query then expires with the reason for its wait.
+  if (m.retry_after_ms == wire::kNeverAgain && !c.last_refusal.empty() &&
+      c.deadline <= now + kClientTripNs)
+    return {};
   const bool is_put_off = m.status == RAFTCS_ERR_BUSY || m.status == RAFTCS_ERR_NOT_LEADER;
   c.last_refusal = is_put_off ? m.result : Bytes();
   if (c.watch && m.status == RAFTCS_ERR_BUSY && m.digest != 0) {  // its method has yet to run

@@ -389,6 +389,32 @@ TEST(ClientRules, ARefusedQueryTellsWhy) {  // kReasonBytesMax
   }
 }
 
+TEST(ClientRules, AQueryThatIsShedAtItsDeadlineKeepsTheReasonForItsWait) {
+  const auto end = [](DurationNs left_ns) {
+    Bound w(options_for({kA}));
+    const Mono deadline = w.now + kNsPerSecond;
+    const auto answer = [&](raftcs_status_t status, uint64_t retry_after_ms, const char* text) {
+      wire::QueryResponse r;
+      r.channel = w.ch;
+      r.correlation = w.get<wire::Query>(w.link)->correlation;
+      r.status = status;
+      r.retry_after_ms = retry_after_ms;
+      r.result = Bytes::copy(text);
+      w.give(w.link, r);
+    };
+    w.query(w.s, 1, deadline);
+    answer(RAFTCS_ERR_BUSY, 0, "no index yet");
+    w.run(deadline - w.now - left_ns);
+    answer(RAFTCS_ERR_TIMED_OUT, wire::kNeverAgain, "overloaded");
+    w.run(left_ns + kMs);
+    return *w.event(EventKind::query_reply);
+  };
+  const Event expired = end(kMs);
+  EXPECT_EQ(expired.status, RAFTCS_ERR_TIMED_OUT);
+  EXPECT_TRUE(expired.text.ends_with("no index yet")) << expired.text;
+  EXPECT_EQ(end(200 * kMs).status, RAFTCS_ERR_BUSY);
+}
+
 TEST(ClientRules, QRY09_StaleQueriesNeedNoSession) {
   World w;
   const SessionHandle s = w.engine.add(options_for({kA}));

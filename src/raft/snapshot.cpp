@@ -97,6 +97,7 @@ void Node::Impl::cut_log(bool later) {
       const SnapshotMeta& sent = p.snapshot.meta;
       const bool is_receiving = p.mode == Progress::Mode::snapshot;
       const Index has = is_receiving ? sent.index : p.match;
+      if (has < options_.cut_through) continue;  // its next entries cannot be sent
       const uint64_t bytes = retains ? log_.bytes_from(has.next()) : log_.bytes();
       const bool is_little = bytes <= std::max(options_.held_bytes, 2 * sent.size);
       const bool is_held = is_little && has >= log_.base().index;

@@ -136,6 +136,25 @@ TEST_F(RetainedLog, NeverIncludesEntriesThatCannotBeRead) {
   EXPECT_EQ(first(), 13u);
 }
 
+TEST_F(RetainedLog, EntriesThatCannotBeReadAreNotHeldForTheReceiverOfASnapshot) {
+  lead_with({});
+  commit(1);
+  take_snapshot();
+  ASSERT_EQ(first(), 4u);
+  AppendResponse refusal;
+  refusal.rejected = Index(3);
+  refusal.hint_index = Index(2);
+  refusal.hint_term = Term(2);
+  get(3, 2, refusal);
+  ASSERT_TRUE(status().peers.back().snapshotting);
+  for (int i = 0; i < 2; ++i) node_->propose(Bytes::copy("x"), now_, nullptr, nullptr);
+  commit(0);
+  take_snapshot();
+  ASSERT_EQ(first(), 4u);
+  node_->entries_failed({NodeId(2), Index(4), Index(5)}, true, now_);
+  EXPECT_EQ(first(), 6u);
+}
+
 TEST_F(RetainedLog, AFollowerKeepsWhatTheLeaderNames) {
   follow_with(ample_);
   EXPECT_EQ(first(), 3u);

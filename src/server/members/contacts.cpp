@@ -190,11 +190,13 @@ void Contacts::disk_is_known(const wire::PeerEnvelope& e, const wire::PeerContac
     return;
   }
   const raft::Member* witness = raft::find_member(node_.raft.membership(), e.from);
-  if (e.cluster != node_.identity.cluster || witness == nullptr ||
-      witness->incarnation != e.incarnation || c.disk.is_zero() || c.about == e.from ||
-      c.index <= node_.raft.status().membership_index ||
-      raft::find_member(node_.raft.membership(), c.about) == nullptr)
+  const raft::Member* member = raft::find_member(node_.raft.membership(), c.about);
+  if (e.cluster != node_.identity.cluster || witness == nullptr || member == nullptr ||
+      c.disk.is_zero() || c.about == e.from || c.index <= node_.raft.status().membership_index)
     return;
+  // Where the configuration names neither disk, a restart would accept the new one anyway.
+  const bool are_unnamed = witness->incarnation.is_zero() && member->incarnation.is_zero();
+  if (are_unnamed ? !has_known_disk(e, now) : witness->incarnation != e.incarnation) return;
   const auto [it, fresh] = vouched_.insert_or_assign(c.about, c.disk);
   if (fresh)
     node_.log_line(RAFTCS_LOG_INFO, "node " + to_string(c.about) +

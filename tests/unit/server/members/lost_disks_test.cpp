@@ -122,6 +122,25 @@ TEST_F(MembershipTest, MB_08_WhoWasAwayLearnsFromOthersThatTheLeaderHasAnotherDi
   EXPECT_EQ(leader(), lost) << "nobody else had to lead for it";
 }
 
+// The first configuration names no disk, so an empty member knows only those that it saw first.
+TEST_F(MembershipTest, MB_08_AnEmptyMemberAcceptsALeaderWhoseFormerDiskItHasSeen) {
+  found(5);
+  bind();
+  const uint64_t lead = leader();
+  const uint64_t empty = lead % 5 + 1, next = empty % 5 + 1;
+  ASSERT_TRUE(c().admin(lead, "transfer", json{{"to", next}}.dump()).status.is_ok());
+  lose_disks({empty});
+  c().run(kNsPerSecond);
+  c().isolate(empty);
+  lose_disks({next});
+  must({replace(next, next)});
+  ASSERT_TRUE(c().admin(leader(), "transfer", json{{"to", next}}.dump()).status.is_ok());
+  ASSERT_EQ(leader(), next);
+  c().isolate(empty, false);
+  must({replace(empty, empty)});
+  EXPECT_EQ(voters().size(), 5u);
+}
+
 // Each member gets a new disk, one after the other. The last one reads the log from its beginning,
 // where configurations name the disks that the others had. Nobody is left who has the one it had
 // then, so nobody can tell it otherwise (simulator seed 9031037).

@@ -308,6 +308,7 @@ struct SnapshotReadChunk {
 struct SnapshotWriteChunk {
   raft::Effects::WriteChunk write;
   std::map<ServiceNum, Index> staying;  // with the last one: see Replicas::staying()
+  std::set<ServiceNum> fetched;         // likewise: services whose files came for this snapshot
 };
 struct ScrubRead {  // a slice: so many bytes at most, for others wait behind it
   storage::ScrubTarget target;

@@ -308,8 +308,11 @@ void FileTransfers::go_on(ServiceNum service, Wanted& wanted, Mono now) {
 
 void FileTransfers::write_chunk(raft::Effects::WriteChunk&& write) {
   incoming_ = write.chunk.meta;
-  SnapshotWriteChunk job{std::move(write), {}};
+  SnapshotWriteChunk job{std::move(write), {}, {}};
   if (job.write.chunk.last) job.staying = replicas_.staying();
+  if (job.write.chunk.last && install_ && install_->is_of(incoming_))
+    for (const auto& [service, at] : install_->states)
+      if (!install_->lacking.contains(service)) job.fetched.insert(service);
   node_.out.snapshot.push_back(std::move(job));
 }
 

@@ -87,9 +87,14 @@ Result<std::vector<ServiceFiles>> SnapshotLane::lacking(const SnapshotWriteChunk
   if (!contents) return lacks;  // who writes it will find what is wrong
   for (const ServiceFiles& each : files_named_in(*contents)) {
     const auto staying = job.staying.find(each.service);
-    const bool may_go = staying != job.staying.end() && staying->second != each.at;
+    // A replica's next checkpoint deletes the others. And an older one's label does not prove its
+    // pages, because an interrupted merge may have overwritten them.
+    const bool is_reliable = staying != job.staying.end()
+                                 ? staying->second == each.at
+                                 : each.list.is_directory() || job.fetched.contains(each.service);
     const auto reader = files_.reopen(each.service, each.id());
-    if (may_go || !reader || (*reader)->list().digest != each.list.digest) lacks.push_back(each);
+    if (!is_reliable || !reader || (*reader)->list().digest != each.list.digest)
+      lacks.push_back(each);
   }
   return lacks;
 }

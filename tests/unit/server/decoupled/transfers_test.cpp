@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <string>
 
+#include "server/lanes/snapshot_lane.hpp"
 #include "server/recovery/files_check.hpp"
 #include "tests/unit/server/backup_files.hpp"
 #include "tests/unit/server/state_files_fixture.hpp"
@@ -165,6 +166,60 @@ TEST_F(Transfers, MergingResumesWhenTheReceiverOfASnapshotStaysDown) {
   write_and_merge();
   c().run(40 * kNsPerSecond);
   EXPECT_TRUE(merges(leader()));
+}
+
+// --- installing a snapshot ----------------------------------------------------------------------
+
+class LateFiles : public Transfers, public testing::WithParamInterface<uint64_t> {};
+
+// The files of the first leader's snapshot arrive while the next leader's waits for a slow disk.
+TEST_P(LateFiles, DoNotDisplaceTheNextSnapshot) {
+  const uint64_t first = leader(), late = first % 3 + 1, second = late % 3 + 1;
+  c().kill(late);
+  write_and_merge();
+  c().limit_bandwidth(late, GetParam());
+  c().start(late);
+  const auto is_fetching = [&] {
+    return std::ranges::any_of(c().lines(late), [](const std::string& line) {
+      return line.ends_with("fetching its state files");
+    });
+  };
+  ASSERT_TRUE(c().run_until(is_fetching, 5 * kNsPerSecond));
+  c().slow_snapshots(late, 2 * kNsPerSecond);
+  note(6, 10 * kMs, 300);
+  ask(second, "snapshot", {{"checkpoint", false}});
+  ask(first, "transfer", {{"to", second}});
+  c().run(10 * kNsPerSecond);
+  c().slow_snapshots(late, 0);
+  EXPECT_TRUE(catches_up(late, 20));
+}
+
+INSTANTIATE_TEST_SUITE_P(BytesPerSecond, LateFiles, testing::Values(30'000, 60'000, 120'000));
+
+// Its files may have the right label, and yet pages of a later checkpoint.
+TEST_F(Transfers, ALocalCheckpointCountsOnlyIfItIsTheLatestOrWasFetched) {
+  write_and_merge();
+  const uint64_t id = follower();
+  c().kill(id);
+  const auto dir = storage::DataDir::open(c().disk(id), "/data", {}, nullptr);
+  ASSERT_TRUE(dir.is_ok());
+  server::SnapshotLane lane(**dir, c().disk(id), "/data");
+  server::SnapshotWriteChunk job;
+  raft::SnapshotChunk& chunk = job.write.chunk;
+  chunk.meta = *(*dir)->latest_snapshot();
+  chunk.data = (*dir)->read_snapshot_chunk(chunk.meta.index, 0, chunk.meta.size)->data;
+  chunk.last = true;
+  const auto lacks = [&] {
+    server::SnapshotJob copy = job;
+    return std::get<server::SnapshotChunkWritten>(lane.run(copy, [] { return false; })).lacks;
+  };
+  const std::map<ServiceNum, Index> all = lacks();
+  ASSERT_EQ(all.size(), 1u);
+  job.staying = all;
+  EXPECT_TRUE(lacks().empty());
+  job.staying.clear();
+  job.fetched = {all.begin()->first};
+  EXPECT_TRUE(lacks().empty());
 }
 
 // --- corruption ---------------------------------------------------------------------------------

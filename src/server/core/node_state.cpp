@@ -176,6 +176,7 @@ std::vector<NodeId> NodeState::peers_with_state() const {
 }
 
 void NodeState::send_contact(NodeId link, NodeId to, const wire::PeerContact& contact) {
+  if (has(Trouble::failed)) return;  // S21
   const wire::PeerEnvelope envelope{identity.cluster, identity.node, to, identity.incarnation};
   out.peer_frames.push_back({link, wire::encode_peer_contact(envelope, contact)});
 }

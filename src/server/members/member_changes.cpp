@@ -326,7 +326,11 @@ bool MemberChanges::propose(MemberOp& op, const MemberPlan& plan, Mono now) {
     end({RAFTCS_ERR_INTERNAL, "consensus refuses the configuration"});
     return true;
   }
-  op.text = "waits for another configuration or a transfer of leadership to end";
+  const bool is_settled = node_.serving() && node_.raft.status().membership_settled;
+  op.text = is_settled && refusal == raft::Refusal::membership_pending
+                ? "waits until the leader has reached each initial voter and witness that the new "
+                  "majority needs: start the members that are missing"
+                : "waits for another configuration or a transfer of leadership to end";
   return false;  // tried again
 }
 

@@ -62,6 +62,8 @@ DurationNs Cluster::leader_bound() const {
 // one entry or a few, with a part of a second on its way (seed 1704136).
 DurationNs Cluster::catching_up() const {
   const uint64_t per_append = p_.append_bytes > kSmallAppendBytes ? p_.append_entries : 1;
+  const uint64_t in_flight =
+      p_.bounds.inflight_bytes_max > 2 * kSmallAppendBytes ? p_.appends_max : 1;
   uint64_t newest = 0, oldest = std::numeric_limits<uint64_t>::max();
   for (const auto& n : nodes_) {
     if (n->witness) continue;
@@ -69,7 +71,7 @@ DurationNs Cluster::catching_up() const {
     newest = std::max(newest, last);
     oldest = std::min(oldest, last);
   }
-  const auto rounds = static_cast<DurationNs>((newest - oldest) / (p_.appends_max * per_append));
+  const auto rounds = static_cast<DurationNs>((newest - oldest) / (in_flight * per_append));
   return rounds * (2 * p_.delay_mean_ns + p_.disk_mean_ns);
 }
 

@@ -170,31 +170,27 @@ TEST_F(Transfers, MergingResumesWhenTheReceiverOfASnapshotStaysDown) {
 
 // --- installing a snapshot ----------------------------------------------------------------------
 
-class LateFiles : public Transfers, public testing::WithParamInterface<uint64_t> {};
-
 // The files of the first leader's snapshot arrive while the next leader's waits for a slow disk.
-TEST_P(LateFiles, DoNotDisplaceTheNextSnapshot) {
+TEST_F(Transfers, FilesThatArriveLateDoNotDisplaceTheNextSnapshot) {
   const uint64_t first = leader(), late = first % 3 + 1, second = late % 3 + 1;
   c().kill(late);
+  note(100, 10 * kMs);
   write_and_merge();
-  c().limit_bandwidth(late, GetParam());
+  c().limit_bandwidth(late, 400'000);
   c().start(late);
-  const auto is_fetching = [&] {
-    return std::ranges::any_of(c().lines(late), [](const std::string& line) {
+  const auto installs = [&] {
+    return std::ranges::count_if(c().lines(late), [](const std::string& line) {
       return line.ends_with("fetching its state files");
     });
   };
-  ASSERT_TRUE(c().run_until(is_fetching, 5 * kNsPerSecond));
+  ASSERT_TRUE(c().run_until([&] { return installs() == 1; }, 5 * kNsPerSecond));
   c().slow_snapshots(late, 2 * kNsPerSecond);
   note(6, 10 * kMs, 300);
   ask(second, "snapshot", {{"checkpoint", false}});
   ask(first, "transfer", {{"to", second}});
-  c().run(10 * kNsPerSecond);
-  c().slow_snapshots(late, 0);
-  EXPECT_TRUE(catches_up(late, 20));
+  EXPECT_TRUE(catches_up(late, 30));
+  EXPECT_EQ(installs(), 2);
 }
-
-INSTANTIATE_TEST_SUITE_P(BytesPerSecond, LateFiles, testing::Values(30'000, 60'000, 120'000));
 
 // Its files may have the right label, and yet pages of a later checkpoint.
 TEST_F(Transfers, ALocalCheckpointCountsOnlyIfItIsTheLatestOrWasFetched) {

@@ -36,7 +36,7 @@ TEST(FilesReceiver, FetchesThePagesThatAnInterruptedMergeHasOverwritten) {
   checkpoint(**own, "old", 1);
   ASSERT_TRUE((*own)->merge({1, 0}).is_ok());
   checkpoint(**own, "new", 2);
-  disk.fail_nth(sim::Call::sync, 1);
+  disk.fail_nth(sim::Call::write, 2);  // after the page, before its hash
   ASSERT_FALSE((*own)->merge({2, 0}).is_ok());
   own->reset();
   ASSERT_NE(text_at(home, 1), "old");

@@ -14,7 +14,8 @@
 // A node that was down may have missed a member's readmission, and reject the very leader that
 // would inform it. So it asks the other members whether a newer committed configuration lists that
 // incarnation. It trusts only members whose incarnation it knows: otherwise two that lost their
-// disks would vouch for each other.
+// disks would vouch for each other. If its configuration names neither disk, the first incarnation
+// seen counts as known.
 //
 // A rejected node gets the reason in a contact message to the address it supplied. This affects
 // only its log output and status, with one exception: a node notified of an incarnation mismatch

@@ -328,8 +328,8 @@ bool MemberChanges::propose(MemberOp& op, const MemberPlan& plan, Mono now) {
   }
   const bool is_settled = node_.serving() && node_.raft.status().membership_settled;
   op.text = is_settled && refusal == raft::Refusal::membership_pending
-                ? "waits until the leader has reached each initial voter and witness that the new "
-                  "majority needs: start the members that are missing"
+                ? "waits for an initial voter that has never been reached, or for the witness: "
+                  "start the members that are missing"
                 : "waits for another configuration or a transfer of leadership to end";
   return false;  // tried again
 }

@@ -104,7 +104,7 @@ class DeploymentPlanner {
                              runs_active};
       MemberFile& file = record_.members.try_emplace(member.id, first).first->second;
       file.has_changed = file.has_changed || file.digest != digest;
-      file.had_active = file.had_active || digest == record_.active;
+      file.had_active = file.had_active || runs_active || digest == record_.active;
       file.digest = digest;
     }
     if (holders_of(record_.accepted) == 0) record_.accepted.clear();

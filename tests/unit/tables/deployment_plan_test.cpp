@@ -133,6 +133,13 @@ TEST_F(DeploymentPlan, AChangeBeforeAMembersFirstReportCounts) {
   EXPECT_EQ(settle("-BB", 1), "B");
 }
 
+TEST_F(DeploymentPlan, AMemberThatRunsItsCopyOfTheActiveCodeHasHadIt) {
+  settle("A???");
+  settle("AX??");
+  copies[1] = "A";  // it had the file between two reports
+  EXPECT_EQ(settle("-BBB", 1), "B");
+}
+
 TEST_F(DeploymentPlan, AnOldImageCausesNoRollback) {
   settle("AAA");
   settle("BBB");

@@ -205,7 +205,9 @@ class DirectoryInstance {
 
   std::mutex sealing_;  // guards sealer_
   std::optional<files::DirectorySealer> sealer_;
-  std::mutex mutex_;  // guards trouble_, which a checkpoint's thread may set
+  std::mutex removing_;                    // guards ended_drafts_
+  std::vector<std::string> ended_drafts_;  // that a disk error has left
+  std::mutex mutex_;                       // guards trouble_, which a checkpoint's thread may set
   Status trouble_;
 };
 
@@ -314,7 +316,12 @@ raftcs_status_t DirectoryInstance::write(Frozen& frozen, const raftcs_writer_t* 
 void DirectoryInstance::end(Frozen* frozen) {
   const std::unique_ptr<Frozen> owned(frozen);
   if (frozen->is_open) type_.snapshot_end(sm_, frozen->of_plugin);
-  (void)files::remove_tree(*place_.fs, frozen->draft);  // is gone if it became a checkpoint
+  // A draft is gone if it became a checkpoint. Any other would keep its linked files on the disk.
+  const std::lock_guard lock(removing_);
+  ended_drafts_.push_back(frozen->draft);
+  std::erase_if(ended_drafts_, [this](const std::string& draft) {
+    return files::remove_tree(*place_.fs, draft).is_ok();
+  });
 }
 
 raftcs_status_t DirectoryInstance::restore_checkpoint(const files::CheckpointId& id) {

@@ -311,6 +311,24 @@ TEST_F(DirectoryBacklog, ACheckpointDeletesAnInterruptedTransferWithoutASnapshot
   EXPECT_EQ(path_of(1, "/part"), "");
 }
 
+TEST_F(DirectoryBacklog, ACheckpointDeletesADraftThatADiskErrorHasLeft) {
+  begin(1, 0);
+  Engine::on_checkpoint = [this] {
+    c().disk(1).fail_nth(sim::Call::write, 1);
+    c().disk(1).fail_nth(sim::Call::remove, 1);
+  };
+  const auto has_draft = [this] {
+    return std::ranges::any_of(c().disk(1).files(),
+                               [](const std::string& path) { return contains(path, "/next-"); });
+  };
+  write(3);
+  ASSERT_TRUE(has_draft());
+  Engine::on_checkpoint = [] {};
+  write(3);
+  c().run(20 * kNsPerSecond);
+  EXPECT_FALSE(has_draft());
+}
+
 TEST_F(DirectoryBacklog, ShortSpaceReleasesCheckpointsThatACostlySnapshotKeeps) {
   begin(1, 0, [](server::Options& o) { o.bounds.small_snapshot_bytes = 0; });
   for (int i = 0; i < 100; ++i) connect();  // sessions make the snapshot large

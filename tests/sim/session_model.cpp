@@ -95,7 +95,12 @@ std::string SessionModel::apply(const raft::Entry& entry, const rsm::ApplyOutput
 
 void SessionModel::on(const rsm::CreateSession& op) {
   for (auto& [num, s] : sessions_) {
-    if (s.info.id == op.id && s.info.proof != op.proof) broken_ = "two sessions with one id";
+    if (s.info.id == op.id && s.info.proof != op.proof) {
+      // A leader may record a pending bootstrap again before the first record is applied.
+      if (op.id != rsm::bootstrap_session_id()) broken_ = "two sessions with one id";
+      expected_.back().started.push_back({SessionNum(), op.id, false});
+      return;
+    }
     if (s.info.proof != op.proof) continue;  // X9
     heard(s);
     ++kinds_["a session was asked for twice"];

@@ -113,7 +113,7 @@ void Cluster::log_lane_done(SimNode& n, const std::vector<server::LogDone>& done
     n.node->log_done(d, n.clock.local(now_));
     if (d.read && d.read->read.status.is_ok()) hit("entries were read from the disk");
     // A node that cannot read what it is to apply stays out of service until it is restarted.
-    if (d.read && p_.disk_errors && !d.read->read.status.is_ok() &&
+    if (d.read && (p_.disk_errors || p_.live_rot) && !d.read->read.status.is_ok() &&
         server::ApplyFeed::is_own(d.read->asked)) {
       n.in_doubt = true;
       n.broken = n.broken || n.node->facts(n.clock.local(now_)).has_failed;

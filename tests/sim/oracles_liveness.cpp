@@ -197,9 +197,14 @@ std::string Cluster::who_waits() {
     for (const WorkSession& s : c.sessions) {
       if (s.open.empty()) continue;
       const client::SessionInfo info = c.engine->info(s.handle);
-      text << " session " << s.who << " waits for " << s.open.size() << " from operation "
-           << records_[s.open.begin()->second].op.what << " (state " << static_cast<int>(info.state)
-           << ", trouble " << info.trouble << ");";
+      text << " session " << s.who << " (state " << static_cast<int>(info.state) << ", trouble "
+           << info.trouble << ") waits for";
+      for (const auto& [id, record] : s.open) {
+        const OpRecord& r = records_[record];
+        text << (r.is_query ? " query " : " command ") << r.op.what << " [" << r.spare << r.table
+             << "]";
+      }
+      text << ";";
     }
   }
   return text.str();

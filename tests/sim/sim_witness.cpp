@@ -56,6 +56,14 @@ bool Cluster::must_bear_a_loss() {
 // Loses a minority, at most once in a run. Requires: all operations are complete.
 bool Cluster::loses_in_the_end() {
   if (!must_bear_a_loss() || p_.walls || std::exchange(lost_in_the_end_, true)) return false;
+  for (const auto& n : nodes_) {  // a repair needs the member that has the files
+    if (!n->up) continue;
+    const server::Facts facts = n->node->facts(n->clock.local(now_));
+    for (const server::ServiceFacts& service : facts.services)
+      if (service.fault && (service.fault->code == server::FaultCode::files_in_transfer ||
+                            service.fault->code == server::FaultCode::files_missing))
+        return false;
+  }
   const bool stays_away = p_.seed % 4 == 1 || faults_.chance(0.4);  // allows a calm phase
   if (stays_away && p_.churn) return false;
   std::vector<NodeId> voters;

@@ -20,7 +20,8 @@ constexpr double kPromisesHeld = 0.02;  // the fraction of the leader's claims t
 bool is_missed(const SimNode& n, const SimNode& leader) {
   const raft::Member* member = raft::find_member(leader.node->raft().membership(), n.id);
   if (member == nullptr || member->role != raft::MemberRole::voter) return false;
-  return !n.up || !n.node->raft().disk_is_named() || member->incarnation != n.incarnation;
+  if (member->incarnation != n.incarnation) return true;
+  return n.up ? !n.node->raft().disk_is_named() : n.started_at <= n.lost_at;
 }
 
 }  // namespace

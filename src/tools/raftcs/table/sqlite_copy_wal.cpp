@@ -141,17 +141,20 @@ void WalMode::leave() const {
   sqlite3_file_control(db_, "main", SQLITE_FCNTL_HAS_MOVED, &has_moved);
   if (has_moved != 0) return;  // the -wal file of this name may now belong to another file
   sqlite3_busy_handler(db_, nullptr, nullptr);
-  run("PRAGMA synchronous = FULL");
+  // In the normal locking mode, SQLite admits readers after it has removed the files and before it
+  // changes the header. A user who may only read would fail then.
+  run("PRAGMA synchronous = FULL; PRAGMA locking_mode = EXCLUSIVE");
   for (int attempts = 0; attempts < kAttemptsMax; ++attempts) {
     keep_wal_files(db_, false);
     const int code = sqlite3_exec(db_, "PRAGMA journal_mode = MEMORY", nullptr, nullptr, nullptr);
     keep_wal_files(db_, true);
-    if (code == SQLITE_OK) return;
+    if (code == SQLITE_OK) return run("PRAGMA locking_mode = NORMAL; PRAGMA schema_version");
     if (code != SQLITE_BUSY) break;
     sqlite3_sleep(kLockPauseMs);
   }
   const std::string why =
       sqlite3_errcode(db_) == SQLITE_BUSY ? "another program has it open" : sqlite3_errmsg(db_);
+  run("PRAGMA locking_mode = NORMAL");
   attempt("PRAGMA wal_checkpoint");
   std::fprintf(stderr, "raftcs: %s stays in WAL mode: %s. Keep its -wal and -shm files with it\n",
                path_.c_str(), why.c_str());

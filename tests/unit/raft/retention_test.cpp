@@ -39,6 +39,18 @@ class RetainedLog : public Catalogue {
     flush();
     return status().first.value;
   }
+  // Node 3 returns, and is sent the snapshot at entry 3.
+  void begin_transfer() {
+    commit(1);
+    take_snapshot();
+    ASSERT_EQ(first(), 4u);
+    AppendResponse refusal;
+    refusal.rejected = Index(3);
+    refusal.hint_index = Index(2);
+    refusal.hint_term = Term(2);
+    get(3, 2, refusal);
+    ASSERT_TRUE(status().peers.back().snapshotting);
+  }
   // Node 2 leads, and has committed the entries up to 12.
   void follow_with(const Retention& retention) {
     options_.trailing_entries = 0;
@@ -138,15 +150,7 @@ TEST_F(RetainedLog, NeverIncludesEntriesThatCannotBeRead) {
 
 TEST_F(RetainedLog, EntriesThatCannotBeReadAreNotHeldForTheReceiverOfASnapshot) {
   lead_with({});
-  commit(1);
-  take_snapshot();
-  ASSERT_EQ(first(), 4u);
-  AppendResponse refusal;
-  refusal.rejected = Index(3);
-  refusal.hint_index = Index(2);
-  refusal.hint_term = Term(2);
-  get(3, 2, refusal);
-  ASSERT_TRUE(status().peers.back().snapshotting);
+  ASSERT_NO_FATAL_FAILURE(begin_transfer());
   for (int i = 0; i < 2; ++i) node_->propose(Bytes::copy("x"), now_, nullptr, nullptr);
   commit(0);
   take_snapshot();
@@ -188,15 +192,7 @@ TEST_F(RetainedLog, SurvivesARestartUntilALeaderReleasesIt) {
 
 TEST_F(RetainedLog, AReceiverGetsTwiceWhatTheSnapshotReferences) {
   lead_with({0, 20 * kEntryBytes, 100});
-  commit(1);
-  take_snapshot();
-  ASSERT_EQ(first(), 4u);
-  AppendResponse refusal;
-  refusal.rejected = Index(3);
-  refusal.hint_index = Index(2);
-  refusal.hint_term = Term(2);
-  get(3, 2, refusal);
-  ASSERT_TRUE(status().peers.back().snapshotting);
+  ASSERT_NO_FATAL_FAILURE(begin_transfer());
   now_ = now_ + 2 * options_.election_timeout_ns;  // it pauses
   commit(30);
   take_snapshot();

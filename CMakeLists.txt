@@ -4,7 +4,7 @@
 # (docs/internals/architecture.md); tests/tidy checks the same rule on the sources. libraftcs.so is
 # made of src/capi and what it needs, and exports exactly the names of src/capi/raftcs.map.
 cmake_minimum_required(VERSION 3.22)
-project(raftcs VERSION 0.9.0 LANGUAGES C CXX)
+project(raftcs VERSION 0.10.0 LANGUAGES C CXX)
 
 # Inside another project, only the library is defined, and only what that project links is built.
 option(RAFTCS_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})

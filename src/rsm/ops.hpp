@@ -180,7 +180,7 @@ constexpr uint32_t kLevelFileCount = 11;    // only existing state files count a
 constexpr uint32_t kLevelDirectories = 11;  // RAFTCS_SM_OWN_DIRECTORY
 constexpr uint32_t kLevelQuotaShare = 11;   // QuotaShare::third
 constexpr uint32_t kLevelLease = 11;        // configurations with a leader lease
-constexpr uint32_t kLevelMax = 11;
+constexpr uint32_t kLevelMax = 12;
 
 // The codes with which a table service refuses a call before any method runs.
 constexpr int32_t kNoSuchMethod = 1'000'001, kWrongArguments = 1'000'002;

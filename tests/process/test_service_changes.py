@@ -25,7 +25,7 @@ class ServiceChanges(suite.Suite):
 
     def test_a_service_can_be_renamed_and_dropped(self):
         suite.wait_for(lambda: self.must('level', 'show') == '11\n', 'the level of a new cluster')
-        self.assertIn('at level 11 already', self.must('level', 'raise'))
+        self.assertIn('at level 12 already', self.must('level', 'raise'))
         self.must('service', 'create', 'notes', 'org.raftcs.kv')
         client = self.connected()
         notes = kv.Kv(client, service='notes')

@@ -30,7 +30,8 @@ NO_EARLIER_BUILD = ('needs earlier releases in RAFTCS_EARLIER_BUILD; scripts/bui
                     'builds them if the checkout has git history')
 # The version and highest feature level of each. Release 0.6 reports itself as 0.5.
 RELEASES = {'64bdd57': ('0.3', 5), 'eb4dfb2a': ('0.4', 6), '4376bf4c': ('0.5', 7),
-            '27b97d5a': ('0.6', 8), '383aa8d4': ('0.7', 9), 'bd2bbeec': ('0.8', 10)}
+            '27b97d5a': ('0.6', 8), '383aa8d4': ('0.7', 9), 'bd2bbeec': ('0.8', 10),
+            '061ef2c8': ('0.9', 11)}
 LAST_LINES = 8
 # A test that is ended by force takes its servers along.
 WITH_US = ['setpriv', '--pdeathsig', 'KILL'] if shutil.which('setpriv') else []

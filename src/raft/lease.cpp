@@ -2,8 +2,8 @@
 //
 // Elections are the same with and without a lease. Instead, a new leader commits nothing until the
 // leases of earlier leaders have ended. With a duration D (docs/internals/invariants.md):
-//  - LS-01: a round that a majority has confirmed lets the leader read for D from when the round
-//    was first sent. The lease is part of the role, so it ends before a later term is sent.
+//  - LS-01: a round that a majority has confirmed lets the leader read for 11/12 D from when the
+//    round was first sent. The lease is part of the role, so it ends before a later term is sent.
 //  - LS-02: each vote reports how long ago the voter started, or last received from a leader.
 //  - LS-03: the winner waits until 1.1 D have passed since the latest of those moments. Its
 //    majority shares a member with the one that confirmed any lease.
@@ -11,8 +11,9 @@
 //    D of the last committed and the last appended one, because its successor may have either.
 //  - LS-05: the wait ends early if only one leader can have a lease, and that one has resigned.
 //
-// This assumes that no member's clock runs more than 1.1 times as fast as another's. Ages and waits
-// use a clock that stops during system suspend, which only makes the wait longer.
+// This assumes that no member's clock runs more than 1.2 times as fast as another's, which is the
+// ratio of the wait to the time for reads. Ages and waits use a clock that stops during system
+// suspend, which only makes the wait longer.
 #include <algorithm>
 
 #include "base/mutant.hpp"
@@ -70,7 +71,7 @@ LeaseStatus Node::Impl::lease_status() const {
   const Lease& lease = lead->lease;
   LeaseStatus status{.is_waiting = lead->wait.has_value()};
   if (lease.duration_ns == 0 || !lease.begins_at) return status;
-  status.ends_at = *lease.begins_at + lease.duration_ns;
+  status.ends_at = *lease.begins_at + readable_ns(lease.duration_ns);
   status.renew_at = std::min(status.ends_at, lease.last_round_at + lease.duration_ns / 2);
   status.is_held = lease_clock() < status.ends_at;
   status.round_trip_ns = lease.round_trip_ns;

@@ -11,6 +11,9 @@
 
 namespace raftcs::raft {
 
+// The part of a lease in which its holder reads. The rest is a margin for a slow clock (LS-01).
+constexpr DurationNs readable_ns(DurationNs lease_ns) { return lease_ns - lease_ns / 12; }
+
 // A leader's own lease. Its times are readings of the clock that includes system suspend.
 struct Lease {
   struct Round {

@@ -11,8 +11,8 @@
 namespace raftcs::sim {
 namespace {
 
-// The fastest clock runs 1.1 times as fast as the slowest.
-constexpr double kSlowestRate = 0.96, kFastestRate = 1.056;
+// The fastest clock runs 1.2 times as fast as the slowest.
+constexpr double kSlowestRate = 0.91, kFastestRate = 1.092;
 
 }  // namespace
 

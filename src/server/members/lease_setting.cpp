@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "raft/lease.hpp"
 #include "raft/membership.hpp"
 #include "server/core/admin_json.hpp"
 
@@ -88,12 +89,12 @@ nlohmann::json LeaseSetting::to_json() const {
   if (!status.round_trip_ns) return j;
   j["round_trip_us"] = *status.round_trip_ns / 1000;
   const DurationNs renewal_ns = node_.options.heartbeat_ns + *status.round_trip_ns;
-  if (lease_ns <= renewal_ns)
+  if (raft::readable_ns(lease_ns) <= renewal_ns)
     j["warning"] =
         "the lease of " + lease_ms_text(lease_ns) +
         " is too short for heartbeats to renew it, so some reads still take a round trip. A "
         "heartbeat interval and a round trip take " +
-        lease_ms_text(renewal_ns) + "; choose a longer lease";
+        lease_ms_text(renewal_ns) + ", but must take under 11/12 of it; choose a longer lease";
   return j;
 }
 

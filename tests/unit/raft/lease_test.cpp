@@ -1,10 +1,12 @@
 // lease_test.cpp: the rules of the leader lease, on one node with scripted messages.
 #include "catalogue_fixture.hpp"
+#include "raft/lease.hpp"
 
 namespace raftcs::raft::TEST_FILE {
 namespace {
 
 constexpr DurationNs kLeaseNs = 200 * kNsPerMs, kWaitNs = 220 * kNsPerMs;
+constexpr DurationNs kReadableNs = 183'333'334;
 
 Membership leased(DurationNs lease_ns = kLeaseNs) {
   Membership membership = three();
@@ -98,11 +100,17 @@ TEST_F(LeaderLease, LS_01_LastsFromWhenItsRoundWasSent) {
   pass(kLeaseNs / 2);
   EXPECT_FALSE(node_->lease().is_held);
   confirm(round);
-  EXPECT_EQ(node_->lease().ends_at, sent_at + kLeaseNs);
-  pass(kLeaseNs / 2 - 1);
+  EXPECT_EQ(node_->lease().ends_at, sent_at + kReadableNs);
+  pass(kReadableNs - kLeaseNs / 2 - 1);
   EXPECT_TRUE(reads_at_once());
   EXPECT_EQ(effects_.reads_ready.back().index, node_->commit_index());
   pass(1);
+  EXPECT_FALSE(reads_at_once());
+}
+
+TEST_F(LeaderLease, LS_01_EndsBeforeTheWaitOfAWinnerWhoseClockIsAFifthFaster) {
+  lead_with_lease();
+  pass(kWaitNs * 5 / 6 + 1);
   EXPECT_FALSE(reads_at_once());
 }
 
@@ -198,14 +206,14 @@ TEST_F(LeaderLease, LS_04_IsShortenedAtOnceAndLengthenedWhenCommitted) {
   lead_with_lease();
   const Mono begins_at = now_;
   ASSERT_EQ(set_lease(kLeaseNs / 2), Refusal::none);
-  EXPECT_EQ(node_->lease().ends_at, begins_at + kLeaseNs / 2);
+  EXPECT_EQ(node_->lease().ends_at, begins_at + kReadableNs / 2);
   EXPECT_EQ(set_lease(kLeaseNs), Refusal::membership_pending);
   for (const DurationNs next_ns : {kLeaseNs, DurationNs{0}}) {
-    EXPECT_EQ(node_->lease().ends_at, begins_at + kLeaseNs / 2);
+    EXPECT_EQ(node_->lease().ends_at, begins_at + kReadableNs / 2);
     flush();
     persist();
     get(2, 3, ack(node_->last_index().value));
-    EXPECT_EQ(node_->lease().ends_at, begins_at + node_->membership().lease_ns);
+    EXPECT_EQ(node_->lease().ends_at, begins_at + readable_ns(node_->membership().lease_ns));
     ASSERT_EQ(set_lease(next_ns), Refusal::none);
   }
   EXPECT_FALSE(reads_at_once());

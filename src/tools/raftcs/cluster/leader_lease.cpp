@@ -60,7 +60,7 @@ int set_lease(const Context& context, uint64_t duration_ms) {
   } else {
     std::fprintf(stderr,
                  "the leader lease is %s ms; a failover can pause commands for 1.1 times as long.\n"
-                 "Reads are linearizable only while no member's clock runs more than 1.1 times as "
+                 "Reads are linearizable only while no member's clock runs more than 1.2 times as "
                  "fast as another's. Pausing a virtual machine can break that.\n",
                  std::to_string(duration_ms).c_str());
     print_lease_warning(lease);

@@ -70,10 +70,11 @@ TEST_F(LeasedCluster, ReadsTakeOneRoundTripLessWhileItIsSet) {
 
 TEST_F(LeasedCluster, WarnsIfHeartbeatsCannotRenewIt) {
   cluster_.set_distance(leader_, 39 * kMs);
-  for (const uint64_t duration_ms : {10, 130, 131}) {
+  for (const uint64_t duration_ms : {10, 141, 142}) {
     const server::AdminResult result = set(duration_ms);
     ASSERT_TRUE(result.status.is_ok()) << result.status.text();
-    EXPECT_EQ(json::parse(result.json).contains("warning"), duration_ms <= 50 + 80) << duration_ms;
+    EXPECT_EQ(json::parse(result.json).contains("warning"), duration_ms * 11 <= (50 + 80) * 12)
+        << duration_ms;
   }
 }
 

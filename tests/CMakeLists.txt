@@ -172,9 +172,10 @@ rcs_default_tier(
   # These use builds of earlier releases. CI has only the latest one.
   EARLIER process_late_member process_mixed_release process_numbers tables_mixed_release
     tables_program_library tables_python_04 tables_quota_earlier tables_plugins_node
-    tables_http_cache
+    tables_http_cache tables_feed_resume_Rollback
   # Only scripts/release-check.sh runs these. They need an older release, or are slow and rarely fail.
-  RELEASE tables_python_04 tables_quota_earlier plugin_check_sql tidy_headers
+  RELEASE tables_python_04 tables_quota_earlier tables_feed_resume_Rollback
+    plugin_check_sql tidy_headers
     install_client_alone install_debian install_from_source install_other_flags
     bindings.go.package bindings.node.package bindings.python.package bindings.rust.package
     bindings.go.standin bindings.rust.standin bindings.python.sql_sqlalchemy sim_plugin_sql

@@ -14,7 +14,8 @@ import interface
 from rig import support
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-RELEASES = sorted(os.path.dirname(x) for x in glob.glob(os.path.join(HERE, '*', 'interface.json')))
+RELEASES = sorted(os.path.dirname(x) for x in glob.glob(os.path.join(HERE, '*', 'program.c')))
+INTERFACES = sorted(glob.glob(os.path.join(HERE, '*', 'interface.json')))
 
 
 class Released(unittest.TestCase):
@@ -47,10 +48,11 @@ class Released(unittest.TestCase):
 
     def test_nothing_that_scripts_use_is_gone(self):
         present = json.loads(interface.text_of(interface.record()))
-        for release in RELEASES:
-            with open(os.path.join(release, 'interface.json'), encoding='utf-8') as f:
+        self.assertTrue(INTERFACES, 'no interface is recorded')
+        for path in INTERFACES:
+            with open(path, encoding='utf-8') as f:
                 recorded = json.load(f)
-            with self.subTest(release=release):
+            with self.subTest(path):
                 self.assertEqual(list(interface.losses(recorded, present)), [])
 
     def test_a_removed_part_of_the_interface_is_detected(self):

@@ -66,7 +66,8 @@ class Salvage(unittest.TestCase):
         self.assertIn('--salvage', refused.stderr)
 
         done = self.cluster.cli('-o', 'json', 'sql', 'export', '--salvage', self.after)
-        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertEqual(done.returncode, 1, done.stderr)
+        self.assertIn('was written, but its incomplete tables lack', done.stderr)
         self.assertIn('table codes has lost its types', done.stderr)
         tables = json.loads(done.stdout)['tables']
         self.assertEqual({each['name'] for each in tables if not each['complete']},
@@ -118,8 +119,12 @@ class Salvage(unittest.TestCase):
         self.server.start()
         self.cluster.converged()
         self.cluster.must('snapshot')
-        report = self.cluster.must('sql', 'export', '--salvage', '--force', self.after)
+        report = self.cluster.cli('sql', 'export', '--salvage', '--force', self.after).stdout
         self.assertIn('table people: 3 rows, complete', report)
+
+    def test_a_corrupt_index_loses_no_row(self) -> None:
+        self.corrupt('ANN-INDEXED')
+        self.assertNotIn('INCOMPLETE', self.cluster.must('sql', 'export', '--salvage', self.after))
 
     def test_a_corrupt_schema_is_reported(self) -> None:
         self.corrupt('CREATE VIEW names')

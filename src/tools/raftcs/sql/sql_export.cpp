@@ -196,6 +196,11 @@ int export_service(const Context& context, const std::string& service,
     write_out(options.file + ": " + cell_of(got["bytes"]) + " bytes, service " + service +
                   " as it was at index " + cell_of(got["index"]) + "\n" + salvage_report(got),
               After::kDoing);
+  for (const Json& table : got.value("tables", Json::array()))
+    if (table["complete"] == false)
+      throw Failure(kFailed, terminal_text(options.file) +
+                                 " was written, but its incomplete tables lack the rows of corrupt "
+                                 "pages. Restore a backup if you need those rows");
   return kDone;
 }
 

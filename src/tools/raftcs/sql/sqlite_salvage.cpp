@@ -222,8 +222,11 @@ Salvaged salvage_sqlite(const std::string& from, const std::vector<ByteRange>& c
   }
   if (copy.try_query("select 1 from sqlite_sequence")) {
     copy.run("delete from sqlite_sequence");
-    if (!TableSalvage(source, "sqlite_sequence").copy_to(copy).is_complete)
+    const SalvagedTable counters = TableSalvage(source, "sqlite_sequence").copy_to(copy);
+    if (!counters.is_complete) {
+      salvaged.tables.push_back(counters);
       salvaged.warnings.push_back("AUTOINCREMENT counters are lost, so ids may be used again");
+    }
   }
   // The data of a virtual table is in ordinary tables, which CREATE would try to make again.
   copy.run("pragma writable_schema=on");

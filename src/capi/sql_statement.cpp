@@ -1,6 +1,8 @@
 // sql_statement.cpp: statements of raftcs_sql.h: parameters in, rows out, as sqlite3.h has them.
 #include <charconv>
 #include <cmath>
+#include <limits>
+#include <type_traits>
 
 #include "capi/guard.hpp"
 #include "capi/sql.hpp"
@@ -12,18 +14,37 @@ constexpr uint8_t kBin8 = 0xc4, kBin32 = 0xc6;
 constexpr size_t kChangeFirst = 32;
 static_assert(sizeof(raftcs_sql_change_t) >= kChangeFirst);
 
+template <class T>
+T number_in(std::string_view text);
+
+// Whether a decimal that a double cannot hold is too large, rather than too close to zero.
+bool is_huge(std::string_view decimal) {
+  const size_t e = std::min(decimal.find_first_of("eE"), decimal.size());
+  const auto point = static_cast<int64_t>(std::min(decimal.find('.'), e));
+  const auto first_digit = static_cast<int64_t>(decimal.find_first_of("123456789"));
+  return number_in<int64_t>(decimal.substr(std::min(e + 1, decimal.size()))) > first_digit - point;
+}
+
 // Parses the number at the start of a string, as SQLite does.
 template <class T>
 T number_in(std::string_view text) {
   while (!text.empty() && (text[0] == ' ' || (text[0] >= '\t' && text[0] <= '\r')))
     text.remove_prefix(1);
-  if (!text.empty() && text[0] == '+') text.remove_prefix(1);
-  const size_t digit = !text.empty() && text[0] == '-' ? 1 : 0;
+  const bool is_negative = text.starts_with('-');
+  if (text.starts_with('+')) text.remove_prefix(1);
+  const size_t digit = is_negative ? 1 : 0;
   const bool is_number =
       text.size() > digit && (text[digit] == '.' || (text[digit] >= '0' && text[digit] <= '9'));
   T number = 0;
-  if (is_number) std::from_chars(text.data(), text.data() + text.size(), number);
-  return number;
+  if (!is_number) return number;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  if (error != std::errc::result_out_of_range) return number;
+  if constexpr (std::is_integral_v<T>) {
+    return is_negative ? std::numeric_limits<T>::min() : std::numeric_limits<T>::max();
+  } else {
+    number = is_huge({text.data(), end}) ? std::numeric_limits<T>::infinity() : 0;
+    return is_negative ? -number : number;
+  }
 }
 
 int64_t whole(double real) {
@@ -35,6 +56,7 @@ int64_t whole(double real) {
 // Formats as SQLite does, always with a decimal point.
 std::string text_of(double real) {
   if (std::isinf(real)) return real < 0 ? "-Inf" : "Inf";
+  if (real == 0) return "0.0";  // without a sign
   char digits[32];
   const auto end =
       std::to_chars(digits, digits + sizeof digits, real, std::chars_format::general, 15);

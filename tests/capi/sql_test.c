@@ -75,6 +75,38 @@ static void values(void** state) {
   assert_int_equal(raftcs_sql_close(db), RAFTCS_SQL_OK);
 }
 
+/* The service's CAST is SQLite's own conversion. */
+static void conversions(void** state) {
+  raftcs_sql_t* db = database();
+  raftcs_sql_stmt_t* stmt = NULL;
+  int code = 0;
+  (void)state;
+  assert_int_equal(
+      raftcs_sql_prepare(
+          db,
+          "with edge(v) as (values ('99999999999999999999'), ('-99999999999999999999x'), "
+          "('9223372036854775807'), ('9223372036854775808'), ('-9223372036854775808'), ('1e999'), "
+          "('-1e+999 m'), ('1e-999'), ('0.001e99999999999999999999'), ('1000e-9999'), ('0e999'), "
+          "(printf('1%.400c', '0')), (printf('1%.400ce-9', '0')), (printf('.%.400c1e9', '0')), "
+          "('+-5'), ('-+5'), (' +12.5e1x'), ('.5'), ('5.'), ('1e'), ('.'), ('-'), (''), ('0x10'), "
+          "('inf'), ('nan'), (x'3132'), (1e999), (-1e999), (-0.0), (1e15), (1e-5), (-2.5), (1e19), "
+          "(0.1 + 0.2), (9007199254740993), (-9223372036854775808)) "
+          "select v, cast(v as integer), cast(v as real), cast(v as text) from edge",
+          -1, &stmt, NULL),
+      RAFTCS_SQL_OK);
+  while ((code = raftcs_sql_step(stmt)) == RAFTCS_SQL_ROW) {
+    const char* text = (const char*)raftcs_sql_column_text(stmt, 3);
+    if (raftcs_sql_column_int64(stmt, 0) != raftcs_sql_column_int64(stmt, 1))
+      fail_msg("the integer of %s", text);
+    if (raftcs_sql_column_double(stmt, 0) != raftcs_sql_column_double(stmt, 2))
+      fail_msg("the double of %s", text);
+    assert_string_equal(raftcs_sql_column_text(stmt, 0), text);
+  }
+  assert_int_equal(code, RAFTCS_SQL_DONE);
+  raftcs_sql_finalize(stmt);
+  raftcs_sql_close(db);
+}
+
 static int collect(void* arg, int count, char** row, char** names) {
   char* text = arg;
   for (int i = 0; i < count; ++i) {
@@ -333,6 +365,7 @@ static void a_long_idempotency_key(void** state) {
 int main(void) {
   const struct CMUnitTest tests[] = {
       cmocka_unit_test(values),
+      cmocka_unit_test(conversions),
       cmocka_unit_test(texts),
       cmocka_unit_test(transactions),
       cmocka_unit_test(followed_tables),

@@ -3,6 +3,7 @@ what a program has registered there holds here too.
 """
 from __future__ import annotations
 
+import math
 import re
 import sqlite3
 from sqlite3 import PARSE_COLNAMES, PARSE_DECLTYPES, OperationalError, ProgrammingError
@@ -99,8 +100,10 @@ def _as_text(value: Value) -> str:
     """As SQLite writes a number."""
     if not isinstance(value, float):
         return str(value)
-    written = format(value, ".15g")
-    return written if re.search(r"[.a-z]", written) else written + ".0"
+    if math.isinf(value):
+        return "-Inf" if value < 0 else "Inf"
+    digits, e, exponent = format(value or 0.0, ".15g").partition("e")  # zero has no sign
+    return digits + ("" if "." in digits else ".0") + e + exponent
 
 
 def _folded(name: str) -> str:

@@ -58,6 +58,18 @@ class AsSqlite3(OneServer, unittest.TestCase):
             cursor.executemany("insert into t values (?)", rows())
         self.assertEqual(cursor.execute("select * from t").fetchall(), [])
 
+    def test_values_are_converted_as_by_sqlite3(self) -> None:
+        ours = self.connect(detect_types=sqlite3.PARSE_COLNAMES)
+        theirs = sqlite3.connect(":memory:", detect_types=sqlite3.PARSE_COLNAMES)
+        self.addCleanup(theirs.close)
+        query = 'select ?1, typeof(?1), ?1 as "bytes [RAW]"'
+        with mock.patch.dict(sqlite3.converters, RAW=bytes):
+            for value in (1e20, 1e-7, 1.5e300, 0.1 + 0.2, 3.0, -0.0, float("inf"), float("-inf"),
+                          float("nan"), 2**63 - 1, -2**63, True, "9" * 20, "1e999", "", b"", None):
+                with self.subTest(value):
+                    self.assertEqual(repr(ours.execute(query, [value]).fetchall()),
+                                     repr(theirs.execute(query, [value]).fetchall()))
+
     def test_a_converter_must_not_use_its_cursor(self) -> None:
         cursor = self.db.cursor()
         for use in (cursor.close, cursor.fetchall, lambda: cursor.__init__(self.db)):

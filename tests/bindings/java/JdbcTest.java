@@ -202,6 +202,62 @@ final class JdbcTest {
                     + " insert into epochs values (486469815), (486469815000)");
             Timestamp at = Timestamp.from(Instant.parse("1985-06-01T10:30:15Z"));
             Tests.equal(List.of(at, at), ask(connection, "select at from epochs"));
+            run(connection, "drop table epochs");
+        }
+    }
+
+    private static void textDatesAmongNumbers() throws SQLException {
+        Timestamp at = new Timestamp(2000);
+        String prune = "delete from events where at < ?";
+        try (Connection connection = connect()) {
+            run(connection, "create table events(at datetime); insert into events"
+                    + " with recursive n(i) as (select 1 union all select i + 1 from n limit 2000)"
+                    + " select null from n; insert into events values (1000), (2000), (3000)");
+            RaftcsPreparedStatement delete =
+                    connection.prepareStatement(prune).unwrap(RaftcsPreparedStatement.class);
+            String said = Tests.fails(SQLDataException.class, () -> delete.setTimestamp(1, at))
+                    .getMessage();
+            Tests.isTrue(said.contains("\"events\".\"at\"") && said.contains("date_class"), said);
+            Tests.fails(SQLDataException.class,
+                    () -> delete.setDate(1, new Date(0), Calendar.getInstance()));
+            Tests.fails(SQLDataException.class, () -> delete.setObject(1, at.toInstant()));
+            Tests.fails(SQLDataException.class, () -> delete.setNamed("at", LocalDate.EPOCH));
+            try (Connection stated = DriverManager.getConnection(URL + "?date_class=integer")) {
+                PreparedStatement right = stated.prepareStatement(prune);
+                right.setTimestamp(1, at);
+                Tests.equal(1, right.executeUpdate());
+            }
+            run(connection, "delete from events; insert into events values ('1970-01-01')");
+            delete.setTimestamp(1, at);
+            Tests.equal(1, delete.executeUpdate());
+            run(connection, "insert into events values (2440587.5)");
+            try (Connection later = connect()) {
+                Tests.fails(SQLDataException.class,
+                        () -> later.prepareStatement(prune).setTimestamp(1, at));
+            }
+            run(connection, "drop table events");
+        }
+    }
+
+    /** A number is the one that SQLite reads. Where SQLite would clamp or guess, it is refused. */
+    private static void conversions() throws SQLException {
+        String query = "select v, cast(cast(v as numeric) as integer), cast(v as real), v != 0"
+                + " from (select %s v)";
+        try (Connection connection = connect(); Statement each = connection.createStatement()) {
+            for (String value : List.of("4611686018427387904.0", "-9223372036854775808.0", "-2.5",
+                    "9007199254740993", "' 12 '", "'1e3'", "'9223372036854775807'", "x'3132'")) {
+                ResultSet row = each.executeQuery(query.formatted(value));
+                row.next();
+                Tests.equal(row.getObject(2), row.getLong(1));
+                Tests.equal(row.getObject(3), row.getDouble(1));
+            }
+            for (String value : List.of("'99999999999999999999'", "'1e999'", "-1e999", "1e19")) {
+                ResultSet row = each.executeQuery(query.formatted(value));
+                row.next();
+                Tests.fails(SQLDataException.class, () -> row.getLong(1));
+                Tests.equal(row.getObject(3), row.getDouble(1));
+                Tests.equal(row.getBoolean(4), row.getBoolean(1));
+            }
         }
     }
 
@@ -517,6 +573,8 @@ final class JdbcTest {
         Tests.test("what a URL may say", JdbcTest::addresses);
         Tests.test("dates are stored as the URL says", JdbcTest::dateOptions);
         Tests.test("milliseconds before 2001 are not read as seconds", JdbcTest::numbersAsDates);
+        Tests.test("a date is refused among numeric dates", JdbcTest::textDatesAmongNumbers);
+        Tests.test("numbers are converted as by SQLite", JdbcTest::conversions);
         Tests.test("values keep what they are", JdbcTest::values);
         Tests.test("a batch takes effect together, and its keys are known",
                 JdbcTest::batchesAndKeys);

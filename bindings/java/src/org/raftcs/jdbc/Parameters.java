@@ -36,7 +36,7 @@ abstract class Parameters extends RaftcsStatement implements PreparedStatement {
     @Override public void setBytes(int i, byte[] value) throws SQLException { set(i, value); }
     @Override public void setDate(int i, Date value) throws SQLException { set(i, value); }
     @Override public void setDate(int i, Date value, Calendar calendar) throws SQLException {
-        set(i, dates().write(value, calendar));
+        set(i, stored(value, calendar));
     }
     @Override public void setDouble(int i, double value) throws SQLException { set(i, value); }
     @Override public void setFloat(int i, float value) throws SQLException { set(i, value); }
@@ -65,14 +65,14 @@ abstract class Parameters extends RaftcsStatement implements PreparedStatement {
     @Override public void setString(int i, String value) throws SQLException { set(i, value); }
     @Override public void setTime(int i, Time value) throws SQLException { set(i, value); }
     @Override public void setTime(int i, Time value, Calendar calendar) throws SQLException {
-        set(i, dates().write(value, calendar));
+        set(i, stored(value, calendar));
     }
     @Override public void setTimestamp(int i, Timestamp value) throws SQLException {
         set(i, value);
     }
     @Override public void setTimestamp(int i, Timestamp value, Calendar calendar)
             throws SQLException {
-        set(i, dates().write(value, calendar));
+        set(i, stored(value, calendar));
     }
 
     // ---- read at once

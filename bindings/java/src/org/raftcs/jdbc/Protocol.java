@@ -65,6 +65,11 @@ final class Protocol {
         life = Cleanups.register(this, () -> Native.sqlDestroy(made));
     }
 
+    /** Another connection to the same service. */
+    Protocol sibling() throws SQLException {
+        return new Protocol(client, service, isStale);
+    }
+
     Client client() {
         return client;
     }

@@ -35,6 +35,7 @@ final class RaftcsConnection extends PlainConnection {
     private boolean isBegun; // the one of a program that does so
     private volatile boolean isReadOnly;
     private volatile boolean isClosed;
+    private boolean areDatesChecked;
     private int savepoints;
     private int timeoutMs;
 
@@ -141,6 +142,15 @@ final class RaftcsConnection extends PlainConnection {
 
     DateStorage dates() {
         return dates;
+    }
+
+    /** Without a date option, a date parameter is text, which is wrong among numeric dates. */
+    synchronized void checkDateParameter(CallOptions options) throws SQLException {
+        checkOpen();
+        if (!areDatesChecked && dates.format() == DateStorage.Format.UTC_TEXT) {
+            NumericDates.refuseIfAny(protocol, url, options);
+            areDatesChecked = true;
+        }
     }
 
     Protocol protocol() {

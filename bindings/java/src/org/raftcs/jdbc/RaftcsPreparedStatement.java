@@ -42,13 +42,13 @@ public final class RaftcsPreparedStatement extends Parameters {
         while (values.size() < i) {
             values.add(UNSET);
         }
-        values.set(i - 1, dates().write(value, null));
+        values.set(i - 1, stored(value, null));
     }
 
     /** Gives the parameter {@code :name}, {@code @name} or {@code $name} a value, or null. */
     public void setNamed(String name, Object value) throws SQLException {
         checkOpen();
-        named.put(name.replaceFirst("^[:@$]", ""), dates().write(value, null));
+        named.put(name.replaceFirst("^[:@$]", ""), stored(value, null));
     }
 
     /**

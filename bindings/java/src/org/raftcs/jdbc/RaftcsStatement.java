@@ -7,7 +7,9 @@ import java.sql.SQLException;
 import java.sql.SQLWarning;
 import java.sql.Statement;
 import java.time.Duration;
+import java.time.temporal.Temporal;
 import java.util.ArrayList;
+import java.util.Calendar;
 import java.util.List;
 import org.raftcs.CallOptions;
 import org.raftcs.internal.Packer;
@@ -168,6 +170,14 @@ class RaftcsStatement extends Wrapped implements Statement {
 
     final DateStorage dates() {
         return connection.dates();
+    }
+
+    /** Converts a parameter for the database. {@code calendar} may be null. */
+    final Object stored(Object value, Calendar calendar) throws SQLException {
+        if (value instanceof java.util.Date || value instanceof Temporal) {
+            connection.checkDateParameter(options());
+        }
+        return dates().write(value, calendar);
     }
 
     private CallOptions options() {

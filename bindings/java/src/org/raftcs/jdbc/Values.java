@@ -86,7 +86,7 @@ final class Values {
         if (value instanceof String text && text.matches("(?i)true|false")) {
             return Boolean.parseBoolean(text);
         }
-        return decimal(value).signum() != 0;
+        return value instanceof Double real ? real != 0 : decimal(value).signum() != 0;
     }
 
     /** Refused if it is not between the ends; a fraction is cut off, as JDBC has it. */
@@ -95,7 +95,10 @@ final class Values {
         if (value instanceof Long whole) {
             number = whole;
         } else {
-            BigDecimal exact = decimal(value);
+            // The text of a large double has only its first 17 digits.
+            BigDecimal exact = value instanceof Double real && Double.isFinite(real)
+                    ? new BigDecimal(real)
+                    : decimal(value);
             if (exact.compareTo(BigDecimal.valueOf(least)) < 0
                     || exact.compareTo(BigDecimal.valueOf(most)) > 0) {
                 throw tooLarge(value);

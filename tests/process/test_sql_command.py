@@ -71,6 +71,41 @@ class Statements(SqlCommand):
         self.assertIn('2 are needed', self.refusal('select ?, ?', 1))
         self.assertIn('one statement', self.refusal('select 1; select ?', 1, code=2))
 
+    def test_a_value_whose_type_decides_which_rows_change_is_refused(self):
+        self.sql('create table t(id integer primary key, total int, paid int, at text);'
+                 "insert into t values (1, 5, 5, '2020-01-01'), (2, 5, 0, '2024-01-01'),"
+                 "(3, 5, 1, '2025-01-01')")
+        settled = 'delete from t where total - paid <= ?'
+        recent = "UPDATE t SET paid = 2 WHERE strftime('%Y', at) > ?"
+        for statement, value, text, numbers in (
+                (settled, 0, 'changes 3 rows', 'changes 1 row'),
+                (settled, '-.5e1', 'changes 3 rows', 'changes 0 rows'),
+                (f'with unused as (select 1) {settled}', '+04', 'changes 3 rows', 'changes 2 rows'),
+                (recent, 2024, 'changes 1 row', 'changes 3 rows'),
+                ('update or fail t set id = 9 where total - paid <= ?', 0, 'fails',
+                 'changes 1 row')):
+            said = self.refusal(statement, '--', value, code=2)
+            self.assertIn(f'{text} with text, but {numbers} with numbers', said)
+            self.assertRegex(said, '--numbers.*--text')
+        self.assertEqual(self.rows('select id, paid from t'), [(1, 5), (2, 0), (3, 1)])
+        self.assertEqual(self.rows('--text', recent, 2024), [(1, 0)])
+        self.assertEqual(self.rows('--numbers', settled, 0), [(1, 0)])
+        self.assertEqual(self.rows('select id, paid from t'), [(2, 0), (3, 2)])
+        self.assertEqual(self.rows('--numbers', 'select ? a, ? b, ? c, ? d', 300, 2.5, '1-2', ''),
+                         [(300, 2.5, '1-2', '')])
+
+    def test_a_value_stays_text_if_its_type_does_not_decide(self):
+        self.sql('create table t(id integer primary key, code);'
+                 'insert into t(id) with recursive n(i) as'
+                 ' (select 1 union all select i + 1 from n limit 110000) select i from n')
+        self.sql('update t set code = ? where id = ?', '007', 1)
+        self.assertEqual(self.rows('select code from t where id = ?', 1), [('007',)])
+        self.sql('delete from t where id between 2 and 2000 and random() % ? = 0', 2)
+        self.assertIn('UNIQUE', self.refusal('update t set id = 1 where id = ?', 3000))
+        self.assertIn('limits of a query', self.refusal('delete from t where id > ?', 1, code=2))
+        self.sql('--numbers', 'delete from t where id > ?', 1)
+        self.assertEqual(self.rows('select id from t'), [(1,)])
+
     def test_values_in_brackets_are_as_they_were_typed(self):
         for value in ('[draft]', '["tea"]', '[1,2]', '[]', '[[a]]', '\x01[a]'):
             self.assertEqual(self.rows('select ? as a', value), [(value,)])

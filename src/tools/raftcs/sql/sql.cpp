@@ -12,6 +12,7 @@
 #include "raftcs/sql/sql_import.hpp"
 #include "raftcs/sql/sql_script.hpp"
 #include "raftcs/sql/sql_shell.hpp"
+#include "raftcs/sql/sql_values.hpp"
 
 namespace tools {
 
@@ -22,6 +23,7 @@ struct SqlOptions {
   std::string sql;
   std::string name;  // the command's idempotency key
   std::vector<std::string> parameters;
+  NumberBinding binding = NumberBinding::kUnstated;
   Freshness fresh;
   ImportOptions import;
   ExportOptions to;
@@ -75,7 +77,8 @@ int run_sql(const Context& context, const SqlOptions& options) {
     runner.run(statements);
     return kDone;
   }
-  runner.run(statements.front(), {options.parameters.begin(), options.parameters.end()});
+  const Statement& only = statements.front();
+  runner.run(only.kind, bind_values(service, only, options.parameters, options.binding));
   return kDone;
 }
 
@@ -115,8 +118,9 @@ void add_export(CLI::App& sql, Context& context, const std::shared_ptr<SqlOption
   command->add_flag("--force", options->to.replaces, "replace a file of this name");
   command->add_flag("--checkpoint", options->to.takes_checkpoint,
                     "Export the last checkpoint, which may lack recent commands. Needs no leader.");
-  command->add_flag("--salvage", options->to.salvages,
-                    "As --checkpoint, but skip corrupt pages and report the incomplete tables.");
+  command->add_flag(
+      "--salvage", options->to.salvages,
+      "As --checkpoint, but skip corrupt pages. Exit with 1 if a table is incomplete.");
   command->callback([&context, options] {
     context.needed_role = "admin";
     context.action = [&context, options] {
@@ -151,6 +155,12 @@ void add_sql_command(CLI::App& app, Context& context) {
   CLI::Option* text = sql->add_option(
       "SQL", options->sql, "statements; default: standard input, or a shell on a terminal");
   sql->add_option("VALUE", options->parameters, "values for the ? parameters");
+  sql->add_flag_callback(
+      "--text", [options] { options->binding = NumberBinding::kText; }, "bind all values as text");
+  sql->add_flag_callback(
+         "--numbers", [options] { options->binding = NumberBinding::kNumbers; },
+         "bind the values that are decimal numbers as numbers")
+      ->excludes("--text");
   add_name(sql, &options->name);
   add_freshness(sql, &options->fresh);
   sql->callback([&context, options, sql] {

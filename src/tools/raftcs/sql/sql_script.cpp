@@ -139,9 +139,8 @@ void SqlRunner::query(const std::vector<std::string>& packed) {
                 "the database keeps changing while these rows are read: ask for fewer at a time");
 }
 
-void SqlRunner::run(const Statement& statement, const SqlParameters& parameters) {
-  const std::string packed = pack_sql(statement.text, parameters);
-  if (statement.kind == StatementKind::kQuery) {
+void SqlRunner::run(StatementKind kind, const std::string& packed) {
+  if (kind == StatementKind::kQuery) {
     query({packed});
   } else {
     for (const SqlResult& result : service_.run_command(&packed, 1)) print(result, After::kDoing);

@@ -33,7 +33,7 @@ class SqlRunner {
 
   // A failure names the statement, and says what had taken effect before.
   void run(const std::vector<Statement>& statements);
-  void run(const Statement& statement, const SqlParameters& parameters);
+  void run(StatementKind kind, const std::string& packed);
   void print(const SqlResult& result, After after) const;
 
  private:

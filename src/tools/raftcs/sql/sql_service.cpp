@@ -44,14 +44,14 @@ SqlRefusal refusal_of(int32_t why, const Json& reply, size_t before, size_t coun
           has_code ? reply[1].get<int64_t>() : 0};
 }
 
+}  // namespace
+
 SqlMoment new_moment() {
   const auto now = std::chrono::system_clock::now().time_since_epoch();
   const uint64_t high = std::random_device{}(), low = std::random_device{}();
   return {std::chrono::duration_cast<std::chrono::milliseconds>(now).count(),
           static_cast<int64_t>(high << 31 ^ low)};
 }
-
-}  // namespace
 
 Failure no_such_service(const std::string& name, std::string_view text) {
   return {kFailed, "service " + name + ": " + describe(RAFTCS_ERR_NOT_FOUND, text) +

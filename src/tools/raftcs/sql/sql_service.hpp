@@ -61,6 +61,7 @@ struct SqlMoment {
   int64_t time_ms = 0;
   int64_t seed = 0;
 };
+SqlMoment new_moment();
 
 SqlResult result_of(Json& packed);
 
@@ -74,6 +75,8 @@ class SqlService {
                                    const Json& from = {});
   // Sends a raw command or a linearizable query, and returns the reply whatever its app code.
   raftcs::Event send(std::string_view payload, bool is_command);
+  // Decodes the reply to `count` statements that follow `before` others. Throws SqlRefusal.
+  Json unpacked(const raftcs::Event& reply, size_t before, size_t count) const;
   // Runs a query with a small result, and returns all its rows.
   Json rows_of(std::string_view sql, const SqlParameters& parameters = {});
 
@@ -95,7 +98,6 @@ class SqlService {
   Session& session();
   std::string run_of(const std::string* statements, size_t count, const Json& from) const;
   void expect_reply(const raftcs::Event& reply) const;
-  Json unpacked(const raftcs::Event& reply, size_t before, size_t count) const;
   std::vector<SqlResult> results_of(const raftcs::Event& reply, size_t count) const;
 
   const Context& context_;

@@ -56,10 +56,10 @@ void SqlService::try_steps(Unpacker in, uint32_t fields, bool is_large, const Qu
   uint32_t before = 0;  // steps that are left out
   int64_t turn = 0;
   bool reserves_ids = false;
+  std::optional<int64_t> last_exchange;
   if (fields > 2) {
     const uint32_t parts = in.next(Kind::array, "[name, n, turn]").count;
-    if (parts < 2 || parts > (query.apply_version >= kReservationsFrom ? 4 : 3))
-      throw Malformed("[name, n, turn] is expected here");
+    if (parts < 2 || parts > 5) throw Malformed("[name, n, turn] is expected here");
     name = in.next(Kind::blob, "a name").bytes;
     for (Step& step : steps) step.name = name;
     const int64_t count = in.next(Kind::integer, "a number of steps").integer;
@@ -67,6 +67,9 @@ void SqlService::try_steps(Unpacker in, uint32_t fields, bool is_large, const Qu
     before = static_cast<uint32_t>(count);
     if (parts > 2) turn = in.next(Kind::integer, "a turn").integer;
     if (parts > 3) reserves_ids = in.next(Kind::integer, "true or false").integer != 0;
+    if (parts > 4) last_exchange = in.next(Kind::integer, "a hash").integer;
+    if (reserves_ids && query.apply_version < kReservationsFrom)
+      throw Malformed("[name, n, turn] is expected here");
   }
   std::optional<PartFrom> part;
   if (fields > 3) part = read_part_from(&in, steps.size());
@@ -93,23 +96,33 @@ void SqlService::try_steps(Unpacker in, uint32_t fields, bool is_large, const Qu
   Trial* const trial = before == 0
                            ? &trials_.begin(name, turn, {files(), long_calls_}, version(), query)
                            : trials_.find(name, turn, before, version(), query.time_ns);
-  if (trial == nullptr) throw Refusal{kForgotten, "\x90"};
+  if (trial == nullptr ||
+      (before != 0 && (!last_exchange || last_exchange != trial->last_exchange)))
+    throw Refusal{kForgotten, "\x90"};
+  bool is_kept = false;
   const auto keep = [&](uint32_t count) {
     trial->steps = count;
     // Only the holder of the write lock may keep scratch files between queries.
-    if (trial->engine.db().has_written() || trial->engine.is_over()) trials_.end(name);
+    is_kept = !trial->engine.db().has_written() && !trial->engine.is_over();
+    if (!is_kept) trials_.end(name);
   };
-  try {
-    trial->engine.hold(query, [&] { try_steps(trial->engine, steps, before, program, part, out); });
-  } catch (const raftcs_sm::Sqlite::Refused&) {  // the transaction continues after an error
-    trial_has_ended_ = trial->engine.db().has_ended();
-    keep(at_ + 1);
-    throw;
-  } catch (...) {
-    trials_.end(name);
-    throw;
-  }
-  keep(at_);
+  Refusal outcome = outcome_of([&](Packer* results) {
+    Engine& engine = trial->engine;
+    try {
+      engine.hold(query, [&] { try_steps(engine, steps, before, program, part, results); });
+    } catch (const raftcs_sm::Sqlite::Refused&) {  // the transaction continues after an error
+      trial_has_ended_ = engine.db().has_ended();
+      keep(at_ + 1);
+      throw;
+    } catch (...) {
+      trials_.end(name);
+      throw;
+    }
+    keep(at_);
+  });
+  if (is_kept) trial->last_exchange = exchange_hash(query.data, outcome.reply);
+  if (outcome.code != kDone) throw Refusal(std::move(outcome));
+  out->append(outcome.reply);
 }
 
 void SqlService::try_steps(Engine& engine, const std::vector<Step>& steps, uint32_t before,

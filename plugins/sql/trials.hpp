@@ -17,6 +17,14 @@
 
 namespace sql {
 
+// FNV-1a. A query can run twice, in different states, and its client gets only one of the replies.
+inline int64_t exchange_hash(std::string_view query, std::string_view reply) {
+  uint64_t hash = 0xcbf29ce484222325;
+  for (const std::string_view bytes : {query, reply})
+    for (const char byte : bytes) hash = (hash ^ static_cast<uint8_t>(byte)) * 0x100000001b3;
+  return static_cast<int64_t>(hash);
+}
+
 struct Trial {
   std::string name;
   int64_t turn;        // which transaction of the program
@@ -24,6 +32,8 @@ struct Trial {
   uint32_t version;    // of the database
   int64_t time_ns;     // of the last query
   uint32_t steps = 0;  // that it has run
+
+  std::optional<int64_t> last_exchange;  // exchange_hash(); a continuation must name it
 
   Trial(std::string_view name_, int64_t turn_, const Host& host, uint32_t version_,
         const raftcs_sm::Query& query)

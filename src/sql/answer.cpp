@@ -39,6 +39,7 @@ Answer split_counts(Answer answer) {
     in.skip("last_id");
     if (in.failed()) return answer;
     answer.counts = counts;
+    answer.unsplit = answer.data;
     answer.data = Message().array(fields - 1).packed(rest()).take();
   }
   return answer;

@@ -25,6 +25,7 @@ struct Answer {
   Bytes data;
   std::string text;
   std::optional<Counts> counts{};  // from behaviour version 12 on, if the message asked for them
+  std::optional<Bytes> unsplit{};  // the reply as it arrived, if split_counts() has changed `data`
 };
 // Moves the counts, if the reply has any, from `data` to `counts`.
 Answer split_counts(Answer answer);

@@ -48,6 +48,14 @@ uint64_t results_with_id(const Answer& answer) {
   return answer.counts ? answer.counts->results_with_id : 0;
 }
 
+// FNV-1a, as the service computes it.
+int64_t exchange_hash(std::string_view query, std::string_view reply) {
+  uint64_t hash = 0xcbf29ce484222325;
+  for (const std::string_view bytes : {query, reply})
+    for (const char byte : bytes) hash = (hash ^ static_cast<uint8_t>(byte)) * 0x100000001b3;
+  return static_cast<int64_t>(hash);
+}
+
 // After OR FAIL: [statement, code, message, false, [changes, last_id]]
 std::optional<ResultHead> kept_rows(const Answer& answer) {
   if (answer.status != RAFTCS_OK || answer.app_code != kRefused) return {};
@@ -213,6 +221,11 @@ Turn Protocol::answer(const Answer& answer, const Moment& now) {
   if (then_ == nullptr) return refuse(RAFTCS_SQL_MISUSE, "nothing was asked");
   now_ = now;
   const Then then = std::exchange(then_, nullptr);
+  const Bytes query = std::exchange(trial_query_, {});
+  if (transaction_ && !query.empty() && answer.status == RAFTCS_OK &&
+      (answer.app_code == kDone || answer.app_code == kRefused))
+    transaction_->last_exchange =
+        exchange_hash(query.view(), (answer.unsplit ? *answer.unsplit : answer.data).view());
   return (this->*then)(answer);
 }
 
@@ -453,12 +466,19 @@ Turn Protocol::send_attempt(size_t kept, Then then) {
   Message out;
   out.array(3).text("try");
   transaction_->steps.pack(out, kept, transaction_->steps.size());
-  out.array(with_ids ? 4 : 3).blob(name_);
+  const size_t uncached_fields = with_ids ? 4 : 3;
+  out.array(kept != 0 ? 5 : uncached_fields).blob(name_);
   out.number(static_cast<int64_t>(kept)).number(static_cast<int64_t>(turns_));
-  if (with_ids) out.flag(true);
+  if (with_ids || kept != 0) out.flag(with_ids);
+  if (kept != 0) out.number(transaction_->last_exchange);
   known_ = kept;
   if (kept == 0) transaction_->repeated += transaction_->steps.cost();
-  return send(RAFTCS_SQL_NEXT_QUERY, out.take(), then);
+  return send_trial(out.take(), then);
+}
+
+Turn Protocol::send_trial(Bytes query, Then then) {
+  trial_query_ = query;
+  return send(RAFTCS_SQL_NEXT_QUERY, std::move(query), then);
 }
 
 // Requests the next part of a result. The first `steps` steps run again, so that everything the
@@ -469,12 +489,15 @@ Turn Protocol::ask_part(const Step& step, size_t steps, Then then) {
   transaction_->steps.pack(out, 0, steps);
   out.array(3).blob(name_).number(0).number(static_cast<int64_t>(turns_));
   transaction_->steps.pack_next_part(out, step);
-  return send(RAFTCS_SQL_NEXT_QUERY, out.take(), then);
+  return send_trial(out.take(), then);
 }
 
 Turn Protocol::tried(const Answer& answer) {
   OpenTransaction& now = *transaction_;
-  if (answer.status == RAFTCS_OK && answer.app_code == kForgotten && known_ != 0) {
+  // A plugin of release 0.9 cannot read the hash, so it gets all steps too.
+  const bool needs_all_steps =
+      answer.app_code == kForgotten || (answer.app_code == kMalformed && now.lock != Lock::kLarge);
+  if (answer.status == RAFTCS_OK && needs_all_steps && known_ != 0) {
     now.steps.were_forgotten();
     return attempt(0);
   }

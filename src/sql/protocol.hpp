@@ -80,6 +80,9 @@ struct OpenTransaction {
   bool has_asked_counts = false;
   int64_t changes = 0;                      // its part of total_changes()
   std::map<std::string, int64_t> ids_used;  // by table
+  // The hash of the last trial's query and reply. An unused copy of that query may have left a
+  // trial of another database state, which the service must not continue.
+  int64_t last_exchange = 0;
 
   bool needs_unlock() const { return is_locked() || has_reserved; }
   bool is_locked() const { return lock != Lock::kNone; }
@@ -184,6 +187,7 @@ class Protocol {
   Turn attempt_new();
   Turn attempt(size_t kept);
   Turn send_attempt(size_t kept, Then then);
+  Turn send_trial(Bytes query, Then then);
   void postpone(const Answer& answer);
   Turn fail_steps(Turn why);  // drops the steps of this call; the transaction continues
   Turn ask_part(const Step& step, size_t steps, Then then);
@@ -261,6 +265,7 @@ class Protocol {
   uint64_t turns_ = 0;  // transactions so far
   size_t known_ = 0;    // steps that the last trial expects the service to have kept
   size_t asked_ = 0;    // the first step of the current call
+  Bytes trial_query_;   // the message in flight, if it is a trial
   Answer postponed_;    // a trial's reply, kept while follow-up messages are sent
   Chunks chunks_;
   std::optional<Steps> committing_;  // the steps of a COMMIT while they are staged

@@ -144,6 +144,27 @@ class OneMember(Case):
         self.db.commit()
         self.assertEqual(one(self.db, 'select count(*) from log'), 1501)
 
+    def test_an_unused_copy_of_a_query_is_not_continued(self) -> None:
+        self.db.execute('insert into log values (1)')
+        sent: list[bytes] = []
+        before_each_message(self.db, sent.append)
+        self.db.execute('begin')
+        self.assertEqual(one(self.db, f"select v from log where v != '{'x' * 5000}'"), 1)
+        self.other.execute('update log set v = 2')
+        self.other._client.query('sql', sent[-1])
+        self.assertRaises(sql.Conflict, one, self.db, 'select v from log')
+
+    def test_a_transaction_does_not_resend_its_statements(self) -> None:
+        self.db.execute('begin')
+        self.db.execute('insert into t values (1, ?)', ['x' * 5000])
+        sent: list[bytes] = []
+        before_each_message(self.db, sent.append)
+        self.assertEqual(one(self.db, 'select count(*) from t'), 1)
+        self.assertRaises(sql.IntegrityError, self.db.execute, 'insert into t values (1, 1)')
+        self.db.execute('update t set v = 2')
+        self.assertEqual(one(self.db, 'select v from t'), 2)
+        self.assertLess(sum(map(len, sent)), 5000)
+
     def test_sorts_and_changes_spill_to_disk(self) -> None:
         self.db.execute(f"insert into log select repeat('x', 8000) || i from {numbers(10_000)}")
         groups = one(self.db, 'select count(*) from (select 1 from log group by v)')

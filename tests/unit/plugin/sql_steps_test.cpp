@@ -1,6 +1,8 @@
 // sql_steps_test.cpp: optimistic transactions, whose programs read results between statements.
 #include <gtest/gtest.h>
 
+#include <optional>
+
 #include "sql_rig.hpp"
 
 namespace raftcs::plugin::TEST_FILE {
@@ -20,7 +22,7 @@ struct Step {
 using Steps = std::vector<Step>;
 
 std::string packed(const char* what, const Steps& steps, const std::string& name = "",
-                   int64_t before = 0) {
+                   int64_t before = 0, std::optional<int64_t> last_exchange = {}) {
   Packer out;
   out.array(name.empty() ? 2 : 3);
   out.text(what);
@@ -34,9 +36,13 @@ std::string packed(const char* what, const Steps& steps, const std::string& name
     step.seen.empty() ? out.nil() : out.append(step.seen);
   }
   if (name.empty()) return out.str();
-  out.array(2);
+  out.array(last_exchange ? 5 : 2);
   out.blob(name);
   out.integer(before);
+  if (!last_exchange) return out.str();
+  out.integer(0);
+  out.boolean(false);
+  out.integer(*last_exchange);
   return out.str();
 }
 
@@ -73,8 +79,19 @@ class SqlSteps : public testing::Test {
   }
   Answer tried(const Steps& steps) { return db.query(packed("try", steps)); }
   std::string commit(const Steps& steps) { return shown(db.apply(packed("commit", steps))); }
+  // Tries steps after `before` cached ones, as a client that has received its last reply.
+  std::string go_on(const Steps& steps, int64_t before, const std::string& name = "mine") {
+    const std::string query = packed("try", steps, name, before, last_exchanges[name]);
+    const Answer answer = db.query(query);
+    uint64_t hash = 0xcbf29ce484222325;
+    for (const char byte : query + answer.bytes)
+      hash = (hash ^ static_cast<uint8_t>(byte)) * 0x100000001b3;
+    if (answer.app_code <= 1) last_exchanges[name] = static_cast<int64_t>(hash);
+    return shown(answer);
+  }
 
   Database db;
+  std::map<std::string, int64_t> last_exchanges;  // by name
 };
 
 TEST_F(SqlSteps, CommitIfTheProgramWouldReadTheSame) {
@@ -162,9 +179,6 @@ TEST_F(SqlSteps, AnUpsertThatUpdatesGetsNoNewRowId) {
 }
 
 TEST_F(SqlSteps, AMemberCachesTheEffectsOfEarlierSteps) {
-  const auto go_on = [&](const Steps& steps, int64_t before, const char* name = "mine") {
-    return shown(db.query(packed("try", steps, name, before)));
-  };
   const std::string add = "insert into t(n) select max(n) + 1 from t",
                     count = "select count(*) from t";
   EXPECT_EQ(go_on({{add}, {add}}, 0), "[[[[], [], 1, 4], blob of 8], [[[], [], 1, 5], blob of 8]]");
@@ -188,14 +202,33 @@ TEST_F(SqlSteps, AMemberCachesTheEffectsOfEarlierSteps) {
   EXPECT_EQ(db.rows(count), "[[3]]");
 }
 
+TEST_F(SqlSteps, OnlyTheTrialWhoseReplyTheClientHasIsContinued) {
+  const Steps read = {{"select sum(n) from t"}}, refused = {{"insert into t(n) values (10)"}};
+  for (const uint32_t version : {1, 6, 14}) {
+    db.apply_version = version;
+    go_on(read, 0);
+    EXPECT_EQ(go_on(read, 1).substr(0, 4), "[[[[");
+    EXPECT_EQ(shown(db.query(packed("try", read, "mine", 2))), "7 []") << "a client of 0.9";
+  }
+  for (const Steps& steps : {read, refused}) {
+    const std::string query = packed("try", steps, "mine", 0, last_exchanges["mine"]);
+    go_on(steps, 0);
+    db.run({"update t set n = n + 1 where id > 1",
+            "create trigger if not exists g before insert on t when (select max(n) from t) > 31 "
+            "begin select raise(abort, 'no'); end"});
+    db.query(query);  // a copy, whose reply nobody reads
+    EXPECT_EQ(go_on(read, 1), "7 []") << steps[0].sql;
+  }
+  // The client gave this statement up after a timeout. Only the query differs, not the reply.
+  go_on({{"delete from t where id = 1"}}, 0);
+  db.query(packed("try", {{"delete from t where id = 2"}}, "mine", 0));
+  EXPECT_EQ(go_on(read, 1), "7 []");
+}
+
 TEST_F(SqlSteps, AMemberCachesFewTransactionsForAMinute) {  // kMost, kForgottenNs
   const std::string count = "select count(*) from t";
-  const auto begins = [&](const std::string& name) {
-    return shown(db.query(packed("try", {{count}}, name, 0)));
-  };
-  const auto goes_on = [&](const std::string& name) {
-    return shown(db.query(packed("try", {{count}}, name, 1))) != "7 []";
-  };
+  const auto begins = [&](const std::string& name) { return go_on({{count}}, 0, name); };
+  const auto goes_on = [&](const std::string& name) { return go_on({{count}}, 1, name) != "7 []"; };
   for (int i = 0; i < 9; ++i) begins("n" + std::to_string(i));
   EXPECT_FALSE(goes_on("n0"));
   EXPECT_TRUE(goes_on("n1"));

@@ -228,17 +228,30 @@ TEST_F(Talk, AReadOnlyTransactionSendsNoCommit) {
 
 TEST_F(Talk, AMemberThatKeepsTheStepsGetsTheNewOnesOnly) {
   const std::string large = "insert into t values ('" + std::string(5000, 'x') + "')";
-  run("begin");
-  run(large);
-  tried(0, 1, 1);
-  EXPECT_EQ(shown(run("select 1").data), "['try',[['select 1',[],5,8,nil]],[<me>,1,1]]");
-  const Turn again = reply(7, [](Message& out) { out.array(0); });
-  EXPECT_EQ(again.next, RAFTCS_SQL_NEXT_QUERY);
-  EXPECT_EQ(shown(again.data),
-            "['try',[['" + large + "',[],5,7,[]],['select 1',[],5,8,nil]],[<me>,0,1]]");
-  tried(1);
-  // The threshold kKeptFrom has now doubled.
-  EXPECT_NE(shown(run("select 2").data).find("xxx"), std::string::npos);
+  for (const int32_t app_code : {kForgotten, kMalformed}) {  // the second from a plugin of 0.9
+    run("begin");
+    const std::string query = run(large).data.str();
+    Message out;
+    const Bytes result = empty_result(out.array(1).array(2), 1, 1).blob("columns.").take();
+    reply(result);
+    uint64_t hash = 0xcbf29ce484222325;
+    for (const char byte : query + result.str())
+      hash = (hash ^ static_cast<uint8_t>(byte)) * 0x100000001b3;
+    const Bytes next = run("select 1").data;
+    EXPECT_TRUE(shown(next).starts_with("['try',[['select 1',[],5,"));
+    EXPECT_NE(shown(next).find("nil]],[<me>,1,"), std::string::npos);
+    EXPECT_TRUE(next.view().ends_with(
+        Message().flag(false).number(static_cast<int64_t>(hash)).take().view()));
+    const Turn again = reply(app_code, [](Message& refusal) { refusal.array(0); });
+    EXPECT_EQ(again.next, RAFTCS_SQL_NEXT_QUERY);
+    EXPECT_TRUE(shown(again.data).starts_with("['try',[['" + large + "',[],5,"));
+    EXPECT_NE(shown(again.data).find("nil]],[<me>,0,"), std::string::npos);
+    tried(1);
+    // The threshold kKeptFrom has now doubled.
+    EXPECT_NE(shown(run("select 2").data).find("xxx"), std::string::npos);
+    tried(1);
+    run("rollback");
+  }
 }
 
 TEST_F(Talk, ARefusedStatementStaysInTheTransaction) {

@@ -41,7 +41,7 @@ if(RAFTCS_SQLITE_HAS_HOOK)
   set(first_counts -Wl,--allow-multiple-definition)  # sqlite_randomness.cpp comes before SQLite
 
   # Odd versions from 3 on are left for this: they have the rules of the version before.
-  set(RAFTCS_SQLITE_NEXT_FROM 13 CACHE STRING "the behaviour version that begins another SQLite")
+  set(RAFTCS_SQLITE_NEXT_FROM 15 CACHE STRING "the behaviour version that begins another SQLite")
 
   # sql_moving(NAME BEFORE NEXT): the plugin with two versions of SQLite (two_engines.cpp). Each is joined
   # with the plugin's objects to one, in which only the function sql_before or sql_next is global.
@@ -77,7 +77,7 @@ if(RAFTCS_SQLITE_HAS_HOOK)
   set(RAFTCS_SQLITE_TESTED_NEXT "" CACHE FILEPATH
     "another libsqlite3.a for the tests of a move; without it they have the same one twice")
   if(NOT RAFTCS_SANITIZE)  # for tests
-    set(RAFTCS_SQLITE_NEXT_FROM 13)  # whatever the cache has
+    set(RAFTCS_SQLITE_NEXT_FROM 15)  # whatever the cache has
     if(RAFTCS_SQLITE_TESTED_NEXT)
       sql_moving(sql_moving ${RAFTCS_SQLITE_STATIC} ${RAFTCS_SQLITE_TESTED_NEXT})
       raftcs_add_plugin(sql_next $<TARGET_OBJECTS:sql_objects>)

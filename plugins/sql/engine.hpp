@@ -46,6 +46,8 @@ constexpr uint32_t kKeepsChildrenFrom = 10;
 constexpr uint32_t kSessionLocksFrom = 10;
 // From this one on, a client can ask for Counts.
 constexpr uint32_t kCountsFrom = 12;
+// From this one on, a feed of all tables is refused if it would omit an ordinary table.
+constexpr uint32_t kCompleteFeedsFrom = 14;
 
 // The statements would exceed a limit.
 struct TooMuchWork {

@@ -70,6 +70,21 @@ std::string Recorder::name_of(raftcs_sm::Sqlite& db, std::string_view table) {
   return name;
 }
 
+void Recorder::check_all(raftcs_sm::Sqlite& db) {
+  lift_limits(db);
+  // Subscribers ask often, so name_of() reads the columns only of tables that might be refused.
+  Statement suspects(db,
+                     "select name from pragma_table_list where schema = 'main' and type = 'table' "
+                     "and (wr or name in (select name from sqlite_schema "
+                     "where instr(lower(sql), '_rowid_'))) order by name");
+  try {
+    while (suspects.step()) name_of(db, suspects.bytes(0));
+  } catch (const Refused& why) {
+    if (why.code() != SQLITE_ERROR) throw;
+    throw Refused(SQLITE_ERROR, why.what() + std::string(". Name the tables to follow instead"));
+  }
+}
+
 void Recorder::attach(sqlite3* db) {
   if (followed_.empty()) return;
   sqlite3_preupdate_hook(

@@ -53,6 +53,8 @@ class Recorder {
   }
   // The name as it is in the schema. Throws Refused if its rows cannot be followed.
   static std::string name_of(raftcs_sm::Sqlite& db, std::string_view table);
+  // Throws Refused if the rows of some ordinary table cannot be followed.
+  static void check_all(raftcs_sm::Sqlite& db);
 
   void attach(sqlite3* db);  // each new connection
   // For a pre-update hook that takes the place of this object's.

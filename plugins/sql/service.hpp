@@ -24,7 +24,7 @@ class SqlService : public raftcs_sm::FilesMachine {
       .id = "org.raftcs.sql",
       .flags = RAFTCS_SM_ON_DISK | RAFTCS_SM_CONCURRENT_QUERY | RAFTCS_SM_BEGIN_HIGHEST |
                RAFTCS_SM_EARLY_REPLIES | RAFTCS_SM_OWN_SESSIONS | RAFTCS_SM_STATUS_QUERY,
-      .apply_version_max = kCountsFrom,
+      .apply_version_max = kCompleteFeedsFrom,
       .leaps = true,
       .subscriptions = "follow",
       .retry_code = kRefused,

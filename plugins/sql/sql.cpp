@@ -238,6 +238,8 @@ void SqlService::follow(const Command& command, Unpacker in, Packer* out) {
   engine_->transaction(command, [&] {
     for (const std::string_view name : names)
       tables.insert(name.empty() ? "" : Recorder::name_of(engine_->db(), name));
+    if (tables.contains("") && command.apply_version >= kCompleteFeedsFrom)
+      Recorder::check_all(engine_->db());
   });
   if (!history_) history_.emplace(files());
   trial_has_ended_ = false;  // later refusals do not come from the engine
@@ -251,6 +253,9 @@ void SqlService::read_changes(Unpacker in, const Query& query, Packer* out) {
   for (const std::string_view name : read_tables(&in)) tables.emplace(name);
   const int64_t version = in.next(Kind::integer, "a version").integer;
   if (!in.at_end()) throw Malformed("something follows that has no meaning");
+  // A table may have been created since the subscription began.
+  if (tables.contains("") && query.apply_version >= kCompleteFeedsFrom)
+    engine_->transaction(query, [&] { Recorder::check_all(engine_->db()); });
   if (!History::is_there(files())) throw Refusal{kLost, "\x90"};
   if (!history_) history_.emplace(files());
   history_->read(query, tables, version, out);
@@ -321,7 +326,7 @@ uint32_t SqlService::version() const {
 // The version string reveals members that have a different SQLite.
 static const char* version() {
   static char text[64];
-  std::snprintf(text, sizeof text, "1.6.0 (SQLite %s)", sqlite3_libversion());
+  std::snprintf(text, sizeof text, "1.7.0 (SQLite %s)", sqlite3_libversion());
   const size_t size = std::string_view(text).size();
   std::snprintf(text + size, sizeof text - size, " fingerprint %08x", sql::engine_fingerprint());
   return text;

@@ -95,8 +95,9 @@ class ReleasedSql(unittest.TestCase):
                                  [f'item {n}' for n in range(ROWS) if n != 12])
                 self.assertEqual(ask("select count(*) from words where words match 'item'"),
                                  [str(ROWS)])
-                # In this sample, the lock and the reserved ids have ended with their sessions.
-                is_12 = sample.endswith('version-12.tar.xz')
+                # In these samples, the lock and the reserved ids have ended with their sessions.
+                since_12 = ('version-12.tar.xz', 'version-14.tar.xz')
+                is_12 = sample.endswith(since_12)
                 if ask("select 1 from sqlite_schema where name = 'followed'"):  # since version 2
                     held = b'\xc2' if is_12 else b'\xc3'
                     self.assertEqual(call(endpoint, LOOK, '--query')[:2], b'\x92' + held)
@@ -111,12 +112,17 @@ class ReleasedSql(unittest.TestCase):
                                      ['1,76B8E0ADA0F13D90', '3,76B8E0ADA0F13D90'])
                 start = '93' + COUNTS if is_12 else '92'
                 self.assertEqual(call(endpoint, COUNTED).hex(), start + RESULTS)
-                since_10 = ('version-10.tar.xz', 'version-12.tar.xz')
+                since_10 = ('version-10.tar.xz', *since_12)
                 if sample.endswith(since_10):
                     self.assertEqual(ask('select * from child'), ['1,7200000000'])
                 if sample.endswith(('version-8.tar.xz', *since_10)):
                     self.assertEqual(ask('insert into tickets default values returning id'),
                                      ['5' if is_12 else '9'])
+                ask('create table pairs(k primary key) without rowid')
+                omits = b'WITHOUT ROWID' not in subprocess.run(
+                    [support.CLI, '-e', endpoint, 'call', 'shop', '--hex', FOLLOW],
+                    capture_output=True, check=False, timeout=60).stdout
+                self.assertEqual(omits, not sample.endswith('version-14.tar.xz'))
                 # Its keys change with version 10.
                 ask("create index doubled on items(django_format_dtdelta('*', id, 2))")
                 for n, name in enumerate(('more', 'later'), 1):

@@ -64,6 +64,15 @@ class SqlFollow(unittest.TestCase):
             ['insert', 'orders', json.dumps(first['row'], separators=(',', ':')),
              str(versions[0])]])
 
+    def test_all_tables_never_omits_one_without_rowid(self):
+        process = self.follow('--count', 1, what='all tables')
+        self.sql('create table pairs(k primary key) without rowid;'
+                 'insert into pairs values (1); insert into orders(id) values (1)')
+        out, err = process.communicate(timeout=30)
+        self.assertEqual((process.returncode, out), (1, ''))
+        for said in (err, self.sql('follow', '--for', 1, code=1)):
+            self.assertIn('pairs cannot be followed: it was made WITHOUT ROWID. Name the', said)
+
     def test_names_are_shown_as_other_output(self):
         self.sql('create table "a\tb"("x\x1b" integer primary key)')
         process = self.follow('a\tb', '--count', 1, what=r'"a\tb"')

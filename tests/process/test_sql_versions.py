@@ -100,14 +100,14 @@ class Versions(unittest.TestCase):
     @unittest.skipUnless(os.path.exists(MOVING), 'it is not built with sanitizers')
     def test_an_upgrade_switches_sqlite_once_all_members_have_it(self):
         for node in (1, 2, 3):
-            early = self.cluster.cli('service', 'upgrade', 'sql', 13, '--yes')
+            early = self.cluster.cli('service', 'upgrade', 'sql', 15, '--yes')
             self.assertEqual(early.returncode, 1, early.stderr)
             self.assertEqual(self.cluster.servers[node].stop(), 0)
             install(self.plugins(node), source=MOVING)
             self.cluster.servers[node].start()
             self.sql(f'insert into t values ({node})')
             self.cluster.must('status', '--converged', timeout_ms=30000)
-        self.assertIn('version 13', self.cluster.must('service', 'upgrade', 'sql', '--yes').stderr)
+        self.assertIn('version 15', self.cluster.must('service', 'upgrade', 'sql', '--yes').stderr)
         self.sql('insert into t values (4)')
         self.cluster.must('status', '--converged', timeout_ms=30000)
         self.assertEqual(self.sql('select sum(a) from t').split()[-1], '10')

@@ -34,6 +34,9 @@ def main(name):
         run(cluster, (f'insert into followed values ({reply[1]})',  # below 128, so a byte
                       *test_released_sql.STATEMENTS[4:], *test_released_sql.SINCE_10))
         test_released_sql.call(cluster.endpoints, test_released_sql.COUNTED)
+        run(cluster, ('create table pairs(k primary key) without rowid',))
+        cluster.cli('sql', '-s', 'shop', 'follow', '--for', 1)  # refused from version 14 on
+        run(cluster, ('drop table pairs',))
         test_released_sql.call(cluster.endpoints, test_released_sql.LOCK)
         cluster.servers[1].stop()
         with tarfile.open(name, 'w:xz') as archive:

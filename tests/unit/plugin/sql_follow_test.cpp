@@ -177,7 +177,22 @@ TEST(SqlFollow, ViewsVirtualTablesAndTablesWithoutRowidsAreRefused) {
   for (const char* name : {"nothing", "v", "w", "f", "f_data", "sqlite_schema", "h"})
     EXPECT_EQ(db.follow({"t", name}).substr(0, 7), "1 [0, 1") << name;
   EXPECT_EQ(db.files.contents().count("history.db"), 0u);
+  db.apply_version = 12;
   EXPECT_EQ(db.told({"insert into w values (1)", "insert into h values (1, 2, 3)"}), "");
+}
+
+TEST(SqlFollow, AFeedOfAllTablesIsRefusedIfItWouldOmitOne) {
+  for (const char* table : {"w(a primary key) without rowid", "w(rowid, oid, _ROWID_)"}) {
+    Followed db;
+    db.run({"create table t(_rowid_)", "create virtual table f using fts5(x)"});
+    const int64_t version = db.last_version();
+    EXPECT_EQ(db.told({"insert into t values (5)"}), "'t': insert [1, 5]");
+    db.run({std::string("create table ") + table});
+    for (const std::string& reply :
+         {db.follow({}), db.follow({}, version), db.changes({}, version)})
+      EXPECT_TRUE(reply.starts_with("1 [0, 1, 'w cannot be followed: ")) << reply;
+    EXPECT_NE(db.changes({"t"}, version).find("'insert', [1, 5]"), std::string::npos);
+  }
 }
 
 TEST(SqlFollow, AWaitingSubscriberIsNotifiedOnce) {

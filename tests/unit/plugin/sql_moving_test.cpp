@@ -24,9 +24,9 @@ TEST(SqlMoving, SwitchingTheSqliteVersionKeepsTheFilesIdentical) {  // kNextFrom
     EXPECT_EQ(shown(plain.apply(one)), shown(moving.apply(one))) << statement;
     EXPECT_TRUE(plain.files.contents() == moving.files.contents()) << statement;
   };
-  for (const uint32_t version : {1, 2, 4, 6, 8, 10, 12, 13}) {
+  for (const uint32_t version : {1, 2, 4, 6, 8, 10, 12, 14, 15}) {
     moving.apply_version = version;
-    plain.apply_version = std::min(version, 12u);
+    plain.apply_version = std::min(version, 14u);
     const std::string name = "t" + std::to_string(version);
     run("create table " + name + "(id integer primary key, a text)");
     run("create virtual table f" + name + " using fts5(x)");
@@ -42,11 +42,11 @@ TEST(SqlMoving, SwitchingTheSqliteVersionKeepsTheFilesIdentical) {  // kNextFrom
 // This happens when a member restarts, or answers a query on an earlier state.
 TEST(SqlMoving, ARestartedInstanceUsesTheCurrentBehaviourVersion) {
   Machine moving(kMoving);
-  moving.apply_version = 13;
+  moving.apply_version = 15;
   moving.apply(command("run", {"create table t(a)", "insert into t values (5)"}));
   Machine fresh(kMoving, moving.files.contents());
   const std::string all = command("run", {"select a from t"});
-  for (const uint32_t version : {13, 12, 13}) {
+  for (const uint32_t version : {15, 14, 15}) {
     fresh.apply_version = version;
     EXPECT_EQ(shown(fresh.query(all)), "[[[['a', nil]], [[5]], 0, 0]]");
   }

@@ -204,7 +204,7 @@ class Machine {
   std::vector<std::pair<uint64_t, std::string>> pushed;  // session and payload
   uint64_t index = 0, session = 1;
   int64_t time_ns = 1'000'000'000;
-  uint32_t apply_version = 12;
+  uint32_t apply_version = 14;
 
  private:
   static Machine& of(const raftcs_host_t* host) { return *static_cast<Machine*>(host->ctx); }

@@ -241,9 +241,10 @@ std::vector<std::string> SqliteStatements::shorten(size_t i) {
   if (!row.sql.empty() || part.values.empty()) return {};
   const std::string table = kValues;
   std::vector<std::string> statements{
-      packed("create table if not exists " + table +
-                 "(place, part, bytes, primary key(place, part)) without rowid",
-             {}),
+      // A WITHOUT ROWID table would end the change feeds of all tables.
+      packed(
+          "create table if not exists " + table + "(place, part, bytes, primary key(place, part))",
+          {}),
       packed("delete from " + table, {})};
   const size_t marks = part.sql.rfind("values(");
   std::string sql = part.sql.substr(0, marks) + "values(";

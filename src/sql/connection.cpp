@@ -46,7 +46,7 @@ Turn Connection::run(const Bytes& statements, const Moment& now, raftcs_sql_mode
 Turn Connection::commit(const Bytes& statements, const Moment& now,
                         const std::map<uint64_t, uint32_t>& wanted) {
   OpenTransaction& open = *protocol_.transaction_;
-  if (open.writes || open.failed) sent_.emplace(open);
+  if (open.writes || open.failed || open.needs_late_check()) sent_.emplace(open);
   if (wanted.empty() || open.failed || !open.writes) return protocol_.run(statements, now);
   protocol_.now_ = now;
   auto checked = std::make_unique<CheckedCommit>(protocol_, wanted);

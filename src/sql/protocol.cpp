@@ -233,6 +233,9 @@ void Protocol::saw(uint64_t result, uint64_t rows, uint32_t flags) {
   if ((flags & RAFTCS_SQL_SAW_ENOUGH) != 0) open_.erase(result);
   Step* step = transaction_ ? transaction_->steps.find(result) : nullptr;
   if (step == nullptr) return;
+  if (step->was_repeated &&
+      (rows > step->rows || ((flags & RAFTCS_SQL_SAW_END) != 0 && !step->has_ended)))
+    transaction_->read_late.insert(static_cast<size_t>(step - &transaction_->steps[0]));
   step->rows = std::max(step->rows, rows);
   step->has_ended |= (flags & RAFTCS_SQL_SAW_END) != 0;
   if ((flags & RAFTCS_SQL_SAW_LAST_ID) != 0) transaction_->steps.saw_id(*step);
@@ -472,7 +475,10 @@ Turn Protocol::send_attempt(size_t kept, Then then) {
   if (with_ids || kept != 0) out.flag(with_ids);
   if (kept != 0) out.number(transaction_->last_exchange);
   known_ = kept;
-  if (kept == 0) transaction_->repeated += transaction_->steps.cost();
+  if (kept == 0) {
+    transaction_->repeated += transaction_->steps.cost();
+    transaction_->steps.note_repeat();
+  }
   return send_trial(out.take(), then);
 }
 
@@ -489,15 +495,20 @@ Turn Protocol::ask_part(const Step& step, size_t steps, Then then) {
   transaction_->steps.pack(out, 0, steps);
   out.array(3).blob(name_).number(0).number(static_cast<int64_t>(turns_));
   transaction_->steps.pack_next_part(out, step);
+  transaction_->steps.note_repeat();
   return send_trial(out.take(), then);
+}
+
+// A plugin of release 0.9 cannot read the hash, so it gets all steps too.
+bool Protocol::needs_all_steps(const Answer& answer) const {
+  return answer.status == RAFTCS_OK && known_ != 0 &&
+         (answer.app_code == kForgotten ||
+          (answer.app_code == kMalformed && transaction_->lock != Lock::kLarge));
 }
 
 Turn Protocol::tried(const Answer& answer) {
   OpenTransaction& now = *transaction_;
-  // A plugin of release 0.9 cannot read the hash, so it gets all steps too.
-  const bool needs_all_steps =
-      answer.app_code == kForgotten || (answer.app_code == kMalformed && now.lock != Lock::kLarge);
-  if (answer.status == RAFTCS_OK && needs_all_steps && known_ != 0) {
+  if (needs_all_steps(answer)) {
     now.steps.were_forgotten();
     return attempt(0);
   }
@@ -535,6 +546,7 @@ Turn Protocol::on_part_reply(const Answer& answer) {
   Step& step = *transaction_->steps.find(more_of_);
   step.head.more = std::move(head.more);
   step.add_digests(digests);
+  step.was_repeated = false;  // the service has checked all earlier parts
   Turn turn;
   turn.data = answer.data.slice(begin, size);
   turn.result = more_of_;
@@ -657,7 +669,24 @@ void Protocol::keep_last_changes() {
   }
 }
 
+// A transaction that only reads sends no commit, so nothing else would check these rows.
+Turn Protocol::check_late_reads() {
+  Steps& steps = transaction_->steps;
+  steps.cut(steps.known());
+  if (steps.fit_in_message()) return send_attempt(0, &Protocol::late_reads_checked);
+  for (const size_t step : transaction_->read_late) steps.add_copy(step);
+  return send_attempt(steps.known(), &Protocol::late_reads_checked);
+}
+
+Turn Protocol::late_reads_checked(const Answer& answer) {
+  if (needs_all_steps(answer)) return send_attempt(0, &Protocol::late_reads_checked);
+  transaction_->failed = refusal(answer, 0);
+  transaction_->read_late.clear();
+  return commit();
+}
+
 Turn Protocol::commit() {
+  if (transaction_->needs_late_check()) return check_late_reads();
   keep_last_changes();
   OpenTransaction now = std::move(*transaction_);
   transaction_.reset();

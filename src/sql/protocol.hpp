@@ -19,6 +19,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -83,7 +84,12 @@ struct OpenTransaction {
   // The hash of the last trial's query and reply. An unused copy of that query may have left a
   // trial of another database state, which the service must not continue.
   int64_t last_exchange = 0;
+  // The steps of which the program has read more rows after a later trial had checked them.
+  std::set<size_t> read_late;
 
+  bool needs_late_check() const {
+    return !read_late.empty() && !writes && !failed && lock != Lock::kLarge;
+  }
   bool needs_unlock() const { return is_locked() || has_reserved; }
   bool is_locked() const { return lock != Lock::kNone; }
   bool is_large() const { return lock == Lock::kLarge || !steps.fit_in_message(); }
@@ -191,6 +197,7 @@ class Protocol {
   void postpone(const Answer& answer);
   Turn fail_steps(Turn why);  // drops the steps of this call; the transaction continues
   Turn ask_part(const Step& step, size_t steps, Then then);
+  bool needs_all_steps(const Answer& answer) const;
   Turn tried(const Answer& answer);
   Turn tried_in_parts(const Answer& answer);
   Turn on_part_reply(const Answer& answer);
@@ -198,6 +205,8 @@ class Protocol {
   Turn refused_in_transaction(Turn turn, const Answer& answer);
   Turn savepoint(const Asked& asked);
   Turn commit();
+  Turn check_late_reads();
+  Turn late_reads_checked(const Answer& answer);
   void keep_last_changes();
   Turn commit_at_once(const Steps& steps);
   Turn committed(const Answer& answer);

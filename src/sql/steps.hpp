@@ -79,6 +79,7 @@ struct Step {
   bool has_ended = false;
   bool saw_id = false;
   bool saw_changes = false;
+  bool was_repeated = false;  // since its result arrived, perhaps on another database state
   StepIds ids;
   int64_t took_ms = 0;  // duration of the trial run, in a large transaction
 
@@ -98,6 +99,13 @@ class Steps {
   // Rolls back the steps from `first` on, which are not known yet. They stay in the list, within a
   // savepoint, so that COMMIT still checks an error that the program has seen.
   void undo_from(size_t first, const Moment& at);
+
+  // Appends a copy of a known step, so that a trial checks its read set again.
+  void add_copy(size_t step) { steps_.push_back(steps_[step]); }
+  // Records that a trial runs the known steps again.
+  void note_repeat() {
+    for (size_t i = 0; i < known_; ++i) steps_[i].was_repeated = true;
+  }
 
   size_t size() const { return steps_.size(); }
   // The number of leading steps that the service has tried.

@@ -154,6 +154,25 @@ class OneMember(Case):
         self.other._client.query('sql', sent[-1])
         self.assertRaises(sql.Conflict, one, self.db, 'select v from log')
 
+    def test_rows_that_are_fetched_after_a_later_statement_are_checked(self) -> None:
+        self.db.execute('insert into log values (1), (1), (1)')
+        for fillers, is_changed in ((0, False), (0, True), (3, False), (3, True)):
+            with self.subTest(fillers=fillers, is_changed=is_changed):
+                self.db.execute('begin')
+                early = self.db.execute('select v from log')
+                early.fetchone()
+                if is_changed:
+                    self.other.execute('update log set v = v + 1 where rowid = 3')
+                self.db.execute('select v from log where rowid = 3').fetchall()
+                for _ in range(fillers):  # together they exceed a message
+                    self.db.execute('select length(?)', ['x' * 400_000]).fetchall()
+                early.fetchall()
+                if is_changed:
+                    self.assertRaises(sql.Conflict, self.db.execute, 'commit')
+                else:
+                    self.db.execute('commit')
+                self.assertFalse(self.db.in_transaction)
+
     def test_a_transaction_does_not_resend_its_statements(self) -> None:
         self.db.execute('begin')
         self.db.execute('insert into t values (1, ?)', ['x' * 5000])

@@ -181,6 +181,7 @@ void Core::leave(Session& s, const Way& hint, Fate fate, Mono now) {
 // The server that is being asked gave no answer. If it was said to lead, others are asked again: a
 // server that knows better may have forgotten this client, so its news need not come by itself.
 Way Core::no_answer(Session& s, Mono now) {
+  s.search.race.redial(s, links_, out_, now);  // a refused attempt ends before its race begins
   const std::string why = why_no_answer(s);
   const bool is_leader = is_said_to_lead(s);
   const Way detour =
@@ -228,8 +229,15 @@ void Core::refuse_server(Session& s, raftcs_status_t status, const char* text, M
   retry(s, {}, 0, now);
 }
 
-// Requires: phase linking.
+// Requires: phase waiting or linking.
 void Core::race_others(Session& s, Mono now) {
+  if (s.phase == Phase::waiting) {
+    const Link* last = s.search.race.find_last_member(s, links_);
+    if (last == nullptr) return;
+    s.search.route.target = last->way();
+    if (s.search.end_pause(last->way(), now)) out_.arm(s);
+    return;
+  }
   const Link* winner = s.search.race.step(s, *s.link, links_, out_, now);
   if (winner == nullptr) return;
   s.search.route.target = winner->way();

@@ -77,6 +77,7 @@ class Core {
   void link_moves(LinkId link, Mono now);
   void handshake_progressed(LinkId link, Mono at);
   void link_trouble(LinkId link, const std::string& text);
+  void link_refused(LinkId link);
 
   // out_of_memory.cpp
   void recover(Mono now);

@@ -32,10 +32,17 @@ void EndpointRace::begin(const Session& s, const Link& tried, Mono now) {
       state_ == State::idle && !tried.ready && !tried.for_leader && !is_led_from(s.cluster, tried);
   state_ = may_race ? State::waiting : State::decided;
   next_at_ = may_race ? now + kNextEndpointNs : Mono::never();
+  redial_at_ = last_member_.empty() ? Mono::never() : now + kRedialNs;
 }
 
 const Link* EndpointRace::step(const Session& s, const Link& tried, const Links& links,
                                Outputs& out, Mono now) {
+  if (redial_at_ <= now) {
+    redial_at_ = now + kRedialNs;
+    if (!tried.is_in_handshake()) redial(s, links, out, now);
+  }
+  if (const Link* last = tried.is_in_handshake() ? nullptr : find_last_member(s, links))
+    return last;
   const bool is_due = next_at_ <= now;
   if (is_due) next_at_ = Mono::never();
   if (is_due && !tried.is_in_handshake()) state_ = State::racing;
@@ -46,6 +53,23 @@ const Link* EndpointRace::step(const Session& s, const Link& tried, const Links&
   state_ = State::decided;
   next_at_ = Mono::never();
   return other;
+}
+
+void EndpointRace::redial(const Session& s, const Links& links, Outputs& out, Mono now) const {
+  if (last_member_.empty() || last_member_ == s.search.route.last) return;
+  if (find_last_member(s, links) == nullptr)
+    out.unuse(*out.acquire({last_member_, true}, s, now), now);
+}
+
+const Link* EndpointRace::find_last_member(const Session& s, const Links& links) const {
+  for (const auto& link : links.all()) {
+    if (link->endpoint != last_member_ || !link->ready || !link->usable) continue;
+    if (link->cluster != s.cluster || link->leads_nowhere() || link->is_dead_end) continue;
+    if (!are_equal(link->credentials, s.options.credentials)) continue;
+    const NodeId leader = link->cluster->leader.id;
+    if (leader ? leader == link->welcome.node : link->is_relayed()) return link.get();
+  }
+  return nullptr;
 }
 
 // The link closes by itself if it stays unused.

@@ -116,7 +116,7 @@ void Core::on_welcome(Link& link, wire::Welcome& m, Mono now) {
     if (s != nullptr && s->phase == Phase::linking) ask(*s, now);
   }
   for (const auto& s : sessions_)
-    if (s && s->phase == Phase::linking) race_others(*s, now);
+    if (s && (s->phase == Phase::waiting || s->phase == Phase::linking)) race_others(*s, now);
   queries_.link_ready(link, now);
   admins_.link_ready(link, now);
 }
@@ -156,6 +156,17 @@ void Core::link_trouble(LinkId id, const std::string& text) {
     tell_state(*s, s->shown);
   }
   admins_.link_trouble(*link, text);
+}
+
+void Core::link_refused(LinkId id) {
+  Link* link = links_.find(id);
+  if (link == nullptr) return;
+  for (size_t i = 0; i < link->channels.size(); ++i) {
+    Session* s = session_on(*link, static_cast<wire::Channel>(i + 1));
+    if (s == nullptr || std::exchange(s->search.was_handshake_refused, true)) continue;
+    s->search.note(RAFTCS_ERR_UNREACHABLE, why_no_answer(*s));
+    tell_state(*s, s->shown);
+  }
 }
 
 // The link is gone: by the transport's word, or because we declare it dead or unused.

@@ -54,7 +54,8 @@ void Search::found(bool is_relayed) {
   has_credit_ = may_end_pause_ = true;
   route.arrived(is_relayed);
   route.target = {};
-  race = {};
+  race = EndpointRace(route.last);
+  was_handshake_refused = false;
   refused_.clear();
   foreign_since_ = Mono::never();
 }
@@ -67,7 +68,8 @@ void Search::left(DurationNs lasted, bool was_useful) {
 }
 
 void Search::over() {
-  race = {};
+  race = EndpointRace(race.last_member());
+  was_handshake_refused = false;
   wake_at_ = Mono::never();
   refused_.clear();
   foreign_since_ = Mono::never();

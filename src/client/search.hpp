@@ -67,6 +67,7 @@ class Search {
 
   Route route;
   EndpointRace race;
+  bool was_handshake_refused = false;  // in this search, by any server
 
  private:
   Backoff backoff_;

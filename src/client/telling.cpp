@@ -41,6 +41,7 @@ Event& Core::tell_state(Session& s, SessionState state) {
   if (connected) json += ",\"session_timeout_ms\":" + std::to_string(s.contact.timeout_ms);
   if (connected && s.link->is_relayed())
     json += ",\"relayed_by\":" + to_string(s.link->welcome.relayed_by);
+  if (s.search.was_handshake_refused) json += ",\"refused\":true";
   json += s.contact.has_warned() ? ",\"at_risk\":true}" : ",\"at_risk\":false}";
   Bytes data = Bytes::adopt(std::move(json));
   Event& e = connected || none

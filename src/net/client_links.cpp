@@ -39,6 +39,7 @@ struct Link {
   int monitor_fd = -1;
   Mono ends_at = Mono::never();  // its connection is gone; the last frames come until then
   std::string trouble;           // why it is gone
+  bool is_refused = false;
   bool dead = false;  // reported down; nothing more comes of it
   bool is_new = true;     // its monitor was not asked yet
   bool is_dirty = false;  // sent on, or not drained to the end: its descriptor may tell nothing
@@ -128,7 +129,7 @@ class ZmqClientLinks final : public ClientLinks {
         drained_ = false;
       } else if (link.ends_at != Mono::never() && link.ends_at <= sys::mono_now()) {
         link.dead = true;
-        out->push_back({id, true, {}, std::move(link.trouble)});
+        out->push_back({id, true, {}, std::move(link.trouble), link.is_refused});
       }
     }
   }
@@ -235,7 +236,7 @@ class ZmqClientLinks final : public ClientLinks {
         link.sought = false;
         link.dead = true;
       }
-      out->push_back({each.search, failed, {}, std::move(each.text)});
+      out->push_back({each.search, failed, {}, std::move(each.text), each.is_refused});
     }
   }
 
@@ -266,6 +267,7 @@ class ZmqClientLinks final : public ClientLinks {
       const bool may_bring_more = event.what == ZMQ_EVENT_DISCONNECTED;
       if (event.what == ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL) link.trouble = kGreetingEnded;
       if (!may_bring_more && link.trouble.empty()) link.trouble = why_refused(event, nullptr);
+      if (is_refusal(event)) link.is_refused = true;
       link.ends_at =
           std::min(link.ends_at, may_bring_more ? sys::mono_now() + kLastFramesNs : Mono());
     }

@@ -32,6 +32,7 @@ struct LinkInput {
   bool down = false;
   Bytes frame;          // unless it is down, or
   std::string trouble;  // why the link has not come about, yet or at all; may be empty
+  bool is_refused = false;  // the trouble is a refusal (connector.hpp)
   bool has_frame() const { return !down && trouble.empty(); }
 };
 

@@ -29,6 +29,12 @@ std::string why_refused(const Socket::Event& event, const CredentialsPtr& creden
   return is_silent ? std::string() : "the remote endpoint speaks another protocol";
 }
 
+bool is_refusal(const Socket::Event& event) {
+  return event.what == ZMQ_EVENT_HANDSHAKE_FAILED_AUTH ||
+         (event.what == ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL &&
+          event.value == ZMQ_PROTOCOL_ERROR_ZMTP_MECHANISM_MISMATCH);
+}
+
 void Connector::begin(uint32_t search, const std::string& endpoint, Mono at,
                       const CredentialsPtr& credentials, const std::string& current) {
   ++searches_;
@@ -39,6 +45,7 @@ void Connector::begin(uint32_t search, const std::string& endpoint, Mono at,
 void Connector::end(uint32_t search) {
   --searches_;
   credentials_.erase(search);
+  refused_.erase(search);
   dialer_.end(search);
   std::vector<News> none;  // a cancelled search produces no news
   carry_out({}, &none);
@@ -96,6 +103,7 @@ std::optional<std::string> Connector::advance(Dialer::AttemptId id, Attempt& att
       if (each->is_connected) attempt.key_refused_at = now;
       each = handshakes.erase(each);
     } else {
+      if (is_refusal(event)) refused_.insert(attempt.search);
       const bool is_unexplained =
           event.what == ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL && attempt.credentials == nullptr;
       return is_unexplained ? handshake_closed_text_ : why_refused(event, attempt.credentials);
@@ -148,6 +156,7 @@ void Connector::carry_out(Mono now, std::vector<News>* out) {
           if (attempt.credentials != nullptr) known_[attempt.address] = won.server;
           out->push_back({News::What::connected, step.search, std::move(won.socket),
                           std::move(step.text), false, won.server});
+          refused_.erase(step.search);
           --searches_;
           credentials_.erase(step.search);
           break;
@@ -158,6 +167,7 @@ void Connector::carry_out(Mono now, std::vector<News>* out) {
         case Dialer::Do::failed:
           out->push_back(
               {News::What::failed, step.search, {}, std::move(step.text), step.is_silence, {}});
+          out->back().is_refused = refused_.erase(step.search) != 0;
           --searches_;
           credentials_.erase(step.search);
           break;

@@ -11,6 +11,7 @@
 #include <list>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -26,6 +27,9 @@ namespace raftcs::net {
 // Explains a failed handshake from its last event. Returns "" if there was no connection, or if it
 // closed without a reason, as when a server stops or a proxy has no backend.
 std::string why_refused(const Socket::Event& event, const CredentialsPtr& credentials);
+// Whether the server has answered that it rejects this key, or this kind of security. That lasts
+// until somebody changes a setting.
+bool is_refusal(const Socket::Event& event);
 
 class Connector {
  public:
@@ -51,6 +55,7 @@ class Connector {
     std::string text;         // see Dialer::Step
     bool is_silence = false;  // see Dialer::Step
     CurveKey server;          // if connected: the server's key
+    bool is_refused = false;  // if failed: see is_refusal()
   };
   // Appends the outcomes of the searches. Never blocks.
   void turn(Mono now, std::vector<News>* out);
@@ -92,6 +97,7 @@ class Connector {
   Dialer dialer_;
   std::map<Dialer::AttemptId, Attempt> attempts_;
   std::map<uint32_t, CredentialsPtr> credentials_;  // by search, if it has any
+  std::set<uint32_t> refused_;                      // searches that have met a refusal
   KnownKeys known_;
   size_t searches_ = 0;
   bool opened_ = false;  // new sockets exist whose events were not read yet

@@ -103,7 +103,7 @@ DurationNs Cluster::end_bound() const {
                                 [](const auto& n) { return n->frozen == Frozen::slow_disk; });
   const auto chunks = static_cast<DurationNs>(20 + p_.ballast_bytes / p_.chunk_bytes);
   const DurationNs sending = slow ? 3 * chunks * 120 * p_.disk_mean_ns : 0;
-  // Behind a wall a client waits for each server in turn, and only one of them answers.
+  // Behind a wall a new client waits for each server in turn, and only one of them answers.
   const DurationNs searching = p_.walls ? (p_.nodes - 1) * kSilentServerNs : 0;
   const bool is_bootstrapping =
       p_.tables > 0 && std::ranges::any_of(model_.live_sessions(), [](const rsm::SessionInfo& s) {

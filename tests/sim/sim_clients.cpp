@@ -405,22 +405,7 @@ void Cluster::session_lost(uint32_t c, WorkSession& s, const client::Event& e) {
   }
   if (e.status == RAFTCS_ERR_SESSION_EXPIRED && !s.id.is_zero() && !model_.has_ended(s.id))
     return fail(who + " was reported as expired and had not ended");
-  // If its only member is down at its turn, the client first tries each other address again, and
-  // the leader between any two (seed 648044357).
-  const auto round_ns = static_cast<DurationNs>(
-      static_cast<double>(2 * (p_.nodes - 1) * kSilentServerNs) / std::min(client.clock.rate, 1.0));
-  // Each lost frame breaks a relay, and the client then tries the addresses behind its wall. If
-  // that repeats, it is out of reach for most of its timeout (seed 122185).
-  const bool has_lost_relays =
-      p_.loss > 0 && (faulty_ || now_ < awake_at_ + std::max(15 * kNsPerSecond, round_ns));
-  const bool has_missed_member = std::ranges::any_of(nodes_, [&](const auto& n) {
-    return !is_walled(c, n->id) && n->life > 1 && now_ < n->started_at + round_ns;
-  });
-  const bool was_out_of_reach =
-      !client.frail && e.status == RAFTCS_ERR_SESSION_EXPIRED &&
-      std::ranges::any_of(nodes_, [&](const auto& n) { return is_walled(c, n->id); }) &&
-      (has_lost_relays || has_missed_member);
-  s.lost = client.mute || was_out_of_reach;
+  s.lost = client.mute;
   if (s.lost) return;
   s.id = Uuid();
   s.pushes = s.last_push_position = 0;

@@ -1,5 +1,6 @@
 // relay_routes_test.cpp: a client that cannot reach the leader relays through another member, and
 // connects directly again as soon as it can. The servers are scripted.
+#include "client/route.hpp"
 #include "tests/unit/client/fake_server.hpp"
 
 namespace raftcs::client::testing::TEST_FILE {
@@ -35,7 +36,81 @@ struct UnreachableLeader : World {
   wire::Channel channel = 0;
 };
 
+// Five members, of which a firewall lets the client reach only B. B has the session, and crashes.
+struct OnlyMember : World {
+  enum class Firewall { drops, rejects };
+  enum class Member { down, without_leader, relaying, leading };
+
+  OnlyMember(Firewall kind, uint64_t seed) : World(seed), firewall(kind) {
+    members = {{NodeId(1), kA, true}, {NodeId(2), kB, true}};
+    for (uint64_t id = 3; id <= 5; ++id)
+      members.push_back({NodeId(id), "tcp://blocked:" + std::to_string(id), true});
+    s = engine.add(options_for({kB}));
+    engine.open(s, now);
+    serve(last_link());
+    run(2 * kNsPerSecond);
+    engine.link_down(last_link(), now);
+  }
+  bool is_connected() { return engine.info(s).state == SessionState::connected; }
+  void pass(DurationNs span, Member b) {
+    for (const Mono end = now + span; now < end && !is_connected(); run(10 * kMs))
+      for (const LinkId link : std::vector<LinkId>(opened)) answer(link, b);
+  }
+  void answer(LinkId link, Member b) {
+    if (endpoint_of[link] != kB || b == Member::down) {
+      const bool is_refused = endpoint_of[link] == kB || firewall == Firewall::rejects;
+      if (is_refused && get_hello(link)) engine.link_down(link, now);
+      return;
+    }
+    const uint64_t leader = b == Member::relaying ? 1 : b == Member::leading ? 2 : 0;
+    for (const wire::ClientMessage& m : std::exchange(inbox[link], {})) {
+      if (const auto* hello = std::get_if<wire::Hello>(&m)) {
+        wire::Welcome welcome = welcome_of(link, leader);
+        if (hello->for_leader && b == Member::relaying)
+          welcome.relayed_by = std::exchange(welcome.node, NodeId(1));
+        greeter[link] = welcome.node;
+        give(link, welcome);
+      } else if (const auto* ask = std::get_if<wire::ContinueSession>(&m)) {
+        if (greeter[link] == NodeId(leader))
+          give(link, wire::SessionContinued{ask->channel, ask->nonce, 9'000, RequestId(0)});
+        else
+          give(link, wire::SessionRejected{ask->channel, ask->nonce, wire::RejectReason::not_leader,
+                                           hint(leader), 0, "", HolderId()});
+      }
+    }
+  }
+
+  const Firewall firewall;
+  SessionHandle s = 0;
+  std::map<LinkId, NodeId> greeter;
+};
+
 }  // namespace
+
+// A round of the other addresses takes about as long as the session lasts.
+TEST(Detours, TheLastMemberThatWorkedIsRetriedConcurrentlyWithBlockedOnes) {
+  using enum OnlyMember::Member;
+  for (const auto firewall : {OnlyMember::Firewall::drops, OnlyMember::Firewall::rejects}) {
+    for (const auto role : {relaying, leading}) {
+      for (uint64_t step = 1; step <= 24; ++step) {
+        OnlyMember w(firewall, step);
+        w.pass(static_cast<DurationNs>(step) * 250 * kMs, down);
+        w.pass(500 * kMs, without_leader);
+        w.pass(2 * kNsPerSecond, role);
+        EXPECT_TRUE(w.is_connected()) << "down for " << step * 250 << " ms";
+      }
+    }
+  }
+}
+
+TEST(Detours, ALastMemberWithoutALeaderNeitherHidesOthersNorIsFlooded) {
+  OnlyMember w(OnlyMember::Firewall::drops, 1);
+  w.pass(30 * kNsPerSecond, OnlyMember::Member::without_leader);
+  std::map<std::string, size_t> dials;
+  for (const LinkId link : w.opened) ++dials[w.endpoint_of[link]];
+  for (const wire::MemberInfo& member : w.members) EXPECT_GE(dials[member.client_address], 2U);
+  EXPECT_LE(dials[kB], 70U);
+}
 
 TEST(Detours, AClientRelaysThroughAMemberWhenTheLeaderIsUnreachable) {
   UnreachableLeader w;
@@ -92,19 +167,14 @@ TEST(Detours, AClientReconnectsWhenItsRelayLosesTheLeader) {
 
 // The relay may be the only reachable member, and an attempt at any other costs seconds.
 TEST(Detours, ALostRelayIsRetriedOnEverySecondAttempt) {
-  UnreachableLeader w;
-  for (uint64_t id = 3; id <= 7; ++id)
-    w.members.push_back({NodeId(id), "tcp://silent:" + std::to_string(id), true});
-  w.go_through_b();
-  w.engine.link_down(w.direct_to_b, w.now);
-  for (int lost = 0; lost < 3; ++lost) {
-    w.engine.link_down(w.relay, w.now);
-    const uint64_t before = w.engine.info(w.s).attempts;
-    while (w.link_to(kB) == w.relay) w.run(10 * kMs);
-    EXPECT_EQ(w.engine.info(w.s).attempts - before, lost == 0 ? 1u : 2u);
-    w.relay = w.link_to(kB);
-    EXPECT_TRUE(w.get<wire::Hello>(w.relay)->for_leader);
-  }
+  const Addresses all = {&kA, &kB, &kC};
+  const Way relay{kB, true};
+  Route route;
+  route.target = relay;
+  route.choose(all, {});
+  route.arrived(true);
+  for (int attempt = 0; attempt < 6; ++attempt)
+    EXPECT_EQ(route.choose(all, {kA}) == relay, attempt % 2 == 0) << attempt;
 }
 
 // `raftcs status` asks the servers one by one, and then the leader.

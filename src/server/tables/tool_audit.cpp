@@ -53,7 +53,7 @@ const char* describe_tool_command(std::string_view call, nlohmann::json* args) {
     return verb == "import" ? "table_import" : "service_load";
   }
   if (verb == "advance") {
-    (*args)["index"] = in->read_uint("", UINT64_MAX);
+    if (!in->take_nil()) (*args)["index"] = in->read_uint("", UINT64_MAX);
     return in->read_bool("") ? nullptr : "table_advance_index";
   }
   if (verb == "drop") {

@@ -164,9 +164,17 @@ CallResult identify_rows(const store::Tree& applied, In* rows, const Limits& lim
 CallResult run_advance(uint64_t head, std::string_view tool_call, Clocks now,
                        uint32_t cluster_level) {
   In in(tool_arguments(tool_call));
-  const uint64_t number = in->read_uint("", UINT64_MAX);
+  const bool is_jump = in->take_nil();
+  const uint64_t number =
+      is_jump ? static_cast<uint64_t>(now.wall_ms) * 1000 : in->read_uint("", UINT64_MAX);
   const bool is_dry_run = in->read_bool("");
   if (!in->at_end()) return tool_refusal(malformed_tool_call());
+  constexpr int64_t kClockMinMs = 1'000'000'000'000;  // 2001: an earlier clock was never set
+  if (is_jump && now.wall_ms < kClockMinMs)
+    return tool_refusal({RAFTCS_ERR_BAD_STATE,
+                         "cannot move ctx.index above the values in these rows, because the "
+                         "leader's clock is not set. Set the clock, or give --advance-index with "
+                         "the number that the export printed"});
   if (number <= head) return tool_count(0);
   if (cluster_level < rsm::kLevelHeadFloor)
     return tool_refusal(

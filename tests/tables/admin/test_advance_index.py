@@ -1,4 +1,4 @@
-"""`raftcs table import --advance-index` keeps `ctx.index` above the values in imported rows.
+"""`raftcs table import` keeps `ctx.index` above the values in imported rows.
 
 With --make FILE it writes a sample, with one advance in a snapshot and one in the log.
 """
@@ -61,12 +61,31 @@ class AdvanceIndex(unittest.TestCase):
         new.write('ccc')
         self.assertEqual(new.sizes(), [1] * 40 + [2, 3])
 
+    def test_the_lines_of_an_export_make_the_index_jump(self) -> None:
+        source, target = self.enterContext(Desk()), self.enterContext(Desk())
+        old, new = source.begin(desk()), target.begin(desk())
+        new.sizes()
+        load = 'table', 'import', 'desk', 'notes'
+        target.must(*load, '--dry-run', stdin=ROW)
+        target.must(*load, '--key-fields', 'key', stdin='key,text\n1000,abc\n')
+        target.must(*load, '--key-fields', 'key', stdin='{"key":1000,"text":"abc"}')
+        self.assertLess(new.write('abc'), 1000)
+        for _ in range(2):  # The second time, the source has jumped too.
+            last = max(old.write('a') for _ in range(20))
+            target.must(*load, stdin=source.must('table', 'export', 'desk', 'notes').stdout)
+            rows = len(new.sizes())
+            self.assertGreater(min(new.write('bb') for _ in range(20)), last)
+            self.assertEqual(len(new.sizes()), rows + 20)
+            source.must(*load, stdin=ROW)
+        target.await_log('asked for table_advance_index')
+
     def test_only_a_valid_import_advances_and_never_backwards(self) -> None:
         cluster = self.enterContext(Desk())
         service = cluster.begin(desk())
         service.write('a')
         load = 'table', 'import', 'desk', 'notes'
-        self.assertIn('--advance-index', cluster.must(*load, stdin=ROW).stderr)
+        cluster.must(*load, '--advance-index', 0, stdin=ROW)
+        self.assertEqual(cluster.cli(*load, stdin='{}').returncode, 2)
         cluster.must(*ADVANCE, 5000, '--dry-run')
         self.assertEqual(cluster.cli(*load, '--advance-index', 5000, stdin='{}').returncode, 2)
         for wrong in -1, 2**52, 2**64 - 1:
@@ -82,8 +101,8 @@ class AdvanceIndex(unittest.TestCase):
         service = cluster.connect().service('first')
         number = service.write('a') + 1000
         load = 'table', 'import', 'first', 'notes', '--advance-index', number
-        for more in (), ('--dry-run',):
-            done = cluster.cli(*load, *more, stdin=ROW)
+        for words in load, (*load, '--dry-run'), load[:4]:
+            done = cluster.cli(*words, stdin=ROW)
             self.assertEqual(done.returncode, 1)
             self.assertRegex(done.stderr, 'level 9.*raftcs level raise.*Nothing was imported')
         self.assertEqual(service.sizes(), [5, 1])

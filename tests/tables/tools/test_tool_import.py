@@ -82,8 +82,9 @@ class Import(unittest.TestCase):
         self.relay.is_applied = lambda: self.transactions() >= goal
         self.relay.loss = loss
         with subprocess.Popen([support.CLI, '-e', self.relay.address, '--timeout', str(timeout_ms),
-                               'table', 'import', 'shop', 'counts', self.file, *options], text=True,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as tool:
+                               'table', 'import', 'shop', 'counts', self.file, *options,
+                               '--advance-index', '0'],  # ctx.index then counts the transactions
+                              text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as tool:
             self.assertTrue(self.relay.is_cut.wait(60))
             end(tool)
             output = tool.communicate()[0]

@@ -276,7 +276,7 @@ void add_table_commands(CLI::App& app, Context& context) {
                  "resume although rows of the interrupted run were deleted")
       ->excludes("--restart");
   add_number(import, "--advance-index", transfer->used_index,
-             "continue ctx.index above this number, which the export prints");
+             "continue ctx.index above this number instead of making it jump");
   add_import_format(*import, transfer->format);
   add_table_repair_commands(table, context);
   add_table_feed_commands(table, context);

@@ -190,10 +190,10 @@ int export_tables(const Context& context, const TableTransfer& transfer) {
   if (context.json() && !is_stream) print_json(summary);
   report_feed_position(end.listing,
                        transfer.service + (transfer.table.empty() ? "" : " " + transfer.table));
-  std::fprintf(
-      stderr,
-      "raftcs: if these rows hold values of ctx.index, import them with --advance-index %s\n",
-      index.dump().c_str());
+  std::fprintf(stderr,
+               "raftcs: an import of these rows makes ctx.index jump. To keep it small, "
+               "import them with --advance-index %s\n",
+               index.dump().c_str());
   std::fprintf(stderr, "exported %s rows as JSON Lines\n", std::to_string(end.rows).c_str());
   return kDone;
 }

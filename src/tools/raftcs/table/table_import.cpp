@@ -5,6 +5,7 @@
 // reported.
 #include <unistd.h>
 
+#include <chrono>
 #include <csignal>
 #include <cstdio>
 #include <deque>
@@ -166,28 +167,39 @@ class ImportCheck {
   bool has_earlier_leader_ = false;
 };
 
+// An export's rows may hold values of its source's ctx.index, which new rows must not get again.
+void advance_index(TableClient& client, const TableTransfer& transfer) {
+  const auto advance = [&](const Json& number) {
+    client.command("advance", {msgpack_of_json(number), msgpack_of_json(transfer.is_dry_run)});
+  };
+  if (transfer.used_index) return advance(*transfer.used_index);
+  if (!transfer.format.key_fields.empty()) return;
+  try {
+    advance(nullptr);
+  } catch (const TableRefusal& refusal) {
+    if (refusal.status != RAFTCS_ERR_MALFORMED) throw;
+    // A leader of release 0.9 needs a number, and refuses one that is ahead of its own clock.
+    const auto since_1970 = std::chrono::system_clock::now().time_since_epoch();
+    advance(std::chrono::floor<std::chrono::milliseconds>(since_1970).count() * 1000);
+  }
+}
+
 // Does everything that precedes the first stored row.
 std::unique_ptr<ImportRows> prepare_import(TableClient& client, const TableTransfer& transfer) {
   const TableListing listing = client.list();
   if (!transfer.table.empty()) listing.at(transfer.table);
   if (transfer.format.key_fields.empty())
-    std::fprintf(
-        stderr,
+    std::fputs(
         "raftcs: this imports only rows, and no schema or timers. Values of ctx.session and "
-        "ctx.now_ms from another service may occur again.%s To move a service, use 'raftcs "
+        "ctx.now_ms from another service may occur again. To move a service, use 'raftcs "
         "service export' and 'import'\n",
-        transfer.used_index
-            ? ""
-            : " So may those of ctx.index, and new rows then overwrite those of the file: give "
-              "--advance-index with the number that the export printed.");
+        stderr);
   try {
     auto rows = std::make_unique<ImportRows>(transfer, listing);
     for (const std::string& note : rows->notes())
       std::fprintf(stderr, "raftcs: %s\n", note.c_str());
     ImportCheck(client, *rows).run();
-    if (transfer.used_index)
-      client.command("advance",
-                     {packed_number(*transfer.used_index), msgpack_of_json(transfer.is_dry_run)});
+    advance_index(client, transfer);
     return rows;
   } catch (const Failure& failure) {
     throw Failure(failure.exit_code(), std::string(failure.what()) + ". Nothing was imported");

@@ -176,12 +176,20 @@ raftcs::Config client_config(const std::vector<std::string>& endpoints, int64_t 
 }
 
 namespace {
-// What the library told last about its search; empty when it has said nothing.
-std::string why_not_connected(raftcs::Client& client) {
-  std::string text;
-  while (const auto told = client.pump().queue().next(raftcs::Milliseconds{0}))
-    if (told->kind() == RAFTCS_EVENT_CLIENT_STATE && !told->text().empty()) text = told->text();
-  return text.empty() ? text : text + ".";
+struct SearchReport {
+  std::string text;  // empty if the library has said nothing
+  bool is_refused = false;
+};
+
+// What the library told last about its search. A refusal outranks the silence of other servers.
+SearchReport why_not_connected(raftcs::Client& client) {
+  SearchReport report;
+  while (const auto told = client.pump().queue().next(raftcs::Milliseconds{0})) {
+    if (told->kind() != RAFTCS_EVENT_CLIENT_STATE || told->text().empty()) continue;
+    if (!report.is_refused) report.text = std::string(told->text()) + ".";
+    report.is_refused = told->data().find(R"("refused":true)") != std::string_view::npos;
+  }
+  return report;
 }
 
 // The wait for the session can end just before the event with the server's reason is queued.
@@ -224,9 +232,11 @@ static void wait_for_cluster(raftcs::Client& client, const std::vector<std::stri
     if (error.status() == RAFTCS_ERR_SESSION_REJECTED)
       throw Denied(exit_code_of_refusal(error.status()),
                    describe(error.status(), why_rejected(client)));
+    const SearchReport report = why_not_connected(client);
     std::string text = "no session with the cluster within " + std::to_string(timeout_ms) +
-                       " ms: " + describe(error.status(), why_not_connected(client)) +
+                       " ms: " + describe(error.status(), report.text) +
                        " To diagnose it: raftcs explain";
+    if (report.is_refused) throw HandshakeRefused(kUnavailable, text);
     // Nothing was sent, and the library would go on trying: only a refusal for good has failed.
     const bool later = error.status() == RAFTCS_ERR_TIMED_OUT || error.retriable();
     throw Failure(later ? kUnavailable : exit_code_of_refusal(error.status()), text);

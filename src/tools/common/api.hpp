@@ -43,6 +43,12 @@ class Denied : public Failure {
   using Failure::Failure;
 };
 
+// A server refuses connections with this key, or without one. Waiting does not help.
+class HandshakeRefused : public Failure {
+ public:
+  using Failure::Failure;
+};
+
 // "NOT_LEADER: the sentence"
 std::string describe(raftcs_status_t status, std::string_view text = {});
 // Takes the error (may be NULL) and gives its sentence, or the status' own.

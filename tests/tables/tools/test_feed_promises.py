@@ -114,7 +114,7 @@ class OneNode(Store):
         self.assertRegex(self.table('feed').stdout, (
             r'^feed: on\nkeep: 1(\.0)? MiB\nused: 1\d(\.\d)? KiB\n'
             f'oldest position: {start}\nnewest position: {feed["position"]}\n$'))
-        self.assertEqual(len(self.start('follow', '--from', start).lines(100)), 100)
+        self.assertEqual(len(self.start('follow', '--from', start).changes(100)), 100)
         self.feed('--keep', '4KiB')
         self.cluster.wait('the smaller feed', lambda: self.feed()['used_bytes'] <= 4096)
         self.refused(5, 'dropped the changes', 'table', 'follow', 'bank', '--from', start)
@@ -128,9 +128,9 @@ class OneNode(Store):
         self.service.fill(0, 0)
         self.assertRaises(raftcs.errors.PluginFailed, self.service.put, 2, 'fail')
         numbers += [self.service.put(1, 'ann'), self.service.plan()]
-        follower.lines(4)
+        follower.changes(4)
         self.client.close()
-        lines = follower.lines(5)
+        lines = follower.changes(5)
         self.assertEqual([each[:3] for each in summary(lines)], [
             ('insert', 'accounts', 1), ('update', 'accounts', 1), ('insert', 'notes', 'session'),
             ('insert', 'notes', 'task'), ('delete', 'notes', 'session')])
@@ -141,24 +141,24 @@ class OneNode(Store):
         start = self.feed('--keep', '4KiB')['position']
         follower = self.start('follow', '--from', start)
         self.service.put(0, 'read')
-        follower.lines(1)
+        follower.changes(1)
         support.hold(follower.process)
         numbers = [self.service.put(n, 'x' * 500) for n in range(1, 21)]
         oldest = self.feed()['oldest']
         follower.process.send_signal(signal.SIGCONT)
         self.expect_gone(follower, 'dropped the changes')
-        keys = [each['key'] for each in follower.lines(1)]
+        keys = [each['key'] for each in follower.changes(1)]
         self.assertEqual(keys, list(range(len(keys))))
         kept = [n for n in numbers if n > number_of(oldest)]
         self.assertIn(len(kept), range(4, 8))
         self.assertEqual([number_of(each['last']) for each in
-                          self.start('follow', '--from', oldest).lines(len(kept))], kept)
+                          self.start('follow', '--from', oldest).changes(len(kept))], kept)
 
     def test_lines_have_the_newest_names_even_after_a_rollback(self):
         start = self.feed('--keep', '1MiB')['position']
         self.service.put(1, 'ann')
         running = self.start('follow', 'accounts', '--from', start)
-        running.lines(1)
+        running.changes(1)
         schema = self.changes(start)[1]['schema']
         self.service.fill(1, 1)
         self.assertEqual(self.changes(start)[1]['schema'], schema)
@@ -172,11 +172,11 @@ class OneNode(Store):
         self.service.put(3, 'cy')
         expected = [('insert', 'people', key, {'holder': name, 'age': 7})
                     for key, name in enumerate(('ann', 'bob', 'cy'), 1)]
-        self.assertEqual(summary(running.lines(3)),
+        self.assertEqual(summary(running.changes(3)),
                          [('insert', 'accounts', 1, {'owner': 'ann'}), *expected[1:]])
         for name in 'accounts', 'people':
             later = self.start('follow', name, '--from', start)
-            self.assertEqual(summary(later.lines(3)), expected)
+            self.assertEqual(summary(later.changes(3)), expected)
             self.assertEqual(later.err.read_text(), '')
         self.refused(2, 'no table', 'table', 'follow', 'bank', 'nobody', '--from', start)
 
@@ -246,18 +246,19 @@ class Failover(Store):
         follower = self.start('follow', '--timeout', 1000,
                               '--from', self.feed('--keep', '1MiB')['position'])
         numbers = [self.service.put(0, 'first')]
-        follower.lines(1)
+        follower.changes(1)
         self.cluster.servers[self.cluster.leader()].kill()
         numbers.append(self.service.put(1, 'after the failover'))
-        follower.lines(2)
+        follower.changes(2)
         for server in self.cluster.servers.values():
             server.kill()
         follower.says('Trying again')
         for server in self.cluster.servers.values():
             server.start()
         numbers.append(self.cluster.connect().service('bank').put(2, 'after the outage'))
-        self.assertEqual([(each['key'], number_of(each['last'])) for each in follower.lines(3)],
-                         list(enumerate(numbers)))
+        self.assertEqual(
+            [(each['key'], number_of(each['last'])) for each in follower.changes(3)],
+            list(enumerate(numbers)))
 
 
 class OtherUser(Case):
@@ -313,7 +314,7 @@ class OtherUser(Case):
         self.assertEqual(self.put(2).returncode, 0)
         follow = ('table', 'follow', 'bank', '--positions', '--from', start['position'], *admin)
         follower = Running(self, self.cluster, *follow)
-        self.assertEqual(summary(follower.lines(1))[0],
+        self.assertEqual(summary(follower.changes(1))[0],
                          ('insert', 'accounts', 2, {'owner': 'text'}))
         self.assertEqual(Path(f'/proc/{follower.process.pid}').stat().st_uid, NOBODY)
         follower.process.terminate()

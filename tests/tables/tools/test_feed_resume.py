@@ -70,7 +70,7 @@ class LostTransactions(Losses):
 
         def read_what_will_be_lost():
             self.transfer(5, 1, 2)
-            follower.lines(10)
+            follower.changes(10)
             self.await_equal_copy()
         self.stop_and_lose(read_what_will_be_lost)
         self.cluster.servers[1].start()
@@ -126,7 +126,7 @@ class Rollback(Losses):
         # Release 0.8 also starts before a renewal has ended, and leaves it to the next upgrade.
         Path(self.cluster.data(1), 'stale-feeds').touch()
         server = self.start_server(RELEASES[0])
-        self.assertEqual(self.start('follow', '--from', renewed).lines(1)[0]['key'], 5)
+        self.assertEqual(self.start('follow', '--from', renewed).changes(1)[0]['key'], 5)
         server.stop()
         self.start_server(Path(support.BUILD))
         self.assertNotIn(feed_id(self.feed()['position']), map(feed_id, (old, renewed)))
@@ -147,7 +147,7 @@ class QuietTable(Case):
 
     def test_follow_resumes_from_a_position_line(self):
         first = self.feed('--keep', '4KiB')['position']
-        follower = self.start('follow', 'accounts', '--positions')
+        follower = self.start('follow', 'accounts')
         follower.says('following from')
         self.assertEqual(follower.lines(1), [{
             'change': 'position', 'table': None, 'key': None, 'row': None, 'version': first,
@@ -160,19 +160,9 @@ class QuietTable(Case):
         lines = follower.lines(9)
         self.assertEqual([each['change'] for each in lines[1:]],
                          ['update'] * 2 + ['position'] * 6)
-        resumed = self.start('follow', 'accounts', '--positions', '--from', lines[-1]['version'])
+        resumed = self.start('follow', 'accounts', '--from', lines[-1]['version'])
         self.service.transfer(3, 4, 30)
         self.assertEqual([each['key'] for each in resumed.lines(2)], [3, 4])
-
-    def test_follow_prints_only_changes_without_the_option(self):
-        plain = self.start('follow', 'accounts', '--from', self.feed('--keep', '1MiB')['position'])
-        self.service.transfer(1, 2, 30)
-        self.service.note(1)
-        self.service.transfer(3, 4, 30)
-        self.service.note(1)
-        plain.lines(4)
-        self.service.transfer(5, 6, 30)
-        self.assertEqual([each['key'] for each in plain.lines(6)], [1, 2, 3, 4, 5, 6])
 
     def test_no_position_line_is_inside_a_transaction(self):
         start = self.feed('--keep', '4MiB')['position']

@@ -96,6 +96,14 @@ class Running:
         support.wait_until(lambda: self.out.read_text().count('\n') >= count, f'{count} lines')
         return [json.loads(line) for line in self.out.read_text().splitlines()]
 
+    def changes(self, count):
+        """The lines of `table follow`, without the positions."""
+        def printed():
+            lines = map(json.loads, self.out.read_text().split('\n')[:-1])
+            return [each for each in lines if each['change'] != 'position']
+        support.wait_until(lambda: len(printed()) >= count, f'{count} changes')
+        return printed()
+
 
 def select(file, query):
     with contextlib.closing(sqlite3.connect(f'file:{file}?mode=rw', uri=True, timeout=60)) as db:
@@ -179,13 +187,13 @@ class Feed(Case):
         self.table('set', 'accounts', 2, '{"owner":"ann"}')
         self.table('delete', 'notes', 'a')
         self.cluster.must('invoke', 'bank', 'later')
-        self.assertEqual([each['change'] for each in from_now.lines(3)],
+        self.assertEqual([each['change'] for each in from_now.changes(3)],
                          ['insert', 'delete', 'insert'])
         self.cluster.must('snapshot')
         self.cluster.servers[1].kill()
         self.cluster.servers[1].start()
         follower = self.start('follow', '--from', start)
-        lines = follower.lines(6)
+        lines = follower.changes(6)
         self.assertEqual(
             [(each['change'], each['table'], each['key'], each['row']) for each in lines],
             [('update', 'accounts', 1, {'owner': 'owner 1', 'cents': 970}),
@@ -194,8 +202,8 @@ class Feed(Case):
              ('update', 'accounts', 2, {'owner': 'ann', 'cents': 1030}),
              ('delete', 'notes', 'a', None), ('insert', 'notes', 'timer', 'rang')])
         self.assertEqual([each['version'] == each['last'] for each in lines], [False] + [True] * 5)
-        self.assertEqual(self.start('follow', '--from', lines[0]['version']).lines(6), lines)
-        self.assertEqual(self.start('follow', '--from', lines[1]['version']).lines(4), lines[2:])
+        self.assertEqual(self.start('follow', '--from', lines[0]['version']).changes(6), lines)
+        self.assertEqual(self.start('follow', '--from', lines[1]['version']).changes(4), lines[2:])
         self.cluster.servers[1].says('asked for table_follow')
         call = b'\xc1raftcs.tables/1' + pack(['changes', lines[4]['last'], 0, None])
         page = unpack(self.cluster.connect().query('bank', call).data)
@@ -203,6 +211,25 @@ class Feed(Case):
                          [['insert', 'notes', 'timer', 'rang']])
         follower.process.send_signal(signal.SIGINT)
         self.assertEqual(follower.process.wait(), 0)
+
+    def test_readers_wait_for_a_cluster_that_is_down(self):
+        start_bank(self.cluster)
+        start = self.feed('--keep', '1MiB')['position']
+        self.cluster.servers[1].kill()
+        brief = '--timeout', 500
+        copy = self.start('copy', self.file, '--follow', *brief)
+        follower = self.start('follow', '--from', start, *brief)
+        watch = 'invoke', 'bank', 'owner', 2, '--watch', *brief
+        watches = [Running(self, self.cluster, *watch, *more) for more in ((), ('--stale',))]
+        for each in copy, follower, *watches:
+            each.says('waiting for the cluster')
+        self.refused(4, 'no session', 'table', 'copy', 'bank', self.file, *brief)
+        self.cluster.servers[1].start()
+        self.cluster.connect().service('bank').transfer(1, 2, 30)
+        self.assertEqual([each['key'] for each in follower.changes(2)], [1, 2])
+        self.assertEqual([each.lines(1) for each in watches], [['owner 2']] * 2)
+        copy.says('following from')
+        self.await_equal_copy()
 
     def test_a_position_that_is_gone_has_its_own_exit_code(self):
         start_bank(self.cluster)
@@ -295,7 +322,7 @@ class Feed(Case):
             json.dumps({'key': str(n), 'row': 'x' * 100}) + '\n' for n in range(3500)))
         page, names = (ROOT / 'docs/operate/change-feed.md').read_text(), {}
         exec(page.split('```python')[1].split('```')[0], names)
-        lines = self.start('follow', '--from', start).lines(3500)
+        lines = self.start('follow', '--from', start).changes(3500)
         transactions = names['follow'](self.cluster.connect(), 'bank', start)
         while lines:
             position, changes = next(transactions)
@@ -310,7 +337,7 @@ class Feed(Case):
     def test_the_first_format_is_read(self):
         self.extract_sample()
         self.cluster.found((1,))
-        lines = self.start('follow', '--from', self.feed()['oldest']).lines(3)
+        lines = self.start('follow', '--from', self.feed()['oldest']).changes(3)
         self.assertEqual([(each['change'], each['key']) for each in lines],
                          [('update', 1), ('update', 2), ('delete', 3)])
 

@@ -155,7 +155,9 @@ int run_top(const Context& context, const TopOptions& options) {
   for (uint32_t n = 1; !interrupted(); ++n) {
     const std::vector<NodeAnswer> nodes = ask_all(session, context.endpoint_list(), each_ms);
     const Json usage = ask_usage(session, nodes, each_ms, options.service);
-    if (n == 1 && usage.empty() && !options.service.empty()) {
+    const bool awaits_cluster =
+        times == 0 && !has_denial(nodes) && std::ranges::none_of(nodes, &NodeAnswer::reachable);
+    if (n == 1 && usage.empty() && !options.service.empty() && !awaits_cluster) {
       if (has_denial(nodes)) throw Denied(kUnavailable, kStatusDenied);
       require_an_answer(nodes);
       throw Failure(kFailed, "no member reports a table service '" + options.service +

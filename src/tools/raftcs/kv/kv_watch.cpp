@@ -5,6 +5,7 @@
 #include <cstdio>
 
 #include "common/text.hpp"
+#include "raftcs/await_cluster.hpp"
 #include "raftcs/context.hpp"
 #include "raftcs/process/interrupt.hpp"
 #include "raftcs_kv.hpp"
@@ -119,13 +120,16 @@ void follow(const Context& context, const WatchOptions& watch, Session& session)
 }
 
 int run_watch(const Context& context, const WatchOptions& watch) {
+  std::optional<Session> session;
+  const auto start = [&] {
+    session.emplace(context.endpoint_list(), context.timeout_ms).open();
+    begin(*session, watch);
+  };
+  await_cluster(start, watch.seconds);
   catch_interrupts();
-  Session session(context.endpoint_list(), context.timeout_ms);
-  session.open();
-  begin(session, watch);
   std::fprintf(stderr, "watching %s\n", tsv_escape(watch.key).c_str());
-  follow(context, watch, session);
-  expect_ok(session.submit(watch.service, pack("unwatch", watch.key, watch.prefix)),
+  follow(context, watch, *session);
+  expect_ok(session->submit(watch.service, pack("unwatch", watch.key, watch.prefix)),
             "cancelling the watch");
   return kDone;
 }

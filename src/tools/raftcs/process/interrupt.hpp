@@ -7,5 +7,7 @@ namespace tools {
 // process.
 void catch_interrupts(bool once = false);
 bool interrupted();
+// From now on these signals end the process at once, with the exit code 0.
+void exit_on_interrupts();
 
 }  // namespace tools

@@ -13,6 +13,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
@@ -21,6 +22,7 @@
 #include <utility>
 
 #include "common/close_descriptors.hpp"
+#include "raftcs/await_cluster.hpp"
 #include "raftcs/context.hpp"
 #include "raftcs/process/interrupt.hpp"
 #include "raftcs_queue.hpp"
@@ -146,10 +148,10 @@ class Work {
                                 join(options.queues, "+"), options.capacity, options.service);
         })) {
     wait_connected(worker_.client(), context.endpoint_list(), context.timeout_ms);
-    std::fprintf(stderr, "working\n");
   }
 
   void run() {
+    std::fprintf(stderr, "working\n");
     const auto limit_ms = static_cast<int64_t>(options_.seconds * 1000);
     const int64_t end = options_.seconds > 0 ? mono_ms() + limit_ms : INT64_MAX;
     int64_t idle_since = mono_ms();
@@ -226,10 +228,13 @@ class Work {
 };
 
 int run_work(const Context& context, const WorkOptions& options) {
-  catch_interrupts();
   signal(SIGCHLD, SIG_DFL);  // a parent may have it ignored: then no command's end could be seen
   try {
-    Work(context, options).run();
+    std::optional<Work> work;
+    const auto [shorter_s, longer_s] = std::minmax(options.seconds, options.idle);
+    await_cluster([&] { work.emplace(context, options); }, shorter_s > 0 ? shorter_s : longer_s);
+    catch_interrupts();
+    work->run();
   } catch (const raftcs::Error& error) {
     fail("queue work", error.status(), error.outcome(), error.text());
   }

@@ -7,10 +7,12 @@
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
+#include <optional>
 #include <utility>
 
 #include "common/payload.hpp"
 #include "common/typed_watch.hpp"
+#include "raftcs/await_cluster.hpp"
 #include "raftcs/process/interrupt.hpp"
 
 namespace tools {
@@ -82,12 +84,19 @@ class WatchPrinter {
 
 int watch_query(const Context& context, const WatchedQuery& query) {
   constexpr raftcs::Milliseconds kCheckEvery{100};
-  // A restore gives the cluster a new id.
-  Session session(context.endpoint_list(), context.timeout_ms, {"client.expiry=renew_any"});
-  session.open_for(query.fresh);
+  const std::vector<std::string> endpoints = context.endpoint_list();
+  const std::vector<std::string> settings = {"client.expiry=renew_any"};  // outlasts a restore
+  std::optional<Session> session;
+  await_cluster([&] {
+    session.emplace(endpoints, context.timeout_ms, settings).open_for(query.fresh);
+    const raftcs::Event reply = session->query(query.service, kDescribeQuery, query.fresh);
+    // A stale query waits for no session, so it does not show that the key was refused.
+    if (reply.status() == RAFTCS_ERR_TIMED_OUT) wait_connected(session->client(), endpoints, 1000);
+    expect_ok(reply, "watch " + query.service);
+  });
   catch_interrupts(true);
   WatchPrinter printer(context, query);
-  TypedWatch watch(session.client(), query.service, query.method,
+  TypedWatch watch(session->client(), query.service, query.method,
                    {.timeout = raftcs::Milliseconds{context.timeout_ms},
                     .stale = query.fresh.stale,
                     .max_age = raftcs::Milliseconds{query.fresh.max_age_ms},
@@ -97,7 +106,7 @@ int watch_query(const Context& context, const WatchedQuery& query) {
                     .on_error = std::bind_front(&WatchPrinter::print_error, &printer)});
   while (!printer.has_ended()) {
     watch.request_next();
-    session.client().pump().run_once(kCheckEvery);
+    session->client().pump().run_once(kCheckEvery);
   }
   return kDone;
 }

@@ -9,6 +9,7 @@
 #include <memory>
 
 #include "common/payload.hpp"
+#include "raftcs/await_cluster.hpp"
 #include "raftcs/process/interrupt.hpp"
 #include "raftcs/sql/sql_output.hpp"
 #include "raftcs/sql/sql_service.hpp"
@@ -149,13 +150,18 @@ void print_changes(const Context& context, const std::string& service, raftcs_sq
 
 int follow_tables(const Context& context, const std::string& service,
                   const SqlFollowOptions& options) {
+  Session like(context.endpoint_list(), context.timeout_ms);  // used only for its settings
+  Database db;
+  Followed changes;
+  const auto start = [&] {
+    Session(context.endpoint_list(), context.timeout_ms).open();  // reports connection errors
+    raftcs_sql_t* made = nullptr;
+    raftcs_sql_open_client(like.client().handle(), service.c_str(), &made);
+    db.reset(made);
+    changes = begin_to_follow(db.get(), service, options);
+  };
+  await_cluster(start, options.seconds);
   catch_interrupts();
-  Session(context.endpoint_list(), context.timeout_ms).open();  // reports connection errors
-  Session like(context.endpoint_list(), context.timeout_ms);    // used only for its settings
-  raftcs_sql_t* made = nullptr;
-  raftcs_sql_open_client(like.client().handle(), service.c_str(), &made);
-  const Database db(made);
-  const Followed changes = begin_to_follow(db.get(), service, options);
   raftcs_sql_busy_timeout(db.get(), kLookForNewsMs);
   const std::string what = options.tables.empty() ? "all tables" : join(options.tables, ", ");
   std::fprintf(stderr, "following %s\n", terminal_text(what).c_str());

@@ -3,10 +3,12 @@
 
 #include <chrono>
 #include <cstdio>
+#include <optional>
 #include <thread>
 #include <utility>
 
 #include "common/payload.hpp"
+#include "raftcs/await_cluster.hpp"
 #include "raftcs/process/interrupt.hpp"
 
 namespace tools {
@@ -37,14 +39,26 @@ const Json& required_feed(const TableListing& listing, const std::string& servic
 }
 
 LastingClient::LastingClient(const Context& context, std::string service)
-    : context_(context),
-      service_(std::move(service)),
-      client_(std::make_unique<TableClient>(context, service_)) {}
+    : context_(context), service_(std::move(service)) {}
+
+TableClient& LastingClient::connected() {
+  if (client_ == nullptr) client_ = std::make_unique<TableClient>(context_, service_);
+  return *client_;
+}
+
+TableListing LastingClient::await_listing() {
+  std::optional<TableListing> listing;
+  await_cluster([&] {
+    client_.reset();
+    listing = connected().list();
+  });
+  catch_interrupts(true);
+  return std::move(listing).value();
+}
 
 bool LastingClient::attempt(const std::function<void(TableClient&)>& step, bool awaits_service) {
   try {
-    if (client_ == nullptr) client_ = std::make_unique<TableClient>(context_, service_);
-    step(*client_);
+    step(connected());
     if (std::exchange(is_waiting_, false)) std::fputs("raftcs: following again\n", stderr);
     return true;
   } catch (const TableRefusal& refusal) {

@@ -36,12 +36,13 @@ const Json& required_feed(const TableListing& listing, const std::string& servic
 // A client for a command that runs until it is interrupted.
 class LastingClient {
  public:
-  LastingClient(const Context& context, std::string service);  // throws if no server answers
+  LastingClient(const Context& context, std::string service);
 
+  TableListing await_listing();  // see await_cluster()
   // Runs `step` once. After a failure that time may heal, it reports that, pauses and returns
   // false. It throws all other failures, and NoSuchService unless it `awaits_service`.
   bool attempt(const std::function<void(TableClient&)>& step, bool awaits_service = false);
-  TableClient& first() { return *client_; }  // Requires: no attempt has failed.
+  TableClient& connected();  // throws if no server answers
 
  private:
   void wait_after(const Failure& failure);

@@ -178,13 +178,13 @@ class CopyFollower {
 
 int copy_tables(const Context& context, const TableCopy& copy) {
   LastingClient client(context, copy.service);
-  const TableListing listing = client.first().list();
+  const TableListing listing = copy.follows ? client.await_listing() : client.connected().list();
   if (copy.follows) required_feed(listing, copy.service);
   const CopySelection selection = CopySelection::of_options(copy.tables, copy.ignored_fields);
   catch_interrupts(true);
   try {
     CopyFile file(copy.file, copy.service, listing, selection);
-    if (!copy.follows) return copy_tables_once(context, client.first(), file);
+    if (!copy.follows) return copy_tables_once(context, client.connected(), file);
     CopyFollower follower(copy.service, file, listing);
     while (!interrupted())
       client.attempt([&follower](TableClient& tables) { follower.step(tables); }, true);

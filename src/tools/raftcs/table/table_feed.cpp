@@ -19,7 +19,7 @@ constexpr int kPositionGone = 5;  // an exit code
 struct FeedOptions {
   std::string service, table;
   std::optional<std::string> keep, from;
-  bool turns_off = false, prints_positions = false;
+  bool turns_off = false;
 };
 
 std::string describe_feed(const Json& feed) {
@@ -50,8 +50,7 @@ int run_table_feed(const Context& context, const FeedOptions& options) {
 // A line is complete once it is known whether another change of its transaction follows.
 class ChangeLines {
  public:
-  explicit ChangeLines(const FeedOptions& options)
-      : prints_positions_(options.prints_positions), version_(options.from.value_or("")) {}
+  explicit ChangeLines(const FeedOptions& options) : version_(options.from.value_or("")) {}
 
   std::string add(const ChangePage& page, const TableListing& listing) {
     std::string lines;
@@ -71,7 +70,7 @@ class ChangeLines {
 
   // Such a line looks like the end of a transaction, so none may appear inside one.
   std::string position_line(const FeedPlace& reached) {
-    if (!prints_positions_ || reached.part != 0 || reached.position == version_) return {};
+    if (reached.part != 0 || reached.position == version_) return {};
     version_ = reached.position;
     return R"({"change":"position","table":null,"key":null,"row":null,"version":")" + version_ +
            R"(","last":")" + version_ + "\"}\n";
@@ -87,7 +86,6 @@ class ChangeLines {
     held_.clear();
   }
 
-  const bool prints_positions_;
   std::string version_;  // the latest position that the reader has
   std::string held_;
   uint64_t held_number_ = 0;
@@ -99,7 +97,6 @@ void print_table_changes(LastingClient& client, const FeedOptions& options, Tabl
   FeedPlace place{has_position ? *options.from
                                : cell_of(required_feed(listing, options.service).at("position"))};
   if (!options.from && !options.table.empty()) listing.at(options.table);
-  catch_interrupts(true);
   if (!options.from) std::fprintf(stderr, "following from %s\n", place.position.c_str());
   ChangeLines lines(options);
   write_out(lines.position_line(place));
@@ -121,7 +118,7 @@ int follow_table_feed(const Context& context, const FeedOptions& options) {
   LastingClient client(context, options.service);
   bool has_position = options.from.has_value();
   try {
-    TableListing listing = client.first().list();
+    TableListing listing = client.await_listing();
     has_position = true;
     print_table_changes(client, options, std::move(listing));
   } catch (const TableRefusal& refusal) {
@@ -156,9 +153,10 @@ void add_table_feed_commands(CLI::App& table, Context& context) {
   follow->add_option("TABLE", options->table, "name of the table; default: all");
   follow->add_option("--from", options->from, "print the changes after it; default: from now on")
       ->type_name("POSITION");
-  follow->add_flag("--positions", options->prints_positions,
-                   "also print a line when the position advances without a matching change");
-  follow->footer("The exit code is 5 if the position is gone.");
+  follow->add_flag("--positions")->description("print position lines, which is the default");
+  follow->footer(
+      "A position line shows that the feed has advanced without a matching change.\n"
+      "The exit code is 5 if the position is gone.");
 
   const auto wanted = std::make_shared<TableCopy>();
   CLI::App* copy = table.add_subcommand("copy", "write one consistent state to an SQLite file");

@@ -190,6 +190,8 @@ class MixedRelease(unittest.TestCase):
         self.assertEqual(level, LEVELS[self.release])
         self.restart(1, BUILD)
         self.replace_leader(1, BUILD)  # only the earlier release can take over
+        if level >= 9:  # Such a leader cannot choose the target of the jump.
+            self.cluster.must('table', 'import', 'bank', '/dev/null', '--dry-run')
         self.restart(2, BUILD)
         # All members must store this key, or none.
         self.client.submit('bank', pack(['unknown']), name='key')

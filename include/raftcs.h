@@ -267,7 +267,8 @@ RAFTCS_API void raftcs_event_destroy_batch(raftcs_event_t *const *events, size_t
  * known yet), NO_LEADER (servers answer, none leads), UNREACHABLE (none answers), BUSY or
  * RESOURCE_LIMIT; text is the sentence. Data is JSON; relayed_by: goes through that member:
  * {"state": "connected", "endpoint": "tcp://...", "attempt": 0, "session": "32 hex digits" or "",
- *  "session_timeout_ms": 10000 (connected only), "relayed_by": 2 (if any), "at_risk": false}. */
+ *  "session_timeout_ms": 10000 (connected only), "relayed_by": 2 (if any), "at_risk": false}.
+ * It has "refused": true once a server has refused the key, or differs in using keys. */
 enum raftcs_client_state {
     RAFTCS_CLIENT_DISCONNECTED = 1,        /* not opened, closed, or its session lost */
     RAFTCS_CLIENT_CONNECTING_NEW = 2,      /* opening a session */

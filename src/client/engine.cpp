@@ -271,6 +271,9 @@ void Engine::handshake_progressed(LinkId link, Mono at) { impl_->handshake_progr
 void Engine::link_trouble(LinkId link, const std::string& text) {
   if (!impl_->was_interrupted) impl_->link_trouble(link, text);  // else the link is given up
 }
+void Engine::link_refused(LinkId link) {
+  if (!impl_->was_interrupted) impl_->link_refused(link);
+}
 void Engine::tick(Mono now) {
   impl_->run(now, [&] { impl_->tick(now); });
 }

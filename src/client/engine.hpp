@@ -182,6 +182,7 @@ class Engine {
   void handshake_progressed(LinkId link, Mono at);  // `at`: when the server last sent bytes
   // Why there is no connection (yet); told to whoever waits for the link.
   void link_trouble(LinkId link, const std::string& text);
+  void link_refused(LinkId link);  // after link_trouble: the server has refused the handshake
 
   // --- time and outputs ---------------------------------------------------------------
   void tick(Mono now);

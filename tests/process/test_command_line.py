@@ -199,9 +199,9 @@ class Waiting(unittest.TestCase):
         for i in others:
             self.cluster.servers[i].kill()
         unsent = [('kv', 'get', 'a'), ('kv', 'put', 'a', '2'), ('kv', 'range', 'a'),
-                  ('kv', 'watch', 'a', '--count', 1), ('kv', 'count', 'n', '--times', 3),
+                  ('kv', 'watch', 'a', '--for', 0.1), ('kv', 'count', 'n', '--times', 3),
                   ('kv', 'dump'), ('call', 'kv', 'x'), ('queue', 'list'), ('queue', 'put', 'q', 'x'),
-                  ('queue', 'work', 'q', '--count', 1)]
+                  ('queue', 'work', 'q', '--for', 0.1)]
         # The leader steps down within an election timeout, and nothing is sent to it then.
         support.wait_until(lambda: self.took([unsent[0]])[unsent[0]][1] == 4, 'no leader')
         asked = [('status',), ('leader', 'show'), ('leader', 'transfer', others[0]),

@@ -1,10 +1,10 @@
 // kv.cpp: a key-value store with versions, compare-and-set, counters, ranges and watches; from
 // behaviour version 2 on with locks, elections, and keys that go with a session or at a time; from
 // version 3 on with watches that begin in the past; from version 4 on who has lost a watch is told
-// though nobody writes.
+// though nobody writes; from version 5 on no two commands share a version.
 //
-// The codec is in README.md. Keys and values are byte strings. Each key has a version: the
-// log index of its last change.
+// The codec is in README.md. Keys and values are byte strings. Each key has the version of
+// its last change: see version_after().
 //
 // Values are immutable, and shared with snapshots as the map is (raftcs_cow_map.hpp): to begin one
 // takes no longer with millions of keys, and it is written beside apply.
@@ -45,6 +45,7 @@ constexpr size_t kEndedAtOnceMax = 1'000;      // keys whose time is over, in on
 constexpr size_t kDeletedAtOnceMax = 10'000;   // keys of a prefix, by one command
 constexpr size_t kTransactionMax = 1'000;      // comparisons, and as many changes
 constexpr int64_t kTellAgainNs = 100'000'000;  // a grant that had no room in the window
+constexpr uint32_t kUniqueVersionsFrom = 5;    // a behaviour version
 
 // A snapshot begins with the number of keys, or with one of these: then what version 2 added comes
 // first, and what versions 3 and 4 added last.
@@ -54,7 +55,7 @@ constexpr uint64_t kSince4 = UINT64_MAX - 2;
 
 // What behaviour version 2 added to the state, but for the bindings, which are with their values.
 struct Since2 {
-  uint64_t last_index = 0;  // of the last command; 0: none came yet
+  uint64_t latest = 0;  // the version of the last command or hook; 0: none came yet
   kv::Locks locks;
   std::set<std::pair<uint64_t, LockName>> untold;  // sessions that hold a lock and do not know
   int64_t tell_again_ns = 0;
@@ -63,7 +64,7 @@ struct Since2 {
 };
 
 void Since2::write(const kv::Values& values, raftcs_sm::Writer& out) const {
-  out.u64(last_index);
+  out.u64(latest);
   locks.write(out);
   out.u64(untold.size());
   for (const auto& [session, lock] : untold) {
@@ -90,7 +91,7 @@ class KvSnapshot : public raftcs_sm::Snapshot {
   void write(raftcs_sm::Writer& out) override {
     const bool since_3 = watches_.history.has_begun();
     const bool since_4 = watches_.tell_lost_ns != 0;
-    if (since_2_.last_index != 0) {
+    if (since_2_.latest != 0) {
       out.u64(since_4 ? kSince4 : since_3 ? kSince3 : kSince2);
       since_2_.write(values_, out);
       watches_.write_since_2(out);
@@ -135,7 +136,7 @@ class Kv : public raftcs_sm::StateMachine {
       .id = "org.raftcs.kv",
       .flags = RAFTCS_SM_CONCURRENT_SNAPSHOT | RAFTCS_SM_HAS_DIGEST | RAFTCS_SM_BEGIN_HIGHEST |
                RAFTCS_SM_EARLY_REPLIES,
-      .apply_version_max = 4,
+      .apply_version_max = kUniqueVersionsFrom,
       .timers = true,
       .host_minor_required = 1,
       .leaps = true,
@@ -173,8 +174,13 @@ class Kv : public raftcs_sm::StateMachine {
     if (query.apply_version >= 2 && (op == "holder" || op == "leader") && size == 2)
       return tell_holder(op == "leader", in, answer);
     if (query.apply_version >= 3 && op == "version" && size == 1)
-      return in.done() ? answer.reply(kOk, watches_.versions(since_2_.last_index))
+      return in.done() ? answer.reply(kOk, watches_.versions(since_2_.latest))
                        : answer.reply(kMalformed);
+    if (query.apply_version >= kUniqueVersionsFrom && op == "changes" && size == 2) {
+      const int64_t from = in.integer();
+      if (!in.done() || from < 0) return answer.reply(kMalformed);
+      return watches_.list_changes(static_cast<uint64_t>(from), since_2_.latest, answer);
+    }
     if (op == "get" && size == 2) {
       const std::string_view key = in.bytes();
       if (!in.done()) return answer.reply(kMalformed);
@@ -189,6 +195,8 @@ class Kv : public raftcs_sm::StateMachine {
 
   void session_ended(const raftcs_sm::SessionEvent& event, Answer& answer) override {
     watches_.session_ended(event.session);
+    if (store_.bindings().count_of(event.session) + since_2_.locks.count_of(event.session) > 0)
+      begin_hook_version(event.apply_version);
     for (const std::string& key : store_.bindings().keys_of(event.session)) remove(key, answer);
     for (const LockName& lock : since_2_.locks.claims_of(event.session))
       give_up(lock, event.session, event.time_ns, answer);
@@ -200,9 +208,10 @@ class Kv : public raftcs_sm::StateMachine {
   }
   void timer(const raftcs_sm::Timer& timer, Answer& answer) override {
     const kv::Bindings& bindings = store_.bindings();
+    if (bindings.next_end_ns() <= timer.time_ns) begin_hook_version(timer.apply_version);
     for (size_t n = 0; n < kEndedAtOnceMax && bindings.next_end_ns() <= timer.time_ns; ++n)
       remove(std::string(bindings.next_to_end()), answer);
-    watches_.timer(timer.time_ns, since_2_.last_index, answer);
+    watches_.timer(timer.time_ns, since_2_.latest, answer);
     if (since_2_.untold.empty() || since_2_.tell_again_ns > timer.time_ns) return;
     const auto untold = std::exchange(since_2_.untold, {});
     for (const auto& [session, lock] : untold)
@@ -212,9 +221,11 @@ class Kv : public raftcs_sm::StateMachine {
   // Version 1 has no numbers but the index, and no place for them.
   void leap(const raftcs_sm::Leap& to) override {
     if (to.apply_version < 2) return;
-    since_2_.last_index = to.index;
+    since_2_.latest = to.apply_version >= kUniqueVersionsFrom
+                          ? kv::number_after_leap(since_2_.latest, to.index)
+                          : to.index;
     since_2_.locks.leap(to.index);
-    watches_.forget_before(to.index);
+    watches_.forget_before(since_2_.latest);
   }
 
   std::unique_ptr<raftcs_sm::Snapshot> snapshot() override {
@@ -228,26 +239,45 @@ class Kv : public raftcs_sm::StateMachine {
  private:
   const Value* find(std::string_view key) const { return store_.find(key); }
 
-  // The reply to most changes. All commands of an entry have the same one, so it is kept.
-  std::string_view changed_at(uint64_t index) {
-    if (index != replied_index_) write_reply(index);
+  // The reply to most changes. It is kept for the commands that share a version.
+  std::string_view changed_at(uint64_t version) {
+    if (version != replied_version_) write_reply(version);
     return reply_;
   }
-  [[gnu::noinline]] void write_reply(uint64_t index) {
-    reply_ = Writer().array(1).integer(number(index)).str();
-    replied_index_ = index;
+  [[gnu::noinline]] void write_reply(uint64_t version) {
+    reply_ = Writer().array(1).integer(number(version)).str();
+    replied_version_ = version;
+  }
+
+  // The commands of a log entry must not share a version, or a comparison of versions would miss a
+  // change. A version is never below its command's index, so that it can serve as a minimum index.
+  static uint64_t version_after(uint64_t previous, uint64_t index, uint32_t apply_version) {
+    return apply_version >= kUniqueVersionsFrom ? std::max(index, previous + 1) : index;
+  }
+  // Behaviour version 1 does not store the latest version.
+  uint64_t version_of(const raftcs_sm::Command& running) const {
+    return running.apply_version >= 2 ? since_2_.latest : running.index;
+  }
+  // A hook is not told the index of its entry, so it continues from the last command.
+  void begin_hook_version(uint32_t apply_version) {
+    if (apply_version >= kUniqueVersionsFrom) ++since_2_.latest;
   }
 
   void before_each(const raftcs_sm::Command& command, Answer& answer) {
     if (command.apply_version >= 4) watches_.tell_lost_in_time(command.time_ns);
     if (watches_.owes_word_of_loss()) watches_.tell_next_lost(answer);
-    if (command.apply_version >= 2) since_2_.last_index = command.index;
-    if (command.apply_version >= 3) watches_.remember(command.index);
+    if (command.apply_version >= 2)
+      since_2_.latest = version_after(since_2_.latest, command.index, command.apply_version);
+    if (command.apply_version >= 3) watches_.remember(since_2_.latest);
   }
 
   // Those of the batch from `first` on. In one piece, without calls for each step.
   [[gnu::flatten, gnu::noinline]] void store_puts(const raftcs_sm::CommandBatch& batch,
-                                                  size_t first, std::span<const kv::Put> puts) {
+                                                  size_t first, std::span<kv::Put> puts) {
+    const uint32_t apply_version = batch.command(first).apply_version;
+    uint64_t version = since_2_.latest;
+    for (kv::Put& put : puts)
+      put.version = version = version_after(version, put.version, apply_version);
     // With nobody to tell, before_each() leaves nothing but what the first and the last one do.
     const bool is_quiet = watches_.is_quiet();
     if (is_quiet) {
@@ -259,6 +289,7 @@ class Kv : public raftcs_sm::StateMachine {
       Answer answer = before(batch, first + i);
       watches_.tell_put(puts[i].key, value, answer);
     });
+    if (apply_version >= 2) since_2_.latest = version;
     // Last, as the host's locks would wait for each new value to reach memory.
     for (const kv::Put& put : puts) batch.answer(first++).reply(kOk, changed_at(put.version));
   }
@@ -269,6 +300,7 @@ class Kv : public raftcs_sm::StateMachine {
   }
 
   // True for a put that succeeds and begins as the bindings write it. put() takes any other.
+  // Its version is the log index until store_puts() numbers it.
   bool read_put(const raftcs_sm::Command& c, kv::Put* put) const {
     constexpr std::string_view kBegin = "\x93\xa3put";
     if (!c.data.starts_with(kBegin)) return false;
@@ -345,8 +377,8 @@ class Kv : public raftcs_sm::StateMachine {
     if (const Value* now = find(key); now != nullptr && !parse_number(now->bytes, &v))
       return answer.reply(kNotANumber);
     if (__builtin_add_overflow(v, delta, &v)) return answer.reply(kNotANumber);
-    const auto& set = store_.set(key, std::to_string(v), c.index, store_.binding_of(key));
-    answer.reply(kOk, Writer().array(2).integer(v).integer(number(c.index)).str());
+    const auto& set = store_.set(key, std::to_string(v), version_of(c), store_.binding_of(key));
+    answer.reply(kOk, Writer().array(2).integer(v).integer(number(set->version)).str());
     watches_.tell_put(key, set, answer);
   }
 
@@ -380,15 +412,15 @@ class Kv : public raftcs_sm::StateMachine {
   void store(const raftcs_sm::Command& c, std::string_view key, std::string_view value,
              Answer& answer, const Binding& binding = {}, std::string_view more = {}) {
     if (value.size() + more.size() > kValueBytesMax) return answer.reply(kTooLarge);
-    const auto& set = store_.set(key, value, c.index, binding, more);
-    answer.reply(kOk, changed_at(c.index));
+    const auto& set = store_.set(key, value, version_of(c), binding, more);
+    answer.reply(kOk, changed_at(version_of(c)));
     watches_.tell_put(key, set, answer);
   }
 
   void erase(const raftcs_sm::Command& c, std::string_view key, Answer& answer) {
     store_.erase(key);
-    answer.reply(kOk, changed_at(c.index));
-    watches_.tell_deleted(key, c.index, answer);
+    answer.reply(kOk, changed_at(version_of(c)));
+    watches_.tell_deleted(key, version_of(c), answer);
   }
 
   // ---- since behaviour version 2 ----
@@ -398,14 +430,14 @@ class Kv : public raftcs_sm::StateMachine {
     const bool prefix = in.boolean();
     const int64_t version = in.integer();
     if (!in.done() || version < 0) return answer.reply(kMalformed);
-    watches_.watch_from(static_cast<uint64_t>(version), c, {prefix, std::string(key)}, answer);
+    watches_.watch_from(static_cast<uint64_t>(version), version_of(c), c,
+                        {prefix, std::string(key)}, answer);
   }
 
-  // Without a command: a session or a time has ended. The hooks are not told the index of their
-  // entry, so the change has that of the last command.
+  // The deletion has the version of the running command or hook.
   void remove(const std::string& key, Answer& answer) {
     store_.erase(key);
-    watches_.tell_deleted(key, since_2_.last_index, answer);
+    watches_.tell_deleted(key, since_2_.latest, answer);
   }
 
   bool apply_since_2(const raftcs_sm::Command& c, std::string_view op, uint32_t size,
@@ -439,7 +471,7 @@ class Kv : public raftcs_sm::StateMachine {
     for (; more() && keys.size() < kDeletedAtOnceMax; ++it)
       if (!is_election(it->key)) keys.push_back(it->key);
     Writer w;
-    w.array(3).integer(number(c.index)).integer(static_cast<int64_t>(keys.size())).boolean(more());
+    w.array(3).integer(number(version_of(c))).integer(number(keys.size())).boolean(more());
     answer.reply(kOk, w.str());
     for (const std::string& key : keys) remove(key, answer);
   }
@@ -508,7 +540,7 @@ class Kv : public raftcs_sm::StateMachine {
   }
 
   void publish(const Grant& leader, Answer& answer) {
-    const auto& set = store_.set(leader.lock.name, leader.value, since_2_.last_index);
+    const auto& set = store_.set(leader.lock.name, leader.value, since_2_.latest);
     watches_.tell_put(leader.lock.name, set, answer);
   }
 
@@ -580,13 +612,13 @@ class Kv : public raftcs_sm::StateMachine {
     if (!in.done()) return answer.reply(kMalformed);
     if (refusal != kOk) return answer.reply(refusal);
     if (failed >= 0) return answer.reply(kCompareFailed, Writer().array(1).integer(failed).str());
-    answer.reply(kOk, changed_at(c.index));
+    answer.reply(kOk, changed_at(version_of(c)));
     for (const auto& [key, value] : changes) {
       if (value) {
-        watches_.tell_put(key, store_.set(key, *value, c.index), answer);
+        watches_.tell_put(key, store_.set(key, *value, version_of(c)), answer);
       } else if (find(key) != nullptr) {
         store_.erase(key);
-        watches_.tell_deleted(key, c.index, answer);
+        watches_.tell_deleted(key, version_of(c), answer);
       }
     }
   }
@@ -595,13 +627,13 @@ class Kv : public raftcs_sm::StateMachine {
   kv::Watches watches_{store_};
   Since2 since_2_;
   std::array<kv::Put, kv::kPutsAtOnceMax> puts_;  // within apply_batch()
-  uint64_t replied_index_ = 0;
+  uint64_t replied_version_ = 0;
   std::string reply_ = Writer().array(1).integer(0).str();
 };
 
 std::map<std::string, Binding> read_since_2(raftcs_sm::Reader& in, Since2* state) {
   std::map<std::string, Binding> bindings;
-  state->last_index = in.u64();
+  state->latest = in.u64();
   state->locks.read(in);
   for (uint64_t n = in.u64(); n > 0; --n) {
     const uint64_t session = in.u64();
@@ -618,7 +650,7 @@ std::map<std::string, Binding> read_since_2(raftcs_sm::Reader& in, Since2* state
     binding.session = in.u64();
     binding.end_ns = static_cast<int64_t>(in.u64());
   }
-  if (state->last_index == 0) throw raftcs_sm::Error(RAFTCS_ERR_CORRUPT, "locks without a command");
+  if (state->latest == 0) throw raftcs_sm::Error(RAFTCS_ERR_CORRUPT, "locks without a command");
   return bindings;
 }
 
@@ -652,4 +684,4 @@ void Kv::restore(uint32_t, raftcs_sm::Reader& in) {
 
 }  // namespace
 
-RAFTCS_PLUGIN("kv", "4.0.0", "raftcs", "same as raftcs", Kv)
+RAFTCS_PLUGIN("kv", "5.0.0", "raftcs", "same as raftcs", Kv)

@@ -13,7 +13,7 @@ constexpr uint64_t kFar = 1'000'000'000'000;  // more numbers than are issued in
 
 }  // namespace
 
-void Locks::leap(uint64_t to) { last_number_ = last_number_ < to ? to : last_number_ + kFar; }
+uint64_t number_after_leap(uint64_t last, uint64_t to) { return last < to ? to : last + kFar; }
 
 Grant Locks::claim(const LockName& lock, uint64_t session, std::string value) {
   if (!has_claim(lock, session)) {

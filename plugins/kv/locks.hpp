@@ -31,6 +31,10 @@ struct Grant {
   std::string value;
 };
 
+// After an index jump, a counter continues above all numbers that may have been issued. That is at
+// `to`, or far ahead of the counter if the counter has already reached `to`.
+uint64_t number_after_leap(uint64_t last, uint64_t to);
+
 class Locks {
  public:
   // Creates the claim, or updates its value. A nonzero fence means that the session holds the lock.
@@ -45,9 +49,7 @@ class Locks {
   size_t count_of(uint64_t session) const;
   size_t waiting(const LockName& lock) const;  // without the holder
 
-  // The index jump: continues above all numbers that may have been issued. That is at `to`, or far
-  // ahead of the counter if the counter has already reached `to`.
-  void leap(uint64_t to);
+  void leap(uint64_t to) { last_number_ = number_after_leap(last_number_, to); }
 
   uint64_t digest() const { return digest_; }  // 0 when there is no claim
   void write(raftcs_sm::Writer& out) const;

@@ -17,6 +17,11 @@ constexpr size_t kReplayedMax = 5'000;
 constexpr size_t kReplayedBytesMax = 4u << 20;
 constexpr size_t kLookedAtMax = 20'000;  // changes, most of them of keys that are not watched
 
+std::string event_of(const Change& change) {
+  return change.value ? put_event(change.key, *change.value)
+                      : deleted_event(change.key, change.place.first);
+}
+
 }  // namespace
 
 std::string Watches::versions(uint64_t latest) const {
@@ -26,13 +31,30 @@ std::string Watches::versions(uint64_t latest) const {
   return w.array(2).integer(number(oldest)).integer(number(latest)).str();
 }
 
-void Watches::watch_from(uint64_t version, const raftcs_sm::Command& command, const Watch& w,
-                         Answer& answer) {
+// A future version comes from another store, or from this one before it was restored.
+bool Watches::retains(uint64_t version, uint64_t latest) const {
+  return state_.history.remembers({version, 0}) && version <= latest;
+}
+
+// The whole history fits into one reply, because an event is smaller than a retained change.
+void Watches::list_changes(uint64_t version, uint64_t latest, Answer& answer) const {
+  if (!retains(version, latest)) return answer.reply(kForgotten, versions(latest));
+  std::string events;
+  uint32_t count = 0;
+  state_.history.each_from({version, 0}, [&](const Change& change) {
+    events += event_of(change);
+    ++count;
+    return true;
+  });
+  answer.reply(kOk,
+               msgpack_lite::Writer().array(2).integer(number(latest)).array(count).str() + events);
+}
+
+void Watches::watch_from(uint64_t version, uint64_t latest, const raftcs_sm::Command& command,
+                         const Watch& w, Answer& answer) {
   const uint64_t session = command.session;
   if (is_answered(session, w, answer)) return;
-  // A future version comes from another store, or from this one before it was restored.
-  if (!state_.history.remembers({version, 0}) || version > command.index)
-    return answer.reply(kForgotten, versions(command.index));
+  if (!retains(version, latest)) return answer.reply(kForgotten, versions(latest));
   begin(session, w);
   answer.reply(kOk);
   if (next_batch_at() == INT64_MAX) state_.next_batch_ns = command.time_ns + kPartEveryNs;
@@ -64,8 +86,7 @@ void Watches::replay(uint64_t session, Answer& answer) {
       if (++looked_at > kLookedAtMax) return false;
       if (!covers(w, change.key)) return true;
       if (++events > kReplayedMax || bytes >= kReplayedBytesMax) return false;
-      const std::string event = change.value ? put_event(change.key, *change.value)
-                                             : deleted_event(change.key, place.first);
+      const std::string event = event_of(change);
       bytes += event.size();
       return answer.push(session, event);
     });

@@ -74,11 +74,13 @@ class Watches {
 
   // These answer the command.
   void watch(const raftcs_sm::Command& command, const Watch& w, Answer& answer);
-  void watch_from(uint64_t version, const raftcs_sm::Command& command, const Watch& w,
-                  Answer& answer);
+  void watch_from(uint64_t version, uint64_t latest, const raftcs_sm::Command& command,
+                  const Watch& w, Answer& answer);
   void unwatch(uint64_t session, const Watch& w, Answer& answer);
   // The oldest version that a watch can begin at, and the latest there is, as MessagePack.
   std::string versions(uint64_t latest) const;
+  // Answers the query `changes`.
+  void list_changes(uint64_t version, uint64_t latest, Answer& answer) const;
   void session_ended(uint64_t session);
 
   void tell_put(std::string_view key, const ValuePtr& value, Answer& answer) {
@@ -116,6 +118,7 @@ class Watches {
   bool is_answered(uint64_t session, const Watch& w, Answer& answer);
   void begin(uint64_t session, const Watch& w);
   void replay(uint64_t session, Answer& answer);
+  bool retains(uint64_t version, uint64_t latest) const;
   bool is_replaying(uint64_t session, const Watch& w) const;
   bool tellable(const Watch& w) const;
   bool is_told(uint64_t session, const Watch& w, std::string_view key) const;

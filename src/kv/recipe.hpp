@@ -9,7 +9,7 @@
 
 namespace raftcs::kv {
 
-// A point in the change history. The changes of one log entry share a version.
+// A point in the change history. The changes of one command share a version.
 struct Position {
   int64_t version = 0;
   uint64_t skip = 0;  // changes of this version that precede the point

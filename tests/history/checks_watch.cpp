@@ -1,7 +1,7 @@
 // checks_watch.cpp: what watchers were told against what writers did.
 //
-// The version of a change is its index in the log, which several changes share if they were in one
-// batch. So all watchers tell one sequence of changes, each its part of it: complete from the
+// Versions never decrease, and several changes may share one, as those of a transaction do.
+// So all watchers tell one sequence of changes, each its part of it: complete from the
 // version at which it began, but for the end of the last version, which may be under way. A change
 // of unknown outcome belongs to the sequence if anybody was told of it.
 #include <algorithm>

@@ -354,11 +354,15 @@ class Watcher(Session):
         """True when everything up to the fence was told."""
         obj = f'watch:{self.process.seed}'
         prefix = obj + '/'
-        reply = self.client.submit('kv', kv.watch(prefix, True).payload, timeout=FINAL_S)
+        # The watch begins between these two versions.
+        store = kv.Kv(self.client)
+        before = store.version(FINAL_S)
+        self.client.submit('kv', kv.watch(prefix, True).payload, timeout=FINAL_S)
+        after = store.version(FINAL_S)
         self.watches += 1
         name = f'{self.base}.{self.watches}'
-        self.recorder.line(name, 'watching', obj, reply.index)
-        fence = None
+        self.recorder.line(name, 'watching', obj, after)
+        fence, seen = None, set()
         while fence is None or fence != self.process.fence:
             for request in self.client.server_requests(0.3):
                 change = kv.read_change(request)
@@ -366,7 +370,10 @@ class Watcher(Session):
                     return False
                 key = change.key.decode().removeprefix(prefix)
                 value = () if change.value is None else (change.value.decode(),)
-                self.recorder.line(name, 'told', obj, key, change.version, change.event, *value)
+                # The checker takes a change from before `after` for the key's initial value.
+                if key not in seen or not before < change.version < after:
+                    self.recorder.line(name, 'told', obj, key, change.version, change.event, *value)
+                seen.add(key)
                 if key == self.process.fence_key:
                     fence = value[0]
         self.recorder.line(name, 'drained', obj)

@@ -54,15 +54,15 @@ class Reads(suite.Suite):
         return status, result, index
 
     def test_a_follower_answers_with_what_was_just_written(self):
-        store = kv.Kv(self.connected())
+        client = self.connected()
         for node in self.followers():
             raw = self.raw(node)
             raw.hello()
             for i in range(20):
-                version = store.put('just', str(i))
+                written = client.submit('kv', kv.put('just', str(i)).payload)
                 status, result, index = self.ask(raw, 'just')
                 self.assertEqual((status, msgpack.unpack(result)[0]), (OK_STATUS, str(i).encode()))
-                self.assertGreaterEqual(index, version)
+                self.assertGreaterEqual(index, written.index)
 
     def test_a_partitioned_member_answers_only_within_the_bounds(self):
         store = kv.Kv(self.connected())
@@ -131,8 +131,7 @@ class Reads(suite.Suite):
                 self.assertEqual(done.returncode, 0, done.stderr)
                 self.assertIn('a', done.stdout)
         late = self.cluster.cli('kv', 'get', 'shown', '--min-index', str(version + 1000000))
-        self.assertEqual(late.returncode, 1, late.stderr)
-        self.assertIn('of this cluster', late.stderr)
+        self.assertEqual(late.stdout, 'a\n', late.stderr)
 
     def test_readers_see_what_was_written_while_members_fail(self):
         writer, written = kv.Kv(self.connected()), [0]

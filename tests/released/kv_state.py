@@ -1,7 +1,7 @@
-"""kv_state.py: writes sample state for behaviour versions 2 to 4 of kv, and checks that later
+"""kv_state.py: writes sample state for behaviour versions 2 to 5 of kv, and checks that later
 builds have all of it: locks, an election, expiring and ephemeral keys, watches with undelivered
-changes, the change history (from version 3), and the notice to a watcher that fell behind (from
-version 4).
+changes, the change history (from version 3), the notice to a watcher that fell behind (from
+version 4), and versions that are ahead of the log (from version 5).
 """
 import itertools
 import json
@@ -71,6 +71,10 @@ def fill(cluster):
         assert told.returncode == 0, told.stderr
         kv.Kv(outrun).delete('tide')
         state['outrun'] = leave(outrun)
+    if state['version'] >= 5:
+        reply = holder.query('kv', msgpack.pack(['version']))
+        state['latest'] = msgpack.unpack(reply.data)[1]
+        assert state['latest'] > reply.index + 1000, 'the commands did not share log entries'
     state.update(holder=leave(holder), waiter=leave(waiter), watcher=leave(watcher))
     return state
 
@@ -111,7 +115,7 @@ def check(test, cluster, state):
     test.addCleanup(watcher.close)
     told = changes(watcher, MANY + 1)  # one key changed again after its delivery
     test.assertEqual(dict(told), {k: v for k, v in keys().items() if k.startswith('many/')})
-    kv.Kv(watcher).put('many/later', 'x')
+    test.assertGreater(kv.Kv(watcher).put('many/later', 'x'), state.get('latest', 0))
     test.assertEqual(changes(watcher, 1), [('many/later', 'x')])
 
     holder = client(cluster, bytes.fromhex(state['holder']))

@@ -8,6 +8,15 @@
 #include "tables/admin/tool_calls.hpp"
 
 namespace raftcs::server {
+namespace {
+
+// A version of kv may be above the log. The query has a read index, so it is linearizable and sees
+// every version that was issued before it.
+void cap_min_index(QueryItem* item, Index read_index) {
+  item->min_index = std::min(item->min_index, read_index);
+}
+
+}  // namespace
 
 void ReadRounds::want_read_index(uint64_t ticket, bool wants_time, Mono now) {
   const uint64_t callers = ticket - std::exchange(last_ticket_, ticket);
@@ -82,7 +91,7 @@ void ReadRounds::round_ready(const raft::ReadReady& ready) {
   freshness.confirmed(round.asked, ready.index);
   std::vector<QueryDone> early = replies_.early_queries.round_ends(ready.token, true);
   if (!early.empty()) replies_.answer_queries(early);
-  std::erase_if(round.items, [&](const QueryItem& item) { return !sees_index(item, ready.index); });
+  for (QueryItem& item : round.items) cap_min_index(&item, ready.index);
   if (held_ || !round.time_wait.is_over(node_)) hold_for_time(&round);
   tickets.confirm(round.ticket, round.time_wait.index_after(ready.index, node_));
   if (!round.items.empty()) node_.out.apply.push_back(ApplyQueries{std::move(round.items)});
@@ -111,17 +120,6 @@ void ReadRounds::run_held() {
 void ReadRounds::round_failed(uint64_t token) {
   if (const auto round = waiting_.extract(token))
     refuse_round(token, round.mapped(), RAFTCS_ERR_NOT_LEADER);
-}
-
-// Any index that this cluster has returned to a client is committed, so a higher minimum index is
-// invalid. Returns false if it has rejected the query.
-bool ReadRounds::sees_index(const QueryItem& item, Index committed) {
-  if (item.min_index <= committed) return true;
-  replies_.refuse_accepted(item, RAFTCS_ERR_INVALID_ARGUMENT,
-                           "the query requires index " + to_string(item.min_index) +
-                               ", but the cluster has only reached " + to_string(committed) +
-                               ": take the index from an event of this cluster");
-  return false;
 }
 
 void ReadRounds::refuse_reads() {
@@ -164,7 +162,7 @@ void ReadRounds::answer_here(std::vector<WaitingRead>&& reads) {
       tickets.applied(node_.applied);
       continue;
     }
-    if (!sees_index(read.item, read.index)) continue;
+    cap_min_index(&read.item, read.index);
     const auto service = node_.services.find(read.service);
     if (service == node_.services.end()) {
       const bool is_early = awaits_bootstrap(node_, read.service);

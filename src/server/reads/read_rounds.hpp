@@ -73,7 +73,6 @@ class ReadRounds {
   void run_held();
   void start_early_queries(uint64_t token);
   void refuse_round(uint64_t token, const Round& round, raftcs_status_t status);
-  bool sees_index(const QueryItem& item, Index committed);
 
   NodeState& node_;
   SessionTable& sessions_;

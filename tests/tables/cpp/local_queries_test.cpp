@@ -139,7 +139,7 @@ void test_failures(raftcs::Client& client) {
     CHECK(late.status() == RAFTCS_ERR_PLUGIN_FAILED && contains(late.text(), "deadline of 20 ms"));
   }
   const raftcs::Event beyond = client.query_event("pair", kMoves, {.min_index = uint64_t{1} << 50});
-  CHECK(beyond.status() == RAFTCS_ERR_INVALID_ARGUMENT);
+  CHECK(beyond.ok());  // as a linearizable query
 }
 
 raftcs_status_t query_only_here(raftcs::Client& client, const char* service) {

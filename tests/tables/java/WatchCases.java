@@ -150,7 +150,7 @@ final class WatchCases {
         Tests.isTrue(index > 0 && read.index() >= index && read.value() == 7, index + " " + read);
         Tests.equal(7L, Services.watch(later, g -> g.get(1L)).next());
         try (var early = Services.watch(Services.withMinIndex(gauge, 1L << 40), g -> g.get(1L))) {
-            Tests.fails(RaftcsException.class, () -> early.next(BRIEFLY));
+            Tests.equal(7L, early.next()); // an index above the log: a linearizable query
         }
     }
 

@@ -53,6 +53,25 @@ TEST(KvLeap, FencingNumbersContinueAboveAllEarlierOnes) {  // kFar
   EXPECT_GT(fresh.lock(1, "a"), kTo);
 }
 
+TEST(KvLeap, VersionsContinueAboveTheIndexAndTheLatestVersion) {
+  LeapNode n(5);
+  n.leap(kTo);
+  EXPECT_EQ(n.first_of(n.put(1, "a", "1").data), kTo + 1);
+  std::vector<rsm::Op> puts;
+  for (int i = 0; i < 100; ++i) {
+    const RequestId id(++n.next_id);
+    puts.emplace_back(rsm::Command{SessionNum(1), id, id, ServiceNum(1),
+                                   Bytes::copy(Node::op("put", "a", 3).bytes("2").str())});
+  }
+  n.apply(puts);
+  const int64_t latest = n.first_of(n.out.replies.back().data);
+  n.leap(kTo + 50);  // above the index, but not above the versions
+  const int64_t after = n.first_of(n.put(1, "a", "3").data);
+  EXPECT_GT(after, latest + 900'000'000'000);
+  EXPECT_EQ(n.watch_from(2, latest).app_code, kForgotten);
+  EXPECT_EQ(n.watch_from(2, after).app_code, 0);
+}
+
 TEST(KvLeap, AWatchFromBeforeTheJumpIsRejectedAsCompacted) {
   LeapNode n(3), copy(3);
   n.put(1, "a", "old");

@@ -49,7 +49,7 @@ std::string written(rsm::Snapshot& snapshot) {
 TEST(KvPuts, BatchedPutsEqualSinglePuts) {  // kPutsAtOnceMax, kSparesMax, kSpareBytesMax
   rsm::Limits limits;
   limits.pushes_max = 30;  // watches get lost
-  for (uint32_t version = 1; version <= 4; ++version) {
+  for (uint32_t version = 1; version <= 5; ++version) {
     Node together("kv", limits, version), alone("kv", limits, version);
     std::unique_ptr<rsm::Snapshot> held;
     std::string held_bytes;

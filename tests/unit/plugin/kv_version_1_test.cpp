@@ -113,5 +113,9 @@ TEST(KvVersion3, MatchesItsRecordedResults) {
   EXPECT_EQ(run(3), (Outcome{10782547087515760812u, 3701265737224908000u, 6011886825654961544u,
                              18323370123345423695u}));
 }
+TEST(KvVersion4, MatchesItsRecordedResults) {
+  EXPECT_EQ(run(4), (Outcome{10782547087515760812u, 3701265737224908000u, 2408700928048543124u,
+                             18323370123345423695u}));
+}
 
 }  // namespace raftcs::plugin::TEST_FILE

@@ -164,7 +164,7 @@ TEST(Registry, DirectoryLoadsTheGoodAndNamesTheRefused) {
   EXPECT_NE(list[0].error.find("no function apply"), std::string::npos);
   EXPECT_EQ(list[1].file, "kv.so");
   EXPECT_EQ(list[1].types, std::vector<std::string>{"org.raftcs.kv"});
-  EXPECT_EQ(list[1].version, "4.0.0");
+  EXPECT_EQ(list[1].version, "5.0.0");
   EXPECT_EQ(list[2].error, "it is a link that leads out of the directory");
   EXPECT_EQ(list[3].error, "it is world-writable");
   EXPECT_NE(registry.find("org.raftcs.kv"), nullptr);

@@ -286,13 +286,16 @@ TEST_F(MemberReads, RD_07_StalenessCountsFromTheReadIndexRequest) {
   EXPECT_NE(ask(other_, 50).status, RAFTCS_OK);
 }
 
-TEST_F(MemberReads, AnIndexThatTheClusterNeverHadIsRefusedForGood) {
-  const Index written = write();
+TEST_F(MemberReads, AnIndexAboveTheLogMakesTheQueryLinearizable) {
+  const Index written = write(), above(written.value + 1000);
   for (const uint64_t node : {leader_, other_}) {
-    const wire::QueryResponse answer = ask(node, 0, Index(written.value + 1000));
-    EXPECT_EQ(answer.status, RAFTCS_ERR_INVALID_ARGUMENT);
-    EXPECT_NE(answer.result.view().find("of this cluster"), std::string_view::npos);
+    const wire::QueryResponse answer = ask(node, 0, above);
+    EXPECT_EQ(answer.status, RAFTCS_OK);
+    EXPECT_GE(answer.index, written);
   }
+  cluster_.isolate(other_, true);
+  EXPECT_EQ(ask(other_, 0, written).status, RAFTCS_OK);
+  EXPECT_NE(ask(other_, 0, above).status, RAFTCS_OK);
 }
 
 TEST_F(MemberReads, AnIndexOfAnotherClusterIsRefused) {

@@ -92,22 +92,21 @@ int run_range(const Context& context, const KvOptions& kv) {
   session.open_for(kv.fresh);
   KvRange range{kv.service, kv.key, {}, kv.limit, kv.fresh};
   if (kv.to_given) range.to = kv.to;
-  const bool more = read_range(session, range, [&](const std::vector<KvRow>& rows) {
-    std::string out;
-    for (const auto& [key, value, version] : rows) {
-      if (context.json()) {
-        Json document = Json::object();
-        put_bytes(document, "key", key);
-        put_bytes(document, "value", value);
-        document["version"] = version;
-        out += document.dump() + "\n";
-      } else {
-        out += pair_line(key, value);
-      }
+  const KvListing listing = read_range(session, range);
+  std::string out;
+  for (const auto& [key, entry] : listing.entries) {
+    if (context.json()) {
+      Json document = Json::object();
+      put_bytes(document, "key", key);
+      put_bytes(document, "value", entry.value);
+      document["version"] = entry.version;
+      out += document.dump() + "\n";
+    } else {
+      out += pair_line(key, entry.value);
     }
-    write_out(out);
-  });
-  if (more) std::fprintf(stderr, "raftcs: there is more; use --limit or kv dump\n");
+  }
+  write_out(out);
+  if (listing.has_more) std::fprintf(stderr, "raftcs: there is more; use --limit or kv dump\n");
   return kDone;
 }
 

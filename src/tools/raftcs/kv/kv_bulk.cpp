@@ -5,6 +5,7 @@
 #include <cstdio>
 #include <fstream>
 #include <unordered_map>
+#include <utility>
 
 #include "common/pairs.hpp"
 #include "common/text.hpp"
@@ -20,6 +21,8 @@ namespace tools {
 namespace {
 
 using raftcs::pack;
+
+constexpr size_t kOutputPartBytes = 1u << 20;
 
 struct BulkOptions {
   Freshness fresh;
@@ -230,20 +233,17 @@ int run_verify(const Context& context, const BulkOptions& bulk) {
 int run_dump(const Context& context, const BulkOptions& bulk) {
   Session session(context.endpoint_list(), context.timeout_ms);
   session.open_for(bulk.fresh);
-  uint64_t count = 0;
   KvRange everything;
   everything.fresh = bulk.fresh;
   everything.service = bulk.service;
-  read_range(session, everything, [&](const std::vector<KvRow>& rows) {
-    std::string out;
-    for (const auto& [key, value, version] : rows) out += pair_line(key, value);
-    write_out(out);
-    count += rows.size();
-  });
-  std::fprintf(stderr,
-               "raftcs: %llu keys; pages are read one after another, so writes made "
-               "meanwhile may or may not be seen\n",
-               static_cast<unsigned long long>(count));
+  const KvListing listing = read_range(session, everything);
+  std::string out;
+  for (const auto& [key, entry] : listing.entries) {
+    out += pair_line(key, entry.value);
+    if (out.size() >= kOutputPartBytes) write_out(std::exchange(out, {}));
+  }
+  write_out(out);
+  std::fprintf(stderr, "raftcs: %zu keys\n", listing.entries.size());
   return kDone;
 }
 

@@ -1,18 +1,14 @@
-// kv_range.hpp: reads a key range across as many replies as needed.
+// kv_range.hpp: reads one state of a key range, across as many replies as needed.
 #pragma once
 
 #include <cstdint>
-#include <functional>
+#include <map>
 #include <optional>
 #include <string>
-#include <tuple>
-#include <vector>
 
 #include "common/api.hpp"
 
 namespace tools {
-
-using KvRow = std::tuple<std::string, std::string, uint64_t>;  // key, value, version
 
 struct KvRange {
   std::string service;
@@ -22,9 +18,17 @@ struct KvRange {
   Freshness fresh{};
 };
 
-// Passes each page to the callback. Returns true if keys remain after the limit. Each page is a
-// separate query, so a later page may include concurrent writes.
-bool read_range(Session& session, const KvRange& range,
-                const std::function<void(const std::vector<KvRow>&)>& take);
+struct KvListing {
+  struct Entry {
+    std::string value;
+    uint64_t version = 0;
+  };
+  std::map<std::string, Entry> entries;
+  bool has_more = false;  // the limit has ended the listing
+};
+
+// Returns the keys as they were at one moment during the call. Throws Failure if concurrent writes
+// prevent that until the session's timeout.
+KvListing read_range(Session& session, const KvRange& range);
 
 }  // namespace tools

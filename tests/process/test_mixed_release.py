@@ -296,22 +296,28 @@ class WitnessOf08(unittest.TestCase):
             cluster.must('kv', 'put', 'key', 'after', timeout_ms=60000)
 
 
-class LeaderOf08(unittest.TestCase):
+class EarlierLeader(unittest.TestCase):
     build: pathlib.Path
 
     def test_a_raise_names_the_members_that_hold_it_back(self) -> None:
+        level = support.release_of(self.build)[1]
         with members.Members(2) as cluster:
+            def expect_refusal() -> None:
+                refused = cluster.cli('level', 'raise')
+                self.assertEqual(refused.returncode, 1, refused.stderr)
+                self.assertRegex(refused.stderr,
+                                 f'stays at level {level}, .* Upgrade member 1, and repeat')
+
             cluster.found(late=1)
             server = cluster.servers[1]
             server.arguments[len(support.WITH_US)] = str(self.build / 'bin/raftcs-server')
             server.start()
             cluster.must('kv', 'put', 'key', 'value', timeout_ms=60000)
-            self.assertIn('at level 10 already', cluster.must('level', 'raise').stderr)
+            expect_refusal()
             cluster.add_voter(2)
             cluster.wait('node 1 to lead', lambda: cluster.leader() == 1 or
                          cluster.cli('leader', 'transfer', 1).returncode == 0)
-            self.assertRegex(cluster.must('level', 'raise').stderr,
-                             'stays at level 10, .* Upgrade member 1, and repeat')
+            expect_refusal()
 
 
 def load_tests(loader: unittest.TestLoader, *_: object) -> unittest.TestSuite:
@@ -321,10 +327,11 @@ def load_tests(loader: unittest.TestLoader, *_: object) -> unittest.TestSuite:
         builds = {'earlier': earlier, 'current': pathlib.Path(support.BUILD)}
         case = type(earlier.name, (MixedRelease,), {'builds': builds})
         suite.addTests(loader.loadTestsFromTestCase(case))
-        if support.release_of(earlier)[0] == '0.8':
-            for base in PluginHostOf08, StateFilesOf08, WitnessOf08, LeaderOf08:
-                case = type(earlier.name, (base,), {'build': earlier})
-                suite.addTests(loader.loadTestsFromTestCase(case))
+        bases = {'0.8': (PluginHostOf08, StateFilesOf08, WitnessOf08, EarlierLeader),
+                 '0.9': (EarlierLeader,)}
+        for base in bases.get(support.release_of(earlier)[0], ()):
+            case = type(earlier.name, (base,), {'build': earlier})
+            suite.addTests(loader.loadTestsFromTestCase(case))
     return suite
 
 

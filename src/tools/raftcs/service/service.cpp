@@ -1,12 +1,11 @@
-// service.cpp: `raftcs service list`, `upgrade` and `skip`: which versions run, raising them, and
-// going past an entry that no plugin can run.
+// service.cpp: `raftcs service list` and `skip`: which versions run, and going past an entry that
+// no plugin can run.
 #include <unistd.h>
 
 #include <algorithm>
 #include <cstdio>
 
 #include "raftcs/context.hpp"
-#include "raftcs/sql/sql_engine.hpp"
 
 namespace tools {
 
@@ -69,65 +68,6 @@ int list_services(const Context& context) {
   }
   write_out(table_of(rows, {"number", "name", "type", "version", "members", "phase", "lag",
                             "size_bytes", "replies", "transfers"}));
-  return kDone;
-}
-
-struct Upgrade {
-  std::string name;
-  std::optional<uint32_t> version;
-  bool dry_run = false;
-  bool yes = false;
-};
-
-// Retries after an unknown outcome, because the call is idempotent.
-Json raise_version(const Context& context, const Json& args) {
-  for (;;) {
-    Session session(context.endpoint_list(), context.left_ms());
-    const raftcs::Event reply = session.admin({}, "service_upgrade", args.dump());
-    if (reply.outcome() != raftcs::Outcome::kUnknown || context.left_ms() == 1)
-      return parse_reply(reply, "service upgrade");
-  }
-}
-
-int upgrade_service(const Context& context, const Upgrade& wish) {
-  Json args{{"name", wish.name}, {"dry_run", true}};
-  if (wish.version) args["version"] = *wish.version;
-  // Which version that is must not change between two tries.
-  const Json plan = raise_version(context, args);
-  args["version"] = plan["version"];
-  args["dry_run"] = false;
-  const bool changes = plan["version"] != plan["from"];
-  const std::string is_final = " instead of " + cell_of(plan["from"]) +
-                               ". That is final: from then on no node can go back to a plugin, or "
-                               "to a release of raftcs, without version " +
-                               cell_of(plan["version"]);
-  if (changes && !wish.dry_run && !wish.yes) {
-    if (!is_wanted("service " + wish.name + " will run version " + cell_of(plan["version"]) +
-                   is_final + ". Continue?"))
-      throw Failure(kFailed, "nothing was changed");
-    context.restart_timeout();
-  }
-  // Even the same version may have new capabilities to record.
-  Json answer = wish.dry_run ? plan : raise_version(context, args);
-  answer["from"] = plan["from"];
-  if (!wish.dry_run) rebuild_math_indexes(context, answer);
-  if (context.json()) {
-    print_json(answer, wish.dry_run ? After::kAsking : After::kDoing);
-    return kDone;
-  }
-  const std::string to = cell_of(answer["version"]), from = cell_of(answer["from"]);
-  std::string text = "service " + wish.name;
-  if (!changes && answer["index"] != 0)
-    text += " runs version " + to + " with its plugin's capabilities from entry " +
-            cell_of(answer["index"]) + " on";
-  else if (!changes)
-    text += " runs version " + to + " already";
-  else if (wish.dry_run)
-    text += " would run version " + to + is_final;
-  else
-    text +=
-        " runs version " + to + " from entry " + cell_of(answer["index"]) + " on; before: " + from;
-  std::fprintf(stderr, "%s\n", text.c_str());
   return kDone;
 }
 
@@ -218,20 +158,6 @@ void add_service_skip_command(CLI::App& service, Context& context) {
 void add_service_list_command(CLI::App& service, Context& context) {
   service.add_subcommand("list", "list the services with their versions, phase, lag and size")
       ->callback([&context] { context.action = [&context] { return list_services(context); }; });
-}
-
-void add_service_upgrade_command(CLI::App& service, Context& context) {
-  CLI::App* command = service.add_subcommand(
-      "upgrade", "upgrade to a behaviour version that all members support; cannot be undone");
-  auto wish = std::make_shared<Upgrade>();
-  command->add_option("NAME", wish->name, "the service's name")->required();
-  add_number(command, "VERSION", wish->version, "default: the highest that all members support");
-  command->add_flag("--dry-run", wish->dry_run,
-                    "show the plan, or the members that lack the version");
-  command->add_flag("--yes", wish->yes, "do not ask for confirmation");
-  command->callback([&context, wish] {
-    context.action = [&context, wish] { return upgrade_service(context, *wish); };
-  });
 }
 
 }  // namespace tools

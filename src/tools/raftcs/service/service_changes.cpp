@@ -5,9 +5,12 @@
 
 #include "raftcs/context.hpp"
 #include "raftcs/service/service_keys.hpp"
+#include "raftcs/service/service_upgrade.hpp"
 
 namespace tools {
 namespace {
+
+constexpr uint32_t kHighestLevel = 12;  // the server's level_max in this release
 
 Json request_change(const Context& context, const std::string& verb, const Json& args) {
   Session session(context.endpoint_list(), context.left_ms());
@@ -86,36 +89,79 @@ int show_level(const Context& context) {
 
 // A leader of an older release reports success at the highest level that it knows itself.
 std::string why_level_stays(const Json& plan) {
-  const auto level = plan.value("level", uint64_t{0});
   std::vector<std::string> older;
-  bool has_newer = false;
-  for (const Json& member : plan.value("members", Json::array())) {
-    const auto max = member.value("max", uint64_t{0});
-    if (max == level) older.push_back("member " + cell_of(member.at("id")));
-    has_newer = has_newer || max > level;
+  for (const Json& member : plan.value("members", Json::array()))
+    if (member.value("max", kHighestLevel) < kHighestLevel)
+      older.push_back("member " + cell_of(member.at("id")));
+  return "the cluster stays at level " + cell_of(plan["level"]) +
+         ", because not every member supports level " + std::to_string(kHighestLevel) +
+         ". Upgrade " + join(older, " and ") + ", and repeat this command";
+}
+
+// Runs a step for each service, and returns the results. A failure does not hold back the others.
+template <class Step>
+std::vector<Json> for_each_service(const Context& context, const std::vector<Json>& services,
+                                   std::vector<Failure>* failures, const Step& step) {
+  std::vector<Json> results;
+  for (const Json& service : services) {
+    context.restart_timeout();
+    try {
+      results.push_back(step(context, service));
+    } catch (const Failure& failure) {
+      failures->push_back(failure);
+    }
   }
-  if (!has_newer) return "the cluster is at level " + std::to_string(level) + " already";
-  return "the cluster stays at level " + std::to_string(level) +
-         ", because not every member supports a higher one. Upgrade " + join(older, " and ") +
-         ", and repeat this command";
+  return results;
+}
+
+// Empty if nothing would change.
+std::string planned_changes(const Json& plan, const std::vector<Json>& upgrades) {
+  std::vector<std::string> changes;
+  if (plan["level"] != plan["from"])
+    changes.push_back("the cluster would go to level " + cell_of(plan["level"]));
+  for (const Json& each : upgrades)
+    if (each["version"] != each["from"])
+      changes.push_back("service " + cell_of(each["name"]) + " would run version " +
+                        cell_of(each["version"]) + " instead of " + cell_of(each["from"]));
+  if (changes.empty()) return {};
+  return join(changes, "\n") +
+         "\nThat is final: members of older releases of raftcs can no longer participate";
 }
 
 int raise_level(const Context& context, const Wish& wish) {
-  const Json plan = request_change(context, "level_raise", {{"dry_run", true}});
-  const std::string to = cell_of(plan["level"]);
-  const bool changes = plan["level"] != plan["from"];
-  if (!changes) return tell(context, plan, false, why_level_stays(plan));
-  const std::string is_final =
-      "level " + to +
-      ". That is final: members of older releases of raftcs can no longer participate";
-  if (wish.dry_run) return tell(context, plan, false, "the cluster would go to " + is_final);
-  if (!wish.yes) {
-    if (!is_wanted("The cluster will go to " + is_final + ". Continue?"))
-      throw Failure(kFailed, "nothing was changed");
+  Json result = request_change(context, "level_raise", {{"dry_run", true}});
+  const bool raises = result["level"] != result["from"];
+  std::vector<Failure> failures;
+  std::vector<Json> upgrades;
+  // During a rolling upgrade nothing changes, so the members can still be downgraded.
+  if (raises || result["level"] >= kHighestLevel)
+    upgrades =
+        for_each_service(context, built_in_services(context), &failures, plan_built_in_upgrade);
+  std::string text = planned_changes(result, upgrades);
+  const bool changes = !wish.dry_run && !text.empty();
+  if (changes && !wish.yes && !is_wanted(text + ". Continue?"))
+    throw Failure(kFailed, "nothing was changed");
+  if (!wish.dry_run || text.empty())
+    text = "the cluster is at level " + cell_of(result["level"]) + (raises ? "" : " already");
+  if (!wish.dry_run) {
     context.restart_timeout();
+    if (raises) result = request_change(context, "level_raise", Json::object());
+    upgrades = for_each_service(context, upgrades, &failures, run_upgrade);
+    for (const Json& each : upgrades)
+      if (each["index"] != 0) text += "\n" + describe_upgrade(each);
   }
-  return tell(context, request_change(context, "level_raise", Json::object()), true,
-              "the cluster is at level " + to);
+  if (result["level"] < kHighestLevel) failures.emplace_back(kFailed, why_level_stays(result));
+  result["level_max"] = kHighestLevel;
+  result["services"] = upgrades;
+  tell(context, result, changes, text);
+  if (failures.empty()) return kDone;
+  int exit_code = kFailed;
+  std::vector<std::string> reasons;
+  for (const Failure& failure : failures) {
+    if (failure.exit_code() == kUnknown) exit_code = kUnknown;
+    reasons.emplace_back(failure.what());
+  }
+  throw Failure(exit_code, join(reasons, "; "));
 }
 
 }  // namespace
@@ -150,7 +196,7 @@ void add_level_commands(CLI::App& app, Context& context) {
     context.action = [&context] { return show_level(context); };
   });
   CLI::App* raise = level->add_subcommand(
-      "raise", "raise the level to the highest that all members support; cannot be undone");
+      "raise", "raise the level and upgrade the built-in services; cannot be undone");
   auto wish = std::make_shared<Wish>();
   add_wish(raise, wish.get());
   raise->callback([&context, wish] {

@@ -59,7 +59,7 @@ TEST(EarlyQueries, NoQueryOvertakesOneThatWaitsForItsRound) {
   t.cluster.hold_apply(t.leader);
   t.cluster.isolate(t.leader, false);
   t.cluster.run(200 * kMs);
-  ASSERT_EQ(t.replies().size(), 1u) << "the second query has run before its round";
+  ASSERT_EQ(t.replies().size(), 0u) << "the second query has run before its round";
   t.cluster.hold_apply(t.leader, false);
   t.cluster.run(20 * kMs);
   EXPECT_EQ(t.replies().size(), 2u);

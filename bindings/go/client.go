@@ -21,7 +21,8 @@ typedef struct {
 
 static raftcs_status_t make_queue(raftcs_queue_t **out) {
 	raftcs_queue_options_t options = {
-		.struct_size = sizeof options, .flags = RAFTCS_QUEUE_GIVEN_WHEN_DESTROYED};
+		.struct_size = sizeof options,
+		.flags = RAFTCS_QUEUE_GIVEN_WHEN_DESTROYED | RAFTCS_QUEUE_BUFFERS_PUSHES};
 	return raftcs_queue_create(&options, out);
 }
 
@@ -171,8 +172,7 @@ func Open(options Options) (*Client, error) {
 		return nil, err
 	}
 	defer C.raftcs_config_destroy(config)
-	// A push is acknowledged when the application reads it, not when it arrives.
-	settings := map[string]string{"client.push.ack": "manual"}
+	settings := map[string]string{}
 	if endpoints := os.Getenv("RAFTCS_ENDPOINTS"); endpoints != "" {
 		settings["client.endpoints"] = endpoints
 	}
@@ -197,8 +197,6 @@ func Open(options Options) (*Client, error) {
 	client.isLocal = settings["client.reads_from"] != ""
 	client.timeoutMs = numberOf(config, "client.request.timeout_ms", 0)
 	client.holders.Store(1)
-	_, acksByUser := options.Settings["client.push.ack"]
-	client.inbox.leavesAcks = acksByUser
 	if err := refusal(C.make_queue(&client.queue), ""); err != nil {
 		return nil, err
 	}

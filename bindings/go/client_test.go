@@ -160,6 +160,21 @@ func TestRequestsComeInOrderThroughSeveralChannels(t *testing.T) {
 	}
 }
 
+func TestAPushIsAcknowledgedWhenItsCallbackSucceeds(t *testing.T) {
+	client := open(t, nil)
+	submit(t, client, "push 3")
+	failure := errors.New("the callback failed")
+	err := client.HandleRequests(context.Background(), func(request Request) error {
+		if request.ID == 2 {
+			return failure
+		}
+		return nil
+	})
+	if acked := submit(t, client, "acked"); err != failure || acked != "1" {
+		t.Error("acknowledged ", acked, " and ended with ", err)
+	}
+}
+
 // connection has a read buffer between two pointers.
 type connection struct {
 	peer *connection

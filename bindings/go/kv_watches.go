@@ -16,8 +16,8 @@ type Change struct {
 	Request Request // for Ack
 }
 
-// Watch makes Changes deliver a key's current value and each later change. For a dedicated channel,
-// see Watcher.
+// Watch makes HandleChanges deliver a key's current value and each later change. For a dedicated
+// channel, see Watcher.
 func (kv Kv) Watch(ctx context.Context, key string) error {
 	_, _, err := kv.run(ctx, kvWatch([]byte(key), false))
 	return err
@@ -64,9 +64,19 @@ func (kv Kv) UnwatchPrefix(ctx context.Context, prefix string) error {
 	return err
 }
 
-// Changes returns the changes of all this client's watches. It consumes the client's Requests, so
-// use only one of the two. Lost means that the watch of that key or prefix has ended because the
-// session fell behind: watch it again.
+// HandleChanges calls handle for each change of this client's watches. It consumes the client's
+// pushes, and ends as Client.HandleRequests does. Lost means that the watch of that key or prefix
+// has ended because the session fell behind: watch it again.
+func (kv Kv) HandleChanges(ctx context.Context, handle func(Change) error) error {
+	return kv.Client.HandleRequests(ctx, func(request Request) error {
+		if change, known := changeOf(request); known {
+			return handle(change)
+		}
+		return nil
+	})
+}
+
+// Changes returns the changes of HandleChanges as a channel, with the rules of Client.Requests.
 func (kv Kv) Changes(ctx context.Context) <-chan Change {
 	return read(ctx, kv.Client, changeOf)
 }

@@ -1,4 +1,4 @@
-// requests.go: delivers the services' pushes to this client through channels.
+// requests.go: delivers the services' pushes to this client, by callback or channel.
 
 package raftcs
 
@@ -25,12 +25,11 @@ type Request struct {
 // inbox holds unread pushes. They are not acknowledged yet, so the server stops sending when there
 // are too many.
 type inbox struct {
-	mu         sync.Mutex
-	requests   []Request
-	session    int           // the number of lost sessions
-	ready      chan struct{} // holds a token when a push may be waiting
-	turn       chan struct{} // holds a token while a reader is active
-	leavesAcks bool          // the application acknowledges pushes itself
+	mu       sync.Mutex
+	requests []Request
+	session  int           // the number of lost sessions
+	ready    chan struct{} // holds a token when a push may be waiting
+	turn     chan struct{} // holds a token while a reader is active
 }
 
 func (b *inbox) put(request Request) {
@@ -80,10 +79,23 @@ func (b *inbox) putBack(request Request) {
 	b.wake()
 }
 
-// Requests returns the pushes in order. A push is acknowledged when it is received from the
-// channel, which is closed when ctx ends or the client is closed. Only one channel gets pushes at a
-// time; the next starts when the ctx of the previous one ends. Any number of goroutines may receive
-// from it.
+// HandleRequests calls handle for each push in order, and acknowledges the push when handle returns
+// nil. It returns nil when the client is closed, and otherwise the error of handle, of ctx or of a
+// lost session. A push whose handler has failed is acknowledged when the program reads again. One
+// reader gets pushes at a time; the next waits for the previous one to end.
+func (c *Client) HandleRequests(ctx context.Context, handle func(Request) error) error {
+	return c.consume(ctx, func(request Request) error {
+		if request.Err != nil {
+			return request.Err
+		}
+		c.setCurrent(request)
+		return handle(request)
+	})
+}
+
+// Requests returns the pushes as a channel, which is closed when ctx ends or the client is closed.
+// Any number of goroutines may receive from it. A channel cannot tell when its reader has finished,
+// so receiving a push acknowledges it. Use HandleRequests if a push must survive a crash.
 func (c *Client) Requests(ctx context.Context) <-chan Request {
 	return read(ctx, c, func(request Request) (Request, bool) { return request, true })
 }
@@ -93,55 +105,81 @@ func read[T any](ctx context.Context, c *Client, convert func(Request) (T, bool)
 	out := make(chan T)
 	go func() {
 		defer close(out)
-		select { // concurrent readers would reorder the pushes
-		case c.inbox.turn <- struct{}{}:
-			defer func() { <-c.inbox.turn }()
-		case <-ctx.Done():
-			return
-		case <-c.closed:
-			return
-		}
-		for {
-			request, found := c.inbox.take()
-			if !found {
-				select {
-				case <-c.inbox.ready:
-					continue
-				case <-ctx.Done():
-				case <-c.closed:
-				}
-				return
-			}
+		_ = c.consume(ctx, func(request Request) error {
 			if item, known := convert(request); known {
 				select {
 				case out <- item:
 				case <-ctx.Done():
 					c.inbox.putBack(request)
-					return
+					return ctx.Err()
 				case <-c.closed:
-					return
+					return Closed
 				}
 			}
-			if !c.inbox.leavesAcks {
-				c.Ack(request)
-			}
-		}
+			c.setCurrent(request)
+			return nil
+		})
 	}()
 	return out
 }
 
+// consume passes each push to deliver, until that fails, ctx ends or the client is closed.
+func (c *Client) consume(ctx context.Context, deliver func(Request) error) error {
+	select { // concurrent readers would reorder the pushes
+	case c.inbox.turn <- struct{}{}:
+		defer func() { <-c.inbox.turn }()
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-c.closed:
+		return nil
+	}
+	for {
+		c.withHandle(func() { C.raftcs_client_set_current_push(c.handle, 0) })
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		if request, found := c.inbox.take(); found {
+			if err := deliver(request); err != nil {
+				return err
+			}
+			continue
+		}
+		select {
+		case <-c.inbox.ready:
+		case <-ctx.Done():
+		case <-c.closed:
+			return nil
+		}
+	}
+}
+
+// setCurrent tells the library that the program has this push.
+func (c *Client) setCurrent(request Request) {
+	c.withSession(request, func() {
+		C.raftcs_client_set_current_push(c.handle, C.uint64_t(request.ID))
+	})
+}
+
 // Ack acknowledges a push and all earlier ones. It is needed only with client.push.ack = manual,
-// where delivery stops after 1,024 unacknowledged pushes. Otherwise receiving a push acknowledges
-// it.
+// where delivery stops after 1,024 unacknowledged pushes.
 func (c *Client) Ack(request Request) {
+	c.withSession(request, func() { C.raftcs_client_ack(c.handle, C.uint64_t(request.ID)) })
+}
+
+// withSession runs call unless the push's session has ended. Push ids restart in each session.
+func (c *Client) withSession(request Request, call func()) {
 	c.inbox.mu.Lock()
 	defer c.inbox.mu.Unlock()
-	if request.Err != nil || request.session != c.inbox.session {
-		return // push ids restart in each session
+	if request.Err == nil && request.session == c.inbox.session {
+		c.withHandle(call)
 	}
+}
+
+// withHandle runs call unless the client is closed.
+func (c *Client) withHandle(call func()) {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	if c.handle != nil {
-		C.raftcs_client_ack(c.handle, C.uint64_t(request.ID))
+		call()
 	}
 }

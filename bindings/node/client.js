@@ -9,8 +9,8 @@
 //   steps of watches do not count, because they may never end.
 // 3 State of a single caller, such as a lock, has a companion client with its own session, which
 //   closes with this client at the latest.
-// 4 A push is acknowledged when the application reads it, so unread pushes do not pile up. Push ids
-//   restart in each session, and `session` distinguishes them.
+// 4 The library learns which push the application has and when it asks for the next, and then
+//   acknowledges. Push ids restart in each session, and `session` distinguishes them.
 // 5 A session token includes a command until the application has its reply. So the reactions to one
 //   reply run before the next promise is settled, even if both arrived together.
 'use strict';
@@ -53,7 +53,7 @@ function settingsOf(settings) {
 }
 
 function pairsOf(settings) {
-  const pairs = ['client.push.ack', 'manual'];
+  const pairs = [];
   for (const [name, value] of Object.entries(settings)) {
     if (value !== undefined && value !== null) pairs.push(name, written(value));
   }
@@ -118,7 +118,6 @@ class Client {
   #isClosing = false;
   onSessionEnd; // for locks.js: called when the session is lost or closed
   #socket;
-  #leavesAcks;
   #lastTag = 0;
   #trouble = ''; // why there is no session yet
   #session = 0; // the number of lost sessions
@@ -137,7 +136,6 @@ class Client {
   constructor(settings, { session } = {}) {
     const given = settingsOf(settings);
     this.#settings = given;
-    this.#leavesAcks = given['client.push.ack'] !== undefined;
     const made = native.create(pairsOf(given));
     if (Array.isArray(made)) throw new RaftcsError(made[0], made[1]);
     this.#handle = made;
@@ -394,13 +392,14 @@ class Client {
   // ---- pushes
 
   /**
-   * Iterates over the pushes in order. Each goes to one reader, and is acknowledged when it is
-   * read. It ends at close or when `signal` aborts. It throws once for each lost session, and
-   * reading may continue afterwards.
+   * Iterates over the pushes in order. Each goes to one reader, and is acknowledged when the next
+   * is requested. It ends at close or when `signal` aborts. It throws once for each lost session,
+   * and reading may continue afterwards.
    */
   requests({ signal } = {}) {
     const ended = { value: undefined, done: true };
     const read = () => new Promise((resolve, reject) => {
+      native.setCurrentPush(this.#handle, 0);
       if (signal?.aborted) return resolve(ended);
       const reader = { resolve, reject };
       if (signal) {
@@ -435,12 +434,8 @@ class Client {
       reader.reject(item);
       return;
     }
-    if (!this.#leavesAcks) this.#acknowledge(item);
+    if (item.session === this.#session) native.setCurrentPush(this.#handle, item.id);
     reader.resolve({ value: item, done: false });
-  }
-
-  #acknowledge(request) {
-    if (request.session === this.#session) native.ack(this.#handle, request.id);
   }
 
   /**
@@ -448,7 +443,7 @@ class Client {
    * where delivery stops after 1,024 unacknowledged pushes.
    */
   ack(request) {
-    this.#acknowledge(request);
+    if (request.session === this.#session) native.ack(this.#handle, request.id);
   }
 
   // ---- the session

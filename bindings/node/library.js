@@ -8,7 +8,7 @@ const fs = require('node:fs');
 const path = require('node:path');
 
 const MAJOR = 0; // of include/raftcs.h
-const MINOR = 1;
+const MINOR = 10;
 
 function addon() {
   try {

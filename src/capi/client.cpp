@@ -178,6 +178,13 @@ raftcs_status_t make_admin(raftcs_client_t* client, const char* endpoint, uint64
                    &unused);
 }
 
+PushAcks push_acks(const config::Config& values, const client::SessionOptions& options) {
+  if (values.text("client.push.ack") == "manual") return PushAcks::kManual;
+  const bool is_queue_worker = std::ranges::any_of(
+      options.capabilities, [](const auto& each) { return each.first == "queue.worker"; });
+  return is_queue_worker ? PushAcks::kWhenGiven : PushAcks::kWhenFinished;
+}
+
 Status create(const raftcs_config& config, raftcs_queue_t* queue, uint64_t tag,
               raftcs_client_t** out_client) {
   config::Config values = config.values;
@@ -196,9 +203,9 @@ Status create(const raftcs_config& config, raftcs_queue_t* queue, uint64_t tag,
   handle->use = options.use = std::make_shared<client::SessionUse>();
   if (options.renew_if_harmless) handle->replaceable_up_to = client::SessionUse::Level::commands;
   if (options.renew_on_expiry) handle->replaceable_up_to = client::SessionUse::Level::relied_on;
-  handle->core = std::make_shared<ClientCore>(queue ? queue->queue : nullptr, tag, limits,
-                                              values.text("client.push.ack") == "auto",
-                                              LocalReader::find(options));
+  handle->core =
+      std::make_shared<ClientCore>(queue ? queue->queue : nullptr, tag, limits,
+                                   push_acks(values, options), LocalReader::find(options));
   handle->core->bind(handle->runtime, handle->runtime->add(options, handle->core));
   *out_client = handle.release();
   return {};
@@ -338,6 +345,14 @@ raftcs_status_t raftcs_client_ack(raftcs_client_t* client, uint64_t id) {
   return guard([&]() -> raftcs_status_t {
     if (auto bad = check_handle(client)) return bad;
     return client->core->ack(*client->runtime, id);
+  });
+}
+
+raftcs_status_t raftcs_client_set_current_push(raftcs_client_t* client, uint64_t id) {
+  return guard([&]() -> raftcs_status_t {
+    if (auto bad = check_handle(client)) return bad;
+    client->core->set_current_push(raftcs::PushId(id));
+    return RAFTCS_OK;
   });
 }
 

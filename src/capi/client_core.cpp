@@ -58,6 +58,17 @@ bool Account::reserve(uint64_t limit) {
   return false;
 }
 
+// Changes the progress, and sends the acknowledgement that this makes due.
+template <class F>
+void Account::advance_pushes(F&& step) {
+  std::unique_lock hold(lock_);
+  std::forward<F>(step)();
+  const std::optional<client::PushPosition> due = pushes_.take_due();
+  hold.unlock();
+  if (!due) return;
+  if (auto runtime = runtime_.lock()) runtime->ack(session_, due->life, due->id);
+}
+
 void Account::taken(const raftcs_event* const* events, size_t count) {
   uint64_t operations = 0;
   for (const raftcs_event* const* e = events; e != events + count; ++e) {
@@ -68,14 +79,10 @@ void Account::taken(const raftcs_event* const* events, size_t count) {
 }
 
 void Account::push_taken(const raftcs_event& event) {
-  {
-    std::lock_guard hold(lock_);
-    if (event.life > life_) taken_ = PushId();
-    if (event.life >= life_) taken_ = std::max(taken_, PushId(event.op_id));
-    life_ = std::max(life_, event.life);
-  }
-  if (!acks_when_taken_) return;
-  if (auto runtime = runtime_.lock()) runtime->ack(session_, event.life, PushId(event.op_id));
+  advance_pushes([&] {
+    pushes_.dequeue({event.life, PushId(event.op_id)});
+    if (queue_flags_ == 0) pushes_.give_dequeued();
+  });
 }
 
 void Account::given(const raftcs_event* const* events, size_t count) {
@@ -87,27 +94,49 @@ void Account::given(const raftcs_event* const* events, size_t count) {
     if (runtime) runtime->taken(replies.data(), known);
     known = 0;
   };
+  const raftcs_event* push = nullptr;  // the last one
   for (const raftcs_event* const* e = events; e != events + count; ++e) {
+    if ((*e)->kind == RAFTCS_EVENT_SERVER_REQUEST) push = *e;
     if ((*e)->request == 0) continue;
     replies[known++] = {session_, (*e)->life, (*e)->request};
     if (known == replies.size()) tell();
   }
   if (known > 0) tell();
+  if (push != nullptr && (queue_flags_ & RAFTCS_QUEUE_BUFFERS_PUSHES) == 0)
+    advance_pushes([&] { pushes_.give({push->life, PushId(push->op_id)}); });
+}
+
+void Account::asked() {
+  advance_pushes([&] { pushes_.ask(); });
+}
+
+void Account::set_current_push(PushId id) {
+  advance_pushes([&] { id == PushId() ? pushes_.finish() : pushes_.give(pushes_.at_most(id)); });
+}
+
+void Account::close() {
+  advance_pushes([&] { pushes_.close(); });
+}
+
+client::PushPosition Account::exported_push() {
+  const std::lock_guard hold(lock_);
+  return pushes_.exported();
 }
 
 void Account::ack(client::Runtime& runtime, PushId up_to) {
   std::lock_guard hold(lock_);
-  if (life_ != 0) runtime.ack(session_, life_, std::min(up_to, taken_));
+  const client::PushPosition push = pushes_.at_most(up_to);
+  if (push.life != 0) runtime.ack(session_, push.life, push.id);
 }
 
 // ---- operations ----------------------------------------------------------------------
 
 ClientCore::ClientCore(std::shared_ptr<Queue> queue, uint64_t tag, const ClientLimits& limits,
-                       bool acks_when_taken, std::unique_ptr<LocalReader> local)
+                       PushAcks acks, std::unique_ptr<LocalReader> local)
     : queue_(std::move(queue)),
       tag_(tag),
       limits_(limits),
-      account_(std::make_shared<Account>(acks_when_taken)),
+      account_(std::make_shared<Account>(acks, queue_ ? queue_->flags() : 0)),
       local_(std::move(local)) {}
 
 void ClientCore::bind(const std::shared_ptr<client::Runtime>& runtime,
@@ -158,7 +187,7 @@ raftcs_status_t ClientCore::resume(client::Runtime& runtime, const Bytes& token)
 Result<Bytes> ClientCore::export_session(client::Runtime& runtime) {
   std::lock_guard hold(gate_);
   declared_.never_resend_through(next_op_id_ - 1);
-  return runtime.export_session(session_);
+  return runtime.export_session(session_, account_->exported_push());
 }
 
 bool ClientCore::cancel(client::Runtime& runtime, uint64_t op_id) {
@@ -351,6 +380,7 @@ void ClientCore::close(client::Runtime& runtime, bool keep) {
   LockClaim::release_all_of(*this);
   std::lock_guard hold(gate_);
   if (closing_) return;
+  account_->close();
   std::unique_lock hold_state(lock_);
   const bool is_deferred = detached_ > 0;
   if (is_deferred) deferred_close_ = &runtime;
@@ -413,6 +443,7 @@ std::unique_ptr<raftcs_event> ClientCore::receive(std::unique_ptr<raftcs_event> 
     const raftcs_event* const nobodys = e.get();
     account_->taken(&nobodys, 1);
     account_->given(&nobodys, 1);
+    if (e->kind == RAFTCS_EVENT_SERVER_REQUEST) account_->asked();
     return nullptr;
   }
   if (is_operation || e->kind == RAFTCS_EVENT_SERVER_REQUEST) e->origin = account_;

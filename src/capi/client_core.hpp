@@ -9,8 +9,8 @@
 //    is there: that bounds the queue however slowly it is emptied.
 //  - An exported session names it until the program has been given the event, if it may have been
 //    applied.
-//  - A server-started request is acknowledged when it is taken (setting client.push.ack "auto"),
-//    so that a client that does not empty its queue is not sent more than one window.
+//  - A push that nobody reads is not acknowledged (push_progress.hpp), so a client that does not
+//    empty its queue is not sent more than one window.
 //  - Nothing is posted after close: `gate_` orders submits against it.
 //
 // Threads: [any], each function as said.
@@ -25,6 +25,7 @@
 #include "capi/client_local.hpp"
 #include "capi/declared_calls.hpp"
 #include "capi/event.hpp"
+#include "capi/push_progress.hpp"
 #include "capi/queue.hpp"
 #include "capi/watches.hpp"
 #include "client/payload_copies.hpp"
@@ -38,7 +39,7 @@ namespace raftcs::capi {
 // an acknowledgement is one of the session whose request was taken last, up to that request.
 class Account final : public Origin {
  public:
-  explicit Account(bool acks_when_taken) : acks_when_taken_(acks_when_taken) {}
+  Account(PushAcks acks, uint32_t queue_flags) : queue_flags_(queue_flags), pushes_(acks) {}
   void bind(std::weak_ptr<client::Runtime> runtime, client::SessionHandle session);
   bool reserve(uint64_t limit);  // one more operation, unless there are `limit` already
   uint64_t untaken() const { return untaken_.load(std::memory_order_relaxed); }
@@ -47,18 +48,23 @@ class Account final : public Origin {
   }
   void taken(const raftcs_event* const* events, size_t count) override;
   void given(const raftcs_event* const* events, size_t count) override;
+  void asked() override;
   void ack(client::Runtime& runtime, PushId up_to);
+  void set_current_push(PushId id);
+  void close();
+  client::PushPosition exported_push();
 
  private:
   void push_taken(const raftcs_event& event);
+  template <class F>
+  void advance_pushes(F&& step);
 
-  const bool acks_when_taken_;
+  const uint32_t queue_flags_;
   std::atomic<uint64_t> untaken_{0};
   std::weak_ptr<client::Runtime> runtime_;
   client::SessionHandle session_ = 0;
   std::mutex lock_;
-  uint32_t life_ = 0;  // of the request taken last; takers may come here in any order
-  PushId taken_;
+  PushProgress pushes_;
 };
 
 struct ClientLimits {
@@ -71,8 +77,8 @@ using Call = client::Engine::Call;
 
 class ClientCore final : public client::Receiver, private DeclaredCalls::Sender {
  public:
-  ClientCore(std::shared_ptr<Queue> queue, uint64_t tag, const ClientLimits& limits,
-             bool acks_when_taken, std::unique_ptr<LocalReader> local = nullptr);
+  ClientCore(std::shared_ptr<Queue> queue, uint64_t tag, const ClientLimits& limits, PushAcks acks,
+             std::unique_ptr<LocalReader> local = nullptr);
 
   const ClientLimits& limits() const { return limits_; }
   bool has_queue() const { return queue_ != nullptr; }
@@ -99,6 +105,7 @@ class ClientCore final : public client::Receiver, private DeclaredCalls::Sender 
   void remove_watch(client::Runtime& runtime, uint64_t number);
   void wait_for_detached(Mono deadline);
   raftcs_status_t ack(client::Runtime& runtime, uint64_t id);
+  void set_current_push(PushId id) { account_->set_current_push(id); }
   raftcs_status_t wait_connected(client::Runtime& runtime, int64_t timeout_ms);
   void close(client::Runtime& runtime, bool keep);
   void wait_closed();

@@ -23,6 +23,13 @@ class Origin {
   virtual void taken(const raftcs_event* const* events, size_t count) = 0;
   // The program has them: when they are taken, or destroyed (Queue).
   virtual void given(const raftcs_event* const*, size_t) {}
+  // The queue is asked for more, after a push of this origin was taken from it.
+  virtual void asked() {}
+
+ private:
+  friend class Queue;  // which lists the origins that await asked(), without allocating
+  bool is_listed_ = false;
+  std::shared_ptr<Origin> next_listed_;
 };
 
 // Tell each origin of its events; given() once, as they have none any more then.

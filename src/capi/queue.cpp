@@ -68,6 +68,7 @@ void Queue::pushed(std::unique_lock<std::mutex>& hold, bool was_empty, size_t co
 
 size_t Queue::take(int64_t timeout_ms, raftcs_event** out, size_t cap) {
   std::unique_lock hold(lock_);
+  tell_asked(hold);
   if (timeout_ms != 0 && !wait(hold, timeout_ms)) return 0;
   // A lost session ends a batch. What is acknowledged is of the session whose request was taken
   // last (Account::ack), and whoever has not looked at the loss yet means the old one.
@@ -85,8 +86,30 @@ size_t Queue::take(int64_t timeout_ms, raftcs_event** out, size_t cap) {
   }
   hold.unlock();
   tell_taken(out, count);
-  if (!given_when_destroyed_) tell_given(out, count);
+  if ((flags_ & RAFTCS_QUEUE_BUFFERS_PUSHES) == 0) list_push_origins(out, count);
+  if ((flags_ & RAFTCS_QUEUE_GIVEN_WHEN_DESTROYED) == 0) tell_given(out, count);
   return count;
+}
+
+void Queue::list_push_origins(raftcs_event* const* events, size_t count) {
+  for (size_t i = 0; i < count; ++i) {
+    const std::shared_ptr<Origin>& origin = events[i]->origin;
+    if (events[i]->kind != RAFTCS_EVENT_SERVER_REQUEST || !origin) continue;
+    const std::lock_guard hold(lock_);
+    if (!std::exchange(origin->is_listed_, true))
+      origin->next_listed_ = std::exchange(push_origins_, origin);
+  }
+}
+
+void Queue::tell_asked(std::unique_lock<std::mutex>& hold) {
+  while (push_origins_) {
+    const std::shared_ptr<Origin> origin = std::move(push_origins_);
+    push_origins_ = std::move(origin->next_listed_);
+    origin->is_listed_ = false;
+    hold.unlock();
+    origin->asked();
+    hold.lock();
+  }
 }
 
 // True: there are events. False: timeout or interrupt.
@@ -193,10 +216,11 @@ raftcs_status_t raftcs_queue_create(const raftcs_queue_options_t* options,
     raftcs_queue_options_t o;
     if (auto bad = raftcs::capi::read_struct(options, raftcs::capi::kQueueOptionsFirst, &o))
       return bad;
-    if ((o.flags & ~RAFTCS_QUEUE_GIVEN_WHEN_DESTROYED) != 0) return RAFTCS_ERR_UNSUPPORTED;
+    constexpr uint32_t kKnown = RAFTCS_QUEUE_GIVEN_WHEN_DESTROYED | RAFTCS_QUEUE_BUFFERS_PUSHES;
+    if ((o.flags & ~kKnown) != 0) return RAFTCS_ERR_UNSUPPORTED;
     if (!out_queue) return RAFTCS_ERR_INVALID_ARGUMENT;
     auto queue = std::make_unique<raftcs_queue>();
-    queue->queue = std::make_shared<raftcs::capi::Queue>(o.flags != 0);
+    queue->queue = std::make_shared<raftcs::capi::Queue>(o.flags);
     *out_queue = queue.release();
     return RAFTCS_OK;
   });

@@ -25,8 +25,7 @@ namespace raftcs::capi {
 
 class Queue {
  public:
-  // `given_when_destroyed`: the program has an event only then, not when it leaves the queue.
-  explicit Queue(bool given_when_destroyed = false) : given_when_destroyed_(given_when_destroyed) {}
+  explicit Queue(uint32_t flags = 0) : flags_(flags) {}  // raftcs_queue_flags
   ~Queue();
   Queue(const Queue&) = delete;
   Queue& operator=(const Queue&) = delete;
@@ -41,6 +40,7 @@ class Queue {
   Result<int> open_fd(int32_t kind);
   void set_wakeup(raftcs_wakeup_fn wakeup, uint64_t user_data);
   size_t length();
+  uint32_t flags() const { return flags_; }
 
   // What the thread that delivers for all clients gathers for this queue; nobody else's.
   EventList gathered;
@@ -49,13 +49,16 @@ class Queue {
  private:
   void pushed(std::unique_lock<std::mutex>& hold, bool was_empty, size_t count);
   bool wait(std::unique_lock<std::mutex>& hold, int64_t timeout_ms);
+  void list_push_origins(raftcs_event* const* events, size_t count);
+  void tell_asked(std::unique_lock<std::mutex>& hold);
   void set_readable();
   void reset_readable();
 
-  const bool given_when_destroyed_;
+  const uint32_t flags_;
   std::mutex lock_;
   std::condition_variable changed_;
   EventList events_;
+  std::shared_ptr<Origin> push_origins_;  // those whose pushes were taken since the last take began
   size_t waiting_ = 0;
   size_t interrupts_ = 0;  // not yet seen by a waiter
   int event_fd_ = -1;

@@ -232,6 +232,11 @@ void Engine::ack(SessionHandle h, uint32_t life, PushId up_to, Mono now) {
   if (impl_->has(h)) impl_->run(now, [&] { impl_->ack(impl_->session(h), life, up_to); });
 }
 
+void Engine::count_pushes_as_taken(SessionHandle h, uint32_t life, PushId up_to) {
+  if (impl_->has(h) && impl_->session(h).who.life == life)
+    impl_->session(h).pushes.count_as_taken(up_to.value);
+}
+
 void Engine::close(SessionHandle h, bool keep, Mono now) {
   if (impl_->has(h)) impl_->run(now, [&] { impl_->close(impl_->session(h), keep, now); });
 }

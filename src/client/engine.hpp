@@ -166,6 +166,8 @@ class Engine {
   void taken(SessionHandle session, uint32_t life, uint64_t request);
   // Nothing happens if `life`, as of the push's event, is over: its numbers begin anew in the next.
   void ack(SessionHandle session, uint32_t life, PushId up_to, Mono now);
+  // The next tokens count the pushes up to this one, even if they are not acknowledged.
+  void count_pushes_as_taken(SessionHandle session, uint32_t life, PushId up_to);
   // Ends everything outstanding with CLOSED; `closed` is the last event of the handle. Without
   // keep, the cluster is told and its answer awaited for a bounded time first.
   void close(SessionHandle session, bool keep, Mono now);

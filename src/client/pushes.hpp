@@ -21,7 +21,7 @@ class Pushes {
       : is_manual_(options.manual_ack), unacked_max_(options.unacked_pushes_max) {}
 
   void begin(uint64_t received) {
-    received_ = acked_ = received;
+    received_ = acked_ = taken_ = received;
     is_due_ = false;
   }
   // Returns true if `id` is the next push. A duplicate is acknowledged again, and a push that
@@ -48,6 +48,9 @@ class Pushes {
     return true;
   }
 
+  // Tokens count these pushes, although they may not be acknowledged yet.
+  void count_as_taken(uint64_t up_to) { taken_ = std::min(up_to, received_); }
+
   void bound() { was_dropped_ = false; }
   // Repeats the acknowledgement: the previous server may not have received or logged it.
   void say_again() { is_due_ = is_due_ || acked_ > 0; }
@@ -58,8 +61,8 @@ class Pushes {
   }
 
   uint64_t received() const { return received_; }
-  // In manual mode, pushes that were delivered but not acknowledged are requested again (W-C8).
-  uint64_t to_resume_from() const { return is_manual_ ? acked_ : received_; }
+  // In manual mode, pushes that are neither acknowledged nor taken are requested again (W-C8).
+  uint64_t to_resume_from() const { return is_manual_ ? std::max(acked_, taken_) : received_; }
   // A server sends each push once per binding. So to get dropped pushes, the session rebinds to the
   // same server when there is room again, and sooner if half of the window is free.
   bool wants_dropped() const { return was_dropped_ && has_room(); }
@@ -73,6 +76,7 @@ class Pushes {
   uint64_t unacked_max_;
   uint64_t received_ = 0;
   uint64_t acked_ = 0;
+  uint64_t taken_ = 0;
   bool is_due_ = false;       // an acknowledgement is to be sent
   bool was_dropped_ = false;  // the window was full at some time during this binding
 };

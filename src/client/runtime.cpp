@@ -467,8 +467,11 @@ class Holder final : public Runtime {
   SessionInfo info(SessionHandle session) override {
     return loop_->with_engine([&](Engine& e, Mono) { return e.info(session); });
   }
-  Result<Bytes> export_session(SessionHandle session) override {
-    return loop_->with_engine([&](Engine& e, Mono) { return e.export_session(session); });
+  Result<Bytes> export_session(SessionHandle session, PushPosition taken) override {
+    return loop_->with_engine([&](Engine& e, Mono) {
+      e.count_pushes_as_taken(session, taken.life, taken.id);
+      return e.export_session(session);
+    });
   }
   void forget(SessionHandle session) override { loop_->forget(session); }
 

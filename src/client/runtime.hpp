@@ -49,6 +49,12 @@ struct Taken {
   uint64_t request = 0;
 };
 
+// A push, and the life of the session that numbered it.
+struct PushPosition {
+  uint32_t life = 0;
+  PushId id;
+};
+
 // The events of a turn, in order. Takes out, from the front, what it delivers; what there is no
 // memory for stays for the next time. Throws nothing.
 using Deliver = void (*)(std::vector<Delivery>& deliveries);
@@ -81,7 +87,7 @@ class Runtime {
   virtual Status resume(SessionHandle session, const Bytes& token) = 0;
   virtual bool cancel(SessionHandle session, uint64_t op_id) = 0;
   virtual SessionInfo info(SessionHandle session) = 0;
-  virtual Result<Bytes> export_session(SessionHandle session) = 0;
+  virtual Result<Bytes> export_session(SessionHandle session, PushPosition taken) = 0;
   // Forgets a closed session; nothing else may be called with it any more.
   virtual void forget(SessionHandle session) = 0;
 };

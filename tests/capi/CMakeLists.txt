@@ -24,6 +24,7 @@ endfunction()
 
 if(RAFTCS_CMOCKA AND TARGET raftcs)
   set(plugins_of_kv_test kv queue)
+  set(plugins_of_push_test kv queue)
   set(plugins_of_untaken_test kv queue)
   set(plugins_of_sql_test kv queue sql)
   file(GLOB capi_tests CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*_test.c)

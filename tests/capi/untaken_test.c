@@ -96,7 +96,7 @@ static void who_waits_has_it(void** state) {
 
 static void unknown_flags(void** state) {
   (void)state;
-  raftcs_queue_options_t o = {.struct_size = sizeof o, .flags = 2};
+  raftcs_queue_options_t o = {.struct_size = sizeof o, .flags = 4};
   raftcs_queue_t* queue = NULL;
   assert_int_equal(raftcs_queue_create(&o, &queue), RAFTCS_ERR_UNSUPPORTED);
 }

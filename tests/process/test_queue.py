@@ -189,6 +189,7 @@ class OldTokens(unittest.TestCase):
                     kv.Kv(writer).put('k', f'{i}')
                 requests = first.server_requests(20)
                 self.assertEqual([next(requests).id for _ in range(3)], [1, 2, 3])
+                self.assertEqual(list(first.server_requests(0)), [])  # acknowledges the last
                 deadline = time.monotonic() + 20
                 while 3 not in [s['acked_push'] for s in writer.admin('sessions')]:
                     self.assertLess(time.monotonic(), deadline, 'never acknowledged')

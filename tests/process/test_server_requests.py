@@ -96,6 +96,7 @@ class ServerRequests(suite.Suite):
             each.result()
         before = self.status(self.leader())['commit']
         self.assertEqual(len(take(watcher, 500)), 500)
+        self.assertEqual(take(watcher, 1, 0), [])  # asking for more acknowledges the last
         wait_for(lambda: self.sessions()[session]['acked_push'] == 500, 'all acknowledgements')
         entries = self.status(self.leader())['commit'] - before
         print(f'{entries} log entries while 500 requests were acknowledged')

@@ -56,6 +56,7 @@ def conversation():
         cluster.network.close_all(link)
         store.put('a', '3')
         next(watched)
+        list(client.server_requests(0))
         time.sleep(0.3)  # its acknowledgement
         client.close()
     return frames

@@ -165,6 +165,7 @@ class Mixed(unittest.TestCase):
                 watched = client.server_requests(60)
                 self.assertEqual([kv.read_change(next(watched)).value for _ in range(2)],
                                  [b'1', b'2'])
+                self.assertEqual(list(client.server_requests(0)), [])  # acknowledges the last
                 self.assertEqual(client.admin('members')[0]['id'], 1)
                 support.wait_until(lambda: KEEP_ALIVE in server.asked and server.acknowledged == 2,
                                    'a keep-alive and the acknowledgement')

@@ -52,16 +52,18 @@ func run(endpoint string) error {
 	if _, err := kv.Put(ctx, "colour", []byte("blue")); err != nil {
 		return err
 	}
-	for change := range kv.Changes(ctx) {
-		if change.Err != nil {
-			return change.Err
-		}
+	seenBlue := errors.New("the colour is blue")
+	err = kv.HandleChanges(ctx, func(change raftcs.Change) error {
 		fmt.Printf("%s is %s\n", change.Key, change.Value)
 		if string(change.Value) == "blue" {
-			break
+			return seenBlue
 		}
+		return nil
+	})
+	if errors.Is(err, seenBlue) {
+		return nil
 	}
-	return ctx.Err()
+	return err
 }
 
 func main() {

@@ -15,49 +15,50 @@
 #include "raftcs_harness.h"
 #include "raftcs_sql.h"
 
-#define FUNCTIONS(X)              \
-  X(raftcs_version)               \
-  X(raftcs_status_name)           \
-  X(raftcs_status_text)           \
-  X(raftcs_status_is_retriable)   \
-  X(raftcs_error_text)            \
-  X(raftcs_error_destroy)         \
-  X(raftcs_config_create)         \
-  X(raftcs_config_set)            \
-  X(raftcs_config_get)            \
-  X(raftcs_config_destroy)        \
-  X(raftcs_queue_create)          \
-  X(raftcs_queue_interrupt)       \
-  X(raftcs_queue_destroy)         \
-  X(raftcs_queue_next_batch)      \
-  X(raftcs_event_info)            \
-  X(raftcs_event_destroy)         \
-  X(raftcs_client_create)         \
-  X(raftcs_client_open)           \
-  X(raftcs_client_resume)         \
-  X(raftcs_client_wait_connected) \
-  X(raftcs_client_submit)         \
-  X(raftcs_client_query)          \
-  X(raftcs_client_query_wait)     \
-  X(raftcs_client_admin)          \
-  X(raftcs_client_cancel)         \
-  X(raftcs_client_ack)            \
-  X(raftcs_client_info)           \
-  X(raftcs_client_export_session) \
-  X(raftcs_client_close)          \
-  X(raftcs_client_destroy)        \
-  X(raftcs_sql_protocol_create)   \
-  X(raftcs_sql_protocol_destroy)  \
-  X(raftcs_sql_protocol_run_with) \
-  X(raftcs_sql_protocol_more)     \
-  X(raftcs_sql_protocol_answer)   \
-  X(raftcs_sql_protocol_saw)      \
-  X(raftcs_sql_follower_create)   \
-  X(raftcs_sql_follower_destroy)  \
-  X(raftcs_sql_follower_next)     \
-  X(raftcs_sql_follower_answer)   \
-  X(raftcs_sql_follower_heard)    \
-  X(raftcs_sql_follower_lost)     \
+#define FUNCTIONS(X)                \
+  X(raftcs_version)                 \
+  X(raftcs_status_name)             \
+  X(raftcs_status_text)             \
+  X(raftcs_status_is_retriable)     \
+  X(raftcs_error_text)              \
+  X(raftcs_error_destroy)           \
+  X(raftcs_config_create)           \
+  X(raftcs_config_set)              \
+  X(raftcs_config_get)              \
+  X(raftcs_config_destroy)          \
+  X(raftcs_queue_create)            \
+  X(raftcs_queue_interrupt)         \
+  X(raftcs_queue_destroy)           \
+  X(raftcs_queue_next_batch)        \
+  X(raftcs_event_info)              \
+  X(raftcs_event_destroy)           \
+  X(raftcs_client_create)           \
+  X(raftcs_client_open)             \
+  X(raftcs_client_resume)           \
+  X(raftcs_client_wait_connected)   \
+  X(raftcs_client_submit)           \
+  X(raftcs_client_query)            \
+  X(raftcs_client_query_wait)       \
+  X(raftcs_client_admin)            \
+  X(raftcs_client_cancel)           \
+  X(raftcs_client_ack)              \
+  X(raftcs_client_set_current_push) \
+  X(raftcs_client_info)             \
+  X(raftcs_client_export_session)   \
+  X(raftcs_client_close)            \
+  X(raftcs_client_destroy)          \
+  X(raftcs_sql_protocol_create)     \
+  X(raftcs_sql_protocol_destroy)    \
+  X(raftcs_sql_protocol_run_with)   \
+  X(raftcs_sql_protocol_more)       \
+  X(raftcs_sql_protocol_answer)     \
+  X(raftcs_sql_protocol_saw)        \
+  X(raftcs_sql_follower_create)     \
+  X(raftcs_sql_follower_destroy)    \
+  X(raftcs_sql_follower_next)       \
+  X(raftcs_sql_follower_answer)     \
+  X(raftcs_sql_follower_heard)      \
+  X(raftcs_sql_follower_lost)       \
   X(raftcs_sql_first_statement)
 
 static struct {
@@ -162,8 +163,9 @@ NATIVE(jboolean, isRetriable, jint status) { return api.raftcs_status_is_retriab
 // ---- client lifecycle
 
 NATIVE(jlong, createQueue) {
-  const raftcs_queue_options_t options = {.struct_size = sizeof options,
-                                          .flags = RAFTCS_QUEUE_GIVEN_WHEN_DESTROYED};
+  const raftcs_queue_options_t options = {
+      .struct_size = sizeof options,
+      .flags = RAFTCS_QUEUE_GIVEN_WHEN_DESTROYED | RAFTCS_QUEUE_BUFFERS_PUSHES};
   raftcs_queue_t* queue = NULL;
   raftcs_status_t status = api.raftcs_queue_create(&options, &queue);
   return status == RAFTCS_OK ? NUMBER(queue) : status;
@@ -347,6 +349,10 @@ NATIVE(jlong, admin, jlong client, jbyteArray endpoint, jlong tag, jbyteArray ve
 
 NATIVE(jint, cancel, jlong client, jlong id) {
   return api.raftcs_client_cancel(POINTER(raftcs_client_t, client), (uint64_t)id);
+}
+
+NATIVE(jint, setCurrentPush, jlong client, jlong id) {
+  return api.raftcs_client_set_current_push(POINTER(raftcs_client_t, client), (uint64_t)id);
 }
 
 NATIVE(jint, ack, jlong client, jlong id) {

@@ -38,8 +38,9 @@ static napi_value create(napi_env env, napi_value* in) {
   raftcs_error_t* error = NULL;
   raftcs_status_t status = api.raftcs_config_create(&config);
   if (status == RAFTCS_OK) status = apply_settings(env, config, in[0], &error);
-  const raftcs_queue_options_t queue = {.struct_size = sizeof queue,
-                                        .flags = RAFTCS_QUEUE_GIVEN_WHEN_DESTROYED};
+  const raftcs_queue_options_t queue = {
+      .struct_size = sizeof queue,
+      .flags = RAFTCS_QUEUE_GIVEN_WHEN_DESTROYED | RAFTCS_QUEUE_BUFFERS_PUSHES};
   if (status == RAFTCS_OK) status = api.raftcs_queue_create(&queue, &self->queue);
   if (status == RAFTCS_OK) {
     status = api.raftcs_client_create(config, self->queue, 0, &self->client, &error);

@@ -49,6 +49,12 @@ static napi_value cancel(napi_env env, napi_value* in) {
   return number(env, api.raftcs_client_cancel(self->client, (uint64_t)double_of(env, in[1])));
 }
 
+static napi_value set_current_push(napi_env env, napi_value* in) {
+  client_t* self = external_of(env, in[0]);
+  const uint64_t id = (uint64_t)double_of(env, in[1]);
+  return number(env, api.raftcs_client_set_current_push(self->client, id));
+}
+
 static napi_value ack(napi_env env, napi_value* in) {
   client_t* self = external_of(env, in[0]);
   return number(env, api.raftcs_client_ack(self->client, (uint64_t)double_of(env, in[1])));
@@ -128,8 +134,13 @@ static napi_value given(napi_env env, napi_value* in) {
 }
 
 const export_t operations_exports[] = {
-    {.name = "start", .run = start}, {.name = "cancel", .run = cancel},
-    {.name = "ack", .run = ack},     {.name = "openFd", .run = open_fd},
-    {.name = "take", .run = take},   {.name = "copyTaken", .run = copy_taken},
-    {.name = "given", .run = given}, {.name = NULL},
+    {.name = "start", .run = start},
+    {.name = "cancel", .run = cancel},
+    {.name = "ack", .run = ack},
+    {.name = "openFd", .run = open_fd},
+    {.name = "take", .run = take},
+    {.name = "copyTaken", .run = copy_taken},
+    {.name = "given", .run = given},
+    {.name = "setCurrentPush", .run = set_current_push},
+    {.name = NULL},
 };

@@ -209,9 +209,8 @@ class BaseClient:
         sweep()
         self._queue = Queue()
         handle, error = c_void_p(), c_void_p()
-        with settings._acknowledging() as self._acknowledges:
-            status = api.raftcs_client_create(settings._handle, self._queue.handle, 0,
-                                              byref(handle), byref(error))
+        status = api.raftcs_client_create(settings._handle, self._queue.handle, 0, byref(handle),
+                                          byref(error))
         if status != _ffi.OK:
             self._queue.destroy()
         raise_error(status, error)
@@ -303,9 +302,18 @@ class BaseClient:
         errors.check(api.raftcs_client_ack(self._handle(), request_id))
 
     def _given(self, request: ServerRequest, session: int) -> None:
-        """The user has it now: what nobody reads is not acknowledged, and does not pile up. The
-        numbers begin anew with each session."""
-        if self._acknowledges and session == self._sessions_lost and self._life.handle:
+        """The program has this push now. The ids restart in each session."""
+        if session == self._sessions_lost and self._life.handle:
+            api.raftcs_client_set_current_push(self._life.handle, request.id)
+
+    def _asks_for_push(self) -> None:
+        """The program has finished its previous push, which the library may now acknowledge."""
+        if self._life.handle:
+            api.raftcs_client_set_current_push(self._life.handle, 0)
+
+    def _ack_internal(self, request: ServerRequest) -> None:
+        """For a push that the program never sees, whatever client.push.ack says."""
+        if self._life.handle:
             api.raftcs_client_ack(self._life.handle, request.id)
 
     def _see_state(self, event: Event) -> None:

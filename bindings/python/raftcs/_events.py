@@ -119,7 +119,7 @@ class Queue:
         self.handle = c_void_p()
         options = _ffi.QueueOptions()
         options.struct_size = sizeof(options)
-        options.flags = _ffi.QUEUE_GIVEN_WHEN_DESTROYED
+        options.flags = _ffi.QUEUE_GIVEN_WHEN_DESTROYED | _ffi.QUEUE_BUFFERS_PUSHES
         errors.check(api.raftcs_queue_create(byref(options), byref(self.handle)))
         self._events: Any = (c_void_p * BATCH)()
         self._count = c_size_t()

@@ -80,6 +80,7 @@ EVENT_LEADERSHIP = 12
 
 # enum raftcs_queue_flags
 QUEUE_GIVEN_WHEN_DESTROYED = 1
+QUEUE_BUFFERS_PUSHES = 2
 
 # enum raftcs_fd_kind
 FD_DEFAULT = 0
@@ -390,6 +391,8 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
         (c_int32, (c_void_p, c_char_p, c_void_p, c_size_t, POINTER(CallOptions), POINTER(c_void_p),)),
     "raftcs_client_ack":
         (c_int32, (c_void_p, c_uint64,)),
+    "raftcs_client_set_current_push":
+        (c_int32, (c_void_p, c_uint64,)),
     "raftcs_client_admin":
         (c_int32, (c_void_p, c_char_p, c_uint64, c_char_p, c_char_p, POINTER(CallOptions), POINTER(c_uint64),)),
     "raftcs_client_admin_wait":
@@ -556,6 +559,7 @@ class Api:
     raftcs_client_submit_wait: Callable[..., int]
     raftcs_client_query_wait: Callable[..., int]
     raftcs_client_ack: Callable[..., int]
+    raftcs_client_set_current_push: Callable[..., int]
     raftcs_client_admin: Callable[..., int]
     raftcs_client_admin_wait: Callable[..., int]
     raftcs_client_info: Callable[..., int]

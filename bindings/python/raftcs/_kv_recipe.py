@@ -93,8 +93,7 @@ class Recipe:
 
     def _heard(self, client: AnyClient, request: ServerRequest) -> None:
         errors.check(api.raftcs_kv_recipe_heard(self._handle, request.data, len(request.data)))
-        if not client._acknowledges:  # the settings leave it to the user, who sees no request
-            client.ack(request.id)
+        client._ack_internal(request)
 
     def _reopen(self, client: AnyClient, step: Step) -> None:
         if step.next == _ffi.KV_STEP_WAIT:

@@ -19,7 +19,7 @@ from . import _ffi
 
 
 INSTALLED = f"libraftcs.so.{_ffi.HEADER_VERSION_MAJOR}"
-OLDEST_MINOR = 5  # Release 0.6 reports this too.
+OLDEST_MINOR = 10
 
 
 def _find() -> str:

@@ -316,6 +316,7 @@ class AsyncClient(BaseClient, AsyncServices):
         comes after the error."""
         self._adopt()
         while True:
+            self._asks_for_push()
             if self._lost is not None:  # what ends the loss may be in the queue, or yet to come
                 self._drain()
                 await asyncio.sleep(0)

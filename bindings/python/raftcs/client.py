@@ -280,6 +280,7 @@ class Client(BaseClient, BlockingServices):
         itself: what the server asks in that comes after the error."""
         self._adopt()
         while True:
+            self._asks_for_push()
             if self._lost is not None:  # what ends the loss may be in the queue
                 self._mail.wait(lambda: self._life.closed, 0)
             request = self._mail.wait(self._next_request, timeout)

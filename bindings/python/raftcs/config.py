@@ -10,8 +10,7 @@ from __future__ import annotations
 import os
 import threading
 from ctypes import byref, c_char_p, c_void_p, sizeof
-from contextlib import contextmanager
-from typing import Any, Iterable, Iterator, Mapping, NamedTuple, Optional, Union, cast
+from typing import Any, Iterable, Mapping, NamedTuple, Optional, Union, cast
 
 from . import _ffi, errors
 from ._fork import HasLock
@@ -112,21 +111,6 @@ class Config(HasLock):
         with self._lock:
             errors.check(api.raftcs_config_get(self._handle, key, byref(value)), name)
             return text(value.value)
-
-    @contextmanager
-    def _acknowledging(self) -> Iterator[bool]:
-        """Clients that are made meanwhile leave acknowledging to this package. Gives whether the
-        package is to do it by itself: not where the user said `manual`."""
-        name, value = b"client.push.ack", c_char_p()
-        with self._lock:
-            status = api.raftcs_config_get(self._handle, name, byref(value))
-            by_itself = status != _ffi.OK or text(value.value) == "auto"
-            api.raftcs_config_set(self._handle, name, b"manual", None)
-            try:
-                yield by_itself
-            finally:
-                if by_itself:
-                    api.raftcs_config_set(self._handle, name, b"auto", None)
 
     def load(self, path: "Union[str, os.PathLike[str]]") -> "Config":
         """Reads a TOML file; a table [client.request] with key timeout_ms sets

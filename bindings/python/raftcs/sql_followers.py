@@ -79,8 +79,7 @@ class Follower:
             request = next(self._client.server_requests(wait_s), None)
             if request is None:
                 return
-            if not self._client._acknowledges:  # the settings leave it to the user
-                self._client.ack(request.id)
+            self._client._ack_internal(request)
             self._stream.hear()
             return
         time.sleep(min(ask.pause_s, left))
@@ -161,8 +160,7 @@ class AsyncFollower:
                 request = await asyncio.wait_for(self._news(), self._stream.wait_s)
             except asyncio.TimeoutError:
                 return
-            if not self._client._acknowledges:
-                self._client.ack(request.id)
+            self._client._ack_internal(request)
             self._stream.hear()
             return
         await asyncio.sleep(ask.pause_s)

@@ -93,16 +93,13 @@ impl Options {
     }
 
     fn create(&self, config: *mut c_void) -> Result<Shared> {
-        // A push is acknowledged when the application reads it, not when it arrives.
-        set(config, "client.push.ack", "manual")?;
         if let Some(endpoints) = env::var("RAFTCS_ENDPOINTS").ok().filter(|all| !all.is_empty()) {
             set(config, "client.endpoints", &endpoints)?;
         }
         for (name, value) in &self.settings {
             set(config, name, value)?;
         }
-        let leaves_acks = self.settings.iter().any(|(name, _)| name == "client.push.ack");
-        let mut shared = Shared::new(leaves_acks)?;
+        let mut shared = Shared::new()?;
         let mut failure = null_mut();
         let status = unsafe {
             sys::raftcs_client_create(config, shared.queue, 0, &mut shared.client, &mut failure)
@@ -381,9 +378,9 @@ impl Client {
         self.shared().close(1);
     }
 
-    /// Returns and acknowledges the next push, or None when the client is closed. Each push goes to
-    /// one reader, in order. Each lost session causes one error; later pushes belong to the next
-    /// session.
+    /// Acknowledges the previous push and returns the next, or None when the client is closed. Each
+    /// push goes to one reader, in order. Each lost session causes one error; later pushes belong
+    /// to the next session.
     pub async fn next_request(&self) -> Result<Option<Request>> {
         Next(self.shared().clone()).await
     }

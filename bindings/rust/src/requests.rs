@@ -1,7 +1,7 @@
 //! The services' pushes to this client.
 //!
-//! A push is acknowledged when the application reads it, so the server stops sending if nothing
-//! reads. Push ids restart in each session, so an acknowledgement for an older session is dropped.
+//! The library learns which push the application has and when it asks for the next, and then
+//! acknowledges. Push ids restart in each session, so an id of an older session is not passed on.
 
 use crate::{sys, Reply, Result};
 use std::collections::VecDeque;
@@ -32,16 +32,12 @@ struct Content {
     is_closed: bool,
 }
 
+#[derive(Default)]
 pub(crate) struct Inbox {
     content: Mutex<Content>,
-    leaves_acks: bool, // the application acknowledges pushes itself
 }
 
 impl Inbox {
-    pub fn new(leaves_acks: bool) -> Inbox {
-        Inbox { content: Mutex::default(), leaves_acks }
-    }
-
     pub fn put(&self, id: u64, data: Vec<u8>) {
         self.change(|content| {
             let session = content.session;
@@ -74,18 +70,22 @@ impl Inbox {
     }
 
     pub fn ack(&self, client: *mut c_void, request: &Request) {
-        self.content.lock().unwrap().ack(client, request);
+        let content = self.content.lock().unwrap();
+        if request.session == content.session {
+            unsafe { sys::raftcs_client_ack(client, request.id) };
+        }
     }
 
     pub fn poll(&self, client: *mut c_void, context: &Context) -> Poll<Result<Option<Request>>> {
         let mut content = self.content.lock().unwrap();
+        unsafe { sys::raftcs_client_set_current_push(client, 0) };
         if content.is_closed {
             return Poll::Ready(Ok(None));
         }
         match content.items.pop_front() {
             Some(item) => {
-                if let (Ok(request), false) = (&item, self.leaves_acks) {
-                    content.ack(client, request);
+                if let Some(request) = item.as_ref().ok().filter(|r| r.session == content.session) {
+                    unsafe { sys::raftcs_client_set_current_push(client, request.id) };
                 }
                 Poll::Ready(item.map(Some))
             }
@@ -96,14 +96,6 @@ impl Inbox {
                 }
                 Poll::Pending
             }
-        }
-    }
-}
-
-impl Content {
-    fn ack(&self, client: *mut c_void, request: &Request) {
-        if request.session == self.session {
-            unsafe { sys::raftcs_client_ack(client, request.id) };
         }
     }
 }

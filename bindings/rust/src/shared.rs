@@ -89,20 +89,20 @@ impl Drop for Shared {
 
 impl Shared {
     /// Creates the queue. The caller creates `client`.
-    pub fn new(leaves_acks: bool) -> Result<Shared> {
+    pub fn new() -> Result<Shared> {
         let mut shared = Shared {
             queue: null_mut(),
             client: null_mut(),
             timeout_ms: 0,
             waiting: Mutex::default(),
-            inbox: Inbox::new(leaves_acks),
+            inbox: Inbox::default(),
             trouble: Mutex::default(),
             is_closed: Mutex::default(),
             closed: Condvar::new(),
         };
         let options = sys::QueueOptions {
             struct_size: std::mem::size_of::<sys::QueueOptions>() as u32,
-            flags: sys::QUEUE_GIVEN_WHEN_DESTROYED as u32,
+            flags: (sys::QUEUE_GIVEN_WHEN_DESTROYED | sys::QUEUE_BUFFERS_PUSHES) as u32,
         };
         check(unsafe { sys::raftcs_queue_create(&options, &mut shared.queue) })?;
         Ok(shared)

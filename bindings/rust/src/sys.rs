@@ -64,6 +64,7 @@ pub const EVENT_CLOSED: i32 = 10;
 pub const EVENT_REQUESTS_GONE: i32 = 11;
 pub const EVENT_LEADERSHIP: i32 = 12;
 pub const QUEUE_GIVEN_WHEN_DESTROYED: i32 = 1;
+pub const QUEUE_BUFFERS_PUSHES: i32 = 2;
 pub const FD_DEFAULT: i32 = 0;
 pub const FD_PIPE: i32 = 1;
 pub const CLIENT_DISCONNECTED: i32 = 1;
@@ -359,6 +360,7 @@ extern "C" {
         _: *mut *mut c_void,
     ) -> i32;
     pub fn raftcs_client_ack(_: *mut c_void, _: u64) -> i32;
+    pub fn raftcs_client_set_current_push(_: *mut c_void, _: u64) -> i32;
     pub fn raftcs_client_admin(
         _: *mut c_void,
         _: *const c_char,

@@ -31,13 +31,13 @@ fn calls_that_wait_for_room_end_at_close() {
 }
 
 #[test]
-fn requests_are_acknowledged_when_they_are_read() {
+fn requests_are_acknowledged_when_the_next_is_requested() {
     let client = open(10);
     text(&client, "push 3");
     for id in 1..3 {
         assert_eq!(block_on(client.next_request()).unwrap().unwrap().id, id);
     }
-    assert_eq!(text(&client, "acked"), "2");
+    assert_eq!(text(&client, "acked"), "1");
 }
 
 // These cases share one test, because the environment is global to the process.

@@ -114,7 +114,7 @@ final class StandinTest {
             Tests.fails(IllegalStateException.class, () -> new Reader<>(client.requests()).next());
             Tests.equal(2L, requests.next().id());
         }
-        Tests.equal("2", said(submit(client, "acked"))); // the unread push is not acknowledged
+        Tests.equal("1", said(submit(client, "acked"))); // the reader may still work on 2
         Reader<Request> requests = new Reader<>(client.requests());
         Tests.equal(3L, requests.next().id());
         CompletableFuture<Boolean> next = CompletableFuture.supplyAsync(requests::hasNext);

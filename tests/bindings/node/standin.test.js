@@ -73,7 +73,7 @@ test('an iteration ends at break, by a signal and by close, and loses nothing', 
       seen.push(request.id);
       if (seen.length === 2) break;
     }
-    assert.strictEqual(String((await client.submit('any', 'acked')).data), '2');
+    assert.strictEqual(String((await client.submit('any', 'acked')).data), '1');
     const abort = new AbortController();
     for await (const request of client.requests({ signal: abort.signal })) {
       seen.push(request.id);

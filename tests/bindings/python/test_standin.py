@@ -458,14 +458,14 @@ class Finding(unittest.TestCase):
 class UnreadAndUntaken(unittest.TestCase):
     """What nobody asks for neither grows without bound nor blocks what follows."""
 
-    def test_a_request_is_acknowledged_when_the_user_has_it(self):
+    def test_a_request_is_acknowledged_when_the_next_is_requested(self):
         with client() as c:
             c.submit("s", b"push 3")
             self.assertEqual(c.submit("s", b"acked").data, b"0")
             requests = c.server_requests(5)
             next(requests)
             next(requests)
-            self.assertEqual(c.submit("s", b"acked").data, b"2")
+            self.assertEqual(c.submit("s", b"acked").data, b"1")
             c.submit("s", b"lose")
             c.reopen()
             self.assertEqual(next(requests).id, 3)  # its number is another one's by now

@@ -8,7 +8,8 @@
 // "never" ends only by cancel or close; "push N" replies, then sends N server requests; "lose" ends
 // the session; "hold" stays until "release". A service "unknown", "late" or "never" answers all as
 // that command. Config: standin.outstanding_max of those that are
-// held, standin.untaken_max of all whose event was not taken.
+// held, standin.untaken_max of all whose event was not taken. "jobs" sends two jobs of a queue, and
+// the first `done` times out.
 //
 // What must hold: exactly one event per accepted operation, and CLOSED last, as in raftcs.h.
 #include <fcntl.h>
@@ -25,6 +26,7 @@
 #include <memory>
 #include <mutex>
 #include <string>
+#include <utility>
 
 #define RAFTCS_BUILDING
 #pragma GCC diagnostic ignored "-Wshadow"
@@ -112,6 +114,8 @@ struct raftcs_client {
   uint64_t last_op = 0;
   uint64_t last_push = 0;
   uint64_t acked = 0;
+  uint64_t current_push = 0;
+  bool fails_done = false;
   int32_t state = RAFTCS_CLIENT_DISCONNECTED;
   bool closed = false;
 };
@@ -143,6 +147,7 @@ constexpr Row kRows[] = {
     {RAFTCS_ERR_CANCELLED, "CANCELLED", RAFTCS_OUTCOME_UNKNOWN, false},
     {RAFTCS_ERR_CLOSED, "CLOSED", RAFTCS_OUTCOME_UNKNOWN, false},
     {RAFTCS_ERR_SESSION_EXPIRED, "SESSION_EXPIRED", RAFTCS_OUTCOME_UNKNOWN, false},
+    {RAFTCS_ERR_SESSION_TAKEN, "SESSION_TAKEN", RAFTCS_OUTCOME_UNKNOWN, false},
     {RAFTCS_ERR_MALFORMED, "MALFORMED", RAFTCS_OUTCOME_NOT_APPLIED, false},
     {RAFTCS_ERR_APPLY_REJECTED, "APPLY_REJECTED", RAFTCS_OUTCOME_APPLIED, false},
     {-250, "FROM_THE_FUTURE", RAFTCS_OUTCOME_NOT_APPLIED, false},
@@ -202,6 +207,15 @@ void push_requests(raftcs_client_t* client, int count) {
   }
 }
 
+// Each is ["job", "q", id, 1, "fine", 30000].
+void push_jobs(raftcs_client_t* client) {
+  client->fails_done = true;
+  for (const char id : {'\1', '\2'}) {
+    const std::string job = std::string("\x96\xa3job\xa1q") + id + "\1\xc4\4fine\xcd\x75\x30";
+    client->mail->push(make(RAFTCS_EVENT_SERVER_REQUEST, client->tag, ++client->last_push, job));
+  }
+}
+
 void lose(raftcs_client_t* client) {
   raftcs_event* event = make(RAFTCS_EVENT_SESSION_LOST, client->tag, 0, "");
   fail(event, RAFTCS_ERR_SESSION_EXPIRED, RAFTCS_OUTCOME_NONE);
@@ -222,7 +236,10 @@ void answer(raftcs_client_t* client, raftcs_event* event, const std::string& tex
   if (verb == "late") fail(event, RAFTCS_ERR_TIMED_OUT, RAFTCS_OUTCOME_NOT_APPLIED);
   if (verb == "future") fail(event, -250, RAFTCS_OUTCOME_NOT_APPLIED);
   if (verb == "unlisted") fail(event, -399, RAFTCS_OUTCOME_UNKNOWN);
+  if (text.find("done") != std::string::npos && std::exchange(client->fails_done, false))
+    fail(event, RAFTCS_ERR_TIMED_OUT, RAFTCS_OUTCOME_UNKNOWN);
   client->mail->push(event);
+  if (verb == "jobs") push_jobs(client);
   if (verb == "release") release(client, RAFTCS_OK);
   if (verb == "push") push_requests(client, std::atoi(rest.c_str()));
   if (verb == "lose") lose(client);
@@ -337,6 +354,12 @@ raftcs_status_t raftcs_event_info(const raftcs_event_t* event, raftcs_event_info
   out->text = event->text.c_str();
   return RAFTCS_OK;
 }
+int32_t raftcs_event_kind(const raftcs_event_t* event) { return event->info.kind; }
+raftcs_status_t raftcs_event_data(const raftcs_event_t* event, const void** data, size_t* len) {
+  *data = event->data.data();
+  *len = event->data.size();
+  return RAFTCS_OK;
+}
 int32_t raftcs_event_is_retriable(const raftcs_event_t* event) {
   return event->info.outcome == RAFTCS_OUTCOME_NOT_APPLIED &&
          raftcs_status_is_retriable(event->info.status);
@@ -444,6 +467,13 @@ raftcs_status_t raftcs_client_cancel(raftcs_client_t* client, uint64_t op) {
 raftcs_status_t raftcs_client_ack(raftcs_client_t* client, uint64_t id) {
   std::lock_guard lock(client->mutex);
   client->acked = id;
+  return RAFTCS_OK;
+}
+raftcs_status_t raftcs_client_set_current_push(raftcs_client_t* client, uint64_t id) {
+  if (client == nullptr) return RAFTCS_ERR_BAD_HANDLE;
+  std::lock_guard lock(client->mutex);
+  const uint64_t finished = std::exchange(client->current_push, id);
+  if (finished != 0 && client->settings["client.push.ack"] != "manual") client->acked = finished;
   return RAFTCS_OK;
 }
 raftcs_status_t raftcs_client_info(raftcs_client_t* client, raftcs_client_info_t* out) {

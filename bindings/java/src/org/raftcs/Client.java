@@ -261,7 +261,8 @@ public final class Client implements AutoCloseable {
 
     /**
      * Publishes the services' pushes to this client, in order, to one subscriber at a time. A push
-     * is acknowledged when {@code onNext} returns. Unread pushes go to the next subscriber.
+     * is acknowledged when {@code onNext} returns, or when a {@link Reader} asks for the next.
+     * Unread pushes go to the next subscriber.
      *
      * <p>When the session is lost, the subscription ends with that error. After {@link #reopen},
      * subscribe again. When the client is closed, it ends without an error.
@@ -280,10 +281,18 @@ public final class Client implements AutoCloseable {
         }
     }
 
-    void acknowledgeRead(Request request) {
-        if (!options.leavesAcksToProgram()) {
-            acknowledge(request);
+    /** Returns the next push or null, and tells the library that the previous one is finished. */
+    Request pollPush() {
+        finishPush();
+        Request request = link.inbox().poll();
+        if (request != null && link.inbox().isOfThisSession(request)) {
+            link.use(handle -> Native.setCurrentPush(handle, request.id()));
         }
+        return request;
+    }
+
+    void finishPush() {
+        link.use(handle -> Native.setCurrentPush(handle, 0));
     }
 
     // ---- the session

@@ -72,18 +72,12 @@ public final class ClientOptions {
     }
 
     Map<String, String> settings() {
-        Map<String, String> all = new LinkedHashMap<>(settings);
-        all.putIfAbsent(ACK, "manual"); // a push is acknowledged when it is read
-        return all;
+        return new LinkedHashMap<>(settings);
     }
 
     /** True if the client may belong to a server of this process. */
     boolean isLocal() {
         return settings.containsKey("client.reads_from");
-    }
-
-    boolean leavesAcksToProgram() {
-        return settings.containsKey(ACK);
     }
 
     Optional<byte[]> session() {

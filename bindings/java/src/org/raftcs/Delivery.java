@@ -97,7 +97,9 @@ final class Delivery<T> implements Flow.Subscription {
                 }
                 demand.decrementAndGet();
                 subscriber.onNext(item);
-                source.onDelivered(item);
+                if (!(subscriber instanceof Reader<?>.Subscriber)) { // its loop has only begun
+                    source.onDelivered(item);
+                }
             }
             if (source.isEnded()) {
                 end(subscriber::onComplete);

@@ -78,7 +78,7 @@ public final class Reader<T> implements Iterable<T>, Iterator<T>, AutoCloseable 
         subscriber.cancel();
     }
 
-    private final class Subscriber implements Flow.Subscriber<T> {
+    final class Subscriber implements Flow.Subscriber<T> {
         private final CompletableFuture<Flow.Subscription> subscription = new CompletableFuture<>();
         private CompletableFuture<Optional<T>> asked = CompletableFuture.completedFuture(null);
         private CompletableFuture<Optional<T>> last; // the result of every read after the end

@@ -145,14 +145,14 @@ final class Recipe {
         Inbox inbox = client().link().inbox();
         Request request;
         try {
-            request = inbox.poll();
+            request = client().pollPush();
         } catch (RaftcsException error) {
             lost(handle);
             throw error;
         }
         if (request != null) {
             check(heard(handle, request.data()));
-            client().acknowledgeRead(request);
+            client().finishPush();
         } else if (isLock && inbox.isEnded()) { // a watcher completes normally
             throw RaftcsException.refusal(Status.CLOSED);
         }

@@ -5,13 +5,12 @@ import java.util.function.Function;
 
 /**
  * Delivers a client's pushes to one subscriber, converted by {@code read}, which returns null for a
- * push to skip. A push is acknowledged when {@code onNext} returns.
+ * push to skip.
  */
 final class Requests<T> implements Source<T> {
     private final Client client;
     private final Function<Request, T> read;
     private Runnable wake;
-    private Request last;
 
     private Requests(Client client, Function<Request, T> read) {
         this.client = client;
@@ -34,13 +33,11 @@ final class Requests<T> implements Source<T> {
 
     @Override
     public T poll() {
-        for (last = client.link().inbox().poll(); last != null;
-                last = client.link().inbox().poll()) {
-            T item = read.apply(last);
+        for (Request push = client.pollPush(); push != null; push = client.pollPush()) {
+            T item = read.apply(push);
             if (item != null) {
                 return item;
             }
-            client.acknowledgeRead(last);
         }
         return null;
     }
@@ -52,7 +49,7 @@ final class Requests<T> implements Source<T> {
 
     @Override
     public void onDelivered(T item) {
-        client.acknowledgeRead(last);
+        client.finishPush();
     }
 
     @Override

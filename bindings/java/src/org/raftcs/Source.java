@@ -10,7 +10,7 @@ interface Source<T> {
 
     boolean isEnded();
 
-    /** Called after the subscriber has received the item. */
+    /** Called after the subscriber has processed the item. */
     void onDelivered(T item);
 
     /** Starts the source, which calls {@code wake} whenever an item may be available. */

@@ -17,7 +17,7 @@ import java.nio.file.StandardCopyOption;
  */
 final class Library {
     // Release 0.6 reports this too. Later functions are checked where they are used.
-    private static final int OLDEST_MINOR = 5;
+    private static final int OLDEST_MINOR = 10;
 
     private static final String OF_SYSTEM = "libraftcs.so." + Version.MAJOR;
 

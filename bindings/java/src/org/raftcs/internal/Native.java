@@ -110,6 +110,8 @@ public final class Native {
 
     public static native int ack(long client, long id);
 
+    public static native int setCurrentPush(long client, long id);
+
     public static native int take(long queue, long[] rows, byte[][] bytes);
 
     public static native void destroyEvent(long event);

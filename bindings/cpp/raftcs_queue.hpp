@@ -312,7 +312,7 @@ class Worker {
     }
     return std::nullopt;
   }
-  // False: it was not begun, or not ended here, as it is not held (any more).
+  // False: it was not begun or not ended here, because it is not held or a command failed.
   bool run(const Job& job, const Handler& handle, Milliseconds retry = WorkOptions().retry) {
     try {
       jobs_.extend(job);
@@ -320,11 +320,7 @@ class Worker {
         jobs_.fail(job, *error, retry);
       else
         jobs_.done(job);
-    } catch (const QueueError& error) {
-      if (error.code() != QueueError::kNotHeld) throw;
-      return false;
-    } catch (const Error& error) {
-      if (error.status() != RAFTCS_ERR_SESSION_EXPIRED) throw;
+    } catch (const Error&) {  // another worker has the job, or gets it after the visibility timeout
       return false;
     }
     return true;
@@ -398,7 +394,8 @@ class Worker {
           last = Clock::now();
           extend(job_);
           for (const Job& each : worker_.waiting_) extend(each);
-        } catch (const Error&) {  // tried again; whether it was enough, the end of the job tells
+        } catch (const Error& error) {  // the next round tries again
+          if (error.status() == RAFTCS_ERR_CLOSED) worker_.held_ = 0;
         }
       }
     }

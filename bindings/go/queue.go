@@ -8,6 +8,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime/debug"
 	"strings"
 	"sync"
 	"time"
@@ -134,9 +135,9 @@ func jobOf(request Request) (Job, bool) {
 }
 
 // Work runs handle for each job, up to the client's capacity at once, until ctx ends or the client
-// is closed. It then waits for the running jobs. If handle returns nil the job is done, and
-// otherwise it returns to the queue. The context of handle ends when the worker loses the job.
-// After a lost session Work opens a new one. The client must have WorkerSettings.
+// is closed. It then waits for the running jobs. If handle returns nil the job is done. After an
+// error or a panic it returns to the queue. The context of handle ends when the worker loses the
+// job. After a lost session Work opens a new one. The client must have WorkerSettings.
 func (q Queue) Work(ctx context.Context, handle func(context.Context, Job) error) error {
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -168,11 +169,27 @@ func (q Queue) handle(job Job, handle func(context.Context, Job) error) {
 		return
 	}
 	go q.keep(ctx, cancel, job)
-	if err := handle(ctx, job); err != nil {
-		_ = q.Fail(context.Background(), job, err.Error(), time.Second)
-	} else {
-		_ = q.Done(context.Background(), job)
-	}
+	// This stays if handle does not return. In Go 1.19, recover does not reveal panic(nil).
+	failure := errors.New("the handler panicked")
+	defer func() {
+		if cause := recover(); cause != nil {
+			failure = fmt.Errorf("%w: %v\n%s", failure, cause, debug.Stack())
+		}
+		if failure != nil {
+			_ = q.Fail(context.Background(), job, fmt.Sprint(failure), time.Second)
+		} else {
+			_ = q.Done(context.Background(), job)
+		}
+	}()
+	failure = handle(ctx, job)
+}
+
+// isLoss says whether the error of an extension means that this worker can no longer end the job.
+func isLoss(err error) bool {
+	var failure *Error
+	return errors.As(err, &failure) && (failure.AppCode == queueNotHeld ||
+		failure.Status == SessionExpired || failure.Status == SessionTaken ||
+		failure.Status == Closed)
 }
 
 func (q Queue) keep(ctx context.Context, cancel context.CancelFunc, job Job) {
@@ -181,8 +198,7 @@ func (q Queue) keep(ctx context.Context, cancel context.CancelFunc, job Job) {
 	for {
 		select {
 		case <-every.C:
-			var failure *Error
-			if errors.As(q.Extend(ctx, job), &failure) && failure.AppCode == queueNotHeld {
+			if isLoss(q.Extend(ctx, job)) {
 				cancel()
 			}
 		case <-ctx.Done():

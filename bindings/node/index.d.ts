@@ -85,9 +85,9 @@ export class Client {
   /** Runs a read. Unless `stale`, it sees every command that completed before it began. */
   query(service: string, query: Bytes, options?: QueryOptions): Promise<Reply>;
   /**
-   * Iterates over the pushes in order. Each goes to one reader, and is acknowledged when it is
-   * read. It ends at close or when `signal` aborts. It throws once for each lost session, and
-   * reading may continue afterwards.
+   * Iterates over the pushes in order. Each goes to one reader, and is acknowledged when the next
+   * is requested. It ends at close or when `signal` aborts. It throws once for each lost session,
+   * and reading may continue afterwards.
    */
   requests(options?: { signal?: AbortSignal }): AsyncIterableIterator<Request>;
   /**
@@ -298,9 +298,10 @@ export class Queue {
   jobs(options?: { signal?: AbortSignal }): AsyncGenerator<Job, void>;
   /**
    * Runs `handle` for each job until the client is closed or `signal` aborts. If its result is
-   * fulfilled, the job is done; if it throws, the job returns to the queue.
+   * fulfilled, the job is done; if it throws, the job returns to the queue. The handler's own
+   * signal aborts when the worker loses the job.
    */
-  work(handle: (job: Job) => unknown,
+  work(handle: (job: Job, options: { signal: AbortSignal }) => unknown,
     options?: { signal?: AbortSignal; retryMs?: number }): Promise<void>;
 }
 

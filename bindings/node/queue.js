@@ -4,19 +4,24 @@
 // never gets more jobs than its capacity, so each job starts when it arrives.
 'use strict';
 
+const { inspect } = require('node:util');
 const { refused, RaftcsError } = require('./errors.js');
 const { bytesOf, pack, unpack } = require('./msgpack.js');
 const { onAbort } = require('./signals.js');
 
 const NOT_HELD = 3;
 const SESSION_EXPIRED = -302;
+const SESSION_ENDS = new Set(['SESSION_EXPIRED', 'SESSION_TAKEN', 'CLOSED']);
 const SENTENCES = { 1: 'no such queue or job', 2: 'the queue exists with other settings',
   3: 'the job is not held by this worker', 4: 'unknown or malformed queue command',
   5: 'payload or reason is too large', 6: 'the queue is full', 7: 'the queue still has jobs' };
 
 const isExpired = (error) => error instanceof RaftcsError && error.status === SESSION_EXPIRED;
-const isNotHeld = (error) => isExpired(error) ||
-  (error instanceof RaftcsError && error.appCode === NOT_HELD);
+const isLoss = (error) => error instanceof RaftcsError &&
+  (error.appCode === NOT_HELD || SESSION_ENDS.has(error.code));
+// String() throws for some values, such as an object without a prototype.
+const reasonOf = (thrown) =>
+  (thrown instanceof Error || typeof thrown === 'string' ? String(thrown) : inspect(thrown));
 
 /** Returns the settings of a worker that runs up to `capacity` jobs at once from `queues`. */
 function workerSettings(queues = '*', capacity = 1) {
@@ -77,10 +82,10 @@ class Queue {
   }
 
   /**
-   * Runs `handle(job)` for each job, up to the client's capacity at once, until the client is
-   * closed or `signal` aborts. It awaits the result and completes the job, or returns the job to
-   * the queue if `handle` throws. After an expired session it opens a new one. The client must have
-   * workerSettings().
+   * Runs `handle(job, { signal })` for each job, up to the client's capacity at once, until the
+   * client is closed or `signal` aborts. It awaits the result and completes the job, or returns the
+   * job to the queue if `handle` throws. The handler's own signal aborts when the worker loses the
+   * job. After an expired session it opens a new one. The client must have workerSettings().
    */
   async work(handle, { signal, retryMs = 1000 } = {}) {
     const running = new Set();
@@ -97,37 +102,37 @@ class Queue {
         running.add(run);
       }
     };
-    for (let ended = false; !ended;) {
-      try {
-        await take();
-        ended = true;
-      } catch (error) { // as after a long pause of the machine
-        if (!isExpired(error)) throw error;
-        this.client.reopen();
+    try {
+      for (let ended = false; !ended;) {
+        try {
+          await take();
+          ended = true;
+        } catch (error) { // as after a long pause of the machine
+          if (!isExpired(error)) throw error;
+          this.client.reopen();
+        }
       }
+    } finally {
+      await Promise.all(running);
+      forget?.();
     }
-    await Promise.all(running);
-    forget?.();
     if (broken) throw broken;
   }
 
   async #handle(handle, job, retryMs) {
     try {
       await this.extend(job); // the job may have timed out while it waited here
-      const keeper = setInterval(() => this.extend(job).catch(() => {}),
-        Math.max(job.visibilityMs / 3, 20)); // a failure shows later, in done()
-      let failure;
-      try {
-        await handle(job);
-      } catch (error) {
-        failure = error;
-      } finally {
-        clearInterval(keeper);
-      }
-      if (failure === undefined) await this.done(job);
-      else await this.fail(job, String(failure), { retryMs });
+      const lost = new AbortController();
+      const keep = () => this.extend(job).catch((error) => isLoss(error) && lost.abort(error));
+      const keeper = setInterval(keep, Math.max(job.visibilityMs / 3, 20));
+      const [result] = await Promise.allSettled(
+        [(async () => handle(job, { signal: lost.signal }))()]);
+      clearInterval(keeper);
+      if (result.status === 'fulfilled') await this.done(job);
+      else await this.fail(job, reasonOf(result.reason), { retryMs });
     } catch (error) {
-      if (!isNotHeld(error)) throw error; // else another worker has it
+      // Another worker has the job, or gets it after the visibility timeout.
+      if (!(error instanceof RaftcsError)) throw error;
     }
   }
 }

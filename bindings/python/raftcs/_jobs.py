@@ -10,6 +10,7 @@ from typing import Any, Dict, List, NamedTuple, Optional, Sequence, Tuple, Union
 from . import msgpack
 from ._base import Refused, Source, bytes_of, settings_of
 from ._events import Reply, ServerRequest
+from .errors import Closed, SessionExpired, SessionTaken
 
 Text = Union[bytes, str]
 
@@ -44,6 +45,10 @@ class QueueError(Refused):
 
 class NotHeld(QueueError):
     """The job belongs to another worker now, or has ended."""
+
+
+# After an extension fails with one of these, the worker can no longer end its job.
+LOSSES = (NotHeld, SessionExpired, SessionTaken, Closed)
 
 
 class Job(NamedTuple):

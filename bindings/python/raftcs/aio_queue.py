@@ -1,6 +1,7 @@
 """The queue service for asyncio. raftcs.queue exports it too, and states the invariants.
 
-A task that is cancelled while it has a job returns the job to its queue.
+A task that is cancelled while it has a job returns the job to its queue. A handler is cancelled
+when the worker loses its job.
 """
 from __future__ import annotations
 
@@ -13,8 +14,9 @@ from typing import Any, Callable, Iterator, List, Optional, Sequence, Union
 from . import msgpack
 from ._base import Source, bytes_of, for_this_process
 from ._events import ServerRequest
-from ._jobs import (JOB_FIELDS, LAST_WORD_S, QUEUE_FIELDS, WORKER_FIELDS, Job, NotHeld, Row, Text,
-                    answer_of, extension, is_job, read_job, row_of, settings_of_worker)
+from ._jobs import (JOB_FIELDS, LAST_WORD_S, LOSSES, NOT_HELD, QUEUE_FIELDS, WORKER_FIELDS, Job,
+                    NotHeld, Row, Text, answer_of, extension, is_job, read_job, row_of,
+                    settings_of_worker)
 from .aio import AsyncClient
 from .aio_locks import leave
 from .errors import RaftcsError, SessionExpired
@@ -150,30 +152,51 @@ class AsyncQueue:
                 raise
             else:
                 await self.done(job)
-        except (NotHeld, SessionExpired):
-            return 0  # another worker has it
+        except RaftcsError:
+            return 0  # another worker has it, or gets it after the visibility timeout
         return 1
 
     async def _run_kept(self, handle: Callable[[Job], Any], job: Job) -> None:
         """Runs the job. It and the waiting jobs are extended after each third of their timeout."""
-        keeper = asyncio.ensure_future(self._keep(job))
+        result = handle(job)
+        if not inspect.isawaitable(result):
+            return
+        running = asyncio.ensure_future(result)
+        lost = asyncio.Event()
+
+        def lose() -> None:
+            if not lost.is_set():
+                lost.set()
+                running.cancel()
+
+        keeper = asyncio.ensure_future(self._keep(job, lose))
         try:
-            result = handle(job)
-            if inspect.isawaitable(result):
-                await result
+            await asyncio.wait([running])
+        except asyncio.CancelledError:  # of this task, not only of the handler
+            running.cancel()
+            await asyncio.wait([running])
+            raise
         finally:
             keeper.cancel()
+        if lost.is_set() and running.cancelled():
+            raise NotHeld(NOT_HELD)
+        running.result()
 
-    async def _keep(self, job: Job) -> None:
+    async def _keep(self, job: Job, lose: Callable[[], None]) -> None:
+        async def extend(each: Job, seconds: float) -> None:
+            try:
+                await self.extend(each, timeout=seconds)
+            except LOSSES:
+                if each is job:
+                    lose()
+
         jobs = [job]
         while True:
             seconds = min(each.visibility_ms for each in jobs) / 1000
             await asyncio.sleep(max(seconds / 3, 0.02))
             jobs = [job, *self._waiting()]
-            # A failed extension is retried in the next round. done() reports a job that was lost.
-            await asyncio.gather(*(self.client.submit(self.service, extension(each, None),
-                                                      timeout=seconds) for each in jobs),
-                                 return_exceptions=True)
+            # After another failure, the next round tries again.
+            await asyncio.gather(*(extend(each, seconds) for each in jobs), return_exceptions=True)
 
     def _waiting(self) -> Iterator[Job]:
         """The jobs that have arrived at the client, and that no task has taken yet."""

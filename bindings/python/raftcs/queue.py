@@ -15,13 +15,13 @@ from __future__ import annotations
 import threading
 import warnings
 from contextlib import contextmanager, suppress
-from typing import Any, Callable, Iterator, List, Optional, Sequence, Union
+from typing import Any, Callable, Iterator, List, Optional, Sequence, Set, Union
 
 from . import msgpack
 from ._base import Source, for_this_process
 from ._base import bytes_of as _bytes
 from ._events import Reply, ServerRequest  # programs have them from here
-from ._jobs import (EXISTS, FULL, JOB_FIELDS, LAST_WORD_S, MALFORMED, NOT_EMPTY, NOT_FOUND,
+from ._jobs import (EXISTS, FULL, JOB_FIELDS, LAST_WORD_S, LOSSES, MALFORMED, NOT_EMPTY, NOT_FOUND,
                     NOT_HELD, OK, QUEUE_FIELDS, TOO_LARGE, WORKER_FIELDS, Job, NotHeld, QueueError,
                     Row, Text, answer_of, extension, is_job, read_job, row_of, settings_of_worker,
                     worker_settings)
@@ -40,6 +40,7 @@ class Queue:
     def __init__(self, client: Client, service: str = "queue") -> None:
         self.client = client
         self.service = service
+        self._held: Set[Job] = set()  # those whose handlers run
 
     def _run(self, items: List[Any], timeout: Optional[float], name: Optional[str] = None) -> Any:
         return answer_of(self.client.submit(self.service, msgpack.pack(items), timeout=timeout,
@@ -145,6 +146,10 @@ class Queue:
                               "a watch event: use a separate client", RuntimeWarning, 2)
         return ended
 
+    def is_held(self, job: Job) -> bool:
+        """For a handler of work(): false once the worker has lost the job."""
+        return job in self._held
+
     def _handle(self, handle: Callable[[Job], Any], job: Job, retry_ms: int) -> int:
         try:
             self.extend(job)  # it may have waited here for longer than it was held
@@ -159,8 +164,8 @@ class Queue:
                 raise
             else:
                 self.done(job)
-        except (NotHeld, SessionExpired):
-            return 0  # another worker has it
+        except RaftcsError:
+            return 0  # another worker has it, or gets it after the visibility timeout
         return 1
 
     @contextmanager
@@ -175,11 +180,18 @@ class Queue:
                 if ended.wait(max(seconds / 3, 0.02)):
                     return
                 jobs = [job, *self._waiting()]
-                with suppress(RaftcsError):  # tried again; whether it was enough done() tells
-                    for pending in [self.client.start_submit(self.service, extension(each, None),
-                                                             timeout=seconds) for each in jobs]:
+                try:
+                    own, *others = [self.client.start_submit(self.service, extension(each, None),
+                                                             timeout=seconds) for each in jobs]
+                    answer_of(own.result())
+                    for pending in others:
                         pending.result()
+                except LOSSES:
+                    self._held.discard(job)
+                except RaftcsError:
+                    continue  # the next round tries again
 
+        self._held.add(job)
         keeper = threading.Thread(target=keep, name="raftcs queue", daemon=True)
         keeper.start()
         try:
@@ -187,6 +199,7 @@ class Queue:
         finally:
             ended.set()
             keeper.join()
+            self._held.discard(job)
 
     def _waiting(self) -> Iterator[Job]:
         """The jobs that have come and that nobody has taken from the client."""

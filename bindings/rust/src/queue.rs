@@ -2,11 +2,14 @@
 
 use crate::msgpack::{pack, unpack, Value};
 use crate::{block_on, status, Call, Client, Error, Options, Reply, Request, Result};
+use std::collections::HashSet;
 use std::fmt::Display;
 use std::sync::mpsc::{channel, RecvTimeoutError};
+use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::Duration;
 
+const NOT_HELD: i32 = 3;
 const REASON_MAX: usize = 1024;
 const RETRY_MS: i64 = 1000;
 const SENTENCES: [&str; 8] = [
@@ -25,6 +28,7 @@ const SENTENCES: [&str; 8] = [
 pub struct Queue {
     client: Client,
     service: String,
+    held: Arc<Mutex<HashSet<(u64, u64)>>>, // the id and attempt of each job whose handler runs
 }
 
 /// A job that was delivered to a worker. `attempt` counts its deliveries.
@@ -56,7 +60,7 @@ fn nothing(reply: Reply) -> Result<()> {
 
 impl Queue {
     pub fn new(client: &Client) -> Queue {
-        Queue { client: client.clone(), service: "queue".to_owned() }
+        Queue { client: client.clone(), service: "queue".to_owned(), held: Arc::default() }
     }
 
     fn run<T>(&self, name: &str, values: &[Value], read: fn(Reply) -> Result<T>) -> Call<T> {
@@ -147,12 +151,19 @@ impl Queue {
         })
     }
 
+    /// For a handler of [`work`](Queue::work): false once the worker has lost the job.
+    pub fn is_held(&self, job: &Job) -> bool {
+        self.held.lock().unwrap().contains(&(job.id, job.attempt))
+    }
+
     /// Runs one job. It ignores failed commands: the job is then no longer held, or returns to the
     /// queue after its visibility timeout.
     fn handle(&self, job: &Job, handle: &(dyn Fn(&Job) -> std::result::Result<(), String> + Sync)) {
         if self.extend(job).wait().is_err() {
             return; // the job may have timed out while it waited here
         }
+        let release = || self.held.lock().unwrap().remove(&(job.id, job.attempt));
+        self.held.lock().unwrap().insert((job.id, job.attempt));
         let result = thread::scope(|scope| {
             let (ended, end) = channel::<()>();
             let running = scope.spawn(move || {
@@ -160,15 +171,24 @@ impl Queue {
                 handle(job)
             });
             while end.recv_timeout(job.visibility / 3) == Err(RecvTimeoutError::Timeout) {
-                let _ = self.extend(job).wait();
+                if matches!(self.extend(job).wait(), Err(error) if is_loss(&error)) {
+                    release();
+                }
             }
             running.join().unwrap_or_else(|_| Err("the handler panicked".to_owned()))
         });
+        release();
         let _ = match result {
             Ok(()) => self.done(job).wait(),
             Err(reason) => self.fail(job, &reason, Duration::from_millis(RETRY_MS as u64)).wait(),
         };
     }
+}
+
+/// Whether the error of an extension means that this worker can no longer end the job.
+fn is_loss(error: &Error) -> bool {
+    let ends = [status::ERR_SESSION_EXPIRED, status::ERR_SESSION_TAKEN, status::ERR_CLOSED];
+    error.app_code == NOT_HELD || ends.contains(&error.status)
 }
 
 /// Returns None for another kind of push.

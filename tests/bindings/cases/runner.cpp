@@ -1,4 +1,5 @@
 // The runner of the shared cases for C++; runner.py lists the verbs.
+#include <atomic>
 #include <condition_variable>
 #include <cstdio>
 #include <cstdlib>
@@ -186,8 +187,11 @@ class Runner {
     worker_.reset();
     pairs_ = pairs;
     inbox_ = std::make_unique<Inbox>();
-    client_ = std::make_unique<raftcs::Client>(
-        config, pump_, [inbox = inbox_.get()](Event event) { inbox->put(std::move(event)); });
+    const auto on_event = [this, inbox = inbox_.get()](Event event) {
+      if (crashes_ && event.kind() == RAFTCS_EVENT_SERVER_REQUEST) crash_in(event);
+      inbox->put(std::move(event));
+    };
+    client_ = std::make_unique<raftcs::Client>(config, pump_, on_event);
     token.empty() ? client_->open() : client_->resume(token);
     kv_ = std::make_unique<Kv>(*client_);
     return "";
@@ -263,6 +267,17 @@ class Runner {
     request_ = std::make_unique<Event>(inbox_->next());
     return text_of(Kv::change(*request_).value());
   }
+  std::string crash(const std::string& key) {
+    crashes_ = true;
+    Kv(*client_).put(key, "1");
+    return change();  // which never comes
+  }
+  [[noreturn]] void crash_in(const Event& push) {
+    const Kv::Change change = Kv::change(push).value();
+    client_->submit_wait("kv", raftcs::pack("put", change.key, "2"));
+    std::cout << text_of(change) << std::endl;
+    std::_Exit(0);
+  }
   std::string be_worker(const Words& words) {
     close();
     client_.reset();
@@ -279,8 +294,12 @@ class Runner {
     auto handle = [&](const raftcs::Job& job) {
       seen.insert(word(job.payload));
       if (job.payload == "bad" && job.attempt == 1) throw std::runtime_error("bad");
+      if (job.payload == "bare" && job.attempt == 1) throw std::runtime_error("");
+      if (job.payload != "lost") return;
+      Jobs(worker_->client()).done(job);
+      while (worker_->is_held()) std::this_thread::sleep_for(Milliseconds{10});
     };
-    worker_->work(handle, {count});
+    while (seen.size() < count) worker_->work(handle, {1});
     std::string answer;
     for (const std::string& each : seen) answer += each + " ";
     return answer;
@@ -357,6 +376,7 @@ class Runner {
     return out;
   }
 
+  std::atomic<bool> crashes_{false};
   raftcs::PumpThread pump_;
   std::unique_ptr<Inbox> inbox_;
   std::unique_ptr<raftcs::Client> client_;
@@ -393,6 +413,7 @@ class Runner {
        }},
       {"submit",
        [this](const Words& w) {
+         if (worker_) return answer(worker_->client().submit_wait(w[0], value_of(w[1])));
          return answer(client_->submit(w[0], value_of(w[1]), options(w)).get());
        }},
       {"query",
@@ -459,6 +480,7 @@ class Runner {
       {"told", [this](const Words& w) { return text_of(watchers_.at(w[0])->next().value()); }},
       {"toldall", [this](const Words& w) { return told(w[0], std::stoul(w[1])); }},
       {"change", [this](const Words&) { return change(); }},
+      {"crash", [this](const Words& w) { return crash(w[0]); }},
       {"qcreate", [this](const Words& w) { return Jobs(*client_).create(w[0]), ""; }},
       {"qput", [this](const Words& w) { return Jobs(*client_).put(w[0], value_of(w[1])), ""; }},
       {"job", [this](const Words&) { return job(); }},

@@ -1,6 +1,8 @@
 // The runner of the shared cases for Node.js; runner.py lists the verbs.
 'use strict';
 
+const { once } = require('node:events');
+const { writeSync } = require('node:fs');
 const readline = require('node:readline');
 const { setTimeout } = require('node:timers/promises');
 const raftcs = require('../../../bindings/node');
@@ -230,6 +232,14 @@ const verbs = {
     request = change.request;
     return textOf(change);
   },
+  crash: async (key) => {
+    await kv.put(key, '1');
+    for await (const change of kv.changes()) {
+      await kv.put(key, '2');
+      writeSync(1, `${textOf(change)}\n`);
+      process.exit(0);
+    }
+  },
   putpassing: async (key, value, bound, ms) => {
     const ttlMs = Number(ms) || undefined;
     await kv.put(valueOf(key), valueOf(value), { bound: bound === 'yes', ttlMs });
@@ -263,9 +273,13 @@ const verbs = {
   work: async (count) => {
     const seen = [];
     const stop = new AbortController();
-    await queue.work(async ({ payload, attempt }) => {
+    await queue.work(async (running, handling) => {
+      const { payload, attempt } = running;
       if (seen.push(word(payload)) === Number(count)) stop.abort();
       if (String(payload) === 'bad' && attempt === 1) throw new Error('bad');
+      if (String(payload) === 'bare' && attempt === 1) await Promise.reject();
+      if (String(payload) === 'lost')
+        await Promise.all([once(handling.signal, 'abort'), queue.done(running)]);
     }, { signal: stop.signal });
     return seen.sort().join(' ');
   },

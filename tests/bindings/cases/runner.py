@@ -22,6 +22,8 @@
     version                 the service's latest version
     watchfrom KEY VERSION, watchprefixfrom PREFIX VERSION
     change                  the next change of a watched key
+    crash KEY               puts 1, takes that change, puts 2 meanwhile, prints the change, and
+                            exits without any cleanup
     putpassing KEY VALUE BOUND MS  writes an ephemeral key (BOUND "yes") or an expiring one (MS > 0)
     delprefix PREFIX        the number of deleted keys
     transact COMPARISON... do CHANGE...    comparisons are three words, changes KEY VALUE; "yes"
@@ -35,7 +37,9 @@
     named NAME VERB ...     submit, incr, delprefix or qput with this idempotency key
     qcreate, qput, job, done, fail    of the queue service
     work N                  runs N jobs in the binding's worker loop, and returns their sorted
-                            payloads; the first run of a job "bad" fails
+                            payloads; the first run of a job "bad" fails, and that of "bare" fails
+                            without a value or message. The handler of "lost" ends its own job,
+                            and waits until it learns that
     lock CALLER NAME MS     the fencing token. Callers share the client if the binding's locks
                             belong to a client
     lead CALLER NAME VALUE MS    the same for an election
@@ -63,6 +67,7 @@
 A reply is "ok", the requested value, "refused CODE" from a state machine or SQLite (a conflict is
 517), or "error NAME OUTCOME".
 """
+import os
 import sys
 import time
 from collections import deque
@@ -329,6 +334,13 @@ class Runner:
     def change(self):
         return text_of(kv.read_change(self.next_request()))
 
+    def crash(self, key):
+        self.kv.put(key, "1")
+        change = self.change()
+        self.kv.put(key, "2")
+        print(change, flush=True)
+        os._exit(0)
+
     def qcreate(self, name):
         self.queue.create(name)
         return "ok"
@@ -356,8 +368,15 @@ class Runner:
             seen.append(word(job.payload))
             if job.payload == b"bad" and job.attempt == 1:
                 raise ValueError("bad")
+            if job.payload == b"bare" and job.attempt == 1:
+                raise Exception
+            if job.payload == b"lost":
+                self.queue.done(job)
+                while self.queue.is_held(job):
+                    time.sleep(0.01)
 
-        self.queue.work(handle, count=int(count))
+        while len(seen) < int(count):
+            self.queue.work(handle, count=1)
         return " ".join(sorted(seen))
 
     def lock(self, caller, name, ms):

@@ -133,6 +133,33 @@ class Asyncio(OneCluster, unittest.IsolatedAsyncioTestCase):
         with self.assertRaises(queue.NotHeld):
             await worker.done(queue.Job("back", job, 3, b"x", 0))
 
+    async def test_a_handler_is_cancelled_when_its_job_is_lost(self):
+        worker = await self.worker("lost", visibility_ms=1500)
+        run = []
+
+        async def handle(job):
+            if job.payload == b"lost":
+                await worker.done(job)
+                with self.assertRaises(asyncio.CancelledError):
+                    await asyncio.sleep(20)
+                run.append("cancelled")
+                raise asyncio.CancelledError
+            run.append("fine")
+
+        for payload in ("lost", "fine"):
+            await worker.put("lost", payload)
+        self.assertEqual(await worker.work(handle, count=1), 1)
+        self.assertEqual(run, ["cancelled", "fine"])
+
+    async def test_a_job_that_crashes_its_worker_spends_an_attempt(self):
+        worker = await self.worker("poison", attempts_max=1)
+        await worker.put("poison", "x")
+        await worker.client.server_requests().__anext__()
+        await worker.pause("poison")  # the acknowledgement is sent before this command
+        await worker.client.close()
+        async with raftcs.AsyncClient(self.cluster.endpoints) as client:
+            self.assertEqual((await queue.AsyncQueue(client).stats("poison"))["dead"], 1)
+
     async def test_who_finds_no_server_leaves_nothing_behind(self):
         with self.assertRaises((errors.TimedOut, errors.Unreachable)):
             await queue.async_worker(f"127.0.0.1:{free_ports(1)[0]}", connect_timeout=0.1)

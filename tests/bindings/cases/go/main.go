@@ -206,6 +206,21 @@ func (r *runner) change() (string, error) {
 	return textOf(change)
 }
 
+func (r *runner) crash(key string) error {
+	if _, err := r.kv.Put(all, key, []byte("1")); err != nil {
+		return err
+	}
+	return r.kv.HandleChanges(all, func(change raftcs.Change) error {
+		if _, err := r.kv.Put(all, key, []byte("2")); err != nil {
+			return err
+		}
+		text, _ := textOf(change)
+		fmt.Println(text)
+		os.Exit(0)
+		return nil
+	})
+}
+
 func textOf(change raftcs.Change) (string, error) {
 	switch key := word([]byte(change.Key)); {
 	case change.Err != nil:
@@ -341,7 +356,7 @@ func (r *runner) work(count int) (string, error) {
 	defer stop()
 	var mu sync.Mutex
 	var seen []string
-	err := r.queue.Work(ctx, func(_ context.Context, job raftcs.Job) error {
+	err := r.queue.Work(ctx, func(held context.Context, job raftcs.Job) error {
 		mu.Lock()
 		defer mu.Unlock()
 		if seen = append(seen, word(job.Payload)); len(seen) == count {
@@ -349,6 +364,12 @@ func (r *runner) work(count int) (string, error) {
 		}
 		if string(job.Payload) == "bad" && job.Attempt == 1 {
 			return errors.New("bad")
+		}
+		if string(job.Payload) == "bare" && job.Attempt == 1 {
+			panic(nil)
+		}
+		if string(job.Payload) == "lost" && r.queue.Done(all, job) == nil {
+			<-held.Done()
 		}
 		return nil
 	})
@@ -541,6 +562,8 @@ func (r *runner) run(verb string, words []string) (answer string, err error) {
 		err = r.kv.UnwatchPrefix(all, key)
 	case "change":
 		return r.change()
+	case "crash":
+		err = r.crash(key)
 	case "qcreate":
 		err = r.queue.Create(all, key)
 	case "qput":

@@ -51,6 +51,13 @@ final class Jobs {
             if (payload.equals("bad") && found.attempt() == 1) {
                 throw new IllegalStateException(payload);
             }
+            if (payload.equals("bare") && found.attempt() == 1) {
+                throw new AssertionError();
+            }
+            if (payload.equals("lost")) {
+                queue.done(found).join();
+                new CountDownLatch(1).await();
+            }
         });
         left.await();
         worker.close();

@@ -161,6 +161,13 @@ final class Keys {
         runner.act("watchprefixfrom", words ->
                 kv.watches().addPrefixFrom(number(words, 1), value(words, 0)).join());
         runner.verbs.put("change", words -> change());
+        runner.act("crash", words -> {
+            kv.put(value(words, 0), Words.value("1")).join();
+            String change = change();
+            kv.put(value(words, 0), Words.value("2")).join();
+            Runner.OUT.println(change);
+            Runtime.getRuntime().halt(0);
+        });
         runner.act("ack", words -> runner.client.acknowledge(request));
     }
 

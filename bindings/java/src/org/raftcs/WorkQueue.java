@@ -113,8 +113,9 @@ public final class WorkQueue {
 
     /**
      * Runs {@code handler} for each job on its own thread, up to the client's capacity at once. If
-     * the handler returns, the job is done; if it throws, the job returns to the queue. The client
-     * must have the options of {@link #worker}.
+     * the handler returns, the job is done; if it throws, the job returns to the queue. Its thread
+     * is interrupted when the worker loses the job. The client must have the options of {@link
+     * #worker}.
      */
     public Worker work(Worker.Handler handler) {
         return new Worker(client, this, handler);

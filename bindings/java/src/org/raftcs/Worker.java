@@ -2,6 +2,7 @@ package org.raftcs;
 
 import java.time.Duration;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -18,6 +19,8 @@ import java.util.concurrent.TimeUnit;
  */
 public final class Worker implements AutoCloseable {
     private static final Duration RETRY = Duration.ofSeconds(1);
+    private static final Set<Status> SESSION_ENDS =
+            Set.of(Status.SESSION_EXPIRED, Status.SESSION_TAKEN, Status.CLOSED);
     private static final ScheduledExecutorService KEEPER = // shared by all workers
             Threads.scheduler("raftcs-worker");
 
@@ -110,7 +113,7 @@ public final class Worker implements AutoCloseable {
     private void run(Job job) {
         try {
             queue.extend(job).join(); // the job may have timed out while it waited here
-            Optional<Exception> failure = handle(job);
+            Optional<Throwable> failure = handle(job);
             if (failure.isPresent()) {
                 queue.fail(job, failure.get().toString(), RETRY).join();
             } else {
@@ -124,24 +127,55 @@ public final class Worker implements AutoCloseable {
         }
     }
 
-    /** Runs the handler and returns the exception that it threw, if any. */
-    private Optional<Exception> handle(Job job) {
-        Runnable keeping = keep(job);
+    /** Runs the handler and returns what it threw, if anything. */
+    private Optional<Throwable> handle(Job job) {
+        Interrupter interrupter = new Interrupter();
+        Runnable keeping = keep(job, interrupter);
         try {
             handler.handle(job);
             return Optional.empty();
-        } catch (Exception error) {
+        } catch (Throwable error) {
             return Optional.of(error);
         } finally {
             keeping.run();
+            interrupter.disarm();
         }
     }
 
-    /** Extends a job until the returned function is run. A failure shows later, in done(). */
-    private Runnable keep(Job job) {
+    /** Interrupts a handler at most once, and never after its thread has moved on. */
+    private static final class Interrupter {
+        private Thread thread = Thread.currentThread();
+
+        synchronized void interrupt() {
+            if (thread != null) {
+                thread.interrupt();
+                thread = null;
+            }
+        }
+
+        synchronized void disarm() {
+            thread = null;
+            Thread.interrupted();
+        }
+    }
+
+    /** Whether the error of an extension means that this worker can no longer end the job. */
+    private static boolean isLoss(Throwable error) {
+        return error instanceof RefusedException refusal
+                ? refusal.code() == WorkQueue.NOT_HELD
+                : error instanceof RaftcsException found && SESSION_ENDS.contains(found.status());
+    }
+
+    /** Extends a job until the returned function is run. */
+    private Runnable keep(Job job, Interrupter interrupter) {
         long every = Math.max(job.visibility().toMillis() / 3, 20);
         // The stage consumes the reply, which the servers and tokens would otherwise keep.
-        Runnable extend = () -> queue.extend(job).exceptionally(error -> null);
+        Runnable extend = () -> queue.extend(job).exceptionally(error -> {
+            if (isLoss(error)) {
+                interrupter.interrupt();
+            }
+            return null;
+        });
         ScheduledFuture<?> keeping =
                 KEEPER.scheduleAtFixedRate(extend, every, every, TimeUnit.MILLISECONDS);
         return () -> keeping.cancel(false);

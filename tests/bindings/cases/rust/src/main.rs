@@ -238,6 +238,13 @@ impl Session {
                 let request = self.next_request()?;
                 Ok(text_of(Change::of(&request).expect("a change")))
             }
+            "crash" => {
+                self.kv.put(words[0], "1").wait()?;
+                let change = block_on(self.kv.next_change())?.expect("an open client");
+                self.kv.put(words[0], "2").wait()?;
+                println!("{}", text_of(change));
+                std::process::exit(0)
+            }
             "transact" => self.transact(words),
             "fill" => self.fill(words[0], number(words[1])).map(ok),
             "follow" | "followall" | "unfollow" | "told" | "toldall" => self.watch(verb, words),
@@ -373,6 +380,15 @@ impl Session {
             seen.push(word(&job.payload));
             if seen.len() == count {
                 self.client.stop_requests();
+            }
+            drop(seen);
+            if job.payload == b"bare" && job.attempt == 1 {
+                std::panic::resume_unwind(Box::new(()));
+            }
+            if job.payload == b"lost" && self.queue.done(job).wait().is_ok() {
+                while self.queue.is_held(job) {
+                    thread::sleep(Duration::from_millis(10));
+                }
             }
             let is_bad = job.payload == b"bad" && job.attempt == 1;
             if is_bad {

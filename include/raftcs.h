@@ -182,7 +182,10 @@ enum raftcs_event_kind {
 enum raftcs_queue_flags {
     /* An exported session names a command until its event is given to somebody or destroyed, not
      * only until it is taken: for a thread that takes events for others. */
-    RAFTCS_QUEUE_GIVEN_WHEN_DESTROYED = 1
+    RAFTCS_QUEUE_GIVEN_WHEN_DESTROYED = 1,
+    /* For a binding that buffers pushes: only raftcs_client_set_current_push says how far the
+     * program has read. */
+    RAFTCS_QUEUE_BUFFERS_PUSHES = 2
 };
 
 typedef struct raftcs_queue_options {
@@ -380,12 +383,17 @@ RAFTCS_API raftcs_status_t raftcs_client_query_wait(raftcs_client_t *client, con
                                                     const raftcs_call_options_t *options,
                                                     raftcs_event_t **out_event);
 /* Acknowledges server-started requests up to `id` after processing; needed only with the setting
- * client.push.ack = "manual": with "auto" taking the event from the queue acknowledges it. No more
+ * client.push.ack = "manual". With "auto", the next raftcs_queue_next or raftcs_queue_next_batch
+ * before the close acknowledges those taken so far, and a queue worker's at once. No more
  * is acknowledged than was taken from the queue. Numbers begin at 1 in each session, and `id` is
  * one of the session whose request was taken last; if that session is lost by now, nothing happens.
  * So with client.expiry = "renew", or after opening a lost client again, take no request of the new
  * session before those of the old one are acknowledged or dropped: SESSION_LOST comes between. */
 RAFTCS_API raftcs_status_t raftcs_client_ack(raftcs_client_t *client, uint64_t id);
+/* With RAFTCS_QUEUE_BUFFERS_PUSHES: the program now has the push `id`, as raftcs_client_ack counts.
+ * 0: it asks for the next one, or its callback has returned. The library acknowledges as
+ * client.push.ack says, and with "auto" an exported session counts the push `id`. */
+RAFTCS_API raftcs_status_t raftcs_client_set_current_push(raftcs_client_t *client, uint64_t id);
 
 /* Administration: `verb` with `args_json` (a JSON object, NULL for none) at `endpoint`
  * (tcp://host:port of one server), or NULL for the leader. Needs no session and no open.

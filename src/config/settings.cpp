@@ -334,7 +334,7 @@ constexpr Setting kSettings[] = {
     {"client.backoff.max_ms", Type::duration_ms, "1000", "1..600000", "ms",
      "Maximum delay between attempts to reach the cluster.", nullptr},
     {"client.push.ack", Type::text, "auto", "auto|manual", "",
-     "Acknowledge pushes when taken from the queue (auto), or with raftcs_client_ack (manual).",
+     "Acknowledge a push when the next is requested (auto), or with raftcs_client_ack (manual).",
      nullptr},
     {"client.expiry", Type::text, "auto", "auto|report|renew|renew_any", "",
      "Action on session loss: only report it (report), or also open a new session (renew). "

@@ -198,7 +198,7 @@ class Work {
     return child.exit_code();
   }
 
-  // False: the job is another's by now.
+  // False: the job is another's by now, or a command for it failed.
   bool handle(const raftcs::Job& job) {
     std::optional<Failure> failure;  // of this program; others get the job at once
     std::optional<int> code;
@@ -216,8 +216,10 @@ class Work {
     const bool held = worker_.run(job, work, raftcs::Milliseconds{options_.retry_ms});
     if (failure) throw Failure(*failure);
     if (!held)
-      std::fprintf(stderr, "raftcs: job %llu: %s\n", static_cast<unsigned long long>(job.id),
-                   raftcs::QueueError::sentence(raftcs::QueueError::kNotHeld));
+      std::fprintf(stderr,
+                   "raftcs: job %llu: it is no longer held, or a command for it failed; it runs "
+                   "again unless it has ended\n",
+                   static_cast<unsigned long long>(job.id));
     if (code) print(job, !held ? "lost" : *code == 0 ? "done" : "failed", *code);
     return held;
   }

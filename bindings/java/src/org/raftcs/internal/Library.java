@@ -16,7 +16,6 @@ import java.nio.file.StandardCopyOption;
  * there is one.
  */
 final class Library {
-    // Release 0.6 reports this too. Later functions are checked where they are used.
     private static final int OLDEST_MINOR = 10;
 
     private static final String OF_SYSTEM = "libraftcs.so." + Version.MAJOR;

@@ -450,9 +450,10 @@ RAFTCS_API int32_t raftcs_client_is_replaceable(const raftcs_client_t *client);
  * 4,096 more commands were sent, or until the servers have no room for them; who asks later gets
  * EVICTED, and nothing runs twice. Commands submitted after the export are not in the token and
  * would be run again.
- * Whoever resumes may begin when it likes. What it leaves out is given up, and would be run again,
- * when after its first command none of them was submitted or still unanswered for a session
- * timeout.
+ * Whoever resumes may begin when it likes, but submits the token's commands before any other. After
+ * another, an equal command without an idempotency key is ambiguous: it fails once, with EVICTED
+ * and the outcome UNKNOWN. What it leaves out is given up, and would be run again, when after its
+ * first command none of them was submitted or still unanswered for a session timeout.
  * BUSY: commands wait for a resumed session that is not connected yet; RESOURCE_LIMIT: more is
  * unanswered than a token can tell. Both pass with time.
  * Gives the length needed in *out_len; `out` may be NULL to ask for it; TOO_LARGE when cap is

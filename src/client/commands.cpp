@@ -1,6 +1,7 @@
 // commands.cpp: see commands.hpp.
 #include "client/commands.hpp"
 
+#include "wire/command_name.hpp"
 #include "wire/named_call.hpp"
 
 namespace raftcs::client {
@@ -16,15 +17,24 @@ uint64_t digest_in_token(const Command& c) {
 
 }  // namespace
 
-void Commands::add(Command&& command, Mono now) {
+Commands::Added Commands::add(Command&& command, Mono now) {
   command.order = ++last_order_;
   if (reserved_ == 0) {
     pending_.queue.push_back(std::move(command));
-    return;
+    return Added::pending;
   }
+  // An idempotency key says that equal commands are the same.
+  const bool is_keyed = command.service.find(wire::kNameMark) != std::string::npos;
   const bool is_claimed = claim(command);
-  if (!is_claimed) pending_.queue.push_back(std::move(command));
+  if (!is_claimed) {
+    pending_.queue.push_back(std::move(command));
+    resumption_ = Resumption::has_new_commands;
+  }
   if (is_claimed || claimed_at_ == Mono::never()) note_claim(now);
+  if (!is_claimed || is_keyed || resumption_ == Resumption::resubmitting) return Added::pending;
+  // If the caller runs out of memory, the command still must not get the old reply.
+  pending_.old.slot(claim_from_ - 1).deadline = now;
+  return Added::ambiguous;
 }
 
 void Commands::bound() {
@@ -98,6 +108,7 @@ void Commands::resume(const Token& token) {
   pending_.old = std::move(old);  // assigned last, so that an allocation failure changes nothing
   pending_.begin(token.next_id, 0);
   awaits_first_id_ = true;
+  resumption_ = Resumption::resubmitting;
   reserved_ = static_cast<uint32_t>(token.unanswered.size());
 }
 
@@ -153,7 +164,7 @@ Status Commands::tell(Token* token) {
 }
 
 // A command that the token lists as unanswered gets its old id. Equal contents match in id order;
-// the program may submit in another order, or new commands in between.
+// the program may submit in another order.
 bool Commands::claim(Command& command) {
   CommandRing& old = pending_.old;
   const uint64_t digest = digest_in_token(command);

@@ -16,7 +16,8 @@
 //  3 A command is removed only after its completion callback returns: that may run out of memory.
 //
 // A client that resumes a session from a token may resubmit the commands listed in it: they keep
-// their old ids and get the original replies. Until then these ids are reserved.
+// their old ids and get the original replies. Until then these ids are reserved. Once the program
+// has submitted any other command, an equal one may be new, so it is ambiguous.
 #pragma once
 
 #include <algorithm>
@@ -48,7 +49,9 @@ class Commands {
   }
 
   // --- from the program
-  void add(Command&& command, Mono now);
+  // The caller must fail an ambiguous command before the next flush. Its outcome is unknown.
+  enum class Added : uint8_t { pending, ambiguous };
+  [[nodiscard]] Added add(Command&& command, Mono now);
   // The application has taken the event of the command with this id or ticket.
   void taken(uint64_t request) {
     const bool is_ticket = UnsentFailures<Command>::is_ticket(request);
@@ -198,6 +201,8 @@ class Commands {
   Mono timed_at_;
 
   bool awaits_first_id_ = false;
+  enum class Resumption : uint8_t { resubmitting, has_new_commands };
+  Resumption resumption_ = Resumption::resubmitting;
   uint32_t reserved_ = 0;            // ids of a token that are not claimed yet
   uint64_t claim_from_ = 0;          // claims are in order: the next is searched from here
   Mono claimed_at_ = Mono::never();  // last claim or reply to one; initially the first command

@@ -25,6 +25,11 @@ constexpr const char* kNoNamesText =
     "the server's release does not support idempotency keys; upgrade the servers, then: raftcs "
     "level raise";
 
+constexpr const char* kAmbiguousText =
+    "this command equals one in the resumed session's token, but follows new commands, so it may "
+    "be a retry or a new command. It was not sent, and the token's command may have run. If it is "
+    "new, submit it again. Resubmit a token's commands before any other";
+
 // A server without idempotency keys takes the key for part of the service name, and then does not
 // quote that invalid name. Newer servers quote the name of the service.
 bool is_of_old_server(const wire::RequestError& m, const Command& c) {
@@ -95,9 +100,12 @@ void Core::submit(Session& s, Engine::Call&& call, Mono now) {
   c.deadline = call.deadline;
   c.service = std::move(call.service);
   c.payload = std::move(call.payload);
-  s.commands.add(std::move(c), now);
-  s.count_in(call.deadline);
+  const Commands::Added added = s.commands.add(std::move(c), now);
+  s.count_in(added == Commands::Added::pending ? call.deadline : now);
   out_.mark(s);
+  if (added == Commands::Added::pending) return;
+  const auto is_it = [&call](const Command& each) { return each.op_id == call.op_id; };
+  end_commands(s, is_it, RAFTCS_ERR_EVICTED, kAmbiguousText);
 }
 
 void Core::query(Session& s, Engine::Call&& call, Mono now) {

@@ -39,9 +39,9 @@ TEST(ClientToken, ResumeCollectsOriginalRepliesUnderTheOldIds) {
   EXPECT_EQ(x.engine.resume(s, Bytes::copy("nonsense"), x.now).code(), RAFTCS_ERR_MALFORMED);
   ASSERT_TRUE(x.engine.resume(s, *token, x.now).is_ok());
   x.submit(s, 11, "p1");
-  x.submit(s, 12, "new");
   x.submit(s, 14, "p4");  // another order is fine too
   x.submit(s, 13, "p3");
+  x.submit(s, 12, "new");
   const LinkId link = x.last_link();
   ASSERT_TRUE(x.get_hello(link));
   x.give(link, x.welcome_of(link));
@@ -79,6 +79,28 @@ struct Resumed : World {
   const SessionHandle s;
   LinkId link = 0;
 };
+
+TEST(ClientToken, AnEqualCommandAfterANewOneFailsOnceAsUnknown) {
+  Bound w;
+  w.submit(w.s, 1, "sale");
+  const std::string keyed = "kv\x1f\x1forder-1";
+  w.submit(w.s, 2, "sale", Mono::never(), keyed);
+  Resumed x(*w.engine.export_session(w.s));
+  x.serve_again(x.link);
+  x.submit(x.s, 10, "other");
+  ASSERT_TRUE(x.get<wire::Request>(x.link));
+  x.submit(x.s, 11, "sale");
+  EXPECT_FALSE(x.get<wire::Request>(x.link));
+  EXPECT_ENDED(x, 11, RAFTCS_ERR_EVICTED, RAFTCS_OUTCOME_UNKNOWN);
+  x.submit(x.s, 12, "sale");
+  const auto as_new = x.get<wire::Request>(x.link);
+  ASSERT_TRUE(as_new);
+  EXPECT_GT(as_new->id, RequestId(1'000));
+  x.submit(x.s, 13, "sale", Mono::never(), keyed);
+  const auto as_retry = x.get<wire::Request>(x.link);
+  ASSERT_TRUE(as_retry);
+  EXPECT_EQ(as_retry->id, RequestId(2));
+}
 
 TEST(ClientToken, UnclaimedIdsAreGivenUpAfterATimeout) {
   Bound w;

@@ -246,14 +246,9 @@ TEST(ClientUntaken, AnUncollectedReplyDoesNotBlockNewCommands) {
     if (i % 20 == 0) w.run(1 * kMs);
     if (i % 1'000 == 0) w.answer_probes(w.link);
   }
-  // This is still the old command. Its reply was evicted, so it does not run again.
+  // This may still be the old command, so it does not run again.
   w.submit(w.s, 1, "answered after the export");
-  EXPECT_EQ(w.get<wire::Request>(w.link)->id, RequestId(1));
-  wire::RequestError gone;
-  gone.channel = w.ch;
-  gone.id = RequestId(1);
-  gone.status = RAFTCS_ERR_EVICTED;
-  w.give(w.link, gone);
+  EXPECT_FALSE(w.get<wire::Request>(w.link));
   EXPECT_ENDED(w, 1, RAFTCS_ERR_EVICTED, RAFTCS_OUTCOME_UNKNOWN);
 }
 

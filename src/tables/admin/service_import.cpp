@@ -286,6 +286,17 @@ void drop_imported_keys(ByteWriter* writes) {
   start_sweep(store::key_in(store::Space::imported_keys), writes);
 }
 
+uint64_t imported_key_bytes_in(const Bytes& writes) {
+  const std::string prefix = store::key_in(store::Space::imported_keys);
+  uint64_t bytes = 0;
+  store::for_each_write(writes, [&](std::string_view key, Overlay::Value row) {
+    if (row && key.starts_with(prefix))
+      bytes += key.size() + row->size() + store::kRowOverheadBytes;
+    return true;
+  });
+  return bytes;
+}
+
 bool have_exported_sessions_ended(const store::Tree& applied,
                                   const store::SessionAliases& aliases) {
   const auto begins_with_exported = [&](const std::string& prefix,

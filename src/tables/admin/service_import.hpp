@@ -37,6 +37,7 @@ CallResult run_load(const store::Tree& applied, std::string_view tool_call,
 // Whether the export's idempotency keys are due to be dropped, at this time of the service.
 bool have_imported_keys_expired(const store::Version& applied, int64_t now_ms);
 void drop_imported_keys(ByteWriter* writes);
+uint64_t imported_key_bytes_in(const Bytes& writes);  // as the quota counts their rows
 
 // Whether the end hook of each exported session has run.
 bool have_exported_sessions_ended(const store::Tree& applied, const store::SessionAliases& aliases);

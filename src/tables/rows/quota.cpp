@@ -28,7 +28,14 @@ uint64_t automatic_quota_bytes(uint64_t memory_limit_bytes, rsm::QuotaShare shar
 
 uint64_t QuotaLedger::room_bytes(uint64_t extra_bytes) const {
   const uint64_t bytes = room_beyond(extra_bytes);
-  return bytes - std::min(bytes, key_bytes_);
+  return bytes - std::min(bytes, key_bytes_ + imported_key_bytes());
+}
+
+// The tables must fit into the quota, and together with all keys into one and a half times that.
+uint64_t QuotaLedger::import_room_bytes(uint64_t key_growth_bytes) const {
+  const uint64_t key_room_bytes = quota_bytes_ / 2 - imported_key_bytes();
+  return std::min(room_beyond(std::min(key_growth_bytes, key_room_bytes)),
+                  room_bytes(quota_bytes_ / 2));
 }
 
 uint64_t QuotaLedger::headroom_bytes() const {
@@ -37,13 +44,15 @@ uint64_t QuotaLedger::headroom_bytes() const {
 
 uint64_t QuotaLedger::room_beyond(uint64_t extra_bytes) const {
   const uint64_t limit_bytes = quota_bytes_ + std::min(extra_bytes, kNoQuota - quota_bytes_);
-  return limit_bytes - std::min(limit_bytes, held_bytes_);
+  const uint64_t table_bytes = held_bytes_ - std::min(held_bytes_, imported_key_bytes());
+  return limit_bytes - std::min(limit_bytes, table_bytes);
 }
 
 QuotaAccount::QuotaAccount(QuotaLedger& ledger) : ledger_(ledger) { ++ledger_.accounts_; }
 
 QuotaAccount::~QuotaAccount() {
   set_importing(false);
+  set_imported_keys(0);
   ledger_.held_bytes_ -= held_bytes();
   --ledger_.accounts_;
 }
@@ -62,9 +71,15 @@ void QuotaAccount::set_importing(bool is_importing) {
 }
 
 uint64_t QuotaAccount::room_bytes() const {
-  if (is_importing_) return ledger_.room_bytes(0);
-  return ledger_.room_bytes(
-      std::min(ledger_.importing_bytes_, ledger_.quota_bytes_ / kQuotaPerUpdateByte));
+  if (is_importing_) return ledger_.import_room_bytes(0);
+  if (ledger_.importing_bytes_ == 0) return ledger_.room_bytes(0);
+  return std::min(ledger_.room_bytes(ledger_.importing_bytes_),
+                  ledger_.room_beyond(ledger_.quota_bytes_ / kQuotaPerUpdateByte));
+}
+
+void QuotaAccount::set_imported_keys(uint64_t data_bytes) {
+  ledger_.imported_key_bytes_ = ledger_.imported_key_bytes_ - imported_key_bytes_ + data_bytes;
+  imported_key_bytes_ = data_bytes;
 }
 
 void QuotaAccount::set_applied(uint64_t data_bytes) { set_part(&applied_bytes_, data_bytes); }
@@ -81,6 +96,10 @@ void QuotaAccount::end_batch() { set_part(&reserved_bytes_, 0); }
 
 bool QuotaAccount::admits(const CallResult& result) const {
   return result.has_failed || result.growth_bytes <= reserved_bytes_ + room_bytes();
+}
+
+bool QuotaAccount::admits_load(const CallResult& result, uint64_t key_growth_bytes) const {
+  return result.growth_bytes <= ledger_.import_room_bytes(key_growth_bytes);
 }
 
 bool QuotaAccount::admits_update(const CallResult& result) const {

@@ -15,6 +15,19 @@
 #include "tables/scheduler/evaluator.hpp"
 
 namespace raftcs::tables {
+namespace {
+
+// An import holds the beginning of a large record in rows, which it deletes with the last piece.
+uint64_t deleted_bytes_of(const Bytes& writes, const store::Tree& applied) {
+  uint64_t bytes = 0;
+  store::for_each_write(writes, [&](std::string_view key, std::optional<std::string_view> row) {
+    if (!row) bytes += applied.get(key).value_or("").size();
+    return true;
+  });
+  return bytes;
+}
+
+}  // namespace
 
 // Only added rows and feeds count against the quota, so an admin can make room or stop timers.
 CallResult Evaluator::tool_result(const Item& item, const Conditions& conditions) const {
@@ -53,6 +66,10 @@ CallResult Evaluator::tool_result(const Item& item, const Conditions& conditions
   CallResult result =
       verb == "load" ? run_load(tree, call, loading) : run_tool_command(tree, call, limits_);
   result.growth_bytes = growth_bytes_of(result.writes, tree);
+  if (verb == "load" && can_be_applied(result, limits_)) {
+    result.growth_bytes -= std::min(result.growth_bytes, deleted_bytes_of(result.writes, tree));
+    if (quota_.admits_load(result, imported_key_bytes_in(result.writes))) return result;
+  }
   if (const std::string_view refusal = refusal_of(item, result); !refusal.empty())
     return failed_call("the import failed: " + std::string(refusal));
   return result;

@@ -55,18 +55,35 @@ class Imports(unittest.TestCase):
     def test_an_import_that_stops_at_the_quota_leaves_room(self):
         self.start()
         cluster = self.cluster
+        self.shop.put(1, 1_300_000)
         for number in range(18):  # only the rows are checked at the start, and these are keys
-            self.shop.receipt.options(name=str(number))(100_000)
-        self.shop.put(1, 600_000)
+            self.shop.receipt.options(name=str(number))(105_000)
         cluster.must('service', 'export', 'shop', self.file)
         self.assertIn('memory quota', cluster.cli('service', 'import', 'copy', self.file).stderr)
         self.assertEqual(cluster.fault(1, 'copy')['code'], 'import_unfinished')
         self.assertGreaterEqual(fill_table(self.shop, 10_000, first=2) - 2, 4 * MIB // 16 // 10_100)
-        self.assertLessEqual(cluster.quota()['used_bytes'], 4 * MIB * 17 // 16)
+        quota = cluster.quota()
+        self.assertLessEqual(quota['used_bytes'] - quota['key_bytes'], 4 * MIB * 17 // 16)
         cluster.quota('8MiB')
         cluster.must('service', 'import', 'copy', self.file)
         fill_table(self.shop, 100_000, first=1000)
         self.assertLessEqual(cluster.quota()['used_bytes'], 8 * MIB)
+
+    def test_the_export_of_a_service_with_full_tables_and_keys_fits(self):
+        self.start()
+        cluster = self.cluster
+        cluster.must('table', 'feed', 'shop', '--keep', '1MiB')
+        rows = fill_table(self.shop, 100_000)
+        replies = fill_keys(self.shop, 100_000)
+        self.assertGreater(cluster.quota()['used_bytes'], 4 * MIB * 1.4)
+        cluster.must('service', 'export', 'shop', self.file)
+        cluster.must('service', 'drop', 'shop', '--yes')
+        self.assertNotIn('gets none', cluster.must('service', 'import', 'shop', self.file).stderr)
+        self.assertEqual(self.shop.count(b''), rows)
+        self.assertEqual(self.shop.receipt.options(name='0')(100_000), replies[0])
+        self.shop.claim.options(name='claim')(1)  # an update still has its room
+        support.wait_until(lambda: cluster.quota()['parts']['keys']['limit_bytes'] < MIB // 2,
+                           'the lower limit of new keys')
 
     def test_an_index_that_fails_at_the_quota_refuses_no_live_command(self):
         cluster = self.cluster

@@ -183,5 +183,30 @@ TEST(Quota, AnUnfinishedImportLeavesRoomForOtherServices) {
   EXPECT_TRUE(has_room(live, 600));
 }
 
+TEST(Quota, ImportedKeysGetTheRoomOfLiveOnes) {
+  QuotaLedger ledger;
+  ledger.set_quota(1600);
+  ledger.set_key_bytes(100);
+  QuotaAccount imported(ledger);
+  const auto loads = [&](uint64_t bytes, uint64_t key_bytes) {
+    return imported.admits_load({.growth_bytes = bytes}, key_bytes) &&
+           !imported.admits_load({.growth_bytes = bytes + 1}, key_bytes);
+  };
+  imported.set_importing(true);
+  EXPECT_TRUE(loads(1600, 0));
+  EXPECT_TRUE(loads(2100, 500));
+  EXPECT_TRUE(loads(2300, 2000));
+  imported.set_applied(2100);
+  imported.set_imported_keys(500);
+  EXPECT_TRUE(loads(0, 0));
+  EXPECT_EQ(ledger.imported_key_excess_bytes(), 500u);
+  imported.set_importing(false);
+  EXPECT_TRUE(imported.admits_update({.growth_bytes = 100}));
+  EXPECT_FALSE(imported.admits_update({.growth_bytes = 101}));
+  imported.set_applied(1500);
+  EXPECT_FALSE(imported.admits({.growth_bytes = 1}));
+  EXPECT_EQ(ledger.imported_key_excess_bytes(), 0u);
+}
+
 }  // namespace
 }  // namespace raftcs::tables::test::TEST_FILE

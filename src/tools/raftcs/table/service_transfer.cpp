@@ -80,6 +80,7 @@ void add_idempotency_keys(const Context& context, const std::string& service, Js
   // The keys become data of the imported service.
   Json& other_bytes = head->at("feed").at("other_bytes");
   other_bytes = other_bytes.get<uint64_t>() + keys.at("bytes").get<uint64_t>();
+  head->at("feed")["key_bytes"] = keys.at("bytes");
 }
 
 // Without a file, it writes to standard output.
@@ -207,18 +208,25 @@ class ServiceImport {
     uint64_t end() const { return offset + bytes.size(); }
   };
 
-  uint64_t room_bytes() const {
+  // For data of which this much is idempotency keys. They have half of the quota in addition.
+  uint64_t room_bytes(uint64_t key_bytes) const {
     Session session(context_.endpoint_list(), context_.timeout_ms);
     const Json quota = parse_reply(session.admin({}, "table_quota", "{}"), "service import");
     if (quota.at("enforced") == false) return UINT64_MAX;
     const auto quota_bytes = quota.at("quota_bytes").get<uint64_t>();
-    return quota_bytes - std::min(quota_bytes, quota.at("used_bytes").get<uint64_t>());
+    // A leader of release 0.9 reports no "key_bytes", and gives imported keys no room of their own.
+    const uint64_t limit_bytes =
+        quota_bytes +
+        (quota.contains("key_bytes")
+             ? std::min(quota.at("key_bytes").get<uint64_t>() + key_bytes, quota_bytes / 2)
+             : 0);
+    return limit_bytes - std::min(limit_bytes, quota.at("used_bytes").get<uint64_t>());
   }
 
   // Indexes, timers and keys need more room, so this refuses no import that could complete.
   void check_room() const {
     if (!head_.contains("row_bytes")) return;  // from before release 0.8, or from during a sweep
-    const uint64_t free_bytes = room_bytes();
+    const uint64_t free_bytes = room_bytes(0);
     if (head_.at("row_bytes").get<uint64_t>() <= free_bytes) return;
     Session session(context_.endpoint_list(), context_.timeout_ms);
     // An existing service may already hold some of these rows.
@@ -261,7 +269,10 @@ class ServiceImport {
     std::string why = "the memory quota has no room for both the data and the feed";
     try {
       client_.command("feed", {packed_number(keep_bytes)});
-      if (head_.at("feed").at("other_bytes").get<uint64_t>() <= room_bytes()) return;
+      const Json& feed = head_.at("feed");
+      if (feed.at("other_bytes").get<uint64_t>() <=
+          room_bytes(feed.value("key_bytes", uint64_t{0})))
+        return;
       client_.command("feed", {packed_number(0)});
     } catch (const TableRefusal& refusal) {
       why = refusal.what();

@@ -36,7 +36,9 @@ class Applier {
   // Not OK: failed(), or BAD_STATE within an entry.
   Status between_entries() const;
   void reset();  // after restore
+  // The form under which a command's idempotency key is stored, and the other one to look up.
   static std::string stored_key(ServiceNum service, const CommandName& name);
+  static std::optional<std::string> other_key(ServiceNum service, const CommandName& name);
 
   // Pushes that the call of this sink can still make to any sessions without a refusal. None for
   // other sinks, or if finding out would mean looking at more than `sessions_max` sessions.

@@ -62,8 +62,13 @@ bool admits_key(const State& state, const Command& command,
                 std::unordered_set<std::string>* admitted) {
   std::string key = Applier::stored_key(command.service, *command.name);
   const Service* service = state.service(command.service);
-  if (service != nullptr && find_stored_key(state, *service, key, state.time)) return false;
-  return state.has_room_for_key(command.service, admitted->size()) && state.names.find(key) == 0 &&
+  const auto is_used = [&](const std::string& form) {
+    return admitted->contains(form) || state.names.find(form) != 0 ||
+           (service != nullptr && find_stored_key(state, *service, form, state.time));
+  };
+  const std::optional<std::string> other = Applier::other_key(command.service, *command.name);
+  if (is_used(key) || (other && is_used(*other))) return false;
+  return state.has_room_for_key(command.service, admitted->size()) &&
          admitted->insert(std::move(key)).second;
 }
 

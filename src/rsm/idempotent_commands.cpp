@@ -8,29 +8,51 @@
 #include "rsm/moved_keys.hpp"
 
 namespace raftcs::rsm {
+namespace {
 
 // The owner is length-prefixed, so that the keys of different owners cannot collide.
-std::string Applier::stored_key(ServiceNum service, const CommandName& name) {
-  ByteWriter key(name.owner.size() + name.name.size() + 16);
+std::string key_of_owner(ServiceNum service, const Bytes& owner, const Bytes& name) {
+  ByteWriter key(owner.size() + name.size() + 16);
   key.varint(service.value);
-  key.blob(name.owner);
-  key.raw(name.name.data(), name.name.size());
+  key.blob(owner);
+  key.raw(name.data(), name.size());
   return {reinterpret_cast<const char*>(key.data()), key.size()};
+}
+
+}  // namespace
+
+std::string Applier::stored_key(ServiceNum service, const CommandName& name) {
+  return key_of_owner(service, name.scope == KeyScope::securing ? Bytes() : name.owner, name.name);
+}
+
+std::optional<std::string> Applier::other_key(ServiceNum service, const CommandName& name) {
+  if (name.scope == KeyScope::owner) return std::nullopt;
+  return key_of_owner(service, name.scope == KeyScope::securing ? name.owner : Bytes(), name.name);
 }
 
 // Returns true if the command must not run: it has been answered, or will be together with the
 // first command of its key. Otherwise sets *name to the key's new record, if one is made.
 Result<bool> Applier::knows(const CommandView& op, Session* session, uint64_t* name) {
   std::string key = stored_key(op.service, *op.name);
-  uint64_t num = s_.names.find(key);
-  if (num != 0 && s_.names.at(num).state == NamedReply::State::running) {
-    RCS_TRY(flush());  // the first command's reply is needed
-    num = s_.names.find(key);
-  }
+  uint64_t num = 0;
+  std::optional<NamedReply> stored;
+  const auto look_up = [&](const std::string& form) -> Status {
+    num = s_.names.find(form);
+    if (num != 0 && s_.names.at(num).state == NamedReply::State::running) {
+      RCS_TRY(flush());  // the first command's reply is needed
+      num = s_.names.find(form);
+    }
+    if (num == 0) stored = find_stored_key(s_, *s_.service(op.service), form, now_);
+    return Status::ok();
+  };
+  // The owner's own key comes first, in case both forms exist.
+  const std::optional<std::string> other = other_key(op.service, *op.name);
+  const bool is_securing = op.name->scope == KeyScope::securing;
+  RCS_TRY(look_up(other && is_securing ? *other : key));
+  if (other && num == 0 && !stored) RCS_TRY(look_up(is_securing ? key : *other));
   const uint64_t same =
       op.name->same != 0 ? op.name->same : hash64(0, op.payload.data(), op.payload.size());
-  std::optional<NamedReply> stored;
-  if (num == 0) stored = find_stored_key(s_, *s_.service(op.service), key, now_);
+  const std::optional<CallFingerprint>& fingerprint = op.name->fingerprint;
   if (stored) {
     if (!stored->index) stored->index = index_;  // an imported key is from another log
   } else if (num == 0) {
@@ -46,11 +68,12 @@ Result<bool> Applier::knows(const CommandView& op, Session* session, uint64_t* n
       refuse_for_ever(op, session, ReplyKind::too_many_names);
       return true;
     }
-    *name = s_.names.begin(std::move(key), same, time_after(now_, op.name->keep_ms));
+    *name = s_.names.begin(std::move(key), fingerprint ? fingerprint->stored() : same,
+                           time_after(now_, op.name->keep_ms));
     return false;
   }
   const NamedReply& known = stored ? *stored : s_.names.at(num);
-  if (known.same != same) {
+  if (known.same != same && !(fingerprint && fingerprint->matches(known.same))) {
     refuse_for_ever(op, session, ReplyKind::name_misuse);
   } else if (known.state == NamedReply::State::waiting) {
     wait_for(num, op, session);

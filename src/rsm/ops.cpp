@@ -57,7 +57,8 @@ namespace raftcs::rsm {
 namespace {
 
 constexpr uint8_t kResultHasAfter = 128;
-constexpr uint8_t kCommandIsLate = 1, kCommandIsKeyed = 2;
+constexpr uint8_t kCommandIsLate = 1, kCommandIsKeyed = 2, kCommandHasKeyOptions = 4;
+constexpr uint8_t kKeyScopeMask = 3, kKeyHasFingerprint = 4;
 
 enum class Kind : uint8_t {  // stored: do not renumber
   create_session = 1,
@@ -259,11 +260,16 @@ Kind body_of(const Answers& op, ByteWriter* out) {
   }
   return Kind::answers;
 }
+uint8_t key_options_of(const CommandName& name) {
+  return static_cast<uint8_t>(name.scope) | (name.fingerprint ? kKeyHasFingerprint : 0);
+}
 void put_name(const CommandName& name, ByteWriter* out) {
   out->varint(name.keep_ms);
   out->u64(name.same);
   out->blob(name.owner);
   out->blob(name.name);
+  if (key_options_of(name) != 0) out->u8(key_options_of(name));
+  if (name.fingerprint) out->u64(name.fingerprint->stored());
 }
 void put_head(const Transaction& op, ByteWriter* out) {
   out->varint(op.service.value);
@@ -404,13 +410,23 @@ MeetSessions get_meeting(ByteReader* in, bool* ok) {
   return op;
 }
 
-std::shared_ptr<const CommandName> get_name(ByteReader* in) {
+std::shared_ptr<CommandName> get_name(ByteReader* in) {
   auto name = std::make_shared<CommandName>();
   name->keep_ms = in->varint();
   name->same = in->u64();
   name->owner = in->blob();
   name->name = in->blob();
   return name;
+}
+
+bool get_key_options(ByteReader* in, CommandName* name) {
+  const uint8_t options = in->u8();
+  name->scope = static_cast<KeyScope>(options & kKeyScopeMask);
+  if ((options & kKeyHasFingerprint) != 0) {
+    const uint64_t stored = in->u64();
+    name->fingerprint = CallFingerprint::of(stored, stored);
+  }
+  return options != 0 && options == key_options_of(*name) && name->scope <= KeyScope::secured;
 }
 
 // Overwrites an earlier one, which is cheaper than constructing and moving a new one.
@@ -431,7 +447,9 @@ void get_transaction(ByteReader* in, Transaction& op, bool* ok) {
     op.command.after = RequestId((result & kResultHasAfter) != 0 ? in->varint() : 0);
     op.app_code = static_cast<int32_t>(get_u32(in, ok));
     op.reply = in->blob();
-    op.command.name = in->remaining() != 0 ? get_name(in) : nullptr;
+    std::shared_ptr<CommandName> name = in->remaining() != 0 ? get_name(in) : nullptr;
+    if (name != nullptr && in->remaining() != 0 && !get_key_options(in, name.get())) *ok = false;
+    op.command.name = std::move(name);
   } else {
     op = {.service = op.service, .number = op.number, .writes = op.writes, .pushes = op.pushes};
   }
@@ -468,10 +486,15 @@ bool decode(Kind kind, Bytes body, Op* op) {
       if (kind == Kind::ordered_command) {
         c.after = RequestId(in.varint());
         flags = in.u8();
-        ok = flags <= (kCommandIsLate | kCommandIsKeyed);
+        ok = flags <= (kCommandIsLate | kCommandIsKeyed) ||
+             (flags & ~kCommandIsLate) == (kCommandIsKeyed | kCommandHasKeyOptions);
       }
       c.is_late = (flags & kCommandIsLate) != 0;
-      if ((flags & kCommandIsKeyed) != 0) c.name = get_name(&in);
+      if ((flags & kCommandIsKeyed) != 0) {
+        std::shared_ptr<CommandName> name = get_name(&in);
+        if ((flags & kCommandHasKeyOptions) != 0 && !get_key_options(&in, name.get())) ok = false;
+        c.name = std::move(name);
+      }
       c.session = SessionNum(in.varint());
       c.id = RequestId(in.varint());
       c.lowest_pending = RequestId(in.varint());
@@ -679,11 +702,14 @@ void OpsWriter::add_command(SessionNum session, RequestId id, RequestId lowest_p
 }
 
 void OpsWriter::add_extended(const Command& op) {
-  const bool is_ordered = op.after || op.is_late, is_keyed = op.name != nullptr;
+  const bool is_keyed = op.name != nullptr;
+  const bool has_key_options = is_keyed && key_options_of(*op.name) != 0;
+  const bool is_ordered = op.after || op.is_late || has_key_options;
   ByteWriter body(op.payload.size() + (is_keyed ? op.name->name.size() : 0) + 64);
   if (is_ordered) {
     body.varint(op.after.value);
-    body.u8((op.is_late ? kCommandIsLate : 0) | (is_keyed ? kCommandIsKeyed : 0));
+    body.u8((op.is_late ? kCommandIsLate : 0) | (is_keyed ? kCommandIsKeyed : 0) |
+            (has_key_options ? kCommandHasKeyOptions : 0));
   }
   if (is_keyed) put_name(*op.name, &body);
   body.varint(op.session.value);

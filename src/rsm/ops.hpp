@@ -45,12 +45,36 @@ struct CreateSession {
 struct CloseSession {
   SessionNum session;
 };
+// Identifies a call that has several encodings. Two calls are the same if either half is equal, so
+// a deployment that changes the meaning of the bytes cannot refuse an unchanged retry. The halves
+// share the 64 bits that a key has always stored, and so they also match a key of a lower level.
+struct CallFingerprint {
+  uint32_t bytes = 0;   // the upper half of a hash of the call as it was sent
+  uint32_t values = 0;  // the lower half of a hash of its arguments in their canonical form
+
+  static CallFingerprint of(uint64_t bytes_hash, uint64_t values_hash) {
+    return {static_cast<uint32_t>(bytes_hash >> 32), static_cast<uint32_t>(values_hash)};
+  }
+  uint64_t stored() const { return uint64_t{bytes} << 32 | values; }
+  bool matches(uint64_t other) const {
+    return bytes == other >> 32 || values == static_cast<uint32_t>(other);
+  }
+};
+// Whose idempotency key a command has, in a cluster with access keys.
+enum class KeyScope : uint8_t {  // stored: do not renumber
+  owner = 0,
+  securing = 1,  // a key is found with its owner or without any, and stored without
+  secured = 2,   // a key is found with its owner or without any, and stored with the owner
+};
 // Makes a command run once, whoever sends it again (idempotency_keys.hpp).
 struct CommandName {
   Bytes owner;  // the name of the key that it came with; empty where none are asked for
   Bytes name;
   uint64_t keep_ms = 0;  // how long its reply is known
   uint64_t same = 0;     // a hash of what must be equal when the name comes again; 0: the payload
+  // These two require kLevelKeyMatching.
+  KeyScope scope = KeyScope::owner;
+  std::optional<CallFingerprint> fingerprint{};  // is stored instead of `same`; either may match
 };
 struct Command {
   SessionNum session;
@@ -180,6 +204,7 @@ constexpr uint32_t kLevelFileCount = 11;    // only existing state files count a
 constexpr uint32_t kLevelDirectories = 11;  // RAFTCS_SM_OWN_DIRECTORY
 constexpr uint32_t kLevelQuotaShare = 11;   // QuotaShare::third
 constexpr uint32_t kLevelLease = 11;        // configurations with a leader lease
+constexpr uint32_t kLevelKeyMatching = 12;  // KeyScope and CallFingerprint
 constexpr uint32_t kLevelMax = 12;
 
 // The codes with which a table service refuses a call before any method runs.

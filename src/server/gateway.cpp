@@ -140,6 +140,10 @@ std::shared_ptr<const rsm::CommandName> Gateway::take_name(const Connection& c,
   if (!named.has_name) return nullptr;
   auto name = std::make_shared<rsm::CommandName>();
   name->owner = Bytes::copy(node_.access.name_of(c.key));
+  // Until the stage `done`, the next leader may be a member that knows no client's name.
+  if (!name->owner.empty() && node_.cluster_level >= rsm::kLevelKeyMatching)
+    name->scope =
+        node_.options.security.allows_keyless ? rsm::KeyScope::securing : rsm::KeyScope::secured;
   name->name = Bytes::copy(named.name);
   name->same = named.same;
   name->keep_ms = node_.options.name_keep_ms;

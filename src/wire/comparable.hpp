@@ -14,4 +14,9 @@ namespace raftcs::wire {
 // byte.
 std::optional<std::string> comparable(const Bytes& command);
 
+// The same form, in which the contents of maps are canonical too, and sorted by their keys.
+std::optional<std::string> comparable_with_sorted_maps(const Bytes& command);
+// False if the command has no map, or is no array. The two forms are then equal.
+bool has_map(const Bytes& command);
+
 }  // namespace raftcs::wire

@@ -7,7 +7,9 @@
 #include "plugin/builtin_types.hpp"
 #include "server/sessions/missing_service.hpp"
 #include "tables/admin/tool_calls.hpp"
+#include "tables/deploy/call_fingerprint.hpp"
 #include "wire/command_name.hpp"
+#include "wire/comparable.hpp"
 
 namespace raftcs::server {
 namespace {
@@ -158,7 +160,7 @@ void CommandIntake::submit(Connection& c, Session& s, const wire::Request& m,
   s.highest_evaluated = std::max(s.highest_evaluated, m.id);
   const bool may_shed = !may_be_known && !tables::is_tool_call(m.payload.view());
   tables_.command(s, budget,
-                  {.command = {s.num, m.id, m.lowest_pending, call.num, m.payload, call.key},
+                  {.command = {s.num, m.id, m.lowest_pending, call.num, m.payload, key_of(call)},
                    .caller = Bytes::copy(s.key_name),
                    .since = call.now,
                    .may_be_known = may_be_known,
@@ -174,7 +176,17 @@ void CommandIntake::submit(Connection& c, Session& s, const wire::Request& m,
     sessions_.proposals.add_command(s.num, m, call.num);
   else
     sessions_.proposals.add(
-        rsm::Command{s.num, m.id, m.lowest_pending, call.num, m.payload, call.key});
+        rsm::Command{s.num, m.id, m.lowest_pending, call.num, m.payload, key_of(call)});
+}
+
+[[gnu::always_inline]] inline std::shared_ptr<const rsm::CommandName> CommandIntake::key_of(
+    const Arrival& call) const {
+  const Bytes& payload = call.request.payload;
+  if (call.key == nullptr || node_.cluster_level < rsm::kLevelKeyMatching ||
+      tables::is_tool_call(payload.view()))
+    return call.key;
+  return call.has_tables || wire::has_map(payload) ? tables::with_fingerprint(call.key, payload)
+                                                   : call.key;
 }
 
 std::optional<bool> CommandIntake::is_subscription(const wire::Request& m) const {

@@ -53,6 +53,7 @@ class CommandIntake {
   void note_use(const Arrival& call);
   void pass_to_tables(const Arrival& call, TimeBudget* budget);
   void pass_to_log(const Arrival& call);
+  std::shared_ptr<const rsm::CommandName> key_of(const Arrival& call) const;
   std::optional<bool> subscribes(const rsm::ServiceInfo& service, const wire::Request& m) const;
   void send_refusal(Connection& c, Session& s, const wire::Request& m, Refusal why,
                     const RefusalInfo& info);

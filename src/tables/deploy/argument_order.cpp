@@ -4,9 +4,8 @@
 #include <algorithm>
 
 #include "rsm/hash.hpp"
+#include "tables/deploy/call_fingerprint.hpp"
 #include "tables/types/arguments.hpp"
-#include "wire/comparable.hpp"
-#include "wire/named_call.hpp"
 
 namespace raftcs::tables {
 namespace {
@@ -16,7 +15,7 @@ std::string argument_order_key(std::string_view command) {
 }
 
 struct ArgumentOrder {
-  // Elements of tuples never travel with their names, so no call equals one from before their move.
+  // Elements of tuples never travel with their names, so their move changes the hash of any call.
   uint64_t tuple_moves = 0;
   // Those of the active code, and then removed ones. Only their names and slots are set.
   std::vector<Field> arguments{};
@@ -63,6 +62,10 @@ struct ArgumentOrder {
     arguments = std::move(next);
   }
 
+  uint64_t after_tuple_moves(uint64_t hash) const {
+    return tuple_moves > 0 ? rsm::mix(hash, tuple_moves) : hash;
+  }
+
   // The call by position. Values of arguments that no deployment has declared come last.
   std::string restore(const SentCall& call) const {
     std::vector<std::string_view> values;
@@ -83,17 +86,6 @@ struct ArgumentOrder {
     return payload;
   }
 };
-
-uint64_t comparable_hash(const Bytes& call) {
-  const std::string comparable = wire::comparable(call).value_or("");
-  return rsm::hash64(0, comparable.data(), comparable.size());
-}
-
-// A caller may define by itself which commands are the same.
-bool compares_payload(const rsm::Command& command) {
-  const Bytes by_position = wire::without_argument_names(command.payload).value_or(command.payload);
-  return command.name->same == 0 || command.name->same == comparable_hash(by_position);
-}
 
 }  // namespace
 
@@ -125,17 +117,34 @@ bool is_argument_order(std::string_view row) {
 }
 
 std::shared_ptr<const rsm::CommandName> key_in_first_order(const store::Tree& applied,
-                                                           const rsm::Command& command) {
+                                                           const rsm::Command& command,
+                                                           const Definition* code) {
   In head(command.payload.view());
   head.array();
   const auto stored = applied.get(argument_order_key(head.text().substr(0, store::kKeyBytesMax)));
-  if (!stored || !compares_payload(command)) return nullptr;
+  const bool has_fingerprint = command.name->fingerprint.has_value();
+  if (!has_fingerprint && (!stored || !compares_payload(*command.name, command.payload)))
+    return nullptr;
+  std::optional<std::string> canonical;
+  if (has_fingerprint && code != nullptr) canonical = canonical_call(*code, command.payload.view());
+  const auto key = std::make_shared<rsm::CommandName>(*command.name);
+  if (!stored) {
+    if (!canonical) return nullptr;
+    key->fingerprint->values =
+        static_cast<uint32_t>(values_hash(Bytes::adopt(std::move(*canonical))));
+    return key;
+  }
   const ArgumentOrder order = ArgumentOrder::decode(*stored);
   const std::optional<SentCall> call = split_call(command.payload.view());
   if (!call) return nullptr;
-  const auto key = std::make_shared<rsm::CommandName>(*command.name);
-  key->same = comparable_hash(Bytes::adopt(order.restore(*call)));
-  if (order.tuple_moves > 0) key->same = rsm::mix(key->same, order.tuple_moves);
+  const uint64_t sent = comparable_hash(Bytes::adopt(order.restore(*call)));
+  key->same = order.after_tuple_moves(sent);
+  if (!has_fingerprint) return key;
+  const SentCall typed = canonical ? split_call(*canonical).value_or(*call) : *call;
+  key->fingerprint = rsm::CallFingerprint::of(
+      sent, order.after_tuple_moves(values_hash(Bytes::adopt(order.restore(typed)))));
+  // Only the client's hash is independent of the deployments, but that hash omits any names.
+  if (call->arguments.empty()) key->fingerprint->bytes = command.name->fingerprint->bytes;
   return key;
 }
 

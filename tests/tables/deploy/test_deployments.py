@@ -154,9 +154,10 @@ class OneMember(Case):
                 self.assertTrue(purge(f'key{number}', True))
                 cluster.install(1, 'app.run', content)
                 self.assert_runs(cluster, content)
+                self.assertTrue(purge(f'key{number}', False))  # the bytes of the first attempt
                 for key in ('key0', f'key{number}'):
-                    self.assertRaises(raftcs.errors.Misuse, purge, key, False)
                     self.assertTrue(purge(key, True))
+            self.assertRaises(raftcs.errors.Misuse, purge, 'key0', False)
 
     def test_an_imported_idempotency_key_follows_moved_arguments(self):
         with AppCluster(1, ['plugins.hold_deployments=false']) as cluster:
@@ -167,7 +168,8 @@ class OneMember(Case):
             cluster.must('service', 'export', 'app', f'{cluster.folder}/export')
             cluster.must('service', 'import', 'copy', f'{cluster.folder}/export')
             purge = cluster.connect().service('copy').purge.options(name='key')
-            self.assertRaises(raftcs.errors.Misuse, purge, force=False, dry_run=True)
+            self.assertRaises(raftcs.errors.Misuse, purge, force=True, dry_run=True)
+            self.assertTrue(purge(force=False, dry_run=True))  # the bytes of the first attempt
             self.assertTrue(purge(force=True, dry_run=False))
 
     def test_an_end_hook_waits_for_the_end_of_a_rollback(self):

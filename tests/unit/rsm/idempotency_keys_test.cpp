@@ -15,6 +15,18 @@ Command named(Command command, std::string_view name, uint64_t same = 0, uint64_
   return command;
 }
 
+Command of_client(Command command, std::string_view name, std::string_view owner, KeyScope scope) {
+  command.name = std::make_shared<const CommandName>(
+      CommandName{Bytes::copy(owner), Bytes::copy(name), kDayMs, 0, scope});
+  return command;
+}
+
+Command fingerprinted(Command command, std::string_view name, uint64_t same, CallFingerprint call) {
+  command.name = std::make_shared<const CommandName>(
+      CommandName{{}, Bytes::copy(name), kDayMs, same, KeyScope::owner, call});
+  return command;
+}
+
 struct NamesRig : Rig {
   explicit NamesRig(const Limits& limits = {}) : Rig(limits) {
     apply({RaiseLevel{kLevelNames}});
@@ -48,6 +60,41 @@ TEST(Names, ACommandRunsOncePerKeyAcrossSessions) {
   EXPECT_EQ(rig.told(named(cmd(3, 2, "a"), "pay", 0, kDayMs, "another key")), "7:a");
   rig.apply({CreateService{"more", "org.test.scribe"}});
   EXPECT_EQ(rig.told(named(cmd(3, 3, "a", 1, 2), "pay")), "3:a") << "another service";
+}
+
+TEST(Names, AKeyHoldsWhileLeadersOfNeighbouringStagesAlternate) {
+  using enum KeyScope;
+  NamesRig rig;
+  EXPECT_EQ(rig.told(named(cmd(1, 1, "a"), "open")), "4:a");
+  rig.apply({RaiseLevel{kLevelKeyMatching}});
+  EXPECT_EQ(rig.told(of_client(cmd(1, 2, "a"), "open", "shop", securing)), "4:a");
+  EXPECT_EQ(rig.told(of_client(cmd(1, 3, "a"), "switch", "shop", securing)), "5:a");
+  EXPECT_EQ(rig.told(named(cmd(1, 4, "a"), "switch")), "5:a");
+  EXPECT_EQ(rig.told(of_client(cmd(1, 5, "a"), "done", "shop", secured)), "6:a");
+  rig.restart();
+  EXPECT_EQ(rig.told(of_client(cmd(1, 6, "a"), "done", "shop", securing)), "6:a");
+  EXPECT_EQ(rig.told(of_client(cmd(1, 7, "a"), "open", "shop", secured)), "4:a");
+  EXPECT_EQ(rig.told(of_client(cmd(1, 8, "a"), "switch", "shop", secured)), "5:a");
+  EXPECT_EQ(rig.told(of_client(cmd(1, 9, "a"), "done", "other", secured)), "7:a");
+
+  const std::vector<Command> both = {of_client(cmd(2, 1, "a"), "new", "shop", securing),
+                                     of_client(cmd(3, 1, "a"), "new", "shop", secured)};
+  rig.apply({both[0], both[1]});
+  ASSERT_EQ(rig.out.replies.size(), 2u);
+  for (const Reply& reply : rig.out.replies) EXPECT_EQ(reply.data.str(), "8:a");
+}
+
+TEST(Names, EitherHalfOfAFingerprintIdentifiesTheCall) {
+  NamesRig rig;
+  EXPECT_EQ(rig.told(named(cmd(1, 1, "a"), "old", 9)), "4:a");
+  rig.apply({RaiseLevel{kLevelKeyMatching}});
+  EXPECT_EQ(rig.told(fingerprinted(cmd(1, 2, "a"), "old", 9, {1, 2})), "4:a");
+  EXPECT_EQ(rig.told(fingerprinted(cmd(1, 3, "a"), "new", 9, {1, 2})), "5:a");
+  rig.restart();
+  EXPECT_EQ(rig.told(fingerprinted(cmd(1, 4, "b"), "new", 8, {1, 3})), "5:a");
+  EXPECT_EQ(rig.told(fingerprinted(cmd(1, 5, "c"), "new", 8, {3, 2})), "5:a");
+  EXPECT_EQ(rig.told(fingerprinted(cmd(1, 6, "d"), "new", 8, {2, 1})), kMisuse);
+  EXPECT_EQ(rig.told(named(cmd(1, 7, "e"), "new", 2)), kMisuse) << "a caller's own hash";
 }
 
 TEST(Names, DuplicatesInOneEntryRunOnce) {

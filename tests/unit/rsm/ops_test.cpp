@@ -14,6 +14,12 @@ Command with_name(Command command) {
   return command;
 }
 
+Command with_key_options(Command command, KeyScope scope, std::optional<CallFingerprint> call) {
+  command.name = std::make_shared<const CommandName>(
+      CommandName{Bytes::copy("o"), Bytes::copy("k"), 1, 17, scope, call});
+  return command;
+}
+
 std::vector<Op> all_kinds() {
   return {CreateSession{uuid_of(1), uuid_of(2), 30'000, {{"a", "1"}, {"b", ""}}},
           CloseSession{SessionNum(300)},
@@ -52,6 +58,8 @@ std::vector<Op> all_kinds() {
           TakePushes{SessionNum(3), 300},
           ChangeEngine{ServiceNum(3), 6, "1.4.0 (SQLite 3.46.1)"},
           LeapNumbers{Index(1'000'000'000'000)},
+          with_key_options(cmd(3, 4, "payload"), KeyScope::securing, {}),
+          with_key_options(cmd(3, 4, "payload"), KeyScope::owner, CallFingerprint{1, 2}),
           with_name(cmd(3, 4, "payload", 2, 1))};
 }
 
@@ -59,6 +67,20 @@ Bytes encode_all(const std::vector<Op>& ops) {
   OpsWriter w;
   for (const Op& op : ops) w.add(op);
   return w.take();
+}
+
+// The bytes are a sample of the stored format.
+TEST(Ops, TheOptionsOfAKeyKeepTheirBytes) {
+  using namespace std::string_literals;
+  const std::string stored = "\x20\x1d\0\6\1\x11\0\0\0\0\0\0\0\1o\1k\6\2\0\0\0\1\0\0\0\3\4\2\1p"s;
+  Op op;
+  ASSERT_TRUE(OpsReader(Bytes::copy(stored)).next(&op));
+  const CommandName& key = *std::get<Command>(op).name;
+  EXPECT_EQ(key.scope, KeyScope::secured);
+  ASSERT_TRUE(key.fingerprint);
+  EXPECT_EQ(key.fingerprint->bytes, 1u);
+  EXPECT_EQ(key.fingerprint->values, 2u);
+  EXPECT_EQ(encode_all({op}).str(), stored);
 }
 
 // Also with any one byte changed, and cut anywhere.

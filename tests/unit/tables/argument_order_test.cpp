@@ -6,6 +6,7 @@
 #include "base/prng.hpp"
 #include "rsm/hash.hpp"
 #include "table_store/store.hpp"
+#include "tables/deploy/call_fingerprint.hpp"
 #include "tables/types/arguments.hpp"
 #include "wire/comparable.hpp"
 #include "wire/named_call.hpp"
@@ -18,6 +19,7 @@ class ArgumentOrder : public testing::Test {
     const tables::Definition code = tables::parse_definition(declaration).value();
     const tables::Review review = tables::review_deployment({}, interface_, code);
     interface_ = review.interface;
+    code_ = code;
     ByteWriter writes;
     tables::append_argument_orders(rows_->tree(), code, review, &writes);
     EXPECT_TRUE(store::for_each_write(writes.take_bytes(), [&](auto key, auto value) {
@@ -25,7 +27,7 @@ class ArgumentOrder : public testing::Test {
     }));
   }
 
-  uint64_t hash_of(const std::string& call, uint64_t callers_own = 0) {
+  static rsm::Command command_of(const std::string& call, uint64_t callers_own = 0) {
     rsm::Command command;
     command.payload = Bytes::copy(call);
     const std::string plain =
@@ -33,10 +35,28 @@ class ArgumentOrder : public testing::Test {
     const auto sent = std::make_shared<rsm::CommandName>();
     sent->same = callers_own != 0 ? callers_own : rsm::hash64(0, plain.data(), plain.size());
     command.name = sent;
-    const auto key = tables::key_in_first_order(rows_->tree(), command);
-    return key != nullptr ? key->same : sent->same;
+    return command;
   }
 
+  rsm::CommandName logged_key(const rsm::Command& command) {
+    const auto key = tables::key_in_first_order(rows_->tree(), command, &code_);
+    return key != nullptr ? *key : *command.name;
+  }
+
+  // As below rsm::kLevelKeyMatching.
+  uint64_t hash_of(const std::string& call, uint64_t callers_own = 0) {
+    return logged_key(command_of(call, callers_own)).same;
+  }
+
+  rsm::CallFingerprint fingerprint_of(const std::string& call) {
+    rsm::Command command = command_of(call);
+    command.name = tables::with_fingerprint(command.name, command.payload);
+    const rsm::CommandName key = logged_key(command);
+    EXPECT_EQ(key.same, hash_of(call)) << "a key of a lower level must still match";
+    return key.fingerprint.value();
+  }
+
+  tables::Definition code_;
   std::unique_ptr<store::Store> rows_ = std::move(store::Store::create().value());
   std::string interface_;
 };
@@ -89,6 +109,32 @@ TEST_F(ArgumentOrder, FollowsRenamedAndRemovedArguments) {
   EXPECT_NE(hash_of(call_of("1")), only_a);
   deploy(declare("zy"));
   EXPECT_EQ(hash_of(call_of("12")), both);
+}
+
+TEST_F(ArgumentOrder, TheSameBytesMatchAfterAnyDeployment) {
+  deploy("command f(a: int, b: int = 5)");
+  const uint64_t omitted = fingerprint_of(call_of("1")).stored();
+  const uint64_t both = fingerprint_of(call_of("12")).stored();
+  const uint64_t named = fingerprint_of(call_of("12", "ab")).stored();
+  EXPECT_TRUE(fingerprint_of(call_of("1\5")).matches(omitted));
+  for (const char* next : {"command f(a: int, b: int = 6, c: int = 7)", "command f(b: int, a: int)",
+                           "command f(a: str)", "command g()"}) {
+    deploy(next);
+    EXPECT_TRUE(fingerprint_of(call_of("1")).matches(omitted)) << next;
+    EXPECT_TRUE(fingerprint_of(call_of("12")).matches(both)) << next;
+    EXPECT_TRUE(fingerprint_of(call_of("12", "ab")).matches(named)) << next;
+    EXPECT_FALSE(fingerprint_of(call_of("13")).matches(both)) << next;
+    EXPECT_FALSE(fingerprint_of(call_of("1\6")).matches(omitted)) << next;
+  }
+}
+
+TEST_F(ArgumentOrder, EqualValuesMatchAfterAMove) {
+  deploy("command f(a: float, b: int)");
+  const uint64_t first = fingerprint_of(call_of("12")).stored();
+  deploy("command f(b: int, a: float)");
+  EXPECT_TRUE(fingerprint_of(call_of("21")).matches(first));
+  EXPECT_TRUE(fingerprint_of(call_of("21", "ba")).matches(first));
+  EXPECT_FALSE(fingerprint_of(call_of("12", "ba")).matches(first));
 }
 
 // The bytes are a sample of the stored format.

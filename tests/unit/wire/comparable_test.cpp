@@ -33,6 +33,21 @@ TEST(Comparable, MatchesTheBytesOfReleasedClients) {
   expect(raftcs::pack("keys", std::vector<std::string>(20, "key")), keys);
 }
 
+// Keys are stored with a hash of these bytes too.
+TEST(Comparable, SortsMapsOnRequest) {
+  const auto sorted = [](const std::string& command) {
+    EXPECT_TRUE(has_map(Bytes::copy(command)));
+    return comparable_with_sorted_maps(Bytes::copy(command)).value_or("itself");
+  };
+  const std::string form = "\x92\xa1x\x91\xdf\0\0\0\2\1\3\2\4"s;
+  EXPECT_EQ(sorted("\x92\xa1x\x91\x82\1\3\2\4"), form);
+  EXPECT_EQ(sorted("\x92\xa1x\x91\x83\2\5\xcc\1\3\2\4"), form);
+  EXPECT_EQ(sorted("\x92\xa1x\x82\1"), "itself");
+  EXPECT_EQ(said("\x92\xa1x\x82\2\4\1\3"), "\x92\xa1x\x82\2\4\1\3");
+  EXPECT_FALSE(has_map(Bytes::copy("\x92\xa1x\xa1\x80")));
+  EXPECT_FALSE(has_map(Bytes()));
+}
+
 TEST(Comparable, IgnoresHowALanguageEncodesAValue) {
   const std::string incr = "\x93\xa4incr\xc6\0\0\0\1n\xd3\0\0\0\0\0\0\0\xc8"s;
   EXPECT_EQ(said("\x93\xa4incr\xa1n\xcc\xc8"s), incr);

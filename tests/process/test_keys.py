@@ -244,6 +244,25 @@ class Keys(unittest.TestCase):
             self.be()
             self.done(cluster.cli('kv', 'get', 'counter-0', timeout_ms=2000), 4)
 
+    def test_an_idempotency_key_holds_through_every_stage(self):
+        self.make('shop', 'other', 'node1')
+        self.allow(shop='read,write,admin', other='read,write', node1='peer')
+        with support.Cluster(1) as cluster:
+            def pay(key):
+                return int(cluster.must('kv', 'incr', 'paid', '--name', key))
+
+            cluster.leader()
+            self.be('shop', ['node1'], 'prepare')
+            paid = {'open': pay('open')}
+            # While members restart one by one, the next leader may be one of the stage before.
+            for number, stage in enumerate(('switch', 'prepare', 'switch', 'done', 'switch')):
+                self.restart_all(cluster, stage)
+                self.assertEqual({key: pay(key) for key in paid}, paid, stage)
+                paid[f'{stage}-{number}'] = pay(f'{stage}-{number}')
+            self.restart_all(cluster, 'done')
+            self.be('other', ['node1'])
+            self.assertEqual(pay('done-3'), len(paid) + 1)
+
     def test_a_running_client_reads_its_server_keys_again(self):
         self.make('first', 'second', 'third', 'spare', 'shop')
         self.allow(shop='read,write')

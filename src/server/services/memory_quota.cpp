@@ -149,7 +149,12 @@ void MemoryQuota::members_changed() {
 
 // The recorded limits may be missing or old, because the leader polls only while it needs them.
 void MemoryQuota::show(const AdminOrigin& origin, const nlohmann::json& args) {
-  if (!flag_arg(args, "members")) return clients_.answer(origin, Status::ok(), text_of(to_json()));
+  if (!flag_arg(args, "members")) {
+    nlohmann::json answer = to_json();
+    answer["key_bytes"] = facts_.used_bytes - std::min(facts_.used_bytes, services_.data_bytes()) +
+                          services_.ledger().imported_key_bytes();
+    return clients_.answer(origin, Status::ok(), text_of(answer));
+  }
   const bool is_first = surveys_.empty();
   if (surveys_.add(origin) == 0 || !is_first) return;
   offers_.ask({kMemoryOffer}, kQuotaSurveyNs, Offers::Absent::skip_soon,
@@ -301,6 +306,9 @@ void MemoryQuota::update_budget() {
   rsm::MemoryBudget budget;
   if (replicated_.is_shared && facts_.quota_bytes)
     budget.key_bytes = *facts_.quota_bytes / 2 + *facts_.quota_bytes % 2;
+  if (budget.key_bytes != 0)  // which would mean the fixed limit
+    budget.key_bytes -=
+        std::min(budget.key_bytes - 1, services_.ledger().imported_key_excess_bytes());
   if (replicated_.is_shared && smallest)
     budget.reply_bytes = budget.push_bytes = share_of_memory(*smallest);
   node_.edit(Owner<MemoryQuota>()).local_share_bytes =

@@ -35,6 +35,7 @@ class TableServices final : private Evaluators {
   uint64_t name_changes() const { return name_changes_; }  // renames, drops and restores
   void set_quota(uint64_t bytes) { quota_bytes_ = bytes; }
   void set_key_bytes(uint64_t bytes) { ledger_.set_key_bytes(bytes); }
+  const tables::QuotaLedger& ledger() const { return ledger_; }  // empty unless this node leads
 
   // Takes the commands to table services, and those that must wait for such commands.
   void command(Session& session, TimeBudget* budget, tables::Request&& request) {

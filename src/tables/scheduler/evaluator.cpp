@@ -82,6 +82,7 @@ void Evaluator::follow_tables() {
     deployment_bytes_ = deployment_bytes(tree);
   }
   quota_.set_applied(store::charged_bytes(*tables_) - deployment_bytes_);
+  quota_.set_imported_keys(tables_->spaces.data_bytes_of(store::Space::imported_keys));
   needs_sweep_ = needs_sweep(tree) || store::has_feed_excess(*tables_);
   // If an index of an import fails at the quota, its entries fill the quota until they are swept.
   quota_.set_importing(import_.stage != store::ImportStage::done ||
@@ -281,7 +282,8 @@ void Evaluator::propose(Item&& item, CallResult&& result) {
     // The lookup has found its key unused. Below level 9, even a failure would take a key's place.
     if (item.is_shed && item.runs()) made.command.name = nullptr;
     if (made.command.name != nullptr)
-      if (auto key = key_in_first_order(tables_->tree(), item.request.command))
+      if (auto key = key_in_first_order(tables_->tree(), item.request.command,
+                                        code_ != nullptr ? &code_->definition : nullptr))
         made.command.name = std::move(key);
     made.result = item.result;
     made.app_code = result.app_code;

@@ -21,6 +21,11 @@ class Cursor {
     text_.remove_prefix(1);
     return true;
   }
+  bool take(std::string_view word) {
+    if (!text_.starts_with(word)) return false;
+    text_.remove_prefix(word.size());
+    return true;
+  }
   // Reads exactly `digits` digits. Returns -1 if they are missing.
   int number(size_t digits) {
     int value = -1;
@@ -65,7 +70,7 @@ bool parse_time(std::string_view text, int64_t* wall_ms) {
       !in(minute, 0, 59) || !in(second, 0, 59))
     return false;
   int ahead_min = 0;  // offset from UTC
-  if (!in_text.take('Z')) {
+  if (!in_text.take('Z') && !in_text.take(" UTC")) {
     const bool east = in_text.take('+');
     if (east || in_text.take('-')) {
       const int hours = in_text.number(2);
@@ -106,13 +111,13 @@ std::string time_text(int64_t wall_ms) {
   const chrono::sys_time<chrono::milliseconds> time{chrono::milliseconds(wall_ms)};
   const auto day = chrono::floor<chrono::days>(time);
   const chrono::year_month_day date(day);
-  const chrono::hh_mm_ss clock(chrono::floor<chrono::seconds>(time - day));
+  const chrono::hh_mm_ss clock(time - day);
   char text[64];
-  std::snprintf(text, sizeof text, "%04d-%02u-%02u %02d:%02d:%02d UTC",
-                static_cast<int>(date.year()), static_cast<unsigned>(date.month()),
-                static_cast<unsigned>(date.day()), static_cast<int>(clock.hours().count()),
-                static_cast<int>(clock.minutes().count()),
-                static_cast<int>(clock.seconds().count()));
+  std::snprintf(
+      text, sizeof text, "%04d-%02u-%02u %02d:%02d:%02d.%03d UTC", static_cast<int>(date.year()),
+      static_cast<unsigned>(date.month()), static_cast<unsigned>(date.day()),
+      static_cast<int>(clock.hours().count()), static_cast<int>(clock.minutes().count()),
+      static_cast<int>(clock.seconds().count()), static_cast<int>(clock.subseconds().count()));
   return text;
 }
 

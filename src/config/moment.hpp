@@ -17,9 +17,9 @@ struct Moment {         // at most one field is set
 };
 
 // Parses a log index, "48211", or a time, "2026-12-20 14:03:10". A time may use T, omit the
-// seconds, have a fraction, and end in Z or +01:00; the default is UTC. "" gives no moment.
+// seconds, have a fraction, and end in UTC, Z or +01:00; the default is UTC. "" gives no moment.
 Result<Moment> parse_moment(std::string_view text);
-// "2026-12-20 14:03:10 UTC"
+// "2026-12-20 14:03:10.250 UTC", which parse_moment() reads back exactly.
 std::string time_text(int64_t wall_ms);
 
 }  // namespace raftcs::config

@@ -6,6 +6,7 @@ import glob
 import json
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import tempfile
@@ -241,6 +242,92 @@ class Backup(unittest.TestCase):
             self.assertEqual(c.must('kv', 'get', 'a').stdout, 'v5\n')
 
 
+class LostDirectory(unittest.TestCase):
+    """The node loses its data directory, and bootstraps an empty cluster."""
+
+    def begin(self, same_id: bool) -> members.Members:
+        c = self.c = self.enterContext(members.Members(1))
+        listed = ('--cluster', f'1=tcp://{c.peer[1]}/tcp://{c.client[1]}') if same_id else ()
+        c.servers[1] = c.server(1, *listed).start()
+        c.in_cluster = {1}
+        self.write(10)
+        self.file = pathlib.Path(c.folder, 'nightly')
+        return c
+
+    def write(self, count: int) -> None:
+        for i in range(count):
+            self.c.must('kv', 'put', 'n', i)
+
+    def lose(self) -> None:
+        self.c.servers[1].kill()
+        shutil.rmtree(self.c.data(1))
+        self.c.servers[1].start()
+
+    def overtake(self, old: dict) -> None:
+        def is_ahead() -> bool:
+            self.write(5)
+            new = json.loads(self.c.must('-o', 'json', 'backup', f'{self.file}-probe').stdout)
+            self.assertEqual(new['cluster'], old['cluster'])
+            return all(new[key] >= old[key] for key in ('index', 'term', 'cluster_time_ns'))
+        self.c.wait('the empty cluster to overtake', is_ahead)
+
+    def back_up(self) -> bytes:
+        self.assertEqual(self.c.must('backup', self.file).stderr, '')
+        return self.file.read_bytes()
+
+    def expect_kept(self, reason: str, *contents: bytes) -> None:
+        self.assertRegex(self.c.must('backup', self.file).stderr,
+                         f'{reason}.* kept as {re.escape(str(self.file))}.kept-{len(contents)}')
+        self.back_up()  # the next night
+        kept = sorted(self.file.parent.glob('nightly.*'))
+        self.assertEqual(tuple(each.read_bytes() for each in kept), contents)
+
+    def test_the_backup_of_another_cluster_is_kept(self) -> None:
+        self.begin(same_id=False)
+        first = self.back_up()
+        self.lose()
+        self.expect_kept('belongs to cluster', first)
+        corrupt = self.back_up()[:-1]
+        self.file.write_bytes(corrupt)
+        self.expect_kept('cannot be verified', first, corrupt)
+
+    def test_a_backup_is_kept_although_the_empty_cluster_has_its_id_and_is_ahead(self) -> None:
+        self.begin(same_id=True)
+        first = self.back_up()
+        self.lose()
+        self.overtake(json.loads(verify(self.file).stdout))
+        self.expect_kept('current data directories', first)
+
+    def test_a_backup_that_is_ahead_of_an_earlier_directory_is_kept(self) -> None:
+        c = self.begin(same_id=True)
+        c.servers[1].stop()
+        earlier = shutil.copytree(c.data(1), os.path.join(c.folder, 'earlier'))
+        c.servers[1].start()
+        self.write(10)
+        first = self.back_up()
+        c.servers[1].stop()
+        shutil.rmtree(c.data(1))
+        os.rename(earlier, c.data(1))
+        c.servers[1].start()
+        self.expect_kept('is ahead', first)
+
+    def test_the_empty_cluster_does_not_continue_an_archive(self) -> None:
+        c = self.begin(same_id=True)
+        command = [support.CLI, '-e', c.endpoints(), 'backup', '--follow', self.file]
+        with subprocess.Popen(command, stdout=subprocess.DEVNULL) as archiver:
+            try:
+                c.wait('the backup', lambda: list(self.file.glob('backup-*')))
+            finally:
+                archiver.terminate()
+        before = verify(self.file).stdout
+        self.lose()
+        self.overtake(json.loads(verify(next(self.file.glob('backup-*'))).stdout))
+        refused = subprocess.run(command, capture_output=True, text=True, timeout=30, check=False)
+        self.assertEqual(refused.returncode, 1)
+        self.assertIn('current data directories', refused.stderr)
+        self.assertEqual(verify(self.file).stdout, before)
+
+
 class InterruptedArchiver(unittest.TestCase):
     def begin(self, *nodes: int) -> members.Members:
         self.c = self.enterContext(members.Members(4, ['snapshot.trailing_entries=0']))
@@ -301,6 +388,23 @@ class InterruptedArchiver(unittest.TestCase):
         moments += [self.write('restarted'), self.write('before another restart')]
         self.restart()
         self.check_moments(moments)
+
+    def test_until_takes_the_times_that_verify_prints(self) -> None:
+        self.begin(1)
+        times = re.findall(r'\d{4}-\d\d-\d\d .*? UTC',
+                           support.cli('backup', 'verify', self.archive).stdout)
+        self.assertEqual(len(times), 2)
+        self.assertIn(self.restored('--until', times[0]), ('first', 'last'))
+        self.assertEqual(self.restored('--until', times[1]), 'last')
+
+    def test_the_archive_outlasts_the_replacement_of_all_members(self) -> None:
+        c = self.begin(1)
+        c.add_voter(2)
+        self.follow()
+        c.must('leader', 'transfer', 2)
+        c.must('member', 'remove', 1)
+        c.in_cluster = {2}
+        self.follow()
 
     def test_until_after_log_time_stood_still(self) -> None:
         c = self.begin(1)

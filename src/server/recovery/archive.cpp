@@ -5,6 +5,7 @@
 #include <charconv>
 #include <optional>
 
+#include "raft/membership.hpp"
 #include "raft/timestamp.hpp"
 #include "server/core/admin_json.hpp"
 #include "storage/archive_format.hpp"
@@ -262,7 +263,7 @@ Result<std::string> Archive::verify() const {
         gaps.push_back({{"first_index", before.next().value},
                         {"last_index", part->entries.front().index.prev().value}});
       before = std::max(before, part->entries.back().index);
-      if (before > last) last = before, wall_ms = part->wall_ms;
+      if (before > last) last = before, wall_ms = std::max(wall_ms, part->wall_ms);
     }
   }
   return text_of({{"cluster", cluster.hex()},
@@ -277,14 +278,23 @@ Result<std::string> archived_log_json(sys::FileSystem& fs, const std::string& pa
   RCS_ASSIGN(file, storage::ArchiveFile::open(fs, path));
   Index last;
   int64_t wall_ms = 0;
+  nlohmann::json members = nlohmann::json::array();
   for (;;) {
     RCS_ASSIGN(part, file.next());
     if (!part) break;
+    for (const raft::Entry& entry : part->entries) {
+      if (entry.type != raft::EntryType::config) continue;
+      RCS_ASSIGN(membership, raft::decode_membership(entry.payload));
+      members.clear();
+      for (const raft::Member& member : membership.members) members.push_back(member_json(member));
+    }
     last = part->entries.back().index;
     wall_ms = part->wall_ms;
   }
-  return text_of(
-      {{"cluster", file.cluster().hex()}, {"last_index", last.value}, {"wall_time_ms", wall_ms}});
+  return text_of({{"cluster", file.cluster().hex()},
+                  {"last_index", last.value},
+                  {"wall_time_ms", wall_ms},
+                  {"members", members}});
 }
 
 }  // namespace raftcs::server

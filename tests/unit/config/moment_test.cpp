@@ -16,7 +16,9 @@ TEST(Moment, ParsesALogIndexOrATimestamp) {
   EXPECT_EQ(parse_moment("2026-12-20 14:03")->wall_ms, afternoon - 10'000);
   EXPECT_EQ(parse_moment("2026-12-20 14:03:10.2509")->wall_ms, afternoon + 250);
   EXPECT_EQ(parse_moment("2028-02-29 00:00")->wall_ms, 1'835'395'200'000);
-  EXPECT_EQ(time_text(afternoon), "2026-12-20 14:03:10 UTC");
+  EXPECT_EQ(parse_moment("2026-12-20 14:03:10 UTC")->wall_ms, afternoon);
+  EXPECT_EQ(time_text(afternoon + 25), "2026-12-20 14:03:10.025 UTC");
+  EXPECT_EQ(parse_moment(time_text(afternoon + 25))->wall_ms, afternoon + 25);
 }
 
 TEST(Moment, RejectsMalformedIndexesAndTimes) {

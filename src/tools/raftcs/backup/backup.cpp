@@ -2,6 +2,10 @@
 //
 // A follower is asked first: writing a snapshot costs the leader more. Whichever member supplies
 // the backup, it includes everything that the leader had committed when the command started.
+#include <filesystem>
+#include <optional>
+
+#include "common/payload.hpp"
 #include "common/text.hpp"
 #include "raftcs/backup/backup_fetch.hpp"
 #include "raftcs/backup/backup_follow.hpp"
@@ -65,6 +69,35 @@ int run_stream(const Context& context, int fd) {
   return kDone;
 }
 
+// Returns why the file may hold data that the new backup lacks.
+std::optional<std::string> reason_to_keep(const std::string& path, const Json& backup) {
+  if (!std::filesystem::exists(path) || std::filesystem::is_empty(path)) return std::nullopt;
+  Json old;
+  try {
+    old = check_backup_file(path);
+  } catch (const Failure& failure) {
+    return "cannot be verified (" + std::string(failure.what()) + ")";
+  }
+  if (old["cluster"] != backup["cluster"]) return "belongs to cluster " + cell_of(old["cluster"]);
+  for (const char* position : {"index", "term", "cluster_time_ns"})
+    if (old[position] > backup[position]) return "is ahead of the new backup";
+  if (!shares_a_member(old, backup))
+    return "has none of the cluster's current data directories among its members";
+  return std::nullopt;
+}
+
+// Requires: this process has locked the path's .part file, so no other one takes the same name.
+void keep_old_file(const std::string& path, const std::string& reason) {
+  std::string kept;
+  for (uint64_t number = 1; kept.empty() || std::filesystem::exists(kept); ++number)
+    kept = path + ".kept-" + std::to_string(number);
+  std::filesystem::rename(path, kept);
+  sync_directory_of(kept);  // or a crash could undo this rename, but not the next
+  const std::string text = "the earlier " + path + " " + reason + ", so it is kept as " + kept;
+  std::fprintf(stderr, "raftcs: warning: %s. Check whether the cluster has lost its data\n",
+               escape_controls(text).c_str());
+}
+
 int run_backup(const Context& context, const std::string& name) {
   catch_interrupts(true);
   (void)context.endpoint_list();  // before a file is made
@@ -72,6 +105,7 @@ int run_backup(const Context& context, const std::string& name) {
   if (to.stream >= 0) return run_stream(context, to.stream);
   NewFile file(to.path + ".part");
   const Json backup = fetch_backup_file(context, file);
+  if (const auto reason = reason_to_keep(to.path, backup)) keep_old_file(to.path, *reason);
   file.publish(to.path);
   return tell(context, name, backup);
 }

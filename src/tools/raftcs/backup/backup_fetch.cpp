@@ -220,9 +220,20 @@ std::string time_text(int64_t ms) {
   tm parts{};
   char text[40];
   if (gmtime_r(&seconds, &parts) == nullptr ||
-      std::strftime(text, sizeof text, "%Y-%m-%d %H:%M:%S UTC", &parts) == 0)
+      std::strftime(text, sizeof text, "%Y-%m-%d %H:%M:%S", &parts) == 0)
     return "an unknown time";
-  return text;
+  // Without the milliseconds, --until would stop before the point that this time describes.
+  return std::string(text) + "." + std::to_string(1'000 + ms % 1'000).substr(1) + " UTC";
+}
+
+// A cluster that is bootstrapped again with the same settings has the same id, but each of its
+// data directories has a new random incarnation.
+bool shares_a_member(const Json& one, const Json& other) {
+  for (const Json& a : one.value("members", Json::array()))
+    for (const Json& b : other.value("members", Json::array()))
+      if (!a.value("incarnation", "").empty() && a["incarnation"] == b.value("incarnation", ""))
+        return true;
+  return false;
 }
 
 // Reachable followers that have the data, the most advanced first; then the leader itself.

@@ -29,6 +29,9 @@ Json fetch_checkpoint_file(const Context& context, const std::string& source,
 // Returns the library's report on a backup, an archive, or a log file in an archive.
 Json check_backup_file(const std::string& path);
 
+// Do two such reports, or statuses, list a member with the same data directory?
+bool shares_a_member(const Json& one, const Json& other);
+
 std::string time_text(int64_t ms);  // in UTC
 
 }  // namespace tools

@@ -185,10 +185,42 @@ class Follower {
 
   // --- the log ---------------------------------------------------------------------------------
 
+  // Returns the report on the newest file that lists the members, or null if none can be read.
+  Json archived_members() const {
+    const std::vector<ArchivedFile> backups = files_of("backup"), logs = files_of("log");
+    if (backups.empty()) return nullptr;
+    try {
+      for (auto log = logs.rbegin(); log != logs.rend(); ++log) {
+        Json report = check_backup_file(log->path);
+        if (!report["members"].empty()) return report;
+        if (log->index <= backups.back().index + 1) break;
+      }
+      return check_backup_file(backups.back().path);
+    } catch (const Failure&) {
+      return nullptr;
+    }
+  }
+
+  // The log of a cluster that has lost its data must not continue the archive, or replace it.
+  void check_history(const Json& leader) {
+    if (!shares_a_member(last_leader_, leader)) {
+      const Json archived = archived_members();
+      // Early releases recorded no incarnations, and read_part() reports another id.
+      if (!archived.is_null() && shares_a_member(archived, archived) &&
+          archived["cluster"] == leader.value("cluster", "") && !shares_a_member(archived, leader))
+        throw Final(options_.directory +
+                    " has none of the cluster's current data directories among its members. If "
+                    "the cluster has lost its data, restore this archive; otherwise give another "
+                    "directory");
+    }
+    last_leader_ = leader;
+  }
+
   // Switches to the next member if the current one has no new entries but the leader does.
   void choose_source() {
     const Context now = context_;  // its timeout begins now
     const Json leader = leader_status(now);
+    check_history(leader);
     sources_ = sources_of(leader);
     if (news_ms_ != 0 && leader.value("commit", uint64_t{0}) > last_) ++turn_;
     source_ = sources_[turn_ % sources_.size()];
@@ -360,6 +392,7 @@ class Follower {
   const FollowOptions options_;
   int directory_fd_ = -1, lock_fd_ = -1;
   size_t turn_ = 0;  // of the members
+  Json last_leader_ = Json::object();  // its status
   std::vector<std::string> sources_;
   std::string source_, cluster_, said_;
   std::map<std::string, std::string> asked_;  // members that lacked the next entry, and why

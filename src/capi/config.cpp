@@ -46,6 +46,7 @@ void read_limits(const config::Config& v, server::Options* o) {
   o->heal_damage = v.text("storage.on_damage") == "heal";
   o->scrub_bytes_per_second = u64(v, "storage.scrub_mib_per_s") << 20;
   o->scrub_period_ns = ms(v, "storage.scrub_period_ms");
+  o->accepted_loss = v.text("storage.accept_loss");
   o->reseed = v.boolean("storage.reseed");
   o->snapshot_entries = u64(v, "snapshot.entries");
   o->snapshot_log_bytes = u64(v, "snapshot.log_bytes");
@@ -226,9 +227,10 @@ Result<server::Options> server_options(const config::Config& v) {
   o.restore_until = restore_until;
   if (o.restore.empty() && !o.restore_until.is_none())
     return invalid("server.restore_until requires server.restore");
-  o.restore_pauses_timers = v.boolean("server.restore_pauses_timers");
-  if (o.restore.empty() && o.restore_pauses_timers)
-    return invalid("server.restore_pauses_timers requires server.restore");
+  if (!o.restore.empty() && !v.boolean("server.restore_pauses_timers"))
+    return invalid(
+        "every restore pauses the timers: remove server.restore_pauses_timers=false, and run "
+        "'raftcs timer resume SERVICE' afterwards");
   o.security = {v.text("security.key"), v.text("security.allow"), v.text("security.server_keys"),
                 v.text("security.stage") != "prepare", v.text("security.stage") != "done"};
   o.heartbeat_ns = ms(v, "raft.heartbeat_ms");

@@ -116,8 +116,9 @@ constexpr Setting kSettings[] = {
      "Backup file, or archive of raftcs backup --follow, to restore into an empty data directory "
      "as a new single-node cluster.",
      nullptr},
-    {"server.restore_pauses_timers", Type::boolean, "false", "", "",
-     "Pause the timers of the table services in server.restore, until raftcs timer resume.",
+    {"server.restore_pauses_timers", Type::boolean, "true", "", "",
+     "Every restore pauses the timers of table services until raftcs timer resume, so this cannot "
+     "be false.",
      nullptr},
     {"server.restore_until", Type::text, "", "", "",
      "Recovery target for an archive in server.restore: a log index, or a time such as 2026-12-20 "
@@ -243,6 +244,10 @@ constexpr Setting kSettings[] = {
     {"storage.on_damage", Type::text, "heal", "heal|refuse", "",
      "Action on a corrupt log or snapshot at startup: set the data aside and copy it from other "
      "members (heal), or do not start (refuse).",
+     nullptr},
+    {"storage.accept_loss", Type::text, "", "", "",
+     "Start a single node although its log is truncated. The node's refusal gives the value, which "
+     "accepts only that loss.",
      nullptr},
     {"storage.reseed", Type::boolean, "false", "", "",
      "Set this member's data aside and copy it from the others. Use it for one start of a diverged "

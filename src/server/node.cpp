@@ -62,6 +62,7 @@ Node::Impl::Impl(const Options& options, const storage::Identity& identity,
   node_.edit(Owner<Node>()).view.term = node_.raft.term();
   log_retention_.turn();
   membership_changed(now);
+  upkeep_.comparison.resume_quarantine();
   node_.update_health();
 }
 
@@ -288,6 +289,8 @@ void Node::Impl::service_done(ServiceNum service, ServiceDone&& done, Mono now) 
 void Node::Impl::snapshot_done(SnapshotDone&& done, Mono now) {
   node_.set_now(Owner<Node>(), now);
   if (auto* marked = std::get_if<ReseedMarked>(&done)) return upkeep_.reseeding.marked(*marked);
+  if (auto* marked = std::get_if<DivergenceMarked>(&done))
+    return upkeep_.comparison.marked(marked->status);
   if (const auto* unmarked = std::get_if<StaleFeedsUnmarked>(&done)) {
     if (!unmarked->status.is_ok())
       node_.log_line(RAFTCS_LOG_WARNING, "change feeds will get new ids at the next start too: " +

@@ -127,14 +127,14 @@ Status RealServer::find_cluster() {
 
 Status RealServer::leap(int64_t wall_ms, raft::BootImage* image) {
   std::vector<std::string> notes;
-  const Status leapt = leap_if_marked(*fs_, options_.data_dir, *dir_, *apply_watch_, wall_ms, image,
-                                      &notes, options_.restore_pauses_timers);
+  const Status leapt =
+      leap_if_marked(*fs_, options_.data_dir, *dir_, *apply_watch_, wall_ms, image, &notes);
   apply_watch_->run_ends();
   for (const std::string& note : notes) log(RAFTCS_LOG_WARNING, note);
-  if (options_.restore_pauses_timers) return leapt.with_context("the timers cannot be paused");
-  // The node will stand there too, and only one that runs can be told to go past that call.
-  if (leapt.code() == RAFTCS_ERR_PLUGIN_FAILED && apply_watch_->stands()) return Status::ok();
-  return leapt;
+  if (leapt.code() != RAFTCS_ERR_PLUGIN_FAILED || !apply_watch_->stands()) return leapt;
+  // Only a running node can be told to skip that call. It must not serve before the jump.
+  apply_watch_->halt_until_restart(leapt);
+  return Status::ok();
 }
 
 Status RealServer::start(const std::vector<plugin::EmbeddedType>& types) {
@@ -186,6 +186,8 @@ Status RealServer::start(const std::vector<plugin::EmbeddedType>& types) {
   if (runs_services_) RCS_TRY(watch_calls(&environment, &image));
   RCS_ASSIGN(has_stale_feeds, storage::has_stale_feeds(*fs_, options_.data_dir));
   environment.has_stale_feeds = has_stale_feeds;
+  RCS_ASSIGN(divergence, storage::read_divergence(*fs_, options_.data_dir));
+  environment.divergence = divergence;
   RCS_ASSIGN(libraries, read_known_libraries(*fs_, options_.data_dir));
   options_.known_libraries = std::move(libraries);
   node_ = std::make_unique<Node>(options_, dir_->identity(), std::move(image), environment,

@@ -17,6 +17,7 @@
 // The two groups may run at the same time; inside a group calls are serial.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -36,8 +37,9 @@ struct Options {
   uint64_t reserve_bytes = 0;         // below this much free space space() says NO_SPACE
   uint32_t spare_segments = 1;        // segments prepared ahead
   bool direct_io = true;              // the log is written past the kernel's cache
-  // Opens a log whose files have lost their end, but are good as far as they go: see shortened().
-  bool accept_shortened = false;
+  // Decides, before anything changes, whether to open a log whose files have lost their end but are
+  // good up to the entry `last`: see shortened(). If it is empty, such a log does not open.
+  std::function<Status(const Status& damage, Index last)> accept_shortened;
   uint64_t image_bytes_max = UINT64_MAX;  // beyond this, committed payloads stay on the disk
   bool gives_covered = false;             // fills raft::BootImage::covered
   Bounds bounds;  // no settings

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "storage/call_note.hpp"
+#include "storage/divergence_mark.hpp"
 #include "storage/healing.hpp"
 #include "storage/history.hpp"
 #include "storage/identity_file.hpp"
@@ -191,6 +192,8 @@ Result<std::vector<Finding>> verify_directory(sys::FileSystem& fs, const std::st
       if (auto skips = read_skips(fs, path); !skips) damage(name, 0, skips.status().text());
     } else if (name == kReseedName) {
       findings.push_back({false, name, 0, "the node is reseeded at its next start"});
+    } else if (name == kDivergedName) {
+      findings.push_back({false, name, 0, "the state has diverged, and needs a reseed"});
     } else if (name == kStaleFeedsName) {
       findings.push_back({false, name, 0, "change feeds get new ids when the node next leads"});
     } else if (name == kDamagedName) {

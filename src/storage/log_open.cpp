@@ -40,6 +40,7 @@ Status LogFiles::open(const std::optional<raft::SnapshotMeta>& snapshot,
   shortened_ = state.lost_end.status;
   if (!shortened_.is_ok()) {
     if (!options_.accept_shortened) return shortened_;
+    RCS_TRY(options_.accept_shortened(shortened_, state.last()));
     // Once the log is repaired, no later opening can detect the loss.
     RCS_TRY(mark_stale_feeds(fs_, directory_).with_context("recording that the log is truncated"));
     // Other entries may come in the places of those that are lost, even in the same terms.

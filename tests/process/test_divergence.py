@@ -41,6 +41,14 @@ class Divergence(unittest.TestCase):
             self.assertIn("has diverged from the majority's at index", odd['health'])
             for n in (1, 2, 3):
                 c.servers[n].says('the state of node 2 has diverged')
+            # Without another member, no comparison can find it again after its restart.
+            c.servers[2].stop()
+            for n in (1, 3):
+                c.servers[n].stop()
+            c.servers[2].start()
+            self.assertTrue(c.status(2)['divergence']['quarantined'])
+            for n in (1, 3):
+                c.servers[n].start()
             # It has a vote, and that is all: when the leader dies the third one leads.
             leader = c.leader()
             third = 4 - leader

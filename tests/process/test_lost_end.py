@@ -2,9 +2,11 @@
 """The log of a stopped node is truncated. No node may treat it as complete."""
 import json
 import os
+import re
 import unittest
 
 from rig import members, support
+from rig.suite import raftcs
 
 KEYS = 100
 
@@ -16,6 +18,16 @@ def current_segment(data):
         raise AssertionError(dump.stderr)
     begun = [r for r in map(json.loads, dump.stdout.splitlines()) if r.get('begun')]
     return os.path.join(data, begun[-1]['file']), begun[-1]['end']
+
+
+def accept_loss(server):
+    """Expects that the server refuses to start, and adds the setting that its message gives."""
+    status = server.launch().process.wait(30)
+    found = re.search(r'the log is truncated: .*(storage\.accept_loss=[\w-]+)', server.text())
+    if status != 1 or not found:
+        raise AssertionError(f'exit status {status}: {server.text()}')
+    server.arguments += ['--set', found[1]]
+    return server
 
 
 class LostEnd(unittest.TestCase):
@@ -61,13 +73,25 @@ class LostEnd(unittest.TestCase):
                    c.status(3).get('standing') == 'voter')
             c.must('-o', 'json', 'status', '--converged', timeout_ms=60000)
 
-    def test_PS_14_a_single_node_starts_with_a_truncated_log_and_reports_it(self):
+    def test_PS_14_a_single_node_starts_only_after_that_loss_is_accepted(self):
         with members.Members(1) as c:
             c.found()
+            client = self.enterContext(raftcs.Client({'client.endpoints': c.endpoints(),
+                                                      'client.session_timeout_ms': 600_000}))
+            client.wait_connected(60)
             self.put_keys(c)
+            issued = c.status(1)['commit']
+            self.assertGreater(c.status(1)['sessions'], 0)
+            client.close(keep_session=True)
             c.servers[1].stop()
             path = self.cut(c.data(1), 0.5)
+            before = sorted(os.listdir(c.data(1))), os.path.getsize(path)
+            accept_loss(c.servers[1])
+            self.assertEqual((sorted(os.listdir(c.data(1))), os.path.getsize(path)), before)
             c.servers[1].start()
+            c.leader()
+            self.assertGreater(c.status(1)['first_index'], issued)
+            self.assertEqual(c.status(1)['sessions'], 0)
             c.servers[1].says(path, 'the last good entry is', 'may be missing')
             self.assertIn(path, c.status(1)['health'])
             missing = self.missing(c)
@@ -78,6 +102,9 @@ class LostEnd(unittest.TestCase):
             c.servers[1].start()
             self.assertEqual(self.missing(c), [])
             self.assertEqual(c.status(1)['health'], 'ok')
+            c.servers[1].stop()
+            self.cut(c.data(1), 0.9)
+            accept_loss(c.servers[1])  # the earlier value is still set
 
     def test_PS_14_an_initial_member_that_gained_peers_does_not_serve_alone(self):
         with members.Members(2) as c:

@@ -51,6 +51,10 @@ class Comparison(unittest.TestCase):
         c.wait('all name it', lambda: self.all_name([odd]))
         self.assertIn("in service 'sql'", c.status(odd)['health'])
         self.assertIn('member reseed', c.cli('explain').stdout)
+        c.servers[odd].stop()
+        c.servers[odd].start()
+        c.wait('the verdict', lambda: "in service 'sql'" in c.status(odd)['health'] and
+               c.status(odd)['leader'])
 
         c.must('member', 'reseed', odd)
         c.servers[odd].stop()

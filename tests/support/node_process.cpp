@@ -41,6 +41,8 @@ void NodeProcess::begin_node(raft::BootImage image, server::NodeEnvironment envi
   if (dir->healing() != nullptr) environment.healing = *dir->healing();
   if (const auto is_marked = storage::has_stale_feeds(disk, options.data_dir))
     environment.has_stale_feeds = *is_marked;
+  if (const auto divergence = storage::read_divergence(disk, options.data_dir))
+    environment.divergence = *divergence;
   if (auto known = server::read_known_libraries(disk, options.data_dir))
     options.known_libraries = std::move(*known);
   node =

@@ -10,6 +10,7 @@
 #include "server/core/info.hpp"
 #include "server/core/service_jobs.hpp"
 #include "server/core/table_jobs.hpp"
+#include "storage/divergence_mark.hpp"
 #include "storage/healing.hpp"
 #include "sys/memory_limit.hpp"
 #include "sys/process_stats.hpp"
@@ -48,6 +49,7 @@ struct NodeEnvironment {
   std::optional<storage::Healing> healing;  // DataDir::healing()
   Status lost_end;                          // told_lost_end(), in damage.hpp
   bool has_stale_feeds = false;             // storage/stale_feeds_mark.hpp
+  std::optional<storage::Divergence> divergence;  // recorded by an earlier process
   // Wall time minus Mono, for the log's timestamps. May be empty.
   std::function<DurationNs()> wall_offset_ns;
   std::function<sys::ProcessStats()> process_stats;  // may be empty

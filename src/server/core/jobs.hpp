@@ -15,15 +15,16 @@
 #include <vector>
 
 #include "base/deadline.hpp"
-#include "state_files/home.hpp"
 #include "net/server_sockets.hpp"
 #include "plugin/library.hpp"
 #include "raft/node.hpp"
 #include "rsm/idempotency_keys.hpp"
 #include "rsm/machine.hpp"
 #include "rsm/ops.hpp"
+#include "state_files/home.hpp"
 #include "storage/backup_format.hpp"
 #include "storage/data_dir.hpp"
+#include "storage/divergence_mark.hpp"
 #include "wire/check_codec.hpp"
 #include "wire/client_messages.hpp"
 #include "wire/offers_codec.hpp"
@@ -318,6 +319,9 @@ struct MarkReseed {  // the directory begins anew at its next start, or not
   bool on = true;
   uint64_t token = 0;  // of who waits
 };
+struct MarkDivergence {
+  std::optional<storage::Divergence> divergence;  // none: remove the marker
+};
 struct UnmarkStaleFeeds {};  // storage/stale_feeds_mark.hpp
 struct BackupRead {  // for a client (upkeep/backups.hpp)
   uint64_t token = 0;
@@ -357,7 +361,7 @@ struct FilesSweep {  // of services that are not there any more; also closes all
 };
 using SnapshotJob =
     std::variant<SnapshotWrite, SnapshotReadChunk, SnapshotWriteChunk, ScrubRead, MarkReseed,
-                 BackupRead, FilesRead, FilesScrub, FilesSweep, UnmarkStaleFeeds>;
+                 BackupRead, FilesRead, FilesScrub, FilesSweep, UnmarkStaleFeeds, MarkDivergence>;
 
 struct SnapshotWritten {
   Status status;
@@ -390,6 +394,9 @@ struct ReseedMarked {
   Status status;
   MarkReseed job;
 };
+struct DivergenceMarked {
+  Status status;
+};
 struct StaleFeedsUnmarked {
   Status status;
 };
@@ -417,8 +424,8 @@ struct FilesScrubbed {
 struct FilesSwept {
   bool has_trash = false;  // more than one job may delete
 };
-using SnapshotDone =
-    std::variant<SnapshotWritten, SnapshotChunkRead, SnapshotChunkWritten, Scrubbed, ReseedMarked,
-                 BackupPart, FilesWereRead, FilesScrubbed, FilesSwept, StaleFeedsUnmarked>;
+using SnapshotDone = std::variant<SnapshotWritten, SnapshotChunkRead, SnapshotChunkWritten,
+                                  Scrubbed, ReseedMarked, BackupPart, FilesWereRead, FilesScrubbed,
+                                  FilesSwept, StaleFeedsUnmarked, DivergenceMarked>;
 
 }  // namespace raftcs::server

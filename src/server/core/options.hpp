@@ -79,7 +79,6 @@ struct Options {
   bool witness = false;                // for an empty directory; `cluster` decides for its members
   std::string restore;                 // a backup or archive to restore into an empty directory
   config::Moment restore_until;        // the point in the archive; by default its end
-  bool restore_pauses_timers = false;
   Import import;
 
   SecurityFiles security;
@@ -96,6 +95,7 @@ struct Options {
   bool direct_io = true;
   uint64_t disk_reserve_bytes = 32 << 20;  // below this much free space commands are refused
   bool heal_damage = true;  // recover corrupt data from other members; false: refuse to start
+  std::string accepted_loss;  // names the truncation that a single node may start with
   uint64_t scrub_bytes_per_second = 1 << 20;         // the read rate of scrubbing; 0 disables it
   DurationNs scrub_period_ns = 3600 * kNsPerSecond;  // the interval between scrub passes
   bool reseed = false;                  // treat the data as corrupt; for a node that has diverged

@@ -82,11 +82,18 @@ void ServiceReplica::reset(const rsm::Beginning& from) {
   backlog_failure_ = Status::ok();
   backlog_.drop_through(from.at);
   add_to_backlog(from.work);
-  condemned_at_ = executed_to_ = {};
+  set_condemned({});
+  executed_to_ = {};
   pruned_ = {};
   backlog_memory_bytes_ = 0;  // the job also lets the files of the old backlog be deleted
   node_.edit(Owner<ServiceReplica>()).digests.erase(service_);
   restore({backlog_.last(), node_.now}, has_fault);
+}
+
+// A verdict from before the node's start lasts until a reseed (upkeep/comparison.cpp).
+void ServiceReplica::set_condemned(Index at) {
+  const auto& inherited = node_.environment.divergence;
+  condemned_at_ = inherited && inherited->service == service_.value ? inherited->index : at;
 }
 
 void ServiceReplica::enter(Phase next_phase) {

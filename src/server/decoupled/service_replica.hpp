@@ -64,7 +64,7 @@ class ServiceReplica {
 
   void dissent_received(NodeId from, const wire::PeerDissent& dissent);
   // A majority has another digest of the state at this index; 0: it has not.
-  void set_condemned(Index at) { condemned_at_ = at; }
+  void set_condemned(Index at);
 
   void began_serving();
   void followers_caught_up() { follower_throttle_.saved(); }

@@ -70,6 +70,11 @@ bool ApplyWatch::stands() const {
   return !refused_.service.empty();
 }
 
+void ApplyWatch::halt_until_restart(const Status& cause) {
+  halt_ = {cause.code(), cause.text() + ". After the repair, restart this node"};
+  halt_at_ = refused_.entry;
+}
+
 // Requires: the lock is held.
 const storage::NotedCall* ApplyWatch::place() const {
   const storage::NotedCall& call = refused_.entry || !call_in_progress_ ? refused_ : now_;
@@ -103,6 +108,7 @@ Status ApplyWatch::begins(const rsm::CallPlace& place) {
   if (!skips_.empty() && rsm::can_be_skipped(place.function) &&
       skips_.contains({place.entry, std::string(place.service)}))
     return {rsm::kCallSkipped, ""};
+  if (!halt_.is_ok() && place.entry >= halt_at_) return halt_;
   {
     // Fast path: queries are frequent, and consecutive ones have the same CallPlace.
     const std::lock_guard lock(mutex_);

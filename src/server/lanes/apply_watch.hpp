@@ -54,6 +54,9 @@ class ApplyWatch final : public rsm::TypeSource, public CallWatch, private rsm::
 
   // Whether the node has halted at a call, because it failed or crashed the process too often.
   bool stands() const;
+  // Refuses that call and all later ones, even if the plugin is replaced. Requires: no other thread
+  // uses this object yet.
+  void halt_until_restart(const Status& cause);
 
   Index last_skipped() const { return skips_.empty() ? Index() : skips_.rbegin()->first; }
 
@@ -87,6 +90,8 @@ class ApplyWatch final : public rsm::TypeSource, public CallWatch, private rsm::
   storage::CallNote note_;
   storage::History history_;
   storage::Skips skips_;      // as read at startup
+  Status halt_;               // if not OK, the result of all calls from `halt_at_` on
+  Index halt_at_;
   mutable std::mutex mutex_;  // guards the fields below
   PluginTrials trials_;
   storage::NotedCall now_;

@@ -29,6 +29,8 @@ SnapshotDone SnapshotLane::run(SnapshotJob& job, const std::function<bool()>& ca
     return Scrubbed{dir_.scrub(scrub->target, scrub->bytes)};
   if (auto* mark = std::get_if<MarkReseed>(&job))
     return ReseedMarked{dir_.mark_reseed(mark->on), *mark};
+  if (auto* mark = std::get_if<MarkDivergence>(&job))
+    return DivergenceMarked{storage::write_divergence(fs_, directory_, mark->divergence)};
   if (std::holds_alternative<UnmarkStaleFeeds>(job))
     return StaleFeedsUnmarked{storage::unmark_stale_feeds(fs_, directory_)};
   if (auto* part = std::get_if<BackupRead>(&job)) return backups_.read(*part);

@@ -7,6 +7,7 @@
 
 #include "base/byte_io.hpp"
 #include "base/crc32c.hpp"
+#include "rsm/ops.hpp"
 #include "server/core/engine_plan.hpp"
 #include "server/core/library_record.hpp"
 #include "server/recovery/probe_types.hpp"
@@ -59,12 +60,22 @@ Status unmark(sys::FileSystem& fs, const std::string& directory) {
   return fs.sync_directory(directory);
 }
 
+Status unmark_all(sys::FileSystem& fs, const std::string& directory, bool pauses_timers) {
+  if (pauses_timers) {
+    RCS_TRY(fs.remove(storage::join_path(directory, kPauseTimersName)));
+    RCS_TRY(fs.sync_directory(directory));
+  }
+  return unmark(fs, directory);
+}
+
 // Later entries without operations keep the marker valid: a node that has been halted since its
 // first start has still logged its leadership and its address.
 bool is_due(const Mark& mark, const storage::Identity& identity, const raft::BootImage& image) {
-  if (mark.cluster != identity.cluster || image.entries.empty() ||
-      image.entries.back().index < mark.last)
-    return false;
+  const Index covered = image.snapshot ? image.snapshot->index : Index();
+  // A truncated log may have no entry after its snapshot.
+  const bool has_last =
+      image.entries.empty() ? covered == mark.last : image.entries.back().index >= mark.last;
+  if (mark.cluster != identity.cluster || !has_last) return false;
   return is_alone(last_membership(image), identity.node) &&
          std::none_of(image.entries.begin(), image.entries.end(), [&](const raft::Entry& e) {
            return e.index > mark.last && e.type == raft::EntryType::ops;
@@ -86,6 +97,21 @@ Status bring_up(storage::DataDir& dir, const raft::BootImage& image, rsm::Machin
     out.clear();
   }
   return Status::ok();
+}
+
+// Sessions are still open only after a truncation. Their clients may rely on lost commands, such as
+// the acquisition of a lock. The entry is not logged, because the snapshot replaces the log.
+Status end_sessions(rsm::Machine* machine) {
+  rsm::OpsWriter ops;
+  for (const rsm::SessionInfo& session : machine->sessions())
+    ops.add(rsm::CloseSession{session.num});
+  if (ops.empty()) return Status::ok();
+  rsm::ApplyOutput out;
+  const Status ended = machine->apply({machine->applied().next(), machine->applied_term(),
+                                       raft::EntryType::ops, machine->time(), ops.take()},
+                                      &out);
+  if (ended.is_ok()) return ended;
+  return {RAFTCS_ERR_PLUGIN_LOAD, "ending the sessions: " + ended.text()};  // it cannot be skipped
 }
 
 // Writes a snapshot that replaces the log and the previous snapshot.
@@ -176,12 +202,14 @@ Index index_jump_target(Index last, int64_t wall_ms) {
 
 Status leap_if_marked(sys::FileSystem& fs, const std::string& directory, storage::DataDir& dir,
                       rsm::TypeSource& types, int64_t wall_ms, raft::BootImage* image,
-                      std::vector<std::string>* notes, bool pauses_timers) {
+                      std::vector<std::string>* notes) {
   const std::string path = storage::join_path(directory, kLeapName);
   RCS_ASSIGN(there, fs.exists(path));
   if (!there) return Status::ok();
   RCS_ASSIGN(mark, read_mark(fs, path));
-  if (!mark || !is_due(*mark, dir.identity(), *image)) return unmark(fs, directory);
+  RCS_ASSIGN(pauses_timers, fs.exists(storage::join_path(directory, kPauseTimersName)));
+  if (!mark || !is_due(*mark, dir.identity(), *image))
+    return unmark_all(fs, directory, pauses_timers);
   // The jump derives the ids of change feeds from its target. If the clock is unset or behind the
   // log, each restore of a backup has the same target. And the node may run after a failed jump.
   RCS_TRY(storage::mark_stale_feeds(fs, directory));
@@ -190,6 +218,7 @@ Status leap_if_marked(sys::FileSystem& fs, const std::string& directory, storage
   rsm::Machine machine(probes, {});
   RCS_TRY(bring_up(dir, *image, &machine)
               .with_context("applying the services' backlogs for the new cluster"));
+  RCS_TRY(end_sessions(&machine));
   RCS_ASSIGN(engines, engine_services(fs, directory, types, machine));
   const auto unaware =
       machine.leap(index_jump_target(machine.applied(), wall_ms), engines.unchanged);
@@ -212,9 +241,9 @@ Status leap_if_marked(sys::FileSystem& fs, const std::string& directory, storage
     notes->push_back(
         "service '" + s.name + "' (" + s.type +
         ") does not support index jumps: it may reissue numbers that the old cluster issued");
-  notes->push_back("the log of the new cluster begins at entry " + to_string(snapshot->index) +
-                   ", above all of the old one");
-  return unmark(fs, directory);
+  notes->push_back("the log now begins at entry " + to_string(snapshot->index) +
+                   ", above all earlier ones");
+  return unmark_all(fs, directory, pauses_timers);
 }
 
 }  // namespace raftcs::server

@@ -6,6 +6,8 @@
 // on its first start the new cluster applies the whole log and replaces it with a snapshot at a
 // much higher index, where the log then starts. Any release can start from that snapshot.
 //
+// A single node that has lost the end of its log jumps for the same reason (start/damage.hpp).
+//
 // Invariant: the jump happens once, before the node runs. Creating the cluster leaves a marker that
 // identifies it and its last entry. The snapshot is the commit point: it changes the last entry,
 // which invalidates the marker. So does any other entry that may have been acknowledged to a
@@ -21,6 +23,7 @@
 namespace raftcs::server {
 
 constexpr char kLeapName[] = "leap";
+constexpr char kPauseTimersName[] = "pause-timers";  // an empty file: the jump pauses all timers
 
 // Writes the marker durably. Requires: the caller has locked the directory.
 Status mark_leap(sys::FileSystem& fs, const std::string& directory, const Uuid& cluster,
@@ -34,6 +37,6 @@ Index index_jump_target(Index last, int64_t wall_ms);
 // fails at an entry. In these cases nothing has changed, and a later start tries again.
 Status leap_if_marked(sys::FileSystem& fs, const std::string& directory, storage::DataDir& dir,
                       rsm::TypeSource& types, int64_t wall_ms, raft::BootImage* image,
-                      std::vector<std::string>* notes, bool pauses_timers = false);
+                      std::vector<std::string>* notes);
 
 }  // namespace raftcs::server

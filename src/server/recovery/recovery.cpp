@@ -8,6 +8,7 @@
 #include "rsm/snapshot.hpp"
 #include "server/core/admin_json.hpp"
 #include "server/recovery/index_jump.hpp"
+#include "storage/divergence_mark.hpp"
 #include "storage/healing.hpp"
 #include "storage/identity_file.hpp"
 #include "storage/record.hpp"
@@ -130,10 +131,12 @@ Result<Recovery> force_new_cluster(sys::FileSystem& fs, const std::string& path,
   RCS_ASSIGN(sessions, sessions_of(*dir, image));
   r.sessions = std::move(sessions);
   RCS_ASSIGN(marked, storage::is_marked_for_reseed(fs, path));
-  r.marked = marked;
+  RCS_ASSIGN(divergence, storage::read_divergence(fs, path));
+  r.marked = marked || divergence.has_value();
   if (!confirmed) return r;
 
   RCS_TRY(dir->mark_reseed(false));
+  RCS_TRY(storage::write_divergence(fs, path, std::nullopt));
   storage::Identity fresh = r.identity;
   fresh.cluster = r.new_cluster = random.uuid();
   const Term term = std::max(image.hard_state.term, r.term).next();

@@ -33,7 +33,7 @@ struct Recovery {
   Index last;
   Index snapshot;
   Index new_last;
-  bool marked = false;               // it was to begin anew at its next start
+  bool marked = false;               // it has diverged, or was to be reseeded at its next start
   raft::Membership membership;       // as it was: the last in the log, committed or not
   std::vector<SessionNum> sessions;  // that may be open, and are ended
 };

@@ -150,6 +150,7 @@ Result<size_t> fill_directory(sys::FileSystem& fs, const Options& options, Sourc
   closing.sessions = sessions.list();
   const storage::WriteBatch end = closing_entries(closing, self, term.next(), time);
   RCS_TRY(dir->write(end));
+  RCS_TRY(storage::write_new_file(fs, storage::join_path(options.data_dir, kPauseTimersName), {}));
   RCS_TRY(mark_leap(fs, options.data_dir, identity.cluster, end.append.back().index));
   return closing.sessions.size();
 }

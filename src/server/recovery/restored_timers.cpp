@@ -17,7 +17,7 @@ Status review_restored_timers(rsm::Machine* machine, int64_t wall_ms, bool pause
     if (pauses) RCS_TRY(machine->put_table_row(num, tables::kTimersPausedKey, ""));
     const store::Tree tree = pinned->tree();
     const uint64_t count = tables::count_timers(tree);
-    if (count == 0) continue;
+    if (count == 0 && !pauses) continue;
     const std::string& name = std::ranges::find(services, num, &rsm::ServiceInfo::num)->name;
     const tables::Clocks now{
         .cluster_ms = machine->time().ns / kNsPerMs + store::ImportState::of(tree).clock_offset_ms,
@@ -26,14 +26,12 @@ Status review_restored_timers(rsm::Machine* machine, int64_t wall_ms, bool pause
                        " timers, of which " +
                        std::to_string(tables::count_overdue_timers(tree, now)) + " are overdue. ";
     if (pauses || tables::are_timers_paused(tree))
-      note += "They are paused until: raftcs timer resume " + name;
+      note += "They are paused, and so are new ones. Check 'raftcs timer list " + name +
+              "', and then run: raftcs timer resume " + name;
     else
-      note += "They run from now on; a restore with --pause-timers prevents that";
+      note += "They run from now on";
     notes->push_back(std::move(note));
   }
-  if (pauses && machine->level() < rsm::kLevelPausedTimers)
-    notes->emplace_back(
-        "a leader of release 0.5 would run paused timers, so add only members of this release");
   return Status::ok();
 }
 

@@ -155,14 +155,17 @@ Status reseed(sys::FileSystem& fs, const Options& options, sys::RandomSource& ra
 Result<std::unique_ptr<storage::DataDir>> make_and_open(sys::FileSystem& fs, const Options& options,
                                                         sys::RandomSource& random,
                                                         std::vector<std::string>* notes,
-                                                        bool accept_shortened = false) {
+                                                        bool has_no_peers = false) {
   RCS_ASSIGN(made, storage::DataDir::is_initialised(fs, options.data_dir));
   if (!made) RCS_TRY(make(fs, options, random).with_context("creating the data directory"));
   storage::Options storage_options;
   storage_options.segment_bytes = options.segment_bytes;
   storage_options.direct_io = options.direct_io;
   storage_options.reserve_bytes = options.disk_reserve_bytes;
-  storage_options.accept_shortened = accept_shortened;
+  if (has_no_peers)
+    storage_options.accept_shortened = [&fs, &options](const Status& damage, Index last) {
+      return accept_lost_end(fs, options, damage, last);
+    };
   storage_options.image_bytes_max = options.bounds.apply_window_bytes;
   storage_options.gives_covered = options.has_directories || options.absent_bytes > 0u;
   storage_options.bounds = options.storage_bounds;

@@ -4,8 +4,10 @@
 #include <algorithm>
 
 #include "raft/membership.hpp"
+#include "server/recovery/index_jump.hpp"
 #include "server/start/bootstrap.hpp"
 #include "storage/healing.hpp"
+#include "storage/identity_file.hpp"
 #include "storage/salvage.hpp"
 #include "storage/shared_mark.hpp"
 
@@ -87,7 +89,6 @@ Status heal_or_refuse(sys::FileSystem& fs, const Options& options, sys::RandomSo
 }
 
 bool goes_on_alone(sys::FileSystem& fs, const Options& options) {
-  if (!options.heal_damage) return false;
   const auto shared = storage::is_shared(fs, options.data_dir);
   const auto salvage = storage::salvage_directory(fs, options.data_dir);
   return shared && !*shared && salvage && salvage->identity &&
@@ -95,13 +96,28 @@ bool goes_on_alone(sys::FileSystem& fs, const Options& options) {
          !others_are_there(options, *salvage);
 }
 
+Status accept_lost_end(sys::FileSystem& fs, const Options& options, const Status& damage,
+                       Index last) {
+  RCS_ASSIGN(identity, storage::read_identity(fs, options.data_dir));
+  // After the jump the log ends at a higher index, so no later loss has this name.
+  const std::string loss = identity.incarnation.hex().substr(0, 8) + "-" + to_string(last);
+  if (options.accepted_loss == loss) return mark_leap(fs, options.data_dir, identity.cluster, last);
+  return {RAFTCS_ERR_BAD_STATE,
+          "the log is truncated: " + damage.text() + ". Acknowledged commands after entry " +
+              to_string(last) +
+              " may be missing, and no other member has them, so nothing was changed. Put back the "
+              "complete file, or restore a backup that has more. To continue without those "
+              "commands, start with storage.accept_loss=" +
+              loss};
+}
+
 Status told_lost_end(const storage::DataDir& dir) {
   const Status shortened = dir.shortened();
   if (shortened.is_ok()) return shortened;
   return {shortened.code(),
           "the log is truncated: " + shortened.text() +
-              ". This node is the only member and continues with the remaining entries; anything "
-              "stored after that entry may be missing, acknowledged or not"};
+              ". As storage.accept_loss allows, this node continues with the remaining entries; "
+              "anything stored after that entry may be missing, acknowledged or not"};
 }
 
 }  // namespace raftcs::server

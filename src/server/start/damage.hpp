@@ -6,7 +6,8 @@
 // the text says what is damaged and what to do.
 //
 // A log that has lost its end, and is good as far as it goes, is the exception: a node that has
-// never had other members starts with it, and says so as long as it runs.
+// never had other members starts with it once the operator has accepted that very loss. Its log
+// index then jumps (recovery/index_jump.hpp), and it reports the loss as long as it runs.
 #pragma once
 
 #include <string>
@@ -24,6 +25,10 @@ Status heal_or_refuse(sys::FileSystem& fs, const Options& options, sys::RandomSo
 
 // Is there nobody else who could have what this node has lost?
 bool goes_on_alone(sys::FileSystem& fs, const Options& options);
+// Decides whether such a node starts with a log that ends at `last`, and if so schedules the jump.
+// Requires: the directory is locked, and the log has not been repaired yet.
+Status accept_lost_end(sys::FileSystem& fs, const Options& options, const Status& damage,
+                       Index last);
 // Not OK: what such a node says, on the log and in its health.
 Status told_lost_end(const storage::DataDir& dir);
 

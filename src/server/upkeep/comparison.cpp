@@ -16,6 +16,8 @@
 //  - The leader checks itself like any other member.
 //  - Hashes are cumulative: a mismatch persists at every later index until the node is re-seeded or
 //    gets a snapshot from the majority. So a lost check only delays detection by a second.
+//  - A verdict on this node is recorded, and after a restart only a reseed ends it. Equal hashes
+//    then prove nothing, because the digests that showed the divergence are gone.
 #include "server/upkeep/comparison.hpp"
 
 #include <algorithm>
@@ -42,6 +44,25 @@ void Comparison::send(NodeId to, const wire::PeerCheck& check) {
   node_.out.peer_frames.push_back({to, wire::encode_peer_check(envelope, check)});
 }
 
+void Comparison::resume_quarantine() {
+  if (!inherited_ || inherited_->service) return;  // ServiceReplica handles a single service
+  quarantine(inherited_->index);
+  node_.log_line(RAFTCS_LOG_ERROR, node_.why(Trouble::quarantined).text());
+  eligibility_.update();
+}
+
+void Comparison::record(const std::optional<storage::Divergence>& divergence) {
+  if (divergence ? recorded_ && recorded_->service == divergence->service : !recorded_) return;
+  recorded_ = divergence;
+  node_.out.snapshot.emplace_back(MarkDivergence{divergence});
+}
+
+void Comparison::marked(const Status& status) {
+  if (status.is_ok()) return;
+  node_.log_line(RAFTCS_LOG_ERROR, "cannot record whether this node has diverged: " +
+                                       status.text() + ". Reseed it when you restart it");
+}
+
 void Comparison::lost() {
   check_.reset();
   equal_.reset();
@@ -51,6 +72,8 @@ void Comparison::lost() {
 void Comparison::forget() {
   verdict_ = {};
   asked_ = {};
+  inherited_.reset();
+  record(std::nullopt);
   node_.edit(Owner<Comparison>()).out_of_service.clear();
   condemn_service({}, {});
   node_.set(Trouble::quarantined);
@@ -187,9 +210,10 @@ void Comparison::conclude(CheckVerdict verdict, Mono now) {
   take_verdict(verdict, now);
 }
 
-// Returns whether a check is needed even though nothing was applied: a plugin file is on trial, or
-// a decoupled replica may reach its mark at any time.
+// Returns whether a check is needed even though nothing was applied: a plugin file is on trial, a
+// decoupled replica may reach its mark at any time, or a diverged member may have restarted.
 bool Comparison::is_awaited() const {
+  if (verdict_.decided && !verdict_.wrong.empty()) return true;
   const CallWatch* calls = node_.environment.calls;
   return !node_.digests.empty() || (calls != nullptr && calls->any_on_trial()) ||
          std::any_of(
@@ -250,24 +274,35 @@ void Comparison::take_verdict(const CheckVerdict& verdict, Mono now) {
   } else if (!is_named && may_clear) {
     condemn_service({}, {});
   }
-  const bool me = is_named && !verdict.service;
-  if (me == node_.has(Trouble::quarantined) || (!me && !may_clear)) return;
+  const bool stays = !may_clear || (inherited_ && !inherited_->service);
+  const bool me = (is_named && !verdict.service) || (stays && node_.has(Trouble::quarantined));
+  // The leader goes on naming a member until it replies, even one that has been reseeded.
+  if (is_named && answered_.index >= verdict.index) {
+    const bool is_whole = me || (inherited_ && inherited_->service != verdict.service.value);
+    record({{verdict.index, is_whole ? std::nullopt : std::optional(verdict.service.value)}});
+  } else if (!is_named && may_clear) {
+    record(inherited_);
+  }
+  if (me == node_.has(Trouble::quarantined)) return;
   node_.set(Trouble::quarantined);
-  if (me)
-    node_.set(Trouble::quarantined,
-              {RAFTCS_ERR_CORRUPT,
-               "the state of this node has diverged from the majority's" + at +
-                   "; it votes and stores entries, but serves no clients and leads only if no "
-                   "other member can. Compare 'raftcs plugin list --here' of the nodes, then "
-                   "'raftcs member reseed " +
-                   to_string(node_.identity.node) +
-                   "' and restart it, or start it once with storage.reseed=true, to get its "
-                   "data from the others"});
+  if (me) quarantine(verdict.index);
   eligibility_.update();
   node_.update_health();
   if (!me) return;
   node_.raft.step_down(now);
   transfer_.look_again(now);  // in case it must lead again
+}
+
+void Comparison::quarantine(Index at) {
+  node_.set(Trouble::quarantined,
+            {RAFTCS_ERR_CORRUPT,
+             "the state of this node has diverged from the majority's at index " + to_string(at) +
+                 "; it votes and stores entries, but serves no clients and leads only if no "
+                 "other member can. Compare 'raftcs plugin list --here' of the nodes, then "
+                 "'raftcs member reseed " +
+                 to_string(node_.identity.node) +
+                 "' and restart it, or start it once with storage.reseed=true, to get its "
+                 "data from the others"});
 }
 
 // Reports divergence without a majority. This is the worst case: replies depend on the member.

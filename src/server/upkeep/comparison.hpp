@@ -18,6 +18,8 @@ class Comparison {
   Comparison(NodeState& node, Eligibility& eligibility, LeadershipTransfer& transfer)
       : node_(node), eligibility_(eligibility), transfer_(transfer) {}
 
+  void resume_quarantine();  // at startup, if an earlier process was quarantined
+  void marked(const Status& status);
   void began(Mono now);  // this node has started serving as leader
   void lost();
   // Discards the verdicts on this node's state, which came from a leader with another history.
@@ -45,6 +47,8 @@ class Comparison {
   void are_equal(const wire::ReplicaHash& states);
   std::string in_service(const CheckVerdict& verdict) const;
   void take_verdict(const CheckVerdict& verdict, Mono now);
+  void quarantine(Index at);
+  void record(const std::optional<storage::Divergence>& divergence);
   void report_undecided_divergence(const CheckVerdict& verdict);
 
   NodeState& node_;
@@ -59,6 +63,9 @@ class Comparison {
   wire::ReplicaHash answered_;              // this node's latest reply
   std::optional<wire::ReplicaHash> equal_;  // leader: the hash agreed in the last check
   CheckVerdict verdict_;                    // the leader's latest verdict
+  // The verdict on this node from before its start, which no comparison clears.
+  std::optional<storage::Divergence> inherited_ = node_.environment.divergence;
+  std::optional<storage::Divergence> recorded_ = inherited_;  // in the data directory
 };
 
 }  // namespace raftcs::server

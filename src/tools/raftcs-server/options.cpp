@@ -104,7 +104,7 @@ bool parse_command_line(int argc, char** argv, ServerOptions& options, int& exit
   bool witness = false;
   app.add_flag("--witness", witness, "run as a witness, which votes but stores no data");
   bool pauses_timers = false;
-  app.add_flag("--pause-timers", pauses_timers, "with --restore: pause table services' timers");
+  app.add_flag("--pause-timers", pauses_timers, "the default: a restore pauses all timers");
   bool version = false;
   app.add_flag("--version", version, "print the version");
   try {

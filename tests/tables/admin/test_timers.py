@@ -52,21 +52,42 @@ class Timers(unittest.TestCase):
         self.cluster.await_log("timer 'behind' failed")
         self.cluster.await_log("timer 'refused' was refused with code 7")
 
-    def test_late_timers_are_a_fault_and_a_restore_can_pause_them(self):
+    def test_late_timers_are_a_fault_and_a_restore_pauses_them(self):
         cluster, backup = self.cluster, Path(self.cluster.folder, 'backup')
         self.service.remind('behind', 0)
         self.service.remind('lease', HOUR_MS)
         cluster.must('backup', backup)
         with Desk() as restored:
-            service = restored.begin(desk(), '--restore', backup, '--pause-timers')
+            service = restored.begin(desk(), '--restore', backup)
             restored.await_log("'desk' has 2 timers, of which 1 are overdue. They are paused")
+            restored.await_log('raftcs timer resume desk')
+            restored.await_fault('timers_paused')
             before = service.history()
             cluster.await_fault('timers_late')
             service.write('commands run')
             self.assertEqual(service.history(), before)
+            restored.must('timer', 'resume', 'desk')
+            restored.wait('the timer', lambda: service.history() != before)
         self.assertIn('raftcs timer list desk', cluster.cli('explain').stdout)
         cluster.must('timer', 'cancel', 'desk', 'behind')
         cluster.await_fault(None)
+
+    def test_a_restore_that_is_finished_by_a_later_start_pauses_a_service_without_timers(self):
+        backup = Path(self.cluster.folder, 'backup')
+        self.cluster.must('kv', 'put', 'needs', 'its plugin')
+        self.cluster.must('backup', backup)
+        with Desk() as restored:
+            plugin = restored.folder_of(1) / 'kv.so'
+            away = plugin.rename(Path(restored.folder, 'kv.so'))
+            self.assertEqual(restored.server(1, '--restore', backup).launch().process.wait(60), 1)
+            away.rename(plugin)
+            restored.begin(desk())
+            restored.await_log('raftcs timer resume desk')
+            restored.await_fault('timers_paused')
+            restored.must('timer', 'resume', 'desk')
+            restored.servers[1].stop()
+            restored.begin(desk(), '--restore', backup, '--pause-timers')
+            self.assertFalse(restored.timers()['paused'])
 
 
 if __name__ == '__main__':

@@ -210,6 +210,8 @@ class Faults(Case):
         cluster.install(2, 'app.run', app(1))
         cluster.servers[2] = cluster.server(2, '--restore', backup).start()
         cluster.in_cluster = {2}
+        cluster.await_fault(2, 'timers_paused')
+        cluster.must('timer', 'resume', 'app')
         self.assertIn(f'accept app {digest(app(1))[:12]}', cluster.await_fault(2, 'code_revived'))
         cluster.must('deployment', 'accept', 'app', digest(app(1)))
         cluster.wait('the end of the warning', lambda: cluster.fault(2, 'app') is None)

@@ -39,7 +39,7 @@ class ExtentTest : public OnSimDisk {
   }
   Result<std::unique_ptr<DataDir>> open_on(SimDisk& disk, bool accept = false) {
     Options options = options_;
-    options.accept_shortened = accept;
+    if (accept) options.accept_shortened = [](const Status&, Index) { return Status::ok(); };
     return DataDir::open(disk, kPath, options, nullptr);
   }
   // Truncates the last segment to every `stride`th length below its end. Counts the cuts in `cuts`.

@@ -30,8 +30,8 @@ void explain(const Json& r, After after) {
                 " sessions: they end, and their clients are refused; the outcome of their "
                 "unanswered commands stays unknown\n" +
                 (r.value("reseed", false)
-                     ? "marked:  a reseed is pending (member reseed), so its data may be wrong. "
-                       "Use another survivor if there is one; --yes cancels the reseed\n"
+                     ? "marked:  it has diverged or a reseed is pending, so its data may be wrong. "
+                       "Use another survivor if there is one; --yes removes the mark\n"
                      : ""),
             after);
 }

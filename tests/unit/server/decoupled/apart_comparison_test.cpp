@@ -142,7 +142,7 @@ TEST_F(ApartComparison, AnEarlierAgreementDoesNotClearADivergence) {
     EXPECT_EQ(line.find("agree again"), std::string::npos) << line;
 }
 
-TEST_F(ApartComparison, ADivergenceClearsWhenTheStateMatchesAgain) {
+TEST_F(ApartComparison, ADivergenceOutlastsARestartUntilItsMarkerIsRemoved) {
   found(16);
   stores_wrongly = {follower()};
   say("odd");
@@ -152,6 +152,15 @@ TEST_F(ApartComparison, ADivergenceClearsWhenTheStateMatchesAgain) {
   stores_wrongly = {};
   c().kill(follower());
   c().start(follower());  // without a checkpoint, it replays all commands
+  for (int i = 0; i < 60; ++i) ASSERT_FALSE(is_answered(follower()));
+  say("a", 20);
+  c().run(3 * kNsPerSecond);
+  EXPECT_FALSE(is_answered(follower()));
+  EXPECT_NE(health(follower()).find("in service 'apart'"), std::string::npos) << health(follower());
+  EXPECT_FALSE(status(follower())["divergence"]["quarantined"]);
+  c().kill(follower());
+  ASSERT_TRUE(c().disk(follower()).remove("/data/diverged").is_ok());
+  c().start(follower());
   c().run(5 * kNsPerSecond);
   say("a", 20);
   c().run(3 * kNsPerSecond);

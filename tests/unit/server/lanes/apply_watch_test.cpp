@@ -8,6 +8,7 @@
 #include "rsm/ops.hpp"
 #include "server/lanes/apply_lane.hpp"
 #include "sim/ledger_machine.hpp"
+#include "support/accept_loss.hpp"
 #include "support/node_harness.hpp"
 #include "support/sim_disk.hpp"
 
@@ -166,6 +167,18 @@ TEST_F(ApplyWatchTest, TheCallThatCrashedTheProcessIsReported) {
   ASSERT_TRUE(calls().begins(place("apply", 4)).is_ok()) << "it is tried once more";
   start();
   EXPECT_NE(watch_->last_end().find("2 times in a row"), std::string::npos);
+}
+
+// Otherwise a restored node would serve without its index jump, and run its timers.
+TEST_F(ApplyWatchTest, ACallThatFailedTheIndexJumpRunsOnlyAfterARestart) {
+  ASSERT_TRUE(calls().begins(place("apply", 3)).is_ok());
+  ends(RAFTCS_ERR_PLUGIN_FAILED);
+  watch_->halt_until_restart({RAFTCS_ERR_PLUGIN_FAILED, "it failed"});
+  types_.file = 2;
+  EXPECT_EQ(apply(1, 5).applied, Index(2));
+  EXPECT_EQ(watch_->way_past(), "raftcs service skip talker 3");
+  start();
+  EXPECT_TRUE(apply(1, 5).halted.is_ok());
 }
 
 TEST_F(ApplyWatchTest, ACallIsNotRetriedAfterTwoCrashes) {
@@ -365,13 +378,13 @@ TEST(ApplyWatchOfOne, AShortenedLogHasNoHistory) {
     client.command(1, i);
     cluster.run(5 * kNsPerMs);
   }
-  const size_t before = cluster.disk(1).contents("/data/history")->size();
+  ASSERT_TRUE(*cluster.disk(1).exists("/data/history"));
   cluster.kill(1);
   ASSERT_TRUE(cluster.disk(1).cut("/data/log-0000000000000001", 10 * 512));
-  cluster.start(1);
-  ASSERT_NE(cluster.wait_for_leader(), 0u);
-  cluster.run(50 * kNsPerMs);
-  EXPECT_LT(cluster.disk(1).contents("/data/history")->size(), before);
+  test::accept_loss(cluster);
+  test::SeededRandom random(1);
+  ASSERT_TRUE(open_data_dir(cluster.disk(1), cluster.options(1), random, nullptr).is_ok());
+  EXPECT_FALSE(*cluster.disk(1).exists("/data/history"));
 }
 
 }  // namespace

@@ -10,6 +10,7 @@
 #include "raft/membership.hpp"
 #include "rsm/ops.hpp"
 #include "server/start/bootstrap.hpp"
+#include "storage/divergence_mark.hpp"
 #include "storage/healing.hpp"
 #include "storage/reseed_mark.hpp"
 #include "support/node_harness.hpp"
@@ -175,6 +176,14 @@ TEST_F(SurvivorTest, AMarkToBeginAnewGoesAndIsTold) {
   EXPECT_EQ((*dir)->healing(), nullptr);
   dir->reset();
   EXPECT_TRUE(look(disk_).alone);
+}
+
+TEST_F(SurvivorTest, ADivergenceIsReportedAndEndsWithTheOldCluster) {
+  ASSERT_TRUE(storage::write_divergence(disk_, kData, {{Index(2), std::nullopt}}).is_ok());
+  const auto done = force(disk_);
+  ASSERT_TRUE(done.is_ok()) << done.status().text();
+  EXPECT_TRUE(done->marked);
+  EXPECT_FALSE(*disk_.exists("/data/diverged"));
 }
 
 TEST_F(SurvivorTest, NoCrashLeavesAMarkOnANewCluster) {

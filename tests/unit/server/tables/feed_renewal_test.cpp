@@ -4,6 +4,7 @@
 #include "server/recovery/recovery.hpp"
 #include "server/start/bootstrap.hpp"
 #include "storage/record.hpp"
+#include "support/accept_loss.hpp"
 #include "support/node_harness.hpp"
 #include "tables/admin/tool_calls.hpp"
 
@@ -59,6 +60,7 @@ class FeedRenewalTest : public testing::Test {
     // Each write takes a sector or more, so this removes the last transaction at most.
     ASSERT_TRUE(cluster_.disk(1).cut("/data/" + storage::segment_name(last.segment),
                                      last.end - 2 * storage::kSectorBytes));
+    accept_loss(cluster_);
   }
   void cut_power(uint64_t seed) {
     Prng prng(seed);

@@ -99,6 +99,23 @@ TEST_F(DivergenceTest, AQuarantineOutlastsTheAgreementOfMembersThatRestarted) {
   EXPECT_FALSE(told(odd, "agree again"));
 }
 
+TEST_F(DivergenceTest, AQuarantineOutlastsRestartsAndPowerCuts) {
+  found(3);
+  work();
+  const uint64_t odd = follower();
+  c().lie(odd, 1);
+  work();
+  ASSERT_TRUE(c().admin(odd, "snapshot").status.is_ok());
+  for (uint64_t id = 1; id <= 3; ++id) c().kill(id);
+  Prng prng(1);
+  c().disk(odd).crash(prng);
+  for (uint64_t id = 1; id <= 3; ++id) c().start(id);
+  EXPECT_TRUE(status(odd)["divergence"]["quarantined"]);
+  EXPECT_NE(leader(), odd);
+  work();
+  EXPECT_TRUE(status(odd)["divergence"]["quarantined"]);
+}
+
 TEST_F(DivergenceTest, ALeaderThatDiffersStepsDown) {
   found(3);
   work();
@@ -202,6 +219,7 @@ TEST_F(DivergenceTest, ItIsRightAgainWhenReseeded) {
     EXPECT_EQ(wrong(id), json::array()) << id;
     EXPECT_EQ(status(id)["health"], "ok");
   }
+  EXPECT_FALSE(*c().disk(odd).exists("/data/diverged"));
 }
 
 }  // namespace

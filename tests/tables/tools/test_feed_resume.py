@@ -10,7 +10,7 @@ from pathlib import Path
 from rig.table_cluster import ROOT, support
 from test_tool_feed import Case, bank, select, start_bank
 
-from process.test_lost_end import current_segment
+from process.test_lost_end import accept_loss, current_segment
 
 RELEASES = [Path(each) for each in support.EARLIER_BUILDS
             if each and support.release_of(each)[1] == 10]
@@ -36,6 +36,7 @@ class Losses(Case):
         server.kill()
         self.assertEqual(current_segment(self.cluster.data(1))[0], path)
         os.truncate(path, end)
+        accept_loss(server)
 
 
 class LostTransactions(Losses):
@@ -116,7 +117,7 @@ class Rollback(Losses):
         self.cluster.found((1,))
         old = self.feed()['position']
         self.stop_and_lose(lambda: self.table('delete', 'accounts', 4))
-        self.cluster.servers[1].start()
+        del self.cluster.servers[1].start().arguments[-2:]  # 0.8 lacks storage.accept_loss
         renewed = self.feed()['position']
         self.assertNotEqual(feed_id(renewed), feed_id(old))
         self.assertEqual(self.cluster.status(1)['level'], 10)

@@ -66,12 +66,14 @@ bool ApplyLane::wants_plugins(const ApplyJob& job) {
          std::holds_alternative<ApplyFindOffers>(job);
 }
 
-ServicesTried try_services_in(const rsm::Machine& machine, ApplyTryServices&& job) {
+ServicesTried try_services_in(const rsm::Machine& machine, ApplyTryServices&& job,
+                              const std::function<Status(const rsm::CreateService&)>& check) {
   ServicesTried done;
   done.token = job.token;
   done.in_own_process = job.in_own_process;
   for (rsm::CreateService& op : job.wanted) {
     Status status = machine.try_service(&op, job.in_own_process);
+    if (status.is_ok() && check) status = check(op);
     done.tried.push_back({std::move(op), std::move(status)});
   }
   return done;

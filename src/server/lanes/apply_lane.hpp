@@ -18,7 +18,9 @@ namespace raftcs::server {
 
 // A snapshot that can be written concurrently with further calls.
 Result<std::shared_ptr<rsm::Snapshot>> take_concurrent_snapshot(rsm::Machine& machine);
-ServicesTried try_services_in(const rsm::Machine& machine, ApplyTryServices&& job);
+// `check` may refuse a service whose instance was created.
+ServicesTried try_services_in(const rsm::Machine& machine, ApplyTryServices&& job,
+                              const std::function<Status(const rsm::CreateService&)>& check = {});
 
 class ApplyLane {
  public:

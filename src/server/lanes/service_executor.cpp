@@ -8,6 +8,7 @@
 #include "base/check.hpp"
 #include "server/core/state_files.hpp"
 #include "server/lanes/apply_lane.hpp"
+#include "server/lanes/restart_trial.hpp"
 #include "state_files/directory_root.hpp"
 
 namespace raftcs::server {
@@ -398,7 +399,8 @@ bool ServiceExecutor::on(const ApplyFiles& job, ServiceDone* out) {
 }
 
 bool ServiceExecutor::on(ApplyTryServices& job, ServiceDone* out) {
-  out->services_tried.push_back(try_services_in(machine_, std::move(job)));
+  const auto check = [this](const rsm::CreateService& op) { return try_restart(home_, op); };
+  out->services_tried.push_back(try_services_in(machine_, std::move(job), check));
   if (home_.has_directory()) sweep_instances(out);
   return true;
 }

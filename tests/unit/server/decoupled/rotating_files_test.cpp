@@ -11,6 +11,27 @@ struct Decoupled : Machine {
   static constexpr raftcs_sm::Type kType{.id = "org.test.apart", .flags = RAFTCS_SM_ON_DISK};
 };
 
+// Stands for a service that an earlier release has created without a trial restart.
+struct CountsLaterStarts : CountsStarts {
+  static inline bool is_counting = false;
+  void begin() override {
+    if (is_counting) CountsStarts::begin();
+  }
+};
+
+struct InitialisesOnce : Rotating {
+  void begin() override {
+    if (!files().find("header")) files().open("header").write(0, "v1");
+  }
+};
+
+struct RefusesEmptySnapshots : InitialisesOnce {
+  std::unique_ptr<raftcs_sm::Snapshot> snapshot() override {
+    if (!files().find("next")) throw raftcs_sm::Error(RAFTCS_ERR_BUSY, "not yet");
+    return InitialisesOnce::snapshot();
+  }
+};
+
 class RotatingFilesTest : public MembershipTest {
  protected:
   template <class Machine>
@@ -76,11 +97,47 @@ TEST_F(RotatingFilesTest, MembersAgreeWheneverTheyRestartedOrJoined) {
   }
 }
 
+TEST_F(RotatingFilesTest, AServiceThatWritesInEachCreateIsNotCreated) {
+  begin<CountsStarts>(1);
+  EXPECT_EQ(call("1"), "no reply");
+  EXPECT_NE(lines_with(1, "a trial restart has failed"), 0u);
+  const Status created =
+      c().admin(1, "service_create", R"({"type":"org.test.apart","name":"other"})").status;
+  EXPECT_EQ(created.code(), RAFTCS_ERR_PLUGIN_LOAD);
+  EXPECT_NE(created.text().find("changed its state files in create"), std::string::npos)
+      << created.text();
+  EXPECT_EQ(c().admin(1, "services").json.find("org.test.apart"), std::string::npos);
+}
+
+TEST_F(RotatingFilesTest, CreateMayInitialiseANewService) {
+  begin<InitialisesOnce>(1);
+  EXPECT_EQ(call("1"), "0");
+  checkpoint(1);
+  restart(1);
+  EXPECT_TRUE(c().run_until([&] { return newest(1) == "log-0"; }, 10 * kNsPerSecond));
+}
+
+TEST_F(RotatingFilesTest, ARefusedSnapshotDoesNotFailTheCreation) {
+  begin<RefusesEmptySnapshots>(1);
+  EXPECT_EQ(call("1"), "0");
+}
+
+TEST_F(RotatingFilesTest, AStoredServiceThatWritesInCreateStillOpensFromTheLog) {
+  CountsLaterStarts::is_counting = false;
+  begin<CountsLaterStarts>(1);
+  EXPECT_EQ(call("1"), "0");
+  CountsLaterStarts::is_counting = true;
+  restart(1);
+  EXPECT_TRUE(c().run_until([&] { return newest(1) == "log-0"; }, 10 * kNsPerSecond));
+}
+
 TEST_F(RotatingFilesTest, AWriteInCreateHaltsTheReplicaOnceAndNamesTheCause) {
   for (const uint64_t members : {1, 3}) {
     client_.reset();
     requests_ = 0;
-    begin<CountsStarts>(members);
+    CountsLaterStarts::is_counting = false;
+    begin<CountsLaterStarts>(members);
+    CountsLaterStarts::is_counting = true;
     const uint64_t id = members == 1 ? 1 : follower();
     EXPECT_EQ(call("1"), "0");
     checkpoint(id);

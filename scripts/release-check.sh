@@ -8,7 +8,7 @@
 #   releases    mixed clusters, clients and plugins of every earlier release
 #   programs    the examples and service tests of releases since 0.5, with the present bindings
 #   procedures  the manual's procedures on a secured, nearly full cluster under load
-#   memory      nearly full members survive a cgroup limit of 2 GiB; needs root or systemd
+#   memory      nearly full members survive in memory cgroups; needs root or systemd
 #   compiler    each source changed since the last release, compiled alone by the newest g++
 #   mutants     shows that the tests find each known bug
 #   soak        10,000 simulator seeds, new for each commit; an interrupted run continues
@@ -49,7 +49,8 @@ run_stage() {
         scope=(systemd-run --quiet --scope -p Delegate=yes)
         [ "$EUID" -eq 0 ] || scope+=(--user)
       fi
-      build && PYTHONPATH=$PWD/tests "${scope[@]}" python3 -B tests/tables/memory/survive_full.py ;;
+      build && PYTHONPATH=$PWD/tests "${scope[@]}" python3 -B tests/tables/memory/survive_full.py &&
+        PYTHONPATH=$PWD/tests "${scope[@]}" python3 -B tests/tables/memory/survive_bursts.py ;;
     compiler) build && scripts/check-compiler.sh build/release --seconds inf ;;
     mutants) scripts/deps.sh test && scripts/mutants.sh ;;
     soak)

@@ -25,6 +25,7 @@ NodeEffects Node::Impl::take_effects(Mono now) {
     node_.log_line(RAFTCS_LOG_WARNING, "in this process, but outside this node, " + unowned.text());
     unowned_checks_.set_reported();
   }
+  upkeep_.throttle.step(upkeep_.snapshots.is_writing());
   checkpoints_.turn(now);
   if (checkpoints_.may_stop() && !node_.stopping) members_.transfer.begin_stop(now);
   if (node_.can_take_part()) {

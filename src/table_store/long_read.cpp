@@ -104,6 +104,12 @@ void LongRead::forget_before(std::string key) {
   needed_from_ = std::move(key);
 }
 
+bool LongRead::has_forgotten_rows() const {
+  const std::scoped_lock lock(mutex_);
+  const std::optional<Row> first = view_.saved_rows().first_from("");
+  return first && first->key < needed_from_;
+}
+
 // The view pins its version of `saved`, so it stays right meanwhile, and after a failure.
 Status LongRead::advance(std::shared_ptr<const Version> newest, Store& saved) {
   std::unique_lock lock(mutex_);
@@ -132,7 +138,8 @@ void LongReads::add(std::weak_ptr<LongRead> read) {
   has_added_ = true;
 }
 
-// If its rows cannot be saved, as under `ulimit -v`, a read keeps its pin for good.
+// If its rows cannot be saved, as under `ulimit -v`, a read keeps its pin for good. Forgotten rows
+// are freed even without a change, because changes may be waiting for that memory.
 void LongReads::advance(Store& store, const IsDue& is_due) {
   if (has_added_) {
     const std::scoped_lock lock(mutex_);
@@ -142,7 +149,8 @@ void LongReads::advance(Store& store, const IsDue& is_due) {
   }
   for (auto entry = entries_.begin(); entry != entries_.end();) {
     const std::shared_ptr<LongRead> read = entry->read.lock();
-    const bool is_due_now = read != nullptr && is_due(*read->view().newer) &&
+    const bool is_due_now = read != nullptr &&
+                            (is_due(*read->view().newer) || read->has_forgotten_rows()) &&
                             (entry->saved != nullptr || is_saving_worthwhile(store));
     if (read == nullptr || (is_due_now && !advance(store, *read, &entry->saved).is_ok()))
       entry = entries_.erase(entry);

@@ -45,6 +45,7 @@ class LongRead {
   explicit LongRead(std::shared_ptr<const Version> state)
       : head_(state->head), digest_(state->digest), view_{.newer = std::move(state)} {}
   Status advance(std::shared_ptr<const Version> newest, Store& saved);
+  bool has_forgotten_rows() const;  // among the saved ones
 
   const uint64_t head_, digest_;
   mutable std::mutex mutex_;  // for the rest

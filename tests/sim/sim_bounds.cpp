@@ -74,6 +74,7 @@ const std::vector<BoundField>& bound_fields() {
       node<&Bounds::absent_entries>("absent_entries", 1, 200),
       node<&Bounds::backlog_memory_bytes>("backlog_memory", 1, 2'000),
       node<&Bounds::small_snapshot_bytes>("small_snapshot", 0, 4'000),
+      node<&Bounds::proposal_budget_bytes_min>("proposal_budget", 1, 2'000),
   };
   return fields;
 }

@@ -112,6 +112,13 @@ void Cluster::start(SimNode& n) {
   environment.runs_apart = is_spare;
   if (p_.tables > 0 && p_.quota_bytes > 0)  // the quota is a sixth of the smallest limit
     environment.memory_limit_bytes = [this] { return uint64_t{6} * p_.quota_bytes; };
+  if (p_.has_costly_snapshots())
+    environment.resident_usage = [this, &n] {
+      const bool is_short = faulty_ && n.snapshot_busy;
+      if (is_short) hit("memory was short during a snapshot");
+      return sys::MemoryUsage{.used_bytes = (is_short ? 472u : 428u) << 20,
+                              .limit_bytes = 512 << 20};
+    };
   n.begin_node(std::move(*image), std::move(environment), n.clock.local(now_));
   // Scanning the log after each input takes more than half of a run.
   n.node->set_invariant_checks(true, p_.seed % 16 == 3 ? 1 : 32);

@@ -151,6 +151,9 @@ struct Profile {
   bool tiny_limits = false;  // of the reply cache, idempotency keys and pushes
   uint32_t pressure = 0;     // a Pressure
   uint32_t quota_bytes = 0;  // of all tables, a multiple of 512; 0: none
+  // Writing a snapshot is often slow, and takes so much memory that applying must wait.
+  bool has_costly_snapshots() const { return seed % 4 == 1; }
+
   // What no setting names (sim_bounds.cpp).
   server::Bounds bounds;
   server::LaneBounds lane_bounds;

@@ -296,7 +296,11 @@ void Cluster::run_beside(SimNode& n, ServiceNum service, server::ReadBeside&& re
 void Cluster::run_snapshot_lane(SimNode& n) {
   const uint64_t life = n.life;
   n.snapshot_busy = true;
-  after(lane_time(n, p_.disk_mean_ns * 2, {0.002, 300, 300}), [this, &n, life] {
+  const bool delays_applying =
+      p_.has_costly_snapshots() &&
+      std::holds_alternative<server::SnapshotWrite>(n.snapshot_jobs.front());
+  const Stall stall = delays_applying ? Stall{0.2, 50, 300} : Stall{0.002, 300, 300};
+  after(lane_time(n, p_.disk_mean_ns * 2, stall), [this, &n, life] {
     if (!n.up || n.life != life) return;
     const CheckScope scope(n.checks.get());
     server::SnapshotJob job = std::move(n.snapshot_jobs.front());

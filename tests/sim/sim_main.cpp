@@ -119,6 +119,7 @@ constexpr const char* kSometimes[] = {
     "a start failed",
     "a state was restored",
     "tables were dropped for a snapshot",
+    "memory was short during a snapshot",
     "a table call failed",
     "a table command crashed",
     "a table command exceeded the quota",

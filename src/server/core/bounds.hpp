@@ -75,6 +75,8 @@ struct Bounds {
   uint64_t index_step_rows = 2'000;      // that one step of a build visits
   size_t watchers_max = 100'000;         // of one service on this member
   uint64_t watch_bytes_max = 256 << 20;  // of their calls, results and ranges
+  // The unapplied transactions of all services may take a share of the memory, or this much.
+  uint64_t proposal_budget_bytes_min = 16 << 20;
 
   // The backlog that may build up while the apply thread is stalled or halted. The limit is higher
   // if the snapshot interval is longer.

@@ -32,6 +32,7 @@ class ServiceChanges;
 class ServiceReplica;
 class Services;
 class Snapshots;
+class SnapshotThrottle;
 class StallDetector;
 class TableService;
 
@@ -122,6 +123,7 @@ template <>
 struct FieldsOf<MemoryQuota> {
   // What the watches of a service may take on this member, and likewise its send queues.
   uint64_t local_share_bytes = UINT64_MAX;
+  uint64_t proposal_budget_bytes = 0;  // see tables/scheduler/proposal_budget.hpp
 };
 
 template <>
@@ -161,6 +163,11 @@ struct FieldsOf<Snapshots> {
 };
 
 template <>
+struct FieldsOf<SnapshotThrottle> {
+  uint64_t unapplied_bytes_max = UINT64_MAX;  // that the apply thread may be given at a time
+};
+
+template <>
 struct FieldsOf<StallDetector> {
   Index restoring_to;  // the last snapshot handed to the apply thread, also at startup
 };
@@ -183,6 +190,7 @@ struct NodeFields : FieldsOf<Node>,
                     FieldsOf<TableService>,
                     FieldsOf<Checkpoints>,
                     FieldsOf<Snapshots>,
+                    FieldsOf<SnapshotThrottle>,
                     FieldsOf<StallDetector>,
                     FieldsOf<Comparison> {};
 

@@ -74,7 +74,7 @@ NodeState::NodeState(const Options& o, const storage::Identity& i, const raft::B
 
 bool NodeState::may_read_as_follower() const {
   return can_take_part() && !leads() && view.leader && self() != nullptr && standstill().is_ok() &&
-         !has(Trouble::quarantined) && !has(Trouble::contradicted);
+         !has(Trouble::quarantined) && !has(Trouble::contradicted) && !has(Trouble::slow_snapshot);
 }
 
 bool NodeState::serving() const {

@@ -43,6 +43,7 @@ enum class Trouble : uint8_t {
   reply_cache,       // the cached replies of all sessions have reached their limit
   low_memory,        // this node is near a memory limit
   slow_readers,      // scans, exports or copies keep memory that is running short
+  slow_snapshot,     // applying waits for a snapshot, which would use up the memory
   changed_code,      // has replayed commands after a crash (upkeep/code_changes.hpp)
   service,           // a decoupled or table service is unhealthy
   no_snapshot,       // a service refuses snapshots, or none is possible and the log is very long
@@ -54,7 +55,7 @@ enum class Trouble : uint8_t {
   halted,            // the apply thread has halted at an entry
   failed,            // storage has failed; this is permanent
 };
-constexpr size_t kTroubles = 28;
+constexpr size_t kTroubles = 29;
 
 constexpr uint64_t kRetrySoonMs = 20;  // during an election or the leader's first apply
 // A member repeats a status report at the first interval while the condition lasts. The receiver
@@ -218,6 +219,7 @@ struct NodeState {
   const ServiceNameSet& initial_decoupled = fields_.initial_decoupled;
   const Mono& initial_decoupled_deadline = fields_.initial_decoupled_deadline;
   const uint64_t& local_share_bytes = fields_.local_share_bytes;
+  const uint64_t& proposal_budget_bytes = fields_.proposal_budget_bytes;
   const uint32_t& cluster_level = fields_.cluster_level;
   const std::map<ServiceNum, FilesState>& state_files = fields_.state_files;
   const DigestsByService& digests = fields_.digests;
@@ -230,6 +232,7 @@ struct NodeState {
   const Mono& paused_until = fields_.paused_until;
   const Index& snapshot_index = fields_.snapshot_index;
   const ReplayTime& replay = fields_.replay;
+  const uint64_t& unapplied_bytes_max = fields_.unapplied_bytes_max;
   const Index& restoring_to = fields_.restoring_to;
   const std::set<NodeId>& out_of_service = fields_.out_of_service;
 };

@@ -17,6 +17,12 @@ uint64_t MemoryRoom::reserve_bytes() const {
   return std::max(kPinReserveBytesMin, limit_bytes / kLimitPerPinReserveByte);
 }
 
+DurationNs review_interval_ns(uint64_t spare_bytes) {
+  const uint64_t interval_ms =
+      std::clamp(spare_bytes / kGrowthBytesPerMsMax, kPinReviewMsMin, kPinReviewMsMax);
+  return static_cast<DurationNs>(interval_ms) * kNsPerMs;
+}
+
 PinLimit::Verdict PinLimit::review(MemoryRoom room, uint64_t kept_bytes) {
   const uint64_t reserve_bytes = room.reserve_bytes();
   const uint64_t spare_bytes = room.free_bytes - std::min(room.free_bytes, reserve_bytes);
@@ -29,11 +35,8 @@ PinLimit::Verdict PinLimit::review(MemoryRoom room, uint64_t kept_bytes) {
   const uint64_t next_bytes = std::max(room.free_bytes, reserve_bytes / 2) - step_bytes;
   ends_below_bytes_ = ends_oldest ? next_bytes : std::max(ends_below_bytes_, next_bytes);
 
-  const uint64_t review_in_ms =
-      std::clamp(spare_bytes / kGrowthBytesPerMsMax, kPinReviewMsMin, kPinReviewMsMax);
-  return {.warns = warns_,
-          .ends_oldest = ends_oldest,
-          .review_in_ns = static_cast<DurationNs>(review_in_ms) * kNsPerMs};
+  return {
+      .warns = warns_, .ends_oldest = ends_oldest, .review_in_ns = review_interval_ns(spare_bytes)};
 }
 
 }  // namespace raftcs::server

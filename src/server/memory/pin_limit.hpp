@@ -17,6 +17,9 @@ struct MemoryRoom {
   uint64_t reserve_bytes() const;
 };
 
+// How soon to measure again, so that the node cannot allocate this much in between.
+DurationNs review_interval_ns(uint64_t spare_bytes);
+
 class PinLimit {
  public:
   struct Verdict {

@@ -16,11 +16,12 @@ const TroubleKind& kind_of(Trouble trouble) {
       {"table_service", Severity::warning},    {"table_quota", Severity::warning},
       {"idempotency_keys", Severity::warning}, {"reply_cache", Severity::warning},
       {"low_memory", Severity::warning},       {"slow_readers", Severity::warning},
-      {"changed_code", Severity::warning},     {"service", Severity::critical},
-      {"no_snapshot", Severity::warning},      {"no_space", Severity::critical},
-      {"damaged", Severity::warning},          {"quarantined", Severity::critical},
-      {"diverged", Severity::critical},        {"stalled", Severity::critical},
-      {"halted", Severity::critical},          {"failed", Severity::critical},
+      {"slow_snapshot", Severity::warning},    {"changed_code", Severity::warning},
+      {"service", Severity::critical},         {"no_snapshot", Severity::warning},
+      {"no_space", Severity::critical},        {"damaged", Severity::warning},
+      {"quarantined", Severity::critical},     {"diverged", Severity::critical},
+      {"stalled", Severity::critical},         {"halted", Severity::critical},
+      {"failed", Severity::critical},
   };
   return kKinds[static_cast<size_t>(trouble)];
 }
@@ -32,7 +33,7 @@ std::string public_text(const NodeState& node, Trouble trouble) {
       Trouble::contradicted,  Trouble::lost_end,     Trouble::no_space,
       Trouble::diverged,      Trouble::table_quota,  Trouble::idempotency_keys,
       Trouble::failing_calls, Trouble::low_memory,   Trouble::overload,
-      Trouble::reply_cache};
+      Trouble::reply_cache,   Trouble::slow_snapshot};
   if (std::ranges::count(kWithoutPluginText, trouble) > 0) return node.why(trouble).text();
   const std::string what = trouble == Trouble::service
                                ? "a service is unhealthy on this node"

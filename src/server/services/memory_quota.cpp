@@ -32,10 +32,11 @@ bool is_about_equal(uint64_t a, uint64_t b) {
   return std::max(a, b) - std::min(a, b) <= std::min(a, b) / 32;
 }
 
+constexpr uint64_t kMemoryShares = 32;
+
 // For cached replies, and for the pushes of a service. The largest one of each must fit.
 uint64_t share_of_memory(uint64_t limit_bytes) {
-  constexpr uint64_t kShares = 32;
-  return std::max(limit_bytes / kShares, rsm::kAnswerBytesMax);
+  return std::max(limit_bytes / kMemoryShares, rsm::kAnswerBytesMax);
 }
 
 uint64_t warning_percent(const QuotaFacts& facts, uint64_t warned_percent) {
@@ -194,12 +195,14 @@ void MemoryQuota::set(const AdminOrigin& origin, const nlohmann::json& args) {
 // --- the limits of members ----------------------------------------------------------------------
 
 void MemoryQuota::read_own_limit() {
-  if (!node_.environment.memory_limit_bytes) return;
-  const std::optional<uint64_t> limit = node_.environment.memory_limit_bytes();
-  if (!limit) return;
-  const uint64_t bytes =
-      std::clamp<uint64_t>(*limit / kMemoryOfferUnitBytes, 1, UINT32_MAX) * kMemoryOfferUnitBytes;
-  if (!is_about_equal(bytes, own_limit_bytes_)) own_limit_bytes_ = bytes;
+  const auto& measure = node_.environment.memory_limit_bytes;
+  if (const std::optional<uint64_t> limit = measure ? measure() : std::nullopt) {
+    const uint64_t bytes =
+        std::clamp<uint64_t>(*limit / kMemoryOfferUnitBytes, 1, UINT32_MAX) * kMemoryOfferUnitBytes;
+    if (!is_about_equal(bytes, own_limit_bytes_)) own_limit_bytes_ = bytes;
+  }
+  node_.edit(Owner<MemoryQuota>()).proposal_budget_bytes =
+      std::max(own_limit_bytes_ / kMemoryShares, node_.options.bounds.proposal_budget_bytes_min);
 }
 
 wire::TypeOffer MemoryQuota::offer() {

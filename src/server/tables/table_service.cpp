@@ -453,8 +453,8 @@ void TableService::looked_up(const LookedUp& done) {
   if (evaluator_ && done.epoch == epoch_) evaluator_->looked_up(done.will_run);
 }
 
-void TableService::step_commands(std::span<const std::string> deployed_digests,
-                                 bool is_feed_stale) {
+void TableService::step_commands(std::span<const std::string> deployed_digests, bool is_feed_stale,
+                                 uint64_t proposed_bytes_max) {
   next_ = Mono::never();
   if (member_code_.is_level_outdated() && member_code_.follow_tables()) code_changed();
   if (node_.now >= member_code_.retry_at()) member_code_.retry_copy();
@@ -483,7 +483,8 @@ void TableService::step_commands(std::span<const std::string> deployed_digests,
        .deployed_digests = deployed_digests,
        .is_file_everywhere = is_loading_rows ? deployer_.is_file_everywhere() : std::nullopt,
        .commit_ns = sessions_.proposals.expected_commit_ns(),
-       .is_feed_stale = is_feed_stale});
+       .is_feed_stale = is_feed_stale,
+       .proposed_bytes_max = proposed_bytes_max});
   refused_tasks_ += effects.refused_tasks;
   next_ = std::min(evaluator_->next(), fails_at > node_.now ? fails_at : Mono::never());
   for (rsm::Transaction& transaction : effects.proposals) {

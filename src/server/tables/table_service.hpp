@@ -42,7 +42,9 @@ class TableService final : private tables::SessionView {
 
   void renamed() { publish_health(); }
   // For the arguments, see tables::Evaluator::Conditions.
-  void step_commands(std::span<const std::string> deployed_digests, bool is_feed_stale);
+  void step_commands(std::span<const std::string> deployed_digests, bool is_feed_stale,
+                     uint64_t proposed_bytes_max);
+  uint64_t held_bytes() const { return evaluator_ ? evaluator_->held_bytes() : 0; }
   void step_queries(bool has_only_outline);  // see rsm::Machine::drop_tables()
   Mono next() const;
   bool is_idle() const;                          // without an event, it needs no step before next()

@@ -284,10 +284,12 @@ std::vector<std::string> TableServices::deployed_digests(const std::string& type
   return digests;
 }
 
-void TableServices::step_commands(TableService& service) {
+void TableServices::step_commands(TableService& service, tables::ProposalBudget* budget) {
+  budget->remove(service.held_bytes());
   service.step_commands(
       service.is_importing() ? deployed_digests(service.type()) : std::vector<std::string>(),
-      feed_renewal_.is_stale(service));
+      feed_renewal_.is_stale(service), budget->limit_bytes());
+  budget->add(service.held_bytes());
 }
 
 void TableServices::step_commands() {
@@ -302,18 +304,22 @@ void TableServices::step_commands() {
                                 std::ranges::any_of(services_, [](const auto& each) {
                                   return each.second.member_code().may_await_index();
                                 });
+  // A service that holds anything is awake.
+  tables::ProposalBudget budget(std::min(node_.proposal_budget_bytes, node_.unapplied_bytes_max));
+  for (const auto& [num, state] : schedule_.awake()) budget.add(services_.at(num).held_bytes());
   std::vector<Successor> successors;
   bool starts_build = false;  // a transfer would discard that
   for (const auto& [num, state] : schedule_.awake()) {
     TableService& service = services_.at(num);
     service.deployer().set_awaits_any_index(awaits_any_index);
-    step_commands(service);
+    step_commands(service, &budget);
     for (const Successor& each : service.deployer().successors()) successors.push_back(each);
     starts_build = starts_build || (service.member_code().may_await_index() &&
                                     !service.deployer().writes().empty());
   }
   while (order_.has_followers())
-    for (const ServiceNum num : order_.release_followers()) step_commands(services_.at(num));
+    for (const ServiceNum num : order_.release_followers())
+      step_commands(services_.at(num), &budget);
   if (successors.empty() || starts_build) return;
   const auto running_services = std::ranges::count_if(services_, [](const auto& each) {
     return each.second.member_code().report().can_run_commands;

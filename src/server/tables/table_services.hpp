@@ -69,7 +69,7 @@ class TableServices final : private Evaluators {
   std::optional<Mono> idle_until(ServiceNum service) const;
   void set_tables(ServiceNum service, tables::Pinned applied);
   tables::Evaluator* wake_evaluator(ServiceNum service) override;
-  void step_commands(TableService& service);
+  void step_commands(TableService& service, tables::ProposalBudget* budget);
   void session_ended(SessionNum session);
   std::vector<std::string> deployed_digests(const std::string& type) const;
   void tables_dropped();

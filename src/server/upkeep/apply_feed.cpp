@@ -25,7 +25,7 @@ void ApplyFeed::step(bool is_service_behind) {
   const uint64_t window_bytes = node_.options.bounds.apply_window_bytes;
   const uint64_t backlog_bytes =
       raft.log_bytes_after(begun) - raft.log_bytes_after(std::max(begun, raft.commit_index()));
-  if (held_.empty() && backlog_bytes <= window_bytes && !raft.last_released(begun.next(), 0))
+  if (held_.empty() && backlog_bytes <= passed_bytes_max() && !raft.last_released(begun.next(), 0))
     return;
   for (ApplyJob& job : std::exchange(node_.out.apply, {})) hold(std::move(job));
   if (!node_.can_take_part()) drop_entries();
@@ -39,6 +39,10 @@ void ApplyFeed::step(bool is_service_behind) {
     }
   }
   if (backlog_bytes > 2 * window_bytes) raft.allow_release(raft.commit_index());
+}
+
+uint64_t ApplyFeed::passed_bytes_max() const {
+  return std::min(node_.options.bounds.apply_window_bytes, node_.unapplied_bytes_max);
 }
 
 void ApplyFeed::hold(ApplyJob&& job) {
@@ -74,7 +78,7 @@ bool ApplyFeed::pass_entries(Range& range) {
   const uint64_t unapplied_bytes =
       raft.log_bytes_after(std::max(node_.applied, node_.restoring_to));
   for (; range.first <= range.last && !reading_from_ && retry_at_ == Mono::never(); ++range.first) {
-    if (unapplied_bytes >= window_bytes + raft.log_bytes_after(range.first.prev())) break;
+    if (unapplied_bytes >= passed_bytes_max() + raft.log_bytes_after(range.first.prev())) break;
     if (const Index last = raft.last_released(range.first, window_bytes / kFeedReadsPerWindow)) {
       if (paused_until_ != Mono::never()) break;
       reading_from_ = range.first;

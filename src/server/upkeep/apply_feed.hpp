@@ -33,6 +33,7 @@ class ApplyFeed {
     Index first, last;
   };
 
+  uint64_t passed_bytes_max() const;  // of the entries that the apply thread holds
   void hold(ApplyJob&& job);
   void drop_entries();
   bool pass_entries(Range& range);  // true once all have passed

@@ -53,7 +53,7 @@ void Snapshots::handed_to_apply_thread(const std::vector<raft::Entry>& entries) 
 }
 
 void Snapshots::take_if_due(bool mends, Mono now, const DirectoryBacklogs& directories) {
-  if (running_ || !node_.can_take_part() || node_.has(Trouble::halted)) return;
+  if (is_running() || !node_.can_take_part() || node_.has(Trouble::halted)) return;
   const SnapshotTiming timing{node_.options.bounds, directories, bytes_, log_bytes_since()};
   mends = mends || timing.follows_checkpoint() ||
           node_.replay.is_above(timing.work_due_ns(node_.options.snapshot_work_ns));
@@ -66,28 +66,29 @@ void Snapshots::take_if_due(bool mends, Mono now, const DirectoryBacklogs& direc
     if (node_.applied - node_.snapshot_index < timing.entries_due(entries_due())) return;
     if (now < rested_at_) return void(again_at_ = rested_at_);
   }
-  running_ = true;
+  stage_ = Stage::beginning;
   node_.edit(Owner<Snapshots>()).replay.take();
   node_.out.apply.push_back(
       ApplyBeginSnapshot{RCS_MUTANT("SN-04") ? node_.raft.membership() : membership_});
 }
 
 bool Snapshots::take_now(Mono now) {
-  if (running_) return false;
+  if (is_running()) return false;
   not_before_ = now;
   take_if_due(true, now);
-  return running_;
+  return is_running();
 }
 
 void Snapshots::begun(ApplyDone& done, Mono now) {
   if (!done.snapshot) return;
+  stage_ = Stage::writing;
   pause_ns_ = done.snapshot_pause_ns;
   rested_at_ = now + kWorkPerSave * pause_ns_;
   node_.out.snapshot.push_back(SnapshotWrite{std::move(done.snapshot), done.snapshot_meta});
 }
 
 void Snapshots::written(const SnapshotWritten& done, Mono now) {
-  running_ = false;
+  stage_ = Stage::none;
   const bool taken = done.status.is_ok();
   // A snapshot from the leader that covers more is no failure, so there is no retry delay. In that
   // case the apply thread cancels a local snapshot that it has not started yet.

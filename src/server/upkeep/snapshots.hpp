@@ -18,7 +18,8 @@ class Snapshots {
   // `mends` forces a snapshot even if nothing was applied since the last one.
   void take_if_due(bool mends, Mono now, const DirectoryBacklogs& directories = {});
   bool take_now(Mono now);  // returns whether a new snapshot has begun
-  bool is_running() const { return running_; }
+  bool is_running() const { return stage_ != Stage::none; }
+  bool is_writing() const { return stage_ == Stage::writing; }  // on the snapshot thread
   void begun(ApplyDone& done, Mono now);  // the apply thread may have started one
   // Handles a finished or failed snapshot. `done.storage` says whether storage has failed for good.
   void written(const SnapshotWritten& done, Mono now);
@@ -39,13 +40,15 @@ class Snapshots {
   }
 
  private:
+  enum class Stage : uint8_t { none, beginning, writing };
+
   uint64_t entries_due() const;
   uint64_t log_bytes_due() const;
 
   NodeState& node_;
   Clients& clients_;
   raft::Membership membership_;  // as of the last entry given to the apply thread
-  bool running_ = false;
+  Stage stage_ = Stage::none;
   Mono not_before_;
   Mono again_at_ = Mono::never();  // retry time of a failed or postponed snapshot
   DurationNs pause_ns_ = 0;        // how long the last snapshot blocked the apply thread

@@ -18,6 +18,7 @@ class StallDetector {
   void restoring(const raft::SnapshotMeta& snapshot, Mono now);
   // Handles a progress report of the apply thread. Returns true if it has newly halted at an entry.
   bool progressed(const Status& halted, Mono now);
+  void delayed(Mono now) { progressed_at_ = now; }  // entries are withheld, which is no stall
   // Returns true if the apply thread has just been found stalled in a call.
   bool tick(Mono now);
   Mono next() const { return look_at_; }

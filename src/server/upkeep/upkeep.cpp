@@ -24,7 +24,7 @@ Upkeep::Wishes Upkeep::tick(Mono now) {
 
 Mono Upkeep::next() const {
   return earliest(comparison.next(), scrubbing.next(), snapshots.again_at(), disk_space.next(),
-                  memory.next(), stalls.next(), backups.next());
+                  memory.next(), stalls.next(), throttle.next(), backups.next());
 }
 
 }  // namespace raftcs::server

@@ -8,6 +8,7 @@
 #include "server/upkeep/disk_space.hpp"
 #include "server/upkeep/reseeding.hpp"
 #include "server/upkeep/scrubbing.hpp"
+#include "server/upkeep/snapshot_throttle.hpp"
 #include "server/upkeep/snapshots.hpp"
 #include "server/upkeep/stall_detector.hpp"
 
@@ -21,6 +22,7 @@ struct Upkeep {
         disk_space(node, members.transfer),
         memory(node, now),
         stalls(node, members.eligibility, members.transfer),
+        throttle(node, stalls),
         reseeding(node, clients),
         backups(node, clients) {}
 
@@ -55,6 +57,7 @@ struct Upkeep {
   DiskSpace disk_space;
   MemoryWatch memory;
   StallDetector stalls;
+  SnapshotThrottle throttle;
   Reseeding reseeding;
   Backups backups;
 };

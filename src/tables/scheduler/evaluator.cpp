@@ -24,7 +24,6 @@
 namespace raftcs::tables {
 namespace {
 
-constexpr uint64_t kProposedBytesMax = 32 << 20;  // also bounds the worker's overlay
 constexpr size_t kWindowFirst = 16;
 constexpr DurationNs kShedPauseMaxNs = kReplyMarginNs / 4;
 constexpr DurationNs kFullForNs = 250 * kNsPerMs;  // then a push to the session is tried again
@@ -181,6 +180,7 @@ void Evaluator::batch_done(BatchResult&& done, Mono now) {
       times_.batch_ran(last.request.command.payload.view(), std::ssize(done.results),
                        now - running_since_);
   if (phase_ == Phase::broken) return end_batch(0);
+  if (!done.results.empty() && !batch_.front().is_shed) note_result_sizes(done.results);
   effects_.proposals.reserve(effects_.proposals.size() + done.results.size());
   size_t count = 0;
   for (CallResult& result : done.results) {
@@ -200,6 +200,13 @@ void Evaluator::batch_done(BatchResult&& done, Mono now) {
   }
   overlay_end_ = next_number_;
   end_batch(count);
+}
+
+// The estimate falls slowly, because large and small calls may alternate.
+void Evaluator::note_result_sizes(std::span<const CallResult> results) {
+  uint64_t bytes = 0;
+  for (const CallResult& result : results) bytes += result.bytes();
+  call_bytes_ = std::max(bytes / results.size() + 1, call_bytes_.value_or(0) / 2);
 }
 
 // Why the result must not be proposed, or nothing.
@@ -444,7 +451,11 @@ bool Evaluator::can_run_methods(const Conditions& conditions) const {
 }
 
 void Evaluator::choose_batch(const Conditions& conditions) {
-  if (proposed_.size() >= window_ || proposed_bytes_ >= kProposedBytesMax) return;
+  if (proposed_.size() >= window_ || proposed_bytes_ >= conditions.proposed_bytes_max) return;
+  const uint64_t fitting_calls =
+      (conditions.proposed_bytes_max - proposed_bytes_) / expected_call_bytes();
+  // One call may always run. Small proposals, such as those of shed calls, do not count as that.
+  if (fitting_calls == 0 && 2 * proposed_bytes_ >= expected_call_bytes()) return;
   std::set<SessionNum> running_alone;
   if (!refused_up_to_.empty())
     for (const Item& item : proposed_)
@@ -479,8 +490,9 @@ void Evaluator::choose_batch(const Conditions& conditions) {
       return Pick::skip_flow;
     return item.crashes != 0 ? Pick::take_alone : Pick::take;
   };
-  const size_t calls_max = std::min(window_ - proposed_.size(), kBatchCallsMax);
-  if (!may_shed || !choose_late_calls(calls_max, conditions))
+  const size_t window_calls = std::min(window_ - proposed_.size(), kBatchCallsMax);
+  const size_t calls_max = std::clamp<size_t>(fitting_calls, 1, window_calls);
+  if (!may_shed || !choose_late_calls(window_calls, conditions))
     batch_ = waiting_.take_batch(calls_max, choose);
   if (batch_.empty() && (push_retry_ || restart_flow != 0)) {
     // That call cannot run now, and must not stop the others.

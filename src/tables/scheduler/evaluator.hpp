@@ -24,6 +24,7 @@
 #include "tables/rows/quota.hpp"
 #include "tables/scheduler/command_queue.hpp"
 #include "tables/scheduler/method_times.hpp"
+#include "tables/scheduler/proposal_budget.hpp"
 #include "tables/scheduler/run_meter.hpp"
 #include "tables/scheduler/step_pacer.hpp"
 #include "tables/scheduler/task_feed.hpp"
@@ -78,6 +79,7 @@ class Evaluator {
     std::optional<bool> is_file_everywhere = true;    // see LoadConditions
     DurationNs commit_ns = 0;                         // what a commit is expected to take
     bool is_feed_stale = false;  // the change feed needs a new id before any other transaction
+    uint64_t proposed_bytes_max = kProposedBytesMax;  // see ProposalBudget::limit_bytes()
   };
   struct Effects {
     std::vector<rsm::Transaction> proposals;
@@ -111,6 +113,9 @@ class Evaluator {
   Mono next() const { return next_; }
   bool is_idle() const {
     return phase_ == Phase::open && waiting_.size() == 0 && batch_.empty() && proposed_.empty();
+  }
+  uint64_t held_bytes() const {  // for ProposalBudget
+    return proposed_bytes_ + std::min(batch_.size() * expected_call_bytes(), kResultBytesMax);
   }
   int64_t lateness_ms(Clocks now) const { return holds_timers_ ? 0 : tasks_.lateness_ms(now); }
   // Is there a known reason why the log may ignore the latest proposals?
@@ -201,6 +206,9 @@ class Evaluator {
   void note_timer_results(std::span<const CallResult> results, Mono now);
   void note_timer_failure(const Item& failed);
   void fail_waiting(const std::string& reason);
+  // Before the first result it assumes large calls, because all services begin together.
+  uint64_t expected_call_bytes() const { return call_bytes_.value_or(kBatchBytesMax); }
+  void note_result_sizes(std::span<const CallResult> results);
   void choose_batch(const Conditions& conditions);
   bool has_turn(const Item& item) const {
     return !item.request.command.after || sessions_.has_turn(item.request.command);
@@ -251,6 +259,7 @@ class Evaluator {
   // Not in Item, because a deque would then allocate for each one.
   std::deque<Bytes> undecided_writes_;
   uint64_t proposed_bytes_ = 0;
+  std::optional<uint64_t> call_bytes_;  // the size of recent results; never 0
   uint64_t next_number_ = 0;
   uint64_t overlay_end_ =
       0;  // the number after the worker's last result; 0: its overlay is outdated

@@ -285,6 +285,17 @@ TEST_F(StalledRead, DropsTheRowsThatItHasForgotten) {
   EXPECT_EQ(saved_entries(), kRows / 40);
 }
 
+TEST_F(StalledRead, DropsForgottenRowsWhileNothingChanges) {
+  for (uint64_t n = 0; n < kRows; n += 20) put(n, 'b');
+  store_->advance_long_reads(0);
+  read_->forget_before(key_of(kRows / 2));
+  store_->advance_long_reads(UINT64_MAX);
+  EXPECT_EQ(saved_entries(), kRows / 40);
+  const auto saved = read_->view().saved;
+  store_->advance_long_reads(UINT64_MAX);
+  EXPECT_EQ(read_->view().saved, saved);
+}
+
 TEST_F(StalledRead, SavesARowOfTheLargestSize) {
   const std::string key(kKeyBytesMax, 'k');
   const std::string value(kValueBytesMax, 'v');

@@ -40,7 +40,8 @@ struct Leader : SessionView {
       if (call.kind == Call::Kind::duplicate) continue;
       ++runs[call.payload.str()];
       ByteWriter writes;
-      store::append_write(&writes, store::key_in(store::Space::first_table), call.payload.view());
+      store::append_write(&writes, store::key_in(store::Space::first_table),
+                          call.payload.str() + std::string(padding_bytes, ' '));
       result.writes = writes.take_bytes();
       result.reply = Bytes::copy(std::string(100, 'r'));
       if (pushes && batch.full_sessions.empty()) result.pushes.push_back({SessionNum(1), {}});
@@ -86,12 +87,84 @@ struct Leader : SessionView {
   QuotaLedger ledger;
   std::optional<Evaluator> evaluator;
   Mono now;
+  size_t padding_bytes = 0;  // of each row
   bool pushes = false;
   size_t pushed = 0;
   std::set<uint64_t> pending;
   std::map<std::string, int> runs;
   std::vector<uint64_t> order;
 };
+
+// Services that share one budget, as on a node. The log applies only when nothing else can run.
+class SharedBudget : public testing::Test {
+ protected:
+  static constexpr uint64_t kBudgetBytes = 4 << 20, kCallBytes = 128 << 10;
+
+  void add_service(size_t padding_bytes, uint64_t calls) {
+    Leader& service = services_.emplace_back(rsm::Limits());
+    service.settle();
+    service.padding_bytes = padding_bytes;
+    for (uint64_t id = 1; id <= calls; ++id) service.send(id);
+    unapplied_.emplace_back();
+  }
+
+  bool step(size_t i, uint64_t budget_bytes) {
+    ProposalBudget budget(budget_bytes);
+    for (Leader& other : services_)
+      if (&other != &services_[i]) budget.add(other.evaluator->held_bytes());
+    const Evaluator::Effects effects =
+        services_[i].evaluator->step({.proposed_bytes_max = budget.limit_bytes()});
+    unapplied_[i].insert(unapplied_[i].end(), effects.proposals.begin(), effects.proposals.end());
+    if (effects.batch) services_[i].run(effects.batch->batch);
+    return effects.batch.has_value();
+  }
+
+  // Returns the size of all writes that were unapplied at once.
+  uint64_t run_round(uint64_t budget_bytes = kBudgetBytes) {
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < services_.size(); ++i) {
+      if (!unapplied_[i].empty()) services_[i].apply(std::exchange(unapplied_[i], {}));
+      while (step(i, budget_bytes)) continue;
+    }
+    for (const std::vector<rsm::Op>& entry : unapplied_)
+      for (const rsm::Op& op : entry) bytes += std::get<rsm::Transaction>(op).writes.size();
+    return bytes;
+  }
+
+  std::deque<Leader> services_;
+  std::vector<std::vector<rsm::Op>> unapplied_;
+};
+
+TEST_F(SharedBudget, BoundsAllServicesTogetherAndIsSharedEqually) {
+  for (int i = 0; i < 10; ++i) add_service(kCallBytes, 50);
+  for (int round = 0; round < 5; ++round) {
+    const uint64_t bytes = run_round();
+    EXPECT_LE(bytes, kBudgetBytes + 10 * kCallBytes);
+    EXPECT_GE(bytes, kBudgetBytes / 2);
+  }
+  for (const std::vector<rsm::Op>& entry : unapplied_) EXPECT_EQ(entry.size(), 3u);
+  for (int round = 0; round < 20; ++round) run_round();
+  for (const Leader& service : services_) {
+    EXPECT_EQ(service.order.size(), 50u);
+    EXPECT_EQ(service.most_runs(), 1);
+  }
+}
+
+TEST_F(SharedBudget, LetsEachServiceRunOneCallWithoutAnyRoom) {
+  for (int i = 0; i < 3; ++i) add_service(kCallBytes, 5);
+  for (int round = 0; round < 5; ++round) {
+    run_round(0);
+    for (const std::vector<rsm::Op>& entry : unapplied_) EXPECT_EQ(entry.size(), 1u);
+  }
+}
+
+TEST_F(SharedBudget, LeavesRoomForSmallCallsWhileLargeOnesOverfillIt) {
+  add_service(2 * kCallBytes, 5);
+  add_service(0, 100);
+  for (int round = 0; round < 4; ++round) run_round(kCallBytes);
+  EXPECT_EQ(services_[0].order.size(), 3u);
+  EXPECT_EQ(services_[1].order.size(), 100u);
+}
 
 TEST(Evaluator, AFullReplyCacheCausesAtMostOneRerun) {
   Leader leader({.reply_bytes_max = 2000});

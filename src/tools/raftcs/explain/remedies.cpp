@@ -59,6 +59,7 @@ constexpr Remedy kRemedies[] = {
     {"failing_calls", kDeploy, nullptr},
     {"low_memory", kAddMemory, nullptr},
     {"slow_readers", nullptr, "session list"},
+    {"slow_snapshot", kAddMemory, nullptr},
     {"table_quota", nullptr, "table quota"},
     {"idempotency_keys", nullptr, "table quota"},
     {"reply_cache", nullptr, "session list"},

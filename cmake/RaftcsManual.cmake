@@ -8,7 +8,7 @@ install(DIRECTORY ${manual_source}/docs ${manual_source}/examples ${manual_sourc
 file(GLOB linked RELATIVE ${manual_source} ${manual_source}/bindings/*/README.md
   ${manual_source}/plugins/*/README.md ${manual_source}/src/*/README.md
   ${manual_source}/tests/*/README.md)
-foreach(path ${linked} README.md CONTRIBUTING.md bindings/README.md
+foreach(path ${linked} README.md CHANGELOG.md CONTRIBUTING.md bindings/README.md
     packaging/Containerfile packaging/compose.yaml packaging/kubernetes.yaml
     src/tables/deploy/deployment_record.hpp
     tests/bench/transactions/README.md tests/costs/caller_recorded.txt

@@ -203,6 +203,8 @@ struct raftcs_txn {
   /* In "session_start", the session's capabilities, as a map of strings. It is empty if the session
    * has ended by now. `data` is NULL in other methods, and on a node of an earlier release. */
   raftcs_packed_t capabilities;
+
+  const char* session_error; /* needs release 0.10: see raftcs_session_error */
 };
 
 #define RAFTCS_TXN_HAS_TASKS(txn) ((txn)->struct_size > offsetof(raftcs_txn_t, capabilities))
@@ -211,6 +213,12 @@ struct raftcs_txn {
  * to bring that time up to date. */
 static inline void raftcs_ignore_time(raftcs_txn_t* txn) {
   if (txn->struct_size > offsetof(raftcs_txn_t, ignores_time)) txn->ignores_time = 1;
+}
+
+/* Returns NULL if the method may use `session`, and otherwise a reason for `fail`. Without session
+ * hooks, the users for whom a caller vouches share sessions, so only `user` identifies them. */
+static inline const char* raftcs_session_error(const raftcs_txn_t* txn) {
+  return txn->struct_size > offsetof(raftcs_txn_t, session_error) ? txn->session_error : NULL;
 }
 
 /* False on release 0.5, whose raftcs_txn_t ends with `fail`. */

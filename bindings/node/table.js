@@ -207,20 +207,35 @@ class TableContext {
   }]);
 
   /** With `isObserved`, the call records any use of the time, session, caller or user. */
-  constructor(call, isObserved, index, session, nowMs, caller, user) {
+  constructor(call, isObserved, index, session, nowMs, caller, user, sessionError) {
     this.#call = call;
-    if (!isObserved) {
-      Object.assign(this, { index, session, nowMs, caller, user });
-      return;
-    }
+    if (isObserved)
+      this.#observe(index, {nowMs, session, caller, user});
+    else
+      Object.assign(this, {index, session, nowMs, caller, user});
+    if (sessionError) this.#withholdSession(sessionError);
+  }
+
+  #observe(index, values) {
     this.index = index;
     const identify = (name) => {
-      call[name === 'nowMs' ? 'hasSeenTime' : 'hasSeenCaller'] = true;
-      return { nowMs, session, caller, user };
+      this.#call[name === 'nowMs' ? 'hasSeenTime' : 'hasSeenCaller'] = true;
+      return values;
     };
     // Unlike a private field, this also works through a Proxy or Object.create(ctx).
     Object.defineProperty(this, IDENTITY, { value: identify });
     for (const [name, each] of TableContext.#accessors) Object.defineProperty(this, name, each);
+  }
+
+  // The property is not enumerable, so that a method may still copy or log its context.
+  #withholdSession(reason) {
+    const get = () => {
+      this.#call.hasSeenCaller = true;
+      throw new Error(reason);
+    };
+    Object.defineProperty(
+        this, 'session',
+        {...Object.fromEntries(TableContext.#accessors).session, enumerable: false, get});
   }
 
   [inspect.custom]() {

@@ -39,7 +39,7 @@ static raftcs_status_t run_method(raftcs_txn_t* txn) {
   const table_type_t* self = txn->context;
   JNIEnv* env = attach(self->vm);
   if (env == NULL) return RAFTCS_ERR_NO_MEMORY;
-  if ((*env)->PushLocalFrame(env, 4) == JNI_OK) {
+  if ((*env)->PushLocalFrame(env, 5) == JNI_OK) {
     jobject runner = (*env)->NewLocalRef(env, self->runner);
     if (runner == NULL) {  // an abandoned call of an application that was unloaded
       (*env)->PopLocalFrame(env, NULL);
@@ -47,12 +47,15 @@ static raftcs_status_t run_method(raftcs_txn_t* txn) {
     }
     jbyteArray caller = text_from(env, txn->caller);
     jbyteArray user = caller ? text_from(env, txn->user) : NULL;
-    jbyteArray arguments =
-        user ? bytes_from(env, txn->argument_array.data, txn->argument_array.len) : NULL;
+    const char* reason = raftcs_session_error(txn);
+    jbyteArray session_error = user && reason ? text_from(env, reason) : NULL;
+    jbyteArray arguments = user && (session_error || !reason)
+                               ? bytes_from(env, txn->argument_array.data, txn->argument_array.len)
+                               : NULL;
     if (arguments != NULL) {
       const jint ignored = (*env)->CallIntMethod(
           env, runner, self->run, NUMBER(txn), (jint)txn->method, (jlong)txn->index,
-          (jlong)txn->session, (jlong)txn->now_ms, caller, user, arguments);
+          (jlong)txn->session, (jlong)txn->now_ms, caller, user, session_error, arguments);
       txn->ignores_caller = (ignored & 1) != 0;
       if ((ignored & 2) != 0) raftcs_ignore_time(txn);
     }
@@ -78,7 +81,7 @@ SERVER(jlong, offer, jobject runner, jbyteArray texts, jint table_count, jint me
     return 0;
   }
   const jmethodID run =
-      (*env)->GetMethodID(env, (*env)->GetObjectClass(env, runner), "run", "(JIJJJ[B[B[B)I");
+      (*env)->GetMethodID(env, (*env)->GetObjectClass(env, runner), "run", "(JIJJJ[B[B[B[B)I");
   if (run == NULL) return 0;
   const jsize length = (*env)->GetArrayLength(env, texts);
   const size_t tables_size = ((size_t)table_count + 1) * sizeof(char*);

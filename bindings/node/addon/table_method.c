@@ -11,10 +11,16 @@ void run_here(raftcs_txn_t* txn, uint32_t type_number) {
   napi_env env = here.env;
   napi_handle_scope scope = NULL;
   napi_open_handle_scope(env, &scope);
-  const napi_value values[] = {number(env, type_number),         number(env, txn->method),
-                               buffer(env, txn->argument_array), natural(env, txn->index),
-                               natural(env, txn->session),       number(env, (double)txn->now_ms),
-                               text(env, txn->caller),           text(env, txn->user)};
+  const char* session_error = raftcs_session_error(txn);
+  const napi_value values[] = {number(env, type_number),
+                               number(env, txn->method),
+                               buffer(env, txn->argument_array),
+                               natural(env, txn->index),
+                               natural(env, txn->session),
+                               number(env, (double)txn->now_ms),
+                               text(env, txn->caller),
+                               text(env, txn->user),
+                               session_error ? text(env, session_error) : number(env, 0)};
   napi_value ignored = NULL;
   here.txn = txn;
   if (napi_call_function(env, here.run, here.run, sizeof values / sizeof values[0], values,

@@ -58,10 +58,12 @@ class Txn(Structure):
         ("schedule", PYFUNCTYPE(c_int32, c_void_p, c_char_p, c_size_t, c_int32, c_int64,
                                 c_char_p, c_size_t)),
         ("schedule_value", c_void_p), ("capabilities", c_void_p), ("capabilities_len", c_size_t),
+        ("session_error", c_char_p),
     ]
 
 
 TXN_BYTES_MIN = 240  # that of release 0.6, which ends with ignores_caller
+SESSION_ERROR_OFFSET = Txn.session_error.offset  # since release 0.10
 
 
 Run = CFUNCTYPE(c_int32, c_void_p)

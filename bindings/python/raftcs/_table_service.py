@@ -82,11 +82,13 @@ def _task_of(service: type, method: Any) -> Task:
 
 
 class TableContext(Context):
-    __slots__ = ("_call", "_caller", "_now_ms", "_session", "_user")
+    __slots__ = ("_call", "_caller", "_now_ms", "_session", "_session_error", "_user")
 
     def __init__(self, call: Call, txn: Txn) -> None:
         self._call, self._caller, self._user, self.version = call, txn.caller, txn.user, 1
         self.index, self._session, self._now_ms = txn.index, txn.session, txn.now_ms
+        self._session_error = (self._user and txn.struct_size > _table_ffi.SESSION_ERROR_OFFSET
+                               and txn.session_error)
 
     @property
     def now_ms(self) -> int:
@@ -101,6 +103,8 @@ class TableContext(Context):
     @property
     def session(self) -> int:
         self._call.saw_caller = True
+        if self._session_error:
+            raise RuntimeError(self._session_error.decode())
         session: int = self._session
         return session
 

@@ -87,8 +87,9 @@ void describe_method(const Method& method, bool has_digest, Out* out) {
   if (!method.doc.empty()) out->text("doc").text(method.doc);
 }
 
-std::string method_digest(std::string_view described) {
-  const uint64_t hash = rsm::hash64(0, described.data(), described.size());
+// A gateway that has cached "shares_sessions" must notice a deployment that adds a session hook.
+std::string method_digest(std::string_view described, bool shares_sessions) {
+  const uint64_t hash = rsm::hash64(shares_sessions ? 1 : 0, described.data(), described.size());
   std::string digits;
   for (int shift = 60; shift >= 0; shift -= 4) digits += "0123456789abcdef"[(hash >> shift) & 15];
   return digits;
@@ -96,12 +97,13 @@ std::string method_digest(std::string_view described) {
 
 }  // namespace
 
-bool take_digest(const Method& method, uint32_t cluster_level, In* in) {
+bool take_digest(const Definition& definition, const Method& method, uint32_t cluster_level,
+                 In* in) {
   if (!in->rest().starts_with(kDigestMark) || cluster_level < kLevelDigests) return false;
   std::string described;
   Out out(&described);
   describe_method(method, true, &out);
-  const std::string digest = method_digest(described);
+  const std::string digest = method_digest(described, !definition.has_hooks());
   if (!in->rest().substr(kDigestMark.size()).starts_with(digest)) return false;
   in->take(kDigestMark.size() + digest.size());
   return true;
@@ -119,21 +121,23 @@ std::string describe(const Definition& definition, std::string_view type_id,
   Out out(&reply);
   const bool takes_names = cluster_level >= rsm::kLevelArgumentNames;
   const bool sheds = cluster_level >= rsm::kLevelDeadlines;
+  const bool shares_sessions = !definition.has_hooks();
   out.array(2)
       .text("raftcs.methods/1")
-      .map(size_t{3} + !definition.doc.empty() + takes_names + sheds);
+      .map(size_t{3} + !definition.doc.empty() + takes_names + sheds + shares_sessions);
   out.text("type").text(type_id).text("version").natural(1).text("methods").array(methods.size());
   const bool has_digests = cluster_level >= kLevelDigests;
   for (const Method* method : methods) {
     const size_t begin = out.written_bytes();
     describe_method(*method, has_digests, &out);
     if (!has_digests) continue;
-    const std::string digest = method_digest(out.written_since(begin));
+    const std::string digest = method_digest(out.written_since(begin), shares_sessions);
     out.text("digest").text(digest);
   }
   if (!definition.doc.empty()) out.text("doc").text(definition.doc);
   if (takes_names) out.text("takes_names").boolean(true);
   if (sheds) out.text("sheds_late_calls").boolean(true);
+  if (shares_sessions) out.text("shares_sessions").boolean(true);
   return reply;
 }
 

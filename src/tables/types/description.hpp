@@ -16,6 +16,7 @@ void describe_with_formats(const Type& type, Out* out);
 
 // Consumes the digest of `method` if that is the next element of a call. Any other digest stays,
 // and is refused as a wrong argument, as it is by code that knows no digests.
-bool take_digest(const Method& method, uint32_t cluster_level, In* in);
+bool take_digest(const Definition& definition, const Method& method, uint32_t cluster_level,
+                 In* in);
 
 }  // namespace raftcs::tables

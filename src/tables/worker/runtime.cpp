@@ -16,6 +16,9 @@ constexpr size_t kExpectedWriteBytesMax = 4096;
 // A batch of queries ends here, so that the node sends these replies while the next ones are made.
 constexpr uint64_t kQueryResultBytesMax = 128 << 10;
 constexpr size_t kLoggedRefusalBytesMax = 2000;
+constexpr char kSharedSessionReason[] =
+    "ctx.session cannot be read, because the users of a gateway share it. Identify the user by "
+    "ctx.user, or declare a session hook, so that each token gets a session of its own";
 
 Method::Kind method_for(store::TaskKind kind) {
   if (kind == store::TaskKind::timer) return Method::Kind::timer;
@@ -117,7 +120,7 @@ CallResult Runtime::run_call(const Batch& batch, const Call& call, uint64_t numb
       definition_.find(is_query ? Method::Kind::query : Method::Kind::command, name);
   if (method == nullptr || count == 0)
     return {.app_code = kNoSuchMethod, .reply = Bytes::copy("no such method")};
-  if (count > 1 && take_digest(*method, batch.cluster_level, &in)) --count;
+  if (count > 1 && take_digest(definition_, *method, batch.cluster_level, &in)) --count;
   argument_array_.clear();
   Out arguments(&argument_array_);
   if (const Status read = read_arguments(*method, &in, count - 1, &arguments); !read.is_ok())
@@ -207,6 +210,7 @@ CallResult Runtime::invoke(const Batch& batch, const Method& method, uint64_t nu
   txn.now_ms = batch.now.cluster_ms;
   txn.caller = caller.c_str();
   txn.user = user.empty() ? txn.caller : user.c_str();
+  if (!user.empty() && !definition_.has_hooks()) txn.session_error = kSharedSessionReason;
   if (!capabilities.empty()) txn.capabilities = {capabilities.data(), capabilities.size()};
   txn.argument_count = arguments_.size();
   txn.arguments = arguments_.data();

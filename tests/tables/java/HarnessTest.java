@@ -235,6 +235,27 @@ final class HarnessTest {
         Tests.equal(List.of("hour0"), reports().stream().map(Report::who).toList());
     }
 
+    private static void sharedSession() throws Exception {
+      class Hookless extends TableService implements Sessions {
+        final Table<Key, Note> notes = new Table<>();
+
+        public long session() {
+          return context().session();
+        }
+      }
+      try (Harness shared = new Harness(ServiceType.ofTables(Sessions.class, Hookless::new))) {
+        shared.useSession(4, "ann");
+        Tests.equal(4L, shared.proxy(Sessions.class).session());
+        shared.useUser("bob");
+        failsWith("ctx.user", shared.proxy(Sessions.class)::session);
+      }
+    }
+
+    @Service("org.test.sessions")
+    interface Sessions {
+      @Command long session();
+    }
+
     private static void deployment() throws Exception {
         class Misfit extends TableService implements Empty {
             final Table<Key, Long> notes = new Table<>();
@@ -337,6 +358,7 @@ final class HarnessTest {
         test("rows changed in place are written back", HarnessTest::changesInPlace);
         test("a mistake fails only its call", HarnessTest::mistakes);
         test("timers, hooks and pushes", HarnessTest::hooks);
+        test("a shared session", HarnessTest::sharedSession);
         test("deployment", HarnessTest::deployment);
         test("hundreds of live services each run their own code", HarnessTest::manyServices);
         test("the client passes value types", HarnessTest::clientValues);

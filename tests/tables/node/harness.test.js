@@ -152,6 +152,23 @@ test('the user is the caller unless a gateway names one', () => {
   assert.throws(() => harness.useUser('a\nb'), /control characters/);
 });
 
+test('without session hooks, the session of a named user cannot be read', () => {
+  class Shared {
+    static service = {id: 'org.test.shared'};
+    unused = table('int', 'str');
+    write = command({result: 'int'}, (ctx) => ctx.session);
+    read = query({result: 'int'}, (ctx) => ctx.session);
+    copy = query({result: 'str'}, (ctx) => ({...ctx}).user);
+  }
+  const harness = new Harness(Shared);
+  harness.useSession(7, 'gateway');
+  assert.equal(harness.service.write(), 7);
+  harness.useUser('bob');
+  fails(() => harness.service.write(), /ctx\.user/);
+  fails(() => harness.service.read(), /ctx\.user/);
+  assert.equal(harness.service.copy(), 'bob');
+});
+
 test('timers, pushes, sessions and callers', () => {
   class Rooms {
     static service = { id: 'org.test.rooms' };

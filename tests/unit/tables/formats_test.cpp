@@ -144,12 +144,13 @@ TEST(Formats, AreDescribedAlongWithTheirBasicTypes) {
           "service @\"all\"")
           .value();
   EXPECT_EQ(describe(definition, "id"),
-            "\x92" + S("raftcs.methods/1") + "\x84" + V("[type,id,version,1,methods]").substr(1) +
+            "\x92" + S("raftcs.methods/1") + "\x85" + V("[type,id,version,1,methods]").substr(1) +
                 "\x91\x87" + V("[name,q,applies_defaults]").substr(1) + "\xc3" +
                 V("[kind,query,arguments,[{name:at,type:[list,str],format:[set,date],doc:when}],"
                   "result,[record,[{name:_0,type:int},{name:_1,type:bytes}]],"
                   "result_format,[tuple,[enum,[1]],[bytes,2]],doc,what,doc,all]")
-                    .substr(1));
+                    .substr(1) +
+                S("shares_sessions") + "\xc3");
 }
 
 }  // namespace

@@ -32,6 +32,7 @@ public final class TableContext {
     private final long nowMs;
     private final String caller;
     private final String user;
+    private final byte[] sessionError; // null unless the users of a gateway share the session
     private Map<Object, Long> origins; // null unless the code lacks fields of a row that it read
     private Map<Table<?, ?>, IndexedArrays> arrays; // null unless an index covers a byte[]
     private volatile Thread thread = Thread.currentThread(); // null after the call
@@ -39,23 +40,17 @@ public final class TableContext {
     private volatile boolean hasSeenCaller;
     private volatile boolean hasSeenTime;
 
-    TableContext(
-            long txn,
-            TaskMethods tasks,
-            boolean isQuery,
-            long index,
-            long session,
-            long nowMs,
-            String caller,
-            String user) {
-        this.txn = txn;
-        this.tasks = tasks;
-        this.rows = isQuery ? null : new LinkedHashMap<>();
-        this.index = index;
-        this.session = session;
-        this.nowMs = nowMs;
-        this.caller = caller;
-        this.user = user;
+    TableContext(long txn, TaskMethods tasks, boolean isQuery, long index, long session, long nowMs,
+        String caller, String user, byte[] sessionError) {
+      this.txn = txn;
+      this.tasks = tasks;
+      this.rows = isQuery ? null : new LinkedHashMap<>();
+      this.index = index;
+      this.session = session;
+      this.nowMs = nowMs;
+      this.caller = caller;
+      this.user = user;
+      this.sessionError = sessionError;
     }
 
     static TableContext of(TableService service) {
@@ -167,9 +162,15 @@ public final class TableContext {
      * The session of the caller, or the one that starts or ends; 0 in a timer. A service that
      * stores it must declare {@link TableService#onSessionEnd}. Otherwise a client may silently
      * renew a lost session under a new number.
+     *
+     * @throws IllegalStateException if a gateway vouches for the user, and the service has no
+     *     session hook: use {@link #user}
      */
     public long session() {
         hasSeenCaller = true;
+        if (sessionError != null) {
+          throw new IllegalStateException(ServerNative.text(sessionError));
+        }
         return session;
     }
 

@@ -63,21 +63,18 @@ Status Access::to_administer(const CurveKey& key, const std::string& verb, bool 
 }
 
 Status Access::to_vouch(const CurveKey& key) {
-  if (list_ == nullptr)
-    return {RAFTCS_ERR_PERMISSION_DENIED,
-            "the call names a user, but this server requires no keys. Only a key with the role "
-            "vouch in security.allow may do that"};
+  if (list_ == nullptr) return {};
   const config::Grant* grant = find(key);
   if (grant != nullptr && grant->has(config::Role::vouch)) return {};
-  return refuse(grant, "name a user, which needs the role vouch");
+  return refuse(grant, "name a user, as a gateway with tokens does, which needs the role vouch");
 }
 
 Status Access::to_omit_user(const CurveKey& key) {
   const config::Grant* grant = find(key);
   if (grant == nullptr || !grant->has(config::Role::vouch)) return {};
   return refuse(grant,
-                "call a table service without naming a user (start raftcs-gateway with --vouch, or "
-                "use a key without that role)");
+                "call a table service without naming a user (start raftcs-gateway with --tokens, "
+                "and before release 0.10 with --vouch, or use a key without that role)");
 }
 
 Status Access::refuse(const config::Grant* grant, const std::string& what) {

@@ -31,7 +31,6 @@ class Access {
   Status to_open(const CurveKey& key);
   Status to_use(const CurveKey& key, config::Role role, const std::string& service);
   Status to_administer(const CurveKey& key, const std::string& verb, bool only_looks);
-  // Unlike the other permissions, no client has this one while authentication is off.
   Status to_vouch(const CurveKey& key);
   // For a method of a table service. If a key that vouches could omit the user, all users of an old
   // or misconfigured gateway would silently be one.

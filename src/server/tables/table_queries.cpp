@@ -39,9 +39,9 @@ TableQueries::TableQueries(NodeState& node, Clients& clients, Sessions& sessions
 // Each method of a client is a flow, so that a gateway's quick queries pass its slow ones.
 void TableQueries::add(QueryItem&& item, const store::SessionAliases& aliases) {
   const Connection* connection = clients_.find(item.conn);
-  if (connection != nullptr && item.user.empty()) {
+  if (connection != nullptr) {
     const Status allowed =
-        authorize_query_without_user(node_.access, connection->key, item.payload);
+        authorize_query_user(node_.access, connection->key, item.user, item.payload);
     if (!allowed.is_ok()) return refuse_new(std::move(item), allowed);
   }
   tables::Call call{

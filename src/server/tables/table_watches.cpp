@@ -104,9 +104,7 @@ std::vector<tables::LiveQueries::Run> TableWatches::step() {
 Status TableWatches::check_permission(const Connection& connection, const QueryItem& item,
                                       const std::string& service) {
   RCS_TRY(node_.access.to_use(connection.key, config::Role::read, service));
-  return item.user.empty()
-             ? authorize_query_without_user(node_.access, connection.key, item.payload)
-             : node_.access.to_vouch(connection.key);
+  return authorize_query_user(node_.access, connection.key, item.user, item.payload);
 }
 
 void TableWatches::send(const tables::LiveQueries::Answer& answer, const std::string& service) {

@@ -22,8 +22,9 @@ inline Result<Bytes> take_vouched_user(Access& access, const CurveKey& key, std:
 
 // Typed clients fetch the description before they know a user. That query runs no method, and its
 // reply is the same for all users.
-inline Status authorize_query_without_user(Access& access, const CurveKey& key,
-                                           const Bytes& payload) {
+inline Status authorize_query_user(Access& access, const CurveKey& key, const Bytes& user,
+                                   const Bytes& payload) {
+  if (!user.empty()) return access.to_vouch(key);
   return payload.view() == tables::kDescribeQuery ? Status::ok() : access.to_omit_user(key);
 }
 

@@ -123,6 +123,18 @@ TEST(Access, IdempotencyKeysAreScopedToTheNameOfTheClientKey) {
 }
 
 TEST(Access, OnlyAKeyThatVouchesMayNameAUser) {
+  const auto status_with = [](const server::Access::List& rights) {
+    server::Access access;
+    access.set(rights);
+    return access.to_vouch(rights ? rights->begin()->first : CurveKey()).code();
+  };
+  EXPECT_EQ(status_with(nullptr), RAFTCS_OK);
+  EXPECT_EQ(status_with(list(line('a', "alice read,vouch"))), RAFTCS_OK);
+  EXPECT_EQ(status_with(list(line('a', "alice read,write,admin,peer"))),
+            RAFTCS_ERR_PERMISSION_DENIED);
+}
+
+TEST(Access, ACallForAUserNeedsTheUsualRolesAndAValidName) {
   const auto statuses = [](const server::Access::List& rights, const std::string& user) {
     Scene w;
     w.cluster.node(1).set_access(rights);
@@ -136,8 +148,6 @@ TEST(Access, OnlyAKeyThatVouchesMayNameAUser) {
                                         w.alice.last<wire::RequestError>().value().status};
   };
   const std::vector<raftcs_status_t> denied(2, RAFTCS_ERR_PERMISSION_DENIED);
-  EXPECT_EQ(statuses(nullptr, "ann"), denied);
-  EXPECT_EQ(statuses(list(line('a', "alice read,write,admin,peer")), "ann"), denied);
   EXPECT_EQ(statuses(list(line('a', "alice read:kv,write:kv,vouch")), "ann"), denied);
   const std::vector<raftcs_status_t> invalid(2, RAFTCS_ERR_INVALID_ARGUMENT);
   const std::string names[] = {"", "\xff", std::string("ann\0x", 5), std::string(65, 'a')};

@@ -371,7 +371,11 @@ paths:
           description: The gateway is connected.
           content:
             application/json:
-              schema: {type: object, properties: {healthy: {type: boolean}}}
+              schema:
+                type: object
+                properties:
+                  healthy: {type: boolean}
+                  warning: {type: string, description: Present if the last reload has failed.}
         '503': {$ref: '#/components/responses/NotApplied'}
   /openapi.yaml:
     get:

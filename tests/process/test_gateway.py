@@ -13,7 +13,7 @@ import unittest
 import yaml
 
 from rig import support
-from rig.gateway import GATEWAY, Gateway, memory_of
+from rig.gateway import GATEWAY, Gateway, memory_of, write_secret
 
 DESCRIPTION = os.path.join(os.path.dirname(__file__), '..', '..', 'docs', 'use', 'openapi.yaml')
 TOKENS = '''# who may do what
@@ -105,8 +105,7 @@ class GatewayTest(unittest.TestCase):
 
     def file(self, name, text):
         path = os.path.join(self.files, name)
-        with open(path, 'w', encoding='utf-8') as out:
-            out.write(text)
+        write_secret(path, text)
         return path
 
     # --- the description
@@ -306,6 +305,15 @@ class GatewayTest(unittest.TestCase):
             client.request('GET', '/v1/kv/colour')
             self.assertEqual(client.getresponse().read(), b'blue')
         client.close()
+        os.chmod(key, 0o644)
+        gateway.process.send_signal(signal.SIGHUP)
+
+        def has_warning():
+            client.request('GET', '/health')
+            return b'warning' in client.getresponse().read()
+
+        self.addCleanup(client.close)
+        support.wait_until(has_warning, 'the refusal of a key that others may read')
 
     # --- misbehaving clients
 

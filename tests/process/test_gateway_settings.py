@@ -2,11 +2,12 @@
 """No mistake in the gateway's settings or token file leaves it running without authentication."""
 import pathlib
 import signal
+import socket
 import subprocess
 import unittest
 
 from rig import support
-from rig.gateway import GATEWAY, Gateway
+from rig.gateway import GATEWAY, Gateway, write_secret
 
 TOKEN = 'reader-0123456789'
 
@@ -18,7 +19,7 @@ class SettingsTest(unittest.TestCase):
         self.cluster.__enter__()
         self.settings = pathlib.Path(self.cluster.folder, 'gateway.toml')
         self.tokens = pathlib.Path(self.cluster.folder, 'tokens')
-        self.tokens.write_text(f'{TOKEN} reader read\n', 'utf-8')
+        write_secret(self.tokens, f'{TOKEN} reader read\n')
 
     def config(self, text: str, encoding: str = 'utf-8') -> tuple[str, str]:
         self.settings.write_bytes(text.replace('FILE', str(self.tokens)).encode(encoding))
@@ -88,6 +89,47 @@ class SettingsTest(unittest.TestCase):
     def test_a_file_without_tokens_prevents_the_start(self) -> None:
         self.tokens.write_text('# nobody\n')
         self.assert_does_not_start('no token', '--tokens', str(self.tokens))
+
+    def test_a_public_address_needs_tls_or_a_proxy(self) -> None:
+        # The port is taken, so a gateway that passes the check exits too, and is never exposed.
+        taken = self.enterContext(socket.create_server(('127.0.0.1', 0)))
+        for settings, arguments, reason in (('', (), '--plain-http'),
+                                            ('plain-http = false', (), '--plain-http'),
+                                            ('plain-http = true', (), 'cannot listen'),
+                                            ('', ('--plain-http',), 'cannot listen')):
+            done = subprocess.run(
+                [GATEWAY, '-e', self.cluster.endpoints, '--tokens', self.tokens, *arguments,
+                 '--listen', f'0.0.0.0:{taken.getsockname()[1]}', *self.config(settings)],
+                timeout=20, capture_output=True, text=True, check=False)
+            self.assertIn(reason, done.stderr)
+        self.assert_does_not_start('contradicts', '--plain-http', '--certificate', 'a',
+                                   '--certificate-key', 'b')
+
+    def test_vouching_cannot_be_turned_off(self) -> None:
+        self.assert_needs_token(*self.config('tokens = "FILE"\nvouch = true'))
+        self.assert_does_not_start('--user', *self.config('tokens = "FILE"\nvouch = false'))
+        self.assert_does_not_start('1 to 64 bytes', '--tokens', str(self.tokens), '--user', '')
+        self.assert_does_not_start('need --tokens', '--user', 'shop')
+
+    def test_tokens_that_others_may_read_prevent_the_start(self) -> None:
+        link = self.tokens.with_name('link')
+        link.symlink_to(self.tokens)
+        self.tokens.chmod(0o640)
+        self.assert_needs_token('--tokens', str(link))
+        self.tokens.chmod(0o604)
+        self.assert_does_not_start(f'chmod o= {link}', '--tokens', str(link))
+
+    def test_a_reload_of_tokens_that_others_may_read_warns_in_health(self) -> None:
+        with Gateway(self.cluster.endpoints, '--tokens', self.tokens) as gateway:
+            self.tokens.write_text(f'new-{TOKEN} reader read\n')
+            for mode, fields, status in ((0o644, ['healthy', 'warning'], 200),
+                                         (0o600, ['healthy'], 401)):
+                self.tokens.chmod(mode)
+                gateway.process.send_signal(signal.SIGHUP)
+                support.wait_until(lambda: sorted(gateway.ask('GET', '/health').json()) == fields,
+                                   'the reload')
+                answer = gateway.ask('GET', '/v1/kv/', Authorization=f'Bearer {TOKEN}')
+                self.assertEqual(answer.status, status)
 
     def test_signals_work_after_a_failed_reload(self) -> None:
         with Gateway(self.cluster.endpoints, '--tokens', self.tokens) as gateway:

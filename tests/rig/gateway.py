@@ -11,6 +11,13 @@ from rig import support
 GATEWAY = os.path.join(support.BUILD, 'bin', 'raftcs-gateway')
 
 
+def write_secret(path, text):
+    """Writes a file that the gateway accepts as its tokens."""
+    with open(path, 'w', encoding='utf-8') as file:
+        os.fchmod(file.fileno(), 0o600)
+        file.write(text)
+
+
 class Gateway:
     """A context manager; `port` is where it listens."""
 

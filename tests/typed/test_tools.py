@@ -11,7 +11,7 @@ import yaml
 from languages import BUILT, LANGUAGES, ROOT, TypedCluster
 
 import raftcs
-from rig.gateway import Gateway
+from rig.gateway import Gateway, write_secret
 
 SAMPLE = {'flag': True, 'real': 0.5, 'blob': {'base64': 'AP8='},
           'rooms': {'-1': [{'name': 'é', 'age': None}]}}
@@ -72,7 +72,7 @@ class Calls(unittest.TestCase):
 
     def test_each_http_response_that_is_described(self) -> None:
         tokens = Path(self.cluster.folder, 'tokens')
-        tokens.write_text(TOKENS)
+        write_secret(tokens, TOKENS)
         plain = self.enterContext(Gateway(self.cluster.endpoints()))
         guarded = self.enterContext(Gateway(self.cluster.endpoints(), '--tokens', tokens))
         hasty = self.enterContext(Gateway(self.cluster.endpoints(), '--timeout', 200))

@@ -59,6 +59,8 @@ void TypedWatch::request_next() {
 void TypedWatch::on_description(const raftcs::Event& event) {
   const auto description =
       event.ok() ? parse_description(event.app_code(), event.data()) : std::nullopt;
+  if (description && handlers_.continues_with && !handlers_.continues_with(*description))
+    return query_.reset();
   if (description)
     follow(description->find(method_));
   else if (!query_)

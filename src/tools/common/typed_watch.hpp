@@ -43,6 +43,8 @@ class TypedWatch {
     std::function<void(const raftcs::Event&, const std::string& json)> on_result;
     // The event has a status or an app code, or else data that cannot be read.
     std::function<void(const raftcs::Event&)> on_error;
+    // Optional. Gets each description, and returns false to end the results.
+    std::function<bool(const ServiceDescription&)> continues_with{};
   };
 
   TypedWatch(raftcs::Client& client, std::string service, std::string method,

@@ -13,6 +13,7 @@ namespace {
 constexpr size_t kClients = 4;
 constexpr size_t kIsolatedServicesMax = 256;
 constexpr std::chrono::milliseconds kPauseMin{20};
+constexpr std::chrono::seconds kIdleCheckPeriod{1};  // above client.close_timeout_ms
 
 }  // namespace
 
@@ -42,6 +43,7 @@ Cluster::Cluster(boost::asio::io_context& io, raftcs::Config config,
   clients_.reserve(kClients);
   for (size_t i = 0; i < kClients; ++i) clients_.emplace_back(config_, pump_).open();
   wait_for_events();
+  close_idle_sessions();
 }
 
 bool Cluster::is_connected() const {
@@ -60,14 +62,50 @@ void Cluster::wait_for_events() {
 }
 
 void Cluster::ask(std::string service, Message message, std::string name, Done done,
-                  Clock::time_point deadline) {
+                  Clock::time_point deadline, Lease session) {
   const auto queue = message.is_query ? queues_.end() : queues_.find(service);
   const auto request = std::make_shared<Request>(
       Request{std::move(service), std::move(message), std::move(name), std::move(done),
-              std::min(deadline, Clock::now() + timeout_)});
+              std::min(deadline, Clock::now() + timeout_), std::move(session)});
   if (queue == queues_.end() || !queue->second.needs_window) return send(request);
   queue->second.waiting.push_back(request);
   send_waiting(queue->second);
+}
+
+std::variant<Cluster::Lease, Answer> Cluster::lease_session(const Grant* token,
+                                                            const std::string& service) {
+  if (token == nullptr) return Lease();
+  const auto open = [this] {
+    raftcs::Config config = config_;
+    config.set("client.reads", "leader");  // On other members, a query has no session.
+    raftcs::Client client(config, pump_);
+    client.open();
+    return client;
+  };
+  try {
+    if (Lease session = token_sessions_.lease(token->token_id, service, open)) return session;
+  } catch (const raftcs::Error& error) {
+    return failure({.status = error.status(), .text = error.text()}, Repetition::harmless);
+  }
+  return problem(503,
+                 "The token needs a session of its own for this service, and the limit of 2,000 "
+                 "such sessions is reached. Retry later, or use more gateways.",
+                 "not_applied");
+}
+
+void Cluster::close_idle_sessions() {
+  idle_check_.expires_after(kIdleCheckPeriod);
+  idle_check_.async_wait([this](const boost::system::error_code& error) {
+    if (error) return;
+    close_idle_sessions();
+    close_sessions(token_sessions_.take_idle(Clock::now()));
+  });
+}
+
+// Destroying a client waits until it has closed, so that is left to the next call.
+void Cluster::close_sessions(std::vector<Lease> sessions) {
+  for (const Lease& session : sessions) raftcs_client_close(session->client.handle(), 0);
+  closing_ = std::move(sessions);
 }
 
 void Cluster::isolate(const std::string& service, bool sheds_late_calls) {
@@ -129,8 +167,9 @@ void Cluster::send(const RequestPointer& request) {
     options.same = message.same;
   }
   const auto queue = message.is_query ? queues_.end() : queues_.find(request->service);
-  raftcs::Client& client =
-      queue != queues_.end() ? queue->second.client : clients_[next_client_++ % clients_.size()];
+  raftcs::Client& client = request->session         ? request->session->client
+                           : queue != queues_.end() ? queue->second.client
+                                                    : clients_[next_client_++ % clients_.size()];
   const auto done = [this, request](const raftcs::Event& event) {
     ended(request, reply_of(event));
   };
@@ -146,6 +185,9 @@ void Cluster::send(const RequestPointer& request) {
 }
 
 void Cluster::ended(const RequestPointer& request, const Reply& reply) {
+  if (request->session && reply.status != RAFTCS_ERR_NOT_FOUND &&
+      reply.status != RAFTCS_ERR_PERMISSION_DENIED)
+    request->session->last_used = Clock::now();
   const auto pause = std::max(std::chrono::milliseconds{reply.retry_after_ms}, kPauseMin);
   if (!may_repeat(reply, repetition_of(request->message, request->name)) ||
       Clock::now() + pause >= request->deadline)

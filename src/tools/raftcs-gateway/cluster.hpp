@@ -15,11 +15,14 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <variant>
 #include <vector>
 
 #include "raftcs-gateway/command_window.hpp"
 #include "raftcs-gateway/kv_requests.hpp"
 #include "raftcs-gateway/outcome.hpp"
+#include "raftcs-gateway/token_sessions.hpp"
+#include "raftcs-gateway/tokens.hpp"
 #include "raftcs-gateway/watch_client.hpp"
 #include "raftcs.hpp"
 
@@ -30,6 +33,7 @@ class Cluster {
   using Clock = std::chrono::steady_clock;
   // The reply lives as long as the call.
   using Done = std::function<void(const Reply&)>;
+  using Lease = TokenSessions<raftcs::Client>::Lease;  // null: the shared sessions
 
   // Throws raftcs::Error for invalid settings. `timeout` covers a request with all its retries.
   Cluster(boost::asio::io_context& io, raftcs::Config config, std::chrono::milliseconds timeout);
@@ -37,7 +41,11 @@ class Cluster {
   // Sends a command or query, and retries while that is safe and time remains. `name` is a
   // command's idempotency key, or "". `deadline` shortens the timeout.
   void ask(std::string service, Message message, std::string name, Done done,
-           Clock::time_point deadline = Clock::time_point::max());
+           Clock::time_point deadline = Clock::time_point::max(), Lease session = nullptr);
+
+  // Returns the token's own session for the service, or the response if it cannot have one. Without
+  // a token, the lease is null.
+  std::variant<Lease, Answer> lease_session(const Grant* token, const std::string& service);
 
   // Gives the commands of this service a session of their own. In a shared one, commands
   // for other services would wait behind them. Unless the service sheds late calls itself, the
@@ -54,6 +62,8 @@ class Cluster {
 
   // Ends the sessions; nothing can be asked any more.
   void close() {
+    close_sessions(token_sessions_.take_all());
+    closing_.clear();
     clients_.clear();
     queues_.clear();
     watch_client_.reset();
@@ -71,6 +81,7 @@ class Cluster {
     std::string name;
     Done done;
     Clock::time_point deadline;
+    Lease session;
   };
   using RequestPointer = std::shared_ptr<Request>;
   struct ServiceQueue {
@@ -84,6 +95,8 @@ class Cluster {
   void send(const RequestPointer& request);
   void ended(const RequestPointer& request, const Reply& reply);
   void wait_for_events();
+  void close_idle_sessions();
+  void close_sessions(std::vector<Lease> sessions);
 
   boost::asio::io_context& io_;
   raftcs::Config config_;
@@ -93,6 +106,9 @@ class Cluster {
   std::map<std::string, ServiceQueue> queues_;
   std::string isolation_failure_;  // as last logged
   std::optional<WatchClient> watch_client_;
+  TokenSessions<raftcs::Client> token_sessions_;
+  std::vector<Lease> closing_;
+  boost::asio::steady_timer idle_check_{io_};
   size_t next_client_ = 0;
   boost::asio::posix::stream_descriptor events_;
 };

@@ -17,11 +17,16 @@
 
 namespace gateway {
 
+// Only a table service without session hooks says so. Any other service may rely on ctx.session.
+inline bool shares_sessions(const tools::ServiceDescription& description) {
+  return description.document.contains("shares_sessions");
+}
+
 class Descriptions {
  public:
   using Description = std::shared_ptr<const tools::ServiceDescription>;  // null: it is not typed
   struct Request {
-    Message query;  // only its user and its bounds count
+    Message query;  // only its bounds count
     Cluster::Clock::time_point deadline;
     std::function<void(const Reply&, const Description&)> done;
   };

@@ -34,8 +34,14 @@ Answer service_answer(const Reply& reply, Repetition repetition, bool as_json) {
 }
 
 // The route needs no token, so it causes no work in the cluster and reveals nothing about it.
-Answer health_answer(const Cluster& cluster) {
-  if (cluster.is_connected()) return {.type = kJsonType, .body = "{\"healthy\":true}\n"};
+Answer health_answer(const Cluster& cluster, bool has_reload_failed) {
+  Json json;
+  json["healthy"] = true;
+  if (has_reload_failed)
+    json["warning"] =
+        "The last reload failed, so the earlier tokens and certificate are still in force. The "
+        "gateway's log says why.";
+  if (cluster.is_connected()) return {.type = kJsonType, .body = text_of(json) + "\n"};
   return problem(503,
                  "The gateway has no session with a leader. Check its endpoints and keys, and run "
                  "'raftcs status'.",
@@ -132,7 +138,7 @@ std::optional<Answer> Gateway::authorize(Accepted* request) const {
                    "The header Authorization: Bearer TOKEN is needed, with a token that the "
                    "gateway knows.");
   request->grant = grant;
-  if (vouches_) request->user = grant->name;
+  request->user = user_.empty() ? grant->name : user_;
   // Whether SQL writes is known only later, and the write role may read too. The role for a
   // method is checked again once its kind is known.
   const bool takes_either_role = route.action == Action::sql || route.action == Action::methods ||
@@ -165,7 +171,7 @@ void Gateway::run(const Accepted& request, std::string_view body, Done done) {
     case Action::description:
       return done({.type = "application/yaml", .body = std::string(description())});
     case Action::health:
-      return done(health_answer(cluster_));
+      return done(health_answer(cluster_, has_reload_failed_));
     case Action::sql:
       return run_sql(request, body, std::move(done));
     case Action::command:
@@ -208,15 +214,20 @@ void Gateway::run_service(const Accepted& request, std::string_view body, Done d
     return done(problem(403,
                         "The calls of 'raftcs table' need the role admin, which the gateway does "
                         "not grant. Use the command line."));
+  // Nothing is known about the service here, so it may have session hooks.
+  auto session = cluster_.lease_session(request.grant.get(), request.route.service);
+  if (auto* refused = std::get_if<Answer>(&session)) return done(std::move(*refused));
   Message message{std::string(body), request.route.action == Action::query};
   message.user = request.user;
   message.bounds = request.route.bounds;
   const Repetition repetition = repetition_of(message, request.command_name);
-  cluster_.ask(request.route.service, std::move(message), request.command_name,
-               [as_json = request.as_json, repetition, done = std::move(done)](const Reply& reply) {
-                 done(reply.status == RAFTCS_OK ? service_answer(reply, repetition, as_json)
-                                                : failure(reply, repetition));
-               });
+  cluster_.ask(
+      request.route.service, std::move(message), request.command_name,
+      [as_json = request.as_json, repetition, done = std::move(done)](const Reply& reply) {
+        done(reply.status == RAFTCS_OK ? service_answer(reply, repetition, as_json)
+                                       : failure(reply, repetition));
+      },
+      Cluster::Clock::time_point::max(), std::get<Cluster::Lease>(std::move(session)));
 }
 
 namespace {

@@ -27,7 +27,7 @@ struct Accepted {
   Route route;
   std::shared_ptr<const Grant> grant{};  // null if no tokens are configured
   std::string command_name{};            // the idempotency key; "": none
-  std::string user{};                    // the name of the token, if the gateway vouches for it
+  std::string user{};                    // for whom the gateway vouches; "" without tokens
   Conditions conditions{};
   std::string last_event_id{};
   bool as_json = false;
@@ -38,15 +38,17 @@ class Gateway {
  public:
   using Done = std::function<void(Answer)>;
 
-  // Without `tokens`, every request is allowed. An empty set allows none.
+  // Without `tokens`, every request is allowed. An empty set allows none. A `user`
+  // replaces the names of all tokens as ctx.user.
   Gateway(Cluster& cluster, std::optional<Tokens> tokens, std::vector<std::string> names,
-          bool vouches)
+          std::string user)
       : cluster_(cluster),
         tokens_(std::move(tokens)),
         names_(std::move(names)),
-        vouches_(vouches) {}
+        user_(std::move(user)) {}
 
   void set_tokens(Tokens tokens);  // ends the streams that they no longer allow
+  void set_reload_failed(bool has_failed) { has_reload_failed_ = has_failed; }  // for /health
 
   // Accepts or rejects a request by its head, before the body is read.
   std::variant<Accepted, Answer> receive(const Head& head) const;
@@ -76,7 +78,8 @@ class Gateway {
   Descriptions descriptions_{cluster_};
   std::optional<Tokens> tokens_;
   const std::vector<std::string> names_;
-  const bool vouches_;
+  const std::string user_;
+  bool has_reload_failed_ = false;
   std::shared_ptr<Streams> subscriptions_ = std::make_shared<Streams>();
   std::shared_ptr<Streams> live_queries_ = std::make_shared<Streams>();
 };

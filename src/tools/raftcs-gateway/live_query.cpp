@@ -25,17 +25,47 @@ Answer problem_of_watch(const Reply& reply) {
 
 LiveQuery::LiveQuery(Cluster& cluster, Accepted request)
     : cluster_(cluster), shared_(cluster.watch_client()), request_(std::move(request)) {
-  raftcs::CallOptions options{.timeout = cluster.timeout(), .user = request_.user};
+  start_watch();
+}
+
+void LiveQuery::start_watch() {
+  raftcs::CallOptions options{.timeout = cluster_.timeout(), .user = request_.user};
   // A reader that reconnects starts with a linearizable result, so that it cannot go back in time.
-  if (request_.last_event_id.empty()) {
+  if (request_.last_event_id.empty() && !has_begun_) {
     options.max_age = std::chrono::milliseconds{request_.route.bounds.max_age_ms};
     options.min_index = request_.route.bounds.min_index;
   }
-  watch_.emplace(
-      shared_.client(), request_.route.service, request_.route.key, std::move(options),
-      tools::TypedWatch::Handlers{.encode = std::bind_front(&LiveQuery::encode, this),
-                                  .on_result = std::bind_front(&LiveQuery::on_result, this),
-                                  .on_error = std::bind_front(&LiveQuery::on_error, this)});
+  watch_.emplace(session_ ? session_->client : shared_.client(), request_.route.service,
+                 request_.route.key, std::move(options),
+                 tools::TypedWatch::Handlers{
+                     .encode = std::bind_front(&LiveQuery::encode, this),
+                     .on_result = std::bind_front(&LiveQuery::on_result, this),
+                     .on_error = std::bind_front(&LiveQuery::on_error, this),
+                     .continues_with = std::bind_front(&LiveQuery::keeps_session, this)});
+}
+
+// A watch begins in the shared session, and moves to its token's once the service needs that.
+bool LiveQuery::keeps_session(const tools::ServiceDescription& description) {
+  if (session_ || !request_.grant || shares_sessions(description)) return true;
+  auto session = cluster_.lease_session(request_.grant.get(), request_.route.service);
+  if (auto* refused = std::get_if<Answer>(&session)) {
+    refuse(std::move(*refused));
+    return false;
+  }
+  session_ = std::get<Cluster::Lease>(std::move(session));
+  session_->last_used = Cluster::Clock::now();
+  // The running handler must not destroy its own watch.
+  boost::asio::post(cluster_.io(), [weak = weak_from_this()] {
+    const auto self = weak.lock();
+    if (self == nullptr || !self->watch_) return;
+    try {
+      self->start_watch();
+      self->request_next();
+    } catch (const raftcs::Error& error) {
+      self->refuse(failure({.status = error.status(), .text = error.text()}, Repetition::harmless));
+    }
+  });
+  return false;
 }
 
 void LiveQuery::begin(std::function<void()> wake) {
@@ -45,6 +75,7 @@ void LiveQuery::begin(std::function<void()> wake) {
 
 void LiveQuery::end() {
   watch_.reset();
+  session_.reset();
   shared_.reserve(&share_bytes_, 0);
 }
 

@@ -28,6 +28,8 @@ class LiveQuery final : public EventSource, public std::enable_shared_from_this<
   const std::optional<Answer>& refusal() const override { return refusal_; }
 
  private:
+  void start_watch();
+  bool keeps_session(const tools::ServiceDescription& description);
   std::optional<std::string> encode(const tools::ServiceMethod* method);
   void request_next();
   void on_result(const raftcs::Event& event, const std::string& json);
@@ -39,6 +41,7 @@ class LiveQuery final : public EventSource, public std::enable_shared_from_this<
   WatchClient& shared_;
   const Accepted request_;
   std::function<void()> wake_;
+  Cluster::Lease session_;
   std::optional<tools::TypedWatch> watch_;
   std::string unsent_;
   size_t share_bytes_ = 0;

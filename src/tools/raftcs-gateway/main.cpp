@@ -5,6 +5,7 @@
 //
 // Exit codes: 0 stopped by a signal, 1 could not start, 2 command line.
 #include <sys/resource.h>
+#include <sys/stat.h>
 
 #include <boost/asio/signal_set.hpp>
 #include <boost/asio/ssl/context.hpp>
@@ -53,8 +54,18 @@ size_t take_all_descriptors() {
   return std::min(kConnectionsMax, all > 4 * kOtherDescriptors ? all / 2 : all / 4);
 }
 
+void check_secret_file(const std::string& path) {
+  struct stat about {};
+  if (::stat(path.c_str(), &about) == 0 && S_ISREG(about.st_mode) && (about.st_mode & S_IROTH) != 0)
+    throw Failure(tools::kUsage, path +
+                                     " is secret, but every user on this machine may read it. "
+                                     "Give it to the gateway's user or group, and run: chmod o= " +
+                                     path);
+}
+
 std::optional<gateway::Tokens> read_tokens(const std::string& path) {
   if (path.empty()) return std::nullopt;
+  check_secret_file(path);
   std::ifstream file(path, std::ios::binary);
   std::string text;
   for (std::string line; std::getline(file, line);) text += line + '\n';
@@ -75,6 +86,7 @@ std::optional<gateway::Tokens> read_first_tokens(const std::string& path) {
 
 gateway::Listener::Tls read_certificate(const Options& options) {
   if (options.certificate.empty()) return nullptr;
+  check_secret_file(options.certificate_key);
   auto tls = std::make_shared<TlsContext>(TlsContext::tls_server);
   boost::system::error_code error;
   tls->set_options(TlsContext::default_workarounds | TlsContext::no_tlsv1 | TlsContext::no_tlsv1_1);
@@ -93,7 +105,7 @@ class Program {
   explicit Program(const Options& options)
       : options_(options),
         cluster_(io_, config_of(options), std::chrono::milliseconds{options.timeout_ms}),
-        gateway_(cluster_, read_first_tokens(options.tokens), options.names, options.vouch),
+        gateway_(cluster_, read_first_tokens(options.tokens), options.names, options.user),
         listener_(io_, listening_at(options), surroundings_, read_certificate(options)) {
     wait_for_signal();
   }
@@ -147,8 +159,10 @@ class Program {
         say(options_.tokens +
             " has no token, so requests are refused until you add one and reload");
       if (tokens) gateway_.set_tokens(std::move(*tokens));
+      gateway_.set_reload_failed(false);
       say("tokens and certificate were reloaded");
     } catch (const Failure& failure) {
+      gateway_.set_reload_failed(true);
       say(std::string("nothing was changed: ") + failure.what());
     }
   }

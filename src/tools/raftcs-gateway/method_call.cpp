@@ -89,21 +89,21 @@ class MethodCall : public std::enable_shared_from_this<MethodCall> {
   void fetch_description() {
     Message query;
     query.bounds = request_.route.bounds;
-    query.user = request_.user;
     descriptions_.fetch(request_.route.service,
                         {.query = std::move(query),
                          .deadline = deadline_,
                          .done = std::bind_front(&MethodCall::on_description, shared_from_this())});
   }
 
-  void send(Message message, void (MethodCall::*next)(const Reply&)) {
+  void send(Message message, void (MethodCall::*next)(const Reply&),
+            Cluster::Lease session = nullptr) {
     message.bounds = request_.route.bounds;
     message.user = request_.user;
     const auto on_reply = [self = shared_from_this(), next](const Reply& reply) {
       std::invoke(next, self, reply);
     };
     cluster_.ask(request_.route.service, std::move(message), request_.command_name, on_reply,
-                 deadline_);
+                 deadline_, std::move(session));
   }
 
   bool has_key() const {
@@ -164,12 +164,16 @@ class MethodCall : public std::enable_shared_from_this<MethodCall> {
   }
 
   void send_call(std::string payload, void (MethodCall::*next)(const Reply&)) {
+    std::variant<Cluster::Lease, Answer> session;
+    if (!shares_sessions(*description_))
+      session = cluster_.lease_session(request_.grant.get(), request_.route.service);
+    if (auto* refused = std::get_if<Answer>(&session)) return done_(std::move(*refused));
     Message message{.payload = std::move(payload), .is_query = method_->is_query};
     if (!method_->is_query)
       cluster_.isolate(request_.route.service,
                        !is_table_service() || description_->document.contains("sheds_late_calls"));
     repetition_ = repetition_of(message, request_.command_name);
-    send(std::move(message), next);
+    send(std::move(message), next, std::get<Cluster::Lease>(std::move(session)));
   }
 
   void on_result(const Reply& reply) { done_(answer_to(reply)); }

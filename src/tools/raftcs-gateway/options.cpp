@@ -15,6 +15,8 @@ namespace {
 
 using tools::Failure;
 
+constexpr size_t kUserBytesMax = 64;  // the limit in raftcs.h
+
 void add_options(CLI::App& app, Options& options) {
   app.config_formatter(std::make_shared<SettingsFile>(app));
   app.set_config("--config", "", "a file with these options (TOML): listen = \"127.0.0.1:7080\"")
@@ -28,8 +30,11 @@ void add_options(CLI::App& app, Options& options) {
   app.add_option("--tokens", options.tokens,
                  "file of bearer tokens, with lines TOKEN NAME ROLE[,ROLE...]")
       ->type_name("FILE");
-  app.add_flag("--vouch", options.vouch,
-               "give table services the token's name as ctx.user; --key needs the role vouch");
+  app.add_flag("--vouch",
+               "the default with --tokens: table services get the token's name as ctx.user. "
+               "A --key needs the role vouch");
+  app.add_option("--user", options.user, "one ctx.user for all tokens, instead of their names")
+      ->type_name("NAME");
   app.add_option("--host", options.names,
                  "an accepted host name, besides IP addresses and localhost; may be repeated")
       ->delimiter(',')
@@ -38,6 +43,8 @@ void add_options(CLI::App& app, Options& options) {
       ->type_name("FILE");
   app.add_option("--certificate-key", options.certificate_key, "TLS private key (PEM)")
       ->type_name("FILE");
+  app.add_flag("--plain-http", options.is_plain_http,
+               "accept tokens without TLS on a public address, behind a proxy that ends TLS");
   app.add_option("--timeout", options.timeout_ms, "request timeout; default: 10000")
       ->type_name("MS")
       ->check(CLI::Range(100, 3'600'000));
@@ -55,6 +62,18 @@ void add_options(CLI::App& app, Options& options) {
   app.add_option("--reads", options.reads, "where to send queries: leader or nearest")
       ->envname("RAFTCS_READS")
       ->check(CLI::IsMember({"leader", "nearest"}));
+}
+
+void check_user_options(const CLI::App& app, const Options& options) {
+  const bool has_vouch = app.count("--vouch") != 0, has_user = app.count("--user") != 0;
+  if (has_vouch && !app["--vouch"]->as<bool>())
+    throw Failure(tools::kUsage,
+                  "vouch cannot be turned off: remove the setting. To make all tokens one user, "
+                  "name that user with --user NAME");
+  if ((has_vouch || has_user) && options.tokens.empty())
+    throw Failure(tools::kUsage, "--vouch and --user need --tokens: add it, or omit the option");
+  if (has_user && (options.user.empty() || options.user.size() > kUserBytesMax))
+    throw Failure(tools::kUsage, "--user needs a name of 1 to 64 bytes");
 }
 
 }  // namespace
@@ -84,9 +103,9 @@ bool parse_command_line(int argc, char** argv, Options& options, int& exit_code)
                     name + ": the file name is empty; name a file or omit the option");
   if (options.certificate.empty() != options.certificate_key.empty())
     throw Failure(tools::kUsage, "TLS needs both --certificate and --certificate-key");
-  if (options.vouch && (options.tokens.empty() || options.key.empty()))
-    throw Failure(tools::kUsage,
-                  "--vouch needs --tokens, which names the users, and a --key with the role vouch");
+  if (options.is_plain_http && !options.certificate.empty())
+    throw Failure(tools::kUsage, "--plain-http contradicts --certificate: omit one of them");
+  check_user_options(app, options);
   if (!version) return true;
   std::printf("raftcs-gateway %s\n", tools::version_text().c_str());
   exit_code = tools::kDone;
@@ -112,6 +131,12 @@ boost::asio::ip::tcp::endpoint listening_at(const Options& options) {
                   "--listen " + options.listen +
                       " is open to others, who could read and write everything: require "
                       "authentication with --tokens FILE, or listen on 127.0.0.1");
+  if (!address.is_loopback() && options.certificate.empty() && !options.is_plain_http)
+    throw Failure(tools::kUsage,
+                  "--listen " + options.listen +
+                      " would take tokens over the network in clear text: give --certificate and "
+                      "--certificate-key. If a proxy ends TLS, give --plain-http, or set "
+                      "plain-http = true in the settings file");
   return {address, port};
 }
 

@@ -14,7 +14,8 @@ struct Options {
   std::string tokens;                        // file; "": everybody may do everything
   std::string certificate, certificate_key;  // files; "": no TLS
   std::vector<std::string> names;
-  bool vouch = false;  // table services see the name of the token as their user
+  std::string user;            // what table services see for all tokens; "": each token's name
+  bool is_plain_http = false;  // a proxy ends TLS
   int64_t timeout_ms = 10'000;
   std::string key, server_keys, stage, reads;  // the same as the options of the raftcs CLI
 };
@@ -23,7 +24,7 @@ struct Options {
 bool parse_command_line(int argc, char** argv, Options& options, int& exit_code);
 
 // Parses HOST:PORT with a numeric address or localhost. Throws tools::Failure, also if other hosts
-// could reach the gateway without authentication.
+// could reach the gateway without authentication, or would send their tokens in clear text.
 boost::asio::ip::tcp::endpoint listening_at(const Options& options);
 
 }  // namespace gateway

@@ -34,7 +34,7 @@ void flatten_table(const toml::table& table, const std::string& prefix,
     CLI::ConfigItem& item = settings.emplace_back();
     item.name = name;
     // For any other setting, a boolean is a mistake: tokens = false must not name a file.
-    if (node.is_boolean() && key.str() == "vouch")
+    if (node.is_boolean() && (key.str() == "vouch" || key.str() == "plain-http"))
       item.inputs.emplace_back(node.as_boolean()->get() ? "true" : "false");
     else if (!append_values(node, item.inputs))
       item.inputs.clear();

@@ -62,6 +62,7 @@ std::optional<std::string> Tokens::add(std::string_view line) {
              "' is not a role here; the roles are read and write, also for one service, as "
              "write:kv";
   if (roles == 0) return "TOKEN NAME ROLE[,ROLE...] is expected: it has no role";
+  grant.token_id = digest(token) + grant.name;
   if (!grants_.emplace(digest(token), std::make_shared<Grant>(std::move(grant))).second)
     return "the token is listed twice";
   return std::nullopt;

@@ -24,6 +24,7 @@ struct Grant {
   std::string name;
   uint8_t roles = 0;  // for all services
   std::map<std::string, uint8_t, std::less<>> services;
+  std::string token_id;  // survives a reload, unless the token gets another name
 
   bool has(Role role, std::string_view service) const;
 };

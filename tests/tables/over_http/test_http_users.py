@@ -1,10 +1,10 @@
-"""ctx.user: the token's name behind a gateway that vouches, and otherwise the caller."""
+"""ctx.user: the token's name behind a gateway with tokens, and otherwise the caller."""
 import unittest
 from pathlib import Path
 from typing import Any
 
 from rig.table_cluster import TableCluster, program, raftcs, support
-from rig.gateway import Gateway
+from rig.gateway import Gateway, write_secret
 from raftcs.msgpack import pack, unpack
 
 NAMES = '''
@@ -55,7 +55,7 @@ class Users(unittest.TestCase):
             support.cli('keygen', files / key)
         (files / 'allow').write_text(''.join(
             f'{(files / f"{key}.pub").read_text().strip()} {rest}\n' for key, rest in KEYS.items()))
-        (files / 'tokens').write_text(''.join(
+        write_secret(files / 'tokens', ''.join(
             f'{token_of(user)} {user} read,write\n' for user in ('ann', 'bob')))
         cls.cluster.settings = [f'security.key={files}/node.key', f'security.allow={files}/allow']
         cls.cluster.install(1, 'names.run', program(NAMES))
@@ -73,7 +73,7 @@ class Users(unittest.TestCase):
             self.files / 'node.pub', '--tokens', self.files / 'tokens', *arguments))
 
     def test_each_token_is_a_user(self) -> None:
-        gateway = self.start('vouching', '--vouch')
+        gateway = self.start('vouching')
         for user in 'ann', 'bob':
             for method in 'write', 'read', 'read?max_age_ms=1000':
                 self.assertEqual(invoke(gateway, user, method), ['web', user])
@@ -97,15 +97,27 @@ class Users(unittest.TestCase):
         self.assertIn('may not write', invoke(gateway, 'ann', 'write'))
 
     def test_idempotency_keys_stay_valid_when_vouching_begins(self) -> None:
-        settings = self.files / 'gateway.toml'
-        for key, vouch in ('plain', 'false'), ('vouching', 'true'):
-            settings.write_text(f'vouch = {vouch}\n')
-            gateway = self.start(key, '--config', settings)
-            self.assertEqual(invoke(gateway, 'ann', 'write', Idempotency_Key='old'), ['web', 'web'])
+        # This is the command of a gateway that does not vouch, as in release 0.9.
+        self.connect('plain').submit('names', pack(['write']), name='ann =old')
+        self.assertEqual(invoke(self.start('vouching'), 'ann', 'write', Idempotency_Key='old'),
+                         ['web', 'web'])
 
-    def test_the_option_and_the_role_need_each_other(self) -> None:
-        for gateway, advice in ((self.start('plain', '--vouch'), 'needs the role vouch'),
-                                (self.start('vouching'), 'with --vouch')):
+    def test_only_table_services_need_the_role(self) -> None:
+        gateway = self.start('plain')
+        self.assertIn('needs the role vouch', invoke(gateway, 'ann', 'read'))
+        with gateway.stream('/v1/services/names/read?watch=1',
+                            Authorization=f'Bearer {token_of("ann")}') as events:
+            self.assertEqual(events.status, 403)
+        for path, body in (('/v1/kv/visits/incr', b''), ('/v1/call/kv', pack(['put', 'a', 'b'])),
+                           ('/v1/query/kv', pack(['get', 'a']))):
+            self.assertEqual(post(gateway, 'ann', path, body).status, 200, path)
+
+    def test_the_tokens_and_the_role_need_each_other(self) -> None:
+        without_tokens = self.enterContext(Gateway(
+            self.cluster.endpoints(), '--key', self.files / 'vouching.key', '--server-key',
+            self.files / 'node.pub'))
+        for gateway, advice in ((self.start('plain'), 'needs the role vouch'),
+                                (without_tokens, 'with --tokens')):
             for path, method in ('/v1/call/names', 'write'), ('/v1/query/names', 'read'):
                 answer = post(gateway, 'bob', path, pack([method]))
                 self.assertEqual(answer.status, 403)

@@ -12,7 +12,7 @@ from unittest import mock
 
 from rig.support import wait_until
 from rig.table_cluster import TableCluster, program, raftcs, support
-from rig.gateway import Events, Gateway
+from rig.gateway import Events, Gateway, write_secret
 from raftcs import errors, kv, queue
 
 NEWS = '''
@@ -377,8 +377,8 @@ class Tokens(Scene):
             '--tokens', self.files / 'tokens'))
 
     def write_tokens(self, lines: dict[str, str]) -> None:
-        (self.files / 'tokens').write_text(
-            ''.join(f'{name * 4} {line}\n' for name, line in lines.items() if line))
+        write_secret(self.files / 'tokens',
+                     ''.join(f'{name * 4} {line}\n' for name, line in lines.items() if line))
 
     def status(self, name: str) -> int:
         return int(self.gateway.ask('GET', '/v1/kv/a', Authorization=f'Bearer {name * 4}').status)

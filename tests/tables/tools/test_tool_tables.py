@@ -10,7 +10,7 @@ from rig.table_cluster import TableCluster
 from tools_support import SAMPLE, shop, start_shop
 
 from rig import support
-from rig.gateway import Gateway
+from rig.gateway import Gateway, write_secret
 from raftcs.msgpack import pack, unpack
 
 MARK = b'\xc1raftcs.tables/1'
@@ -188,7 +188,8 @@ class Tables(unittest.TestCase):
 class Roles(unittest.TestCase):
     def test_only_admin(self):
         cluster = self.enterContext(TableCluster(1))
-        roles = {'node': 'peer', 'user': 'read,write', 'admin': 'admin', 'all': 'read,write,admin'}
+        roles = {'node': 'peer', 'user': 'read,write', 'admin': 'admin',
+                 'all': 'read,write,admin,vouch'}
         folder = Path(cluster.folder)
         for name in roles:
             support.cli('keygen', folder / name)
@@ -211,7 +212,7 @@ class Roles(unittest.TestCase):
                       f'call shop --name once --hex {write.hex()}'):
             done = cluster.cli(*key('user'), *words.split(), stdin=counts('x', 1))
             self.assertIn('PERMISSION_DENIED', done.stderr, words)
-        (folder / 'tokens').write_text('secret-0123456789 user read,write\n')
+        write_secret(folder / 'tokens', 'secret-0123456789 user read,write\n')
         with Gateway(cluster.endpoints(), *key('all'), '--tokens', folder / 'tokens') as gateway:
             for path, body, status in (('query', pack(['size']), 200), ('query', read, 403),
                                        ('call', write, 403)):

@@ -11,7 +11,7 @@ from urllib.parse import quote
 from rig.table_cluster import TableCluster, program
 from tools_support import compiled
 
-from rig.gateway import Events, Gateway
+from rig.gateway import Events, Gateway, write_secret
 
 NOTES = '''
     @raftcs.service('org.test.notes', timeout_ms=30_000)
@@ -129,7 +129,7 @@ class Watches(unittest.TestCase):
     def test_a_reload_of_the_tokens_ends_streams(self) -> None:
         tokens = Path(self.cluster.folder, 'tokens')
         users = 'ann', 'bob', 'eve'
-        tokens.write_text(''.join(f'{user * 8} {user} read\n' for user in users))
+        write_secret(tokens, ''.join(f'{user * 8} {user} read\n' for user in users))
         self.start('--tokens', tokens)
         ann, bob, eve = (self.watch(['a'], Authorization=f'Bearer {user * 8}') for user in users)
         tokens.write_text(f'{"ann" * 8} ann read:notes\n{"bob" * 8} bob write\n')

@@ -159,7 +159,7 @@ void Gateway::on(Connection& c, wire::Request&& m, Mono now) {
   const auto deny = [&](const Status& why) { commands_.refuse(c, *s, m, why); };
   Bytes user;
   if (wire::has_user(m.service)) {
-    Result<Bytes> vouched = take_vouched_user(node_.access, c.key, &m.service);
+    Result<Bytes> vouched = take_vouched_user(&m.service);
     if (!vouched) return deny(vouched.status());
     user = std::move(*vouched);
   }
@@ -184,7 +184,7 @@ void Gateway::on(Connection& c, wire::Request&& m, Mono now) {
 void Gateway::on(Connection& c, wire::Query&& m, Mono now) {
   if (auto it = c.channels.find(m.channel); it != c.channels.end())
     sessions_.liveness.heard(*it->second, now);
-  const Result<Bytes> user = take_vouched_user(node_.access, c.key, &m.service);
+  const Result<Bytes> user = take_vouched_user(&m.service);
   const Status allowed =
       user ? authorize_call(node_, c.key, config::Role::read, m.service, m.payload) : user.status();
   if (!allowed.is_ok()) {

@@ -89,7 +89,8 @@ void CommandIntake::submit(Connection& c, Session& s, const wire::Request& m,
           "an idempotency key has 1 to " + std::to_string(wire::kCommandNameBytesMax) + " bytes"};
     RCS_TRY(check_level(node_, rsm::kLevelNames));
   }
-  if (call.has_tables && call.user.empty() && !tables::is_tool_call(m.payload.view()))
+  if (call.has_tables && !call.user.empty()) return node_.access.to_vouch(call.connection.key);
+  if (call.has_tables && !tables::is_tool_call(m.payload.view()))
     return node_.access.to_omit_user(call.connection.key);
   return Status::ok();
 }

@@ -11,11 +11,11 @@
 
 namespace raftcs::server {
 
-// Removes the user from a call's `service`. The result is empty if the call names none.
-inline Result<Bytes> take_vouched_user(Access& access, const CurveKey& key, std::string* service) {
+// Removes the user from a call's `service`. The result is empty if the call names none. Only a
+// table service sees the user, so the role vouch is checked when the call reaches one.
+inline Result<Bytes> take_vouched_user(std::string* service) {
   const std::optional<std::string> user = wire::take_user(service);
   if (!user) return Bytes();
-  RCS_TRY(access.to_vouch(key));
   RCS_TRY(tables::check_user_name(*user));
   return Bytes::copy(*user);
 }

@@ -209,10 +209,8 @@ class TableContext {
   /** With `isObserved`, the call records any use of the time, session, caller or user. */
   constructor(call, isObserved, index, session, nowMs, caller, user, sessionError) {
     this.#call = call;
-    if (isObserved)
-      this.#observe(index, {nowMs, session, caller, user});
-    else
-      Object.assign(this, {index, session, nowMs, caller, user});
+    if (isObserved) this.#observe(index, { nowMs, session, caller, user });
+    else Object.assign(this, { index, session, nowMs, caller, user });
     if (sessionError) this.#withholdSession(sessionError);
   }
 
@@ -233,9 +231,8 @@ class TableContext {
       this.#call.hasSeenCaller = true;
       throw new Error(reason);
     };
-    Object.defineProperty(
-        this, 'session',
-        {...Object.fromEntries(TableContext.#accessors).session, enumerable: false, get});
+    const { session } = Object.fromEntries(TableContext.#accessors);
+    Object.defineProperty(this, 'session', { ...session, enumerable: false, get });
   }
 
   [inspect.custom]() {

@@ -40,17 +40,25 @@ public final class TableContext {
     private volatile boolean hasSeenCaller;
     private volatile boolean hasSeenTime;
 
-    TableContext(long txn, TaskMethods tasks, boolean isQuery, long index, long session, long nowMs,
-        String caller, String user, byte[] sessionError) {
-      this.txn = txn;
-      this.tasks = tasks;
-      this.rows = isQuery ? null : new LinkedHashMap<>();
-      this.index = index;
-      this.session = session;
-      this.nowMs = nowMs;
-      this.caller = caller;
-      this.user = user;
-      this.sessionError = sessionError;
+    TableContext(
+            long txn,
+            TaskMethods tasks,
+            boolean isQuery,
+            long index,
+            long session,
+            long nowMs,
+            String caller,
+            String user,
+            byte[] sessionError) {
+        this.txn = txn;
+        this.tasks = tasks;
+        this.rows = isQuery ? null : new LinkedHashMap<>();
+        this.index = index;
+        this.session = session;
+        this.nowMs = nowMs;
+        this.caller = caller;
+        this.user = user;
+        this.sessionError = sessionError;
     }
 
     static TableContext of(TableService service) {
@@ -169,7 +177,7 @@ public final class TableContext {
     public long session() {
         hasSeenCaller = true;
         if (sessionError != null) {
-          throw new IllegalStateException(ServerNative.text(sessionError));
+            throw new IllegalStateException(ServerNative.text(sessionError));
         }
         return session;
     }

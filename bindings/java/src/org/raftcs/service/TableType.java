@@ -169,29 +169,37 @@ final class TableType {
     }
 
     /** Called from C. Returns what a query has ignored, as in TableContext. */
-    private int run(long txn, int method, long index, long session, long now, byte[] caller,
-        byte[] user, byte[] sessionError, byte[] given) {
-      Entry entry = entries.get(method);
-      String name = ServerNative.text(caller);
-      String userName = ServerNative.text(user);
-      TableContext context = new TableContext(
-          txn, tasks, entry.isQuery, index, session, now, name, userName, sessionError);
-      TableService service = idle.poll();
-      try {
-        service = service != null ? service : bound(factory.get());
-        service.currentContext = context;
-        invoke(entry, service, (List<?>) Wire.parse(given, Wire.CALL_DEPTH_MAX));
-      } catch (Throwable thrown) {
-        boolean isWrapped = thrown instanceof InvocationTargetException;
-        report(context, isWrapped ? thrown.getCause() : thrown);
-      } finally {
-        context.end();
-        if (service != null) {
-          service.currentContext = null;
-          idle.add(service);
+    private int run(
+            long txn,
+            int method,
+            long index,
+            long session,
+            long now,
+            byte[] caller,
+            byte[] user,
+            byte[] sessionError,
+            byte[] given) {
+        Entry entry = entries.get(method);
+        String name = ServerNative.text(caller);
+        String userName = ServerNative.text(user);
+        TableContext context = new TableContext(
+                txn, tasks, entry.isQuery, index, session, now, name, userName, sessionError);
+        TableService service = idle.poll();
+        try {
+            service = service != null ? service : bound(factory.get());
+            service.currentContext = context;
+            invoke(entry, service, (List<?>) Wire.parse(given, Wire.CALL_DEPTH_MAX));
+        } catch (Throwable thrown) {
+            boolean isWrapped = thrown instanceof InvocationTargetException;
+            report(context, isWrapped ? thrown.getCause() : thrown);
+        } finally {
+            context.end();
+            if (service != null) {
+                service.currentContext = null;
+                idle.add(service);
+            }
         }
-      }
-      return entry.isQuery ? context.ignored() : 0;
+        return entry.isQuery ? context.ignored() : 0;
     }
 
     private static void invoke(Entry entry, TableService service, List<?> given)

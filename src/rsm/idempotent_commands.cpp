@@ -53,6 +53,10 @@ Result<bool> Applier::knows(const CommandView& op, Session* session, uint64_t* n
   const uint64_t same =
       op.name->same != 0 ? op.name->same : hash64(0, op.payload.data(), op.payload.size());
   const std::optional<CallFingerprint>& fingerprint = op.name->fingerprint;
+  const uint64_t user = op.name->user.value_or(0);
+  const auto matches = [&](uint64_t hash) {
+    return hash == same || (fingerprint && fingerprint->matches(hash));
+  };
   if (stored) {
     if (!stored->index) stored->index = index_;  // an imported key is from another log
   } else if (num == 0) {
@@ -68,12 +72,12 @@ Result<bool> Applier::knows(const CommandView& op, Session* session, uint64_t* n
       refuse_for_ever(op, session, ReplyKind::too_many_names);
       return true;
     }
-    *name = s_.names.begin(std::move(key), fingerprint ? fingerprint->stored() : same,
+    *name = s_.names.begin(std::move(key), (fingerprint ? fingerprint->stored() : same) ^ user,
                            time_after(now_, op.name->keep_ms));
     return false;
   }
   const NamedReply& known = stored ? *stored : s_.names.at(num);
-  if (known.same != same && !(fingerprint && fingerprint->matches(known.same))) {
+  if (!matches(known.same ^ user) && !matches(known.same)) {
     refuse_for_ever(op, session, ReplyKind::name_misuse);
   } else if (known.state == NamedReply::State::waiting) {
     wait_for(num, op, session);

@@ -58,7 +58,7 @@ namespace {
 
 constexpr uint8_t kResultHasAfter = 128;
 constexpr uint8_t kCommandIsLate = 1, kCommandIsKeyed = 2, kCommandHasKeyOptions = 4;
-constexpr uint8_t kKeyScopeMask = 3, kKeyHasFingerprint = 4;
+constexpr uint8_t kKeyScopeMask = 3, kKeyHasFingerprint = 4, kKeyHasUser = 8;
 
 enum class Kind : uint8_t {  // stored: do not renumber
   create_session = 1,
@@ -261,7 +261,8 @@ Kind body_of(const Answers& op, ByteWriter* out) {
   return Kind::answers;
 }
 uint8_t key_options_of(const CommandName& name) {
-  return static_cast<uint8_t>(name.scope) | (name.fingerprint ? kKeyHasFingerprint : 0);
+  return static_cast<uint8_t>(name.scope) | (name.fingerprint ? kKeyHasFingerprint : 0) |
+         (name.user ? kKeyHasUser : 0);
 }
 void put_name(const CommandName& name, ByteWriter* out) {
   out->varint(name.keep_ms);
@@ -270,6 +271,7 @@ void put_name(const CommandName& name, ByteWriter* out) {
   out->blob(name.name);
   if (key_options_of(name) != 0) out->u8(key_options_of(name));
   if (name.fingerprint) out->u64(name.fingerprint->stored());
+  if (name.user) out->u64(*name.user);
 }
 void put_head(const Transaction& op, ByteWriter* out) {
   out->varint(op.service.value);
@@ -426,6 +428,7 @@ bool get_key_options(ByteReader* in, CommandName* name) {
     const uint64_t stored = in->u64();
     name->fingerprint = CallFingerprint::of(stored, stored);
   }
+  if ((options & kKeyHasUser) != 0) name->user = in->u64();
   return options != 0 && options == key_options_of(*name) && name->scope <= KeyScope::secured;
 }
 

@@ -72,9 +72,12 @@ struct CommandName {
   Bytes name;
   uint64_t keep_ms = 0;  // how long its reply is known
   uint64_t same = 0;     // a hash of what must be equal when the name comes again; 0: the payload
-  // These two require kLevelKeyMatching.
+  // These three require kLevelKeyMatching.
   KeyScope scope = KeyScope::owner;
   std::optional<CallFingerprint> fingerprint{};  // is stored instead of `same`; either may match
+  // A hash of the vouched user's name. It is combined with the stored hash by XOR, so another
+  // user's command does not match. A key that was stored without a user matches for any user.
+  std::optional<uint64_t> user{};
 };
 struct Command {
   SessionNum session;
@@ -204,7 +207,8 @@ constexpr uint32_t kLevelFileCount = 11;    // only existing state files count a
 constexpr uint32_t kLevelDirectories = 11;  // RAFTCS_SM_OWN_DIRECTORY
 constexpr uint32_t kLevelQuotaShare = 11;   // QuotaShare::third
 constexpr uint32_t kLevelLease = 11;        // configurations with a leader lease
-constexpr uint32_t kLevelKeyMatching = 12;  // KeyScope and CallFingerprint
+constexpr uint32_t kLevelKeyMatching = 12;  // KeyScope, CallFingerprint and CommandName::user
+constexpr uint32_t kLevelSecuredBackups = 12;  // backups have format 4 in a secured cluster
 constexpr uint32_t kLevelMax = 12;
 
 // The codes with which a table service refuses a call before any method runs.

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "rsm/hash.hpp"
 #include "server/tables/tool_access.hpp"
 #include "server/tables/user_access.hpp"
 #include "wire/command_name.hpp"
@@ -134,8 +135,8 @@ void Gateway::on(Connection& c, wire::KeepAlive&& m, Mono now) {
 }
 
 // A name belongs to whose key it came with, as a session does.
-std::shared_ptr<const rsm::CommandName> Gateway::take_name(const Connection& c,
-                                                           std::string* service) const {
+std::shared_ptr<rsm::CommandName> Gateway::take_name(const Connection& c,
+                                                     std::string* service) const {
   const wire::NamedService named = wire::split_name(*service);
   if (!named.has_name) return nullptr;
   auto name = std::make_shared<rsm::CommandName>();
@@ -162,6 +163,8 @@ void Gateway::on(Connection& c, wire::Request&& m, Mono now) {
     Result<Bytes> vouched = take_vouched_user(&m.service);
     if (!vouched) return deny(vouched.status());
     user = std::move(*vouched);
+    if (name != nullptr && node_.cluster_level >= rsm::kLevelKeyMatching)
+      name->user = rsm::hash64(0, user.data(), user.size());
   }
   if (tables::is_tool_call(m.payload.view())) {
     const Status why = authorize_call(node_, c.key, config::Role::write, m.service, m.payload);

@@ -38,8 +38,7 @@ class Gateway final : public ClientGate {
   void serve_rest(Mono now);  // serves the deferred frames at the end of an iteration
 
  private:
-  std::shared_ptr<const rsm::CommandName> take_name(const Connection& c,
-                                                    std::string* service) const;
+  std::shared_ptr<rsm::CommandName> take_name(const Connection& c, std::string* service) const;
   void serve(Connection& c, const Bytes& frame, Mono now);
   void welcome(Connection& c, uint32_t version);  // version 0: there is no common one
   void on(Connection& c, wire::Hello&& m, Mono now);

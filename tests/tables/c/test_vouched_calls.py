@@ -6,7 +6,7 @@ from pathlib import Path
 
 from rig.table_cluster import BUILD, TableCluster, program, support
 
-from raftcs._ffi import ERR_PERMISSION_DENIED, CallOptions
+from raftcs._ffi import ERR_MISUSE, ERR_PERMISSION_DENIED, CallOptions
 
 NAMES = program('''
     @raftcs.service('org.test.names', timeout_ms=60_000)
@@ -75,6 +75,16 @@ class VouchedCalls(unittest.TestCase):
         lib.raftcs_call_watch(call, byref(for_ann))
         lib.raftcs_call_next(call, ctypes.c_int64(60_000))
         self.assert_is_for_ann(call)
+
+    def test_another_user_does_not_get_the_reply_of_an_idempotency_key(self):
+        call = self.prepare('web', b'write')
+        for user in b'ann', b'bob', b'ann':
+            options = CallOptions(struct_size=ctypes.sizeof(CallOptions), user=user, name=b'order-1')
+            status = lib.raftcs_call_invoke(call, byref(options))
+            if user == b'ann':
+                self.assert_is_for_ann(call)
+            else:
+                self.assertEqual(status, ERR_MISUSE)
 
     def test_the_description_still_needs_the_role_read(self):
         self.assertEqual(lib.raftcs_call_status(self.prepare('other', b'read')),

@@ -83,6 +83,15 @@ TEST(Ops, TheOptionsOfAKeyKeepTheirBytes) {
   EXPECT_EQ(encode_all({op}).str(), stored);
 }
 
+TEST(Ops, TheUserOfAKeyKeepsItsBytes) {
+  using namespace std::string_literals;
+  const std::string stored = "\x20\x1d\0\6\1\x11\0\0\0\0\0\0\0\1o\1k\x08\2\0\0\0\0\0\0\0\3\4\2\1p"s;
+  Op op;
+  ASSERT_TRUE(OpsReader(Bytes::copy(stored)).next(&op));
+  EXPECT_EQ(std::get<Command>(op).name->user, 2u);
+  EXPECT_EQ(encode_all({op}).str(), stored);
+}
+
 // Also with any one byte changed, and cut anywhere.
 TEST(Ops, PlainCommandsReadAlikeOnTheQuickWay) {  // kHeadBytesMax
   size_t quick_ones = 0;

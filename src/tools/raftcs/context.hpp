@@ -48,6 +48,7 @@ void add_dev_command(CLI::App& app, Context& context);
 void add_invoke_command(CLI::App& app, Context& context);
 void add_new_command(CLI::App& app, Context& context);
 void add_explain_command(CLI::App& app, Context& context);
+void add_init_cluster_command(CLI::App& app, Context& context);
 void add_keygen_command(CLI::App& app, Context& context);
 void add_kv_commands(CLI::App& app, Context& context);
 void add_kv_bulk_commands(CLI::App& kv, Context& context);

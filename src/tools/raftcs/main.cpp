@@ -125,6 +125,7 @@ int parse_and_run(int argc, char** argv) {
   tools::add_replay_command(app, context);
   tools::add_backup_commands(app, context);
   tools::add_recover_command(app, context);
+  tools::add_init_cluster_command(app, context);
   tools::add_keygen_command(app, context);
   tools::add_help(app, context);
   try {

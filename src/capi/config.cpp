@@ -2,6 +2,7 @@
 #include "capi/config.hpp"
 
 #include <algorithm>
+#include <cstdlib>
 
 #include "capi/error.hpp"
 #include "capi/guard.hpp"
@@ -106,6 +107,26 @@ class ConfiguredServerKeys final : public net::ServerKeyFiles {
   config::KeyList list_;
 };
 
+// The variable serves programs that cannot be rebuilt, and release 0.9 ignores it.
+Result<server::SecurityFiles> security_files(const config::Config& v) {
+  config::Config environment;
+  if (const char* text = std::getenv("RAFTCS_SECURITY_OPEN"); text != nullptr && *text != '\0')
+    RCS_TRY(environment.set("security.open", text).with_context("RAFTCS_SECURITY_OPEN"));
+  const std::string stage = v.text("security.stage");
+  server::SecurityFiles files{
+      .key = v.text("security.key"),
+      .allow = v.text("security.allow"),
+      .server_keys = v.text("security.server_keys"),
+      .asks = stage != "prepare",
+      .allows_keyless = stage != "done",
+      .is_open = v.boolean("security.open") || environment.boolean("security.open")};
+  if (files.is_open && files.is_done())
+    return invalid(
+        "this node requires keys, so remove security.open and RAFTCS_SECURITY_OPEN. They would "
+        "let it start open if it ever lost the key's setting");
+  return files;
+}
+
 // Null: without keys.
 Result<net::CredentialsPtr> client_credentials(const config::Config& v) {
   const std::string key = v.text("security.key");
@@ -114,7 +135,7 @@ Result<net::CredentialsPtr> client_credentials(const config::Config& v) {
   if (key.empty()) return invalid("security.server_keys needs security.key, the client's own");
   if (servers.empty())
     return invalid("security.key needs security.server_keys: the public keys of the servers");
-  RCS_ASSIGN(secret, config::read_key(key));
+  RCS_ASSIGN(secret, config::read_secret_key(key));
   const auto own = net::key_pair_of(secret);
   if (!own) return own.status().with_context(key);
   RCS_ASSIGN(list, config::KeyList::read(servers));
@@ -231,8 +252,9 @@ Result<server::Options> server_options(const config::Config& v) {
     return invalid(
         "every restore pauses the timers: remove server.restore_pauses_timers=false, and run "
         "'raftcs timer resume SERVICE' afterwards");
-  o.security = {v.text("security.key"), v.text("security.allow"), v.text("security.server_keys"),
-                v.text("security.stage") != "prepare", v.text("security.stage") != "done"};
+  RCS_ASSIGN(security, security_files(v));
+  o.security = std::move(security);
+  o.bootstrap_needs_all = v.boolean("server.bootstrap_needs_all");
   o.heartbeat_ns = ms(v, "raft.heartbeat_ms");
   o.election_timeout_ns = ms(v, "raft.election_timeout_ms");
   if (o.heartbeat_ns * 2 > o.election_timeout_ns) {

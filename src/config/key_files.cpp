@@ -91,12 +91,24 @@ Status write_file(const std::string& path, const std::string& text, mode_t mode)
   return failed(error);
 }
 
+// Group access is never checked, because that is how a service reads a key that root owns.
+bool is_world_accessible(mode_t what, const std::string& path) {
+  struct stat about {};
+  return ::stat(path.c_str(), &about) == 0 && S_ISREG(about.st_mode) && (about.st_mode & what) != 0;
+}
+
 }  // namespace
 
-Result<CurveKey> read_key(const std::string& path) {
+Result<CurveKey> read_secret_key(const std::string& path) {
   RCS_ASSIGN(keys, read_file_of_keys(path));
-  if (keys.size() == 1) return keys.front();
-  return {RAFTCS_ERR_MALFORMED, path + ": one key is expected, and there are several"};
+  if (keys.size() != 1)
+    return {RAFTCS_ERR_MALFORMED, path + ": one key is expected, and there are several"};
+  if (!is_world_accessible(S_IROTH, path)) return keys.front();
+  if (path.ends_with(".pub"))
+    return {RAFTCS_ERR_INVALID_ARGUMENT,
+            path + " has a public key: give the secret one, whose file ends with .key"};
+  return {RAFTCS_ERR_INVALID_ARGUMENT,
+          path + ": every user on this machine may read this secret key. Run: chmod o= " + path};
 }
 
 Result<std::vector<CurveKey>> read_keys(std::string_view list) {
@@ -133,14 +145,13 @@ std::vector<CurveKey> KeyList::keys() const {
 
 Result<AllowList> read_allow_list(const std::string& path) {
   RCS_ASSIGN(text, read_permitted_file(path));
+  if (is_world_accessible(S_IWOTH, path))
+    return {RAFTCS_ERR_INVALID_ARGUMENT,
+            path + ": every user on this machine may write to this allow list, and so become an " +
+                "administrator. Run: chmod o-w " + path};
   auto list = parse_allow_list(text);
   if (!list) return list.status().with_context(path);
   return list;
-}
-
-bool is_world_accessible(mode_t what, const std::string& path) {
-  struct stat about {};
-  return ::stat(path.c_str(), &about) == 0 && S_ISREG(about.st_mode) && (about.st_mode & what) != 0;
 }
 
 Status write_keys(const std::string& path, const CurveKey& public_key, const CurveKey& secret_key) {

@@ -1,8 +1,6 @@
 // key_files.hpp: the files that the settings security.* name.
 #pragma once
 
-#include <sys/types.h>
-
 #include <string>
 #include <string_view>
 #include <vector>
@@ -13,10 +11,11 @@
 
 namespace raftcs::config {
 
-// Reads a file that must contain exactly one key.
-Result<CurveKey> read_key(const std::string& path);
+// Reads a file that must contain exactly one key, and that others may not read.
+Result<CurveKey> read_secret_key(const std::string& path);
 // `list` is KEY_OR_PATH[,KEY_OR_PATH...]. A file may contain several keys, one per line.
 Result<std::vector<CurveKey>> read_keys(std::string_view list);
+// Refuses a file that others may write.
 Result<AllowList> read_allow_list(const std::string& path);
 
 // The keys of such a list, for a program that runs while they are rotated.
@@ -36,10 +35,6 @@ class KeyList {
 
   std::vector<Item> items_;
 };
-
-// `what` is S_IROTH or S_IWOTH. Group access is never checked, because that is how a service reads
-// a key that root owns.
-bool is_world_accessible(mode_t what, const std::string& path);
 
 // Creates PATH.key, which only its owner can read, and PATH.pub. Fails if either exists.
 Status write_keys(const std::string& path, const CurveKey& public_key, const CurveKey& secret_key);

@@ -106,6 +106,10 @@ constexpr Setting kSettings[] = {
      "Comma-separated initial members, ID=PEER_ADDRESS/CLIENT_ADDRESS, the same on all of them; "
      "one may end in /witness. Empty: a new data directory bootstraps a single-node cluster.",
      check_cluster},
+    {"server.bootstrap_needs_all", Type::boolean, "false", "", "",
+     "An empty initial member waits for all the others instead of a majority, so members that have "
+     "lost their data cannot form an empty cluster.",
+     nullptr},
     {"server.join", Type::text, "", "", "",
      "Comma-separated client addresses of a running cluster. A server with an empty data directory "
      "adopts that cluster's id and waits to be added.",
@@ -207,6 +211,10 @@ constexpr Setting kSettings[] = {
     {"security.allow", Type::text, "", "", "",
      "Allow list file, with lines PUBLIC_KEY NAME ROLE[,ROLE...]. The roles are read, write, "
      "admin, peer and vouch. Required for a server with a key.",
+     nullptr},
+    {"security.open", Type::boolean, "false", "", "",
+     "The network is trusted: a node that requires no keys may listen beyond loopback, and may "
+     "serve the data of a secured cluster. RAFTCS_SECURITY_OPEN=1 has the same effect.",
      nullptr},
     {"security.stage", Type::text, "done", "prepare|switch|done", "",
      "Stage of enabling keys in a running cluster: prepare (servers require no keys yet) or switch "

@@ -38,6 +38,10 @@ std::string plain(const std::string& endpoint) {
   return "tcp://" + host + endpoint.substr(end + 1);
 }
 
+bool is_loopback_endpoint(const std::string& endpoint) {
+  return sys::is_loopback(split_endpoint(plain(endpoint)).host);
+}
+
 std::string joined(const sys::Addresses& list) {
   std::string text;
   for (const std::string& each : list) text += (text.empty() ? "" : ", ") + each;
@@ -75,6 +79,20 @@ bool is_connection(int fd) {
 }
 
 }  // namespace
+
+Result<bool> would_listen_on_loopback(const std::string& endpoint) {
+  const std::string host = split_endpoint(endpoint).host;
+  if (!is_name(host)) return is_loopback_endpoint(endpoint);
+  if (::if_nametoindex(host.c_str()) != 0) return host == "lo";
+  const Result<sys::Addresses> found = sys::find_addresses(host);
+  if (!found)
+    return found.status()
+        .with_context("the name '" + host + "' cannot be resolved")
+        .with_context("cannot listen on '" + endpoint + "'");
+  return std::ranges::all_of(*found, [](const std::string& address) {
+    return sys::is_loopback(address) || !sys::is_own_address(address);
+  });
+}
 
 Status Listener::open(Socket socket, const std::string& endpoint, int spare) {
   spare_ = spare;
@@ -124,16 +142,10 @@ void Listener::choose_advertised(const std::string& host) {
                 "; other addresses: " + joined({own.begin() + 1, own.end()});
   } else if (is_name(host) && ::if_nametoindex(host.c_str()) == 0) {
     told_ = endpoint_of(host, port);
-    if (is_local() && host != "localhost")
+    if (std::ranges::all_of(bound_, is_loopback_endpoint) && host != "localhost")
       remark_ = "no other machine reaches " + told_ + ": here the name '" + host + "' means " +
                 split_endpoint(plain(bound_.front())).host + " (see /etc/hosts)";
   }
-}
-
-bool Listener::is_local() const {
-  return std::all_of(bound_.begin(), bound_.end(), [](const std::string& each) {
-    return sys::is_loopback(split_endpoint(plain(each)).host);
-  });
 }
 
 // libzmq closes its descriptors later, on its own thread. A child that is being started may hold

@@ -25,6 +25,9 @@
 
 namespace raftcs::net {
 
+// Whether only this machine would reach a Listener on `endpoint`. Blocks to resolve a name.
+Result<bool> would_listen_on_loopback(const std::string& endpoint);
+
 class Listener {
  public:
   // `spare` descriptors, at most an eighth of the process's limit, are left for other uses. Blocks
@@ -37,7 +40,6 @@ class Listener {
 
   void* handle() const { return socket_.handle(); }
   const std::string& told() const { return told_; }  // the advertised endpoint, with the real port
-  bool is_local() const;                             // only this machine reaches it
   const std::string& remark() const { return remark_; }  // a note on told(); may be empty
   // Why new connections are refused.
   const Status& status() const { return rebind_status_.is_ok() ? status_ : rebind_status_; }

@@ -325,6 +325,7 @@ void RealServer::take_outbox(Mono now) {
     node_->set_access(box.security->allows);
     log(RAFTCS_LOG_INFO, "keys were reloaded");
   }
+  if (box.reload) node_->keys_reloaded(*box.reload);
   if (box.stop) node_->begin_stop(now);
 }
 

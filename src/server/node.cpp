@@ -438,6 +438,12 @@ void Node::set_access(Access::List list) {
   impl_->gateway_.access_changed();
   impl_->relays_.access_changed();
 }
+void Node::keys_reloaded(const Status& result) {
+  impl_->node_.set_warning(Trouble::key_files,
+                           result.with_context("a reload failed, so the earlier keys and roles "
+                                               "stay in force. Correct this, and reload again"),
+                           "the keys and roles are those of the files again");
+}
 void Node::client_gone(net::ConnId conn) {
   impl_->relays_.carrier.gone(conn);
   impl_->gateway_.gone(conn);

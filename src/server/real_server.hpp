@@ -67,13 +67,12 @@ class RealServer final : public Server {
   }
   std::shared_ptr<LocalQueries> local_queries() const override { return board_; }
   Status reload() override {
-    // This fails if a path has stayed relative, and the working directory has changed.
-    for (const std::string* path : {&options_.security.key, &options_.security.allow})
-      if (!path->empty() && !path->starts_with('/')) RCS_TRY(fs_->exists(*path).status());
-    RCS_ASSIGN(security, read_security(options_));
-    warn_of(security);
-    outbox_.post([&](Handed& o) { o.security = std::move(security); });
-    return Status::ok();
+    const Result<Security> security = read_keys();
+    outbox_.post([&](Handed& o) {
+      if (security) o.security = *security;
+      o.reload = security.status();
+    });
+    return security.status();
   }
   void admin(const std::string& verb, const std::string& args,
              std::function<void(AdminResult)> done) override {
@@ -85,13 +84,10 @@ class RealServer final : public Server {
   void log(int level, const std::string& line) {
     if (observer_ != nullptr) observer_->log(level, line);
   }
-  void warn_of(const Security& security) {
-    for (const std::string& doubt : security.doubts) log(RAFTCS_LOG_WARNING, doubt);
-  }
+  Result<Security> read_keys();
   void metrics(std::function<void(AdminResult)> done);
   Status start_monitor();
   Status bind_sockets();
-  void tell_openness();
   void tell_own(const net::Listener& own, const char* setting, std::string* told);
   void settle_addresses(const raft::BootImage& image);
   Status find_cluster();

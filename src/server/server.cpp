@@ -4,6 +4,7 @@
 #include "net/endpoint.hpp"
 #include "server/core/admin_json.hpp"
 #include "server/core/library_record.hpp"
+#include "server/core/open_access.hpp"
 #include "server/import/import.hpp"
 #include "server/monitor/prometheus.hpp"
 #include "server/real_server.hpp"
@@ -54,13 +55,23 @@ void RealServer::metrics(std::function<void(AdminResult)> done) {
   });
 }
 
+Result<Security> RealServer::read_keys() {
+  // This fails if a path has stayed relative, and the working directory has changed.
+  for (const std::string* path : {&options_.security.key, &options_.security.allow})
+    if (!path->empty() && !path->starts_with('/')) RCS_TRY(fs_->exists(*path).status());
+  RCS_ASSIGN(security, read_security(options_));
+  if (!security.warning.empty()) log(RAFTCS_LOG_WARNING, security.warning);
+  return security;
+}
+
 Status RealServer::bind_sockets() {
   net::ServerSockets::Options o;
   o.client_listen = options_.client_listen;
   o.peer_listen = options_.peer_listen;
   o.frame_bytes_max = options_.frame_bytes_max;
-  RCS_ASSIGN(security, read_security(options_));
-  warn_of(security);
+  RCS_ASSIGN(security, read_keys());
+  RCS_TRY(check_exposure(options_));
+  RCS_TRY(check_secured_data(*fs_, options_));
   security_ = std::move(security);
   o.keys = security_.keys;
   o.to_peers = security_.to_peers;
@@ -77,18 +88,7 @@ Status RealServer::bind_sockets() {
   }
   tell_own(sockets_->clients(), "server.client_advertise", &options_.client_advertise);
   tell_own(sockets_->peers(), "server.peer_advertise", &options_.peer_advertise);
-  if (!security_.keys) tell_openness();
   return Status::ok();
-}
-
-void RealServer::tell_openness() {
-  std::string open;
-  for (const net::Listener* each : {&sockets_->clients(), &sockets_->peers()})
-    if (!each->is_local()) open += (open.empty() ? "" : " or ") + each->told();
-  if (!open.empty())
-    log(RAFTCS_LOG_WARNING,
-        "authentication is off: whoever reaches " + open +
-            " may read and write everything and remove members. Set security.key to prevent that");
 }
 
 // What others are told, unless a setting says it.
@@ -152,6 +152,7 @@ Status RealServer::start(const std::vector<plugin::EmbeddedType>& types) {
   RCS_ASSIGN(dir, open_data_dir(*fs_, options_, sys::os_random(), &notes));
   dir_ = std::move(dir);
   for (const std::string& note : notes) log(RAFTCS_LOG_WARNING, note);
+  RCS_ASSIGN(is_secured, record_secured(*fs_, options_));
   if (runs_services_) plugins_.keep_order();
   RCS_ASSIGN(image, boot_image(*dir_, options_));
   settle_addresses(image);
@@ -171,6 +172,7 @@ Status RealServer::start(const std::vector<plugin::EmbeddedType>& types) {
     return plugins_.capabilities_of(type);
   };
   if (dir_->healing() != nullptr) environment.healing = *dir_->healing();
+  environment.is_secured = is_secured;
   environment.lost_end = told_lost_end(*dir_);
   environment.wall_ms = [] { return sys::wall_now_ns() / kNsPerMs; };
   environment.wall_offset_ns = sys::wall_offset_ns;

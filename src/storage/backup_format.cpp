@@ -12,6 +12,7 @@ namespace {
 
 constexpr char kBackupMagic[] = "raftcs back";  // 11 characters and the zero
 constexpr uint32_t kBackupFormat = 1, kBackupFormatWithFiles = 2, kBackupFormatWithLibraries = 3;
+constexpr uint32_t kBackupFormatSecured = 4;  // has the fields of format 3
 constexpr uint32_t kBackupDescriptionBytesMax = 8 << 20;
 constexpr size_t kBackupFixedBytes = sizeof kBackupMagic + 4 + 4;
 
@@ -30,6 +31,7 @@ Bytes encode_backup_head(const BackupOrigin& origin, const raft::SnapshotMeta& m
   raft::encode_snapshot_meta(meta, &description);
   uint32_t format = files.list.empty() ? kBackupFormat : kBackupFormatWithFiles;
   if (!files.libraries.empty()) format = kBackupFormatWithLibraries;
+  if (origin.is_secured) format = kBackupFormatSecured;
   if (format >= kBackupFormatWithFiles) {
     description.blob(files.list);
     description.varint(files.bytes);
@@ -79,15 +81,16 @@ Result<BackupFile> open_backup(sys::FileSystem& fs, const std::string& path) {
   std::memcpy(&checksum, head.data() + head.size() - 4, 4);
   if (crc32c(0, head.data(), head.size() - 4) != checksum)
     return damaged_backup(path, 0, "the header of the backup is corrupt");
-  if (format < kBackupFormat || format > kBackupFormatWithLibraries)
+  if (format < kBackupFormat || format > kBackupFormatSecured)
     return {RAFTCS_ERR_VERSION_MISMATCH, path + " is a backup of format " + std::to_string(format) +
                                              ", and this version reads formats up to " +
-                                             std::to_string(kBackupFormatWithLibraries) +
+                                             std::to_string(kBackupFormatSecured) +
                                              ": use a newer release"};
   snapshot.body_offset = head.size();
   ByteReader in(Bytes::copy(head.data() + kBackupFixedBytes, description_bytes));
   const Bytes cluster = in.raw(out.origin.cluster.bytes.size());
   out.origin.wall_ms = static_cast<int64_t>(in.u64());
+  out.origin.is_secured = format == kBackupFormatSecured;
   bool fits = raft::decode_snapshot_meta(&in, &snapshot.meta);
   if (fits && format >= kBackupFormatWithFiles) {
     out.files.list = in.blob();

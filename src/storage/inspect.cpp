@@ -12,6 +12,7 @@
 #include "storage/identity_file.hpp"
 #include "storage/log_replay.hpp"
 #include "storage/reseed_mark.hpp"
+#include "storage/secured_mark.hpp"
 #include "storage/shared_mark.hpp"
 #include "storage/skips.hpp"
 #include "storage/snapshot_format.hpp"
@@ -192,6 +193,8 @@ Result<std::vector<Finding>> verify_directory(sys::FileSystem& fs, const std::st
       if (auto skips = read_skips(fs, path); !skips) damage(name, 0, skips.status().text());
     } else if (name == kReseedName) {
       findings.push_back({false, name, 0, "the node is reseeded at its next start"});
+    } else if (name == kSecuredName) {
+      findings.push_back({false, name, 0, "the data belongs to a secured cluster"});
     } else if (name == kDivergedName) {
       findings.push_back({false, name, 0, "the state has diverged, and needs a reseed"});
     } else if (name == kStaleFeedsName) {

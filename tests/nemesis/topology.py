@@ -90,7 +90,8 @@ class Namespaces(support.Cluster):
                                   ('--peer-listen', f'tcp://10.77.0.{i}:7002'),
                                   ('--cluster', members)):
                 arguments[arguments.index(option) + 1] = value
-            server.arguments = ['ip', 'netns', 'exec', self.space(i)] + arguments
+            server.arguments = ['ip', 'netns', 'exec', self.space(i), *arguments,
+                                '--set', 'security.open=true']
         self.shims = put_shims(self)
 
     @staticmethod

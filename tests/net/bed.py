@@ -259,7 +259,8 @@ class Cluster(support.Cluster):
             set_option(server, '--peer-listen', f'tcp://{listen(i)}:{PEER_PORT}')
             if count > 1:
                 set_option(server, '--cluster', members)
-            server.arguments = self.hosts[i].inside() + server.arguments
+            server.arguments = (self.hosts[i].inside() + server.arguments +
+                                ['--set', 'security.open=true'])
         self.addresses = {i: f'tcp://{told(i)}:{CLIENT_PORT}' for i in self.servers}
         self.endpoints = ','.join(f'{told(i)}:{CLIENT_PORT}' for i in self.servers)
 

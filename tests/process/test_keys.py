@@ -78,34 +78,30 @@ class Keys(unittest.TestCase):
         self.assertEqual(os.stat(self.path('one.key')), before)
 
     def test_mistakes_in_key_files_are_reported(self):
-        """--check-config and a start both report the mistake, and both still succeed."""
+        """--check-config and a start both report the mistake. A fault of the list only warns."""
         self.make('node', 'other')
         self.allow(node='peer', other='peer')
 
-        def check(key, *words):
+        def check(key, *words, code=0):
             result = support.run_server(
                 '--id', 1, '--data', self.path('data'), '--set', f'security.key={self.path(key)}',
                 '--set', f'security.allow={self.path("allow")}', '--check-config')
             told = (result.returncode, bool(result.stderr))
-            self.assertEqual(told, (0, bool(words)), result.stderr)
+            self.assertEqual(told, (code, bool(words)), result.stderr)
             for word in words:
                 self.assertIn(word, result.stderr)
 
         check('node.key')
-        check('node.pub', 'node.pub has a public key')
+        check('node.pub', 'node.pub has a public key', code=2)
         self.allow(node=None)
-        check('node.pub', 'node.pub has a public key')
+        check('node.pub', 'node.pub has a public key', code=2)
         check('node.key', "lacks this server's own key", self.public('node') + ' node1 peer')
         self.allow(node='read')
         check('node.key', "does not give 'node', which is this server, the role peer")
-        os.chmod(self.path('node.key'), 0o644)
-        os.chmod(self.path('allow'), 0o666)
-        check('node.key', 'the role peer', f'chmod o= {self.path("node.key")}',
-              f'chmod o-w {self.path("allow")}')
         cluster = support.Cluster(1)
         self.give(cluster.servers[1], 'node')
         with cluster:
-            cluster.servers[1].says('the role peer', 'which is secret', 'become an administrator')
+            cluster.servers[1].says('the role peer')
         self.allow(node=None, other='read')  # a single node needs no peer entry
         os.chmod(self.path('node.key'), 0o640)
         os.chmod(self.path('allow'), 0o664)

@@ -33,6 +33,8 @@ enum class Trouble : uint8_t {
   standing,          // this node is not a member, or the other members reject it
   no_newcomers,      // no new connections can be accepted
   nameless,          // this node started after the bootstrap, and does not vote yet
+  bootstrap,         // this node has no data, and waits for the other initial members
+  key_files,         // the last reload of the keys and the allow list has failed
   contradicted,      // another node leads with a conflicting history
   lost_end,          // the end of the log was missing at startup
   failing_calls,     // all recent calls of a method have failed
@@ -55,7 +57,7 @@ enum class Trouble : uint8_t {
   halted,            // the apply thread has halted at an entry
   failed,            // storage has failed; this is permanent
 };
-constexpr size_t kTroubles = 29;
+constexpr size_t kTroubles = 31;
 
 constexpr uint64_t kRetrySoonMs = 20;  // during an election or the leader's first apply
 // A member repeats a status report at the first interval while the condition lasts. The receiver

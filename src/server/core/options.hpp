@@ -38,6 +38,9 @@ struct SecurityFiles {
   std::string server_keys;
   bool asks = true;             // false: the node only uses its key with members that require one
   bool allows_keyless = false;  // also accept members that require no key
+  bool is_open = false;         // the operator accepts that the node requires no keys
+
+  bool is_done() const { return !key.empty() && !allows_keyless; }  // with the stage `done`
 };
 
 // The settings server.import*: a closed database that becomes a service of a new cluster.
@@ -77,6 +80,7 @@ struct Options {
   std::vector<std::string> join;       // client addresses of the cluster a new node is to join
   Uuid join_cluster;                   // that cluster's id, once it is known (join.hpp)
   bool witness = false;                // for an empty directory; `cluster` decides for its members
+  bool bootstrap_needs_all = false;    // an empty initial member waits for all the others
   std::string restore;                 // a backup or archive to restore into an empty directory
   config::Moment restore_until;        // the point in the archive; by default its end
   Import import;

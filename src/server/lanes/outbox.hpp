@@ -37,6 +37,7 @@ struct Handed {
   std::vector<SnapshotDone> snapshot;
   std::vector<AdminCall> admin;
   std::optional<Security> security;  // reloaded keys
+  std::optional<Status> reload;      // the result of the last attempt
   bool stop = false;
 };
 

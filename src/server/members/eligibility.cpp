@@ -9,8 +9,9 @@
 // An initial member has only the first configuration. So does a member restarted with its original
 // settings after losing its disk; two of those are a majority of three and would bootstrap an empty
 // cluster despite the third's data. So an initial member first contacts the others
-// (docs/decisions/0047-bootstrap.md), and participates once all respond or after a timeout. A
-// member that knows another incarnation of its id rejects it (contacts.cpp), preventing bootstrap.
+// (docs/decisions/0047-bootstrap.md), and participates once all respond or after a timeout, which
+// server.bootstrap_needs_all turns off. A member that knows another incarnation of its id rejects
+// it (contacts.cpp), preventing bootstrap.
 //
 // That member may be down. So an empty node also suspects a lost disk when a candidate with more
 // than the first configuration requests its vote. It abstains from elections until a configuration,
@@ -116,8 +117,14 @@ Eligibility::Eligibility(NodeState& node, Mono now) : node_(node) {
 
 void Eligibility::tick(Mono now) {
   asks_at_ = now + kBootstrapGreetingNs;
-  if (waits_for_.empty() || other_disk_ || now >= until_ || node_.raft.status().last != Index(1)) {
-    if (!waits_for_.empty() && now >= until_ && !other_disk_) warn_of_unreached_members();
+  const bool is_settled = waits_for_.empty() || other_disk_ || node_.raft.status().last != Index(1);
+  const bool is_overdue = !is_settled && now >= until_;
+  if (node_.options.bootstrap_needs_all)
+    node_.set_warning(Trouble::bootstrap, is_overdue ? wait_for_members() : Status::ok(),
+                      "this node no longer waits for the initial members");
+  else if (is_overdue)
+    warn_of_unreached_members();
+  if (is_settled || (is_overdue && !node_.options.bootstrap_needs_all)) {
     waits_for_.clear();
     asks_at_ = Mono::never();
     update();
@@ -128,13 +135,24 @@ void Eligibility::tick(Mono now) {
                        {node_.own.peer_address, wire::ContactReason::hello, Index(), ""});
 }
 
-// Only warns: silent members may have data, but a first start must not wait for a missing machine.
-void Eligibility::warn_of_unreached_members() {
+std::string Eligibility::unreached_ids() const {
   std::string ids;
   for (NodeId peer : waits_for_) ids += (ids.empty() ? "" : ", ") + to_string(peer);
+  return ids;
+}
+
+Status Eligibility::wait_for_members() const {
+  return {RAFTCS_ERR_NOT_MEMBER, "this node has no data and waits for member " + unreached_ids() +
+                                     ", which may have the cluster's data. Start that member, or "
+                                     "make it reachable (server.bootstrap_needs_all)"};
+}
+
+// Only warns: silent members may have data, but a first start must not wait for a missing machine.
+void Eligibility::warn_of_unreached_members() {
   node_.log_line(
       RAFTCS_LOG_WARNING,
-      "this node has no data and may bootstrap a cluster without having reached member " + ids +
+      "this node has no data and may bootstrap a cluster without having reached member " +
+          unreached_ids() +
           ". If the cluster already exists, stop this node and first start the members that have "
           "its data");
 }

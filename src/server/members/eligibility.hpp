@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <set>
+#include <string>
 #include <vector>
 
 #include "server/core/node_state.hpp"
@@ -33,6 +34,8 @@ class Eligibility {
   Mono next() const { return asks_at_; }
 
  private:
+  std::string unreached_ids() const;
+  Status wait_for_members() const;
   void warn_of_unreached_members();
 
   NodeState& node_;

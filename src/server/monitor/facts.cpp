@@ -11,6 +11,7 @@ const TroubleKind& kind_of(Trouble trouble) {
       {"slow_service", Severity::warning},     {"slow_disk", Severity::warning},
       {"other_cluster", Severity::warning},    {"standing", Severity::critical},
       {"no_newcomers", Severity::warning},     {"nameless", Severity::warning},
+      {"bootstrap", Severity::warning},        {"key_files", Severity::warning},
       {"contradicted", Severity::critical},    {"lost_end", Severity::warning},
       {"failing_calls", Severity::warning},    {"plugin_file", Severity::warning},
       {"table_service", Severity::warning},    {"table_quota", Severity::warning},
@@ -28,12 +29,12 @@ const TroubleKind& kind_of(Trouble trouble) {
 
 std::string public_text(const NodeState& node, Trouble trouble) {
   constexpr Trouble kWithoutPluginText[] = {
-      Trouble::leaderless,    Trouble::slow_disk,    Trouble::other_cluster,
-      Trouble::standing,      Trouble::no_newcomers, Trouble::nameless,
-      Trouble::contradicted,  Trouble::lost_end,     Trouble::no_space,
-      Trouble::diverged,      Trouble::table_quota,  Trouble::idempotency_keys,
-      Trouble::failing_calls, Trouble::low_memory,   Trouble::overload,
-      Trouble::reply_cache,   Trouble::slow_snapshot};
+      Trouble::leaderless,    Trouble::slow_disk,     Trouble::other_cluster,
+      Trouble::standing,      Trouble::no_newcomers,  Trouble::nameless,
+      Trouble::contradicted,  Trouble::lost_end,      Trouble::no_space,
+      Trouble::diverged,      Trouble::table_quota,   Trouble::idempotency_keys,
+      Trouble::failing_calls, Trouble::low_memory,    Trouble::overload,
+      Trouble::reply_cache,   Trouble::slow_snapshot, Trouble::bootstrap};
   if (std::ranges::count(kWithoutPluginText, trouble) > 0) return node.why(trouble).text();
   const std::string what = trouble == Trouble::service
                                ? "a service is unhealthy on this node"

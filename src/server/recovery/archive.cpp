@@ -91,6 +91,13 @@ Result<Uuid> Archive::cluster() const {
   return first.origin.cluster;
 }
 
+bool Archive::is_secured() const {
+  return std::ranges::any_of(backups_, [this](const File& file) {
+    const auto backup = storage::open_backup(fs_, file.path);
+    return backup && backup->origin.is_secured;
+  });
+}
+
 // The last entry that a timestamp dates at or before the time. All earlier entries precede it too,
 // however late they were archived. The search ends at a corrupt file: walk() reports that if it
 // needs the file.

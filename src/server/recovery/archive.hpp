@@ -26,6 +26,8 @@ class Archive {
 
   // Returns the cluster id of the first backup.
   Result<Uuid> cluster() const;
+  // Whether any backup is of a secured cluster. The log after an earlier one may hold its data.
+  bool is_secured() const;
 
   // The initial state of a restored cluster: a backup and the entries after it.
   struct Plan {

@@ -6,12 +6,14 @@
 
 #include "raft/membership.hpp"
 #include "server/core/library_record.hpp"
+#include "server/core/open_access.hpp"
 #include "server/recovery/archive.hpp"
 #include "server/recovery/index_jump.hpp"
 #include "server/recovery/prefilled_directory.hpp"
 #include "server/recovery/recovery.hpp"
 #include "storage/identity_file.hpp"
 #include "storage/record.hpp"
+#include "storage/secured_mark.hpp"
 
 namespace raftcs::server {
 namespace {
@@ -23,6 +25,10 @@ constexpr size_t kHeadBytesMax = 9 << 20;
 struct Source {
   std::optional<Archive> archive;
   Archive::Plan plan;
+
+  bool is_secured() const {
+    return archive ? archive->is_secured() : plan.backup.file.origin.is_secured;
+  }
 };
 
 Result<Source> open_source(sys::FileSystem& fs, const Options& options,
@@ -176,6 +182,8 @@ Status restore_if_asked(sys::FileSystem& fs, const Options& options, sys::Random
                                       ": nothing was changed. server.restore needs an empty one; "
                                       "remove the setting to keep the existing data"};
   RCS_ASSIGN(source, open_source(fs, options, notes));
+  const bool is_secured = source.is_secured();
+  if (is_secured) RCS_TRY(check_use_of_secured(options, "the backup " + options.restore));
   const storage::BackupFile& backup = source.plan.backup.file;
   storage::Identity identity;
   identity.cluster = random.uuid();
@@ -184,6 +192,7 @@ Status restore_if_asked(sys::FileSystem& fs, const Options& options, sys::Random
   const Bytes head = backup.head();
   RCS_TRY(target.begin(head, identity));
   RCS_ASSIGN(sessions, fill_directory(fs, options, source, identity));
+  if (is_secured) RCS_TRY(storage::mark_secured(fs, directory));
   RCS_TRY(target.finish());
   const int64_t wall_ms = source.plan.wall_ms;
   notes->push_back("restored from " + options.restore + ", entry " + to_string(source.plan.last) +

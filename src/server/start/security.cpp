@@ -1,8 +1,6 @@
 // security.cpp: see security.hpp.
 #include "server/start/security.hpp"
 
-#include <sys/stat.h>
-
 #include "config/key_files.hpp"
 
 namespace raftcs::server {
@@ -28,21 +26,6 @@ std::string own_key_warning(const Options& o, const net::KeyPair& own,
          own.public_key.text() + " node" + to_string(o.id) + " peer";
 }
 
-std::vector<std::string> security_warnings(const Options& o, const net::KeyPair& own,
-                                           const config::AllowList& list) {
-  std::vector<std::string> doubts;
-  if (std::string doubt = own_key_warning(o, own, list); !doubt.empty())
-    doubts.push_back(std::move(doubt));
-  const std::string &key = o.security.key, &allow = o.security.allow;
-  if (config::is_world_accessible(S_IROTH, key))
-    doubts.push_back("security.key: every user on this machine may read " + key +
-                     ", which is secret: chmod o= " + key);
-  if (config::is_world_accessible(S_IWOTH, allow))
-    doubts.push_back("security.allow: every user on this machine may write to " + allow +
-                     ", and so become an administrator: chmod o-w " + allow);
-  return doubts;
-}
-
 }  // namespace
 
 Result<Security> read_security(const Options& options) {
@@ -55,7 +38,7 @@ Result<Security> read_security(const Options& options) {
   if (files.allow.empty())
     return {RAFTCS_ERR_INVALID_ARGUMENT,
             "security.key needs security.allow: the list of authorized keys and their roles"};
-  RCS_ASSIGN(secret, config::read_key(files.key));
+  RCS_ASSIGN(secret, config::read_secret_key(files.key));
   const auto own = net::key_pair_of(secret);
   if (!own) return own.status().with_context(files.key);
   RCS_ASSIGN(list, config::read_allow_list(files.allow));
@@ -64,7 +47,7 @@ Result<Security> read_security(const Options& options) {
   servers.insert(servers.end(), peers.begin(), peers.end());
   out.to_peers = std::make_shared<const net::Credentials>(
       net::Credentials{*own, std::move(servers), files.allows_keyless});
-  out.doubts = security_warnings(options, *own, list);
+  out.warning = own_key_warning(options, *own, list);
   if (!files.asks) return out;
   out.keys = net::ServerKeys{*own, config::keys_of(list), peers};
   out.allows = std::make_shared<const config::AllowList>(std::move(list));

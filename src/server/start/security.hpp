@@ -5,7 +5,6 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "config/allow_list.hpp"
 #include "net/server_sockets.hpp"
@@ -17,9 +16,8 @@ struct Security {
   std::optional<net::ServerKeys> keys;              // nullopt: connections are not authenticated
   net::CredentialsPtr to_peers;                     // null if this server has no key
   std::shared_ptr<const config::AllowList> allows;  // null: all requests are permitted
-  // Likely configuration mistakes, each with its remedy. They do not prevent a start, because the
-  // server may have run like this for a long time.
-  std::vector<std::string> doubts;
+  // Why other members may refuse this server's key, or empty. Their lists may differ from its own.
+  std::string warning;
 };
 Result<Security> read_security(const Options& options);
 

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "server/core/open_access.hpp"
 #include "server/start/bootstrap.hpp"
 #include "server/start/security.hpp"
 #include "storage/identity_file.hpp"
@@ -88,8 +89,10 @@ std::vector<std::string> unmatched_plugin_settings(sys::FileSystem& fs, const Op
 Result<std::vector<std::string>> check_start(sys::FileSystem& fs, const Options& options) {
   RCS_TRY(check_sizes(options));
   RCS_ASSIGN(security, read_security(options));
+  RCS_TRY(check_exposure(options));
+  RCS_TRY(check_secured_data(fs, options));
   std::vector<std::string> lines;
-  for (const std::string& doubt : security.doubts) lines.push_back("warning: " + doubt);
+  if (!security.warning.empty()) lines.push_back("warning: " + security.warning);
   for (const std::string& warning : unmatched_plugin_settings(fs, options))
     lines.push_back("warning: " + warning);
   lines.push_back(security.keys

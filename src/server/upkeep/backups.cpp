@@ -56,6 +56,8 @@ void Backups::begin(const AdminOrigin& origin, const json& args, const Replicas&
   BackupRead job;
   job.origin.cluster = node_.identity.cluster;
   job.origin.wall_ms = wall_ms_arg(args);
+  job.origin.is_secured =
+      node_.environment.is_secured && node_.cluster_level >= rsm::kLevelSecuredBackups;
   job.with_libraries = flag_arg(args, "libraries");
   job.engine_plugin = replicas.plugin_of(rsm::legacy::kEngineType);  // the format has room for one
   ask(origin, args, job);

@@ -345,7 +345,7 @@ class Raftcs(Cluster):
             '--plugins',
             self.dir / 'plugins',
             *members,
-            *keys,
+            *(keys or ['--set', 'security.open=true']),
             '--client-listen',
             f'{address(i)}:7001',
             '--peer-listen',

@@ -33,7 +33,7 @@ TEST(KeyFiles, AnUnreadableKeyIsReportedWithARemedy) {
   const auto said_to_nobody = [&](const std::string& file) {
     constexpr uid_t kNobody = 65534;
     EXPECT_TRUE(::setegid(kNobody) == 0 && ::seteuid(kNobody) == 0);
-    std::string said = read_key(file).status().text();
+    std::string said = read_secret_key(file).status().text();
     EXPECT_TRUE(::seteuid(0) == 0 && ::setegid(0) == 0);
     return said;
   };
@@ -42,8 +42,8 @@ TEST(KeyFiles, AnUnreadableKeyIsReportedWithARemedy) {
                                      "nogroup " + key + " && chmod 640 " + key);
   ::chmod(folder.c_str(), 0700);
   EXPECT_NE(said_to_nobody(key).find("may not access a parent directory"), std::string::npos);
-  EXPECT_FALSE(is_world_accessible(S_IROTH, key));
-  EXPECT_TRUE(is_world_accessible(S_IROTH, path + ".pub"));
+  EXPECT_TRUE(read_secret_key(key).is_ok());
+  EXPECT_FALSE(read_secret_key(path + ".pub").is_ok());
   std::filesystem::remove_all(folder);
 }
 

@@ -1,6 +1,7 @@
 // lease_test.cpp: the rules of the leader lease, on one node with scripted messages.
-#include "catalogue_fixture.hpp"
 #include "raft/lease.hpp"
+
+#include "catalogue_fixture.hpp"
 
 namespace raftcs::raft::TEST_FILE {
 namespace {

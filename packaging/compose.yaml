@@ -1,32 +1,45 @@
-# Three nodes on a private network. No port is published, because the nodes use no keys.
+# Three secured nodes. The first start writes their keys, and those of `admin`, into the volume `keys`.
 #
 #   docker compose up -d
 #   docker compose exec node1 raftcs status
-x-node: &node
+x-image: &image
   build: {context: ., dockerfile: Containerfile}
   read_only: true
-  tmpfs: [/tmp]
   cap_drop: [ALL]
+x-node: &node
+  <<: *image
+  tmpfs: [/tmp]
   restart: unless-stopped
+  depends_on:
+    init: {condition: service_completed_successfully}
   environment:
     RAFTCS_ENDPOINTS: node1:7001,node2:7001,node3:7001
-x-cluster: &cluster --cluster=1=node1:7101/node1:7001,2=node2:7101/node2:7001,3=node3:7101/node3:7001
+    RAFTCS_KEY: /keys/cluster/admin/admin.key
+    RAFTCS_SERVER_KEY: /keys/cluster/admin/servers.pub
 
 services:
+  init:
+    <<: *image
+    entrypoint:
+      - sh
+      - -c
+      - test -d /keys/cluster || raftcs init-cluster /keys/cluster node1 node2 node3 --admin admin
+    volumes: ["keys:/keys"]
   node1:
     <<: *node
-    command: ["--id=1", "--client-listen=node1:7001", "--peer-listen=node1:7101", *cluster]
-    volumes: ["data1:/data"]
+    command: ["--config=/keys/cluster/node1/server.toml"]
+    volumes: ["data1:/data", "keys:/keys:ro"]
   node2:
     <<: *node
-    command: ["--id=2", "--client-listen=node2:7001", "--peer-listen=node2:7101", *cluster]
-    volumes: ["data2:/data"]
+    command: ["--config=/keys/cluster/node2/server.toml"]
+    volumes: ["data2:/data", "keys:/keys:ro"]
   node3:
     <<: *node
-    command: ["--id=3", "--client-listen=node3:7001", "--peer-listen=node3:7101", *cluster]
-    volumes: ["data3:/data"]
+    command: ["--config=/keys/cluster/node3/server.toml"]
+    volumes: ["data3:/data", "keys:/keys:ro"]
 
 volumes:
+  keys:
   data1:
   data2:
   data3:

@@ -1,5 +1,6 @@
 # Three raftcs nodes for Kubernetes 1.31 or later. Pod raftcs-N is member N.
-# docs/operate/kubernetes.md explains scaling, volumes, upgrades and backups.
+# It needs the Secret `raftcs`. docs/operate/kubernetes.md explains that, scaling, volumes,
+# upgrades and backups.
 apiVersion: v1
 kind: Service
 metadata:
@@ -73,6 +74,9 @@ spec:
             - {name: DOMAIN, value: "raftcs.$(NAMESPACE).svc"}
             - name: RAFTCS_ENDPOINTS
               value: "raftcs-1.$(DOMAIN):7001,raftcs-2.$(DOMAIN):7001,raftcs-3.$(DOMAIN):7001"
+            # For `kubectl exec POD -- raftcs`.
+            - {name: RAFTCS_KEY, value: /keys/admin.key}
+            - {name: RAFTCS_SERVER_KEY, value: /keys/servers.pub}
           command:
             - sh
             - -ec
@@ -89,6 +93,8 @@ spec:
               exec raftcs-server --id="$id" --data="$DATA" --plugins="$PLUGINS" "$start" \
                 --client-listen='*:7001' --client-advertise="$POD.$DOMAIN:7001" \
                 --peer-listen='*:7101' --peer-advertise="$POD.$DOMAIN:7101" \
+                --set=security.key=/keys/node.key --set=security.allow=/keys/allow \
+                --set=server.bootstrap_needs_all=true \
                 --http-listen='*:7201' --log-level=info "$@"
             - raftcs-server
           # More flags for the server, such as --set=KEY=VALUE.
@@ -123,8 +129,11 @@ spec:
             capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: data, mountPath: /data}
+            - {name: keys, mountPath: /keys, readOnly: true}
             - {name: tmp, mountPath: /tmp}
       volumes:
+        # The server refuses a secret key that others may read, as with the default mode.
+        - {name: keys, secret: {secretName: raftcs, defaultMode: 0440}}
         - {name: tmp, emptyDir: {}}
   volumeClaimTemplates:
     - metadata:

@@ -70,23 +70,11 @@ class Installation(Installed):
     page = 'docs/operate/installation.md'
 
     def test_settings_of_a_cluster(self):
-        self.found(blocks('docs/operate/run-a-cluster.md', 'Start with the Debian packages',
-                          'toml')[0])
-
-    def found(self, settings):
-        """Starts three servers from a page's settings file, each with its own id and addresses."""
-        settings = self.place(re.sub(r'10\.0\.0\.(\d):(\d+)\d', r'127.0.0.1:\2\1', settings))
-        settings = settings.replace('/var/lib/raftcs', self.folder + '/data1')
-        first, clients = re.findall(r'1=[\d.]+:(\d+)/[\d.]+:(\d+)', settings)[0]
-        for number in '123':
-            mine = settings.replace('id = 1', 'id = ' + number).replace('data1', 'data' + number)
-            for port in (first, clients):
-                mine = mine.replace(f'listen = "127.0.0.1:{port}"',
-                                    f'listen = "127.0.0.1:{port[:-1]}{number}"')
-            self.write(f'{number}.toml', mine)
-        out = self.script('for i in 1 2 3; do raftcs-server --config $i.toml 2>/dev/null & done\n'
-                          f'raftcs -e 127.0.0.1:{clients} kv put colour blue\n'
-                          f'raftcs -e 127.0.0.1:{clients} status --converged\n')
+        """Each of the page's machines is a port on loopback, and has a data directory."""
+        script = blocks('docs/operate/run-a-cluster.md', 'Start by hand', 'sh')[0]
+        script = re.sub(r'10\.0\.0\.(\d)', r'127.0.0.1:710\1/127.0.0.1:700\1', script)
+        script = re.sub(r'(node(\d)/server.toml).*', r'\1 --data data\2 2>/dev/null &', script)
+        out = self.script(self.place(script))
         self.assertEqual(len(re.findall(r'^[123] .* ok ', out, re.M)), 3, out)
 
     def test_building(self):

@@ -107,6 +107,22 @@ echo again $(raftcs --timeout 30000 kv get colour)
 dpkg --install /root/newer.deb
 echo upgraded $(raftcs --timeout 30000 kv get colour)
 echo compiled $(raftcs call sum 1)
+
+# A running node is not restarted into a refusal, and is once its unit declares a trusted network.
+pid() { systemctl show --value --property MainPID raftcs-server; }
+before=$(pid)
+cp /etc/raftcs/server.toml /root
+echo 'peer_listen = "*:7101"' >>/etc/raftcs/server.toml
+dpkg --install /root/newer.deb && [ $(pid) = $before ] && echo kept
+mkdir /etc/systemd/system/raftcs-server.service.d
+cat >/etc/systemd/system/raftcs-server.service.d/open.conf <<end
+[Service]
+Environment="OTHER=a b" RAFTCS_SECURITY_OPEN=1
+end
+dpkg --install /root/newer.deb && [ $(pid) != $before ] &&
+  echo open $(raftcs --timeout 30000 kv get colour)
+rm -r /etc/systemd/system/raftcs-server.service.d
+cp /root/server.toml /etc/raftcs
 systemctl stop raftcs-server && echo stopped $(systemctl is-active raftcs-server)
 dpkg --install /root/newer.deb
 echo left $(systemctl is-enabled raftcs-server) $(systemctl is-active raftcs-server)
@@ -256,7 +272,7 @@ class Debian(unittest.TestCase):
         with open(self.root + '/said', encoding='utf-8') as file:
             said = file.read()
         for line in ('reloaded', 'again blue', 'upgraded blue', 'compiled 1', 'stopped inactive',
-                     'left enabled inactive', 'bad', 'locked blue'):
+                     'left enabled inactive', 'bad', 'locked blue', 'kept', 'open blue'):
             self.assertIn(line, said.splitlines(), said + boot)
         self.assertRegex(said, r'SIGHUP: log: level info')
         self.assertIn("node1.key: the user 'raftcs' may not read it. As root: chgrp raftcs", said)

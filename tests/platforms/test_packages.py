@@ -163,7 +163,12 @@ class MinimalRoot(PlatformCase):
 
     def test_containerfile(self) -> None:
         self.unpack_image()
-        self.serve(*json.loads(IMAGE['ENTRYPOINT']), *json.loads(IMAGE['CMD']))
+        command = [*json.loads(IMAGE['ENTRYPOINT']), *json.loads(IMAGE['CMD'])]
+        check = subprocess.run(self.inside(*command, '--check-config'), capture_output=True,
+                               text=True, check=False)
+        self.assertIn('RAFTCS_SECURITY_OPEN=1', check.stderr)
+        self.environment['RAFTCS_SECURITY_OPEN'] = '1'
+        self.serve(*command)
         self.write_and_read()
 
     def test_python_finds_raftcs_in_the_image(self) -> None:
@@ -173,6 +178,9 @@ class MinimalRoot(PlatformCase):
     def test_compose_file(self) -> None:
         self.unpack_image()
         services = yaml.safe_load((DIST / 'compose.yaml').read_text())['services']
+        (self.root / 'keys').mkdir()
+        os.chown(self.root / 'keys', *map(int, IMAGE['USER'].split(':')))
+        self.execute(*services.pop('init')['entrypoint'][-1].split('||')[1].split())
         self.environment.update(services['node1']['environment'])
         for check in (self.write_and_read, self.read):
             nodes = [self.serve(*json.loads(IMAGE['ENTRYPOINT']), *service['command'],

@@ -58,7 +58,6 @@ class Life(unittest.TestCase):
         self.assertEqual([process.poll() for process in first], [None] * len(ALL))
 
     def rolling_update(self) -> None:
-        self.k.changed_environment['START'] = 'join'
         for number in reversed(ALL):
             self.k.delete(number)
             self.k.create(number, publish=False)
@@ -92,6 +91,23 @@ class Life(unittest.TestCase):
         self.k.wait_for('liveness', 200, 3)
         self.assertEqual(self.k.pods[3].probe('readiness'), 503)
         self.from_page('member replace')
+
+    def two_pods_start_without_their_volumes(self) -> None:
+        self.k.delete(*ALL)
+        for number in 1, 2:
+            self.k.volume(number).rename(FOLDER / f'detached-{number}')
+            self.k.create(number)
+        for number in 1, 2:
+            support.wait_until(lambda: 'waits for member 3' in self.k.pods[number].log.read_text(),
+                               'the wait for the member with the data')
+            self.assertEqual(self.k.pods[number].probe('readiness'), 503)
+        self.k.delete(1, 2)
+        for number in 1, 2:
+            volume = self.k.volume(number)
+            shutil.rmtree(volume)
+            (FOLDER / f'detached-{number}').rename(volume)
+        for number in ALL:
+            self.k.create(number)
 
     def scale_up(self) -> None:
         self.k.create(4)
@@ -144,7 +160,8 @@ class Life(unittest.TestCase):
     def test_life(self) -> None:
         self.k, self.count = Kubernetes(FOLDER), 0
         for step in (self.start_with_late_dns, self.rolling_update, self.leaders_machine_dies,
-                     self.pods_exchange_addresses, self.replace_a_volume, self.scale_up,
+                     self.pods_exchange_addresses, self.replace_a_volume,
+                     self.two_pods_start_without_their_volumes, self.scale_up,
                      self.scale_down, self.restore, self.deploy_a_service,
                      self.undo_a_broken_image):
             print(time.strftime('%T'), step.__name__, flush=True)

@@ -25,6 +25,7 @@ OBJECTS = {each['kind']: each['spec']
 STATEFUL_SET = OBJECTS['StatefulSet']
 POD = STATEFUL_SET['template']['spec']
 CONTAINER, = POD['containers']
+SECRET, = (each for each in POD['volumes'] if 'secret' in each)
 IMAGE = dict(re.findall(r'^([A-Z]+) (.*)', (SOURCE / 'packaging/Containerfile').read_text(), re.M))
 PAGE = (SOURCE / 'docs/operate/kubernetes.md').read_text()
 (SERVICE_MODE, SERVICE_PATH), = re.findall(r'^COPY --chmod=(\d+) seats.py (.*)', PAGE, re.M)
@@ -112,6 +113,7 @@ class Pod:
                   f'mount --bind -o ro {self.plugins} .{Path(SERVICE_PATH).parent}']
         for mount in CONTAINER['volumeMounts']:
             source = (f'--bind {self.cluster.volume(self.number)}' if mount['name'] in claims
+                      else f'--bind {self.cluster.secret}' if mount['name'] == SECRET['name']
                       else '-t tmpfs tmpfs')
             script.append(f'mount {source} .{mount["mountPath"]}')
         user = POD['securityContext']
@@ -161,6 +163,20 @@ class Kubernetes:
         run('ip', 'address', 'add', NAME_SERVER + '/24', 'dev', 'pods')
         self.dns = NameServer()
         self.make_image()
+        self.secret = folder / 'secret'
+        self.make_secret()
+
+    def make_secret(self) -> None:
+        """Follows the page. As in a pod, the files are symbolic links, and belong to `fsGroup`."""
+        (init,), (create,) = (re.findall(f'^{command} (.*)', PAGE, re.M) for command in (
+            'raftcs init-cluster', f'kubectl create secret generic {SECRET["secret"]["secretName"]}'))
+        subprocess.run([support.CLI, 'init-cluster', *init.split()], cwd=self.folder, check=True)
+        for source in re.findall(r'--from-file=(\S+)', create):
+            shutil.copytree(self.folder / source, self.secret / '..data', dirs_exist_ok=True)
+        for file in (self.secret / '..data').iterdir():
+            os.chown(file, 0, POD['securityContext']['fsGroup'])
+            file.chmod(SECRET['secret']['defaultMode'])
+            (self.secret / file.name).symlink_to(f'..data/{file.name}')
 
     def make_image(self) -> None:
         """The host's system directories, and the build where the Containerfile has the tarball."""

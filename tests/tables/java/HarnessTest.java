@@ -236,24 +236,24 @@ final class HarnessTest {
     }
 
     private static void sharedSession() throws Exception {
-      class Hookless extends TableService implements Sessions {
-        final Table<Key, Note> notes = new Table<>();
+        class Hookless extends TableService implements Sessions {
+            final Table<Key, Note> notes = new Table<>();
 
-        public long session() {
-          return context().session();
+            public long session() {
+                return context().session();
+            }
         }
-      }
-      try (Harness shared = new Harness(ServiceType.ofTables(Sessions.class, Hookless::new))) {
-        shared.useSession(4, "ann");
-        Tests.equal(4L, shared.proxy(Sessions.class).session());
-        shared.useUser("bob");
-        failsWith("ctx.user", shared.proxy(Sessions.class)::session);
-      }
+        try (Harness shared = new Harness(ServiceType.ofTables(Sessions.class, Hookless::new))) {
+            shared.useSession(4, "ann");
+            Tests.equal(4L, shared.proxy(Sessions.class).session());
+            shared.useUser("bob");
+            failsWith("ctx.user", shared.proxy(Sessions.class)::session);
+        }
     }
 
     @Service("org.test.sessions")
     interface Sessions {
-      @Command long session();
+        @Command long session();
     }
 
     private static void deployment() throws Exception {

@@ -10,7 +10,7 @@ namespace tools {
 
 struct TableCopy {
   std::string service, file;
-  std::vector<std::string> tables, ignored_fields;  // the values of these options
+  std::vector<std::string> tables, ignored_fields, added_fields;  // the values of these options
   bool follows = false;
 };
 

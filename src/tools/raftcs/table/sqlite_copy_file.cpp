@@ -42,6 +42,12 @@ uint32_t read_application_id(int fd) {
   return pread(fd, &id, sizeof id, kApplicationIdOffset) == sizeof id ? ntohl(id) : 0;
 }
 
+std::set<std::string> texts_of(const std::vector<FieldPath>& paths) {
+  std::set<std::string> texts;
+  for (const FieldPath& path : paths) texts.insert(path.text());
+  return texts;
+}
+
 }  // namespace
 
 void CopyFile::Close::operator()(sqlite3* db) const { sqlite3_close(db); }
@@ -54,11 +60,16 @@ CopyFile::Lock::Lock(const std::string& path)
 CopyFile::Lock::~Lock() { close(fd); }
 
 CopyFile::CopyFile(const std::string& path, const std::string& service, const TableListing& listing,
-                   const CopySelection& wanted)
+                   CopySelection wanted, const std::set<std::string>& added)
     : path_(path) {
   if (path.empty() || path == "-") throw Failure(kUsage, "the copy needs the name of a file");
-  const CopySelection given = wanted.resolved(listing);
-  if (!is_directory_entry(path)) create(service, given);
+  if (!is_directory_entry(path)) {
+    selection_ = wanted.resolved(listing);
+    const std::vector<FieldPath> allowed = selection_.allowed_paths(listing);
+    decisions_.taken = texts_of(allowed);
+    for (const std::string& name : added) decisions_.add(name, allowed);
+    create(service);
+  }
   const int fd = lock_.emplace(path).fd;
   const uint32_t id = read_application_id(fd);
   if (id != kWholeCopyId && id != kPartialCopyId)
@@ -77,8 +88,15 @@ CopyFile::CopyFile(const std::string& path, const std::string& service, const Ta
     throw Failure(kUsage, path + " is a copy of service " + escape_controls(row[0]) +
                               ", so it is left as it is. Choose another name, or remove the file");
   mark_ = {row[1], std::strtoull(row[2].c_str(), nullptr, 10)};
-  if (id == kPartialCopyId) selection_ = read_selection();
+  if (id == kPartialCopyId) read_selection(listing);
   const CopySelection kept = resolved_selection(listing);
+  const std::vector<FieldPath> allowed = kept.allowed_paths(listing);
+  if (kept.is_everything()) decisions_.taken = texts_of(allowed);
+  const size_t taken_before = decisions_.taken.size();
+  for (const std::string& name : added) decisions_.add(name, allowed);
+  std::erase_if(wanted.ignored_fields,
+                [&](const std::string& name) { return decisions_.decline(name, allowed); });
+  const CopySelection given = wanted.resolved(listing);
   // Deleting data would leave it in free pages, and adding data could disclose it to the readers.
   if (!given.is_everything() && given != kept)
     throw Failure(kUsage, path + " is a copy " +
@@ -89,12 +107,93 @@ CopyFile::CopyFile(const std::string& path, const std::string& service, const Ta
   if (given != kept)
     std::fprintf(stderr, "raftcs: the file keeps its selection: %s\n", kept.as_options().c_str());
   wal_mode_.emplace(db_.get(), fd, path);
+  if (kept.is_everything()) return;
+  // The stored rows lack the added fields, so changes cannot continue from them.
+  if (decisions_.taken.size() != taken_before) mark_.position.clear();
+  if (run("SELECT selection FROM raftcs_copy").at(0) != selection_text())
+    run("UPDATE raftcs_copy SET selection = ?, position = nullif(?, '')",
+        {selection_text(), mark_.position});
 }
 
-CopySelection CopyFile::read_selection() {
+std::string CopyFile::selection_text() const {
+  const Json stored = {{"tables", selection_.tables},
+                       {"ignored_fields", selection_.ignored_fields},
+                       {"taken", decisions_.taken},
+                       {"declined", decisions_.declined}};
+  return stored.dump();
+}
+
+void CopyFile::read_selection(const TableListing& listing) {
+  using Names = std::set<std::string>;
   const Json stored = Json::parse(run("SELECT selection FROM raftcs_copy").at(0));
-  return {stored.at("tables").get<std::set<std::string>>(),
-          stored.at("ignored_fields").get<std::set<std::string>>()};
+  selection_ = {stored.at("tables").get<Names>(), stored.at("ignored_fields").get<Names>()};
+  decisions_ = {
+      stored.contains("taken") ? stored.at("taken").get<Names>() : paths_in_columns(listing),
+      stored.value("declined", Names())};
+}
+
+// Release 0.9 did not record what it took. If the schema has changed since, only the file shows it.
+std::set<std::string> CopyFile::paths_in_columns(const TableListing& listing) {
+  const std::set<std::string> allowed =
+      texts_of(resolved_selection(listing).allowed_paths(listing));
+  if (mark_.schema != 0 && listing.document.value("schema", uint64_t{0}) == mark_.schema)
+    return allowed;
+  const auto names_from = [this](const std::string& sql, const std::vector<std::string>& texts) {
+    return Json::parse(run(sql, texts).at(0)).get<std::vector<std::string>>();
+  };
+  const auto find_name = [](std::vector<std::string> names, const std::string& in_file,
+                            const std::vector<std::string>& present) {
+    names.back() = in_file;
+    const auto found = std::ranges::find_first_of(names, present);
+    return found != names.end() ? std::optional(*found) : std::nullopt;
+  };
+  const std::vector<std::string> tables = names_from("SELECT tables FROM raftcs_copy", {});
+  if (tables.empty()) return allowed;  // its first copy was interrupted
+  std::set<std::string> paths;
+  for (const CopiedTable& layout : copied_tables(listing, allowed)) {
+    const StoredTable& source = listing.at(layout.source);
+    const std::optional<std::string> table = find_name(all_names_of(source), layout.name, tables);
+    if (!table) continue;
+    paths.insert(source.name);
+    const std::vector<std::string> columns = names_from(
+        "SELECT json_group_array(name) FROM pragma_table_info(?) WHERE pk = 0", {*table});
+    for (const CopiedColumn& value : layout.values) {
+      const auto column = find_name(all_names_of(value.type), value.name, columns);
+      if (!column) continue;
+      const FieldPath path =
+          layout.has_fields ? FieldPath(source).below(value.type) : FieldPath(source);
+      paths.insert(path.text());
+      const std::string cell = "t." + sqlite_identifier(*column);
+      std::optional<std::vector<std::string>> keys;
+      visit_fields(value.type, path, [&](const FieldPath& inner, const ValueType& field) {
+        if (!keys)
+          keys = names_from("SELECT json_group_array(DISTINCT j.key) FROM " +
+                                sqlite_identifier(*table) + " t, json_tree(" + cell +
+                                ") j WHERE typeof(j.key) = 'text'",
+                            {});
+        if (find_name(all_names_of(field), field.name, *keys)) paths.insert(inner.text());
+      });
+    }
+  }
+  return paths;
+}
+
+std::vector<CopiedTable> CopyFile::selected_tables(const TableListing& listing) const {
+  std::set<std::string> taken;
+  for (const FieldPath& path : resolved_selection(listing).allowed_paths(listing))
+    if (selection_.is_everything() || path.is_in(decisions_.taken)) taken.insert(path.text());
+  return copied_tables(listing, taken);
+}
+
+void CopyFile::report_new_fields(const TableListing& listing) const {
+  if (selection_.is_everything()) return;
+  const std::vector<std::string> names =
+      decisions_.undecided(resolved_selection(listing).allowed_paths(listing));
+  if (names.empty()) return;
+  std::fprintf(stderr,
+               "raftcs: the copy leaves out these new tables and fields: %s. Name each in "
+               "--add-fields to copy it, or in --ignore-fields to end this report\n",
+               escape_controls(join(names, ",")).c_str());
 }
 
 // Left-out data may have another name in a restored or recreated service, so every name must match.
@@ -109,7 +208,7 @@ CopySelection CopyFile::resolved_selection(const TableListing& listing) const {
 }
 
 // The file gets its name only once it is marked as a copy, and never replaces another.
-void CopyFile::create(const std::string& service, const CopySelection& selection) {
+void CopyFile::create(const std::string& service) {
   for (const char* ending : {"-wal", "-journal"})
     if (is_directory_entry(path_ + ending))
       throw Failure(kUsage, path_ + ending +
@@ -122,14 +221,12 @@ void CopyFile::create(const std::string& service, const CopySelection& selection
   try {
     open_database(temporary);
     run("PRAGMA application_id = " +
-        std::to_string(selection.is_everything() ? kWholeCopyId : kPartialCopyId));
+        std::to_string(selection_.is_everything() ? kWholeCopyId : kPartialCopyId));
     run("CREATE TABLE raftcs_copy (service TEXT, position TEXT, schema TEXT, tables TEXT)");
     run("INSERT INTO raftcs_copy VALUES (?, NULL, NULL, '[]')", {service});
-    if (!selection.is_everything()) {
-      const Json stored = {{"tables", selection.tables},
-                           {"ignored_fields", selection.ignored_fields}};
+    if (!selection_.is_everything()) {
       run("ALTER TABLE raftcs_copy ADD COLUMN selection TEXT");
-      run("UPDATE raftcs_copy SET selection = ?", {stored.dump()});
+      run("UPDATE raftcs_copy SET selection = ?", {selection_text()});
     }
     db_.reset();
     // Some file systems have no links.
@@ -239,7 +336,11 @@ void CopyFile::write_row(sqlite3_stmt* statement, const CopiedTable& table, cons
   size_t passed = 0;
   for (const CopiedColumn& column : table.values) {
     for (; passed < column.field; ++passed) ++field;
-    bind(statement, ++place, column.type, table.has_fields ? *field : row);
+    const Json& value = table.has_fields ? *field : row;
+    if (column.is_narrowed)
+      bind(statement, ++place, column.type, narrowed_value(column.type, value));
+    else
+      bind(statement, ++place, column.type, value);
   }
   execute(statement);
 }
@@ -258,10 +359,11 @@ void CopyFile::open_tables(const std::vector<CopiedTable>& layouts) {
 }
 
 bool CopyFile::adopt_tables(const TableListing& listing) {
-  const std::vector<CopiedTable> layouts = copied_tables(listing, resolved_selection(listing));
+  const std::vector<CopiedTable> layouts = selected_tables(listing);
   if (!std::ranges::all_of(layouts, [this](const CopiedTable& each) { return has_table(each); }))
     return false;
   open_tables(layouts);
+  report_new_fields(listing);
   return true;
 }
 
@@ -287,8 +389,8 @@ CopyFile::Transaction::~Transaction() {
 
 // A table whose columns stay is only emptied, so that it keeps the user's indexes and triggers.
 void CopyFile::Transaction::empty_tables(const TableListing& listing) {
-  const std::vector<CopiedTable> layouts =
-      copied_tables(listing, file_.resolved_selection(listing));
+  const std::vector<CopiedTable> layouts = file_.selected_tables(listing);
+  file_.report_new_fields(listing);
   file_.tables_.clear();
   std::set<std::string> kept;
   for (const Json& earlier : Json::parse(file_.run("SELECT tables FROM raftcs_copy").at(0))) {

@@ -6,10 +6,12 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "raftcs/table/sqlite_copy_layout.hpp"
+#include "raftcs/table/sqlite_copy_selection.hpp"
 #include "raftcs/table/sqlite_copy_wal.hpp"
 
 struct sqlite3;
@@ -27,8 +29,9 @@ class CopyFile {
  public:
   // Creates the file, or opens an earlier copy of this service. Only one process may have it.
   // An earlier copy keeps its selection, which `wanted` must equal unless it is everything.
+  // `wanted` may also ignore new fields, and `added` names new fields to take.
   CopyFile(const std::string& path, const std::string& service, const TableListing& listing,
-           const CopySelection& wanted);
+           CopySelection wanted, const std::set<std::string>& added);
 
   const CopyMark& mark() const { return mark_; }
   // False: the file does not have exactly the selected tables.
@@ -75,8 +78,12 @@ class CopyFile {
     Statement insert, update, erase;  // a table without values has no update
   };
 
-  void create(const std::string& service, const CopySelection& selection);
-  CopySelection read_selection();
+  void create(const std::string& service);
+  void read_selection(const TableListing& listing);
+  std::set<std::string> paths_in_columns(const TableListing& listing);
+  std::string selection_text() const;
+  std::vector<CopiedTable> selected_tables(const TableListing& listing) const;
+  void report_new_fields(const TableListing& listing) const;
   CopySelection resolved_selection(const TableListing& listing) const;
   void open_database(const std::string& path);
   void check(int code) const;
@@ -97,6 +104,7 @@ class CopyFile {
   std::optional<WalMode> wal_mode_;
   std::map<std::string, OpenTable> tables_;  // by the service's names
   CopySelection selection_;
+  CopyDecisions decisions_;  // unused if the selection is everything
   CopyMark mark_;
 };
 

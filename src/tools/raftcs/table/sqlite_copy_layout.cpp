@@ -58,20 +58,24 @@ void name_columns(std::vector<CopiedColumn>* columns, SqliteNames* names, Copied
   }
 }
 
-CopiedTable copied_table(const TableListing& listing, const CopySelection& selection,
-                         const StoredTable& stored, const std::string& name) {
+CopiedTable copied_table(const std::set<std::string>& taken, const StoredTable& stored,
+                         const std::string& name) {
+  const FieldPath path(stored);
   CopiedTable table{.source = stored.name, .name = name};
   if (name != stored.name)
     table.notes.push_back("SQLite cannot use the name of table " + stored.name + ", so it is " +
                           name);
-  table.has_fields = stored.row.kind == ValueType::Kind::record && stored.row.format != "tuple";
+  table.has_fields = has_named_fields(stored.row);
   if (table.has_fields) {
     for (size_t i = 0; i < stored.row.parts.size(); ++i)
-      if (const ValueType& field = stored.row.parts[i]; selection.takes(listing, stored, field))
+      if (const ValueType& field = stored.row.parts[i]; path.below(field).is_in(taken))
         table.values.push_back({field.name, field, i});
   } else if (stored.row.kind != ValueType::Kind::nil) {
     table.values.push_back({"value", stored.row});
   }
+  for (CopiedColumn& column : table.values)
+    column.is_narrowed =
+        keep_only_fields(taken, table.has_fields ? path.below(column.type) : path, &column.type);
   table.has_tuple_key = stored.key.format == "tuple";
   if (table.has_tuple_key)
     for (const ValueType& element : stored.key.parts)
@@ -150,20 +154,20 @@ std::string CopiedTable::erase_statement() const {
 }
 
 std::vector<CopiedTable> copied_tables(const TableListing& listing,
-                                       const CopySelection& selection) {
-  std::vector<const StoredTable*> taken;
+                                       const std::set<std::string>& taken) {
+  std::vector<const StoredTable*> sources;
   std::vector<std::string> wanted{"raftcs_copy"};
   for (const StoredTable& table : listing.tables) {
-    if (!selection.takes(table)) continue;
-    taken.push_back(&table);
+    if (!FieldPath(table).is_in(taken)) continue;
+    sources.push_back(&table);
     wanted.push_back(SqliteNames::folded(table.name).starts_with("sqlite_") ? "_" + table.name
                                                                             : table.name);
   }
   const std::vector<std::string> names = SqliteNames().take(std::move(wanted));
   std::vector<CopiedTable> tables;
-  tables.reserve(taken.size());
-  for (const StoredTable* table : taken)
-    tables.push_back(copied_table(listing, selection, *table, names[tables.size() + 1]));
+  tables.reserve(sources.size());
+  for (const StoredTable* table : sources)
+    tables.push_back(copied_table(taken, *table, names[tables.size() + 1]));
   return tables;
 }
 

@@ -1,17 +1,19 @@
 // sqlite_copy_layout.hpp: the SQLite tables and columns that stand for a service's tables.
 #pragma once
 
+#include <set>
 #include <string>
 #include <vector>
 
-#include "raftcs/table/sqlite_copy_selection.hpp"
+#include "raftcs/table/sqlite_copy_fields.hpp"
 
 namespace tools {
 
 struct CopiedColumn {
   std::string name;
   ValueType type;
-  size_t field = 0;  // the place in the row, if the row is a record
+  size_t field = 0;          // the place in the row, if the row is a record
+  bool is_narrowed = false;  // the type lacks nested fields that the values have
 };
 
 struct CopiedTable {
@@ -28,8 +30,9 @@ struct CopiedTable {
   std::string erase_statement() const;   // its parameters are the key
 };
 
-// Requires: the selection is resolved for this listing.
-std::vector<CopiedTable> copied_tables(const TableListing& listing, const CopySelection& selection);
+// Of the paths of a listing that are `taken`.
+std::vector<CopiedTable> copied_tables(const TableListing& listing,
+                                       const std::set<std::string>& taken);
 std::string sqlite_identifier(const std::string& name);
 
 }  // namespace tools

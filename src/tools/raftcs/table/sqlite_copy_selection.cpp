@@ -8,18 +8,6 @@
 namespace tools {
 namespace {
 
-// An empty name stays, so that an unset shell variable is refused instead of selecting everything.
-std::set<std::string> names_between_commas(const std::vector<std::string>& words) {
-  std::set<std::string> names;
-  for (const std::string& word : words) {
-    for (size_t start = 0, end = 0; start <= word.size(); start = end + 1) {
-      end = std::min(word.find(',', start), word.size());
-      names.insert(word.substr(start, end - start));
-    }
-  }
-  return names;
-}
-
 struct NamedField {
   const StoredTable& table;
   const ValueType& field;
@@ -32,7 +20,7 @@ NamedField find_named_field(const TableListing& listing, const std::string& path
   const StoredTable& table = listing.at(path.substr(0, dot));
   const std::string name = path.substr(dot + 1);
   std::vector<std::string> names;
-  if (table.row.kind == ValueType::Kind::record && table.row.format != "tuple") {
+  if (has_named_fields(table.row)) {
     for (const ValueType& field : table.row.parts) {
       if (field.name == name || std::ranges::count(field.old_names, name) != 0)
         return {table, field};
@@ -41,18 +29,6 @@ NamedField find_named_field(const TableListing& listing, const std::string& path
   }
   throw Failure(kUsage, "the rows of table " + table.name + " have no field '" + name +
                             "'; they have " + (names.empty() ? "none" : join(names, ", ")));
-}
-
-std::vector<std::string> all_names_of(const StoredTable& table) {
-  std::vector<std::string> names = table.former_names;
-  names.push_back(table.name);
-  return names;
-}
-
-std::vector<std::string> all_names_of(const ValueType& field) {
-  std::vector<std::string> names = field.old_names;
-  names.push_back(field.name);
-  return names;
 }
 
 // Correcting a rename moves the data of NAME to NAME_displaced, NAME_displaced2 and so on.
@@ -65,6 +41,18 @@ bool may_hold_data_of(const Named& candidate, const Named& original) {
 }
 
 }  // namespace
+
+// An empty name stays, so that an unset shell variable is refused instead of selecting everything.
+std::set<std::string> names_between_commas(const std::vector<std::string>& words) {
+  std::set<std::string> names;
+  for (const std::string& word : words) {
+    for (size_t start = 0, end = 0; start <= word.size(); start = end + 1) {
+      end = std::min(word.find(',', start), word.size());
+      names.insert(word.substr(start, end - start));
+    }
+  }
+  return names;
+}
 
 CopySelection CopySelection::of_options(const std::vector<std::string>& table_words,
                                         const std::vector<std::string>& field_words) {
@@ -102,6 +90,53 @@ bool CopySelection::takes(const TableListing& listing, const StoredTable& table,
     const NamedField ignored = find_named_field(listing, path);
     return may_hold_data_of(table, ignored.table) && may_hold_data_of(field, ignored.field);
   });
+}
+
+std::vector<FieldPath> CopySelection::allowed_paths(const TableListing& listing) const {
+  std::vector<FieldPath> paths;
+  const FieldVisitor collect = [&paths](const FieldPath& path, const ValueType&) {
+    paths.push_back(path);
+  };
+  for (const StoredTable& table : listing.tables) {
+    if (!takes(table)) continue;
+    paths.emplace_back(table);
+    ValueType row = table.row;
+    if (has_named_fields(row))
+      std::erase_if(row.parts, [&](const ValueType& each) { return !takes(listing, table, each); });
+    visit_fields(row, FieldPath(table), collect);
+  }
+  return paths;
+}
+
+void CopyDecisions::add(const std::string& name, const std::vector<FieldPath>& allowed) {
+  const auto named =
+      std::ranges::find_if(allowed, [&name](const FieldPath& each) { return each.is(name); });
+  if (named == allowed.end())
+    throw Failure(kUsage, "--add-fields cannot add '" + name +
+                              "': the service has no such table or field, or the file's "
+                              "selection leaves it out. See 'raftcs table list'");
+  if (named->is_in(taken)) return;  // a repeated command must not take later fields
+  taken.insert(named->text());
+  for (const FieldPath& path : allowed)
+    if (path.is_inside(*named) || named->is_inside(path)) taken.insert(path.text());
+}
+
+bool CopyDecisions::decline(const std::string& name, const std::vector<FieldPath>& allowed) {
+  const bool is_lacking = std::ranges::any_of(
+      allowed, [&](const FieldPath& each) { return each.is(name) && !each.is_in(taken); });
+  if (is_lacking) declined.insert(name);
+  return is_lacking;
+}
+
+std::vector<std::string> CopyDecisions::undecided(const std::vector<FieldPath>& allowed) const {
+  std::vector<std::string> names;
+  const FieldPath* left_out = nullptr;
+  for (const FieldPath& path : allowed) {
+    if (path.is_in(taken) || (left_out != nullptr && path.is_inside(*left_out))) continue;
+    left_out = &path;
+    if (!path.is_in(declined)) names.push_back(path.text());
+  }
+  return names;
 }
 
 }  // namespace tools

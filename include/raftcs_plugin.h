@@ -72,8 +72,11 @@ enum raftcs_sm_flags {
                                           first command to it. Push only to such sessions */
     RAFTCS_SM_STATUS_QUERY = 256,      /* minor 4. Answers the MessagePack query ["status"] with a
                                           JSON object, which any administrator may see */
-    RAFTCS_SM_OWN_DIRECTORY = 512      /* minor 6. Keeps all its state in files of its own: see
+    RAFTCS_SM_OWN_DIRECTORY = 512,     /* minor 6. Keeps all its state in files of its own: see
                                           RAFTCS_DIRECTORY_EXTENSION */
+    RAFTCS_SM_TYPED = 1024             /* refuses each name that it does not declare with the code
+                                          1000001, so metrics may show the others. Hosts before
+                                          release 0.10 ignore this */
 };
 
 /* Optional, an extension of a type (raftcs_sm_type_t.extension) by this name: a pointer to a

@@ -431,7 +431,8 @@ class Service final : public raftcs_sm::StateMachine {
  public:
   static constexpr raftcs_sm::Type kType{
       .id = T::kService.id,
-      .flags = RAFTCS_SM_BEGIN_HIGHEST | (T::kService.compare ? RAFTCS_SM_HAS_DIGEST : 0) |
+      .flags = RAFTCS_SM_TYPED | RAFTCS_SM_BEGIN_HIGHEST |
+               (T::kService.compare ? RAFTCS_SM_HAS_DIGEST : 0) |
                (T::kService.early_replies ? RAFTCS_SM_EARLY_REPLIES : 0) |
                (kHasOwnSnapshot ? 0 : RAFTCS_SM_CONCURRENT_SNAPSHOT),
       .snapshot_version_write = T::kService.snapshot_version,

@@ -23,6 +23,7 @@ const HAS_DIGEST = 8;
 const BEGINS_HIGHEST = 16;
 const EARLY_REPLIES = 32;
 const TABLES = 64;
+const TYPED = 1024;
 const DIGEST_KIND = 4n << 32n;
 
 let hasStarted = false; // whether the program has called startServing()
@@ -60,7 +61,7 @@ function offerOf({ Class, id, methods, version, snapshotVersion, compare, declar
       'define writeSnapshot and readSnapshot');
   }
   const calls = hooks.reduce((sum, name) => sum + HOOKS[name], 0);
-  const flags = BEGINS_HIGHEST | (compare ? HAS_DIGEST : 0) |
+  const flags = TYPED | BEGINS_HIGHEST | (compare ? HAS_DIGEST : 0) |
     (Class.service.earlyReplies ? EARLY_REPLIES : 0);
   const digestKind = (manual.length ? 0n : layoutOf(sample)) + DIGEST_KIND +
     BigInt(snapshotVersion);

@@ -34,7 +34,7 @@ namespace {
 constexpr size_t kTypesMax = 256;  // per process, at any one time
 constexpr uint32_t kPassedFlags = RAFTCS_SM_HAS_DIGEST | RAFTCS_SM_BEGIN_HIGHEST |
                                   RAFTCS_SM_EARLY_REPLIES | RAFTCS_SM_OWN_SESSIONS |
-                                  RAFTCS_SM_STATUS_QUERY;
+                                  RAFTCS_SM_STATUS_QUERY | RAFTCS_SM_TYPED;
 constexpr uint32_t kDiskFlags = RAFTCS_SM_ON_DISK | RAFTCS_SM_OWN_DIRECTORY;
 
 Instance& instance(void* sm) { return *static_cast<Instance*>(sm); }

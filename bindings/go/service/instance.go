@@ -25,6 +25,7 @@ const (
 	flagHasDigest     = 8
 	flagBeginsHighest = 16
 	flagEarlyReplies  = 32
+	flagTyped         = 1024
 )
 
 type link interface {
@@ -60,7 +61,7 @@ func (t *Type[S]) hello() []any {
 		values.CheckState(typeOf[S]())
 		digestKind += (values.LayoutHash(typeOf[S]())&layoutMask | 1) << layoutShift
 	}
-	calls, flags := 0, flagBeginsHighest
+	calls, flags := 0, flagTyped|flagBeginsHighest
 	for bit, isWanted := range map[int]bool{1: t.OnSessionStart != nil, 2: t.OnSessionEnd != nil,
 		8: t.OnTimer != nil, 16: t.OnIndexJump != nil} {
 		if isWanted {

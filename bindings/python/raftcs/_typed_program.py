@@ -25,7 +25,7 @@ from .config import raise_error
 from .msgpack import pack
 
 HOOKS = {"on_session_start": 1, "on_session_end": 2, "on_timer": 8, "on_index_jump": 16}
-HAS_DIGEST, BEGIN_HIGHEST, EARLY_REPLIES = 8, 16, 32
+HAS_DIGEST, BEGIN_HIGHEST, EARLY_REPLIES, TYPED = 8, 16, 32, 1024
 DIGEST_KIND = 2 << 32
 LAYOUT_MASK, LAYOUT_SHIFT = 0x7FFFFF, 40
 LOG_WARNING = 3
@@ -260,7 +260,7 @@ def _offer(service: Definition) -> List[Any]:
     codec = Replica(service, lambda _session, _payload: False).codec
     layout = (codec.layout_hash() & LAYOUT_MASK | 1) << LAYOUT_SHIFT if codec else 0
     calls = sum(bit for hook, bit in HOOKS.items() if hasattr(service.cls, hook))
-    flags = BEGIN_HIGHEST | (HAS_DIGEST if service.compare else 0)
+    flags = TYPED | BEGIN_HIGHEST | (HAS_DIGEST if service.compare else 0)
     return [service.id, calls, flags | (EARLY_REPLIES if service.early_replies else 0),
             1, service.version, 1, service.snapshot_version,
             layout + DIGEST_KIND + service.snapshot_version, 0,

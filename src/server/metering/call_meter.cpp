@@ -9,8 +9,9 @@ namespace raftcs::server {
 namespace {
 
 constexpr size_t kServiceRowsMax = 128, kNodeRowsMax = 1024;
-// How typed services, and the built-in ones, refuse an unknown name.
-constexpr int32_t kNoSuchMethodCode = 1'000'001, kBuiltinMalformedCode = 4;
+// How typed services, and the built-in ones, may refuse an unknown name.
+constexpr int32_t kNoSuchMethodCode = 1'000'001;
+constexpr int32_t kBuiltinMalformedCode = 4, kBuiltinTooLargeCode = 5;
 
 bool is_method_name(std::string_view name) {
   return !name.empty() && std::ranges::all_of(name, [](char c) {
@@ -37,23 +38,35 @@ CallMeter::Service* CallMeter::find_service() {
   for (const auto& [num, service] : services_)
     for (const Rows& rows : service.rows) named_rows_ += rows.size() - 1;
   Service& added = services_[call_.service];
-  added.is_builtin = plugin::is_builtin_type(info->type);
+  added.type = info->type;
+  added.has_tables = info->tables;
   for (Rows& rows : added.rows) rows.try_emplace("");
   return &added;
 }
 
-// An untyped service may refuse unknown names with any code, so half of the rows are kept for
-// methods that have succeeded.
-bool CallMeter::deserves_row(const Service& service) const {
-  if (!ending_.has_run || ending_.app_code == kNoSuchMethodCode ||
-      (service.is_builtin && ending_.app_code == kBuiltinMalformedCode))
-    return false;
-  if (ending_.outcome == CallOutcome::failed && node_.service_faults.contains(call_.service))
+// Only a service that refuses all other names shows by its reply that it declares a name. What an
+// untyped command begins with may be data.
+bool CallMeter::is_declared(const Service& service) const {
+  const int32_t code = ending_.app_code;
+  const bool has_failed = ending_.outcome == CallOutcome::failed;
+  // The node itself refuses without a code, as when an idempotency key has another command.
+  if (!ending_.has_run || (ending_.outcome == CallOutcome::refused && code == 0)) return false;
+  if (code == kNoSuchMethodCode) return false;
+  if (service.has_tables) {
+    const auto is_its_row = [this](const RunFacts& row) { return row.name == call_.method.view(); };
+    return !has_failed || std::ranges::any_of(usage_.facts(call_.service, node_.now), is_its_row);
+  }
+  if (plugin::is_builtin_type(service.type))
+    return !has_failed && code != kBuiltinMalformedCode && code != kBuiltinTooLargeCode;
+  if (has_failed && node_.service_faults.contains(call_.service))
     return false;  // then every name fails
-  const size_t share = ending_.outcome == CallOutcome::ok ? 1 : 2;
+  return node_.environment.is_typed && node_.environment.is_typed(service.type);
+}
+
+bool CallMeter::deserves_row(const Service& service) const {
   const size_t named = service.rows[0].size() + service.rows[1].size() - service.rows.size();
-  return named < kServiceRowsMax / share && named_rows_ < kNodeRowsMax / share &&
-         is_method_name(call_.method.view());
+  return named < kServiceRowsMax && named_rows_ < kNodeRowsMax &&
+         is_method_name(call_.method.view()) && is_declared(service);
 }
 
 WaitedCall CallMeter::waited_call(std::string_view method) const {

@@ -1,8 +1,8 @@
 // call_meter.hpp: counts and times calls by service and method, and logs the slow ones.
 //
 // A client can send any name, and the HTTP port is public. So a method gets its own row only when
-// the service has run it, and the rows are limited. All other calls share a row without a name.
-// The calls of tools reach no method, so they count only for the node.
+// the service declares it and has run it, and the rows are limited. All other calls share a row
+// without a name. The calls of tools reach no method, so they count only for the node.
 //
 // Threads: none.
 #pragma once
@@ -84,12 +84,14 @@ class CallMeter {
   };
   using Rows = std::map<std::string, Row, std::less<>>;
   struct Service {
-    bool is_builtin = false;
+    std::string type{};
+    bool has_tables = false;
     std::array<Rows, 2> rows{};  // of commands and of queries
   };
 
   const rsm::ServiceInfo* info_of(ServiceNum num) const;
   Service* find_service();
+  bool is_declared(const Service& service) const;
   bool deserves_row(const Service& service) const;
   void track_failures(const std::string& method, uint64_t count);
   WaitedCall waited_call(std::string_view method) const;

@@ -56,6 +56,11 @@ bool Plugins::is_subscription(const std::string& type, std::string_view command)
   return found != subscriptions_.end() && found->second.contains(command);
 }
 
+bool Plugins::is_typed(const std::string& type) const {
+  const std::lock_guard lock(mutex_);
+  return typed_.contains(type);
+}
+
 rsm::ServiceCapabilities Plugins::capabilities_of(const std::string& type) const {
   const std::lock_guard lock(mutex_);
   const auto found = capabilities_.find(type);
@@ -68,11 +73,13 @@ void Plugins::refresh() {
     files.push_back({info.file, info.name, info.version, info.types, info.error, info.state,
                      info.isolated, info.mark, info.is_duplicate});
   Subscriptions declared;
+  std::set<std::string> typed;
   std::map<std::string, rsm::ServiceCapabilities> capabilities;
   for (const PluginFile& file : files)
     for (const std::string& id : file.types) {
       const raftcs_sm_type_t* type = registry_.find(id);
       if (type != nullptr) capabilities[id] = plugin::capabilities_of(*type, file.version);
+      if (type != nullptr && (type->flags & RAFTCS_SM_TYPED) != 0) typed.insert(id);
       const char* text = type ? rsm::function_of(*type, &raftcs_sm_type_t::subscriptions) : nullptr;
       std::istringstream words(text == nullptr ? "" : text);
       for (std::string word; words >> word;) declared[id].insert(word);
@@ -81,6 +88,7 @@ void Plugins::refresh() {
   const std::lock_guard lock(mutex_);
   list_ = std::move(files);
   subscriptions_ = std::move(declared);
+  typed_ = std::move(typed);
   capabilities_ = std::move(capabilities);
   if (keeps_order_) write_order();
 }

@@ -53,6 +53,8 @@ class Plugins {
   bool run_apart(const std::string& type) const;
   // [any thread] Does the type declare that the role `read` may send the command?
   bool is_subscription(const std::string& type, std::string_view command) const;
+  // [any thread] Does the type have RAFTCS_SM_TYPED?
+  bool is_typed(const std::string& type) const;
   rsm::ServiceCapabilities capabilities_of(const std::string& type) const;  // [any thread]
 
  private:
@@ -77,6 +79,7 @@ class Plugins {
   std::vector<PluginFile> list_;
   using Subscriptions = std::map<std::string, std::set<std::string, std::less<>>>;  // by type
   Subscriptions subscriptions_;
+  std::set<std::string> typed_;
   std::map<std::string, rsm::ServiceCapabilities> capabilities_;  // by type
   bool keeps_order_ = false;
   std::vector<std::string> order_;  // the order last written to the data directory

@@ -15,6 +15,7 @@ const HAS_DIGEST: u32 = 8;
 const BEGINS_HIGHEST: u32 = 16;
 const EARLY_REPLIES: u32 = 32;
 pub(crate) const TABLES: u32 = 64;
+const TYPED: u32 = 1024;
 const VERSION: &str = concat!("rust-", env!("CARGO_PKG_VERSION"));
 const DIGEST_KIND: u64 = 6 << 32;
 const LAYOUT_MASK: u64 = 0x7f_ffff;
@@ -83,7 +84,7 @@ impl ServiceType {
             | S::ON_SESSION_END.map_or(0, |_| 2)
             | S::ON_TIMER.map_or(0, |_| 8)
             | S::ON_INDEX_JUMP.map_or(0, |_| 16);
-        let flags = BEGINS_HIGHEST | if S::COMPARE { HAS_DIGEST } else { 0 };
+        let flags = TYPED | BEGINS_HIGHEST | if S::COMPARE { HAS_DIGEST } else { 0 };
         let flags = flags | if S::EARLY_REPLIES { EARLY_REPLIES } else { 0 };
         let version = S::methods().iter().map(|method| method.since).fold(S::VERSION, u32::max);
         let format = u64::from(S::SNAPSHOT_VERSION);

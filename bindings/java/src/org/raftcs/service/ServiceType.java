@@ -21,6 +21,7 @@ public final class ServiceType {
     private static final int BEGINS_HIGHEST = 16;
     private static final int EARLY_REPLIES = 32;
     private static final int HAS_TABLES = 64;
+    private static final int TYPED = 1024;
     private static final long DIGEST_KIND = 5L << 32;
     private static final long LAYOUT_MASK = 0x7fffff;
     private static final int LAYOUT_SHIFT = 40;
@@ -116,7 +117,7 @@ public final class ServiceType {
             return List.of(info.value(), 0, HAS_TABLES, 1, 1, 1, 1, 0);
         }
         int calls = overridden.stream().mapToInt(name -> HOOKS.getOrDefault(name, 0)).sum();
-        int flags = BEGINS_HIGHEST | (info.compare() ? HAS_DIGEST : 0);
+        int flags = TYPED | BEGINS_HIGHEST | (info.compare() ? HAS_DIGEST : 0);
         flags |= info.earlyReplies() ? EARLY_REPLIES : 0;
         int version = info.version();
         StringJoiner subscriptions = new StringJoiner(" ");

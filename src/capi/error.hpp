@@ -4,11 +4,13 @@
 #include <string>
 
 #include "base/result.hpp"
+#include "base/single_line.hpp"
 #include "capi/handle.hpp"
 #include "raftcs.h"
 
 struct raftcs_error : raftcs::capi::Handle<0x726f727265736372> {  // "rcserror"
-  explicit raftcs_error(raftcs::Status s) : status(std::move(s)) {}
+  explicit raftcs_error(const raftcs::Status& s)
+      : status(s.code(), raftcs::single_line(s.text())) {}
   raftcs::Status status;
 };
 

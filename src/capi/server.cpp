@@ -16,6 +16,7 @@
 #include <thread>
 
 #include "base/check_sink.hpp"
+#include "base/single_line.hpp"
 #include "capi/client_local.hpp"
 #include "capi/config.hpp"
 #include "capi/error.hpp"
@@ -296,7 +297,7 @@ class ServerCore final : public server::Observer {
     e->app_code = level;
     uint64_t left_out = lines_->take_left_out();
     std::string note = left_out ? " (" + std::to_string(left_out) + " lines left out before)" : "";
-    e->data = Bytes::copy(line + note);
+    e->data = Bytes::adopt(single_line(line + note));
     e->origin = lines_;
     push(std::move(e));
   }
@@ -313,7 +314,7 @@ class ServerCore final : public server::Observer {
   void close(const Status& status) {
     if (closed_.exchange(true)) return;
     closed_event_->status = status.code();
-    guard_void([&] { closed_event_->text = status.text(); });
+    guard_void([&] { closed_event_->text = single_line(status.text()); });
     leads_in(Term());
     leader_calls_.stop();
     for (const EmbeddedProgram& program : programs_) close_backlog(*program.backlog);
@@ -397,7 +398,7 @@ class ServerCore final : public server::Observer {
       event->status = status;
       event->outcome = raftcs_status_outcome(event->status);
       try {
-        event->text = text;
+        event->text = single_line(text);
         event->data = Bytes::adopt(std::move(json));
       } catch (const std::bad_alloc&) {  // done or not as the outcome says, but not told
         event->text.clear();

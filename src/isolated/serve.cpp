@@ -11,6 +11,7 @@
 #include <cstring>
 #include <optional>
 
+#include "base/single_line.hpp"
 #include "isolated/call_batcher.hpp"
 #include "isolated/program_output.hpp"
 #include "isolated/serve_queries.hpp"
@@ -45,7 +46,7 @@ raftcs_host_t quiet_host() {
   host.struct_size = sizeof host;
   host.abi_minor = RAFTCS_PLUGIN_ABI_MINOR;
   host.log = [](const raftcs_host_t*, int32_t, const char* text, size_t size) {
-    if (text != nullptr) write_line({text, size});
+    if (text != nullptr) write_line(single_line({text, size}));
   };
   host.extension = [](const raftcs_host_t*, const char*) -> const void* { return nullptr; };
   return host;
@@ -464,7 +465,8 @@ class Serving {
 
   // Any thread may log. Only the main thread may use the channel, so the others write to stderr.
   void log(int32_t level, std::string_view text) {
-    if (::syscall(SYS_gettid) != thread_) return write_line(with_level(level, text));
+    if (::syscall(SYS_gettid) != thread_)
+      return write_line(with_level(level, single_line(std::string(text))));
     if (level >= RAFTCS_LOG_ERROR) last_error_ = text;
     (void)send(wire::ProgramLog{level, text});
   }

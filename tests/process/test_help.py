@@ -45,7 +45,7 @@ class Help(unittest.TestCase):
                 ('export', "Did you mean 'service export'?"),
                 ('drop', "Did you mean 'service drop'?"),
                 ('help timer paws', "'paws' is not a command of raftcs timer."),
-                ('frobnicate', 'of raftcs.\nraftcs --help lists the commands.'),
+                ('frobnicate', 'of raftcs. raftcs --help lists the commands.'),
                 ('table list', 'raftcs table list --help lists the options.')):
             with self.subTest(line):
                 done = support.cli(*line.split())

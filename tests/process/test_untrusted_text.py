@@ -10,6 +10,8 @@ from rig import support
 from rig.suite import raftcs
 from test_monitoring import Monitored
 
+from raftcs.msgpack import pack
+
 SECRET = 'card-4711'
 FORGED = "'alice' asked for snapshot {}: done"
 HOSTILE = f'{SECRET} é\x1b[2J\x9b31m\x7f\u202e\r\n{FORGED}'
@@ -77,7 +79,7 @@ class UntrustedText(unittest.TestCase):
         cluster = self.start('text')
         for arguments in (('create', HOSTILE, 'org.raftcs.kv'), ('create', 'a', HOSTILE),
                           ('drop', HOSTILE, '--yes'), ('upgrade', HOSTILE, '--yes')):
-            self.assertEqual(CONTROLS.findall(self.output(cluster, 'service', *arguments)), [])
+            self.assert_harmless(self.output(cluster, 'service', *arguments))
         cluster.servers[1].says('asked for service_upgrade')
         self.assert_harmless(cluster.servers[1].text())
 
@@ -89,6 +91,52 @@ class UntrustedText(unittest.TestCase):
             listed = cluster.must('-o', 'json', 'session', 'list')
             self.assert_harmless(listed)
             self.assertIn(HOSTILE, [session['name'] for session in json.loads(listed)])
+
+    def test_an_error_of_a_program_is_one_line(self) -> None:
+        name = 'a\nb'
+        for arguments in ([name], ['kv', 'get', 'k', '--' + name], ['backup', 'verify', name]):
+            done = support.cli(*arguments)
+            self.assertNotEqual(done.returncode, 0)
+            self.assertIn('a\\nb', done.stderr)
+            self.assertEqual(done.stderr.count('\n'), 1, done.stderr)
+
+    def test_errors_and_log_lines_of_the_library_are_one_line(self) -> None:
+        name, escaped = 'é\n\r\x85\u2028.', 'é\\n\\u000d\\u0085\\u2028.'
+        with self.assertRaises(raftcs.errors.RaftcsError) as caught:
+            raftcs.Client({name: 1})
+        self.assertIn(escaped, str(caught.exception))
+
+        @raftcs.service('org.test.cards')
+        class Cards:
+            cards = raftcs.Table(int, str)
+
+            @raftcs.command
+            def pay(self, ctx: raftcs.Context, card: str) -> None:
+                raise ValueError(card)
+
+        with raftcs.TestCluster(1, [Cards]) as cluster:
+            with self.assertRaises(raftcs.errors.PluginFailed) as failed:
+                cluster.client().submit('cards', pack(['pay', name]))
+            self.assertIn(escaped, str(failed.exception))
+            lines = (each.data.decode() for each in cluster[0].events(timeout=60))
+            rest = next(line for line in lines if '\\u2028' in line or '\u2028' in line)
+            self.assertIn('| \\u000d\\u0085\\u2028.', rest)
+
+    def test_only_declared_names_become_labels(self) -> None:
+        cluster = self.start('text')
+        cluster.add_service('untyped', 'org.test.faulty', 'faulty.so')
+        secret = 'sk_live_51HxQ7'
+        with raftcs.Client({'client.endpoints': cluster.endpoints}) as client:
+            self.assertEqual(client.submit('untyped', pack([secret, 1])).app_code, 0)
+            self.assertEqual(client.query('untyped', pack([secret])).app_code, 0)
+            # kv checks the size of the key before the name of the command.
+            self.assertEqual(client.submit('kv', pack([secret, 'k' * 100_000])).app_code, 5)
+            client.submit('kv', pack(['put', 'k', 'v']))
+        support.wait_until(lambda: 'method="put"' in cluster.ask(1, '/metrics')[1], 'the metrics')
+        for path in ('/', '/state', '/metrics'):
+            self.assertEqual(cluster.ask(1, path)[1].count(secret), 0, path)
+        self.assertIn('{service="untyped",kind="command",method="(other)",outcome="ok"} 1\n',
+                      cluster.ask(1, '/metrics')[1])
 
     def test_an_exception_in_the_log_and_on_the_terminal(self) -> None:
         cluster = self.fail_a_command('text')
@@ -106,7 +154,7 @@ class UntrustedText(unittest.TestCase):
         self.assertIn(HOSTILE, json.loads(cluster.must('-o', 'json', 'status'))['health'])
         lines = [json.loads(line) for line in cluster.servers[1].text().split('\n')[:-1]
                  if not line.startswith('ready ')]
-        self.assertTrue(any(HOSTILE in line['message'] for line in lines))
+        self.assertTrue(any(f'\\u000d\\n{FORGED}' in line['message'] for line in lines))
         self.assert_harmless(cluster.servers[1].text())
 
     def test_the_exception_of_a_plugin_that_loads_slowly_halts_only_its_service(self) -> None:

@@ -12,10 +12,6 @@
 
 namespace raftcs::server {
 
-// Escapes line breaks and other control bytes, so that a caller's text cannot forge a log line,
-// whichever logger an embedding program uses.
-std::string single_line(const std::string& text);
-
 class Audit {
  public:
   // `who` is the name of the caller's key, or empty if authentication is off. `args` is JSON.

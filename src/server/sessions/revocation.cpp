@@ -191,8 +191,8 @@ void Revocation::end(Session& s, const std::string& reason) {
     proposals_.add(rsm::CloseSession{s.num});
   }
   std::string line = logged_.tell(s.key_name,
-                                  single_line("ended session " + to_string(s.num) + ": its key '" +
-                                              s.key_name + "' " + reason + "; see security.allow"),
+                                  "ended session " + to_string(s.num) + ": its key '" + s.key_name +
+                                      "' " + reason + "; see security.allow",
                                   node_.now);
   if (!line.empty()) node_.log_line(RAFTCS_LOG_WARNING, std::move(line));
 }

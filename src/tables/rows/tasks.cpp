@@ -5,6 +5,7 @@
 #include <bit>
 
 #include "base/mutant.hpp"
+#include "base/single_line.hpp"
 #include "raftcs_tables.h"
 
 namespace raftcs::tables {
@@ -70,7 +71,7 @@ std::string Task::id() const {
 }
 
 std::string Task::label() const {
-  if (kind == store::TaskKind::timer) return "timer '" + name + "'";
+  if (kind == store::TaskKind::timer) return "timer '" + single_line(name) + "'";
   return std::string(kind == store::TaskKind::session_start ? "the start" : "the end") +
          " hook of session " + std::to_string(session);
 }

@@ -83,13 +83,6 @@ std::string escape_controls(std::string_view text) {
   return out;
 }
 
-std::string escape_lines(std::string_view text) {
-  std::string out;
-  for (size_t end = 0; (end = text.find('\n')) != text.npos; text.remove_prefix(end + 1))
-    out += escape_controls(text.substr(0, end)) + '\n';
-  return out + escape_controls(text);
-}
-
 std::string payload_text(std::string_view bytes) {
   std::string text = shown(bytes);
   if (text.size() <= kShownMax) return text;

@@ -20,7 +20,5 @@ std::string terminal_text(std::string_view text);
 // Replaces what a terminal would act on, line feeds included, with JSON's escapes, and bytes that
 // are not UTF-8 with \xHH. A second call changes nothing, and compact JSON keeps its meaning.
 std::string escape_controls(std::string_view text);
-// The same for each line of a message that has several.
-std::string escape_lines(std::string_view text);
 
 }  // namespace tools

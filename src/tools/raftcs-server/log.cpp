@@ -114,7 +114,7 @@ void log_line(int32_t level, const std::string& line) {
 
 void log_failure(const std::string& text) {
   if (is_json || logs_to_journal()) return log_line(RAFTCS_LOG_ERROR, text);
-  std::fprintf(stderr, "raftcs-server: %s\n", escape_lines(text).c_str());
+  std::fprintf(stderr, "raftcs-server: %s\n", escape_controls(text).c_str());
 }
 
 void log_state(const std::string& json) {

@@ -4,6 +4,7 @@
 #include <cstdio>
 #include <vector>
 
+#include "common/payload.hpp"
 #include "common/text.hpp"
 #include "raftcs/sql/import_progress.hpp"
 #include "raftcs/sql/sql_batches.hpp"
@@ -30,7 +31,7 @@ namespace {
 }  // namespace
 
 void print_import_note(const std::string& note) {
-  if (!note.empty()) std::fprintf(stderr, "raftcs: %s\n", note.c_str());
+  if (!note.empty()) std::fprintf(stderr, "raftcs: %s\n", escape_controls(note).c_str());
 }
 
 void send_import(SqlService& service, const ImportSource& source) {

@@ -141,7 +141,7 @@ void propose_move(const Context& context, const SqlMember& target, const std::st
   for (const auto& [name, replica] : target.replicas) {
     if (!names.contains(name) || !is_moving(replica)) continue;
     const Json args{{"name", name}, {"index", replica.change.index}};
-    text += "\nservice " + name;
+    text += ". Service " + name;
     if (replica.change.is_confirmed)
       text += " has moved; to move it back, name a member with the previous engine in --member";
     else if (ask_engine_leader(context, "service_refuse", args).ok())

@@ -197,7 +197,7 @@ int run_sql_shell(const Context& context, SqlService& service) {
     try {
       if (!line || !shell.take(*line)) break;
     } catch (const Failure& failure) {
-      std::fprintf(stderr, "%s\n", escape_lines(failure.what()).c_str());
+      std::fprintf(stderr, "%s\n", escape_controls(failure.what()).c_str());
       // The session may have expired, so the next statement opens a new one.
       if (failure.exit_code() == kUnknown || failure.exit_code() == kUnavailable)
         service.disconnect();

@@ -7,6 +7,7 @@
 #include <new>
 #include <utility>
 
+#include "base/single_line.hpp"
 #include "capi/guard.hpp"
 #include "capi/lock_claim.hpp"
 #include "sys/clock.hpp"
@@ -292,7 +293,7 @@ std::unique_ptr<raftcs_event> ClientCore::query_here(client::Runtime& runtime, c
   e->app_code = answer->app_code;
   e->op_id = next_op_id_++;
   e->index = answer->index.value;
-  if (answer->status != RAFTCS_OK) e->text = answer->data.str();
+  if (answer->status != RAFTCS_OK) e->text = single_line(answer->data.str());
   e->data = std::move(answer->data);
   local_queries_.fetch_add(1, std::memory_order_relaxed);
   return e;
@@ -435,7 +436,7 @@ std::unique_ptr<raftcs_event> ClientCore::receive(std::unique_ptr<raftcs_event> 
   e->op_id = event.op_id;
   e->index = event.index;
   e->data = std::move(event.data);
-  e->text = std::move(event.text);
+  if (!event.text.empty()) guard_void([&] { e->text = single_line(std::move(event.text)); });
   bool is_operation = ends_operation(e->kind);
   e->tag = is_operation ? event.tag : tag_;
   if (is_operation && give_to_waiter(e)) return nullptr;

@@ -168,6 +168,7 @@ Status RealServer::start(const std::vector<plugin::EmbeddedType>& types) {
   environment.is_subscription = [this](const std::string& type, std::string_view command) {
     return plugins_.is_subscription(type, command);
   };
+  environment.is_typed = [this](const std::string& type) { return plugins_.is_typed(type); };
   environment.capabilities_of = [this](const std::string& type) {
     return plugins_.capabilities_of(type);
   };

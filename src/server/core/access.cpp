@@ -3,8 +3,6 @@
 
 #include <utility>
 
-#include "server/core/audit.hpp"
-
 namespace raftcs::server {
 
 const config::Grant* Access::find(const CurveKey& key) const {
@@ -88,7 +86,7 @@ Status Access::refuse(const config::Grant* grant, const std::string& what) {
 
 std::string Access::take_line(Mono now) {
   if (line_.empty()) return {};
-  return told_.tell(refused_name_, single_line(std::exchange(line_, {})), now);
+  return told_.tell(refused_name_, std::exchange(line_, {}), now);
 }
 
 }  // namespace raftcs::server

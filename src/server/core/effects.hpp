@@ -57,6 +57,7 @@ struct NodeEnvironment {
   std::vector<ChangedCode> changed_code;
   // Does the deterministic type declare the command as a subscription? May be empty.
   std::function<bool(const std::string& type, std::string_view command)> is_subscription;
+  std::function<bool(const std::string& type)> is_typed;  // RAFTCS_SM_TYPED; may be empty
   // What this node's code for the type declares. May be empty.
   std::function<rsm::ServiceCapabilities(const std::string& type)> capabilities_of;
   // The files that have appeared in the plugins directory, and are not loaded. May be empty.

@@ -21,6 +21,7 @@
 
 #include "common/api.hpp"
 #include "common/notify.hpp"
+#include "common/payload.hpp"
 #include "common/standard_streams.hpp"
 #include "raftcs-gateway/cluster.hpp"
 #include "raftcs-gateway/gateway.hpp"
@@ -40,7 +41,7 @@ constexpr std::chrono::seconds kLastAnswers{5};
 constexpr std::chrono::milliseconds kLookForAnswers{20};
 
 void say(const std::string& sentence) {
-  std::fprintf(stderr, "raftcs-gateway: %s\n", sentence.c_str());
+  std::fprintf(stderr, "raftcs-gateway: %s\n", tools::escape_controls(sentence).c_str());
 }
 
 // Raises the descriptor limit, which is low by default for the sake of select(), and returns how

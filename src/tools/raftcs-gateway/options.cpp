@@ -92,7 +92,7 @@ bool parse_command_line(int argc, char** argv, Options& options, int& exit_code)
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
     if (error.get_exit_code() != 0)
-      throw Failure(tools::kUsage, std::string(error.what()) + "\nraftcs-gateway --help explains.");
+      throw Failure(tools::kUsage, std::string(error.what()) + "; raftcs-gateway --help explains.");
     exit_code = app.exit(error);
     return false;
   }

@@ -114,7 +114,7 @@ bool parse_command_line(int argc, char** argv, ServerOptions& options, int& exit
     if (fine) {
       app.exit(error);
     } else {
-      log_failure(std::string(error.what()) + "\nraftcs-server --help explains.");
+      log_failure(std::string(error.what()) + "; raftcs-server --help explains.");
     }
     exit_code = fine ? kDone : kUsage;
     return false;

@@ -173,8 +173,8 @@ std::string usage_error(const CLI::App& app, const CLI::ParseError& error) {
   const bool needs_command = command == &app || command->get_require_subcommand_min() > 0;
   const std::vector<std::string> unknown = app.remaining(true);
   const bool is_mistyped = needs_command && !unknown.empty() && !unknown.front().starts_with('-');
-  return (is_mistyped ? no_such_command(*command, unknown.front()) : error.what()) + "\n" +
-         command_path(*command) +
+  const std::string text = is_mistyped ? no_such_command(*command, unknown.front()) : error.what();
+  return text + (text.ends_with('.') || text.ends_with('?') ? " " : "; ") + command_path(*command) +
          (needs_command ? " --help lists the commands." : " --help lists the options.");
 }
 

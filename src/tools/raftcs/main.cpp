@@ -165,10 +165,10 @@ int main(int argc, char** argv) {
   try {
     return parse_and_run(argc, argv);
   } catch (const tools::Failure& failure) {
-    std::fprintf(stderr, "raftcs: %s\n", tools::escape_lines(failure.what()).c_str());
+    std::fprintf(stderr, "raftcs: %s\n", tools::escape_controls(failure.what()).c_str());
     return failure.exit_code();
   } catch (const std::exception& error) {
-    std::fprintf(stderr, "raftcs: %s\n", tools::escape_lines(error.what()).c_str());
+    std::fprintf(stderr, "raftcs: %s\n", tools::escape_controls(error.what()).c_str());
     return tools::kFailed;
   }
 }

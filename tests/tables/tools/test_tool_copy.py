@@ -6,6 +6,7 @@ import contextlib
 import json
 import lzma
 import os
+import re
 import signal
 import sqlite3
 import subprocess
@@ -26,6 +27,7 @@ needs_root = unittest.skipUnless(os.geteuid() == 0, 'only root can start a reade
 USERS = 'select count(*) from users'
 SECRET = 'hunter2'
 SELECTION = '--tables', 'users,posts', '--ignore-fields', 'users.hash'
+DEVICES = 'devices = raftcs.Table(int, dict[int, list[Device]])'
 
 # A report in its own process, because SQLite shares locks and files within a process.
 READER = '''
@@ -52,8 +54,13 @@ print(json.dumps(sorted(results)), flush=True)
 '''
 
 
-def blog(secret="hash: str = ''", users='users = raftcs.Table(int, User)', more=''):
+def blog(secret="hash: str = ''", users='users = raftcs.Table(int, User)', more='', device=''):
     return program(f'''
+        @dataclass
+        class Device:
+            label: str = ''
+            {device}
+
         @dataclass
         class User:
             name: str
@@ -485,7 +492,8 @@ class Selection(Case):
                     users=people, more='drafts = raftcs.Table(int, str)')
         copy.says('following from', times=2)
         self.assertEqual(self.columns(),
-                         {'people': ['key', 'name', 'karma', 'age'], 'posts': ['key', 'value']})
+                         {'people': ['key', 'name', 'karma'], 'posts': ['key', 'value']})
+        copy.says('new tables and fields: people.age. ')
         self.ends(copy, 0, signal.SIGINT)
         self.copy(*SELECTION)
         self.copy('--tables', 'people,posts', '--ignore-fields', 'people.digest')
@@ -507,9 +515,61 @@ class Selection(Case):
         self.deploy(secret='pin: str = raftcs.renamed("hash", default=""); pin_displaced: str = ""',
                     users='people = raftcs.Table(int, User, was="users")',
                     more='people_displaced = raftcs.Table(int, User)')
-        self.copy()
+        self.copy('--add-fields', 'people_displaced')
         self.assertEqual(select(self.file, 'select name from people_displaced'), [('user 4',)])
         self.assert_no_secret()
+
+    def add_secrets(self):
+        self.deploy(secret='hash: str = ""; totp_secret: str = ""', device='seed: str = ""',
+                    more=DEVICES + '; codes = raftcs.Table(int, str)')
+        self.put('users', {1: {'name': 'user 1', 'totp_secret': SECRET}})
+        self.put('devices', {1: {'5': [{'label': 'phone', 'seed': SECRET}]}})
+        self.put('codes', {1: SECRET})
+
+    def assert_first_fields(self, report):
+        self.assert_no_secret()
+        self.assertEqual(self.columns(), {
+            'users': ['key', 'name', 'karma'], 'posts': ['key', 'value'],
+            'tokens': ['key', 'value'], 'devices': ['key', 'value']})
+        self.assertEqual(select(self.file, 'select value from devices'),
+                         [('{"5":[{"label":"phone"}]}',)])
+        self.assertEqual(reported(report), {'users.totp_secret', 'devices.seed', 'codes'})
+
+    def test_new_fields_wait_until_they_are_named(self):
+        self.deploy(more=DEVICES)
+        copy = self.follow('--ignore-fields', 'users.hash')
+        self.add_secrets()
+        self.await_current(copy)
+        self.ends(copy, 0, signal.SIGINT)
+        self.assert_first_fields(copy.err.read_text())
+        for name in 'users.hash', 'users.nothing', '':
+            self.refused(2, f"cannot add '{name}'", '--add-fields', name)
+        self.assert_first_fields(self.copy('--add-fields', 'users,devices').stderr)
+        self.copy('--ignore-fields', 'users.hash,users.totp_secret')
+        self.assertEqual(reported(self.copy('--ignore-fields', 'users.hash').stderr),
+                         {'devices.seed', 'codes'})
+        self.assert_no_secret()
+        self.ends(self.follow('--add-fields', 'devices.seed'), 0, signal.SIGINT)
+        self.assertIn(SECRET, select(self.file, 'select value from devices')[0][0])
+        self.assertEqual(reported(self.copy('--add-fields', 'codes').stderr), set())
+        self.assertEqual(select(self.file, 'select * from codes'), [(1, SECRET)])
+        self.assertEqual(self.columns()['users'], ['key', 'name', 'karma'])
+
+    def test_a_file_of_0_9_keeps_the_fields_that_it_has(self):
+        self.deploy(more=DEVICES)
+        self.put('devices', {1: {'5': [{'label': 'phone'}]}})
+        self.copy('--ignore-fields', 'users.hash')
+        with contextlib.closing(sqlite3.connect(self.file, isolation_level=None)) as db:
+            db.execute('update raftcs_copy set selection = ?',
+                       ['{"tables":[],"ignored_fields":["users.hash"]}'])
+        self.add_secrets()
+        for _ in range(2):
+            self.assert_first_fields(self.copy().stderr)
+
+
+def reported(text):
+    lists = re.findall(r'new tables and fields: (\S+)\. ', text)
+    return {name for names in lists for name in names.split(',')}
 
 
 def start_sample(cluster):
@@ -529,9 +589,15 @@ def make(path):
 
 class Released(unittest.TestCase):
     def test_the_first_format_with_a_selection_keeps_it(self):
+        self.assert_keeps_its_selection('selection.db.xz')
+
+    def test_the_format_with_taken_fields_keeps_them(self):
+        self.assert_keeps_its_selection('selection-taken.db.xz')
+
+    def assert_keeps_its_selection(self, sample):
         with TableCluster(1) as cluster:
             file = start_sample(cluster)
-            file.write_bytes(lzma.decompress((SAMPLES / 'selection.db.xz').read_bytes()))
+            file.write_bytes(lzma.decompress((SAMPLES / sample).read_bytes()))
             cluster.must('table', 'delete', 'bank', 'accounts', 4)
             cluster.must('table', 'copy', 'bank', file)
             self.assertEqual(select(file, 'select * from accounts where key between 2 and 5'),

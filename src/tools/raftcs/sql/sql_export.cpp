@@ -106,7 +106,7 @@ Json export_checkpoint(const Context& context, const std::string& service, Backu
       if (interrupted() || !file.restart()) throw;
       if (dynamic_cast<const Denied*>(&failure) != nullptr) denial = std::current_exception();
       std::fprintf(stderr, "raftcs: %s: %s\n", member.label().c_str(),
-                   escape_lines(failure.what()).c_str());
+                   escape_controls(failure.what()).c_str());
     }
   }
   if (denial) std::rethrow_exception(denial);
@@ -154,7 +154,7 @@ Json export_salvaged(const Context& context, const std::string& service, const N
     got["tables"].push_back(
         {{"name", table.name}, {"rows", table.rows}, {"complete", table.is_complete}});
   for (const std::string& warning : salvaged.warnings)
-    std::fprintf(stderr, "raftcs: warning: %s\n", warning.c_str());
+    std::fprintf(stderr, "raftcs: warning: %s\n", escape_controls(warning).c_str());
   return got;
 }
 

@@ -183,7 +183,8 @@ int copy_tables(const Context& context, const TableCopy& copy) {
   const CopySelection selection = CopySelection::of_options(copy.tables, copy.ignored_fields);
   catch_interrupts(true);
   try {
-    CopyFile file(copy.file, copy.service, listing, selection);
+    CopyFile file(copy.file, copy.service, listing, selection,
+                  names_between_commas(copy.added_fields));
     if (!copy.follows) return copy_tables_once(context, client.connected(), file);
     CopyFollower follower(copy.service, file, listing);
     while (!interrupted())

@@ -170,6 +170,10 @@ void add_table_feed_commands(CLI::App& table, Context& context) {
                    "leave out these fields; the file remembers them")
       ->allow_extra_args(false)
       ->type_name("TABLE.FIELD,TABLE.FIELD");
+  copy->add_option("--add-fields", wanted->added_fields,
+                   "also take these, which are newer than the file's selection")
+      ->allow_extra_args(false)
+      ->type_name("TABLE.FIELD,TABLE");
   copy->callback([&context, wanted] {
     context.action = [&context, wanted] { return copy_tables(context, *wanted); };
   });

@@ -66,8 +66,15 @@ class Case(unittest.TestCase):
         self.assertNotEqual(done.returncode, 0, done.stdout)
         return done.stderr
 
-    def conditions(self, node):
-        return self.as_admin('-e', self.endpoints[node - 1], '-o', 'json', 'member', 'status')
+    def status(self, node):
+        done = support.cli('-e', ','.join(self.endpoints), '--key', self.files / 'alice/alice.key',
+                           '--server-key', self.files / 'alice/servers.pub', '-o', 'json', 'status',
+                           timeout_ms=2000)
+        nodes = json.loads(done.stdout or '{}').get('nodes', [])
+        return next((each for each in nodes if each.get('id') == node), {'health': 'no answer'})
+
+    def wait_for_health(self, node, text):
+        support.wait_until(lambda: text in self.status(node)['health'], text)
 
 
 class Exposure(Case):
@@ -224,11 +231,11 @@ class Modes(Case):
         allow.write_text(text.splitlines()[0])
         allow.chmod(0o666)
         server.process.send_signal(signal.SIGHUP)
-        support.wait_until(lambda: f'chmod o-w {allow}' in self.conditions(1), 'the warning')
+        self.wait_for_health(1, f'chmod o-w {allow}')
         allow.write_text(text)
         allow.chmod(0o644)
         server.process.send_signal(signal.SIGHUP)
-        support.wait_until(lambda: 'chmod' not in self.conditions(1), 'the end of the warning')
+        support.wait_until(lambda: self.status(1)['health'] == 'ok', 'the end of the warning')
 
 
 class LostVolumes(Case):
@@ -244,12 +251,11 @@ class LostVolumes(Case):
             shutil.rmtree(self.folder / f'data{node}')
             self.start_member(node, *setting)
         for node in 1, 2:
-            support.wait_until(lambda: 'waits for member 3' in self.conditions(node), 'the wait')
+            self.wait_for_health(node, 'waits for member 3')
         self.start_member(3, *setting)
         for node in 1, 2:
-            support.wait_until(lambda: 'member replace' in self.conditions(node), 'the refusal')
-            self.assertNotIn('waits for member', self.conditions(node))
-            self.assertEqual(json.loads(self.conditions(node))['last'], 1)
+            self.wait_for_health(node, 'member replace')
+            self.assertEqual(self.status(node)['last_index'], 1)
 
 
 if __name__ == '__main__':

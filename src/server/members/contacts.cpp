@@ -292,6 +292,7 @@ void Contacts::hello(const wire::PeerEnvelope& e, const wire::PeerContact& c, Mo
     if (has_known_disk(e, now)) {
       heard_[e.from] = now;
       eligibility_.heard(e.from, now);
+      if (!c.index) eligibility_.accepted_by(e.from, now);
       if (reachable) look_for_move(*member, c, now);
     } else if (reachable)
       refuse(e, c.address, wire::ContactReason::other_disk, other_disk_text(e.from), now);

@@ -130,9 +130,11 @@ void Eligibility::tick(Mono now) {
     update();
     return;
   }
+  // A greeting that reports some silence is answered.
+  const Index silent_ms(node_.options.bootstrap_needs_all ? 1 : 0);
   for (NodeId peer : waits_for_)
     node_.send_contact(peer, peer,
-                       {node_.own.peer_address, wire::ContactReason::hello, Index(), ""});
+                       {node_.own.peer_address, wire::ContactReason::hello, silent_ms, ""});
 }
 
 std::string Eligibility::unreached_ids() const {
@@ -142,9 +144,9 @@ std::string Eligibility::unreached_ids() const {
 }
 
 Status Eligibility::wait_for_members() const {
-  return {RAFTCS_ERR_NOT_MEMBER, "this node has no data and waits for member " + unreached_ids() +
-                                     ", which may have the cluster's data. Start that member, or "
-                                     "make it reachable (server.bootstrap_needs_all)"};
+  return {RAFTCS_ERR_UNREACHABLE, "this node has no data and waits for member " + unreached_ids() +
+                                      ", which may have the cluster's data. Start that member, or "
+                                      "make it reachable (server.bootstrap_needs_all)"};
 }
 
 // Only warns: silent members may have data, but a first start must not wait for a missing machine.
@@ -157,7 +159,12 @@ void Eligibility::warn_of_unreached_members() {
           "its data");
 }
 
+// A member with data may greet this node before it refuses its disk.
 void Eligibility::heard(NodeId peer, Mono now) {
+  if (!node_.options.bootstrap_needs_all) accepted_by(peer, now);
+}
+
+void Eligibility::accepted_by(NodeId peer, Mono now) {
   if (waits_for_.erase(peer) > 0 && waits_for_.empty()) asks_at_ = now;
 }
 

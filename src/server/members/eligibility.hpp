@@ -29,6 +29,8 @@ class Eligibility {
   void vouched_for();
 
   void heard(NodeId peer, Mono now);  // an initial member waits for the others
+  // The peer has answered a greeting, so it knows no other incarnation of this node.
+  void accepted_by(NodeId peer, Mono now);
   void tick(Mono now);
   void stop() { asks_at_ = Mono::never(); }
   Mono next() const { return asks_at_; }

@@ -46,6 +46,27 @@ TEST_F(MembershipTest, MB_08_AWipedNodeCountsForNothingUntilItIsAdmittedAnew) {
   EXPECT_EQ(status(lost)["state_hash"], status(lead)["state_hash"]);
 }
 
+// The first frames of the member with the data arrive long before its refusal of the new disks.
+TEST_F(MembershipTest, WipedMembersThatNeedAllWaitForTheAnswerOfTheThird) {
+  found(3);
+  bind();
+  for (const uint64_t id : {1, 2, 3}) c().kill(id);
+  for (const uint64_t id : {1, 2}) {
+    c().wipe(id);
+    c().options(id).bootstrap_needs_all = true;
+    c().start(id);
+  }
+  c().run(10 * kNsPerSecond);
+  EXPECT_NE(status(1)["health"].get<std::string>().find("waits for member 3"), std::string::npos);
+  c().set_distance(3, 3 * kNsPerSecond);
+  c().start(3);
+  c().run(15 * kNsPerSecond);
+  for (const uint64_t id : {1, 2}) {
+    EXPECT_EQ(c().node(id).raft().last_index(), Index(1));
+    EXPECT_EQ(standing(id), "refused");
+  }
+}
+
 // A joint configuration counts who voted before by id: no wiped disk may be among them.
 TEST_F(MembershipTest, MB_08_DisksLostTogetherAreReplacedOneByOne) {
   found(5);

@@ -94,6 +94,14 @@ class Statements(SqlCommand):
         self.assertEqual(self.rows('--numbers', 'select ? a, ? b, ? c, ? d', 300, 2.5, '1-2', ''),
                          [(300, 2.5, '1-2', '')])
 
+    def test_a_refused_retry_says_how_to_get_the_first_reply(self):
+        self.sql('create table t(total, paid); insert into t values (0, 0)')
+        buy = ('update t set total = total + ? where total - paid <= ?', 100, 50, '--name', 'buy')
+        self.sql(*buy)
+        self.assertIn('an earlier attempt may have run, and --text', self.refusal(*buy, code=2))
+        self.sql('--text', *buy)
+        self.assertEqual(self.rows('select total from t'), [(100,)])
+
     def test_a_value_stays_text_if_its_type_does_not_decide(self):
         self.sql('create table t(id integer primary key, code);'
                  'insert into t(id) with recursive n(i) as'

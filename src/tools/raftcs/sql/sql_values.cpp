@@ -14,8 +14,9 @@ namespace tools {
 namespace {
 
 constexpr const char* kBindingRemedy =
-    ", so the statement was not run. Add --numbers to bind such values as numbers, or --text to "
-    "bind them as text. For some of each, add --text and write cast(? as numeric)";
+    ", so this attempt was not run. Add --numbers to bind such values as numbers, or --text to "
+    "bind them as text. For some of each, add --text and write cast(? as numeric). With --name, "
+    "keep the name: an earlier attempt may have run, and --text then returns its reply";
 
 // Packs a decimal number as SQLite reads its literal. Returns false for any other value.
 bool put_if_number(std::string& out, const std::string& value) {

@@ -19,7 +19,7 @@
  *
  * Versions: every struct begins with struct_size. Fields are only ever added at the end;
  * a reader never looks beyond the size it was given. A wrong major version has another
- * entry function's name and is not found at all. Fields marked "minor 1" to "minor 6" came with
+ * entry function's name and is not found at all. Fields marked "minor 1" to "minor 7" came with
  * that minor version: a plugin that may meet older hosts looks at struct_size before it uses them,
  * or refuses such hosts with abi_minor_required.
  *
@@ -48,7 +48,7 @@ extern "C" {
 
 enum raftcs_plugin_constants {
   RAFTCS_PLUGIN_MAGIC = 0x50534352, /* "RCSP" */
-  RAFTCS_PLUGIN_ABI_MINOR = 6,      /* minor of this header */
+  RAFTCS_PLUGIN_ABI_MINOR = 7,      /* minor of this header */
   /* raftcs_plugin_entry_t.target: bytes per pointer, plus 256 on a big-endian machine */
   RAFTCS_PLUGIN_TARGET_64LE = 8
 };
@@ -74,9 +74,9 @@ enum raftcs_sm_flags {
                                           JSON object, which any administrator may see */
     RAFTCS_SM_OWN_DIRECTORY = 512,     /* minor 6. Keeps all its state in files of its own: see
                                           RAFTCS_DIRECTORY_EXTENSION */
-    RAFTCS_SM_TYPED = 1024             /* refuses each name that it does not declare with the code
-                                          1000001, so metrics may show the others. Hosts before
-                                          release 0.10 ignore this */
+    RAFTCS_SM_TYPED = 1024             /* minor 7; older hosts ignore it. Refuses each name that it
+                                          does not declare with the code 1000001, so metrics may
+                                          show the others */
 };
 
 /* Optional, an extension of a type (raftcs_sm_type_t.extension) by this name: a pointer to a
@@ -296,6 +296,8 @@ typedef struct raftcs_session_event {
     /* minor 1 */
     uint32_t apply_version; /* the replicated behaviour version in force */
     int32_t connected;      /* 1 or 0: is the session bound to a connection? */
+    /* minor 7 */
+    uint64_t index; /* of the log entry, as in a command */
 } raftcs_session_event_t;
 
 /* A call because of time. minor 1 */
@@ -303,6 +305,8 @@ typedef struct raftcs_timer {
     uint32_t struct_size;
     uint32_t apply_version;
     int64_t cluster_time_ns; /* at least what next_timer_ns gave */
+    /* minor 7 */
+    uint64_t index; /* of the log entry, as in a command */
 } raftcs_timer_t;
 
 /* A cluster begins with the state of a backup, or of a lone survivor. What the old one did after

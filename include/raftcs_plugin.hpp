@@ -88,6 +88,7 @@ struct SessionEvent {
   std::vector<std::string_view> undelivered;  // dead letters of this service, oldest first
   bool connected = true;
   uint32_t apply_version = 0;  // 0: the host does not say (it is older than minor 1)
+  uint64_t index = 0;          // of the log entry; 0: the host is older than minor 7
 };
 
 struct LiveSession {  // the views live as long as the call into the state machine
@@ -99,6 +100,7 @@ struct LiveSession {  // the views live as long as the call into the state machi
 struct Timer {
   int64_t time_ns;
   uint32_t apply_version;
+  uint64_t index = 0;  // of the log entry; 0: the host is older than minor 7
 };
 
 struct Leap {
@@ -464,6 +466,7 @@ Event event_of(const raftcs_session_event_t& e) {
     event.connected = e.connected != 0;
     event.apply_version = e.apply_version;
   }
+  if (e.struct_size > offsetof(raftcs_session_event_t, index)) event.index = e.index;
   return event;
 }
 
@@ -543,7 +546,8 @@ template <class = void>
 raftcs_status_t timer(void* sm, const raftcs_timer_t* t, const raftcs_sink_t* sink) {
   return guard(of(sm), "timer", [&] {
     Answer answer(sink, 0);
-    of(sm)->timer({t->cluster_time_ns, t->apply_version}, answer);
+    const uint64_t index = t->struct_size > offsetof(raftcs_timer_t, index) ? t->index : 0;
+    of(sm)->timer({t->cluster_time_ns, t->apply_version, index}, answer);
   });
 }
 template <class = void>

@@ -196,7 +196,7 @@ class Kv : public raftcs_sm::StateMachine {
   void session_ended(const raftcs_sm::SessionEvent& event, Answer& answer) override {
     watches_.session_ended(event.session);
     if (store_.bindings().count_of(event.session) + since_2_.locks.count_of(event.session) > 0)
-      begin_hook_version(event.apply_version);
+      begin_hook_version(event.index, event.apply_version);
     for (const std::string& key : store_.bindings().keys_of(event.session)) remove(key, answer);
     for (const LockName& lock : since_2_.locks.claims_of(event.session))
       give_up(lock, event.session, event.time_ns, answer);
@@ -208,7 +208,8 @@ class Kv : public raftcs_sm::StateMachine {
   }
   void timer(const raftcs_sm::Timer& timer, Answer& answer) override {
     const kv::Bindings& bindings = store_.bindings();
-    if (bindings.next_end_ns() <= timer.time_ns) begin_hook_version(timer.apply_version);
+    if (bindings.next_end_ns() <= timer.time_ns)
+      begin_hook_version(timer.index, timer.apply_version);
     for (size_t n = 0; n < kEndedAtOnceMax && bindings.next_end_ns() <= timer.time_ns; ++n)
       remove(std::string(bindings.next_to_end()), answer);
     watches_.timer(timer.time_ns, since_2_.latest, answer);
@@ -258,9 +259,14 @@ class Kv : public raftcs_sm::StateMachine {
   uint64_t version_of(const raftcs_sm::Command& running) const {
     return running.apply_version >= 2 ? since_2_.latest : running.index;
   }
-  // A hook is not told the index of its entry, so it continues from the last command.
-  void begin_hook_version(uint32_t apply_version) {
-    if (apply_version >= kUniqueVersionsFrom) ++since_2_.latest;
+  // In earlier behaviour versions, a hook's changes have the version of the last command.
+  void begin_hook_version(uint64_t index, uint32_t apply_version) {
+    if (apply_version < kUniqueVersionsFrom) return;
+    if (index == 0)  // this replica would diverge
+      throw raftcs_sm::Error(RAFTCS_ERR_UNSUPPORTED,
+                             "behaviour version 5 of kv needs the server and the "
+                             "raftcs-plugin-host of release 0.10: upgrade them");
+    since_2_.latest = version_after(since_2_.latest, index, apply_version);
   }
 
   void before_each(const raftcs_sm::Command& command, Answer& answer) {

@@ -322,13 +322,14 @@ class Serving {
     event.undelivered_len = sizes.data();
     event.apply_version = m.apply_version;
     event.connected = m.connected != 0 ? 1 : 0;
+    event.index = m.index;
     call([&](const raftcs_sm_type_t&) -> raftcs_status_t {
       return hook == nullptr ? RAFTCS_OK : hook(service_.sm, &event, &sink_);
     });
   }
 
   void on(const wire::ProgramTimer& m) {
-    const raftcs_timer_t timer{sizeof timer, m.apply_version, m.time_ns};
+    const raftcs_timer_t timer{sizeof timer, m.apply_version, m.time_ns, m.index};
     call([&](const raftcs_sm_type_t& t) -> raftcs_status_t {
       const auto run = rsm::function_of(t, &raftcs_sm_type_t::timer);
       return run == nullptr ? RAFTCS_OK : run(service_.sm, &timer, &sink_);

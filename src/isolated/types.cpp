@@ -48,6 +48,7 @@ wire::ProgramSessionEvent event_of(const raftcs_session_event_t& event) {
   for (uint32_t i = 0; i < event.capability_count; ++i)
     e.capabilities.emplace_back(event.capability_names[i], event.capability_values[i]);
   e.end_reason = event.end_reason;
+  e.index = event.index;
   for (uint32_t i = 0; i < event.undelivered_count; ++i)
     e.undelivered.emplace_back(static_cast<const char*>(event.undelivered[i]),
                                event.undelivered_len[i]);
@@ -85,8 +86,8 @@ raftcs_status_t query(void* sm, const raftcs_query_t* query, const raftcs_sink_t
 }
 
 raftcs_status_t timer(void* sm, const raftcs_timer_t* timer, const raftcs_sink_t* sink) {
-  return instance(sm).change(wire::ProgramTimer{timer->apply_version, timer->cluster_time_ns},
-                             sink);
+  return instance(sm).change(
+      wire::ProgramTimer{timer->apply_version, timer->cluster_time_ns, timer->index}, sink);
 }
 
 raftcs_status_t snapshot_begin(void* sm, void** out) {

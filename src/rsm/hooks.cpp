@@ -219,6 +219,7 @@ Status Applier::session_hook(Service* service, const char* function, Hook hook,
   event.undelivered_len = letter_sizes.data();
   event.apply_version = service->apply_version;
   event.connected = session.connected && end_reason == 0 ? 1 : 0;
+  event.index = index_.value;
   return hook_call(service, function,
                    [&](const raftcs_sink_t* sink) { return hook(service->sm, &event, sink); });
 }
@@ -237,6 +238,7 @@ Status Applier::run_timer(Service* service) {
   timer.struct_size = sizeof timer;
   timer.apply_version = service->apply_version;
   timer.cluster_time_ns = now_.ns;
+  timer.index = index_.value;
   const auto run = function_of(*service->type, &raftcs_sm_type_t::timer);
   return hook_call(service, "timer",
                    [&](const raftcs_sink_t* sink) { return run(service->sm, &timer, sink); });

@@ -194,6 +194,7 @@ struct ProgramSessionEvent {
   Texts capabilities;
   int32_t end_reason = 0;
   std::vector<std::string_view> undelivered;
+  uint64_t index = 0;
   template <class V, class Io>
   static void fields(V& v, Io& io) {
     io.number("apply_version", v.apply_version);
@@ -203,6 +204,7 @@ struct ProgramSessionEvent {
     io.texts("capabilities", v.capabilities);
     io.number("end_reason", v.end_reason);
     io.payloads("undelivered", v.undelivered);
+    io.number("index", v.index);
   }
 };
 struct ProgramSessionStarted : ProgramSessionEvent {
@@ -219,10 +221,12 @@ struct ProgramTimer {
   static constexpr char kName[] = "timer";
   uint32_t apply_version = 1;
   int64_t time_ns = 0;
+  uint64_t index = 0;
   template <class V, class Io>
   static void fields(V& v, Io& io) {
     io.number("apply_version", v.apply_version);
     io.number("time_ns", v.time_ns);
+    io.number("index", v.index);
   }
 };
 

@@ -228,6 +228,7 @@ raftcs_status_t Instance::apply(uint64_t first_index, const Command* commands, u
     wide[i].command = {ahead_ + first_index + i, commands[i].session, payloads[i].data(),
                        payloads[i].size()};
     wide[i].later_field = ~uint64_t{0};
+    commands_ = first_index + i;
   }
   raftcs_apply_batch_t batch{};
   batch.struct_size = sizeof batch;
@@ -266,6 +267,7 @@ raftcs_session_event_t Instance::event_of(uint64_t session, int32_t end_reason) 
   e.struct_size = sizeof e;
   e.end_reason = end_reason;
   e.session = session;
+  e.index = ahead_ + commands_ + 1;
   e.cluster_time_ns = time_ns_;
   e.capability_count = static_cast<uint32_t>(names_.size());
   e.capability_names = names_.data();
@@ -337,7 +339,7 @@ raftcs_status_t Instance::timers(const char** failed_in) {
     *failed_in = "next_timer_ns";
     if (const auto s = next_timer(&at); s != RAFTCS_OK || at > time_ns_) return s;
     *failed_in = "timer";
-    raftcs_timer_t timer{sizeof timer, version_, time_ns_};
+    raftcs_timer_t timer{sizeof timer, version_, time_ns_, ahead_ + commands_ + 1};
     Call call(this, 0);
     const auto s = guarded("timer", [&] { return run(sm_, &timer, &call.sink); });
     if (s != RAFTCS_OK) return s;

@@ -72,6 +72,7 @@ class Instance {
     windows_ = other.windows_;
     live_ = other.live_;
     ahead_ = other.ahead_;
+    commands_ = other.commands_;
     time_ns_ = other.time_ns_;
   }
   // Of the commands. Most need no reply when they are done.
@@ -105,6 +106,7 @@ class Instance {
   void* sm_ = nullptr;
   int64_t time_ns_ = 1'000'000'000;
   uint64_t ahead_ = 0;  // of the numbers of commands
+  uint64_t commands_ = 0;  // the number of the last one; hooks share the entry of the next
   std::string replies_;
   std::string pushes_;
   std::map<uint64_t, uint64_t> windows_;

@@ -98,6 +98,20 @@ TEST(KvUniqueVersions, AHookThatChangesKeysHasItsOwnVersion) {
   EXPECT_EQ(n.pushed_versions(), (Versions{latest + 2}));
 }
 
+// Otherwise a query with that version as its minimum index could miss the change.
+TEST(KvUniqueVersions, AHooksVersionIsNotBelowItsLogIndex) {
+  EntryNode n;
+  n.call(1, Node::op("put", "bound", 5).bytes("x").boolean(true).integer(0));
+  n.call(3, Node::op("put", "short", 5).bytes("x").boolean(false).integer(1));
+  for (const char* key : {"bound", "short"}) n.watch(2, key);
+  for (const bool is_timer : {false, true}) {
+    for (int idle = 0; idle < 5; ++idle) n.apply({rsm::Tick{}});
+    n.time_ns += is_timer ? 2'000'000 : 0;
+    n.apply({is_timer ? rsm::Op(rsm::Tick{}) : rsm::Op(rsm::CloseSession{SessionNum(1)})});
+    EXPECT_EQ(n.pushed_versions(), (Versions{static_cast<int64_t>(n.machine.applied().value)}));
+  }
+}
+
 TEST(KvUniqueVersions, AVersionAboveTheLogSurvivesASnapshotAndStartsAWatch) {
   EntryNode n, copy;
   const int64_t latest = n.put_many(40).back();

@@ -30,9 +30,9 @@ void add_options(CLI::App& app, Options& options) {
   app.add_option("--tokens", options.tokens,
                  "file of bearer tokens, with lines TOKEN NAME ROLE[,ROLE...]")
       ->type_name("FILE");
-  app.add_flag("--vouch",
-               "the default with --tokens: table services get the token's name as ctx.user. "
-               "A --key needs the role vouch");
+  app.add_flag("--vouch")->description(
+      "the default with --tokens: table services get the token's name as ctx.user. A --key needs "
+      "the role vouch");
   app.add_option("--user", options.user, "one ctx.user for all tokens, instead of their names")
       ->type_name("NAME");
   app.add_option("--host", options.names,

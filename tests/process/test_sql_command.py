@@ -94,6 +94,13 @@ class Statements(SqlCommand):
         self.assertEqual(self.rows('--numbers', 'select ? a, ? b, ? c, ? d', 300, 2.5, '1-2', ''),
                          [(300, 2.5, '1-2', '')])
 
+    def test_the_rows_behind_a_view_count(self):
+        self.sql('create table t(id, due); insert into t values (1, 0), (2, 5);'
+                 'create view v as select * from t; create trigger gone instead of delete on v '
+                 'begin delete from t where id = old.id; end')
+        self.assertIn('2 rows with text, but changes 1 row',
+                      self.refusal('delete from v where due + 0 <= ?', 0, code=2))
+
     def test_a_refused_retry_says_how_to_get_the_first_reply(self):
         self.sql('create table t(total, paid); insert into t values (0, 0)')
         buy = ('update t set total = total + ? where total - paid <= ?', 100, 50, '--name', 'buy')

@@ -57,22 +57,30 @@ bool may_update_or_delete(const Statement& statement) {
 // Tries each variant of a statement on the same state, and returns how many rows each changes.
 // Steps of `try` can repeat a seed, so random() does not make them differ. Throws SqlRefusal.
 std::vector<int64_t> changes_of(SqlService& service, const std::vector<std::string>& variants) {
+  constexpr size_t kStepsEach = 4;
+  // Unlike a statement's own count, this includes the triggers of a view.
+  const std::string total = pack_sql("select total_changes()");
   const SqlMoment moment = new_moment();
   std::string query;
   put_array(query, 2);
   put_text(query, "try");
-  put_array(query, 2 * variants.size());
+  put_array(query, kStepsEach * variants.size());
   for (size_t i = 0; i < variants.size(); ++i) {
     query += pack_sql(i == 0 ? "savepoint variant" : "rollback to variant");
+    query += total;
     put_array(query, 4);
     query += variants[i];
     put_integer(query, moment.time_ms);
     put_integer(query, moment.seed);
+    query += total;
   }
-  Json steps = service.unpacked(service.send(query, false), 0, 2 * variants.size());
+  Json steps = service.unpacked(service.send(query, false), 0, kStepsEach * variants.size());
   std::vector<int64_t> changes;
+  const auto total_at = [&steps](size_t step) {
+    return result_of(steps.at(step).at(0)).rows.at(0).at(0).get<int64_t>();
+  };
   for (size_t i = 0; i < variants.size(); ++i)
-    changes.push_back(result_of(steps.at(2 * i + 1).at(0)).changes);
+    changes.push_back(total_at(kStepsEach * i + 3) - total_at(kStepsEach * i + 1));
   return changes;
 }
 

@@ -198,6 +198,15 @@ class MixedRelease(unittest.TestCase):
             subprocess.run([sys.executable, '-B', '-c', TABLE_CALL, cluster.endpoints, release],
                            check=True, timeout=60, env=client_environment(self.builds['earlier']))
 
+    def test_the_current_kv_expires_keys_in_an_earlier_server(self) -> None:
+        cluster = support.Cluster(1)
+        arguments = cluster.servers[1].arguments
+        arguments[len(support.WITH_US)] = str(self.builds['earlier'] / 'bin/raftcs-server')
+        with cluster:
+            cluster.must('call', 'kv', '--json', '["put", "key", "value", false, 1]')
+            support.wait_until(lambda: cluster.cli('kv', 'get', 'key').returncode == 1, 'expiry')
+            cluster.must('kv', 'put', 'key', 'value')
+
     def test_an_earlier_release_reads_files_with_a_checksum(self) -> None:
         cluster = self.cluster = support.Cluster(1)
         self.install(1, 'earlier')

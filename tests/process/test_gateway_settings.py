@@ -108,7 +108,7 @@ class SettingsTest(unittest.TestCase):
     def test_vouching_cannot_be_turned_off(self) -> None:
         self.assert_needs_token(*self.config('tokens = "FILE"\nvouch = true'))
         self.assert_does_not_start('--user', *self.config('tokens = "FILE"\nvouch = false'))
-        self.assert_does_not_start('1 to 64 bytes', '--tokens', str(self.tokens), '--user', '')
+        self.assert_does_not_start('at most 64', '--tokens', str(self.tokens), '--user', 'x' * 65)
         self.assert_does_not_start('need --tokens', '--user', 'shop')
 
     def test_tokens_that_others_may_read_prevent_the_start(self) -> None:

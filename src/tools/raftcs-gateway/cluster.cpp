@@ -185,8 +185,9 @@ void Cluster::send(const RequestPointer& request) {
 }
 
 void Cluster::ended(const RequestPointer& request, const Reply& reply) {
-  if (request->session && reply.status != RAFTCS_ERR_NOT_FOUND &&
-      reply.status != RAFTCS_ERR_PERMISSION_DENIED)
+  // Other calls have reached no service, so they must not keep one of the limited sessions.
+  if (request->session && (reply.status == RAFTCS_OK || reply.status == RAFTCS_ERR_PLUGIN_FAILED ||
+                           reply.outcome == raftcs::Outcome::kUnknown))
     request->session->last_used = Clock::now();
   const auto pause = std::max(std::chrono::milliseconds{reply.retry_after_ms}, kPauseMin);
   if (!may_repeat(reply, repetition_of(request->message, request->name)) ||

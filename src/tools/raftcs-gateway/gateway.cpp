@@ -138,7 +138,7 @@ std::optional<Answer> Gateway::authorize(Accepted* request) const {
                    "The header Authorization: Bearer TOKEN is needed, with a token that the "
                    "gateway knows.");
   request->grant = grant;
-  request->user = user_.empty() ? grant->name : user_;
+  request->user = user_.value_or(grant->name);
   // Whether SQL writes is known only later, and the write role may read too. The role for a
   // method is checked again once its kind is known.
   const bool takes_either_role = route.action == Action::sql || route.action == Action::methods ||

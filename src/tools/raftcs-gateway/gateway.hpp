@@ -41,7 +41,7 @@ class Gateway {
   // Without `tokens`, every request is allowed. An empty set allows none. A `user`
   // replaces the names of all tokens as ctx.user.
   Gateway(Cluster& cluster, std::optional<Tokens> tokens, std::vector<std::string> names,
-          std::string user)
+          std::optional<std::string> user)
       : cluster_(cluster),
         tokens_(std::move(tokens)),
         names_(std::move(names)),
@@ -78,7 +78,7 @@ class Gateway {
   Descriptions descriptions_{cluster_};
   std::optional<Tokens> tokens_;
   const std::vector<std::string> names_;
-  const std::string user_;
+  const std::optional<std::string> user_;
   bool has_reload_failed_ = false;
   std::shared_ptr<Streams> subscriptions_ = std::make_shared<Streams>();
   std::shared_ptr<Streams> live_queries_ = std::make_shared<Streams>();

@@ -57,9 +57,10 @@ size_t take_all_descriptors() {
 
 void check_secret_file(const std::string& path) {
   struct stat about {};
-  if (::stat(path.c_str(), &about) == 0 && S_ISREG(about.st_mode) && (about.st_mode & S_IROTH) != 0)
+  if (::stat(path.c_str(), &about) == 0 && S_ISREG(about.st_mode) &&
+      (about.st_mode & (S_IROTH | S_IWOTH)) != 0)
     throw Failure(tools::kUsage, path +
-                                     " is secret, but every user on this machine may read it. "
+                                     " is secret, but every user on this machine may use it. "
                                      "Give it to the gateway's user or group, and run: chmod o= " +
                                      path);
 }

@@ -33,7 +33,9 @@ void add_options(CLI::App& app, Options& options) {
   app.add_flag("--vouch")->description(
       "the default with --tokens: table services get the token's name as ctx.user. A --key needs "
       "the role vouch");
-  app.add_option("--user", options.user, "one ctx.user for all tokens, instead of their names")
+  app.add_option_function<std::string>(
+         "--user", [&options](const std::string& name) { options.user = name; },
+         "one ctx.user for all tokens, instead of their names; '': that of the gateway's key")
       ->type_name("NAME");
   app.add_option("--host", options.names,
                  "an accepted host name, besides IP addresses and localhost; may be repeated")
@@ -72,8 +74,8 @@ void check_user_options(const CLI::App& app, const Options& options) {
                   "name that user with --user NAME");
   if ((has_vouch || has_user) && options.tokens.empty())
     throw Failure(tools::kUsage, "--vouch and --user need --tokens: add it, or omit the option");
-  if (has_user && (options.user.empty() || options.user.size() > kUserBytesMax))
-    throw Failure(tools::kUsage, "--user needs a name of 1 to 64 bytes");
+  if (options.user && options.user->size() > kUserBytesMax)
+    throw Failure(tools::kUsage, "--user needs a name of at most 64 bytes");
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 
 #include <boost/asio/ip/tcp.hpp>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -14,8 +15,8 @@ struct Options {
   std::string tokens;                        // file; "": everybody may do everything
   std::string certificate, certificate_key;  // files; "": no TLS
   std::vector<std::string> names;
-  std::string user;            // what table services see for all tokens; "": each token's name
-  bool is_plain_http = false;  // a proxy ends TLS
+  std::optional<std::string> user;  // of all tokens, instead of their names; "": the gateway itself
+  bool is_plain_http = false;       // a proxy ends TLS
   int64_t timeout_ms = 10'000;
   std::string key, server_keys, stage, reads;  // the same as the options of the raftcs CLI
 };

@@ -76,6 +76,12 @@ class Sessions(unittest.TestCase):
         self.call('ann', 'login', '["Ann"]')
         self.assertEqual(self.call('bob', 'who'), 'nobody')
 
+    def test_the_empty_user_keeps_the_rows_of_a_gateway_that_did_not_vouch(self):
+        self.start(HOOKED, '--user', '')
+        self.assertEqual(self.call('ann', 'user'), '')
+        self.call('ann', 'login', '["Ann"]')
+        self.assertEqual(self.call('bob', 'who'), 'nobody')
+
     def test_a_login_holds_for_its_token_on_every_route(self):
         self.start(HOOKED, '--reads', 'nearest')
         self.call('ann', 'login', '["Ann"]')
@@ -119,7 +125,7 @@ class Sessions(unittest.TestCase):
             return self.post(token, f'query/{service}', pack(['get', 'a'])).status
 
         self.assertEqual(self.post('ann', 'kv/a/incr').status, 200)
-        self.assertEqual(raw_status('bob', 'typo'), 404)
+        self.assertEqual([raw_status('bob', name) for name in ('typo', 'x' * 300)], [404, 400])
         with ThreadPoolExecutor(16) as pool:
             statuses = set(pool.map(raw_status, (f'u{i}' for i in range(1, SESSIONS_MAX))))
         self.assertEqual(statuses, {200})

@@ -241,18 +241,17 @@ class Modes(Case):
 class LostVolumes(Case):
     def test_two_empty_members_wait_for_the_third(self):
         self.init(3)
-        setting = ['--set', 'server.bootstrap_needs_all=true']
-        servers = [self.start_member(node, *setting) for node in (1, 2, 3)]
+        servers = [self.start_member(node) for node in (1, 2, 3)]
         self.as_admin('kv', 'put', 'colour', 'blue')
         self.as_admin('status', '--converged')
         for server in servers:
             server.kill()
         for node in 1, 2:
             shutil.rmtree(self.folder / f'data{node}')
-            self.start_member(node, *setting)
+            self.start_member(node)
         for node in 1, 2:
             self.wait_for_health(node, 'waits for member 3')
-        self.start_member(3, *setting)
+        self.start_member(3)
         for node in 1, 2:
             self.wait_for_health(node, 'member replace')
             self.assertEqual(self.status(node)['last_index'], 1)

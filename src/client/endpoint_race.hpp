@@ -42,7 +42,8 @@ class EndpointRace {
   const Link* step(const Session& s, const Link& tried, const Links& links, Outputs& out, Mono now);
   Mono due() const { return std::min(next_at_, redial_at_); }
 
-  const std::string& last_member() const { return last_member_; }
+  // Keeps only the last member. A session ends this way, so it must not allocate.
+  void end() { *this = EndpointRace(std::move(last_member_)); }
   // Dials the last member, unless the current attempt goes there.
   void redial(const Session& s, const Links& links, Outputs& out, Mono now) const;
   // Returns a link that reaches the leader at or through the last member, or null.

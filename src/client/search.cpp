@@ -68,7 +68,7 @@ void Search::left(DurationNs lasted, bool was_useful) {
 }
 
 void Search::over() {
-  race = EndpointRace(race.last_member());
+  race.end();
   was_handshake_refused = false;
   wake_at_ = Mono::never();
   refused_.clear();

@@ -123,7 +123,8 @@ class SecuredData(Case):
 
     def check_is_served_only_on_request(self):
         for name, more in (('data1', []), ('restored', ['--restore', self.folder / 'backup'])):
-            self.assertIn('belongs to a secured cluster', self.refused(name, *self.keyless(), *more))
+            self.assertIn('belongs to a secured cluster',
+                          self.refused(name, *self.keyless(), *more))
             self.assertEqual((self.folder / name).exists(), not more)
             server = self.start(name, *self.keyless(), *more, '--set', 'security.open=true')
             self.assertEqual(self.must('-e', self.endpoint, 'kv', 'get', 'colour'), 'blue\n')

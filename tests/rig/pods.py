@@ -168,8 +168,9 @@ class Kubernetes:
 
     def make_secret(self) -> None:
         """Follows the page. As in a pod, the files are symbolic links, and belong to `fsGroup`."""
-        (init,), (create,) = (re.findall(f'^{command} (.*)', PAGE, re.M) for command in (
-            'raftcs init-cluster', f'kubectl create secret generic {SECRET["secret"]["secretName"]}'))
+        name = SECRET['secret']['secretName']
+        init, = re.findall('^raftcs init-cluster (.*)', PAGE, re.M)
+        create, = re.findall(f'^kubectl create secret generic {name} (.*)', PAGE, re.M)
         subprocess.run([support.CLI, 'init-cluster', *init.split()], cwd=self.folder, check=True)
         for source in re.findall(r'--from-file=(\S+)', create):
             shutil.copytree(self.folder / source, self.secret / '..data', dirs_exist_ok=True)

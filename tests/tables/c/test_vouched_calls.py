@@ -79,7 +79,7 @@ class VouchedCalls(unittest.TestCase):
     def test_another_user_does_not_get_the_reply_of_an_idempotency_key(self):
         call = self.prepare('web', b'write')
         for user in b'ann', b'bob', b'ann':
-            options = CallOptions(struct_size=ctypes.sizeof(CallOptions), user=user, name=b'order-1')
+            options = CallOptions(struct_size=ctypes.sizeof(CallOptions), user=user, name=b'order')
             status = lib.raftcs_call_invoke(call, byref(options))
             if user == b'ann':
                 self.assert_is_for_ann(call)

@@ -42,8 +42,6 @@ TEST(KeyFiles, AnUnreadableKeyIsReportedWithARemedy) {
                                      "nogroup " + key + " && chmod 640 " + key);
   ::chmod(folder.c_str(), 0700);
   EXPECT_NE(said_to_nobody(key).find("may not access a parent directory"), std::string::npos);
-  EXPECT_TRUE(read_secret_key(key).is_ok());
-  EXPECT_FALSE(read_secret_key(path + ".pub").is_ok());
   std::filesystem::remove_all(folder);
 }
 

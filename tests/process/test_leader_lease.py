@@ -24,7 +24,7 @@ class LeaderLease(suite.Suite):
     def test_the_command_sets_shows_and_ends_the_lease(self):
         done = self.cluster.cli('leader', 'lease', '1s')
         self.assertEqual(done.returncode, 0, done.stderr)
-        self.assertIn('1.1 times as fast', done.stderr)
+        self.assertIn('1.2 times as fast', done.stderr)
         self.assertEqual(self.cluster.must('leader', 'lease'), '1000ms\n')
         store = kv.Kv(self.connected())
 

@@ -25,6 +25,9 @@ class LevelRaise(unittest.TestCase):
     def start(self):
         self.cluster.servers[1].start()
         self.cluster.leader()
+        # The command asks each member, and a sample has the address of its first run.
+        support.wait_until(lambda: self.cluster.endpoints in self.cluster.must('member', 'list'),
+                           'the new address')
 
     def json(self, *arguments):
         return json.loads(self.cluster.must('-o', 'json', *arguments))

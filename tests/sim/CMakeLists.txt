@@ -50,7 +50,7 @@ if(TARGET rcs_test_support OR EXISTS ${PROJECT_SOURCE_DIR}/tests/support/sim_dis
   add_test(NAME sim_replicas COMMAND raftcs-sim --from 50000000 --seeds 40)
   add_test(NAME sim_engines COMMAND raftcs-sim --from 51000000 --seeds 120)
   add_test(NAME sim_priorities COMMAND raftcs-sim --from 52000000 --seeds 40)
-  add_test(NAME sim_leases COMMAND raftcs-sim --from 53000000 --seeds 150)
+  add_test(NAME sim_leases COMMAND raftcs-sim --from 53000000 --seeds 200)
   set_tests_properties(sim_seeds sim_regress sim_replicas sim_engines sim_priorities sim_leases
     PROPERTIES
     ENVIRONMENT "${RAFTCS_QUICK_MALLOC}")

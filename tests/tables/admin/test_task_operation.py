@@ -257,7 +257,7 @@ class OneNode(unittest.TestCase):
         self.assertRegex(str(cluster.fault(1, 'plans')), 'level 9.*raftcs level raise')
         agenda.set_mode('the old code serves')
         self.assertEqual(cluster.timers('plans'), {})
-        advice = 'the feature level is 8, and every member supports 11'
+        advice = 'the feature level is 8, and every member supports 12'
         self.assertIn(advice, cluster.cli('status').stderr)
         self.assertIn(advice, cluster.cli('explain').stdout)
         cluster.must('level', 'raise', '--yes')

@@ -16,7 +16,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from rig.table_cluster import ROOT, TableCluster, program
+from rig.table_cluster import ROOT, TableCluster, program, raftcs
 from tools_support import SAMPLE, shop, start_shop
 
 import raftcs
@@ -311,9 +311,12 @@ class Feed(Case):
             list(pool.map(lambda n: client.submit('bank', call, name=f'key {n}'), range(4000)))
         self.cluster.must('service', 'export', 'bank', self.file)
         self.cluster.must('service', 'drop', 'bank', '--yes')
-        self.cluster.must('table', 'quota', '1152KiB')
-        self.assertIn('gets none', self.cluster.must('service', 'import', 'bank', self.file).stderr)
-        self.assertEqual(self.feed(), {'enabled': False})
+        self.cluster.must('table', 'quota', '1152KiB')  # the keys have half of that in addition
+        self.cluster.must('service', 'import', 'bank', self.file)
+        self.assertTrue(self.feed()['enabled'])
+        other = pack(['transfer', 1, 2, 1])
+        for key in 'key 0', 'key 3999':
+            self.assertRaises(raftcs.errors.Misuse, client.submit, 'bank', other, name=key)
 
     def test_the_example_of_the_manual_yields_whole_transactions(self):
         start_bank(self.cluster)

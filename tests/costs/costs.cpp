@@ -94,6 +94,8 @@ class Load {
         engine_.call(std::move(call), cluster_.now());
       }
   }
+  // Lets the slower follower get the last entries, which the next count would otherwise include.
+  void replicate() { cluster_.run(10 * kNsPerMs); }
   // Makes the apply thread write the history of the entries that the event loop has applied.
   void settle() { cluster_.admin(lead_, "services"); }
   uint64_t log_bytes() { return cluster_.disk(lead_).bytes_written(); }
@@ -162,6 +164,7 @@ void run_tables(uint64_t at_once, MakeCall make, int services = 1) {
   Load load;
   load.create_table_services(services);
   load.run(kRows, 64, table_put);
+  load.replicate();
   load.settle();
   costs_begin();
   count_load(load, at_once == 1 ? kSlowTableCommands : kCommands, at_once, make);

@@ -8,7 +8,7 @@ const fs = require('node:fs');
 const path = require('node:path');
 
 const MAJOR = 0; // of include/raftcs.h
-const MINOR = 10;
+const MINOR = 9; // a service gets the library of its node
 
 function addon() {
   try {

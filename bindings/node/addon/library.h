@@ -11,37 +11,36 @@
 #include "raftcs_watch.h"
 #include "raftcs_worker.h"
 
-#define CLIENT_FUNCTIONS(X)         \
-  X(raftcs_version)                 \
-  X(raftcs_status_at)               \
-  X(raftcs_status_name)             \
-  X(raftcs_status_text)             \
-  X(raftcs_status_outcome)          \
-  X(raftcs_status_is_retriable)     \
-  X(raftcs_error_text)              \
-  X(raftcs_error_destroy)           \
-  X(raftcs_config_create)           \
-  X(raftcs_config_set)              \
-  X(raftcs_config_destroy)          \
-  X(raftcs_queue_create)            \
-  X(raftcs_queue_open_fd)           \
-  X(raftcs_queue_next_batch)        \
-  X(raftcs_queue_destroy)           \
-  X(raftcs_event_info)              \
-  X(raftcs_event_destroy_batch)     \
-  X(raftcs_client_create)           \
-  X(raftcs_client_open)             \
-  X(raftcs_client_resume)           \
-  X(raftcs_client_wait_connected)   \
-  X(raftcs_client_submit)           \
-  X(raftcs_client_query)            \
-  X(raftcs_client_query_wait)       \
-  X(raftcs_client_cancel)           \
-  X(raftcs_client_ack)              \
-  X(raftcs_client_set_current_push) \
-  X(raftcs_client_info)             \
-  X(raftcs_client_export_session)   \
-  X(raftcs_client_close)            \
+#define CLIENT_FUNCTIONS(X)       \
+  X(raftcs_version)               \
+  X(raftcs_status_at)             \
+  X(raftcs_status_name)           \
+  X(raftcs_status_text)           \
+  X(raftcs_status_outcome)        \
+  X(raftcs_status_is_retriable)   \
+  X(raftcs_error_text)            \
+  X(raftcs_error_destroy)         \
+  X(raftcs_config_create)         \
+  X(raftcs_config_set)            \
+  X(raftcs_config_destroy)        \
+  X(raftcs_queue_create)          \
+  X(raftcs_queue_open_fd)         \
+  X(raftcs_queue_next_batch)      \
+  X(raftcs_queue_destroy)         \
+  X(raftcs_event_info)            \
+  X(raftcs_event_destroy_batch)   \
+  X(raftcs_client_create)         \
+  X(raftcs_client_open)           \
+  X(raftcs_client_resume)         \
+  X(raftcs_client_wait_connected) \
+  X(raftcs_client_submit)         \
+  X(raftcs_client_query)          \
+  X(raftcs_client_query_wait)     \
+  X(raftcs_client_cancel)         \
+  X(raftcs_client_ack)            \
+  X(raftcs_client_info)           \
+  X(raftcs_client_export_session) \
+  X(raftcs_client_close)          \
   X(raftcs_client_destroy)
 
 // An older library lacks these functions, and supports everything except SQL.
@@ -127,8 +126,10 @@
   X(raftcs_harness_set_time)         \
   X(raftcs_harness_set_call_options)
 
-#define OPTIONAL_FUNCTIONS(X) \
-  SQL_FUNCTIONS(X)            \
+// Release 0.9 lacks the first, and still runs services.
+#define OPTIONAL_FUNCTIONS(X)       \
+  X(raftcs_client_set_current_push) \
+  SQL_FUNCTIONS(X)                  \
   RECIPE_FUNCTIONS(X) SERVER_FUNCTIONS(X) TABLE_FUNCTIONS(X) NEWER_FUNCTIONS(X) WORKER_FUNCTIONS(X)
 
 typedef struct {

@@ -12,7 +12,7 @@ namespace raftcs::storage {
 
 struct BackupOrigin {
   Uuid cluster;
-  int64_t wall_ms = 0;  // since 1970, by the requester's clock; 0: unknown
+  int64_t wall_ms = 0;      // since 1970, by the requester's clock; 0: unknown
   bool is_secured = false;  // storage/secured_mark.hpp
   bool operator==(const BackupOrigin&) const = default;
 };

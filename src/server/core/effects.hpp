@@ -43,13 +43,13 @@ struct NodeEnvironment {
   std::function<std::vector<net::UnconnectedPeer>()> unconnected_peers;  // may be empty
   // Returns whether new services of a state machine type are decoupled. May be empty.
   std::function<bool(const std::string& type)> runs_apart;
-  std::function<int64_t()> wall_ms;         // the time of day; may be empty
-  CallWatch* calls = nullptr;               // may be null
-  Index last_skipped;                       // the last entry with a skipped call
-  std::optional<storage::Healing> healing;  // DataDir::healing()
-  Status lost_end;                          // told_lost_end(), in damage.hpp
-  bool has_stale_feeds = false;             // storage/stale_feeds_mark.hpp
-  bool is_secured = false;                  // storage/secured_mark.hpp
+  std::function<int64_t()> wall_ms;               // the time of day; may be empty
+  CallWatch* calls = nullptr;                     // may be null
+  Index last_skipped;                             // the last entry with a skipped call
+  std::optional<storage::Healing> healing;        // DataDir::healing()
+  Status lost_end;                                // told_lost_end(), in damage.hpp
+  bool has_stale_feeds = false;                   // storage/stale_feeds_mark.hpp
+  bool is_secured = false;                        // storage/secured_mark.hpp
   std::optional<storage::Divergence> divergence;  // recorded by an earlier process
   // Wall time minus Mono, for the log's timestamps. May be empty.
   std::function<DurationNs()> wall_offset_ns;

@@ -98,7 +98,7 @@ struct Options {
   uint64_t segment_bytes = 64 << 20;
   bool direct_io = true;
   uint64_t disk_reserve_bytes = 32 << 20;  // below this much free space commands are refused
-  bool heal_damage = true;  // recover corrupt data from other members; false: refuse to start
+  bool heal_damage = true;    // recover corrupt data from other members; false: refuse to start
   std::string accepted_loss;  // names the truncation that a single node may start with
   uint64_t scrub_bytes_per_second = 1 << 20;         // the read rate of scrubbing; 0 disables it
   DurationNs scrub_period_ns = 3600 * kNsPerSecond;  // the interval between scrub passes

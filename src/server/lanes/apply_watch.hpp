@@ -89,8 +89,8 @@ class ApplyWatch final : public rsm::TypeSource, public CallWatch, private rsm::
   std::function<Mono()> clock_;
   storage::CallNote note_;
   storage::History history_;
-  storage::Skips skips_;      // as read at startup
-  Status halt_;               // if not OK, the result of all calls from `halt_at_` on
+  storage::Skips skips_;  // as read at startup
+  Status halt_;           // if not OK, the result of all calls from `halt_at_` on
   Index halt_at_;
   mutable std::mutex mutex_;  // guards the fields below
   PluginTrials trials_;

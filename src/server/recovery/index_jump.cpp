@@ -110,7 +110,7 @@ Status end_sessions(rsm::Machine* machine) {
   const Status ended = machine->apply({machine->applied().next(), machine->applied_term(),
                                        raft::EntryType::ops, machine->time(), ops.take()},
                                       &out);
-  if (ended.is_ok()) return ended;
+  if (ended.is_ok()) return Status::ok();
   return {RAFTCS_ERR_PLUGIN_LOAD, "ending the sessions: " + ended.text()};  // it cannot be skipped
 }
 

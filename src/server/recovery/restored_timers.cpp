@@ -26,8 +26,10 @@ Status review_restored_timers(rsm::Machine* machine, int64_t wall_ms, bool pause
                        " timers, of which " +
                        std::to_string(tables::count_overdue_timers(tree, now)) + " are overdue. ";
     if (pauses || tables::are_timers_paused(tree))
-      note += "They are paused, and so are new ones. Check 'raftcs timer list " + name +
-              "', and then run: raftcs timer resume " + name;
+      note.append("They are paused, and so are new ones. Check 'raftcs timer list ")
+          .append(name)
+          .append("', and then run: raftcs timer resume ")
+          .append(name);
     else
       note += "They run from now on";
     notes->push_back(std::move(note));

@@ -391,7 +391,7 @@ class Follower {
   const Context context_;
   const FollowOptions options_;
   int directory_fd_ = -1, lock_fd_ = -1;
-  size_t turn_ = 0;  // of the members
+  size_t turn_ = 0;                    // of the members
   Json last_leader_ = Json::object();  // its status
   std::vector<std::string> sources_;
   std::string source_, cluster_, said_;

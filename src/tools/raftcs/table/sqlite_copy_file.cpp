@@ -134,8 +134,7 @@ void CopyFile::read_selection(const TableListing& listing) {
 
 // Release 0.9 did not record what it took. If the schema has changed since, only the file shows it.
 std::set<std::string> CopyFile::paths_in_columns(const TableListing& listing) {
-  const std::set<std::string> allowed =
-      texts_of(resolved_selection(listing).allowed_paths(listing));
+  std::set<std::string> allowed = texts_of(resolved_selection(listing).allowed_paths(listing));
   if (mark_.schema != 0 && listing.document.value("schema", uint64_t{0}) == mark_.schema)
     return allowed;
   const auto names_from = [this](const std::string& sql, const std::vector<std::string>& texts) {

@@ -16,7 +16,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from rig.table_cluster import ROOT, TableCluster, program, raftcs
+from rig.table_cluster import ROOT, TableCluster, program
 from tools_support import SAMPLE, shop, start_shop
 
 import raftcs

@@ -276,7 +276,7 @@ void Comparison::take_verdict(const CheckVerdict& verdict, Mono now) {
   }
   const bool stays = !may_clear || (inherited_ && !inherited_->service);
   const bool me = (is_named && !verdict.service) || (stays && node_.has(Trouble::quarantined));
-  // The leader goes on naming a member until it replies, even one that has been reseeded.
+  // The leader keeps naming a member until it replies, even one that has been reseeded.
   if (is_named && answered_.index >= verdict.index) {
     const bool is_whole = me || (inherited_ && inherited_->service != verdict.service.value);
     record({{verdict.index, is_whole ? std::nullopt : std::optional(verdict.service.value)}});

@@ -18,7 +18,7 @@ if(RAFTCS_SQLITE_HAS_HOOK)
   if(NOT RAFTCS_MPFR OR NOT RAFTCS_MPFR_INCLUDE)
     message(FATAL_ERROR "The plugin sql needs MPFR 4: install libmpfr-dev, or run scripts/deps.sh")
   endif()
-  add_library(sql_objects OBJECT sql.cpp child_rows.cpp dates.cpp digests.cpp engine.cpp
+  add_library(sql_objects OBJECT sql.cpp child_rows.cpp dates.cpp digests.cpp effects.cpp engine.cpp
     functions.cpp held_pages.cpp history.cpp id_allocator.cpp insert_text.cpp limits.cpp
     local_files.cpp lock.cpp memory.cpp parts.cpp recorder.cpp regexp.cpp reservations.cpp
     results.cpp row_numbers.cpp service_commits.cpp service_trials.cpp shared_transaction.cpp

@@ -86,7 +86,7 @@ void Recorder::check_all(raftcs_sm::Sqlite& db) {
 }
 
 void Recorder::attach(sqlite3* db) {
-  if (followed_.empty()) return;
+  if (followed_.empty() && !observer_) return;
   sqlite3_preupdate_hook(
       db,
       [](void* self, sqlite3* of, int what, const char*, const char* table, sqlite3_int64 before,
@@ -97,6 +97,7 @@ void Recorder::attach(sqlite3* db) {
 }
 
 void Recorder::note(sqlite3* db, int what, const char* table, int64_t before, int64_t after) {
+  if (observer_) observer_(db, what, table, before);
   if (db_ == nullptr) return;
   if (what != SQLITE_INSERT) touch(db, table, before, true);
   if (what == SQLITE_INSERT || (what == SQLITE_UPDATE && before != after))

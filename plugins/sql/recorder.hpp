@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <list>
 #include <map>
 #include <set>
@@ -46,6 +47,10 @@ struct Recorded {
 
 class Recorder {
  public:
+  // Called from the pre-update hook, for every table. Only for a connection that runs no commands.
+  using Observer = std::function<void(sqlite3*, int what, const char* table, int64_t old_row_id)>;
+  explicit Recorder(Observer observer = nullptr) : observer_(std::move(observer)) {}
+
   const TableNames& followed() const { return followed_; }
   void follow(const TableNames& tables) {
     followed_ = tables;
@@ -92,6 +97,7 @@ class Recorder {
   Written& written(const char* table);
   void touch(sqlite3* db, const char* table, int64_t row, bool was_there);
 
+  Observer observer_;
   TableNames followed_;
   std::map<std::string, Table, NoCase> tables_;
   uint64_t connection_ = 0;

@@ -1,6 +1,7 @@
 // sql.cpp: the plugin's entry, message dispatch, `run` and the change feed (service.hpp).
 #include <cstdio>
 
+#include "effects.hpp"
 #include "fingerprint.hpp"
 #include "lock.hpp"
 #include "service.hpp"
@@ -89,6 +90,8 @@ void SqlService::query(const Query& query, Answer& answer) {
       return Lock(files()).look(in, query.time_ns, out);
     if (query.apply_version >= 2 && what == "changes" && fields == 3)
       return read_changes(in, query, out);
+    if (what == "effects" && fields == 2)
+      return add_effects({files(), long_calls_}, query, read_steps(&in, query.apply_version), out);
     if (what == "status" && fields == 1) return out->append(Lock(files()).status(query.time_ns));
     if (what != "run") throw Malformed("there is no such query");
     engine_->transaction(query, [&] { run(in, fields, &query, out); });

@@ -34,11 +34,6 @@ Seen read_seen(Unpacker* in) {
   return seen;
 }
 
-void set_time_and_seed(Engine& engine, const Step& step) {
-  if (step.time_ms) engine.db().set_time(*step.time_ms);
-  if (step.seed) engine.seed_step(step.name, step.time_ms.value_or(0), *step.seed);
-}
-
 // Returns the SQL that gives a new row the id that the client has seen. Nullopt: that id is taken.
 std::optional<std::string> with_its_number(Engine& engine, const Step& step,
                                            const Program* program) {
@@ -114,6 +109,11 @@ std::vector<Step> read_steps(Unpacker* in, uint32_t apply_version) {
     if (fields > 5) step.first_id = number_or_nil(in, "a row id");
   }
   return steps;
+}
+
+void set_time_and_seed(Engine& engine, const Step& step) {
+  if (step.time_ms) engine.db().set_time(*step.time_ms);
+  if (step.seed) engine.seed_step(step.name, step.time_ms.value_or(0), *step.seed);
 }
 
 void repeat(Engine& engine, const Step& step, int64_t at, const Program* program) {

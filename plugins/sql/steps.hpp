@@ -31,6 +31,7 @@ struct Step {
 };
 
 std::vector<Step> read_steps(Unpacker* in, uint32_t apply_version);
+void set_time_and_seed(Engine& engine, const Step& step);
 
 // Runs a step again. Throws a conflict if the client would have read something else. `program`: the
 // client during a trial, or NULL in a commit.

@@ -94,6 +94,42 @@ class Statements(SqlCommand):
         self.assertEqual(self.rows('--numbers', 'select ? a, ? b, ? c, ? d', 300, 2.5, '1-2', ''),
                          [(300, 2.5, '1-2', '')])
 
+    def test_readings_that_change_equally_many_rows_are_compared_by_the_rows(self):
+        self.sql('create table t(id integer primary key, total int, paid int, at text, code text);'
+                 "insert into t values (1, 10, 10, '2020-01-01', '007'),"
+                 "(2, 10, 0, '2026-01-01', '7');"
+                 'create table w(k primary key, n) without rowid;'
+                 'insert into w values (1, 5), (2, 0);'
+                 'create table child(parent references t on delete cascade);'
+                 'insert into child values (1), (2)')
+        everything = 'select *, (select group_concat(k || n) from w) from t'
+        before = self.rows(everything)
+        for statement, *values in (
+                ("delete from t where total - paid <= ? and strftime('%Y', at) > ?", 0, 2025),
+                ('update t set paid = min(total, ?) where id = 2', 4),
+                ('update t set at = case when total - paid <= ? then 1 else 2 end', 0),
+                ('update t set paid = 3 where code = ?', '007'),
+                ('update w set n = max(n, ?)', 3),
+                ('insert into w select id + 2, total - paid <= ? from t', 0),
+                ('insert into w values (3, min(10, ?))', 4),
+                ('insert into w values (1, ?) on conflict do update set n = max(n, ?)', 1, 3),
+                ('replace into t(id, paid) select id, min(total, ?) from t', 4)):
+            self.assertIn('with text, but makes other changes with numbers',
+                          self.refusal(statement, *values, code=2), statement)
+        self.assertIn('0 rows with text, but changes 2 rows',  # with the child
+                      self.refusal("delete from t where total - paid > ? and "
+                                   "strftime('%Y', at) < ?", 5, 2027, code=2))
+        self.assertEqual(self.rows(everything), before)
+
+    def test_a_value_that_is_only_stored_is_kept_as_typed(self):
+        self.sql('create table t(id integer primary key, code text, price real, other,'
+                 " twice as (price * 2), check(code not like '2%'))")
+        self.sql('insert into t values (?, ?, ?, ?)', 1, '02134', '1.50', '1e3')
+        self.assertEqual(self.rows('select code, price, other from t'), [('02134', 1.5, '1e3')])
+        self.sql('insert into t values (?, ?, ?, ?) on conflict do update set code = ?,'
+                 ' price = price + excluded.price', 1, '1.10', '0.1', '08', '1.10')
+        self.assertEqual(self.rows('select code, price, other from t'), [('1.10', 1.6, '1e3')])
+
     def test_the_rows_behind_a_view_count(self):
         self.sql('create table t(id, due); insert into t values (1, 0), (2, 5);'
                  'create view v as select * from t; create trigger gone instead of delete on v '
@@ -117,6 +153,7 @@ class Statements(SqlCommand):
         self.assertEqual(self.rows('select code from t where id = ?', 1), [('007',)])
         self.sql('delete from t where id between 2 and 2000 and random() % ? = 0', 2)
         self.assertIn('UNIQUE', self.refusal('update t set id = 1 where id = ?', 3000))
+        self.sql('insert into t(id) select id + 110000 from t')
         self.assertIn('limits of a query', self.refusal('delete from t where id > ?', 1, code=2))
         self.sql('--numbers', 'delete from t where id > ?', 1)
         self.assertEqual(self.rows('select id from t'), [(1,)])

@@ -36,6 +36,7 @@ class SqlRefusal : public Failure {
     kRefused = 1,
     kConflict = 2,
     kChanged = 3,
+    kMalformed = 4,
     kReplyTooLarge = 5,
     kTooMuchWork = 6,
   };

@@ -3,9 +3,9 @@
 
 #include <strings.h>
 
+#include <algorithm>
 #include <charconv>
 #include <cstdlib>
-#include <optional>
 
 #include "common/packing.hpp"
 
@@ -35,88 +35,93 @@ bool put_if_number(std::string& out, const std::string& value) {
   return true;
 }
 
-// The statement and its parameters, as the first two values of an array.
+// The statement and its parameters, as the first two values of an array. The values for which
+// `is_number` is true are bound as numbers, if they are numbers.
+template <class IsNumber>
 std::string sql_and_values(const Statement& statement, const std::vector<std::string>& values,
-                           NumberBinding binding) {
+                           IsNumber is_number) {
   std::string out;
   put_text(out, statement.text);
   put_array(out, values.size());
-  for (const std::string& value : values)
-    if (binding != NumberBinding::kNumbers || !put_if_number(out, value)) put_text(out, value);
+  for (size_t i = 0; i < values.size(); ++i)
+    if (!is_number(i) || !put_if_number(out, values[i])) put_text(out, values[i]);
   return out;
 }
 
-bool may_update_or_delete(const Statement& statement) {
-  const auto is_verb = [&](std::string_view verb) {
-    return strncasecmp(statement.text.c_str(), verb.data(), verb.size()) == 0;
+// False for an INSERT whose values go straight into columns: those decide their type.
+bool may_compute_with_values(const Statement& statement) {
+  const std::string_view text = statement.text;
+  const auto is_at = [&](size_t at, std::string_view word) {
+    return strncasecmp(statement.text.c_str() + at, word.data(), word.size()) == 0;
   };
-  return statement.kind == StatementKind::kCommand &&
-         (is_verb("update") || is_verb("delete") || is_verb("with"));
+  if (statement.kind != StatementKind::kCommand) return false;
+  if (!is_at(0, "insert") && !is_at(0, "replace"))
+    return is_at(0, "update") || is_at(0, "delete") || is_at(0, "with");
+  constexpr std::string_view kValues = "values";
+  const size_t rows_at = text.find_last_not_of("?0123456789(),; \t\r\n") + 1;
+  return text.find_first_of("?:@$") < rows_at || !is_at(rows_at - kValues.size(), kValues);
 }
 
-// Tries each variant of a statement on the same state, and returns how many rows each changes.
-// Steps of `try` can repeat a seed, so random() does not make them differ. Throws SqlRefusal.
-std::vector<int64_t> changes_of(SqlService& service, const std::vector<std::string>& variants) {
-  constexpr size_t kStepsEach = 4;
-  // Unlike a statement's own count, this includes the triggers of a view.
-  const std::string total = pack_sql("select total_changes()");
+// The readings of a statement, all text first. Where one value needs text and another a number,
+// the two uniform readings can be wrong alike, so each value is also tried as the only number.
+std::vector<std::string> readings_of(const Statement& statement,
+                                     const std::vector<std::string>& values) {
+  constexpr size_t kReadingsMax = 32;
+  std::vector<std::string> readings;
+  const auto add = [&](auto is_number) {
+    std::string reading = sql_and_values(statement, values, is_number);
+    if (std::ranges::find(readings, reading) == readings.end())
+      readings.push_back(std::move(reading));
+  };
+  add([](size_t) { return false; });
+  add([](size_t) { return true; });
+  for (size_t only = 0; only < values.size() && readings.size() < kReadingsMax; ++only)
+    add([only](size_t i) { return i == only; });
+  return readings;
+}
+
+// What each reading does to the same state: [changes, digest], or null if it fails.
+Json effects_of(SqlService& service, const std::vector<std::string>& readings) {
   const SqlMoment moment = new_moment();
   std::string query;
   put_array(query, 2);
-  put_text(query, "try");
-  put_array(query, kStepsEach * variants.size());
-  for (size_t i = 0; i < variants.size(); ++i) {
-    query += pack_sql(i == 0 ? "savepoint variant" : "rollback to variant");
-    query += total;
+  put_text(query, "effects");
+  put_array(query, readings.size());
+  for (const std::string& reading : readings) {
     put_array(query, 4);
-    query += variants[i];
+    query += reading;
     put_integer(query, moment.time_ms);
     put_integer(query, moment.seed);
-    query += total;
   }
-  Json steps = service.unpacked(service.send(query, false), 0, kStepsEach * variants.size());
-  std::vector<int64_t> changes;
-  const auto total_at = [&steps](size_t step) {
-    return result_of(steps.at(step).at(0)).rows.at(0).at(0).get<int64_t>();
-  };
-  for (size_t i = 0; i < variants.size(); ++i)
-    changes.push_back(total_at(kStepsEach * i + 3) - total_at(kStepsEach * i + 1));
-  return changes;
-}
-
-std::string effect_in_words(std::optional<int64_t> changes) {
-  if (!changes) return "fails";
-  return "changes " + std::to_string(*changes) + (*changes == 1 ? " row" : " rows");
-}
-
-// Nullopt if SQLite refuses a variant.
-std::optional<std::vector<int64_t>> try_variants(SqlService& service,
-                                                 const std::vector<std::string>& variants) {
   try {
-    return changes_of(service, variants);
+    return service.unpacked(service.send(query, false), 0, readings.size());
   } catch (const SqlRefusal& refusal) {
-    if (refusal.why() == SqlRefusal::kRefused) return std::nullopt;
-    if (refusal.why() != SqlRefusal::kTooMuchWork && refusal.why() != SqlRefusal::kReplyTooLarge)
-      throw;
+    if (refusal.why() == SqlRefusal::kMalformed) return Json::array();  // the plugin of 0.9
+    if (refusal.why() != SqlRefusal::kTooMuchWork) throw;
     throw Failure(kUsage, std::string("a value can be text or a number, and trying both exceeds "
                                       "the limits of a query") +
                               kBindingRemedy);
   }
 }
 
-void refuse_if_ambiguous(SqlService& service, const std::string& text, const std::string& numbers) {
-  const auto alone = [&](const std::string& variant) -> std::optional<int64_t> {
-    const auto changes = try_variants(service, {variant});
-    return changes ? std::optional(changes->front()) : std::nullopt;
-  };
-  // If both fail, the command reports SQLite's error.
-  const auto both = try_variants(service, {text, numbers});
-  const std::optional<int64_t> as_text = both ? both->front() : alone(text);
-  const std::optional<int64_t> as_numbers = both ? both->back() : alone(numbers);
-  if (as_text != as_numbers)
-    throw Failure(kUsage, "a value can be text or a number: the statement " +
-                              effect_in_words(as_text) + " with text, but " +
-                              effect_in_words(as_numbers) + " with numbers" + kBindingRemedy);
+std::string effect_in_words(const Json& effect) {
+  if (effect.is_null()) return "fails";
+  return "changes " + effect.at(0).dump() + (effect.at(0) == 1 ? " row" : " rows");
+}
+
+// If all readings fail, the command reports SQLite's error.
+void refuse_if_ambiguous(SqlService& service, const std::vector<std::string>& readings) {
+  if (readings.size() < 2) return;
+  const Json effects = effects_of(service, readings);
+  for (const Json& effect : effects) {
+    if (effect == effects.front()) continue;
+    const std::string as_text = effect_in_words(effects.front());
+    const std::string as_numbers = effect_in_words(effect);
+    throw Failure(kUsage, "a value can be text or a number: the statement " + as_text +
+                              " with text, but " +
+                              (as_numbers == as_text ? "makes other changes" : as_numbers) +
+                              " with numbers" + kBindingRemedy);
+  }
 }
 
 }  // namespace
@@ -124,14 +129,12 @@ void refuse_if_ambiguous(SqlService& service, const std::string& text, const std
 std::string bind_values(SqlService& service, const Statement& statement,
                         const std::vector<std::string>& values, NumberBinding binding) {
   if (values.empty()) return pack_sql(statement.text);
-  const std::string bound = sql_and_values(statement, values, binding);
-  if (binding == NumberBinding::kUnstated && may_update_or_delete(statement)) {
-    const std::string numbers = sql_and_values(statement, values, NumberBinding::kNumbers);
-    if (numbers != bound) refuse_if_ambiguous(service, bound, numbers);
-  }
+  if (binding == NumberBinding::kUnstated && may_compute_with_values(statement))
+    refuse_if_ambiguous(service, readings_of(statement, values));
   std::string out;
   put_array(out, 2);
-  return out + bound;
+  return out + sql_and_values(statement, values,
+                              [binding](size_t) { return binding == NumberBinding::kNumbers; });
 }
 
 }  // namespace tools

@@ -12,8 +12,8 @@ namespace tools {
 // How to bind the values that are decimal numbers. All other values are text.
 enum class NumberBinding { kUnstated, kText, kNumbers };
 
-// Returns the packed statement. kUnstated binds text, but first tries an UPDATE or DELETE both ways
-// in one query, and throws Failure if the two change different numbers of rows.
+// Returns the packed statement. kUnstated binds text, but first tries a change of rows both ways
+// in one query, and throws Failure if the changes differ.
 std::string bind_values(SqlService& service, const Statement& statement,
                         const std::vector<std::string>& values, NumberBinding binding);
 

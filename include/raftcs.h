@@ -384,7 +384,8 @@ RAFTCS_API raftcs_status_t raftcs_client_query_wait(raftcs_client_t *client, con
                                                     raftcs_event_t **out_event);
 /* Acknowledges server-started requests up to `id` after processing; needed only with the setting
  * client.push.ack = "manual". With "auto", the next raftcs_queue_next or raftcs_queue_next_batch
- * before the close acknowledges those taken so far, and a queue worker's at once. No more
+ * before the close acknowledges those taken so far, up to the first that another thread was given
+ * and has not destroyed. A queue worker's are acknowledged at once. No more
  * is acknowledged than was taken from the queue. Numbers begin at 1 in each session, and `id` is
  * one of the session whose request was taken last; if that session is lost by now, nothing happens.
  * So with client.expiry = "renew", or after opening a lost client again, take no request of the new
@@ -394,6 +395,10 @@ RAFTCS_API raftcs_status_t raftcs_client_ack(raftcs_client_t *client, uint64_t i
  * 0: it asks for the next one, or its callback has returned. The library acknowledges as
  * client.push.ack says, and with "auto" an exported session counts the push `id`. */
 RAFTCS_API raftcs_status_t raftcs_client_set_current_push(raftcs_client_t *client, uint64_t id);
+/* For several readers: while the push `id` is held, "auto" acknowledges neither it nor a later one.
+ * Hold it before it becomes current. Release it (is_held 0) when its reader returns or ends. */
+RAFTCS_API raftcs_status_t raftcs_client_hold_push(raftcs_client_t *client, uint64_t id,
+                                                   int32_t is_held);
 
 /* Administration: `verb` with `args_json` (a JSON object, NULL for none) at `endpoint`
  * (tcp://host:port of one server), or NULL for the leader. Needs no session and no open.

@@ -128,6 +128,7 @@ class Client {
   #waiting = []; // calls for which there is no room yet
   #requests = []; // not read yet: requests, and the errors of lost sessions
   #readers = [];
+  #abandonedLoops = new FinalizationRegistry((loop) => this.#release(loop));
   #watchers = new Set(); // called after each change of state
   #closed;
   #tellClosed;
@@ -392,16 +393,29 @@ class Client {
   // ---- pushes
 
   /**
-   * Iterates over the pushes in order. Each goes to one reader, and is acknowledged when the next
-   * is requested. It ends at close or when `signal` aborts. It throws once for each lost session,
-   * and reading may continue afterwards.
+   * Iterates over the pushes in order. Each goes to one reader, and is acknowledged when that
+   * reader requests the next. Each `for await` loop is a reader, and all direct calls of next()
+   * together are one. It ends at close or when `signal` aborts. It throws once for each lost
+   * session, and reading may continue afterwards.
    */
   requests({ signal } = {}) {
+    const startLoop = () => {
+      const loop = { held: undefined };
+      const iterator = this.#iterator(signal, loop);
+      this.#abandonedLoops.register(iterator, loop);
+      return iterator;
+    };
+    return { ...this.#iterator(signal), [Symbol.asyncIterator]: startLoop };
+  }
+
+  // Only a loop holds its push, because a caller of next() does not say when it stops reading.
+  #iterator(signal, loop) {
     const ended = { value: undefined, done: true };
     const read = () => new Promise((resolve, reject) => {
+      this.#release(loop);
       native.setCurrentPush(this.#handle, 0);
       if (signal?.aborted) return resolve(ended);
-      const reader = { resolve, reject };
+      const reader = { resolve, reject, loop };
       if (signal) {
         const forget = onAbort(signal, () => {
           const at = this.#readers.indexOf(reader);
@@ -421,7 +435,14 @@ class Client {
         throw located(error);
       }
     };
-    return { next, return: async () => ended, [Symbol.asyncIterator]() { return this; } };
+    const leave = async () => (this.#release(loop), ended);
+    return { next, return: leave, [Symbol.asyncIterator]() { return this; } };
+  }
+
+  #release(loop) {
+    if (loop?.held === undefined) return;
+    if (loop.held.session === this.#session) native.holdPush(this.#handle, loop.held.id, 0);
+    loop.held = undefined;
   }
 
   #give(item) {
@@ -434,7 +455,14 @@ class Client {
       reader.reject(item);
       return;
     }
-    if (item.session === this.#session) native.setCurrentPush(this.#handle, item.id);
+    if (item.session === this.#session) {
+      if (reader.loop) {
+        this.#release(reader.loop); // it may have had several requests pending
+        reader.loop.held = { session: item.session, id: item.id };
+        native.holdPush(this.#handle, item.id, 1);
+      }
+      native.setCurrentPush(this.#handle, item.id);
+    }
     reader.resolve({ value: item, done: false });
   }
 

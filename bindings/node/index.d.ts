@@ -85,9 +85,10 @@ export class Client {
   /** Runs a read. Unless `stale`, it sees every command that completed before it began. */
   query(service: string, query: Bytes, options?: QueryOptions): Promise<Reply>;
   /**
-   * Iterates over the pushes in order. Each goes to one reader, and is acknowledged when the next
-   * is requested. It ends at close or when `signal` aborts. It throws once for each lost session,
-   * and reading may continue afterwards.
+   * Iterates over the pushes in order. Each goes to one reader, and is acknowledged when that
+   * reader requests the next. Each `for await` loop is a reader, and all direct calls of next()
+   * together are one. It ends at close or when `signal` aborts. It throws once for each lost
+   * session, and reading may continue afterwards.
    */
   requests(options?: { signal?: AbortSignal }): AsyncIterableIterator<Request>;
   /**

@@ -191,8 +191,15 @@ class Kv {
   }
 
   /** The changes of all this client's watches. It consumes the client's requests(). */
-  async* changes(options) {
-    for await (const request of this.client.requests(options)) {
+  changes(options) {
+    // Direct calls of next() must not start a loop over the requests, which would hold a push.
+    const requests = this.client.requests(options);
+    const direct = this.#changesOf({ [Symbol.asyncIterator]: () => requests });
+    return Object.assign(direct, { [Symbol.asyncIterator]: () => this.#changesOf(requests) });
+  }
+
+  async* #changesOf(requests) {
+    for await (const request of requests) {
       const change = readChange(request);
       if (change !== undefined) yield { ...change, request };
     }

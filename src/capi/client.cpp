@@ -356,6 +356,15 @@ raftcs_status_t raftcs_client_set_current_push(raftcs_client_t* client, uint64_t
   });
 }
 
+raftcs_status_t raftcs_client_hold_push(raftcs_client_t* client, uint64_t id, int32_t is_held) {
+  return guard([&]() -> raftcs_status_t {
+    if (auto bad = check_handle(client)) return bad;
+    const raftcs::PushId push(id);
+    is_held != 0 ? client->core->hold_push(push) : client->core->release_push(push);
+    return RAFTCS_OK;
+  });
+}
+
 raftcs_status_t raftcs_client_admin(raftcs_client_t* client, const char* endpoint, uint64_t tag,
                                     const char* verb, const char* args_json,
                                     const raftcs_call_options_t* options, uint64_t* out_op_id) {

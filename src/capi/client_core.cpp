@@ -5,6 +5,7 @@
 #include <array>
 #include <chrono>
 #include <new>
+#include <thread>
 #include <utility>
 
 #include "base/single_line.hpp"
@@ -44,6 +45,10 @@ bool ends_operation(int32_t kind) {
          kind == RAFTCS_EVENT_ADMIN_REPLY;
 }
 
+client::PushPosition position_of(const raftcs_event& push) {
+  return {push.life, PushId(push.op_id)};
+}
+
 }  // namespace
 
 // ---- Account ----------------------------------------------------------------------------
@@ -80,10 +85,7 @@ void Account::taken(const raftcs_event* const* events, size_t count) {
 }
 
 void Account::push_taken(const raftcs_event& event) {
-  advance_pushes([&] {
-    pushes_.dequeue({event.life, PushId(event.op_id)});
-    if (queue_flags_ == 0) pushes_.give_dequeued();
-  });
+  advance_pushes([&] { pushes_.dequeue(position_of(event), event.data.size()); });
 }
 
 void Account::given(const raftcs_event* const* events, size_t count) {
@@ -95,20 +97,48 @@ void Account::given(const raftcs_event* const* events, size_t count) {
     if (runtime) runtime->taken(replies.data(), known);
     known = 0;
   };
-  const raftcs_event* push = nullptr;  // the last one
   for (const raftcs_event* const* e = events; e != events + count; ++e) {
-    if ((*e)->kind == RAFTCS_EVENT_SERVER_REQUEST) push = *e;
+    if ((*e)->kind == RAFTCS_EVENT_SERVER_REQUEST) push_given(**e);
     if ((*e)->request == 0) continue;
     replies[known++] = {session_, (*e)->life, (*e)->request};
     if (known == replies.size()) tell();
   }
   if (known > 0) tell();
-  if (push != nullptr && (queue_flags_ & RAFTCS_QUEUE_BUFFERS_PUSHES) == 0)
-    advance_pushes([&] { pushes_.give({push->life, PushId(push->op_id)}); });
 }
 
-void Account::asked() {
-  advance_pushes([&] { pushes_.ask(); });
+void Account::push_given(const raftcs_event& push) {
+  if ((queue_flags_ & RAFTCS_QUEUE_BUFFERS_PUSHES) != 0) return;
+  advance_pushes([&] {
+    pushes_.give_to(position_of(push), std::this_thread::get_id());
+    if (queue_flags_ != 0) pushes_.finish_before(position_of(push));
+  });
+}
+
+void Account::hold(const raftcs_event& push) {
+  const std::lock_guard hold(lock_);
+  pushes_.hold(position_of(push));
+}
+
+void Account::release_push(const raftcs_event& push) {
+  advance_pushes([&] { pushes_.release(position_of(push)); });
+}
+
+bool Account::asked() {
+  bool awaits_request = false;
+  advance_pushes([&] {
+    pushes_.ask(std::this_thread::get_id());
+    awaits_request = pushes_.awaits_request();
+  });
+  return awaits_request;
+}
+
+void Account::hold_push(PushId id) {
+  const std::lock_guard hold(lock_);
+  pushes_.hold(pushes_.at_most(id));
+}
+
+void Account::release_push(PushId id) {
+  advance_pushes([&] { pushes_.release(pushes_.at_most(id)); });
 }
 
 void Account::set_current_push(PushId id) {
@@ -125,8 +155,9 @@ client::PushPosition Account::exported_push() {
 }
 
 void Account::ack(client::Runtime& runtime, PushId up_to) {
-  std::lock_guard hold(lock_);
+  std::unique_lock hold(lock_);
   const client::PushPosition push = pushes_.at_most(up_to);
+  hold.unlock();
   if (push.life != 0) runtime.ack(session_, push.life, push.id);
 }
 

@@ -48,14 +48,19 @@ class Account final : public Origin {
   }
   void taken(const raftcs_event* const* events, size_t count) override;
   void given(const raftcs_event* const* events, size_t count) override;
-  void asked() override;
+  void hold(const raftcs_event& push) override;
+  void release_push(const raftcs_event& push) override;
+  bool asked() override;
   void ack(client::Runtime& runtime, PushId up_to);
   void set_current_push(PushId id);
+  void hold_push(PushId id);
+  void release_push(PushId id);
   void close();
   client::PushPosition exported_push();
 
  private:
   void push_taken(const raftcs_event& event);
+  void push_given(const raftcs_event& push);
   template <class F>
   void advance_pushes(F&& step);
 
@@ -106,6 +111,8 @@ class ClientCore final : public client::Receiver, private DeclaredCalls::Sender 
   void wait_for_detached(Mono deadline);
   raftcs_status_t ack(client::Runtime& runtime, uint64_t id);
   void set_current_push(PushId id) { account_->set_current_push(id); }
+  void hold_push(PushId id) { account_->hold_push(id); }
+  void release_push(PushId id) { account_->release_push(id); }
   raftcs_status_t wait_connected(client::Runtime& runtime, int64_t timeout_ms);
   void close(client::Runtime& runtime, bool keep);
   void wait_closed();

@@ -112,7 +112,11 @@ void raftcs_event_destroy_batch(raftcs_event_t* const* events, size_t count) {
     size_t end = i + 1;
     while (end < count && is_handle(events[end])) ++end;
     if (events[i]->pid == raftcs::sys::process_id())  // as above
-      raftcs::capi::guard_void([&] { raftcs::capi::tell_given(events + i, end - i); });
+      raftcs::capi::guard_void([&] {
+        for (size_t k = i; k < end; ++k)
+          if (const auto holder = std::move(events[k]->holder)) holder->release_push(*events[k]);
+        raftcs::capi::tell_given(events + i, end - i);
+      });
     for (; i < end; ++i)
       if (is_handle(events[i])) delete events[i];  // it may be there twice
   }

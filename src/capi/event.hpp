@@ -23,8 +23,13 @@ class Origin {
   virtual void taken(const raftcs_event* const* events, size_t count) = 0;
   // The program has them: when they are taken, or destroyed (Queue).
   virtual void given(const raftcs_event* const*, size_t) {}
-  // The queue is asked for more, after a push of this origin was taken from it.
-  virtual void asked() {}
+  // Under the queue's lock, before a push leaves it. It throws if memory is short.
+  virtual void hold(const raftcs_event&) {}
+  // The held push is about to be destroyed.
+  virtual void release_push(const raftcs_event&) {}
+  // This thread asks the queue for more, after a push of this origin was taken from it. Returns
+  // true if the origin must also hear of the next request.
+  virtual bool asked() { return false; }
 
  private:
   friend class Queue;  // which lists the origins that await asked(), without allocating
@@ -52,6 +57,7 @@ struct raftcs_event : raftcs::capi::Handle<0x746e657665736372> {  // "rcsevent"
   raftcs::Bytes data;
   std::string text;
   std::shared_ptr<raftcs::capi::Origin> origin;
+  std::shared_ptr<raftcs::capi::Origin> holder;  // a taken push: who must hear of its destruction
   raftcs_event* next = nullptr;  // of its list
 };
 
@@ -79,7 +85,8 @@ class EventList {
     end_ = std::exchange(other->end_, &other->first_);
     size_ += std::exchange(other->size_, 0);
   }
-  // Requires: not empty.
+  // These two require that the list is not empty.
+  raftcs_event& first() { return *first_; }
   std::unique_ptr<raftcs_event> take_first() {
     std::unique_ptr<raftcs_event> event(first_);
     first_ = std::exchange(event->next, nullptr);

@@ -12,6 +12,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <new>
 
 #include "capi/guard.hpp"
 #include "sys/clock.hpp"
@@ -67,16 +68,18 @@ void Queue::pushed(std::unique_lock<std::mutex>& hold, bool was_empty, size_t co
 }
 
 size_t Queue::take(int64_t timeout_ms, raftcs_event** out, size_t cap) {
+  tell_asked();
   std::unique_lock hold(lock_);
-  tell_asked(hold);
   if (timeout_ms != 0 && !wait(hold, timeout_ms)) return 0;
   // A lost session ends a batch. What is acknowledged is of the session whose request was taken
   // last (Account::ack), and whoever has not looked at the loss yet means the old one.
   size_t count = 0;
   for (bool lost = false; count < cap && !events_.empty() && !lost; ++count) {
+    if (!hold_if_push(&events_.first())) break;
     out[count] = events_.take_first().release();
     lost = out[count]->kind == RAFTCS_EVENT_SESSION_LOST;
   }
+  if (count == 0 && !events_.empty()) throw std::bad_alloc();
   if (count > 0) {
     if (events_.empty()) {
       reset_readable();
@@ -91,24 +94,40 @@ size_t Queue::take(int64_t timeout_ms, raftcs_event** out, size_t cap) {
   return count;
 }
 
+// This runs under the lock, so no other thread can finish a later push first. Returns false if
+// memory is short.
+bool Queue::hold_if_push(raftcs_event* event) const {
+  if (event->kind != RAFTCS_EVENT_SERVER_REQUEST || !event->origin) return true;
+  if ((flags_ & RAFTCS_QUEUE_BUFFERS_PUSHES) != 0) return true;
+  try {
+    event->origin->hold(*event);
+  } catch (const std::bad_alloc&) {
+    return false;
+  }
+  event->holder = event->origin;
+  return true;
+}
+
 void Queue::list_push_origins(raftcs_event* const* events, size_t count) {
   for (size_t i = 0; i < count; ++i) {
     const std::shared_ptr<Origin>& origin = events[i]->origin;
     if (events[i]->kind != RAFTCS_EVENT_SERVER_REQUEST || !origin) continue;
-    const std::lock_guard hold(lock_);
+    const std::lock_guard hold(origins_lock_);
     if (!std::exchange(origin->is_listed_, true))
       origin->next_listed_ = std::exchange(push_origins_, origin);
   }
 }
 
-void Queue::tell_asked(std::unique_lock<std::mutex>& hold) {
-  while (push_origins_) {
-    const std::shared_ptr<Origin> origin = std::move(push_origins_);
-    push_origins_ = std::move(origin->next_listed_);
-    origin->is_listed_ = false;
-    hold.unlock();
-    origin->asked();
-    hold.lock();
+void Queue::tell_asked() {
+  const std::lock_guard hold(origins_lock_);
+  for (std::shared_ptr<Origin>* link = &push_origins_; *link;) {
+    const std::shared_ptr<Origin> origin = *link;
+    origin->is_listed_ = origin->asked();
+    if (origin->is_listed_) {
+      link = &origin->next_listed_;
+    } else {
+      *link = std::move(origin->next_listed_);
+    }
   }
 }
 

@@ -50,7 +50,8 @@ class Queue {
   void pushed(std::unique_lock<std::mutex>& hold, bool was_empty, size_t count);
   bool wait(std::unique_lock<std::mutex>& hold, int64_t timeout_ms);
   void list_push_origins(raftcs_event* const* events, size_t count);
-  void tell_asked(std::unique_lock<std::mutex>& hold);
+  bool hold_if_push(raftcs_event* event) const;
+  void tell_asked();
   void set_readable();
   void reset_readable();
 
@@ -58,7 +59,8 @@ class Queue {
   std::mutex lock_;
   std::condition_variable changed_;
   EventList events_;
-  std::shared_ptr<Origin> push_origins_;  // those whose pushes were taken since the last take began
+  std::mutex origins_lock_;
+  std::shared_ptr<Origin> push_origins_;  // those with pushes that are taken and unfinished
   size_t waiting_ = 0;
   size_t interrupts_ = 0;  // not yet seen by a waiter
   int event_fd_ = -1;

@@ -1,5 +1,7 @@
 /* When a client acknowledges the pushes that its program takes from a queue. */
 #include "own_server.h"
+/* The header above chooses the POSIX level, so it comes first. */
+#include <pthread.h>
 
 static const char kWatch[] = "\x93\xa5watch\xa1k\xc2";
 static const char kChange[] = "\x93\xa4incr\xa1k\x01";
@@ -118,10 +120,50 @@ static void a_binding_reports_how_far_the_program_has_read(void** state) {
   drain(queue);
   OK(raftcs_client_set_current_push(client, 1));
   assert_int_equal(acked(client), 0);
+  OK(raftcs_client_hold_push(client, 2, 1));
   OK(raftcs_client_set_current_push(client, 2));
+  OK(raftcs_client_set_current_push(client, 3));
+  OK(raftcs_client_set_current_push(client, 0));
+  assert_int_equal(acked(client), 1);
+  OK(raftcs_client_hold_push(client, 2, 0));
   assert_int_equal(acked(client), 1);
   OK(raftcs_client_set_current_push(client, 0));
-  assert_int_equal(acked(client), 2);
+  assert_int_equal(acked(client), 3);
+  end(client, queue);
+}
+
+static void* drain_twice(void* queue) {
+  drain(queue);
+  drain(queue);
+  return NULL;
+}
+
+static void read_on_another_thread(raftcs_queue_t* queue) {
+  pthread_t thread;
+  assert_int_equal(pthread_create(&thread, NULL, drain_twice, queue), 0);
+  assert_int_equal(pthread_join(thread, NULL), 0);
+}
+
+static void a_push_waits_for_the_thread_that_has_it(void** state) {
+  (void)state;
+  raftcs_queue_t* queue = NULL;
+  raftcs_client_t* client = with_pushes(0, &queue);
+  raftcs_event_t* first = next_of(queue, RAFTCS_EVENT_SERVER_REQUEST);
+  read_on_another_thread(queue);
+  assert_int_equal(acked(client), 0);
+  drain(queue);
+  assert_int_equal(acked(client), 3);
+  raftcs_event_destroy(first);
+  end(client, queue);
+}
+
+static void a_reader_may_move_to_another_thread(void** state) {
+  (void)state;
+  raftcs_queue_t* queue = NULL;
+  raftcs_client_t* client = with_pushes(0, &queue);
+  raftcs_event_destroy(next_of(queue, RAFTCS_EVENT_SERVER_REQUEST));
+  read_on_another_thread(queue);
+  assert_int_equal(acked(client), 3);
   end(client, queue);
 }
 
@@ -146,6 +188,8 @@ int main(void) {
       cmocka_unit_test(giving_a_push_acknowledges_the_previous_one),
       cmocka_unit_test(a_push_that_was_passed_on_waits_for_its_thread),
       cmocka_unit_test(a_binding_reports_how_far_the_program_has_read),
+      cmocka_unit_test(a_push_waits_for_the_thread_that_has_it),
+      cmocka_unit_test(a_reader_may_move_to_another_thread),
       cmocka_unit_test(a_close_acknowledges_nothing),
   };
   return cmocka_run_group_tests(tests, start, stop);

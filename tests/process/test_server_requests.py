@@ -5,6 +5,7 @@ import os
 import signal
 import time
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 from rig import suite
 from rig.suite import kv, wait_for
@@ -25,6 +26,42 @@ def numbered(first, values):
 
 
 class ServerRequests(suite.Suite):
+    def test_a_push_is_acknowledged_only_when_its_own_reader_returns(self):
+        client = self.connected()
+        store = kv.Kv(client)
+        store.watch('readers')
+        for value in '123':
+            store.put('readers', value)
+        wait_for(lambda: client.info().server_requests == 3, 'the pushes')
+
+        def acked():
+            for _ in range(2):  # an acknowledgement joins the next log entry
+                store.put('readers-other', 'x')
+            return [session['acked_push'] for session in client.admin('sessions')
+                    if session['last_push'] == 3]
+
+        slow = client.server_requests(0.1)
+        self.assertEqual(next(slow).id, 1)
+        with ThreadPoolExecutor(1) as other:
+            self.assertEqual(other.submit(take, client, 3, 0.1).result(), numbered(2, '23'))
+            self.assertEqual(acked(), [0])
+            self.assertIsNone(other.submit(next, slow, None).result())  # it may change its thread
+        self.assertEqual(acked(), [3])
+
+    def test_delivery_continues_when_a_reader_leaves_with_the_window_full(self):
+        client = self.connected()
+        store = kv.Kv(client)
+        store.watch('leaves')
+        for _ in range(20):  # 16 fill the window
+            store.put('leaves', b'x' * (512 << 10))
+        leaving = client.server_requests(suite.WAIT_S)
+        next(leaving)
+        with ThreadPoolExecutor(1) as other:
+            rest = other.submit(take, client, 19)
+            wait_for(lambda: client.info().server_requests == 16, 'a full window')
+            leaving.close()
+            self.assertEqual([number for number, _ in rest.result()], list(range(2, 21)))
+
     def test_SRQ04_order_and_numbers_hold_when_leaders_are_killed(self):
         watcher, writer = self.connected(), kv.Kv(self.connected())
         kv.Kv(watcher).watch('SRQ-04')

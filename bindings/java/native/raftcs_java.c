@@ -43,6 +43,7 @@
   X(raftcs_client_cancel)           \
   X(raftcs_client_ack)              \
   X(raftcs_client_set_current_push) \
+  X(raftcs_client_hold_push)        \
   X(raftcs_client_info)             \
   X(raftcs_client_export_session)   \
   X(raftcs_client_close)            \
@@ -349,6 +350,10 @@ NATIVE(jlong, admin, jlong client, jbyteArray endpoint, jlong tag, jbyteArray ve
 
 NATIVE(jint, cancel, jlong client, jlong id) {
   return api.raftcs_client_cancel(POINTER(raftcs_client_t, client), (uint64_t)id);
+}
+
+NATIVE(jint, holdPush, jlong client, jlong id, jboolean is_held) {
+  return api.raftcs_client_hold_push(POINTER(raftcs_client_t, client), (uint64_t)id, is_held);
 }
 
 NATIVE(jint, setCurrentPush, jlong client, jlong id) {

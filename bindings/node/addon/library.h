@@ -126,9 +126,10 @@
   X(raftcs_harness_set_time)         \
   X(raftcs_harness_set_call_options)
 
-// Release 0.9 lacks the first, and still runs services.
+// Release 0.9 lacks the first two, and still runs services.
 #define OPTIONAL_FUNCTIONS(X)       \
   X(raftcs_client_set_current_push) \
+  X(raftcs_client_hold_push)        \
   SQL_FUNCTIONS(X)                  \
   RECIPE_FUNCTIONS(X) SERVER_FUNCTIONS(X) TABLE_FUNCTIONS(X) NEWER_FUNCTIONS(X) WORKER_FUNCTIONS(X)
 

@@ -55,6 +55,12 @@ static napi_value set_current_push(napi_env env, napi_value* in) {
   return number(env, api.raftcs_client_set_current_push(self->client, id));
 }
 
+static napi_value hold_push(napi_env env, napi_value* in) {
+  client_t* self = external_of(env, in[0]);
+  const uint64_t id = (uint64_t)double_of(env, in[1]);
+  return number(env, api.raftcs_client_hold_push(self->client, id, (int32_t)double_of(env, in[2])));
+}
+
 static napi_value ack(napi_env env, napi_value* in) {
   client_t* self = external_of(env, in[0]);
   return number(env, api.raftcs_client_ack(self->client, (uint64_t)double_of(env, in[1])));
@@ -142,5 +148,6 @@ const export_t operations_exports[] = {
     {.name = "copyTaken", .run = copy_taken},
     {.name = "given", .run = given},
     {.name = "setCurrentPush", .run = set_current_push},
+    {.name = "holdPush", .run = hold_push},
     {.name = NULL},
 };

@@ -219,6 +219,8 @@ class BaseClient:
         self._finalizer.atexit = False
         self._tags = itertools.count(1)
         self._waiting_watches: Set[int] = set()  # their tags
+        # By iterator: its thread or task, the session and the id.
+        self._held_pushes: Dict[object, tuple[int, Optional[int], int]] = {}
         self._lost, self._sessions_lost = None, 0
         self._trouble, self._searching_since = "", math.inf
         self._open(session, open)
@@ -301,13 +303,24 @@ class BaseClient:
             raise OverflowError("request_id needs more than 64 bits")
         errors.check(api.raftcs_client_ack(self._handle(), request_id))
 
-    def _given(self, request: ServerRequest, session: int) -> None:
-        """The program has this push now. The ids restart in each session."""
+    def _given(self, request: ServerRequest, session: int, reader: object, runner: int) -> None:
+        """The iterator `reader` holds this push now, for the thread or task `runner`. The ids
+        restart in each session."""
         if session == self._sessions_lost and self._life.handle:
+            self._held_pushes[reader] = (runner, session, request.id)
+            api.raftcs_client_hold_push(self._life.handle, request.id, 1)
             api.raftcs_client_set_current_push(self._life.handle, request.id)
 
-    def _asks_for_push(self) -> None:
-        """The program has finished its previous push, which the library may now acknowledge."""
+    def _release_push(self, reader: object) -> None:
+        _, session, push_id = self._held_pushes.pop(reader, (0, None, 0))
+        if session == self._sessions_lost and self._life.handle:
+            api.raftcs_client_hold_push(self._life.handle, push_id, 0)
+
+    def _asks_for_push(self, reader: object, runner: int) -> None:
+        """The iterator has finished its previous push, and so has the thread or task."""
+        for holder, (holders_runner, _, _) in self._held_pushes.copy().items():
+            if holder is reader or holders_runner == runner:
+                self._release_push(holder)
         if self._life.handle:
             api.raftcs_client_set_current_push(self._life.handle, 0)
 

@@ -393,6 +393,8 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
         (c_int32, (c_void_p, c_uint64,)),
     "raftcs_client_set_current_push":
         (c_int32, (c_void_p, c_uint64,)),
+    "raftcs_client_hold_push":
+        (c_int32, (c_void_p, c_uint64, c_int32,)),
     "raftcs_client_admin":
         (c_int32, (c_void_p, c_char_p, c_uint64, c_char_p, c_char_p, POINTER(CallOptions), POINTER(c_uint64),)),
     "raftcs_client_admin_wait":
@@ -560,6 +562,7 @@ class Api:
     raftcs_client_query_wait: Callable[..., int]
     raftcs_client_ack: Callable[..., int]
     raftcs_client_set_current_push: Callable[..., int]
+    raftcs_client_hold_push: Callable[..., int]
     raftcs_client_admin: Callable[..., int]
     raftcs_client_admin_wait: Callable[..., int]
     raftcs_client_info: Callable[..., int]

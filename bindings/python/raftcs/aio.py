@@ -315,8 +315,10 @@ class AsyncClient(BaseClient, AsyncServices):
         session is lost, also where a new one follows by itself: what the server asks in that
         comes after the error."""
         self._adopt()
+        reader = object()
         while True:
-            self._asks_for_push()
+            task = id(asyncio.current_task())
+            self._asks_for_push(reader, task)
             if self._lost is not None:  # what ends the loss may be in the queue, or yet to come
                 self._drain()
                 await asyncio.sleep(0)
@@ -329,8 +331,11 @@ class AsyncClient(BaseClient, AsyncServices):
             except errors.RaftcsError as error:
                 self._lost_told = self._lost_told or error is self._lost
                 raise
-            self._given(request, session)
-            yield request
+            self._given(request, session, reader, task)
+            try:
+                yield request
+            finally:
+                self._release_push(reader)
 
     async def state_events(self) -> AsyncIterator[StateEvent]:
         """Changes of state, session and topology from the first step of the iteration on; ends at

@@ -9,6 +9,7 @@ one event, at the latest when its deadline passes.
 from __future__ import annotations
 
 import math
+import threading
 import time
 from collections import deque
 from ctypes import byref, c_void_p
@@ -279,23 +280,29 @@ class Client(BaseClient, BlockingServices):
         none, or at close; raises when the session is lost, also where a new one follows by
         itself: what the server asks in that comes after the error."""
         self._adopt()
-        while True:
-            self._asks_for_push()
-            if self._lost is not None:  # what ends the loss may be in the queue
-                self._mail.wait(lambda: self._life.closed, 0)
-            request = self._mail.wait(self._next_request, timeout)
-            if isinstance(request, errors.RaftcsError):
-                raise request.with_traceback(None)
-            if not isinstance(request, ServerRequest):
-                return
-            yield request
+        reader = object()
+        try:
+            while True:
+                thread = threading.get_ident()
+                self._asks_for_push(reader, thread)
+                if self._lost is not None:  # what ends the loss may be in the queue
+                    self._mail.wait(lambda: self._life.closed, 0)
+                request = self._mail.wait(lambda: self._next_request(reader, thread), timeout)
+                if isinstance(request, errors.RaftcsError):
+                    raise request.with_traceback(None)
+                if not isinstance(request, ServerRequest):
+                    return
+                yield request
+        finally:
+            self._release_push(reader)
 
-    def _next_request(self) -> Union[ServerRequest, errors.RaftcsError, bool]:
+    def _next_request(self, reader: object,
+                      thread: int) -> Union[ServerRequest, errors.RaftcsError, bool]:
         """Takes it, with the mailbox's lock held; else whether there will be none."""
         if self._requests:
             session, request = self._requests.popleft()
             if isinstance(request, ServerRequest):
-                self._given(request, session)
+                self._given(request, session, reader, thread)
             return request
         if self._lost is not None:
             self._lost_told = True

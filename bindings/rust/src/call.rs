@@ -101,7 +101,12 @@ pub fn block_on<F: Future>(future: F) -> F::Output {
 
 /// Returns None and drops the future if it has not completed by `end`.
 pub(crate) fn block_until<F: Future>(end: Option<Instant>, future: F) -> Option<F::Output> {
-    let waker = Waker::from(Arc::new(Parked(thread::current())));
+    // A thread keeps its waker, because a reader of pushes is recognized by it.
+    fn new_waker() -> Waker {
+        Waker::from(Arc::new(Parked(thread::current())))
+    }
+    thread_local!(static WAKER: Waker = new_waker());
+    let waker = WAKER.try_with(Waker::clone).unwrap_or_else(|_| new_waker());
     let mut context = Context::from_waker(&waker);
     let mut future = Box::pin(future);
     loop {

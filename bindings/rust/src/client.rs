@@ -378,9 +378,10 @@ impl Client {
         self.shared().close(1);
     }
 
-    /// Acknowledges the previous push and returns the next, or None when the client is closed. Each
-    /// push goes to one reader, in order. Each lost session causes one error; later pushes belong
-    /// to the next session.
+    /// Returns the next push, or None when the client is closed. Each push goes to one reader, in
+    /// order. It is acknowledged when its task asks again, or when any task asks after the
+    /// [`Request`] was dropped. Each lost session causes one error; later pushes belong to the next
+    /// session.
     pub async fn next_request(&self) -> Result<Option<Request>> {
         Next(self.shared().clone()).await
     }
@@ -405,6 +406,6 @@ impl Future for Next {
     type Output = Result<Option<Request>>;
 
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
-        self.0.inbox.poll(self.0.client, context)
+        self.0.inbox.poll(&self.0, context)
     }
 }

@@ -4,6 +4,7 @@
 use crate::kv_code::{COMPARE_FAILED, NOT_FOUND};
 use crate::kv_commands::{self as commands, Command, SENTENCES};
 use crate::msgpack::{unpack, Value};
+use crate::requests::Latest;
 use crate::{Call, Client, Error, Reply, Request, Result};
 use std::time::Duration;
 
@@ -15,6 +16,7 @@ const PAGE: usize = 10_000;
 pub struct Kv {
     pub(crate) client: Client,
     pub(crate) service: String,
+    latest: Latest,
 }
 
 /// A key with its value.
@@ -121,7 +123,7 @@ impl Kv {
 
     /// The service under another name.
     pub fn named(client: &Client, service: &str) -> Kv {
-        Kv { client: client.clone(), service: service.to_owned() }
+        Kv { client: client.clone(), service: service.to_owned(), latest: Latest::default() }
     }
 
     fn start<T>(&self, is_query: bool, command: Command, read: fn(Reply) -> Result<T>) -> Call<T> {
@@ -325,10 +327,13 @@ impl Kv {
     }
 
     /// Returns the next change of this client's watches, or None when the client is closed. It
-    /// consumes [`next_request`](Client::next_request), so use only one of the two.
+    /// consumes [`next_request`](Client::next_request), so use only one of the two. Give each
+    /// concurrent reader its own clone of this `Kv`.
     pub async fn next_change(&self) -> Result<Option<Change>> {
+        self.latest.set(None);
         while let Some(request) = self.client.next_request().await? {
             if let Some(change) = Change::of(&request) {
+                self.latest.set(Some(request));
                 return Ok(Some(change));
             }
         }

@@ -3,10 +3,11 @@
 //! The library learns which push the application has and when it asks for the next, and then
 //! acknowledges. Push ids restart in each session, so an id of an older session is not passed on.
 
+use crate::shared::Shared;
 use crate::{sys, Reply, Result};
 use std::collections::VecDeque;
 use std::os::raw::c_void;
-use std::sync::Mutex;
+use std::sync::{Arc, Mutex, Weak};
 use std::task::{Context, Poll, Waker};
 
 /// A push from a service to this client.
@@ -15,12 +16,53 @@ pub struct Request {
     pub id: u64,
     pub data: Vec<u8>,
     session: u64,
+    hold: Option<Arc<Hold>>,
+}
+
+/// Keeps a push unacknowledged until it is dropped, or until the task that took it asks again.
+#[derive(Debug)]
+struct Hold {
+    shared: Weak<Shared>,
+    id: u64,
+    session: u64,
+}
+
+impl Drop for Hold {
+    fn drop(&mut self) {
+        if let Some(shared) = self.shared.upgrade() {
+            let is_this = |held: &Held| held.session == self.session && held.id == self.id;
+            shared.inbox.release(shared.client, is_this);
+        }
+    }
+}
+
+struct Held {
+    task: Waker,
+    id: u64,
+    session: u64,
+}
+
+/// Holds a reader's latest push if the reader gets only its decoded form. A clone is a new reader.
+#[derive(Default)]
+pub(crate) struct Latest(Mutex<Option<Request>>);
+
+impl Latest {
+    pub fn set(&self, request: Option<Request>) {
+        let previous = std::mem::replace(&mut *self.0.lock().unwrap(), request);
+        drop(previous); // after the lock
+    }
+}
+
+impl Clone for Latest {
+    fn clone(&self) -> Latest {
+        Latest::default()
+    }
 }
 
 impl Request {
     /// A push that no session has delivered, and that needs no acknowledgement.
     pub(crate) fn local(data: Vec<u8>) -> Request {
-        Request { id: 0, data, session: u64::MAX }
+        Request { id: 0, data, session: u64::MAX, hold: None }
     }
 }
 
@@ -28,6 +70,7 @@ impl Request {
 struct Content {
     items: VecDeque<Result<Request>>,
     readers: Vec<Waker>,
+    held: Vec<Held>,
     session: u64, // the number of lost sessions
     is_closed: bool,
 }
@@ -41,7 +84,7 @@ impl Inbox {
     pub fn put(&self, id: u64, data: Vec<u8>) {
         self.change(|content| {
             let session = content.session;
-            content.items.push_back(Ok(Request { id, data, session }));
+            content.items.push_back(Ok(Request { id, data, session, hold: None }));
         });
     }
 
@@ -76,19 +119,34 @@ impl Inbox {
         }
     }
 
-    pub fn poll(&self, client: *mut c_void, context: &Context) -> Poll<Result<Option<Request>>> {
+    fn release(&self, client: *mut c_void, matches: impl Fn(&Held) -> bool) {
+        let mut content = self.content.lock().unwrap();
+        let held = content.held.iter().position(matches).map(|at| content.held.swap_remove(at));
+        if let Some(held) = held.as_ref().filter(|held| held.session == content.session) {
+            unsafe { sys::raftcs_client_hold_push(client, held.id, 0) };
+        }
+        drop(content); // before the waker's code runs
+    }
+
+    pub fn poll(&self, shared: &Arc<Shared>, context: &Context) -> Poll<Result<Option<Request>>> {
+        let client = shared.client;
+        let task = context.waker().clone(); // an original may compare unequal to its clones
+        self.release(client, |held| held.task.will_wake(&task));
         let mut content = self.content.lock().unwrap();
         unsafe { sys::raftcs_client_set_current_push(client, 0) };
         if content.is_closed {
             return Poll::Ready(Ok(None));
         }
         match content.items.pop_front() {
-            Some(item) => {
-                if let Some(request) = item.as_ref().ok().filter(|r| r.session == content.session) {
-                    unsafe { sys::raftcs_client_set_current_push(client, request.id) };
-                }
-                Poll::Ready(item.map(Some))
+            Some(Ok(mut request)) if request.session == content.session => {
+                let Request { id, session, .. } = request;
+                unsafe { sys::raftcs_client_hold_push(client, id, 1) };
+                unsafe { sys::raftcs_client_set_current_push(client, id) };
+                content.held.push(Held { task, id, session });
+                request.hold = Some(Arc::new(Hold { shared: Arc::downgrade(shared), id, session }));
+                Poll::Ready(Ok(Some(request)))
             }
+            Some(item) => Poll::Ready(item.map(Some)),
             None => {
                 let waker = context.waker();
                 if !content.readers.iter().any(|reader| reader.will_wake(waker)) {

@@ -20,6 +20,21 @@ fn a_call_that_is_dropped_is_cancelled() {
 }
 
 #[test]
+fn a_push_waits_for_the_task_that_has_it() {
+    let client = open(10);
+    text(&client, "push 5");
+    let next = || block_on(client.next_request()).unwrap().unwrap();
+    let next_elsewhere = || std::thread::scope(|scope| scope.spawn(|| next().id).join().unwrap());
+    let first = next();
+    assert_eq!((first.id, next_elsewhere(), next_elsewhere()), (1, 2, 3));
+    assert_eq!(text(&client, "acked"), "0");
+    assert_eq!(next().id, 4); // `first` is still alive
+    assert_eq!(text(&client, "acked"), "3");
+    assert_eq!(next_elsewhere(), 5);
+    assert_eq!(text(&client, "acked"), "4");
+}
+
+#[test]
 fn calls_that_wait_for_room_end_at_close() {
     let client = open(1);
     let held = client.submit("any", b"hold");

@@ -65,6 +65,20 @@ test('calls wait for room, in order, and can be given up meanwhile', () =>
     }
   }));
 
+test('a push waits for the loop that has it', () =>
+  withClient({}, async (client) => {
+    const acked = async () => String((await client.submit('any', 'acked')).data);
+    await client.submit('any', 'push 5');
+    for await (const slow of client.requests()) {
+      if (slow.id === 4) break;
+      for await (const fast of client.requests()) if (fast.id === 3) break;
+      assert.strictEqual(await acked(), '0');
+    }
+    assert.strictEqual(await acked(), '3');
+    await client.requests().next();
+    assert.strictEqual(await acked(), '4');
+  }));
+
 test('an iteration ends at break, by a signal and by close, and loses nothing', () =>
   withClient({}, async (client) => {
     await client.submit('any', 'push 3');

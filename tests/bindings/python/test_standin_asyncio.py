@@ -170,6 +170,21 @@ class Asyncio(unittest.IsolatedAsyncioTestCase):
         self.assertEqual(requests, list(range(1, 301)))
         self.assertEqual(states[-1], raftcs.DISCONNECTED)
 
+    async def test_a_push_waits_for_the_task_that_has_it(self):
+        async with raftcs.AsyncClient(CONFIG) as c:
+            await c.submit("s", b"push 4")
+            slow, fast = c.server_requests(), c.server_requests()
+
+            async def read(requests):
+                return (await requests.__anext__()).id
+
+            self.assertEqual(await read(slow), 1)
+            for expected in 2, 3:
+                self.assertEqual(await asyncio.ensure_future(read(fast)), expected)
+            self.assertEqual((await c.submit("s", b"acked")).data, b"0")
+            self.assertEqual(await read(slow), 4)
+            self.assertEqual((await c.submit("s", b"acked")).data, b"2")
+
     async def test_a_lost_session_ends_the_requests_with_its_error(self):
         async with raftcs.AsyncClient(CONFIG) as c:
             await c.submit("s", b"push 1")

@@ -25,6 +25,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -115,6 +116,7 @@ struct raftcs_client {
   uint64_t last_push = 0;
   uint64_t acked = 0;
   uint64_t current_push = 0;
+  std::set<uint64_t> held_pushes;
   bool fails_done = false;
   int32_t state = RAFTCS_CLIENT_DISCONNECTED;
   bool closed = false;
@@ -217,6 +219,7 @@ void push_jobs(raftcs_client_t* client) {
 }
 
 void lose(raftcs_client_t* client) {
+  client->held_pushes.clear();
   raftcs_event* event = make(RAFTCS_EVENT_SESSION_LOST, client->tag, 0, "");
   fail(event, RAFTCS_ERR_SESSION_EXPIRED, RAFTCS_OUTCOME_NONE);
   client->mail->push(event);
@@ -472,8 +475,20 @@ raftcs_status_t raftcs_client_ack(raftcs_client_t* client, uint64_t id) {
 raftcs_status_t raftcs_client_set_current_push(raftcs_client_t* client, uint64_t id) {
   if (client == nullptr) return RAFTCS_ERR_BAD_HANDLE;
   std::lock_guard lock(client->mutex);
-  const uint64_t finished = std::exchange(client->current_push, id);
+  if (id != 0) {
+    client->current_push = id;
+    return RAFTCS_OK;
+  }
+  const uint64_t finished = client->held_pushes.empty() ? std::exchange(client->current_push, 0)
+                                                        : *client->held_pushes.begin() - 1;
   if (finished != 0 && client->settings["client.push.ack"] != "manual") client->acked = finished;
+  return RAFTCS_OK;
+}
+raftcs_status_t raftcs_client_hold_push(raftcs_client_t* client, uint64_t id, int32_t is_held) {
+  if (client == nullptr) return RAFTCS_ERR_BAD_HANDLE;
+  std::lock_guard lock(client->mutex);
+  client->held_pushes.erase(id);
+  if (is_held != 0) client->held_pushes.insert(id);
   return RAFTCS_OK;
 }
 raftcs_status_t raftcs_client_info(raftcs_client_t* client, raftcs_client_info_t* out) {

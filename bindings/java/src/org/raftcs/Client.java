@@ -291,6 +291,12 @@ public final class Client implements AutoCloseable {
         return request;
     }
 
+    void holdPush(Request request, boolean isHeld) {
+        if (link.inbox().isOfThisSession(request)) {
+            link.use(handle -> Native.holdPush(handle, request.id(), isHeld));
+        }
+    }
+
     void finishPush() {
         link.use(handle -> Native.setCurrentPush(handle, 0));
     }

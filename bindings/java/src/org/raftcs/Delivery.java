@@ -57,6 +57,10 @@ final class Delivery<T> implements Flow.Subscription {
             return;
         }
         demand.accumulateAndGet(count, (all, more) -> all + more < 0 ? Long.MAX_VALUE : all + more);
+        workHere();
+    }
+
+    private void workHere() {
         if (signals.getAndIncrement() == 0) {
             work(); // runs inline, so that requesting items one by one needs no other thread
         }
@@ -71,6 +75,7 @@ final class Delivery<T> implements Flow.Subscription {
         if (isOver.compareAndSet(false, true)) {
             source.close();
             last.run();
+            workHere();
         }
     }
 
@@ -83,7 +88,12 @@ final class Delivery<T> implements Flow.Subscription {
     private void work() {
         int seen = signals.get();
         while (seen != 0) {
-            deliver();
+            if (!isOver.get()) {
+                deliver();
+            }
+            if (isOver.get()) {
+                source.release();
+            }
             seen = signals.addAndGet(-seen);
         }
     }

@@ -11,6 +11,7 @@ final class Requests<T> implements Source<T> {
     private final Client client;
     private final Function<Request, T> read;
     private Runnable wake;
+    private Request held; // The next subscriber may start while this one still works on it.
 
     private Requests(Client client, Function<Request, T> read) {
         this.client = client;
@@ -33,9 +34,12 @@ final class Requests<T> implements Source<T> {
 
     @Override
     public T poll() {
+        release();
         for (Request push = client.pollPush(); push != null; push = client.pollPush()) {
             T item = read.apply(push);
             if (item != null) {
+                held = push;
+                client.holdPush(push, true);
                 return item;
             }
         }
@@ -49,7 +53,16 @@ final class Requests<T> implements Source<T> {
 
     @Override
     public void onDelivered(T item) {
+        release();
         client.finishPush();
+    }
+
+    @Override
+    public void release() {
+        if (held != null) {
+            client.holdPush(held, false);
+            held = null;
+        }
     }
 
     @Override

@@ -13,6 +13,9 @@ interface Source<T> {
     /** Called after the subscriber has processed the item. */
     void onDelivered(T item);
 
+    /** Called when the subscription has ended and no {@code onNext} is running. */
+    default void release() {}
+
     /** Starts the source, which calls {@code wake} whenever an item may be available. */
     void open(Runnable wake);
 

@@ -110,6 +110,8 @@ public final class Native {
 
     public static native int ack(long client, long id);
 
+    public static native int holdPush(long client, long id, boolean isHeld);
+
     public static native int setCurrentPush(long client, long id);
 
     public static native int take(long queue, long[] rows, byte[][] bytes);

@@ -163,7 +163,7 @@ void Gateway::on(Connection& c, wire::Request&& m, Mono now) {
     Result<Bytes> vouched = take_vouched_user(&m.service);
     if (!vouched) return deny(vouched.status());
     user = std::move(*vouched);
-    if (name != nullptr && node_.cluster_level >= rsm::kLevelKeyMatching)
+    if (name != nullptr && names_user(user) && node_.cluster_level >= rsm::kLevelKeyMatching)
       name->user = rsm::hash64(0, user.data(), user.size());
   }
   if (tables::is_tool_call(m.payload.view())) {

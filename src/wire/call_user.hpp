@@ -14,6 +14,9 @@
 namespace raftcs::wire {
 
 constexpr char kUserMark = '\0';
+// Takes the place of the user in a call that must not reach a table service. It is no valid name,
+// so a server before release 0.10 refuses the call.
+constexpr std::string_view kNoTablesUser = "\177no tables";
 
 inline std::string join_user(std::string_view service, std::string_view user) {
   return std::string(service).append(1, kUserMark).append(user);

@@ -17,7 +17,13 @@ constexpr std::string_view kArgumentNamesMark =
     "argnames";
 constexpr uint32_t kArgumentNamesElements = 2;  // the mark and the array
 
-// The call by position. Returns nullopt for any other payload than a call with names.
+// Takes the place of a digest in a call whose session several users share. Code with a session hook
+// refuses the call. Like the names, the mark does not count for an idempotency key.
+constexpr std::string_view kSharedSessionMark = "\xd8\x02shares_sessions!";
+
+Bytes without_shared_session_mark(const Bytes& payload);
+
+// The call by position. Returns nullopt unless the payload is a call with one of these marks.
 std::optional<Bytes> without_argument_names(const Bytes& payload);
 
 }  // namespace raftcs::wire

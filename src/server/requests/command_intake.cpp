@@ -6,6 +6,7 @@
 #include "base/mutant.hpp"
 #include "plugin/builtin_types.hpp"
 #include "server/sessions/missing_service.hpp"
+#include "server/tables/user_access.hpp"
 #include "tables/admin/tool_calls.hpp"
 #include "tables/deploy/call_fingerprint.hpp"
 #include "wire/command_name.hpp"
@@ -89,7 +90,8 @@ void CommandIntake::submit(Connection& c, Session& s, const wire::Request& m,
           "an idempotency key has 1 to " + std::to_string(wire::kCommandNameBytesMax) + " bytes"};
     RCS_TRY(check_level(node_, rsm::kLevelNames));
   }
-  if (call.has_tables && !call.user.empty()) return node_.access.to_vouch(call.connection.key);
+  if (call.has_tables && !call.user.empty())
+    return authorize_user(node_.access, call.connection.key, call.user);
   if (call.has_tables && !tables::is_tool_call(m.payload.view()))
     return node_.access.to_omit_user(call.connection.key);
   return Status::ok();
@@ -147,7 +149,7 @@ void CommandIntake::submit(Connection& c, Session& s, const wire::Request& m,
   if (call.has_tables && !s.is_followed) s.is_followed = is_subscribing();
   if (node_.access.list() != nullptr && !tables::is_tool_call(call.request.payload.view()))
     sessions_.revocation.admitted(
-        s, *call.service, {.has_written = !is_subscribing(), .has_vouched = !call.user.empty()});
+        s, *call.service, {.has_written = !is_subscribing(), .has_vouched = names_user(call.user)});
 }
 
 // The command may reach the log much later, so it is no sign of life there.

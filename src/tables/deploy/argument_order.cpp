@@ -6,6 +6,7 @@
 #include "rsm/hash.hpp"
 #include "tables/deploy/call_fingerprint.hpp"
 #include "tables/types/arguments.hpp"
+#include "wire/named_call.hpp"
 
 namespace raftcs::tables {
 namespace {
@@ -125,8 +126,9 @@ std::shared_ptr<const rsm::CommandName> key_in_first_order(const store::Tree& ap
   const bool has_fingerprint = command.name->fingerprint.has_value();
   if (!has_fingerprint && (!stored || !compares_payload(*command.name, command.payload)))
     return nullptr;
+  const Bytes payload = wire::without_shared_session_mark(command.payload);
   std::optional<std::string> canonical;
-  if (has_fingerprint && code != nullptr) canonical = canonical_call(*code, command.payload.view());
+  if (has_fingerprint && code != nullptr) canonical = canonical_call(*code, payload.view());
   const auto key = std::make_shared<rsm::CommandName>(*command.name);
   if (!stored) {
     if (!canonical) return nullptr;
@@ -135,7 +137,7 @@ std::shared_ptr<const rsm::CommandName> key_in_first_order(const store::Tree& ap
     return key;
   }
   const ArgumentOrder order = ArgumentOrder::decode(*stored);
-  const std::optional<SentCall> call = split_call(command.payload.view());
+  const std::optional<SentCall> call = split_call(payload.view());
   if (!call) return nullptr;
   const uint64_t sent = comparable_hash(Bytes::adopt(order.restore(*call)));
   key->same = order.after_tuple_moves(sent);

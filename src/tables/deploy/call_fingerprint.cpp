@@ -33,7 +33,8 @@ std::shared_ptr<const rsm::CommandName> with_fingerprint(
   const uint64_t sent = key->same != 0 ? key->same : hash_of_form(payload.view());
   const bool is_hashed = key->same != 0 && !wire::has_map(payload);
   const auto made = std::make_shared<rsm::CommandName>(*key);
-  made->fingerprint = rsm::CallFingerprint::of(sent, is_hashed ? sent : values_hash(payload));
+  made->fingerprint = rsm::CallFingerprint::of(
+      sent, is_hashed ? sent : values_hash(wire::without_shared_session_mark(payload)));
   return made;
 }
 

@@ -5,6 +5,7 @@
 
 #include "rsm/hash.hpp"
 #include "rsm/ops.hpp"
+#include "wire/named_call.hpp"
 
 namespace raftcs::tables {
 namespace {
@@ -99,6 +100,10 @@ std::string method_digest(std::string_view described, bool shares_sessions) {
 
 bool take_digest(const Definition& definition, const Method& method, uint32_t cluster_level,
                  In* in) {
+  if (in->rest().starts_with(wire::kSharedSessionMark) && !definition.has_hooks()) {
+    in->take(wire::kSharedSessionMark.size());
+    return true;
+  }
   if (!in->rest().starts_with(kDigestMark) || cluster_level < kLevelDigests) return false;
   std::string described;
   Out out(&described);

@@ -6,12 +6,14 @@
 
 #include "base/result.hpp"
 #include "tables/types/type.hpp"
+#include "wire/call_user.hpp"
 
 namespace raftcs::tables {
 
 // Bindings end a name at a NUL and replace invalid UTF-8, which could make two users equal.
 inline Status check_user_name(std::string_view user) {
   constexpr size_t kUserBytesMax = 64;
+  if (user == wire::kNoTablesUser) return Status::ok();  // No code gets to see it.
   const auto is_control = [](unsigned char each) { return each < ' ' || each == 0x7f; };
   if (!user.empty() && user.size() <= kUserBytesMax && is_utf8(user) &&
       std::none_of(user.begin(), user.end(), is_control))

@@ -35,6 +35,11 @@ Repetition repetition_of(const Message& message, const std::string& command_name
   return command_name.empty() ? Repetition::doubled : Repetition::named;
 }
 
+bool may_predate_no_tables_user(const Message& message, const Reply& reply) {
+  return message.user == kNoTablesUser && (reply.status == RAFTCS_ERR_PERMISSION_DENIED ||
+                                           reply.status == RAFTCS_ERR_INVALID_ARGUMENT);
+}
+
 Cluster::Cluster(boost::asio::io_context& io, raftcs::Config config,
                  std::chrono::milliseconds timeout)
     : io_(io), config_(std::move(config)), timeout_(timeout), events_(io, pump_.open_fd()) {
@@ -189,9 +194,14 @@ void Cluster::ended(const RequestPointer& request, const Reply& reply) {
   if (request->session && (reply.status == RAFTCS_OK || reply.status == RAFTCS_ERR_PLUGIN_FAILED ||
                            reply.outcome == raftcs::Outcome::kUnknown))
     request->session->last_used = Clock::now();
+  const Repetition repetition = repetition_of(request->message, request->name);
+  if (may_predate_no_tables_user(request->message, reply) &&
+      (repetition != Repetition::doubled || reply.outcome == raftcs::Outcome::kNotApplied)) {
+    request->message.user.clear();
+    return send(request);
+  }
   const auto pause = std::max(std::chrono::milliseconds{reply.retry_after_ms}, kPauseMin);
-  if (!may_repeat(reply, repetition_of(request->message, request->name)) ||
-      Clock::now() + pause >= request->deadline)
+  if (!may_repeat(reply, repetition) || Clock::now() + pause >= request->deadline)
     return request->done(reply);
   auto timer = std::make_shared<boost::asio::steady_timer>(io_, pause);
   timer->async_wait([this, request, timer](const boost::system::error_code& error) {

@@ -28,6 +28,10 @@
 
 namespace gateway {
 
+// As the user of a message, this makes the servers refuse it if its service is a table service,
+// which would otherwise see all tokens as one user (wire/call_user.hpp).
+inline constexpr char kNoTablesUser[] = "\177no tables";
+
 class Cluster {
  public:
   using Clock = std::chrono::steady_clock;
@@ -113,6 +117,9 @@ class Cluster {
   boost::asio::posix::stream_descriptor events_;
 };
 
+// Whether a server before release 0.10 may have refused the message for kNoTablesUser, so that it
+// is to be sent again without. Later servers refuse a table service with another status.
+bool may_predate_no_tables_user(const Message& message, const Reply& reply);
 Reply reply_of(const raftcs::Event& event);
 Repetition repetition_of(const Message& message, const std::string& command_name);
 

@@ -21,6 +21,11 @@ namespace {
 constexpr size_t kSubscriptionsMax = 2'000;
 constexpr size_t kLiveQueriesMax = 2'000;  // two watches each, far below a client's limit
 
+// The routes for kv and SQL name no user and share sessions, so tokens must reach no table service.
+std::string user_for_kv_or_sql(const Accepted& request) {
+  return request.grant ? kNoTablesUser : "";
+}
+
 // Passes on the reply of a service whose format the gateway does not know.
 Answer service_answer(const Reply& reply, Repetition repetition, bool as_json) {
   if (reply.app_code == tools::kBadResult) return bad_result(repetition);
@@ -82,6 +87,7 @@ class ConditionalWrite : public std::enable_shared_from_this<ConditionalWrite> {
 
  private:
   void send(Message message, void (ConditionalWrite::*next)(const Reply&)) {
+    message.user = user_for_kv_or_sql(request_);
     const Repetition repetition = repetition_of(message, "");
     const auto on_reply = [self = shared_from_this(), next, repetition](const Reply& reply) {
       if (reply.status != RAFTCS_OK) return self->done_(failure(reply, repetition));
@@ -194,6 +200,7 @@ void Gateway::run_kv(const Accepted& request, std::string_view body, Done done) 
   auto made = kv_message(request.route, request.conditions, body);
   if (auto* wrong = std::get_if<Answer>(&made)) return done(std::move(*wrong));
   auto& message = std::get<Message>(made);
+  message.user = user_for_kv_or_sql(request);
   message.bounds = request.route.bounds;
   const Repetition repetition = repetition_of(message, request.command_name);
   cluster_.ask(request.route.service, std::move(message), request.command_name,
@@ -239,6 +246,7 @@ class SqlRun : public std::enable_shared_from_this<SqlRun> {
       : cluster_(cluster),
         service_(request.route.service),
         name_(request.command_name),
+        user_(user_for_kv_or_sql(request)),
         may_write_(request.grant == nullptr || request.grant->has(Role::write, service_)),
         done_(std::move(done)) {}
 
@@ -252,6 +260,7 @@ class SqlRun : public std::enable_shared_from_this<SqlRun> {
     auto& message = std::get<Message>(next);
     if (!message.is_query && !may_write_)
       return done_(problem(403, "The token may only read, and this would write."));
+    message.user = user_;
     cluster_.ask(service_, std::move(message), name_,
                  [self = shared_from_this()](const Reply& reply) {
                    self->go_on(self->exchange_.answered(reply));
@@ -259,7 +268,7 @@ class SqlRun : public std::enable_shared_from_this<SqlRun> {
   }
 
   Cluster& cluster_;
-  const std::string service_, name_;
+  const std::string service_, name_, user_;
   const bool may_write_;
   const Gateway::Done done_;
   SqlExchange exchange_;
@@ -311,8 +320,9 @@ std::variant<std::shared_ptr<EventSource>, Answer> Gateway::watch(const Accepted
     return problem(503, "The limit of 2,000 change streams is reached. Retry later.",
                    "not_applied");
   ChangeStream changes(route.key, route.is_prefix, from);
-  return track(std::make_unique<Subscription>(cluster_, route.service, std::move(changes)), request,
-               subscriptions_);
+  return track(std::make_unique<Subscription>(cluster_, route.service, user_for_kv_or_sql(request),
+                                              std::move(changes)),
+               request, subscriptions_);
 }
 
 }  // namespace gateway

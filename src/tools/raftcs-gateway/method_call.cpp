@@ -19,6 +19,9 @@ namespace {
 
 // A call from a cached description keeps its body in memory for a second attempt.
 constexpr size_t kKeptBodyBytesMax = 64 << 10;
+// Stands for the digest of any method, as long as the code has no session hook. Unlike a real
+// digest, it does not count for an idempotency key (wire/named_call.hpp).
+constexpr char kSharedSessionDigest[] = "shares_sessions!";
 
 // Whether the method has not run, and a call from a fresh description may succeed. The digest
 // makes a call longer, and a method of the other kind needs another role.
@@ -141,16 +144,35 @@ class MethodCall : public std::enable_shared_from_this<MethodCall> {
     if (method_ == nullptr)
       return refuse_mismatch(404, no_such_method_text(route.service), tools::kNoSuchMethod);
     if (auto refused = refuse_kind()) return done_(std::move(*refused));
+    const bool is_marked = request_.grant && uses_shared_session();
     std::string payload;
     try {
-      const Json arguments = arguments_in(std::exchange(body_, {}));
-      payload = tools::encode_call(*method_, arguments);
+      payload = is_marked ? encode_for_shared_session()
+                          : tools::encode_call(*method_, arguments_in(std::exchange(body_, {})));
     } catch (const tools::BadJson& bad) {
       return done_(problem(400, std::string("the body ") + bad.what()));
     } catch (const tools::WrongArguments& wrong) {
       return refuse_mismatch(400, wrong.what(), tools::kWrongArguments);
     }
-    send_call(std::move(payload), &MethodCall::on_result);
+    send_call(std::move(payload),
+              is_marked ? &MethodCall::on_shared_result : &MethodCall::on_result);
+  }
+
+  bool uses_shared_session() const { return may_share_session_ && shares_sessions(*description_); }
+
+  // Even a fresh description may predate a deployment that adds a session hook.
+  std::string encode_for_shared_session() const {
+    tools::ServiceMethod marked = *method_;
+    marked.digest = kSharedSessionDigest;
+    return tools::encode_checked_call(marked, arguments_in(body_));
+  }
+
+  // The token's own session suits any code, so the second attempt is the last.
+  void on_shared_result(const Reply& reply) {
+    if (reply.status == RAFTCS_ERR_PERMISSION_DENIED || !needs_fresh_description(reply))
+      return on_result(reply);
+    may_share_session_ = false;
+    fetch_description();
   }
 
   // The response if the token or the parameters do not suit a method of this kind.
@@ -165,7 +187,7 @@ class MethodCall : public std::enable_shared_from_this<MethodCall> {
 
   void send_call(std::string payload, void (MethodCall::*next)(const Reply&)) {
     std::variant<Cluster::Lease, Answer> session;
-    if (!shares_sessions(*description_))
+    if (!uses_shared_session())
       session = cluster_.lease_session(request_.grant.get(), request_.route.service);
     if (auto* refused = std::get_if<Answer>(&session)) return done_(std::move(*refused));
     Message message{.payload = std::move(payload), .is_query = method_->is_query};
@@ -223,6 +245,7 @@ class MethodCall : public std::enable_shared_from_this<MethodCall> {
   Descriptions::Description description_;
   const tools::ServiceMethod* method_ = nullptr;
   Repetition repetition_ = Repetition::harmless;
+  bool may_share_session_ = true;
   Answer refusal_;  // the response if the idempotency key is unused
   std::string mismatch_;
 };

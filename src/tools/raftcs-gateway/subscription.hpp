@@ -20,8 +20,11 @@ namespace gateway {
 
 class Subscription final : public EventSource, public std::enable_shared_from_this<Subscription> {
  public:
-  Subscription(Cluster& cluster, std::string service, ChangeStream stream)
-      : cluster_(cluster), service_(std::move(service)), stream_(std::move(stream)) {}
+  Subscription(Cluster& cluster, std::string service, std::string user, ChangeStream stream)
+      : cluster_(cluster),
+        service_(std::move(service)),
+        user_(std::move(user)),
+        stream_(std::move(stream)) {}
   ~Subscription() override { end_session(); }
 
   void begin(std::function<void()> wake) override;
@@ -38,12 +41,13 @@ class Subscription final : public EventSource, public std::enable_shared_from_th
   void end_session();
   void start_session_later();
   void ask();
+  void send(const Message& message);
   void on_reply(const Reply& reply);
   void on_event(const raftcs::Event& event);
   void tell();
 
   Cluster& cluster_;
-  const std::string service_;
+  const std::string service_, user_;
   ChangeStream stream_;
   std::function<void()> wake_;
   std::shared_ptr<Session> session_;

@@ -1,6 +1,8 @@
 """Two tokens of a gateway share neither ctx.user nor ctx.session, even without keys."""
 import signal
+import threading
 import unittest
+import uuid
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -29,6 +31,27 @@ PLAIN = program(SOURCE)
 HOOKED = program(SOURCE + '''
         def on_session_end(self, ctx: raftcs.Context) -> None:
             self.logins.pop(ctx.session, None)
+''')
+VISITS = '''
+        @raftcs.command
+        def visit(self, ctx: raftcs.Context, tags: dict[str, int]) -> tuple[int, int]:
+            self.logins[len(self.logins)] = ctx.user
+            return len(self.logins), ctx.session if hasattr(self, 'on_session_end') else 0
+'''
+VISITS_PLAIN = program(SOURCE + VISITS)
+VISITS_HOOKED = program(SOURCE + VISITS + '''
+        def on_session_end(self, ctx: raftcs.Context) -> None:
+            pass
+''')
+KV_LOOKALIKE = program(SOURCE + '''
+        @raftcs.command
+        def put(self, ctx: raftcs.Context, key: bytes, value: bytes) -> list[int]:
+            self.logins[0] = ctx.user
+            return [1]
+
+        @raftcs.query
+        def count(self) -> int:
+            return len(self.logins)
 ''')
 SESSIONS_MAX = 2000
 # Two of the tokens have the same name.
@@ -61,6 +84,17 @@ class Sessions(unittest.TestCase):
         answer = self.post(token, f'services/app/{method}', body)
         self.assertEqual(answer.status, 200, answer)
         return answer.json()['result']
+
+    def visit(self, token, key, body='[{"a": 1, "b": 2}]'):
+        answer = self.gateway.ask('POST', '/v1/services/app/visit', body, Idempotency_Key=key,
+                                  **bearer(token))
+        self.assertEqual(answer.status, 200, answer)
+        return tuple(answer.json()['result'])
+
+    def deploy(self, code):
+        self.cluster.install(1, 'app.run', code)
+        self.cluster.must('deployment', 'wait', 'app', self.cluster.folder_of(1) / 'app.run',
+                          timeout_ms=60_000)
 
     def watch(self, token):
         return self.enterContext(
@@ -110,13 +144,61 @@ class Sessions(unittest.TestCase):
         events = self.watch('ann')
         self.assertIn('ctx.user', events.next()[1]['detail'])
         self.call('ann', 'user')  # The gateway now has the old description in its cache.
-        self.cluster.install(1, 'app.run', HOOKED)
-        self.cluster.must('deployment', 'wait', 'app', self.cluster.folder_of(1) / 'app.run',
-                          timeout_ms=60_000)
+        self.deploy(HOOKED)
         self.call('ann', 'login', '["Ann"]')
         self.assertEqual([self.call(token, 'who') for token in ('ann', 'bob')], ['Ann', 'nobody'])
         while (event := events.next()[1]) != {'result': 'Ann'}:
             self.assertEqual(event, {'result': 'nobody'})
+
+    def test_no_session_is_shared_while_a_deployment_adds_a_hook(self):
+        self.start(VISITS_PLAIN)
+        has_ended = threading.Event()
+
+        def visits_until_hooked(token):
+            visits = [self.visit(token, str(uuid.uuid4()))]
+            while visits[-1][1] == 0 and not has_ended.is_set():
+                visits.append(self.visit(token, str(uuid.uuid4())))
+            return visits
+
+        tokens = [f'u{i}' for i in range(12)]
+        with ThreadPoolExecutor(len(tokens)) as pool:
+            running = pool.map(visits_until_hooked, tokens)
+            try:
+                self.deploy(VISITS_HOOKED)
+            finally:
+                has_ended.set()
+            visits = dict(zip(tokens, running))
+        counts = sorted(count for each in visits.values() for count, _ in each)
+        self.assertEqual(counts, list(range(1, len(counts) + 1)))
+        for token in tokens:
+            self.assertIn(visits[token][-1][1], (0, self.visit(token, token)[1]))
+
+    def test_a_key_holds_in_shared_and_own_sessions(self):
+        self.start(VISITS_PLAIN)
+        first = self.visit('ann', 'typed')
+        raw = pack(['visit', {'b': 2, 'a': 1}])
+        for key, count in ('typed', 1), ('raw', 2):
+            answer = self.gateway.ask('POST', '/v1/call/app', raw, Idempotency_Key=key,
+                                      **bearer('ann'))
+            self.assertEqual(answer.status, 200, answer)
+            self.assertEqual(self.visit('ann', key), (count, 0))
+        self.deploy(VISITS_HOOKED)
+        self.assertEqual(self.visit('ann', 'typed'), first)
+
+    def test_the_routes_for_kv_and_sql_reach_no_table_service(self):
+        self.start(KV_LOOKALIKE)
+        for method, path, body, headers in (
+                ('PUT', 'kv/diary?service=app', b'text', {}),
+                ('PUT', 'kv/diary?service=app', b'text', {'Idempotency_Key': 'k'}),
+                ('PUT', 'kv/diary?service=app', b'text', {'If_Match': '*'}),
+                ('GET', 'kv/diary?service=app', None, {}),
+                ('GET', 'kv/diary?service=app&watch=1', None, {}),
+                ('POST', 'sql/app', '{"sql": "SELECT 1"}', {})):
+            with self.subTest(method=method, path=path, headers=headers):
+                answer = self.gateway.ask(method, f'/v1/{path}', body, **headers, **bearer('ann'))
+                self.assertEqual(answer.status, 404, answer)
+                self.assertIn('table service', answer.json()['detail'])
+        self.assertEqual(self.call('ann', 'count'), 0)
 
     def test_only_calls_that_need_another_session_are_refused_at_the_limit(self):
         self.start(PLAIN)

@@ -2,9 +2,11 @@
 import unittest
 from pathlib import Path
 from typing import Any
+from unittest import mock
 
 from rig.table_cluster import TableCluster, program, raftcs, support
 from rig.gateway import Gateway, write_secret
+from rig.members import Members
 from raftcs.msgpack import pack, unpack
 
 NAMES = '''
@@ -111,6 +113,24 @@ class Users(unittest.TestCase):
         for path, body in (('/v1/kv/visits/incr', b''), ('/v1/call/kv', pack(['put', 'a', 'b'])),
                            ('/v1/query/kv', pack(['get', 'a']))):
             self.assertEqual(post(gateway, 'ann', path, body).status, 200, path)
+
+    @unittest.skipUnless(support.EARLIER_BUILD, support.NO_EARLIER_BUILD)
+    def test_kv_works_on_a_server_of_the_last_release(self) -> None:
+        release = Path(support.EARLIER_BUILDS[-1])
+        keys = ['--key', self.files / 'plain.key', '--server-key', self.files / 'node.pub']
+        ann = {'Authorization': f'Bearer {token_of("ann")}'}
+        for settings, options in ([], []), (self.cluster.settings, keys):
+            old = self.enterContext(Members(1, settings))
+            old.plugins = release / 'plugins-out'
+            with mock.patch.object(support, 'SERVER', str(release / 'bin/raftcs-server')):
+                old.found()
+            gateway = self.enterContext(
+                Gateway(old.endpoints(), '--tokens', self.files / 'tokens', *options))
+            events = self.enterContext(gateway.stream('/v1/kv/visits?watch=1', **ann))
+            events.until('current')
+            self.assertEqual(post(gateway, 'ann', '/v1/kv/visits/incr').body, b'1')
+            self.assertEqual(gateway.ask('GET', '/v1/kv/visits', **ann).body, b'1')
+            self.assertEqual(events.next()[1]['value'], '1')
 
     def test_the_tokens_and_the_role_need_each_other(self) -> None:
         without_tokens = self.enterContext(Gateway(

@@ -213,7 +213,7 @@ class Table(MutableMapping[K, V]):
         try:
             if self._held is not None:
                 self._held.check_storable(row)
-            for warning in check_row(self._row, row, self._call.derived, self._call.service):
+            for warning in check_row(self._row, row, self._call.derived):
                 self._warn(warning)
         except (ValueError, TypeError, AssertionError) as error:
             raise TypeError(f"a row of table '{self._name}': {error}") from error
@@ -299,8 +299,11 @@ class Table(MutableMapping[K, V]):
             call.tracked[self._number, raw] = (self, row, snapshot, encoded)
         elif type(row) is list or type(row) is bytearray:  # read back as a tuple or bytes
             call.tracked[self._number, raw] = (self, row, row[:], encoded)
-        elif call.tracked:
-            call.tracked.pop((self._number, raw), None)
+        else:
+            if self._row.record and type(row) is not self._row.record.cls:  # a NamedTuple
+                self._check_row(row)
+            if call.tracked:
+                call.tracked.pop((self._number, raw), None)
 
     def __delitem__(self, key: K) -> None:
         txn, raw = self._call.txn(), self._encode_key(key)

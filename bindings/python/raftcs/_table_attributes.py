@@ -8,8 +8,8 @@ from typing import Any, Iterable, Iterator, List, Set, Tuple
 
 from ._table_defaults import is_impure
 from ._table_records import Record, is_generated
-from ._table_source import (callee_of, constructors_of, functions_from, members_of, methods_of,
-                            parameters_of, scope_of, source_of)
+from ._table_source import (callee_of, constructors_of, functions_from, members_of, parameters_of,
+                            scope_of, source_of, steps_of)
 
 # Values flow between names: "x" is a variable, ".x" an attribute, and "x()" what a call passes.
 Flow = Tuple[Set[str], Set[str]]  # from and to
@@ -117,28 +117,11 @@ def fields_from(origin: str, record: Record, changed: List[str]) -> List[str]:
 
 
 @functools.lru_cache(maxsize=1024)
-def lazy_attributes(cls: type) -> Set[str]:
-    """Those that one of its methods both tests and fills with a computed value, as for a cache.
-    A constant, an argument or the time would be data."""
-    found = set()
-    for function in methods_of(cls):
-        source = source_of(function)
-        tests = [node.body[0] if isinstance(node, ast.Try) else node.test for node in source.nodes
-                 if isinstance(node, (ast.If, ast.IfExp, ast.Try))]
-        tests += [node.values[0] for node in source.nodes if isinstance(node, ast.BoolOp)]
-        tested = {name for test in tests for node in ast.walk(test) for name in (
-            [str(node.value)] if isinstance(node, ast.Constant) else source.path(node))}
-        for node in source.nodes:
-            target: ast.AST
-            if isinstance(node, ast.Assign):
-                target, value = node.targets[-1], node.value
-            elif isinstance(node, ast.Call) and callee_of(node) in ("setattr", "__setattr__"):
-                target, value = node.args[0], node.args[-1]
-            else:
-                continue
-            names = tested.intersection((source.changed_by(node) or source.changed_by(target))[-1:])
-            if names and not isinstance(value, ast.Constant):
-                inputs = _inputs([value], function, cls) - _inputs([target], function, cls)
-                if inputs.isdisjoint([CLOCK, *parameters_of(function)[1:]]):
-                    found |= names
+def constructor_attributes(cls: type) -> Set[str]:
+    """Those that its constructor may set, perhaps only for some arguments."""
+    found = set(getattr(cls, "__private_attributes__", ()))  # a validator of pydantic may set them
+    for function in functions_from(constructors_of(cls), cls):
+        code = function.__code__
+        found.update(step.argval for step in steps_of(code) if step.opname == "STORE_ATTR")
+        found.update(each for each in code.co_consts if isinstance(each, str))  # for setattr()
     return found

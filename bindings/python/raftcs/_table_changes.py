@@ -10,7 +10,7 @@ from math import isclose
 from operator import is_
 from typing import Any, Callable, Dict, Iterable, Iterator, List, NamedTuple, Sequence, Set, Tuple
 
-from ._table_attributes import lazy_attributes
+from ._table_attributes import constructor_attributes
 from ._table_codec import generate, listed, variables
 from ._table_records import MISSING, Record, slots_of
 from ._table_values import TableValue
@@ -102,8 +102,8 @@ def _snapshot(row_kind: TableValue, row: Any, derived: Derived) -> List[Any]:
     snapshot = []
     for kind, value, contents in _containers(row_kind, row):
         extras = kind.record and kind.record.extras(value)
-        if extras:
-            extras = _copied(extras.items())
+        if extras or (kind.record and kind.record.has_code):
+            extras = _copied(extras.items()) if extras else {}
             derived[id(value)] = (value, extras)
         if kind.record and kind.record.may_derive_fields:
             derived[id(value)] = (value, _copied(zip(kind.record.names, contents)) | (extras or {}))
@@ -157,11 +157,13 @@ def stale_fields_in(row_kind: TableValue, row: Any) -> Iterator[str]:
             yield from _stale_fields(kind, kind.record, read_back(kind, value))
 
 
-def _derived_in(row_kind: TableValue, row: Any) -> Set[Tuple[Record, str]]:
-    """The attributes that reading the row creates, also by the constructor of an outer record."""
-    return {(kind.record, name)
-            for kind, value, _ in _containers(row_kind, read_back(row_kind, row)) if kind.record
-            for name in kind.record.extras(value)}
+def _set_by_constructors(row_kind: TableValue, row: Any, derived: Derived) -> Set[str]:
+    """The attributes that the row's new records may have set, also in the records inside them."""
+    new = {kind.record.cls for kind, value, _ in _containers(row_kind, row)
+           if kind.record and kind.record.has_code and id(value) not in derived}
+    rebuilt = _containers(row_kind, read_back(row_kind, row)) if new else ()
+    return {name for kind, value, _ in rebuilt if kind.record
+            for name in kind.record.extras(value)}.union(*map(constructor_attributes, new))
 
 
 def _is_overwritten(kind: TableValue, record: Record, value: Any, name: str) -> bool:
@@ -191,27 +193,27 @@ def _check_derived_fields(kind: TableValue, record: Record, value: Any, copy: An
                "Assign it yourself, or make it a @property")
 
 
-def _may_be_cache(record: Record, name: str, service: type) -> bool:
-    return name.startswith("_") or name in lazy_attributes(record.cls) | lazy_attributes(service)
+def _class_name(value: Any) -> str:
+    """A module may have been reloaded, and pydantic makes a subclass for each `Model[T]`."""
+    return type(value).__name__.partition("[")[0]
 
 
-def check_row(row_kind: TableValue, row: Any, derived: Derived, service: type) -> Iterator[str]:
+def check_row(row_kind: TableValue, row: Any, derived: Derived) -> Iterator[str]:
     """Raises ValueError if the row could not be read back as it is. Yields a warning where what
-    would be lost may be only a cache. Requires: the row can be encoded."""
-    rebuilt: Set[Tuple[Record, str]] = set()
+    would be lost may come from a constructor. Requires: the row can be encoded."""
+    constructed: Set[str] = set()
     for kind, value, _ in _containers(row_kind, row):
         record = kind.record
         if record is None:
             continue
+        owner = record.cls.__name__
         if isinstance(value, dict):
             for name in sorted(record.unset(value) and read_back(kind, value).keys() - value):
-                yield (f"{record.cls.__name__} lacks '{name}', which is read back as None. Store "
-                       "None, or declare the key without Optional")
+                raise ValueError(f"{owner} lacks '{name}', which would be read back as None. "
+                                 "Store None, or declare the key without Optional")
             continue
-        owner, extras = record.cls.__name__, record.extras(value)
-        if type(value).__name__ != owner and not owner.startswith(type(value).__name__ + "["):
-            yield f"a {type(value).__name__} is stored as a {owner}, and loses its class"
-        if not (record.has_code or extras):
+        extras = record.extras(value)
+        if not (record.has_code or extras) and type(value) is record.cls:
             continue
         copy = read_back(kind, value)
         as_read = derived.get(id(value), (None, {}))[1]
@@ -220,12 +222,15 @@ def check_row(row_kind: TableValue, row: Any, derived: Derived, service: type) -
                     or _is_equal(item, as_read.get(name, MISSING))):
                 continue
             # The constructor of a new record may have derived it from a field's earlier value.
-            if not _may_be_cache(record, name, service):
-                rebuilt = rebuilt or _derived_in(row_kind, row)
-                if name in as_read or (record, name) not in rebuilt:
-                    raise ValueError(f"{owner} has no field '{name}', so it would be lost")
+            constructed = constructed or _set_by_constructors(row_kind, row, derived)
+            if name not in constructed or (id(value) in derived and hasattr(copy, name)):
+                raise ValueError(f"{owner} has no field '{name}', so it would be lost. Declare it "
+                                 "as one, or end the name of a cache with '_cache'")
             yield (f"{owner}.{name} is not a field, so its value is not stored. Declare it as one, "
                    "or end its name with '_cache'")
+        if _class_name(value) != _class_name(copy):
+            raise ValueError(f"a {type(value).__name__} would be read back as a {owner}, and lose "
+                             f"its class. Store a {owner}, with a field for its kind")
         if record.may_derive_fields:
             yield from _check_derived_fields(kind, record, value, copy, as_read)
         yield from _stale_fields(kind, record, copy)

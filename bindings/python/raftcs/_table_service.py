@@ -21,6 +21,7 @@ from ._index_checks import check_reads
 from ._library import api
 from ._table import Call, CallFailed, check
 from ._table_codec import value_encoder_of
+from ._table_constants import Constants
 from ._table_described import write_untyped
 from ._table_ffi import SmType, TableMethod, TableService, Txn
 from ._table_values import TableValue, doc_bytes
@@ -227,6 +228,9 @@ class TableType:
         self._definition = definition
         self._may_observe = not may_bypass(
             definition.cls, [table._row for table in definition.tables.values()])
+        self._constants = Constants(definition.cls, [
+            *(each.function for each in (*definition.methods.values(), *definition.tasks)),
+            *(getattr(definition.cls, hook, None) for hook in HOOKS)])
         self._idle = [self._new_instance()]  # a failing __init__ is an error now, not later
         self._entries: List[_Entry] = []
         declarations = []
@@ -248,7 +252,7 @@ class TableType:
             sizeof(TableService), definition.timeout_ms, (c_char_p * (len(tables) + 1))(*tables),
             (TableMethod * (len(methods) + 1))(*methods), None,
             doc_bytes(inspect.cleandoc(definition.cls.__doc__ or "")) or None,
-            _table_ffi.QUERY_ON_CALLER)
+            _table_ffi.QUERY_ON_CALLER, self._constants.warnings().encode())
         self._type = SmType(
             sizeof(SmType), _table_ffi.SM_TABLES, definition.id.encode(), (1, 1), (1, 1),
             extension=_table_ffi.Extension(
@@ -266,6 +270,7 @@ class TableType:
             setattr(instance, name, table._bound(name, number, call))
         self._bind_indexes(instance, call)
         instance.__init__()
+        self._constants.freeze(instance, call)
         instance.__class__ = type(cls.__name__, (cls,), {
             "__slots__": (), "__setattr__": _refuse_assignment, "__delattr__": _refuse_assignment})
         return instance, call
@@ -335,6 +340,8 @@ class TableType:
         if entry.result is None and (inspect.isawaitable(result) or inspect.isgenerator(result)
                                      or inspect.isasyncgen(result)):
             raise TypeError("a hook must finish its work before it returns: no async or yield")
+        if self._constants.lists:
+            self._constants.check_lists()
         if call.tracked:
             call.write_back()
         if entry.result is None or (result is None and entry.result is NIL):

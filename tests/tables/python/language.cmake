@@ -1,5 +1,6 @@
 # Indexes, live queries, tasks, sessions and common libraries in Python.
 rcs_tables_test(python/python_indexes)
+rcs_tables_test(python/python_constants)
 rcs_tables_test(python/python_watches)
 rcs_tables_test(python/python_breakpoint)
 rcs_tables_test(languages/jobs python)

@@ -112,7 +112,7 @@ class Models(RowTest):
         rig = Rig(Open).fill(Open())
         with self.fails("has no field 'age'"):
             rig.do('t[0].age = 5')
-        with self.warns('_seen is not a field'):
+        with self.fails("has no field '_seen'"):
             rig.do('t[0]._seen = 5')
         for client in rig.typed, rig.named:
             self.assertRaises(raftcs.Refused, client.put, 0, Open(age=5))

@@ -111,6 +111,10 @@ class Records(RowTest):
             rig = Rig(cls).fill(cls('ann', 0, [Checked('bob')]))
         rig.do('t[0].jobs[0].parent.cents = 5')
         self.assertEqual(rig.rows()[0].cents, 5)
+        with self.warns('Checked.parent is not a field'):
+            rig.do('t[0] = cls("eve", 0, t[0].jobs)', cls=cls)
+        with self.fails("has no field 'parent'"):
+            rig.do('t[0].jobs[0].parent = None')
 
     def test_a_late_change_to_a_row_that_was_copied_warns(self):
         for kind, make in (bytes, bytearray), (tuple[int, int], list):
@@ -145,12 +149,48 @@ class Records(RowTest):
             __slots__ = ('token',)
 
         slotted = Slotted('ann')
-        with self.warns('loses its class'):
-            Rig(Job).fill(slotted)
+        point = NamedTuple('Point', [('x', int)])
+        for kind, row in ((Job, slotted), (list[Job], [slotted]),
+                          (point, type('Pixel', (point,), {})(1))):
+            with self.fails('lose its class'):
+                Rig(kind).fill(row)
         slotted.token = 'a'
         for row in NEWER_ANN, slotted:
             with self.fails("has no field 'token'"):
                 Rig(Job).fill(row)
+
+    def test_a_subclass_that_the_constructor_chooses_is_kept(self):
+        @dataclass
+        class Shape:
+            sides: int
+
+            def __new__(cls, sides):
+                return object.__new__(Square if sides == 4 else cls)
+
+        class Square(Shape):
+            pass
+
+        self.assertIs(type(Rig(Shape).fill(Shape(4)).rows()[0]), Square)
+
+    def test_a_private_attribute_cannot_hold_data(self):
+        cls = with_post_init(lambda row: setattr(row, '_failures', 0))
+        rig = Rig(cls).fill(cls('ann'))
+        with self.fails("has no field '_failures'.*'_cache'"):
+            rig.do('t[0].cents = 5; t[0]._failures += 1')
+        self.assertEqual(rig.rows(), {0: cls('ann')})
+
+    def test_what_the_constructor_sets_never_fails(self):
+        def remember(row):
+            row._token = object()
+            if row.cents == 1:
+                row._first = row.owner
+
+        cls = with_post_init(remember)
+        with self.warns('is not a field'):
+            rig = Rig(cls)
+            rig.do('t[0], t[1] = cls("ann", 1), cls("bob", 1); t[0].cents = 2', cls=cls)
+        rig.do('t[0].cents = 1; t[1].cents = 2')
+        self.assertEqual(rig.rows(), {0: cls('ann', 1), 1: cls('bob', 2)})
 
     def test_a_row_that_is_not_reached_fails_nothing(self):
         rig = Rig(Job).fill(ANN, Job('bob', -1))
@@ -261,8 +301,8 @@ class Patches(RowTest):
             client.patch({'email': None})
             self.assertEqual(rig.rows(), {0: {'name': 'b', 'email': None}})
 
-    def test_a_row_warns_if_it_would_gain_a_key(self):
-        with self.warns("Patch lacks 'email'"):
+    def test_a_row_fails_if_it_would_gain_a_key(self):
+        with self.fails("Patch lacks 'email'"):
             Rig(Patch).fill({})
 
 

@@ -119,7 +119,7 @@ class Idioms(RowTest):
             for source in 't[0].is_done = True', 't[1] = row = cls("bob"); row.is_done = True':
                 with self.fails("has no field 'is_done'"):
                     Rig(cls).fill(cls('ann')).do(source, cls=cls)
-        with self.warns('Job._secret is not a field'):
+        with self.fails("Job has no field '_secret'"):
             Rig(Job).fill(ANN).do('t[0]._secret = 1')
 
     def test_inexact_number(self):

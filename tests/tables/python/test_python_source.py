@@ -146,8 +146,7 @@ class Constructors(RowTest):
 
 @dataclass
 class Lazy(Job):
-    title = taker = size_cache = None
-    is_done = False
+    title = size_cache = None
 
     def __post_init__(self):
         self.shares = {}
@@ -167,36 +166,15 @@ class Lazy(Job):
             self.size = len(self.owner)
         return self.size
 
-    def take(self, taker):
-        if self.taker is None:
-            self.taker = taker
-
-    def finish(self):
-        if not self.is_done:
-            self.is_done = True
-
 
 class Caches(RowTest):
-    def test_a_lazy_attribute_does_not_fail_the_call(self):
+    def test_only_its_name_makes_an_attribute_a_cache(self):
         rig = Rig(Lazy).fill(Lazy('ann'))
         rig.do('t[0].size_cache = 3')
-        for call in 'get_title()', 'get_share(2)', 'get_size()':
-            with self.subTest(call), self.warns('is not a field'):
+        for call in 'get_title()', 'get_share(2)', 'get_size()', 'cache_ttl = 5':
+            with self.subTest(call), self.fails('has no field'):
                 rig.do(f't[0].{call}; t[0].cents += 1')
-        self.assertEqual(rig.rows()[0].cents, 3)
-
-    def test_a_lazy_attribute_needs_no_constructor(self):
-        @dataclass
-        class Plain(Job):
-            get_size = Lazy.get_size
-
-        with self.warns('is not a field'):
-            Rig(Plain).fill(Plain('ann')).do('t[0].cents = t[0].get_size()')
-
-    def test_data_that_is_set_once_is_no_cache(self):
-        for call in 'take("bob")', 'finish()', 'cache_ttl = 5':
-            with self.fails('has no field'):
-                Rig(Lazy).fill(Lazy('ann')).do(f't[0].{call}')
+        self.assertEqual(rig.rows()[0].cents, 0)
 
 
 class Factories(RowTest):

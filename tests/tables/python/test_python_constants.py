@@ -1,0 +1,171 @@
+"""The containers in a service's attributes are frozen, and still work as constants."""
+import copy
+import dataclasses
+import heapq
+import json
+import pickle
+import subprocess
+import tempfile
+import unittest
+from collections import Counter, OrderedDict, UserDict, defaultdict, deque
+from pathlib import Path
+from unittest import mock
+
+from python_rig import Rig, RowTest, raftcs
+from rig.table_cluster import program
+
+FLAGS = {'on': False}
+CHANGES = {
+    '{"a": 1}': ['x["a"] += 1', 'del x["a"]', 'x.update(self=1)', 'x |= {1: 1}', 'x.popitem()'],
+    '[2, 1]': ['x.append(1)', 'x += [1]', 'x[:] = []', 'x.sort()'],
+    '{1}': ['x.add(2)', 'x -= {1}'],
+    'bytearray(b"a")': ['x[0] = 1'],
+    'deque([1], 3)': ['x.appendleft(2)'],
+    'Counter("aab")': ['x["z"] += 1', 'x.subtract("a")'],
+    'OrderedDict(a=1, b=2)': ['x.move_to_end("a")'],
+    'defaultdict(list, a=[1])': ['x["a"].append(1)', 'x["b"] = []'],
+    '({"a": [{1}]},)': ['x[0]["a"][0].clear()'],
+    '[[0] * 2] * 2': ['x[1][0] = 1']}
+NAMES = {each.__name__: each for each in (Counter, OrderedDict, defaultdict, deque, copy, pickle)}
+
+
+def with_attribute(source, name='x'):
+    return Rig(int, __init__=lambda it: setattr(it, name, eval(source)))
+
+
+def harness_of(cls):
+    return raftcs.Harness(raftcs.service('org.test.constants')(cls)).service(cls)
+
+
+class Runs:
+    t = raftcs.Table(int, list[int])
+
+    @raftcs.command
+    def run(self, ctx: raftcs.Context, source: str) -> None:
+        exec(source)
+
+
+class Frozen(RowTest):
+    def test_a_change_fails_the_call(self):
+        for source, changes in CHANGES.items():
+            rig = with_attribute(source)
+            for change in changes:
+                with self.subTest(change), self.fails("cannot change 'x'.*'_cache'"):
+                    rig.do(f't[0] = 1; x = self.x; {change}')
+            self.assertEqual((rig.rows(), rig.look(lambda it: it.x)), ({}, eval(source)))
+
+    def test_a_constant_reads_as_before_and_its_copies_can_be_changed(self):
+        for source, changes in CHANGES.items():
+            rig, plain = with_attribute(source), eval(source)
+            rig.do('assert isinstance(self.x, type(plain)) and repr(self.x) == repr(plain)',
+                   plain=plain)
+            copies = ['copy.deepcopy(self.x)', 'pickle.loads(pickle.dumps(self.x))']
+            if not any('][' in each or '].' in each for each in changes):
+                copies += ['copy.copy(self.x)', 'self.x.copy()', 'type(self.x)(self.x)']
+            for make in copies:
+                for change in changes:
+                    with self.subTest(source=source, make=make):
+                        rig.do(f'x = {make}; assert type(x) is type(plain) and x == plain\n'
+                               f'{change}; assert self.x == plain', plain=plain, **NAMES)
+
+    def test_a_constant_can_be_encoded(self):
+        box = dataclasses.make_dataclass('Box', [('items', dict[str, list[int]])])
+        rig = Rig(box, __init__=lambda it: setattr(it, 'x', {'a': [1]}))
+        self.assertEqual(rig.run(lambda it: json.dumps(it.x)), '{"a": [1]}')
+        rig.do('t[0] = box(self.x); asdict(t[0])["items"]["a"].append(2)', box=box,
+               asdict=dataclasses.asdict)
+        rig.do('t[0].items["a"].append(3)')
+        self.assertEqual(rig.rows(), {0: box({'a': [1, 3]})})
+
+    def test_a_defaultdict_gives_frozen_defaults(self):
+        rig = with_attribute('defaultdict(lambda: defaultdict(list))')
+        rig.do('assert self.x[1][2] == []')
+        with self.fails("cannot change 'x'"):
+            rig.do('self.x[3][4].append(1)')
+
+    def test_class_attributes_and_slots(self):
+        class Base(Runs):
+            inherited = {'a': []}
+
+        class Service(Base):
+            __slots__ = ('slot', 'unset')
+            names = ['a']
+
+            def __init__(self):
+                self.slot, self.alias = [], self.names
+                self.names.append('b')
+
+        service = harness_of(Service)
+        for name in 'type(self).names', 'self.alias', 'self.slot', 'self.inherited["a"]':
+            with self.subTest(name), self.fails('cannot change'):
+                service.run(f'{name}.append(1)')
+        with mock.patch.dict(Service.inherited, b=[]):
+            service.run('assert "b" in self.inherited and self.alias is self.names')
+        self.assertEqual(Service().names, ['a', 'b', 'b'])
+        with self.fails("cannot change 'inherited'"):
+            harness_of(type('Other', (Base,), {})).run('self.inherited.clear()')
+
+    def test_caches_and_objects_are_left_alone(self):
+        for name in 'rate_cache', 'rateCache', '_cache':
+            with_attribute('{1: []}', name).do(f'self.{name}[1].append(1); self.{name}[2] = 1')
+        with_attribute('[UserDict()]').do('self.x[0][1] = 1')
+
+    def test_a_container_with_another_owner_stays_the_same_object(self):
+        class Service(Runs):
+            def __init__(self):
+                self.library = UserDict()
+                self.parts = [FLAGS, self.library.data]
+                self.cycle = []
+                self.cycle.append(self.cycle)
+                self.tables = {'t': self.t}
+
+            @raftcs.command
+            def store(self, ctx: raftcs.Context) -> None:
+                self.tables['t'][0] = [1]
+
+        service = harness_of(Service)
+        service.store()
+        service.run('assert self.parts[0] is FLAGS and self.parts[1] is self.library.data')
+
+    def test_a_visible_change_is_reported_at_load(self):
+        class Service(Runs):
+            flags, heap = FLAGS, []
+
+            @raftcs.command
+            def enable(self, ctx: raftcs.Context) -> None:
+                self.flags['on'] = True
+
+            @raftcs.command
+            def push(self, ctx: raftcs.Context) -> None:
+                heapq.heappush(self.heap, 1)
+
+        with self.warns('Service.flags is frozen'):
+            service = harness_of(Service)
+        for method in service.enable, service.push:
+            with self.fails('cannot change'):
+                method()
+        service.run('assert not self.heap and not self.flags["on"]')
+
+    def test_plugin_check_lists_what_a_method_changes(self):
+        with tempfile.TemporaryDirectory() as folder:
+            file = Path(folder, 'counts.run')
+            file.write_bytes(program('''
+                @raftcs.service('org.test.counts', timeout_ms=60_000)
+                class Service:
+                    rows = raftcs.Table(int, int)
+                    counts, rates = {}, {'a': 1}
+
+                    @raftcs.command
+                    def add(self, ctx: raftcs.Context, key: str) -> None:
+                        if key == 'a rare key':
+                            self.counts[key] = self.rates['a']
+            '''))
+            file.chmod(0o755)
+            report = subprocess.check_output(
+                ['raftcs-plugin-check', '--timeout', '60000', '--count', '5', file], text=True)
+        self.assertIn('Service.counts is frozen', report)
+        self.assertNotIn('rates', report)
+
+
+if __name__ == '__main__':
+    unittest.main()

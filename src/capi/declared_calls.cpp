@@ -102,7 +102,8 @@ void DeclaredCalls::begin(Call* call, const Declared& declared) {
   }
   Operation op{std::move(method), *call, declared.is_blocking};
   if (call->watch) op.stage = Stage::resent;  // the code can change while it waits
-  if (op.method->sends_declaration || call->watch) {
+  if (op.method->sends_declaration || call->watch ||
+      (is_command && tables::omits_set_default(*op.method->client, call->payload.view()))) {
     std::string payload = tables::with_declaration(call->payload.view(), declared.text);
     if (payload.size() <= payload_bytes_max_) call->payload = Bytes::adopt(std::move(payload));
   }

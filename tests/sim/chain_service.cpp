@@ -231,7 +231,7 @@ struct ChainDeclarations {
     }
     if (version.has_task)
       methods.insert(methods.begin(), {version.has_extra_field
-                                           ? "task fire(name: str, is_task: bool, extra: int = 7)"
+                                           ? "task fire(name: str, is_task: bool, extra: int = 0)"
                                            : "task fire(name: str, is_task: bool)",
                                        &run_method<ChainRun::Kind::timer>});
     if (version.has_periodic_task)

@@ -5,11 +5,14 @@
 #include <array>
 #include <map>
 #include <set>
+#include <type_traits>
 
 #include "base/sha256.hpp"
 #include "tables/schema/schema.hpp"
 #include "tables/schema/stored_schema.hpp"
+#include "tables/types/arguments.hpp"
 #include "tables/types/index_fields.hpp"
+#include "tables/types/translation.hpp"
 
 namespace raftcs::tables {
 namespace {
@@ -17,6 +20,7 @@ namespace {
 // An entry can exceed the limit of a transaction by 1 MiB and still fit into a frame.
 constexpr size_t kInterfaceBytesMax = 512 << 10;
 constexpr std::string_view kOfArgument = ", argument ";
+constexpr std::string_view kRecord = "record";  // for a row, whose fields are listed separately
 constexpr std::array kMethodLabels{
     "command", "query", "the timer hook", "the session start hook", "the session end hook", "task"};
 
@@ -29,8 +33,8 @@ struct CodeInterface {
   std::set<std::pair<std::string, std::string>> defaults;
 
   // These are not stored.
-  std::map<std::string, std::vector<Field>> arguments;                // for their former names
-  std::map<std::pair<std::string, std::string>, std::string> inputs;  // each path, and its default
+  std::map<std::string, std::vector<Field>> arguments;   // for their former names
+  std::set<std::pair<std::string, std::string>> inputs;  // each path
 
   static CodeInterface decode(std::string_view bytes) {
     CodeInterface all;
@@ -70,10 +74,35 @@ struct CodeInterface {
     return out.take_bytes().str();
   }
 
+  // The tables and methods with their types, but without defaults, former names and periods.
+  Definition declarations() const {
+    std::string text;
+    for (auto at = signatures.begin(); at != signatures.end();) {
+      const auto& [label, signature] = *at++;
+      if (signature.empty() || label.starts_with("index ")) continue;
+      if (!label.starts_with("table ")) {
+        const size_t end = label.starts_with("task ") ? signature.rfind(" ->") : signature.size();
+        text.append(label).append(signature, 0, end) += '\n';
+        continue;
+      }
+      const std::string of_field = label + ", field ";
+      std::string fields;
+      for (; at != signatures.end() && at->first.starts_with(of_field); ++at)
+        fields +=
+            (fields.empty() ? "" : ", ") + at->first.substr(of_field.size()) + ": " + at->second;
+      text.append(label).append(": ").append(signature);
+      if (text.ends_with(kRecord))
+        text.replace(text.size() - kRecord.size(), kRecord.size(), "{" + fields + "}");
+      text += '\n';
+    }
+    Result<Definition> parsed = parse_definition(text);
+    return parsed ? std::move(*parsed) : Definition();
+  }
+
   void add(const Table& table) {
     const bool is_record = table.row.kind == Type::Kind::record;
     signatures["table " + table.name] =
-        text_of(table.key) + " -> " + (is_record ? "record" : text_of(table.row));
+        text_of(table.key) + " -> " + (is_record ? std::string(kRecord) : text_of(table.row));
     for (const Field& field : table.row.fields)
       signatures["table " + table.name + ", field " + field.name] = text_of(field.type);
   }
@@ -103,9 +132,8 @@ struct CodeInterface {
   void add_input(const std::string& label, const std::string& prefix, const Field& field) {
     const std::string path =
         prefix + (field.other_names.empty() ? field.name : field.other_names.back());
-    const std::string fallback = field.fallback.value_or(std::string(kNil));
-    inputs[{label, path}] = inputs[{label, prefix + field.name}] = fallback;
-    if (fallback != kNil) defaults.emplace(label, path);
+    inputs.insert({{label, path}, {label, prefix + field.name}});
+    if (field.fallback && *field.fallback != kNil) defaults.emplace(label, path);
     add_inputs(label, path + ".", field.type);
   }
 
@@ -229,49 +257,116 @@ void check_optionals(const std::string& place, const std::vector<Field>& argumen
   }
 }
 
-// Code that lacks an argument or a field still takes the calls that leave it at its default. Only
-// the programmer knows whether it then does what that default asks for.
+// A client without a declaration of the method can omit an argument that this code does not know.
 void check_defaults(const CodeInterface& before, const CodeInterface& after, Review* review) {
-  const auto warn = [review](const auto& input, const char* text) {
-    review->warnings.push_back(input.first + ": the argument '" + input.second + "' " + text);
-  };
   for (const auto& input : before.defaults)
     if (after.signatures.contains(input.first) && !after.inputs.contains(input))
-      warn(input,
-           "is missing from the code. Calls that leave it at its default now run without it. If "
-           "this code does not behave as that default says, stop those clients");
-  for (const auto& input : after.defaults)
-    if (before.signatures.contains(input.first) && !before.defaults.contains(input) &&
-        after.inputs.at(input) == "\xc3")
-      warn(input,
-           "is now true by default. After a rollback to code that lacks it, calls run without it, "
-           "so its default must mean the previous behaviour");
+      review->warnings.push_back(input.first + ": the argument '" + input.second +
+                                 "' is missing from the code. Calls that omit it may now run "
+                                 "without it. If this code does not behave as its default says, "
+                                 "stop those clients");
 }
 
-// bind() suspects a rename only while the new name is not stored. After a rollback both are.
-void check_exchanged_fields(const std::vector<Table>& stored, const CodeInterface& before,
-                            const CodeInterface& after, Review* review) {
-  for (const Table& table : stored) {
-    const auto declares = [&table](const CodeInterface& code, const Field& field) {
-      const auto has = [&](const std::string& name) {
-        return code.signatures.contains("table " + table.name + ", field " + name);
-      };
-      return has(field.name) || std::ranges::any_of(field.other_names, has);
-    };
-    std::vector<const Field*> gone, back;
-    for (const Field& field : table.row.fields)
-      if (!table.is_dropped && !field.is_dropped &&
-          declares(before, field) != declares(after, field))
-        (declares(after, field) ? back : gone).push_back(&field);
-    for (const Field* old : gone)
-      for (const Field* field : back)
-        if (has_same_outline(old->type, field->type))
-          review->warnings.push_back("table '" + table.name + "', field '" + field->name +
-                                     "': it does not have the values of '" + old->name +
-                                     "', which is missing from the code. If this is a rename, "
-                                     "declare the old name to raftcs");
+void check_meanings(const Definition& active, const Definition& code, Review* review) {
+  for (const Method& method : code.methods) {
+    const Method* old = active.find(method.kind, method.name);
+    if (old == nullptr) continue;
+    const std::string change = changed_meaning(*old, method);
+    if (change.empty()) continue;
+    const bool is_task = method.kind == Method::Kind::task;
+    review->call_hazards.push_back(
+        kMethodLabels.at(static_cast<size_t>(method.kind)) + (" " + method.name) + ": " + change +
+        (is_task ? ", so this code cannot run its stored calls. Keep the type, or add a task"
+                 : ", so running clients would mean other values. Keep the type, or add a method") +
+        " of another name");
   }
 }
+
+// Finds tables and fields that take the place of others, which may be an undeclared rename.
+class ReplacementCheck {
+ public:
+  explicit ReplacementCheck(Review* review) : review_(review) {}
+
+  // `stored` is from before `code` was bound. `place` is the message up to the name.
+  template <class Named>
+  void compare(const std::string& place, const std::vector<Named>& stored,
+               const std::vector<Named>& active, const std::vector<Named>& code) {
+    std::vector<const Named*> missing;
+    for (const Named& old : stored)
+      if (!old.is_dropped && declaration_of(old, code) == nullptr) missing.push_back(&old);
+    for (const Named& declared : code) {
+      const bool is_new = index_of(declared) >= stored.size();
+      const Named* previous = is_new ? nullptr : declaration_of(stored[index_of(declared)], active);
+      if (!is_new) {
+        // The active code has none of the fields of a record that returns.
+        const Named& kept = stored[index_of(declared)];
+        compare_inside(place + declared.name, kept, previous != nullptr ? *previous : Named(),
+                       declared);
+      }
+      if (previous != nullptr) continue;
+      for (const Named* old : missing)
+        if (are_compatible(*old, declared))
+          report(place + declared.name, *old, is_new, declaration_of(*old, active) != nullptr);
+    }
+  }
+
+ private:
+  static size_t index_of(const Field& field) { return field.slot; }
+  static size_t index_of(const Table& table) {
+    return static_cast<size_t>(table.space) - static_cast<size_t>(store::Space::first_table);
+  }
+
+  template <class Named>
+  static const Named* declaration_of(const Named& stored, const std::vector<Named>& code) {
+    for (const Named& each : code)
+      if (each.is_named(stored.name) ||
+          std::ranges::any_of(stored.other_names, [&](auto& name) { return each.is_named(name); }))
+        return stored.is_dropped ? nullptr : &each;
+    return nullptr;
+  }
+
+  static bool are_compatible(const Type& a, const Type& b) {
+    return can_become(a, b) || can_become(b, a);
+  }
+  static bool are_compatible(const Field& a, const Field& b) {
+    return are_compatible(a.type, b.type);
+  }
+  static bool are_compatible(const Table& a, const Table& b) {
+    return are_compatible(a.key, b.key) && are_compatible(a.row, b.row);
+  }
+
+  void compare_inside(const std::string& place, const Table& stored, const Table& active,
+                      const Table& code) {
+    compare_types(place + "', field '", stored.row, active.row, code.row);
+  }
+  void compare_inside(const std::string& place, const Field& stored, const Field& active,
+                      const Field& code) {
+    compare_types(place + ".", stored.type, active.type, code.type);
+  }
+
+  void compare_types(const std::string& place, const Type& stored, const Type& active,
+                     const Type& code) {
+    const Type &kept = present_type(stored), &old = present_type(active), &now = present_type(code);
+    compare(place, kept.fields, old.fields, now.fields);
+    for (size_t i = 0; i < std::min(kept.parts.size(), now.parts.size()); ++i)
+      compare_types(place, kept.parts[i], i < old.parts.size() ? old.parts[i] : old, now.parts[i]);
+  }
+
+  // A name that is already stored returns in a rollback, which must not wait for an admin.
+  template <class Named>
+  void report(const std::string& place, const Named& missing, bool is_new, bool was_active) {
+    if (!is_new && !was_active) return;
+    const std::string start = std::is_same_v<Named, Table> ? "empty" : "with its default";
+    (is_new && was_active ? review_->row_hazards : review_->warnings)
+        .push_back(
+            place +
+            (is_new ? "': it is new and starts " + start + ", while '" + missing.name + "'"
+                    : "': it does not have the values of '" + missing.name + "', which") +
+            " is missing from the code. If this is a rename, declare the old name to raftcs");
+  }
+
+  Review* review_;
+};
 
 void append_slots(const Type& type, std::string* layout) {
   for (const Type& part : type.parts) append_slots(part, layout);
@@ -324,10 +419,12 @@ Review review_deployment(std::string_view schema, std::string_view interface, De
   (void)bind(schema, &code);
   Review review{.warnings = std::move(code.warnings), .row_hazards = std::move(code.hazards)};
   review.layout = layout_of(code);
+  const Definition active = before.declarations();
+  if (const auto stored = read_schema(schema))
+    ReplacementCheck(&review).compare("table '", *stored, active.tables, code.tables);
+  check_meanings(active, code, &review);
   for (const Table& table : code.tables) follow_renames(table, &before, &review);
   compare_signatures(before, after, &review);
-  if (const auto stored = read_schema(schema))
-    check_exchanged_fields(*stored, before, after, &review);
   check_defaults(before, after, &review);
   CodeInterface merged = after;
   for (auto& [place, names] : before.positions) {

@@ -6,6 +6,7 @@
 
 #include "base/mutant.hpp"
 #include "tables/types/arguments.hpp"
+#include "tables/types/translation.hpp"
 
 namespace raftcs::tables {
 namespace {
@@ -36,6 +37,9 @@ Status no_such_task(std::string_view name) {
 
 // As a node adapts the call of a client that has another declaration.
 Status adapt_stored_arguments(const Method& method, const StoredCall& call, Out* out) {
+  RCS_ASSIGN(scheduled, parse_client_method(call.signature));
+  if (std::string change = changed_meaning(scheduled, method); !change.empty())
+    return {RAFTCS_ERR_INVALID_ARGUMENT, std::move(change)};
   In given(call.arguments);
   const size_t count = given.array();
   std::string plain;

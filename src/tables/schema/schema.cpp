@@ -62,10 +62,6 @@ Type widened(Type stored, const Type& code) {
   return stored;
 }
 
-bool can_become(const Type& from, const Type& to) {
-  return fits(widened(outline_of(from), to), to);
-}
-
 Status refuse_type(const Type& stored, const Type& code, const SchemaPlace& place) {
   std::string why = (place.is_key ? "its key is " : "its type is ") + text_of(stored) +
                     ", and cannot become " + text_of(code);
@@ -120,10 +116,8 @@ class SchemaBinder {
   std::vector<std::string> warnings, hazards;
 
   Status bind_tables(std::vector<Table>* stored, std::vector<Table>* code) {
-    const size_t stored_before = stored->size();
     std::vector<bool> is_bound(stored->size() + code->size());
     for (const Table& table : *code) correct_rename(stored, *code, table, {table.name});
-    std::vector<const Table*> added;
     for (Table& table : *code) {
       const size_t index = index_by_name(*stored, table);
       if (is_bound[index])
@@ -134,17 +128,11 @@ class SchemaBinder {
       if (is_new) {
         check_dropped(*stored, table, {table.name});
         stored->push_back({table.name, table.key, outline_of(table.row)});
-        added.push_back(&table);
       }
       RCS_TRY(bind_table(&(*stored)[index], &table, is_new));
       table.space =
           static_cast<store::Space>(static_cast<size_t>(store::Space::first_table) + index);
     }
-    for (size_t index = 0; index < stored_before; ++index)
-      if (const Table& missing = (*stored)[index]; !is_bound[index] && !missing.is_dropped)
-        for (const Table* table : added)
-          if (can_become(missing.key, table->key) && can_become(missing.row, table->row))
-            warn_of_rename({table->name}, "empty", missing.name);
     return Status::ok();
   }
 
@@ -224,14 +212,12 @@ class SchemaBinder {
   Status check_missing(const Field& missing, const Type& code, size_t first_new_slot,
                        const SchemaPlace& place) {
     for (const Field& added : code.fields) {
-      if (added.slot < first_new_slot) continue;
+      if (added.slot < first_new_slot || added.other_names.empty()) continue;
       if (!can_become(missing.type, added.type) && !can_become(added.type, missing.type)) continue;
-      if (!added.other_names.empty())
-        return place.field(added.name)
-            .refuses("its old name '" + added.other_names[0] + "' is not stored, and '" +
-                     missing.name + "' is missing from the code. Correct the old name, or omit " +
-                     "it if the field is new");
-      warn_of_rename(place.field(added.name), "with its default", missing.name);
+      return place.field(added.name)
+          .refuses("its old name '" + added.other_names[0] + "' is not stored, and '" +
+                   missing.name + "' is missing from the code. Correct the old name, or omit " +
+                   "it if the field is new");
     }
     if (missing.fallback) return Status::ok();
     return place.field(missing.name)
@@ -273,14 +259,6 @@ class SchemaBinder {
              "First deploy it with a constant default, and fill it in commands";
     return "it is new, so existing rows need a default for it. Give it one, or declare its old "
            "name if it was renamed";
-  }
-
-  // A binding cannot see every rename: older versions of serde hide an alias.
-  void warn_of_rename(const SchemaPlace& place, const std::string& start,
-                      const std::string& missing) {
-    warnings.push_back(place.says("it is new and starts " + start + ", while '" + missing +
-                                  "' is missing from the code. If this is a rename, declare the "
-                                  "old name to raftcs"));
   }
 
   // A rename that is declared late finds data under both names. Only the application can merge
@@ -344,6 +322,10 @@ class SchemaBinder {
 };
 
 }  // namespace
+
+bool can_become(const Type& from, const Type& to) {
+  return fits(widened(outline_of(from), to), to);
+}
 
 void set_slots(const std::vector<Field>& stored, Type* record) {
   record->slot_defaults.clear();

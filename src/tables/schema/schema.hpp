@@ -20,6 +20,9 @@ namespace raftcs::tables {
 Result<std::string> bind(std::string_view schema, Definition* code,
                          uint64_t transaction_bytes = store::kValueBytesMax);
 
+// Whether values that are stored as `from` can be declared as `to`, apart from their fields.
+bool can_become(const Type& from, const Type& to);
+
 // Sets what a record needs to know of all `stored` fields, also of those that it lacks.
 void set_slots(const std::vector<Field>& stored, Type* record);
 // Sets the flags of a type whose slots are set, and whose parts and fields have theirs.

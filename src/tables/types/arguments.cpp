@@ -46,6 +46,10 @@ Status names_mismatch() {
   return {RAFTCS_ERR_INVALID_ARGUMENT, "the names do not match the values"};
 }
 
+Status no_such_argument(std::string_view name) {
+  return {RAFTCS_ERR_INVALID_ARGUMENT, "there is no argument " + quoted_name(name)};
+}
+
 // `given` has the canonical value of each declared argument, which is empty if it is omitted.
 Status write_arguments(const std::vector<Field>& declared, const std::vector<std::string>& given,
                        Out* out) {
@@ -71,19 +75,22 @@ Status arguments_as_declared(const std::vector<Field>& declared, In& names, In* 
   if (count > client.arguments.size() || (has_names && names.array() != count))
     return names_mismatch();
   std::vector<std::string> given(declared.size());
-  for (size_t i = 0; i < count; ++i) {
+  for (size_t i = 0; i < client.arguments.size(); ++i) {
     const Field& sent = client.arguments[i];
-    const std::string_view value = in->value();
-    if (has_names && names.value() == kNil) continue;
     const Field* argument =
         has_names ? counterpart_of(sent, declared) : argument_for(client.arguments, i, declared);
+    if (argument == nullptr && client.kind == Method::Kind::command && has_set_default(sent))
+      return no_such_argument(sent.name);
+    if (i >= count) continue;
+    const std::string_view value = in->value();
+    if (has_names && names.value() == kNil) continue;
     if (argument == nullptr) {
       const bool is_omitted = value == kNil && sent.type.kind != Type::Kind::optional;
       // A call with names has set this argument itself.
       if (is_omitted || (!has_names && is_default_of(sent, value))) continue;
-      return {RAFTCS_ERR_INVALID_ARGUMENT, "there is no argument " + quoted_name(sent.name)};
+      return no_such_argument(sent.name);
     }
-    RCS_ASSIGN(translated, translate_argument(sent.type, argument->type, value));
+    RCS_ASSIGN(translated, translate_argument(client.kind, sent.type, argument->type, value));
     In taken(translated);
     RCS_TRY(take_argument_once(*argument, &taken,
                                &given[static_cast<size_t>(argument - declared.data())]));
@@ -111,13 +118,18 @@ Status arguments_by_name(const std::vector<Field>& declared, In* in, size_t coun
       argument = std::ranges::find_if(declared, [name](const Field& each) {
         return std::ranges::find(each.other_names, name) != each.other_names.end();
       });
-    if (argument == declared.end())
-      return {RAFTCS_ERR_INVALID_ARGUMENT, "there is no argument " + quoted_name(name)};
+    if (argument == declared.end()) return no_such_argument(name);
     RCS_TRY(take_argument_once(*argument, in,
                                &given[static_cast<size_t>(argument - declared.begin())]));
   }
   if (!(*in)->at_end()) return names_mismatch();
   return write_arguments(declared, given, out);
+}
+
+bool holds_set_default(const Type& type) {
+  return std::ranges::any_of(type.parts, holds_set_default) ||
+         std::ranges::any_of(type.fields, has_set_default) ||
+         std::ranges::any_of(type.fields, holds_set_default, &Field::type);
 }
 
 }  // namespace
@@ -134,6 +146,34 @@ const Field* argument_for(const std::vector<Field>& sent, size_t position,
   if (position >= declared.size() || counterpart_of(declared[position], sent) != nullptr)
     return nullptr;
   return &declared[position];
+}
+
+std::string changed_meaning(const Method& before, const Method& after) {
+  for (size_t i = 0; i < before.arguments.size(); ++i)
+    if (const Field* taker = argument_for(before.arguments, i, after.arguments))
+      if (std::string change = changed_meaning(before.arguments[i].type, taker->type, taker->name);
+          !change.empty())
+        return change;
+  return changed_meaning(before.result, after.result, "result");
+}
+
+bool omits_set_default(const Method& client, std::string_view payload) {
+  In in(payload);
+  size_t count = std::max<size_t>(in.array(), 1) - 1;
+  in.value();
+  const bool has_names = take_names_mark(&in, count);
+  In names(has_names ? in.value() : std::string_view());
+  if (has_names) count = names.array();
+  for (size_t i = 0; i < client.arguments.size() && !in.failed(); ++i) {
+    const Field& argument = client.arguments[i];
+    const std::string_view value = i < count ? in.value() : kNil;
+    const bool is_omitted = i >= count || (has_names && names.value() == kNil) ||
+                            (value == kNil && argument.type.kind != Type::Kind::optional);
+    if (is_omitted ? has_set_default(argument)
+                   : holds_set_default(argument.type) && lacks_fields(argument.type, value))
+      return true;
+  }
+  return false;
 }
 
 std::optional<SentCall> split_call(std::string_view payload) {

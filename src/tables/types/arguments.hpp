@@ -15,6 +15,13 @@ Status read_arguments(const Method& method, In* in, size_t count, Out* out);
 const Field* argument_for(const std::vector<Field>& sent, size_t position,
                           const std::vector<Field>& declared);
 
+// The first argument, or else the result, that `after` would misread (translation.hpp), or empty.
+std::string changed_meaning(const Method& before, const Method& after);
+
+// Whether the call leaves out an argument or a field whose default older code must not ignore. Only
+// the client's declaration shows that to the service.
+bool omits_set_default(const Method& client, std::string_view payload);
+
 struct SentCall {
   std::string_view method{};
   std::vector<std::string_view> values{};

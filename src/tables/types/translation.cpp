@@ -16,10 +16,6 @@ constexpr std::string_view kFillsDefaults = "\nfills_defaults";
 
 using RecordRule = Status (*)(const Type& client, const Type& service, In& in, Out* out);
 
-const Type& present_type(const Type& type) {
-  return type.kind == Type::Kind::optional ? type.parts[0] : type;
-}
-
 // The type of an item of a list, a map or a tuple, or null.
 const Type* item_type(const Type& container, size_t position) {
   if (container.parts.empty()) return nullptr;
@@ -66,8 +62,13 @@ Result<std::string> translate_whole(RecordRule rule, const Type& client, const T
   return translated;
 }
 
+template <Method::Kind kKind>
 Status record_for_service(const Type& client, const Type& service, In& in, Out* out) {
   if (service.kind != Type::Kind::record) return translate_value({}, nullptr, nullptr, in, out);
+  for (const Field& field : client.fields)
+    if (kKind == Method::Kind::command && has_set_default(field) &&
+        counterpart_of(field, service.fields) == nullptr)
+      return {RAFTCS_ERR_INVALID_ARGUMENT, "there is no field " + quoted_name(field.name)};
   std::string entries;
   Out kept(&entries);
   size_t count = 0;
@@ -76,7 +77,7 @@ Status record_for_service(const Type& client, const Type& service, In& in, Out* 
     const Field* ours = field_known_as(name, client.fields);
     const Field* theirs = ours != nullptr ? counterpart_of(*ours, service.fields) : nullptr;
     if (theirs != nullptr) {
-      RCS_TRY(translate_value(record_for_service, &ours->type, &theirs->type, in,
+      RCS_TRY(translate_value(record_for_service<kKind>, &ours->type, &theirs->type, in,
                               &kept.text(theirs->name)));
     } else {
       const std::string_view value = in.value();
@@ -196,7 +197,53 @@ bool is_unset_value(std::string_view canonical) {
          canonical.find_first_not_of('\0', 1) == std::string_view::npos;
 }
 
+// A duration counts nanoseconds, a JSON string has quotes, and a UUID travels as its text.
+bool is_misread_as(const Type& formatted, const Type& other) {
+  if (formatted.format == Type::Format::duration)
+    return other.format == Type::Format::decimal || other.kind == Type::Kind::real ||
+           (other.kind == Type::Kind::integer && other.format != Type::Format::duration);
+  if (formatted.format == Type::Format::json)
+    return other.name == "str" || other.kind == Type::Kind::bytes;
+  return formatted.name == "uuid" && other.kind == Type::Kind::bytes;
+}
+
 }  // namespace
+
+const Type& present_type(const Type& type) {
+  return type.kind == Type::Kind::optional ? type.parts[0] : type;
+}
+
+bool has_set_default(const Field& field) {
+  if (!field.fallback || is_unset_value(*field.fallback)) return false;
+  return present_type(field.type).format != Type::Format::decimal ||
+         In(*field.fallback).text().find_first_not_of("0.") != std::string_view::npos;
+}
+
+std::string changed_meaning(const Type& before, const Type& after, const std::string& path) {
+  const Type &old = present_type(before), &now = present_type(after);
+  if (is_misread_as(old, now) || is_misread_as(now, old))
+    return "'" + path + "' changes from " + text_of(old) + " to " + text_of(now);
+  std::string change;
+  const auto compare = [&](const Type* from, const Type* to, const std::string& suffix) {
+    if (change.empty() && from != nullptr && to != nullptr)
+      change = changed_meaning(*from, *to, path + suffix);
+  };
+  // A record and a map have one wire form, and so have a list, a set and a tuple.
+  const bool was_map = old.kind == Type::Kind::map, is_map = now.kind == Type::Kind::map;
+  for (const Field& field : now.fields) {
+    const Field* same = counterpart_of(field, old.fields);
+    compare(same != nullptr ? &same->type
+            : was_map       ? &old.parts[1]
+                            : nullptr,
+            &field.type, "." + field.name);
+  }
+  for (const Field& field : old.fields)
+    if (is_map) compare(&field.type, &now.parts[1], "." + field.name);
+  if (was_map && is_map) compare(old.parts.data(), now.parts.data(), "");
+  for (size_t i = 0; was_map == is_map && i < std::max(old.parts.size(), now.parts.size()); ++i)
+    compare(item_type(old, i), item_type(now, i), "");
+  return change;
+}
 
 Result<Method> parse_client_method(std::string_view declaration) {
   if (declaration.size() > kClientMethodBytesMax)
@@ -206,8 +253,9 @@ Result<Method> parse_client_method(std::string_view declaration) {
   Result<Definition> parsed = parse_definition(declaration);
   if (!parsed || parsed->methods.size() != 1 || parsed->methods[0].name.empty())
     return {RAFTCS_ERR_INVALID_ARGUMENT, "the client's declaration is not that of one method"};
-  for (Field& argument : parsed->methods[0].arguments)
-    if (!fills_defaults && !is_unset_value(argument.fallback.value_or(""))) argument.fallback = {};
+  if (!fills_defaults && parsed->methods[0].kind == Method::Kind::query)
+    for (Field& argument : parsed->methods[0].arguments)
+      if (has_set_default(argument)) argument.fallback = {};
   return std::move(parsed->methods[0]);
 }
 
@@ -224,9 +272,11 @@ bool is_default_of(const Field& field, std::string_view value) {
          canonical == *field.fallback;
 }
 
-Result<std::string> translate_argument(const Type& client, const Type& service,
+Result<std::string> translate_argument(Method::Kind kind, const Type& client, const Type& service,
                                        std::string_view value) {
-  return translate_whole(record_for_service, client, service, value);
+  return translate_whole(kind == Method::Kind::query ? record_for_service<Method::Kind::query>
+                                                     : record_for_service<Method::Kind::command>,
+                         client, service, value);
 }
 
 bool lacks_fields(const Type& client, std::string_view result) {

@@ -8,16 +8,25 @@
 
 namespace raftcs::tables {
 
-// A client's declaration of one command or query. An argument keeps its default only if that value
-// means that the caller has not passed it.
+// A client's declaration of one command or query. An argument of a query keeps its default only if
+// that value means that the caller has not passed it.
 Result<Method> parse_client_method(std::string_view declaration);
 
 // The field that has a present or former name of `field`, or null.
 const Field* counterpart_of(const Field& field, const std::vector<Field>& among);
 bool is_default_of(const Field& field, std::string_view value);
+const Type& present_type(const Type& type);  // without `optional`
+
+// Whether its default is other than nil, false, zero or empty. Code that lacks such an argument or
+// field may ignore what the default asks for, as with `dry_run = true`, so it runs no command.
+bool has_set_default(const Field& field);
+
+// Such as "'ttl' changes from int to duration", if a value of one type would be accepted as the
+// other, and mean something else. Otherwise empty. `path` names the value.
+std::string changed_meaning(const Type& before, const Type& after, const std::string& path);
 
 // Gives fields the service's names, and omits those that it lacks if they have their defaults.
-Result<std::string> translate_argument(const Type& client, const Type& service,
+Result<std::string> translate_argument(Method::Kind kind, const Type& client, const Type& service,
                                        std::string_view value);
 
 // Whether a record in the result lacks a field of `client`. It allocates nothing.

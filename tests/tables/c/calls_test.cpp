@@ -213,18 +213,26 @@ TEST_F(Redeployed, ArgumentsFollowTheirNames) {
   raftcs_set_int(arguments(call_), "c", 3);
   EXPECT_EQ(invoke_under("command m(c: int, b: optional[int] = 8, a: int)", {"a", "b", "c"}),
             "a1b8c3");
-  EXPECT_EQ(invoke_under("command m(x: int = 9, a: int, c: int)", {"a", "c", "x"}), "a1c3x9");
-  EXPECT_TRUE(has(invoke_under("command m(a: int, x: int, c: int)", {"x"}), "x is missing"));
+  EXPECT_EQ(
+      invoke_under("command m(x: int = 9, a: int, c: int, b: optional[int])", {"a", "c", "x"}),
+      "a1c3x9");
+  EXPECT_TRUE(has(invoke_under("command m(a: int, x: int, c: int, b: optional[int])", {"x"}),
+                  "x is missing"));
 }
 
 TEST_F(Redeployed, AnArgumentThatIsGoneIsRefusedIfItWasSet) {
-  EXPECT_EQ(invoke_under("command m(x: int = 4)", {"x"}), "x4");
+  EXPECT_EQ(invoke_under("command m(x: int = 4, b: optional[int])", {"x"}), "x4");
   raftcs_set_int(arguments(call_), "a", 1);
   EXPECT_EQ(invoke_under("command m(force: int = 0)", {"force"}),
             "wrong arguments: there is no argument 'a'; expected m(force: int). If the service has "
             "changed, prepare 'm' again");
   EXPECT_TRUE(has(invoke_under("query m(a: int)", {"a"}), "prepare 'm' again"));
-  EXPECT_EQ(invoke_under("command m(y: int = 0, x was a: int)", {"x", "y"}), "x1y0");
+  EXPECT_EQ(invoke_under("command m(y: int = 0, x was a: int, b: optional[int])", {"x", "y"}),
+            "x1y0");
+}
+
+TEST_F(Redeployed, AnOmittedArgumentThatIsGoneIsRefusedIfItsDefaultIsSet) {
+  EXPECT_TRUE(has(invoke_under("command m(a: int = 0)", {"a"}), "there is no argument 'b'"));
 }
 
 TEST_F(Redeployed, ACorruptCallWithNamesNeverRunsWithOtherValues) {

@@ -1,4 +1,5 @@
 """Table options in Python, and `raftcs table drop` in a cluster."""
+import hashlib
 import json
 import unittest
 from typing import Any, Literal
@@ -55,6 +56,31 @@ class ChangingTables(unittest.TestCase):
         with self.assertWarnsRegex(RuntimeWarning, 'the enum lacks "sold"'):
             harness.deploy(New)
         self.assertEqual(harness.service(New).drain(), ({2: 'open'}, 0))
+
+    def test_an_undeclared_rename_is_held_and_can_be_repaired(self) -> None:
+        with TableCluster(1) as cluster:
+            def deploy(version: int, field: str) -> Any:
+                cluster.install(1, 'app.run', users(version, field))
+                return cluster.cli('deployment', 'wait', 'app', cluster.folder_of(1) / 'app.run',
+                                   timeout_ms=60_000)
+
+            def last() -> Any:
+                return json.loads(cluster.must('invoke', 'app', 'last').stdout)
+
+            cluster.install(1, 'app.run', users(1, 'cents: int = 500'))
+            cluster.found((1,))
+            cluster.connect().service('app').fill()
+            self.assertRegex(deploy(2, 'sum: int = 0').stderr, "held.*'cents' is missing")
+            self.assertEqual(last(), [1, {'name': 'ann', 'cents': 500}])
+            cluster.must('deployment', 'accept', 'app',
+                         hashlib.sha256(users(2, 'sum: int = 0')).hexdigest())
+            self.assertEqual(last(), [2, {'name': 'ann', 'sum': 0}])
+            repaired = "sum: int = raftcs.renamed('cents', default=0)"
+            for version, field in ((3, 'cents: int = 500'), (4, 'sum: int = 0'),
+                                   (5, repaired + '; sum_displaced: int = 0'), (6, repaired)):
+                self.assertEqual(deploy(version, field).returncode, 0, field)
+            cluster.must('table', 'drop', 'app', 'users', '--field', 'sum_displaced', '--yes')
+            self.assertEqual(last(), [6, {'name': 'ann', 'sum': 500}])
 
     def test_a_drop_undoes_a_wrong_default(self) -> None:
         with TableCluster(1) as cluster:

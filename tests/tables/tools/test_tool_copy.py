@@ -507,8 +507,10 @@ class Selection(Case):
         self.assertEqual(select(self.file, 'select count(*) from people'), [(2,)])
 
     def test_a_corrected_rename_moves_no_left_out_value_into_the_file(self):
+        self.deploy(secret='')  # an undeclared rename in one deployment would be held
         self.deploy(secret='pin: str = ""')
         self.put('users', {3: {'name': 'user 3', 'pin': SECRET}})
+        self.deploy(users='')
         self.deploy(secret='pin: str = ""', users='people = raftcs.Table(int, User)')
         self.put('people', {4: {'name': 'user 4', 'pin': SECRET}})
         self.copy('--ignore-fields', 'users.hash,users.pin,people.pin')

@@ -259,6 +259,7 @@ class Feed(Case):
         expect_new_feed()
 
         deploy(self.cluster, 'bank', 'bank.run', bank('first: int = 1'))
+        deploy(self.cluster, 'bank', 'bank.run', bank('# without the first'))
         deploy(self.cluster, 'bank', 'bank.run', bank('second: int = 1'))
         self.assertEqual(self.feed()['position'][:16], positions[-1][:16])
         deploy(self.cluster, 'bank', 'bank.run', bank(

@@ -18,7 +18,7 @@ class Service:
     @raftcs.command
     def put(self, ctx: raftcs.Context, item: Item{count}) -> list[Item]:
         self.puts[ctx.index] = next(iter(vars(item).values()))
-        return [item] * locals().get('count', 1)
+        return [item] * (locals().get('count') or 1)
 
     @raftcs.command
     def take(self, ctx: raftcs.Context) -> Item:
@@ -41,6 +41,8 @@ HOLDER = "holder: Optional[str] = raftcs.renamed('owner'); "
 VERSIONS = {
     'older': ('owner: Optional[str]', ''),
     'newer': (HOLDER + 'level: int = 7', ', count: int = 1'),
+    'zero_defaults': (HOLDER + 'level: int = 0', ', count: int = 0'),
+    'no_count': ('owner: Optional[str]; level: int = 7', ''),
     'other_defaults': (HOLDER + 'level: int = 9; day: date = date.max', ', count: int = 3'),
     'reordered': ('extra: object = None; owner: Optional[str] = None', ''),
     'undeclared': ('keeper: Optional[str]', ''),

@@ -24,7 +24,7 @@ def module_of(version: str) -> Any:
     return module
 
 
-OLDER, NEWER = module_of('older'), module_of('newer')
+OLDER, NEWER = module_of('older'), module_of('zero_defaults')
 BOB = NEWER.Item('bob')
 
 
@@ -58,8 +58,8 @@ class Redeployed(unittest.TestCase):
     def test_a_newer_client_loses_only_defaults(self) -> None:
         for _ in range(2):  # the second time, its calls carry the declaration
             self.assert_refused(self.newer.put, BOB, 2)
-            self.assert_refused(self.newer.put, BOB, 1)
-            self.assert_refused(lambda: self.newer.put(BOB, count=1))
+            self.assert_refused(self.newer.put, BOB, 0)
+            self.assert_refused(lambda: self.newer.put(BOB, count=0))
             self.assert_refused(self.newer.put, NEWER.Item('bob', 2))
             self.assertEqual(self.newer.put(BOB), [BOB])
         self.assertEqual(self.puts(), ['bob'] * 2)
@@ -67,6 +67,26 @@ class Redeployed(unittest.TestCase):
         self.assertEqual(self.newer.echo.options(stale=True)(nested), nested)
         self.shelf.deploy('other_defaults')
         self.assertEqual(self.newer.put(BOB, 1), [BOB])
+
+    def test_only_a_query_runs_without_a_default_that_is_set(self) -> None:
+        newer = module_of('newer')
+        service, bob = self.client.service(newer.Service), newer.Item('bob')
+        self.assertEqual(service.echo({'a': (1, bob)}), {'a': (1, bob)})
+        self.shelf.deploy('no_count')
+        self.assert_refused(service.put, bob)
+        self.assertEqual(self.puts(), [])
+
+    def test_an_omitted_default_is_checked_however_a_client_omits_it(self) -> None:
+        owner, refused = {'owner': 'a'}, raftcs.Refused.WRONG_ARGUMENTS
+        for default, code in (('bool = true', refused), ('bool = false', 0),
+                              ('decimal = "0.10"', refused), ('decimal = "0.00"', 0)):
+            argument = f'item: {{owner: str}}, dry: {default}'
+            field = f'item: {{owner: str, dry: {default}}}'
+            for declared, values in ((argument, [owner]), (argument, [owner, None]),
+                                     (field, [owner])):
+                reply = self.client.submit('shelf', pack(['put', *values]),
+                                           _declared=Declared(f'command put({declared})', True))
+                self.assertEqual(reply.app_code, code, (declared, values))
 
     def test_a_passed_default_is_omitted_only_if_it_is_an_empty_value(self) -> None:
         for kind, empty, other in (('bool', False, True), ('int', 0, 256), ('float', 0.0, 2.0),
@@ -101,7 +121,7 @@ class Redeployed(unittest.TestCase):
         self.assertEqual(error.exception.outcome, OUTCOME_APPLIED)
 
     def test_a_keyed_retry_is_the_same_call_in_each_form(self) -> None:
-        plain = pack(['put', {'holder': 'bob', 'level': 7}, 1])  # as release 0.5 sends it
+        plain = pack(['put', {'holder': 'bob', 'level': 0}, 0])  # as release 0.5 sends it
         self.assertEqual(self.newer.put.options(name='first')(BOB), [BOB])
         self.assertEqual(self.client.submit('shelf', plain, name='first').app_code, 0)
         self.shelf.deploy('newer')
@@ -227,13 +247,13 @@ class Redeployed(unittest.TestCase):
             return c.raftcs_at_int(c.raftcs_call_result(call), ctypes.c_int64(0))
 
         older = prepare(b'owner')
-        self.shelf.deploy('newer')
+        self.shelf.deploy('zero_defaults')
         self.assertEqual(c.raftcs_get_str(first_item(older), b'owner'), b'cy')
         newer = prepare(b'holder')
         self.shelf.deploy('older')
         item = first_item(newer)
         self.assertEqual((c.raftcs_get_str(item, b'holder'), c.raftcs_get_int(item, b'level')),
-                         (b'cy', 7))
+                         (b'cy', 0))
         c.raftcs_set_int(c.raftcs_call_arguments(newer), b'count', ctypes.c_int64(1))
         c.raftcs_call_invoke(newer, None)
         self.assertEqual(c.raftcs_call_app_code(newer), raftcs.Refused.WRONG_ARGUMENTS)

@@ -14,8 +14,10 @@ LANGUAGE = sys.argv.pop(1)
 # The newer client leaves "count" and "level" unset, except in the step that sets one to 2.
 STEPS = [
     ('newer', {'older': 'ann', 'newer': 'bob 7 1', 'count': 'bob 7 2', 'level': 'bob 2 1'}),
-    ('older', {'count': '1000002', 'newer': 'bob 7 1', 'level': '1000002', 'older': 'ann',
-               'passed default': '1000002'}),
+    # Its default for "count" is nil in C++, Go and Rust, and 1 in the others.
+    ('no_count', {'newer': '1000002' if LANGUAGE in ('java', 'node') else 'bob 7 1',
+                  'count': '1000002', 'passed default': '1000002'}),
+    ('older', {'newer': '1000002', 'level': '1000002', 'older': 'ann'}),
     ('undeclared', {'take': 'malformed applied'}),
 ]
 BY_NAME = {'newer': 'holder,level cy', 'older': 'owner cy'}
@@ -35,7 +37,7 @@ class Versions(unittest.TestCase):
             for call, expected in answers.items():
                 print(call, file=client.stdin, flush=True)
                 self.assertEqual(client.stdout.readline().strip(), expected, (version, call))
-        self.assertEqual(shelf.observer.log().count('bob'), 4)
+        self.assertEqual(shelf.observer.log().count('bob'), 3 + (LANGUAGE not in ('java', 'node')))
 
 
 if __name__ == '__main__':

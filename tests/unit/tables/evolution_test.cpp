@@ -16,7 +16,6 @@ TEST(Evolution, ALateRenameKeepsTheValuesOfBothNames) {
   ASSERT_TRUE(rig.deploy({"t: int -> {cents: int = 0}"}));
   ASSERT_EQ(rig.failure_of_put("1", "{cents:100}"), "");
   ASSERT_TRUE(rig.deploy({"t: int -> {sum: int = 0}"}));
-  EXPECT_PRED2(is_one_with, rig.code.warnings, "while 'cents' is missing");
   ASSERT_EQ(rig.failure_of_put("1", "{sum:5}"), "");
   const std::string mistaken = rig.schema();
   ASSERT_TRUE(rig.deploy({"t: int -> {sum was cents: int = 0}"}));
@@ -34,7 +33,7 @@ TEST(Evolution, ATableIsRenamedWithTheNamesOfItsKey) {
   ASSERT_TRUE(rig.deploy({"a: (x: int, y: int) -> int"}));
   ASSERT_EQ(rig.failure_of_put("[1,2]", "10"), "");
   ASSERT_TRUE(rig.deploy({"b: (int, int) -> int"}));
-  EXPECT_PRED2(is_one_with, rig.code.warnings, "starts empty, while 'a' is missing");
+  EXPECT_EQ(rig.get("[1,2]"), "none");
   ASSERT_TRUE(rig.deploy({"b was a: (int, int) -> int"}));
   EXPECT_EQ(rig.get("[1,2]"), V("10"));
   EXPECT_PRED2(has, rig.deploy({"a: (int, int) -> int", "b: (int, int) -> int"}).text(),

@@ -58,7 +58,6 @@ TEST(Review, WarnsOfAReusedPositionAndOfAMissingHook) {
                           {"command f()\nsession_end", "command f()"},
                           {"command f()", "command f(a: optional[int] = 2)"},
                           {"command f(a: int = 2)", "command f(a: optional[int] = 2)"},
-                          {"command f()", "command f(dry_run: bool = true)"},
                           {"command f()\ntimer", "command f()"}}) {
     const tables::Review review = review_of_last(versions);
     EXPECT_EQ(review.hazards(), Lines());
@@ -70,25 +69,99 @@ TEST(Review, NamesEachDefaultThatOlderCodeWouldIgnore) {
   const std::string plain = "command f(r: list[{a: int}])";
   for (const auto& [versions, text] : std::vector<std::pair<Lines, std::string>>{
            {{"command f(overwrite: bool = false)", "command f()"}, "'overwrite' is missing"},
-           {{"command f(r: list[{a: int, b: int = 7}])", plain}, "'r.b' is missing"},
-           {{plain, "command f(r: list[{a: int, dry: bool = true}])"}, "'r.dry' is now true"}}) {
+           {{"command f(r: list[{a: int, b: int = 7}])", plain}, "'r.b' is missing"}}) {
     const Lines warnings = review_of_last(versions).warnings;
     ASSERT_EQ(warnings.size(), 1u) << text;
     EXPECT_NE(warnings[0].find(text), std::string::npos) << warnings[0];
   }
 }
 
-TEST(Review, WarnsOfEveryRenameThatMayHideData) {
+TEST(Review, AReplacedFieldOrTableIsAHazard) {
+  for (const auto& [versions, text] : std::vector<std::pair<Lines, std::string>>{
+           {{"table t: int -> {cents: int = 0}", "table t: int -> {sum: int = 0}"},
+            "table 't', field 'sum': it is new and starts with its default, while 'cents' is"},
+           {{"table t: int -> {a: optional[int]}", "table t: int -> {b: int8 = 0}"}, "field 'b'"},
+           {{"table t: int -> list[{a: int = 0}]", "table u was t: int -> list[{b: int = 0}]"},
+            "table 'u', field 'b'"},
+           {{"table t: int -> {r: map[str, {a: str = \"\"}]}\ntask f(n: int = 1) every 5\ntimer",
+             "table t: int -> {s was r: optional[map[str, {b: str = \"\"}]]}"},
+            "field 's.b'"},
+           {{"table t: int -> {a: int = 0}", "table t: int -> {b was a: int = 0}",
+             "table t: int -> {a: int = 0}", "table t: int -> {c: int = 0}"},
+            "field 'c'"},
+           {{"table t: (int, str) -> {a: int}\ntable i: index t(a)", "table u: (int, str) -> {}"},
+            "table 'u': it is new and starts empty, while 't' is missing"},
+           {{"table sales: int -> int", "table orders was sale: int -> int"}, "table 'orders'"}}) {
+    const Lines hazards = review_of_last(versions).row_hazards;
+    ASSERT_EQ(hazards.size(), 1u) << text;
+    EXPECT_NE(hazards[0].find(text), std::string::npos) << hazards[0];
+  }
+}
+
+TEST(Review, AnEarlierRemovalOrARollbackOnlyWarns) {
   const std::string first = "table t: int -> {a: optional[int]}",
                     renamed = "table t: int -> {b: optional[int]}";
-  for (const Lines& versions : std::vector<Lines>{
-           {first, renamed, first, renamed},
-           {first, "table t: int -> {b: int = 0}"},
-           {"table t: (debtor: str, creditor: str) -> int", "table t: (to: str, by: str) -> int"}})
-    EXPECT_EQ(review_of_last(versions).warnings.size(), 1u) << versions.back();
+  for (const Lines& versions : std::vector<Lines>{{first, renamed, first},
+                                                  {first, renamed, first, renamed},
+                                                  {first, "table t: int -> {}", renamed},
+                                                  {first, "table u: int -> {}", first},
+                                                  {first, "command f()", "table u: int -> {}"},
+                                                  {"table t: (debtor: str, creditor: str) -> int",
+                                                   "table t: (to: str, by: str) -> int"}}) {
+    const tables::Review review = review_of_last(versions);
+    EXPECT_EQ(review.hazards(), Lines());
+    EXPECT_EQ(review.warnings.size(), 1u) << versions.back();
+  }
   EXPECT_EQ(review_of_last({first, "table t: int -> {b was a: optional[int]}", first}).warnings,
             Lines());
   EXPECT_EQ(review_of_last({first, "table t: int -> {c was b: bool = true}"}).warnings, Lines());
+}
+
+TEST(Review, NoStepOfTheManualIsAHazard) {
+  const auto row = [](const std::string& fields) { return "table t: int -> {" + fields + "}"; };
+  const std::string owner = row("owner: str = \"\""), holder = row("holder: str = \"\"");
+  const std::string repaired = "holder was owner: str = \"\"";
+  const std::string sales = "table sales: int -> int", orders = "table orders: int -> int";
+  // Each history starts with two versions that have been deployed.
+  for (const Lines& history : std::vector<Lines>{
+           {owner, owner, row(repaired + ", note: str = \"\""), owner},
+           {owner, holder, row(repaired + ", holder_displaced: str = \"\""), row(repaired)},
+           {owner, owner, row("owner: str = \"\", holder: str = \"\""), holder, owner},
+           {owner, owner, row("owner: str = \"\", id: int = 0"), row("id: int = 0")},
+           {owner, owner, row("id: int = 0"), owner + "\n" + sales},
+           {owner, holder, holder},  // the active code, as after an upgrade
+           {sales, sales, sales + "\n" + orders, orders, sales},
+           {sales, orders, "table orders was sales: int -> int\ntable orders_displaced: int -> int",
+            orders}})
+    for (Lines steps = history; steps.size() > 2; steps.pop_back())
+      EXPECT_EQ(review_of_last(steps).hazards(), Lines()) << steps.back();
+}
+
+TEST(Review, ATypeWithAnotherMeaningOfTheSameBytesIsAHazard) {
+  for (const auto& [one, other] : std::vector<std::pair<std::string, std::string>>{
+           {"command f(ttl: int)", "command f(ttl: duration)"},
+           {"command f(ttl_s: uint32)", "command f(ttl: optional[duration])"},
+           {"query f(r: list[{a: str, ttl: float}])", "query f(r: list[{ttl: duration}])"},
+           {"query f(r: map[str, decimal])", "query f(r: {ttl: duration})"},
+           {"query f(r: map[int, str])", "query f(r: map[duration, str])"},
+           {"query f(r: set[enum[1, 2]])", "query f(r: (int, duration))"},
+           {"query f() -> int", "query f() -> duration"},
+           {"task f(ttl: int = 1) every 5", "task f(ttl: duration)"},
+           {"subscription f(note: str)", "subscription f(note: json)"},
+           {"command f(id: uuid)", "command f(id: bytes)"}}) {
+    EXPECT_EQ(review_of_last({one, other}).call_hazards.size(), 1u) << one;
+    EXPECT_EQ(review_of_last({other, one}).call_hazards.size(), 1u) << other;
+  }
+  EXPECT_EQ(
+      review_of_last({"query f(r: {s: int})", "query f(r: {ttl was s: duration})"}).call_hazards,
+      Lines{"query f: 'r.ttl' changes from int to duration, so running clients would mean "
+            "other values. Keep the type, or add a method of another name"});
+  // These keep their meaning, or the new code refuses the old values.
+  EXPECT_EQ(review_of_last({"command f(a: int8, b: int, c: str, d: duration, e: int, g: str)",
+                            "command f(a: int, b: decimal, c: uuid, d: optional[duration], "
+                            "e: timestamp, g: bytes, h: duration = 5)"})
+                .hazards(),
+            Lines());
 }
 
 TEST(Review, ListsEachChange) {

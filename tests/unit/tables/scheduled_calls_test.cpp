@@ -90,7 +90,7 @@ TEST_F(ScheduledCalls, BackOffBeyondTheirPeriod) {
 }
 
 TEST_F(ScheduledCalls, WaitForCodeThatFits) {
-  ASSERT_TRUE(deploy("task free(seat was place: str, fee: int = 5)"));
+  ASSERT_TRUE(deploy("task free(seat was place: str, fee: int = 0)"));
   ASSERT_TRUE(schedule("[free,a,5]") && schedule("[free,b]"));
   ASSERT_TRUE(deploy(nullptr));
   EXPECT_TRUE(after(99).empty());
@@ -98,6 +98,19 @@ TEST_F(ScheduledCalls, WaitForCodeThatFits) {
   EXPECT_EQ(after(0), std::vector{V("[b]")});
   ASSERT_TRUE(deploy("task free(fee: int, seat: str, note: str = \"n\")"));
   EXPECT_EQ(after(0), std::vector{V("[5,a,n]")});
+}
+
+TEST_F(ScheduledCalls, WaitForCodeThatGivesThemTheirMeaning) {
+  const char* first = "task end(ttl: int, keep: int = 1)";
+  ASSERT_TRUE(deploy(first));
+  ASSERT_TRUE(schedule("[end,3600]"));
+  for (const char* other : {"task end(ttl: int)", "task end(ttl: duration, keep: int = 1)"}) {
+    ASSERT_TRUE(deploy(nullptr));
+    ASSERT_TRUE(deploy(other));
+    EXPECT_TRUE(after(99).empty()) << other;
+  }
+  ASSERT_TRUE(deploy(first));
+  EXPECT_EQ(after(0), std::vector{V("[3600,1]")});
 }
 
 TEST_F(ScheduledCalls, KeepTheirRhythm) {

@@ -122,8 +122,10 @@ function tableDefinitionOf(Class, instance) {
   const methods = methodsOf(instance).filter((each) => !isTask(each));
   const tasks = tasksOf(instance);
   const methodTexts = [...methods, ...tasks].map(declareMethod);
-  for (const each of methods) { // A client sends no trailing defaults, so none may be dropped.
-    const sent = spellFields(each.arguments.map((one) => ({ ...one, default: undefined })));
+  // A client sends no trailing defaults. The library would drop a passed one that is zero or empty.
+  const ifSet = (value) => (value && (value.items ?? value).length !== 0 ? value : undefined);
+  for (const each of methods) {
+    const sent = spellFields(each.arguments.map((x) => ({ ...x, default: ifSet(x.default) })));
     each.declaration =
       Buffer.from(`${each.keyword} ${each.name}(${sent}) -> ${spell(each.result)}\0`);
   }

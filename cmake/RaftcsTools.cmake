@@ -5,6 +5,10 @@ file(GLOB common CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/src/tools/common/*.cpp)
 add_library(rcs_tools_common STATIC ${common})
 target_include_directories(rcs_tools_common PUBLIC ${PROJECT_SOURCE_DIR}/src/tools)
 target_link_libraries(rcs_tools_common PUBLIC raftcs rcs_flags Threads::Threads)
+# spdlog brings fmt. The shared code uses only its headers, so that no program has to load it.
+pkg_check_modules(SPDLOG REQUIRED IMPORTED_TARGET spdlog>=1.10)
+target_include_directories(rcs_tools_common SYSTEM PRIVATE ${SPDLOG_INCLUDE_DIRS})
+target_compile_options(rcs_tools_common PRIVATE ${SPDLOG_CFLAGS_OTHER} -DFMT_HEADER_ONLY)
 rcs_unity(rcs_tools_common)
 # Relative paths let the programs find the library and the plugins under any prefix.
 file(RELATIVE_PATH library_from_bin ${CMAKE_INSTALL_FULL_BINDIR} ${CMAKE_INSTALL_FULL_LIBDIR})
@@ -46,11 +50,12 @@ set_source_files_properties(${PROJECT_SOURCE_DIR}/src/tools/daemon/cached_pid.cp
   SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON)
 rcs_daemon(raftcs-server)
 rcs_cache_pid(raftcs-server)
-pkg_check_modules(SPDLOG REQUIRED IMPORTED_TARGET spdlog>=1.10)
 target_link_libraries(raftcs-server PRIVATE PkgConfig::SPDLOG)
 target_compile_definitions(raftcs-server PRIVATE
   RAFTCS_PLUGINS_FROM_BIN="${library_from_bin}/raftcs/plugins")
 rcs_tool(raftcs tools raftcs-cli)
+pkg_check_modules(LIBEDIT REQUIRED IMPORTED_TARGET libedit)
+target_link_libraries(raftcs-cli PRIVATE PkgConfig::LIBEDIT)
 # A second batch would parse CLI11 again. Whoever has chosen smaller batches is short of memory.
 if(RAFTCS_UNITY_FILES GREATER_EQUAL 90)
   set_target_properties(raftcs-cli PROPERTIES UNITY_BUILD_BATCH_SIZE 0)

@@ -156,7 +156,6 @@ rcs_package(gateway raftcs-gateway database "${same}, adduser"
 rcs_package(python python3-raftcs python "python3 (>= 3.9), ${library} (>= ${PROJECT_VERSION})"
   "Client of raftcs clusters for Python")
 set(CPACK_DEBIAN_SERVER_PACKAGE_RECOMMENDS raftcs)
-set(CPACK_DEBIAN_TOOLS_PACKAGE_RECOMMENDS libedit2)  # loaded at run time by `raftcs sql`
 if(NOT TARGET raftcs_python)
   set(CPACK_DEBIAN_PYTHON_PACKAGE_ARCHITECTURE all)
 endif()

@@ -50,12 +50,20 @@ def extra_libraries(binary: Path) -> list[str]:
             if not SYSTEM_LIBRARY.match(name) and name != Path(LIBRARY).name]
 
 
+def use_system_terminfo(library: Path, toolchain: Path) -> None:
+    """conda-forge's libtinfo searches only its own prefix, whose name is padded with zeros."""
+    own = f'{toolchain}/share/terminfo'.encode()
+    system = b'/etc/terminfo:/lib/terminfo:/usr/share/terminfo'.ljust(len(own), b'\0')
+    library.write_bytes(library.read_bytes().replace(own.ljust(len(system), b'\0'), system))
+
+
 def relocate(binary: Path, prefix: Path, toolchain: Path) -> None:
     """Bundles the libraries that it loads, renamed so that a host's own are never substituted."""
     for name in extra_libraries(binary):
         bundled = prefix / BUNDLED / name.replace('.so', '-raftcs.so')
         if not bundled.exists():
             copy(toolchain / 'lib' / name, bundled)
+            use_system_terminfo(bundled, toolchain)
             run('strip', bundled)
             run('patchelf', '--set-soname', bundled.name, bundled)
             relocate(bundled, prefix, toolchain)

@@ -11,7 +11,7 @@ set -euo pipefail
 
 run_packages=(
   g++ cmake ninja-build pkg-config make ccache
-  libzmq3-dev libmsgpack-cxx-dev libboost-dev libsqlite3-dev libmpfr-dev libssl-dev
+  libzmq3-dev libmsgpack-cxx-dev libboost-dev libsqlite3-dev libmpfr-dev libssl-dev libedit-dev
   libspdlog-dev libfmt-dev libjemalloc-dev libcli11-dev libtomlplusplus-dev nlohmann-json3-dev
   python3 libpython3-dev dpkg-dev file
 )

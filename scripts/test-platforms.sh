@@ -42,7 +42,7 @@ check_packages() {
 make_aarch64_root() {
   local package link
   bookworm_apt "$work/aarch64/apt" arm64 install --yes --download-only --no-install-recommends \
-    lib{c6,zmq3,spdlog,tomlplusplus}-dev
+    lib{c6,zmq3,spdlog,tomlplusplus,edit}-dev
   for package in "$work"/aarch64/apt/archives/*.deb; do dpkg-deb --extract "$package" "$1"; done
   find "$1" -type l -lname '/*' | while read -r link; do
     ln -sfnr "$1$(readlink "$link")" "$link"

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <vector>
 
+#include "raftcs_detail/byte_order_mark.hpp"
+
 namespace raftcs::config {
 namespace {
 
@@ -113,9 +115,8 @@ std::string Grant::text() const {
 }
 
 Result<std::vector<std::string>> lines_of(std::string_view text) {
-  if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);
-  if (text.find('\0') != std::string_view::npos || text.starts_with("\xff\xfe") ||
-      text.starts_with("\xfe\xff"))
+  text = raftcs::detail::without_utf8_mark(text);
+  if (text.find('\0') != std::string_view::npos || raftcs::detail::has_utf16_mark(text))
     return {RAFTCS_ERR_MALFORMED, "it is not UTF-8 text; save it as UTF-8"};
   std::vector<std::string> lines;
   while (!text.empty()) {

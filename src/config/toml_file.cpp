@@ -9,6 +9,7 @@
 
 #include "config/settings.hpp"
 #include "config/text_file.hpp"
+#include "raftcs_detail/byte_order_mark.hpp"
 
 namespace raftcs::config {
 namespace {
@@ -59,7 +60,7 @@ void collect(const toml::table& table, const std::string& prefix, std::vector<Fo
 
 Status Config::load_file(const std::string& path) {
   RCS_ASSIGN(text, read_file(path));
-  if (text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff"))
+  if (raftcs::detail::has_utf16_mark(text))
     return {RAFTCS_ERR_MALFORMED, path + ":1: the file is UTF-16: save it as UTF-8"};
   toml::table parsed;
   try {

@@ -8,6 +8,7 @@
 
 #include "base/check.hpp"
 #include "config/settings.hpp"
+#include "raftcs_detail/byte_order_mark.hpp"
 
 namespace raftcs::config {
 namespace {
@@ -104,10 +105,9 @@ Result<std::string> canonical(const Setting& setting, std::string_view value) {
 }
 
 constexpr std::string_view kBlanks = " \t\r\n\v\f";
-constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";  // before the text of some editors
 
 std::string_view trim(std::string_view s) {
-  if (s.starts_with(kByteOrderMark)) s.remove_prefix(kByteOrderMark.size());
+  s = raftcs::detail::without_utf8_mark(s);
   s.remove_prefix(std::min(s.find_first_not_of(kBlanks), s.size()));
   return s.substr(0, s.find_last_not_of(kBlanks) + 1);
 }

@@ -7,6 +7,8 @@
 #include <cmath>
 #include <limits>
 
+#include "raftcs_detail/timestamp.hpp"
+
 namespace raftcs::tables {
 namespace {
 
@@ -14,65 +16,11 @@ constexpr int64_t kDecimalDigitsMax = 1000;
 constexpr int kJsonDepthMax = 64;
 constexpr int kExponentBias = 5000;  // so that every exponent has four digits
 
-// Takes tokens from the front of a text. After a mismatch it is empty and has failed.
-class TextScanner {
- public:
-  explicit TextScanner(std::string_view text) : rest_(text) {}
-
-  bool is_complete() const { return !has_failed_ && rest_.empty(); }
-  bool has_failed() const { return has_failed_; }
-  std::string_view rest() const { return rest_; }
-  void require(bool condition) {
-    if (!condition) has_failed_ = true, rest_ = {};
-  }
-  // Returns the next character if it is one of these, and otherwise 0.
-  char take(std::string_view characters) {
-    if (rest_.empty() || characters.find(rest_[0]) == std::string_view::npos) return 0;
-    return take_count(1)[0];
-  }
-  void expect(std::string_view characters) { require(take(characters) != 0); }
-  std::string_view take_count(size_t count) {
-    require(count <= rest_.size());
-    const std::string_view span = rest_.substr(0, count);
-    rest_.remove_prefix(span.size());
-    return span;
-  }
-  std::string_view take_all(std::string_view characters) {
-    return take_count(std::min(rest_.find_first_not_of(characters), rest_.size()));
-  }
-  std::string_view digits() { return take_all("0123456789"); }
-  unsigned number(size_t width, unsigned max, int base = 10) {
-    const std::string_view span = take_count(width);
-    unsigned value = 0;
-    const auto [end, error] = std::from_chars(span.data(), span.data() + span.size(), value, base);
-    require(error == std::errc() && end == span.data() + span.size() && value <= max);
-    return has_failed_ ? 0 : value;
-  }
-
- private:
-  std::string_view rest_;
-  bool has_failed_ = false;
-};
+using raftcs::detail::TextScanner;
 
 std::string padded(int64_t number, size_t width) {
   const std::string digits = std::to_string(number);
   return std::string(width - std::min(width, digits.size()), '0') + digits;
-}
-
-std::chrono::sys_days take_date(TextScanner* in) {
-  const std::chrono::year year(static_cast<int>(in->number(4, 9999)));
-  in->expect("-");
-  const std::chrono::month month(in->number(2, 12));
-  in->expect("-");
-  const std::chrono::year_month_day date(year, month, std::chrono::day(in->number(2, 31)));
-  in->require(date.ok());
-  return in->has_failed() ? std::chrono::sys_days() : std::chrono::sys_days(date);
-}
-
-std::chrono::minutes take_hours_and_minutes(TextScanner* in) {
-  const std::chrono::hours hours(in->number(2, 23));
-  in->expect(":");
-  return hours + std::chrono::minutes(in->number(2, 59));
 }
 
 std::optional<std::string> date_text(std::chrono::year_month_day date) {
@@ -189,28 +137,15 @@ std::optional<std::string> canonical_date(std::string_view text) {
 }
 
 std::optional<std::string> canonical_timestamp(std::string_view text) {
-  TextScanner in(text);
-  std::chrono::sys_seconds time = take_date(&in);
-  in.expect("Tt ");
-  time += take_hours_and_minutes(&in);
-  in.expect(":");
-  time += std::chrono::seconds(in.number(2, 59));
-  std::string fraction;
-  if (in.take(".") != 0) {
-    fraction = in.digits();
-    in.require(!fraction.empty() && fraction.size() <= 9);
-  }
-  fraction.resize(9, '0');
-  if (const char sign = in.take("+-"))
-    time -= take_hours_and_minutes(&in) * (sign == '-' ? -1 : 1);
-  else
-    in.expect("Zz");
-  const auto day = std::chrono::floor<std::chrono::days>(time);
+  auto time = raftcs::detail::split_time(text);
+  if (!time || !time->is_rfc3339 || time->fraction.size() > 9) return std::nullopt;
+  time->fraction.resize(9, '0');
+  const auto day = std::chrono::floor<std::chrono::days>(time->utc);
   const std::optional<std::string> date = date_text(day);
-  if (!in.is_complete() || !date) return std::nullopt;
-  const int64_t seconds = (time - day).count();
+  if (!date) return std::nullopt;
+  const int64_t seconds = (time->utc - day).count();
   return *date + "T" + padded(seconds / 3600, 2) + ":" + padded(seconds / 60 % 60, 2) + ":" +
-         padded(seconds % 60, 2) + "." + fraction + "Z";
+         padded(seconds % 60, 2) + "." + time->fraction + "Z";
 }
 
 std::optional<std::string> canonical_uuid(std::string_view text) {

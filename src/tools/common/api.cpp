@@ -7,6 +7,7 @@
 #include <ctime>
 
 #include "common/connection_monitor.hpp"
+#include "raftcs_detail/byte_order_mark.hpp"
 
 namespace tools {
 namespace {
@@ -100,8 +101,6 @@ void set_keys(raftcs::Config& config) {
       set(config, each.setting, value);
 }
 
-constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";  // before the text of some editors
-
 std::vector<std::string> parse_endpoints(const std::string& text) {
   std::vector<std::string> endpoints;
   std::string one;
@@ -110,7 +109,7 @@ std::vector<std::string> parse_endpoints(const std::string& text) {
       one += text[i];
       continue;
     }
-    if (one.starts_with(kByteOrderMark)) one.erase(0, kByteOrderMark.size());
+    one = std::string(raftcs::detail::without_utf8_mark(one));
     if (!one.empty()) {
       endpoints.push_back(one.find("://") == std::string::npos ? "tcp://" + one : one);
     }

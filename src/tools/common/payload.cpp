@@ -1,6 +1,7 @@
 // payload.cpp: see payload.hpp.
 #include "common/payload.hpp"
 
+#include <boost/nowide/utf/utf.hpp>
 #include <nlohmann/json.hpp>
 
 #include "common/msgpack.hpp"
@@ -16,19 +17,11 @@ constexpr size_t kShownMax = 200;
 
 // Decodes the code point at `at` and advances past it. Returns -1 for invalid UTF-8.
 int32_t next_code_point(std::string_view bytes, size_t* at) {
-  const auto first = static_cast<unsigned char>(bytes[(*at)++]);
-  if (first < 0x80) return first;
-  const int more = first >= 0xf0 && first < 0xf5 ? 3 : first >= 0xe0 ? 2 : first >= 0xc2 ? 1 : 0;
-  if (more == 0 || first >= 0xf5 || *at + static_cast<size_t>(more) > bytes.size()) return -1;
-  int32_t code = first & (0x3f >> more);
-  for (int i = 0; i < more; ++i) {
-    const auto byte = static_cast<unsigned char>(bytes[(*at)++]);
-    if ((byte & 0xc0) != 0x80) return -1;
-    code = code << 6 | (byte & 0x3f);
-  }
-  static constexpr int32_t kLowest[] = {0, 0x80, 0x800, 0x10000};
-  const bool surrogate = code >= 0xd800 && code < 0xe000;
-  return code < kLowest[more] || code > 0x10ffff || surrogate ? -1 : code;
+  namespace utf = boost::nowide::utf;
+  auto next = bytes.begin() + *at;
+  const utf::code_point code = utf::utf_traits<char>::decode(next, bytes.end());
+  *at = static_cast<size_t>(next - bytes.begin());
+  return utf::is_valid_codepoint(code) ? static_cast<int32_t>(code) : -1;
 }
 
 std::string json_text(const Json& value) {

@@ -1,10 +1,11 @@
 // text.cpp: see text.hpp.
 #include "common/text.hpp"
 
+#include <spdlog/fmt/fmt.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
+#include <boost/beast/core/detail/base64.hpp>
 #include <cstdio>
 
 #include "common/api.hpp"
@@ -13,8 +14,7 @@ namespace tools {
 
 namespace {
 
-constexpr std::string_view kBase64Digits =
-    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+namespace base64 = boost::beast::detail::base64;
 
 int hex_digit(char c) {
   if (c >= '0' && c <= '9') return c - '0';
@@ -26,9 +26,8 @@ int hex_digit(char c) {
 }  // namespace
 
 size_t text_width(std::string_view text) {
-  return static_cast<size_t>(std::count_if(text.begin(), text.end(), [](char c) {
-    return (static_cast<unsigned char>(c) & 0xc0) != 0x80;
-  }));
+  // No text has more columns than bytes, so fmt pads it with the difference.
+  return 2 * text.size() - fmt::formatted_size("{:{}}", text, text.size());
 }
 
 std::string Table::text() const {
@@ -149,41 +148,18 @@ std::optional<std::string> from_hex(std::string_view hex) {
 }
 
 std::string to_base64(std::string_view bytes) {
-  std::string out;
-  for (size_t i = 0; i < bytes.size(); i += 3) {
-    const std::string_view three = bytes.substr(i, 3);
-    uint32_t bits = 0;
-    for (size_t j = 0; j < 3; ++j)
-      bits = bits << 8 | (j < three.size() ? static_cast<unsigned char>(three[j]) : 0);
-    for (size_t j = 0; j < 4; ++j)
-      out += j <= three.size() ? kBase64Digits[bits >> (18 - 6 * j) & 63] : '=';
-  }
+  std::string out(base64::encoded_size(bytes.size()), '\0');
+  base64::encode(out.data(), bytes.data(), bytes.size());
   return out;
 }
 
 std::optional<std::string> from_base64(std::string_view text) {
-  static const auto kValues = [] {
-    std::array<int8_t, 256> values;
-    values.fill(-1);
-    for (size_t i = 0; i < kBase64Digits.size(); ++i)
-      values[static_cast<unsigned char>(kBase64Digits[i])] = static_cast<int8_t>(i);
-    return values;
-  }();
   if (text.size() % 4 != 0) return std::nullopt;
+  std::string out(base64::decoded_size(text.size()), '\0');
   for (int padding = 0; padding < 2 && text.ends_with('='); ++padding) text.remove_suffix(1);
-  std::string out;
-  out.reserve(text.size() * 3 / 4);
-  uint32_t bits = 0;
-  int held = 0;
-  for (const char c : text) {
-    const int value = kValues[static_cast<unsigned char>(c)];
-    if (value < 0) return std::nullopt;
-    bits = bits << 6 | static_cast<uint32_t>(value);
-    held += 6;
-    if (held < 8) continue;
-    held -= 8;
-    out += static_cast<char>(bits >> held);
-  }
+  const auto [written, read] = base64::decode(out.data(), text.data(), text.size());
+  if (read != text.size()) return std::nullopt;
+  out.resize(written);
   return out;
 }
 

@@ -9,7 +9,7 @@
 
 namespace tools {
 
-// On a terminal: code points, not bytes.
+// The columns that the text takes on a terminal. A wide character takes two.
 size_t text_width(std::string_view text);
 
 // Columns padded to their widest cell, two spaces between; a header line in capitals first.

@@ -45,19 +45,6 @@ int64_t take_sign(std::string_view& text) {
   return 1;
 }
 
-std::optional<std::string> utc_offset_of(std::string_view text) {
-  if (text.empty()) return "";
-  skip_shape(text, " ");
-  if (text == "Z" || text == "z" || text == "UTC" || text == "GMT") return "Z";
-  std::string offset(take_shape(text, text.starts_with('-') ? "-99" : "+99"));
-  if (offset.empty()) return std::nullopt;
-  if (text.empty()) return offset + ":00";
-  skip_shape(text, ":");
-  const std::string_view minutes = take_shape(text, "99");
-  if (minutes.empty() || !text.empty()) return std::nullopt;
-  return offset.append(":").append(minutes);
-}
-
 bool add_duration(int64_t& sum, std::string_view number, int64_t unit_ns) {
   const std::optional<int64_t> part = duration_of_number(number, unit_ns);
   return part && !__builtin_add_overflow(sum, *part, &sum);
@@ -116,17 +103,6 @@ std::optional<int64_t> clock_duration(std::string_view text) {
 }
 
 }  // namespace
-
-std::optional<TimeParts> split_time(std::string_view text) {
-  const std::string date(take_shape(text, "9999-99-99"));
-  if (date.empty() || take_run(text, "Tt ").size() != 1) return std::nullopt;
-  std::string clock(take_shape(text, "99:99"));
-  if (clock.empty()) return std::nullopt;
-  clock += text.starts_with(':') ? take_run(text, ":.0123456789") : ":00";
-  const std::optional<std::string> offset = utc_offset_of(text);
-  if (!offset) return std::nullopt;
-  return TimeParts{.date = date, .clock = clock, .offset = *offset};
-}
 
 std::optional<std::string> time_of_unix_ms(int64_t ms) {
   const std::time_t seconds =

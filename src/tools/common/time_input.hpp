@@ -6,17 +6,13 @@
 #include <string>
 #include <string_view>
 
+#include "raftcs_detail/timestamp.hpp"
+
 namespace tools {
 
-// The parts of RFC 3339. Only the service checks that their numbers are in range.
-struct TimeParts {
-  std::string date;    // 2026-01-31
-  std::string clock;   // 08:30:00.25
-  std::string offset;  // Z or -07:00. It is empty if the text has none.
-};
+using raftcs::detail::split_time;
+using raftcs::detail::TimeParts;
 
-// Also accepts the offsets +00, -0700 and UTC, and a time without seconds.
-std::optional<TimeParts> split_time(std::string_view text);
 std::optional<std::string> time_of_unix_ms(int64_t ms);
 
 // These return nanoseconds, or nothing if the result would not be exact.

@@ -8,6 +8,8 @@
 #include <set>
 #include <sstream>
 
+#include "raftcs_detail/byte_order_mark.hpp"
+
 namespace gateway {
 
 namespace {
@@ -69,7 +71,7 @@ void SettingsFile::fail(const std::string& reason) const {
 
 std::vector<CLI::ConfigItem> SettingsFile::parse(std::string text) const {
   if (text.find('\0') != std::string::npos) fail("the file is not UTF-8 text; save it as UTF-8");
-  if (text.starts_with("\xef\xbb\xbf")) text.erase(0, 3);
+  text = std::string(raftcs::detail::without_utf8_mark(text));
   std::vector<CLI::ConfigItem> settings;
   try {
     flatten_table(toml::parse(text), "", settings);

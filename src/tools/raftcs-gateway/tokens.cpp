@@ -6,6 +6,7 @@
 
 #include "raftcs-gateway/digest.hpp"
 #include "raftcs-gateway/idempotency.hpp"
+#include "raftcs_detail/byte_order_mark.hpp"
 
 namespace gateway {
 
@@ -72,7 +73,7 @@ std::variant<Tokens, std::string> Tokens::parse(std::string_view text) {
   if (text.find('\0') != std::string_view::npos)
     return "the file is not UTF-8 text; save it as UTF-8";
   Tokens tokens;
-  if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);
+  text = raftcs::detail::without_utf8_mark(text);
   for (int number = 1; !text.empty(); ++number) {
     const std::string_view line = text.substr(0, text.find_first_of("\r\n"));
     text.remove_prefix(line.size());

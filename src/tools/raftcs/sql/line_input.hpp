@@ -1,4 +1,4 @@
-// line_input.hpp: reads interactive input, with line editing and history if libedit is installed.
+// line_input.hpp: reads interactive input, with line editing and history.
 #pragma once
 
 #include <optional>
@@ -14,13 +14,7 @@ class LineInput {
   std::optional<std::string> read(const std::string& prompt, bool* interrupted);
 
  private:
-  using ReadLine = char* (*)(const char* prompt);
-  using Remember = int (*)(const char* line);
-
   std::string history_file_;
-  ReadLine read_line_ = nullptr;
-  Remember add_ = nullptr;
-  Remember save_ = nullptr;
 };
 
 }  // namespace tools

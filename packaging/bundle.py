@@ -50,20 +50,12 @@ def extra_libraries(binary: Path) -> list[str]:
             if not SYSTEM_LIBRARY.match(name) and name != Path(LIBRARY).name]
 
 
-def use_system_terminfo(library: Path, toolchain: Path) -> None:
-    """conda-forge's libtinfo searches only its own prefix, whose name is padded with zeros."""
-    own = f'{toolchain}/share/terminfo'.encode()
-    system = b'/etc/terminfo:/lib/terminfo:/usr/share/terminfo'.ljust(len(own), b'\0')
-    library.write_bytes(library.read_bytes().replace(own.ljust(len(system), b'\0'), system))
-
-
 def relocate(binary: Path, prefix: Path, toolchain: Path) -> None:
     """Bundles the libraries that it loads, renamed so that a host's own are never substituted."""
     for name in extra_libraries(binary):
         bundled = prefix / BUNDLED / name.replace('.so', '-raftcs.so')
         if not bundled.exists():
             copy(toolchain / 'lib' / name, bundled)
-            use_system_terminfo(bundled, toolchain)
             run('strip', bundled)
             run('patchelf', '--set-soname', bundled.name, bundled)
             relocate(bundled, prefix, toolchain)
@@ -104,7 +96,7 @@ def collect_notices(work: Path, prefix: Path) -> None:
             missing -= used
     if missing:
         sys.exit(f'no package in {work}/toolchain has {sorted(missing)}; delete it and build again')
-    for name in ('libsodium', 'libsqlite3', 'libjemalloc'):
+    for name in ('libsodium', 'libsqlite3', 'libjemalloc', 'libedit', 'libbsd', 'libncurses'):
         copy(work / f'debian/usr/share/doc/{name}-dev/copyright', notices / name)
         archive, = work.glob(f'debian/{name}-dev_*.deb')
         entries.append(deb_entry(archive, f'in {name}'))

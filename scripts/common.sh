@@ -8,7 +8,7 @@ cache=${XDG_CACHE_HOME:-~/.cache}/raftcs/$(. /etc/os-release 2>/dev/null || true
 earlier_releases=(64bdd57 eb4dfb2a 4376bf4c 27b97d5a 383aa8d4 bd2bbeec 061ef2c8)  # oldest first
 # The compiler and the header libraries of the packages, from conda-forge.
 package_toolchain=(gxx_linux-64=16 sysroot_linux-64=2.28 libboost-headers=1.91 spdlog=1.10 cli11
-  msgpack-cxx nlohmann_json tomlplusplus openssl mpfr gmp libedit)
+  msgpack-cxx nlohmann_json tomlplusplus openssl mpfr gmp)
 
 # earlier_builds RELEASE...: prints those that are built, as a list for RAFTCS_EARLIER_BUILD.
 earlier_builds() {

@@ -5,8 +5,9 @@
 #
 # Runs on Debian for x86-64. Needs micromamba, dpkg-dev, a JDK, and Python 3.11 and Node.js with
 # their headers.
-# The compiler and header libraries come from conda-forge. libzmq, libsodium, SQLite and jemalloc come
-# from Debian 12, so SQL computes the same results as in a build on that system.
+# The compiler and header libraries come from conda-forge. libzmq, libsodium, SQLite, jemalloc and
+# libedit come from Debian 12, so SQL computes the same results as in a build on that system, and
+# the shell finds the host's terminal descriptions.
 set -euo pipefail
 if [[ $# -gt 1 || ${1:-} == -* ]]; then
   echo "usage: package.sh [DIRECTORY]" >&2
@@ -41,13 +42,14 @@ describe() {
 # Distributions link libzmq with Kerberos, PGM and NORM, none of which raftcs uses.
 build_static_libraries() {
   local debian=$work/debian package
-  bookworm_apt "$debian" amd64 download lib{sodium,sqlite3,jemalloc}-dev
+  bookworm_apt "$debian" amd64 download lib{sodium,sqlite3,jemalloc,edit,bsd,ncurses}-dev \
+    libtinfo6  # it has the licence of ncurses
   for package in "$debian"/*.deb; do dpkg-deb --extract "$package" "$debian"; done
   bookworm_apt "$debian" amd64 source --download-only zeromq3
   [ -d "$debian/zeromq" ] || dpkg-source --no-check -x "$debian"/zeromq3_*.dsc "$debian/zeromq"
   mkdir -p "$static/lib/pkgconfig"
   cp -a "$debian/usr/include" "$debian/zeromq/include" "$static"
-  cp -a "$debian"/usr/lib/*/lib{sodium,sqlite3,jemalloc_pic}.a "$static/lib"
+  cp -a "$debian"/usr/lib/*/lib{sodium,sqlite3,jemalloc_pic,edit,bsd,tinfo}.a "$static/lib"
   describe libsodium 1.0.18 -lsodium
   describe jemalloc 5.3.0 -ljemalloc_pic -ldl -lpthread
   describe spdlog 1.10.0
@@ -60,8 +62,9 @@ build_static_libraries() {
   compile "$work/zeromq" -k 0 libzmq-static
   cp "$work/zeromq/lib/libzmq.a" "$static/lib"
   describe libzmq 4.3.4 -lzmq -lsodium -lrt
+  describe libedit 3.1 -ledit -ltinfo -lbsd
 }
-[ -e "$static/lib/pkgconfig/libzmq.pc" ] || build_static_libraries
+[ -e "$static/lib/pkgconfig/libedit.pc" ] || build_static_libraries
 
 # This compiler does not search /usr/include, where Debian keeps Python's configuration header.
 python=$(/usr/bin/python3 -c 'import sys; print("python%d.%d" % sys.version_info[:2])')

@@ -129,36 +129,49 @@ struct __attribute__((visibility("hidden"))) TypeTag {
 template <class T>
 concept AllowsUnstoredMembers = T::kHasUnstoredMembers;
 
+constexpr bool lists(std::string_view names, std::string_view wanted) {
+  while (!names.empty())
+    if (take_listed_name(names) == wanted) return true;
+  return false;
+}
+constexpr bool lists(std::string_view names, const Renamed& wanted) {
+  return lists(names, wanted.name);
+}
+template <class Items>
+constexpr bool lists_all(std::string_view names, const Items& wanted) {
+  bool has_all = true;
+  for (const auto& each : wanted) has_all = has_all && lists(names, each);
+  return has_all;
+}
+
 // Writes types as the library reads them: with the defaults, former names and doc comments of
 // fields. This runs once, so it is optimized for size.
 class Declarer {
  public:
-  using Declare = void (*)(Declarer& to, std::string_view place);
+  using Declare = void (*)(Declarer& to);
 
-  std::string warnings;  // one in each line
-
-  // Appends the type to the current declaration. `place` names the value in warnings.
+  // Appends the type to the current declaration.
   template <class T>
-  [[gnu::cold]] static void type(Declarer& to, [[maybe_unused]] std::string_view place) {
+  [[gnu::cold]] static void type(Declarer& to) {
     if constexpr (Formatted<T>) {
       to.add(Format<T>::declared());
     } else if constexpr (std::is_enum_v<T>) {
-      type<std::underlying_type_t<T>>(to, place);
+      type<std::underlying_type_t<T>>(to);
     } else if constexpr (Sequence<T> || kIs<T, std::optional>) {
       using Item = typename T::value_type;
       to.add(!Sequence<T> ? "optional[" : kIs<T, std::set> && kIsKey<Item> ? "set[" : "list[");
-      type<Item>(to, place);
+      type<Item>(to);
       to.add("]");
     } else if constexpr (kIs<T, std::map>) {
       to.add("map[");
-      type<typename T::key_type>(to, place);
+      type<typename T::key_type>(to);
       to.add(", ");
-      type<typename T::mapped_type>(to, place);
+      type<typename T::mapped_type>(to);
       to.add("]");
     } else if constexpr (Tuple<T>) {
-      to.tuple<T>(place, std::make_index_sequence<std::tuple_size_v<T>>());
+      to.tuple<T>(std::make_index_sequence<std::tuple_size_v<T>>());
     } else if constexpr (Record<T>) {
-      to.record<T>(place, std::make_index_sequence<kFieldCount<T>>());
+      to.record<T>(std::make_index_sequence<kFieldCount<T>>());
     } else {
       if constexpr (scalar_name<T>().empty()) TypeWriter().type<T>();  // It explains the error.
       to.add(scalar_name<T>());
@@ -178,27 +191,32 @@ class Declarer {
 
   // The results of table() and method() are never freed, because a worker may outlive main().
   [[gnu::cold]] const char* table(std::string_view name, Declare key, Declare row) {
-    const std::string place = joined({"table '", name, "'"});
     text_.clear();
     add(name).add(": ");
-    key(*this, place);
+    key(*this);
     add(" -> ");
-    row(*this, place);
+    row(*this);
     return lasting(text_);
   }
   // Adds what the service T declares about its tables. Their list ends with a null entry.
   template <class T>
   void add_table_options([[maybe_unused]] const char** tables) {
-    if constexpr (requires { T::kRenamed; })
+    if constexpr (requires { T::kRenamed; }) {
+      static_assert(lists_all(T::raftcs_table_names(), T::kRenamed),
+                    "kRenamed names a table that RAFTCS_TABLES lacks, so the stored rows would be "
+                    "lost. Give the new name first, and then the former one");
       for (const Renamed& each : T::kRenamed)
         extend_table(tables, each.name, joined({" was ", each.former_name}), "");
-    if constexpr (requires { T::kSkipUnreadable; })
+    }
+    if constexpr (requires { T::kSkipUnreadable; }) {
+      static_assert(lists_all(T::raftcs_table_names(), T::kSkipUnreadable),
+                    "kSkipUnreadable names a table that RAFTCS_TABLES lacks. Correct the name");
       for (const std::string_view name : T::kSkipUnreadable)
         extend_table(tables, name, "", " skip_unreadable");
+    }
   }
   // The name of an argument may be followed by its default and doc comment: "limit = 10".
   [[gnu::cold]] const char* method(const MethodType& of, const char* subscriptions) {
-    const std::string place = joined({"method '", of.name, "'"});
     const char* const kind = of.is_query                        ? "query "
                              : of.is_task                       ? "task "
                              : has_word(subscriptions, of.name) ? "subscription "
@@ -211,11 +229,11 @@ class Declarer {
       while (!rest.empty() && rest[0] != '=' && rest[0] != '@') rest.remove_prefix(1);
       const std::string_view name(begin, static_cast<size_t>(rest.data() - begin));
       add(at == 0 ? "" : ", ").add(name).add(": ");
-      of.types[at](*this, place);
+      of.types[at](*this);
       add(rest);
     }
     add(") -> ");
-    of.types[of.argument_count](*this, place);
+    of.types[of.argument_count](*this);
     if (of.period_ms != nullptr) add_period(*of.period_ms);
     add_doc(of.doc);
     return lasting(text_);
@@ -223,10 +241,6 @@ class Declarer {
   [[gnu::cold]] static const char* lasting(const std::string& text) {
     const size_t bytes = text.size() + 1;
     return static_cast<const char*>(std::memcpy(new char[bytes], text.c_str(), bytes));
-  }
-
-  [[gnu::cold]] void warn(std::string_view place, std::string_view text) {
-    append_all(warnings, {place, ": ", text, "\n"});
   }
 
  private:
@@ -315,14 +329,18 @@ class Declarer {
   }
 
   template <class T, size_t... kAt>
-  void tuple([[maybe_unused]] std::string_view place, std::index_sequence<kAt...>) {
+  void tuple(std::index_sequence<kAt...>) {
     add("(");
-    ((add(kAt == 0 ? "" : ", "), type<std::tuple_element_t<kAt, T>>(*this, place)), ...);
+    ((add(kAt == 0 ? "" : ", "), type<std::tuple_element_t<kAt, T>>(*this)), ...);
     add(")");
   }
 
   template <class T, size_t... kAt>
-  [[gnu::cold]] void record(std::string_view place, std::index_sequence<kAt...>) {
+  [[gnu::cold]] void record(std::index_sequence<kAt...>) {
+    static_assert(
+        !PlainStruct<T> || ListsAllMembers<T> || AllowsUnstoredMembers<T> || std::is_empty_v<T>,
+        "this struct has a member that RAFTCS_FIELDS omits, so its value would be lost. "
+        "List it, or declare `static constexpr bool kHasUnstoredMembers = true;`");
     using Members = decltype(std::declval<const T&>().raftcs_fields());
     Fields fields(T::raftcs_field_names(),
                   {field_type<std::remove_cvref_t<std::tuple_element_t<kAt, Members>>>()...});
@@ -334,19 +352,19 @@ class Declarer {
       add_sample(fields, {&std::get<kAt>(members)...}, i == 0);
     }
     if constexpr (kCount > 1) share_samples(fields, &TypeTag<T>::tag);
-    if constexpr (requires { T::kRenamed; })
-      for (const Renamed& each : T::kRenamed) add_former_name(fields, each, place);
+    if constexpr (requires { T::kRenamed; }) {
+      static_assert(lists_all(T::raftcs_field_names(), T::kRenamed),
+                    "kRenamed names a field that RAFTCS_FIELDS lacks, so the stored values would "
+                    "be lost. Give the new name first, and then the former one");
+      for (const Renamed& each : T::kRenamed)
+        for (Field& field : fields)
+          if (field.name == each.name) append_all(field.former_names, {" was ", each.former_name});
+    }
     if constexpr (requires { T::kDocs; })
       for (const Doc& each : T::kDocs)
         for (Field& field : fields)
           if (field.name == each.name) field.doc = each.text;
-    if constexpr (PlainStruct<T> && !ListsAllMembers<T> && !AllowsUnstoredMembers<T> &&
-                  !std::is_empty_v<T>) {
-      warn(place, joined({"its struct has a member that RAFTCS_FIELDS(", T::raftcs_field_names(),
-                          ") omits, whose value is lost. List it, or declare `static "
-                          "constexpr bool kHasUnstoredMembers = true;`"}));
-    }
-    add_fields(fields, place, HasConstantDefaults<T>);
+    add_fields(fields, HasConstantDefaults<T>);
   }
 
   [[gnu::cold]] static void add_sample(Fields& fields, std::initializer_list<const void*> members,
@@ -388,28 +406,14 @@ class Declarer {
       delete[] text;
       return;
     }
-    warn("the class of the service",
-         joined({"kRenamed or kSkipUnreadable has no effect, because there is no table '", name,
-                 "'. Give the name that RAFTCS_TABLES lists"}));
-  }
-  void add_former_name(Fields& fields, const Renamed& renamed, std::string_view place) {
-    for (Field& field : fields) {
-      if (field.name != renamed.name) continue;
-      append_all(field.former_names, {" was ", renamed.former_name});
-      return;
-    }
-    warn(place, joined({"kRenamed has no effect, because there is no field '", renamed.name,
-                        "'. Give the new name first, and then the former one"}));
   }
   // An initializer that gives equal samples may still read a clock, so it runs for each argument.
-  [[gnu::cold]] void add_fields(const Fields& fields, std::string_view place,
-                                bool has_constant_defaults) {
+  [[gnu::cold]] void add_fields(const Fields& fields, bool has_constant_defaults) {
     add("{");
     for (const Field& field : fields) {
-      const std::string inner = joined({place, ", field '", field.name, "'"});
       const size_t computed_before = computed_count_;
       add(&field == fields.begin() ? "" : ", ").add(field.name).add(field.former_names).add(": ");
-      field.type.declare(*this, inner);
+      field.type.declare(*this);
       const bool has_default = !field.varies && !field.initial.empty();
       if (has_default) {
         add(" = #");

@@ -472,7 +472,7 @@ class __attribute__((visibility("hidden"))) TableService {
                  .context = nullptr,
                  .doc = T::kService.doc,
                  .flags = RAFTCS_TABLES_QUERY_ON_CALLER,
-                 .warnings = Declarer::lasting(declarer.warnings)};
+                 .warnings = nullptr};
     }
   };
 

@@ -16,3 +16,7 @@ raftcs_add_plugin(cpp_tasks cpp/tasks.cpp)
 rcs_compile_quickly(cpp_tasks)
 rcs_tables_test(languages/tasks cpp)
 set_property(TEST tables_tasks_cpp APPEND PROPERTY LABELS full)
+
+rcs_tables_test(cpp/compile_errors)
+set_property(TEST tables_compile_errors APPEND PROPERTY ENVIRONMENT CXX=${CMAKE_CXX_COMPILER})
+set_property(TEST tables_compile_errors APPEND PROPERTY LABELS full)

@@ -127,19 +127,6 @@ struct Constructed {
   int32_t cents = 0;
   RAFTCS_FIELDS(name, cents)
 };
-struct Misnamed {
-  int64_t holder = 0;
-  RAFTCS_FIELDS(holder)
-  static constexpr raftcs::Renamed kRenamed[] = {{"owner", "holder"}};
-};
-struct Careless {
-  static constexpr raftcs::ServiceInfo kService{.id = "org.test.careless"};
-  raftcs::Table<int64_t, Padded> padded;
-  raftcs::Table<int64_t, Misnamed> misnamed;
-  RAFTCS_TABLES(padded, misnamed)
-  size_t size() const { return padded.size(); }
-  static constexpr std::tuple kMethods{raftcs::Method<&Careless::size>("size")};
-};
 struct ByRemainder {
   int64_t divisor = 10;
   bool operator()(int64_t a, int64_t b) const { return a % divisor < b % divisor; }
@@ -156,11 +143,6 @@ struct Careful {
   int64_t fee(raftcs::Context&) { return scratch += fees.at("wire"); }
   static constexpr std::tuple kMethods{raftcs::Method<&Careful::fee>("fee")};
 };
-
-inline bool warns_at_load(std::string_view words) {
-  static const Messages messages = raftcs::Harness<Careless>().take_messages();
-  return mentions(messages, words);
-}
 
 inline raftcs::Harness<Caller> caller_of_desk() {
   raftcs::Harness<Caller> caller;
@@ -332,8 +314,10 @@ inline void service_state() {
   static_assert(!std::is_move_assignable_v<decltype(Jobs::open)>, "`open = {}` erases nothing");
 }
 
+// test_compile_errors.py shows that such a row does not compile.
 inline void undeclared_field() {
-  CHECK(warns_at_load("table 'padded': its struct has a member that RAFTCS_FIELDS(first, listed)"));
+  static_assert(!raftcs::detail::typed::ListsAllMembers<Padded>);
+  CHECK(raftcs::Harness<Careful>().take_messages().empty());  // it declares its unstored members
 }
 
 inline void inexact_number() {
@@ -506,10 +490,6 @@ inline void keeps_references_valid() {
     static auto outlives_the_call = jobs.open.get(1);
     outlives_the_call->cents = 0;
   }});
-}
-
-inline void warns_of_a_rename_without_a_field() {
-  CHECK(warns_at_load("table 'misnamed': kRenamed has no effect"));
 }
 
 inline void fails_under_an_old_library() {

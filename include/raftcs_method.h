@@ -295,7 +295,6 @@ RAFTCS_INLINE raftcs_value_t* raftcs_at_bool(raftcs_value_t* value, int32_t flag
 RAFTCS_INLINE raftcs_value_t* raftcs_at_nil(raftcs_value_t* value) {
   return RAFTCS_IS_HANDLE(value) ? RAFTCS_FUNCTIONS_OF(value)->at_nil(value) : NULL;
 }
-/* `if (!raftcs_find(...))` is never true. Test the handle with raftcs_exists. */
 RAFTCS_INLINE raftcs_value_t* raftcs_find(raftcs_value_t* value) {
   return RAFTCS_IS_HANDLE(value) ? RAFTCS_FUNCTIONS_OF(value)->find(value) : NULL;
 }

@@ -230,7 +230,8 @@ RAFTCS_API raftcs_value_t* raftcs_at_nil(raftcs_value_t* value);
  * up its key in the table. If there is none, or a field is nil, raftcs_exists returns 0 for the
  * handle, and it cannot be set. INVALID_ARGUMENT: `value` is not such a selection.
  *
- * `if (!raftcs_find(...))` is never true, so such a check would admit any token. Write:
+ * The handle is never NULL. A call that would succeed fails if it has never examined the handle of
+ * a lookup that matched nothing. Write:
  *
  *     raftcs_value_t* user = raftcs_find(raftcs_at_str(by_token, token));
  *     if (!raftcs_exists(user, NULL)) return raftcs_refuse(txn, 1, "unknown token"); */

@@ -52,6 +52,26 @@ TEST_F(Indexes, ALookupGivesTheHandleOfTheTable) {
   });
 }
 
+TEST_F(Indexes, AFindThatMatchedNothingMustBeExamined) {
+  const std::string reason = service_.command([](Txn txn) {
+    if (named(txn, "nobody") != nullptr) raftcs_set_int(row(txn, "t", 1), "n", 0);
+  });
+  EXPECT_TRUE(has(reason, "raftcs_exists")) << reason;
+  EXPECT_TRUE(has(service_.command([](Txn txn) {
+    raftcs_release(named(txn, "nobody"));
+    Value other = named(txn, "other");
+    raftcs_exists(other, nullptr);
+    raftcs_exists(other, nullptr);
+  }),
+                  "raftcs_exists"));
+  run([](Txn txn) {
+    EXPECT_EQ(raftcs_get_int(row(txn, "t", 1), "n"), 9);
+    named(txn, "ann");
+    EXPECT_EQ(raftcs_erase(named(txn, "a")), RAFTCS_ERR_NOT_FOUND);
+    EXPECT_EQ(raftcs_get_kind(named(txn, "b"), nullptr), RAFTCS_KIND_ABSENT);
+  });
+}
+
 TEST_F(Indexes, ATupleIsSelectedByItsElementsOrWhole) {
   run([](Txn txn) {
     Value open = raftcs_at_bool(raftcs_index(txn, "by_place"), 0);

@@ -182,7 +182,12 @@ final class IdiomsTest {
         class Steps extends HashMap<String, List<Integer>> {
             int current = 1;
         }
-        jobs(0).warns("'steps': only the items", c -> c.open.set(0, new Job("", new Steps())));
+        @SuppressWarnings("serial")
+        class Cached extends HashMap<String, List<Integer>> {
+            transient int current = 1;
+        }
+        jobs(0).warns("'steps': only the items", c -> c.open.set(0, new Job("", new Cached())))
+                .fails("'steps': only the items", c -> c.open.set(0, new Job("", new Steps())));
     }
 
     static void inexact_number() {

@@ -84,11 +84,15 @@ final class IndexCases {
             entries.remove();
             Tests.equal(key(2), entries.next().getKey());
             yields(c.byCity.scan(), 2, 3);
-        }).warns("Call next() before you write", c -> {
+        }).fails("Call next() before you write", c -> {
             var entries = c.byNumber.scan().iterator();
             entries.hasNext();
             c.orders.delete(key(2));
+            entries.next();
+        }).run(c -> {
+            var entries = c.byNumber.scan().iterator();
             Tests.equal(key(2), entries.next().getKey());
+            c.orders.delete(key(2));
             Tests.equal(key(3), entries.next().getKey());
             Tests.equal(false, entries.hasNext());
             c.orders.set(key(4), order(4, null));

@@ -99,11 +99,15 @@ final class JavaIdioms {
             wallet.addBoth(1, 2);
             HarnessTest.failsWith("overflow", () -> wallet.addBoth(1, Long.MAX_VALUE));
             Tests.equal(3L, wallet.balance());
-            logs("'addOne' runs in the client", () -> Tests.equal(4L, wallet.addOne()));
+            Tests.equal(Refused.NO_SUCH_METHOD, Tests.fails(Refused.class, wallet::addOne).code());
             Rig.checkWarnings(harness.warnings());
             harness.deploy(ServiceType.ofTables(DoubtfulWallet.class, Doubtful::new));
             Rig.checkWarnings(harness.warnings(), "'add'", "'unnamed'", "'offer'", "'balance'");
-            Tests.equal(5L, harness.proxy(DoubtfulWallet.class).add());
+            DoubtfulWallet doubtful = harness.proxy(DoubtfulWallet.class);
+            String reason = Tests.fails(IllegalArgumentException.class, doubtful::add).getMessage();
+            Tests.isTrue(reason.contains("'add' cannot run in the service"), reason);
+            Tests.fails(IllegalArgumentException.class, () -> doubtful.unnamed(1));
+            Tests.equal(3L, doubtful.balance());
         }
     }
 
@@ -130,7 +134,7 @@ final class JavaIdioms {
                 .run(c -> c.descending.get(0).bids.put(3, "best"))
                 .run(c -> Tests.equal(3, c.descending.get(0).bids.firstKey()))
                 .warns("declare a SortedMap", c -> c.maps.set(0, new TreeMap<>()))
-                .warns("access order", c -> c.maps.set(0, new LinkedHashMap<>(4, 1, true)))
+                .fails("access order", c -> c.maps.set(0, new LinkedHashMap<>(4, 1, true)))
                 .warns("order of insertion", c -> c.sets.set(0, new LinkedHashSet<>()))
                 .run(c -> c.sets.get(0).addAll(List.of("b", "a")));
     }
@@ -283,9 +287,9 @@ final class JavaIdioms {
         Team other = new Team(List.of());
         new Rig<>(Rows::new)
                 .run(writeBeforeNext(t -> t.set(3, other)))
-                .warns("hasNext()", writeBeforeNext(t -> t.delete(2)))
-                .warns("hasNext()", writeBeforeNext(t -> t.set(2, other)))
-                .warns("hasNext()", writeBeforeNext(t -> t.set(1, other)));
+                .fails("hasNext()", writeBeforeNext(t -> t.delete(2)))
+                .fails("hasNext()", writeBeforeNext(t -> t.set(2, other)))
+                .fails("hasNext()", writeBeforeNext(t -> t.set(1, other)));
     }
 
     private static void reorderedKey() {
@@ -326,7 +330,7 @@ final class JavaIdioms {
     static void testAll() {
         Tests.test("a harness adapts an older client", JavaIdioms::olderClient);
         Tests.test("reordering the fields of a key is a hazard", JavaIdioms::reorderedKey);
-        Tests.test("next() returns the row that hasNext() found", JavaIdioms::promisedRow);
+        Tests.test("next() never returns an outdated row", JavaIdioms::promisedRow);
         Tests.test("an annotated default method is a transaction", JavaIdioms::defaultMethods);
         Tests.test("a client keeps the meaning of arguments", JavaIdioms::arguments);
         Tests.test("a collection does not lose its order silently", JavaIdioms::orders);

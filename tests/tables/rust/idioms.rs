@@ -449,11 +449,16 @@ fn a_pending_change_is_reported() -> Result<()> {
     let harness = with_jobs(1)?;
     jobs::run(&harness, |t| {
         let scan = t.a.scan();
+        let _unchanged = t.a.get_mut(&0).unwrap();
+        scan.for_each(drop);
+    })?;
+    let stale = jobs::run(&harness, |t| {
+        let scan = t.a.scan();
         let mut row = t.a.get_mut(&0).unwrap();
         row.id = 5;
         scan.for_each(drop);
-    })?;
-    assert_logged(&harness, &["warning: ", "without the changes of its RowMut"]);
+    });
+    assert_fails(stale, "without the changes of its RowMut");
     assert_fails(jobs::run(&harness, |t| std::mem::forget(t.a.get_mut(&0))), "was leaked");
     Ok(())
 }

@@ -164,10 +164,10 @@ impl<K: Data, V: Data> Iterator for Scan<K, V> {
         if batch.next_origin != ORIGIN_UNKNOWN {
             batch.next_origin += 1;
         }
-        if *state.borrowed_key.borrow() == self.last && self.source == table.number {
-            table.transaction.note(&format!(
-                "a scan of table '{}' reads a row without the changes of its RowMut. Drop the \
-                 RowMut before the scan continues",
+        if state.has_unstored_change.get() && *state.borrowed_key.borrow() == self.last {
+            table.transaction.fail(format!(
+                "a scan of table '{}' would read a row without the changes of its RowMut. Drop \
+                 the RowMut before the scan continues",
                 table.declared.name
             ));
         }

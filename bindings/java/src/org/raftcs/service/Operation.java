@@ -143,7 +143,8 @@ final class Operation {
 
     /**
      * As allOf, with the annotated default methods. Only a table service offers them: a new method
-     * would change how a StateMachine replays its log. An invalid one stays a method of the client.
+     * would change how a StateMachine replays its log. An invalid one fails only when it is called,
+     * so that deployed code still loads.
      */
     static Map<String, Operation> withDefaultsOf(Class<?> api) {
         Map<String, Operation> all = allOf(api);
@@ -157,11 +158,23 @@ final class Operation {
                 try {
                     all.put(method.getName(), of(method));
                 } catch (IllegalArgumentException invalid) {
-                    Warnings.logOnce(Warnings.runsInClient(method) + ": " + invalid.getMessage());
+                    continue; // see whyInvalid
                 }
             }
         }
         return all;
+    }
+
+    /** Requires an annotated default method that withDefaultsOf has omitted. */
+    static IllegalArgumentException whyInvalid(Method method) {
+        String reason = "a service cannot overload it. Give it a name of its own";
+        try {
+            of(method);
+        } catch (IllegalArgumentException invalid) {
+            reason = invalid.getMessage();
+        }
+        return new IllegalArgumentException(
+                "the method '" + method.getName() + "' cannot run in the service: " + reason);
     }
 
     /** Sorted by name. */

@@ -1,7 +1,10 @@
 package org.raftcs.service;
 
+import java.lang.reflect.Field;
+import java.lang.reflect.Modifier;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -133,8 +136,9 @@ final class ReadBack {
         checkClass(given, read);
         if (given instanceof SortedMap) {
             checkOrder(orderOf(given), orderOf(read), given.keySet(), read.keySet());
-        } else if (Encoder.isInAccessOrder(given) && !Encoder.isInAccessOrder(read)) {
-            warn.accept(located("the map is read back without its access order. " + RESTORE));
+        } else if (Encoder.isInAccessOrder(given)) {
+            require(Encoder.isInAccessOrder(read),
+                    "the map would be read back without its access order. " + RESTORE);
         }
         requireKept(given.size() == read.size());
         Map<ByteBuffer, Object> byKey = new HashMap<>();
@@ -191,8 +195,18 @@ final class ReadBack {
                 && type.getClassLoader() != null
                 && base.getPackageName().equals("java.util")
                 && !Encoder.behavesAs(type, base)) {
-            warn.accept(located("only the items of " + type.getName()
-                    + " are stored, without its own fields and methods. Use a record"));
+            String lost = "only the items of " + type.getName()
+                    + " are stored, without its own fields and methods. Use a record";
+            // The fields of a subclass of AbstractList or the like may just hold its items.
+            require(Modifier.isAbstract(base.getModifiers())
+                            || Arrays.stream(type.getDeclaredFields()).noneMatch(ReadBack::isState),
+                    lost + ", or make its fields transient");
+            warn.accept(located(lost));
         }
+    }
+
+    private static boolean isState(Field field) {
+        return !field.isSynthetic()
+                && (field.getModifiers() & (Modifier.STATIC | Modifier.TRANSIENT)) == 0;
     }
 }

@@ -6,10 +6,7 @@ import java.lang.reflect.Proxy;
 import java.lang.reflect.UndeclaredThrowableException;
 import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
-import java.util.List;
 import java.util.Map;
-import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
 import java.util.function.LongConsumer;
 import org.raftcs.Client;
@@ -23,8 +20,6 @@ final class ServiceProxy<T> implements InvocationHandler {
     private final Class<T> api;
     private final Map<String, Operation> operations;
     private final Map<Operation, Endpoint> endpoints;
-    private final Endpoint undeclared;
-    private final Set<String> offered;
     private final long minIndex;
     private final boolean repeats;
     private final LongConsumer onLogIndex;
@@ -36,8 +31,6 @@ final class ServiceProxy<T> implements InvocationHandler {
         for (Operation each : operations.values()) {
             endpoints.put(each, endpointFor.apply(each.declaration));
         }
-        undeclared = endpointFor.apply("");
-        offered = ConcurrentHashMap.newKeySet();
         minIndex = 0;
         repeats = false;
         onLogIndex = index -> {};
@@ -49,14 +42,12 @@ final class ServiceProxy<T> implements InvocationHandler {
         api = base.api;
         operations = base.operations;
         endpoints = base.endpoints;
-        undeclared = base.undeclared;
-        offered = base.offered;
         this.minIndex = minIndex;
         this.repeats = repeats;
         this.onLogIndex = onLogIndex;
     }
 
-    /** {@code endpointFor} takes the declaration of a method, which may be empty. */
+    /** {@code endpointFor} takes the declaration of a method. */
     static <T> T create(Class<T> api, Function<String, Endpoint> endpointFor) {
         ServiceProxy<T> handler = new ServiceProxy<>(api, endpointFor);
         return handler.newProxy(handler);
@@ -110,12 +101,15 @@ final class ServiceProxy<T> implements InvocationHandler {
                 .watch(call.payload(), minIndex, call::resultOf);
     }
 
-    /** Null for a method that always runs in the client. */
+    /** Null for a method that runs in the client, which an annotated one never does. */
     Operation operationOf(Method method) {
         Operation found = operations.get(method.getName());
         boolean isLocal = found == null
                 || method.getDeclaringClass() == Object.class
                 || method.isDefault() && !found.method.equals(method);
+        if (isLocal && Operation.isAnnotated(method) && !method.isBridge()) {
+            throw Operation.whyInvalid(method);
+        }
         return isLocal ? null : found;
     }
 
@@ -126,32 +120,13 @@ final class ServiceProxy<T> implements InvocationHandler {
             return values.length == 1 ? proxy == values[0] : method.invoke(this);
         }
         Operation operation = operationOf(method);
-        if (operation == null || method.isDefault() && !isOffered(method)) {
-            if (Operation.isAnnotated(method) && !method.isBridge()) {
-                Warnings.logOnce(Warnings.runsInClient(method)
-                        + ", because the service does not offer it. Make it abstract");
-            }
+        if (operation == null) {
             return InvocationHandler.invokeDefault(proxy, method, values);
         }
         byte[] call = operation.encodeCall(values);
         Reply reply = endpoints.get(operation).send(operation.isCommand, call, minIndex);
         onLogIndex.accept(reply.index());
         return resultOf(operation, reply);
-    }
-
-    /**
-     * A StateMachine and a service of release 0.5 lack default methods. This reads the description,
-     * because a trial call would use up the caller's idempotency key.
-     */
-    private boolean isOffered(Method method) {
-        if (!offered.contains(method.getName())) {
-            Reply reply = undeclared.send(false, Wire.encode(List.of("$methods")), minIndex);
-            List<?> parts = Wire.as(List.class, Wire.parse(reply.data(), Wire.STATE_DEPTH_MAX));
-            for (Object each : Wire.as(List.class, Decoder.byName(parts.get(1)).get("methods"))) {
-                offered.add(Wire.text(Decoder.byName(each).get("name")));
-            }
-        }
-        return offered.contains(method.getName());
     }
 
     static Object resultOf(Operation operation, Reply reply) {

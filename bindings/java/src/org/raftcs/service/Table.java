@@ -537,7 +537,7 @@ public final class Table<K, V> extends AbstractMap<K, V> {
                 throw new NoSuchElementException();
             }
             if (writesSeen != writes) {
-                warnIfOutdated();
+                failIfOutdated();
             }
             Row taken = promised;
             promised = null;
@@ -561,10 +561,10 @@ public final class Table<K, V> extends AbstractMap<K, V> {
             return Arrays.equals(Arrays.copyOfRange(batch, rowOffset, unread.position()), now[0]);
         }
 
-        private void warnIfOutdated() {
+        private void failIfOutdated() {
             if (range.index == null ? !isStillNext() : !isRowUnchanged()) {
-                warn("next() returns the row that hasNext() found, although a write has since"
-                        + " changed what comes next. Call next() before you write");
+                fail("a write has changed what comes next since hasNext() found a row",
+                        "Call next() before you write");
             }
         }
 

@@ -8,7 +8,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 
-/** Finds methods that run in the client unexpectedly, and logs warnings outside a node. */
+/** Finds methods that a service unexpectedly lacks, and logs warnings outside a node. */
 final class Warnings {
     private static final Set<String> LOGGED = ConcurrentHashMap.newKeySet();
 
@@ -20,10 +20,6 @@ final class Warnings {
         }
     }
 
-    static String runsInClient(Method method) {
-        return "the method '" + method.getName() + "' runs in the client, outside a transaction";
-    }
-
     /** A default method is a helper for clients, unless it is annotated or overridden. */
     static void checkMethods(
             Class<?> api, Class<?> code, Collection<Operation> operations, Consumer<String> warn) {
@@ -33,8 +29,8 @@ final class Warnings {
             if ((isOverridden || isAnnotatedIn(api, method))
                     && !method.isBridge()
                     && operations.stream().noneMatch(each -> each.method.equals(method))) {
-                warn.accept(runsInClient(method) + ". Make it abstract, with a name of its own and"
-                        + " @Command or @Query");
+                warn.accept("the service does not offer the method '" + method.getName()
+                        + "'. Make it abstract, with a name of its own and @Command or @Query");
             }
         }
     }

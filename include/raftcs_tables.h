@@ -120,8 +120,8 @@ struct raftcs_txn {
   void* host;
   void* context;  /* raftcs_table_service_t.context */
   uint64_t index; /* rises with each transaction, also across restores; 0 in a query */
-  /* A service that stores `session` must declare "session_end". Otherwise a client may silently
-   * renew a lost session under a new number. */
+  /* A command that stores `session` calls raftcs_rely_on_session, unless the service declares
+   * "session_end". Otherwise a client may silently renew a lost session under a new number. */
   uint64_t session;   /* of the caller, or the one that starts or ends; otherwise 0 */
   int64_t now_ms;     /* cluster time, not the time of day */
   const char* caller; /* the name of the caller's key; empty without keys, and in a timer */
@@ -204,7 +204,8 @@ struct raftcs_txn {
    * has ended by now. `data` is NULL in other methods, and on a node of an earlier release. */
   raftcs_packed_t capabilities;
 
-  const char* session_error; /* needs release 0.10: see raftcs_session_error */
+  const char* session_error;  /* needs release 0.10: see raftcs_session_error */
+  uint64_t relies_on_session; /* needs release 0.10: see raftcs_rely_on_session */
 };
 
 #define RAFTCS_TXN_HAS_TASKS(txn) ((txn)->struct_size > offsetof(raftcs_txn_t, capabilities))
@@ -219,6 +220,12 @@ static inline void raftcs_ignore_time(raftcs_txn_t* txn) {
  * hooks, the users for whom a caller vouches share sessions, so only `user` identifies them. */
 static inline const char* raftcs_session_error(const raftcs_txn_t* txn) {
   return txn->struct_size > offsetof(raftcs_txn_t, session_error) ? txn->session_error : NULL;
+}
+
+/* A command calls this if it has read `session`. From feature level 12, the caller's client then
+ * reports the loss of that session, and by default does not replace it. */
+static inline void raftcs_rely_on_session(raftcs_txn_t* txn) {
+  if (txn->struct_size > offsetof(raftcs_txn_t, relies_on_session)) txn->relies_on_session = 1;
 }
 
 /* False on release 0.5, whose raftcs_txn_t ends with `fail`. */

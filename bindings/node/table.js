@@ -28,6 +28,7 @@ class Call {
   heldFields; // absent until a command reads an index
   hasSeenCaller = false; // whether a query has used its session, caller or user
   hasSeenTime = false;
+  hasSeenSession = false;
 
   /** `layouts` has an entry for each Table of the service, and `tasks` for each task. */
   constructor(layouts, tasks, isQuery) {
@@ -218,6 +219,7 @@ class TableContext {
     this.index = index;
     const identify = (name) => {
       this.#call[name === 'nowMs' ? 'hasSeenTime' : 'hasSeenCaller'] = true;
+      if (name === 'session') this.#call.hasSeenSession = true;
       return values;
     };
     // Unlike a private field, this also works through a Proxy or Object.create(ctx).

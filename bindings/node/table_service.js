@@ -179,7 +179,7 @@ function checkSynchronous(result) {
 }
 
 /**
- * False only for an arrow function that never names its first parameter. Most queries are such, and
+ * False only for an arrow function that never names its first parameter. Most methods are such, and
  * they are spared the cost of observing their context.
  */
 function mayUseContext(method) {
@@ -204,7 +204,7 @@ class Runner {
     this.#tasks = new Map(tasks.map((each) => [this.#instance[each.name], each]));
     this.#methods = [...methods.values(), ...tasks]
       .map((method) => ({ ...method, codec: new Codec(method.result, 'its result'),
-        isObserved: method.kind === 'query' && mayUseContext(this.#instance[method.name]) }))
+        isObserved: method.kind !== 'task' && mayUseContext(this.#instance[method.name]) }))
       .concat(hooksOf(this.#instance).map((name) => ({ name })));
   }
 
@@ -238,6 +238,7 @@ class Runner {
     } finally {
       if (call.isQuery && !call.hasSeenCaller) txn.ignoreCaller();
       if (call.isQuery && !call.hasSeenTime) txn.ignoreTime();
+      if (!call.isQuery && call.hasSeenSession) txn.relyOnSession();
     }
   }
 }

@@ -120,6 +120,7 @@ void ApplyOutput::clear() {
   transactions.clear();
   ordered_commands.clear();
   first_table_uses.clear();
+  sessions_relied_on.clear();
   quota_changes.clear();
   retentions_set.clear();
 }

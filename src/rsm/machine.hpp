@@ -280,6 +280,7 @@ struct ApplyOutput {
   std::vector<TransactionEnded> transactions;
   std::vector<OrderedCommandEnded> ordered_commands;
   std::vector<std::pair<SessionNum, ServiceNum>> first_table_uses;
+  std::vector<SessionNum> sessions_relied_on;  // each appears once in its life
   std::vector<TableQuota> quota_changes;  // the state after each
   std::vector<std::pair<SetKeyRetention, uint64_t>> retentions_set;  // with the keys that ended
   void clear();
@@ -307,6 +308,7 @@ struct SessionInfo {
   Capabilities capabilities;
   std::map<ServiceNum, std::string> writes_to{};  // see NoteWriter
   std::set<ServiceNum> table_services{};
+  bool is_relied_on = false;
 };
 struct SilentSession {
   SessionNum num;

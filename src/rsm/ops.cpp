@@ -57,6 +57,7 @@ namespace raftcs::rsm {
 namespace {
 
 constexpr uint8_t kResultHasAfter = 128;
+constexpr uint8_t kResultReliesOnSession = 64;
 constexpr uint8_t kCommandIsLate = 1, kCommandIsKeyed = 2, kCommandHasKeyOptions = 4;
 constexpr uint8_t kKeyScopeMask = 3, kKeyHasFingerprint = 4, kKeyHasUser = 8;
 
@@ -289,7 +290,8 @@ void put_tail(const Transaction& op, ByteWriter* out) {
   out->varint(op.command.id.value);
   out->varint(op.command.lowest_pending.value);
   out->u64(op.digest);
-  out->u8(static_cast<uint8_t>(op.result) | (op.command.after ? kResultHasAfter : 0));
+  out->u8(static_cast<uint8_t>(op.result) | (op.command.after ? kResultHasAfter : 0) |
+          (op.relies_on_session ? kResultReliesOnSession : 0));
   if (op.command.after) out->varint(op.command.after.value);
   out->varint(static_cast<uint32_t>(op.app_code));
   out->blob(op.reply);
@@ -446,7 +448,9 @@ void get_transaction(ByteReader* in, Transaction& op, bool* ok) {
     op.command.lowest_pending = RequestId(in->varint());
     op.digest = in->u64();
     const uint8_t result = in->u8();
-    op.result = static_cast<Transaction::Result>(result & ~kResultHasAfter);
+    op.result =
+        static_cast<Transaction::Result>(result & ~(kResultHasAfter | kResultReliesOnSession));
+    op.relies_on_session = (result & kResultReliesOnSession) != 0;
     op.command.after = RequestId((result & kResultHasAfter) != 0 ? in->varint() : 0);
     op.app_code = static_cast<int32_t>(get_u32(in, ok));
     op.reply = in->blob();

@@ -209,6 +209,7 @@ constexpr uint32_t kLevelQuotaShare = 11;   // QuotaShare::third
 constexpr uint32_t kLevelLease = 11;        // configurations with a leader lease
 constexpr uint32_t kLevelKeyMatching = 12;  // KeyScope, CallFingerprint and CommandName::user
 constexpr uint32_t kLevelSecuredBackups = 12;  // backups have format 4 in a secured cluster
+constexpr uint32_t kLevelSessionReads = 12;    // Transaction::relies_on_session
 constexpr uint32_t kLevelMax = 12;
 
 // The codes with which a table service refuses a call before any method runs.
@@ -288,6 +289,7 @@ struct Transaction {
   Bytes reply{};
   Bytes writes{};  // table_store/layout.hpp
   std::vector<Answers::Push> pushes{};
+  bool relies_on_session = false;  // the method has read the number of the command's session
 
   void set_command(const Command& whole);
 };

@@ -65,6 +65,7 @@ SessionInfo Session::info() const {
   i.capabilities = capabilities;
   i.writes_to = writes_to;
   i.table_services = table_services;
+  i.is_relied_on = is_relied_on;
   return i;
 }
 

@@ -52,6 +52,7 @@ struct Session {
   RequestId overtaken_below{};
   std::map<ServiceNum, std::string> writes_to{};  // see NoteWriter
   std::set<ServiceNum> table_services{};  // that have replied to its commands, from kLevelTableUse
+  bool is_relied_on = false;              // see Transaction::relies_on_session
 
   PushId last_push() const { return acked_push + pushes.size(); }
   bool silent_at(LogTime now) const;

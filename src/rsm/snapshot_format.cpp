@@ -315,7 +315,8 @@ void encode(const Session& session, uint32_t version, ByteWriter* out) {
     out->text(name);
   }
   if (version < 10) return;
-  out->varint(session.table_services.size());
+  out->varint(session.table_services.size() + (session.is_relied_on ? 1 : 0));
+  if (session.is_relied_on) out->varint(0);  // no service has this number
   for (const ServiceNum service : session.table_services) out->varint(service.value);
 }
 
@@ -356,6 +357,7 @@ std::unique_ptr<Session> decode_session(ChunkReader* in, const SnapshotHead& hea
     session->writes_to.insert({ServiceNum(in->varint()), in->blob().str()});
   for (uint64_t n = in->version() >= 10 ? in->varint() : 0; n > 0 && in->ok(); --n)
     session->table_services.emplace(in->varint());
+  session->is_relied_on = session->table_services.erase(ServiceNum()) != 0;
   if (in->ok() && session->num >= head.next_session) in->fail("a session's number is invalid");
   return in->ok() ? std::move(session) : nullptr;
 }

@@ -116,6 +116,9 @@ Status Applier::commit(const CommandView& op, Session* session, Service& service
     session->table_services.insert(service.num);
     out_->first_table_uses.emplace_back(session->num, service.num);
   }
+  if (done->relies_on_session && s_.level >= kLevelSessionReads &&
+      !std::exchange(session->is_relied_on, true))
+    out_->sessions_relied_on.push_back(session->num);
   // A copy, or the cache would keep the whole log entry.
   const Bytes reply = reply_copies_.copy(done->reply.data(), done->reply.size());
   session->highest_request = std::max(session->highest_request, op.id);

@@ -159,6 +159,13 @@ static napi_value txn_ignore_time(napi_env env, napi_value* in) {
   return NULL;
 }
 
+static napi_value txn_rely_on_session(napi_env env, napi_value* in) {
+  (void)env;
+  (void)in;
+  raftcs_rely_on_session(here.txn);
+  return NULL;
+}
+
 const export_t table_txn_exports[] = {
     {.name = "has", .run = txn_has},
     {.name = "get", .run = txn_get},
@@ -177,5 +184,6 @@ const export_t table_txn_exports[] = {
     {.name = "note", .run = txn_note},
     {.name = "ignoreCaller", .run = txn_ignore_caller},
     {.name = "ignoreTime", .run = txn_ignore_time},
+    {.name = "relyOnSession", .run = txn_rely_on_session},
     {.name = NULL},
 };

@@ -58,7 +58,7 @@ class Txn(Structure):
         ("schedule", PYFUNCTYPE(c_int32, c_void_p, c_char_p, c_size_t, c_int32, c_int64,
                                 c_char_p, c_size_t)),
         ("schedule_value", c_void_p), ("capabilities", c_void_p), ("capabilities_len", c_size_t),
-        ("session_error", c_char_p),
+        ("session_error", c_char_p), ("relies_on_session", c_uint64),
     ]
 
 

@@ -56,8 +56,8 @@ class Context:
     is 0 in on_timer. `now_ms` is cluster time, not the time of day. `version` is the behaviour
     version in force.
 
-    A table service that stores `session` must declare on_session_end. Otherwise a client may
-    silently renew a lost session under a new number."""
+    Once a command has read `session`, the caller's client does not replace that session
+    silently."""
 
     __slots__ = ("index", "session", "now_ms", "version", "_replica")
 

@@ -65,6 +65,7 @@ void SessionTable::restore(const std::vector<rsm::SessionInfo>& sessions) {
     s.holder = info.holder;
     s.writes_to = info.writes_to;
     s.table_services = info.table_services;
+    s.is_followed = info.is_relied_on;
     s.key_name = key_name_in(info.capabilities);
     s.capabilities = info.capabilities;
   }

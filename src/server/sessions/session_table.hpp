@@ -34,7 +34,7 @@ struct Session {
   PendingCalls pending;         // admitted by this leader
   RequestId collected_below;    // lowest_pending of the last keep-alive
   RequestId released_below;     // the highest such id that was proposed on this binding
-  // See Renewal. A subscription or a deterministic service makes a session followed.
+  // See Renewal. Set by a subscription, a deterministic service, or a read of `ctx.session`.
   bool is_followed = false;
   std::set<ServiceNum> table_services;  // that have replied to its commands
 

@@ -98,6 +98,8 @@ void Sessions::applied(ApplyDone& done, Mono now) {
     if (Session* s = table.find(writer.session)) s->writes_to.emplace(writer.service, writer.name);
   for (const auto& [session, service] : done.output.first_table_uses)
     if (Session* s = table.find(session)) s->table_services.insert(service);
+  for (const SessionNum session : done.output.sessions_relied_on)
+    if (Session* s = table.find(session)) s->is_followed = true;
   for (const auto& taken : done.output.takeovers) opening.taken(taken, now);
   replies.answer_commands(done.output.replies);
   for (auto& push : done.output.pushes) pushes.deliver(push);

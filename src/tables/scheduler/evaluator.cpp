@@ -293,6 +293,7 @@ void Evaluator::propose(Item&& item, CallResult&& result) {
                                         code_ != nullptr ? &code_->definition : nullptr))
         made.command.name = std::move(key);
     made.result = item.result;
+    made.relies_on_session = result.relies_on_session && cluster_level_ >= rsm::kLevelSessionReads;
     made.app_code = result.app_code;
     made.reply = std::move(result.reply);
   }
@@ -364,6 +365,7 @@ std::vector<Request> Evaluator::take_unanswered() {
 // --- steps --------------------------------------------------------------------------------------
 
 Evaluator::Effects Evaluator::step(const Conditions& conditions) {
+  cluster_level_ = conditions.cluster_level;
   next_ = Mono::never();
   if (phase_ == Phase::open && !conditions.deployment_record.empty()) phase_ = Phase::draining;
   if (stage_ == BatchStage::ready) start_batch(conditions);

@@ -261,6 +261,7 @@ class Evaluator {
   uint64_t proposed_bytes_ = 0;
   std::optional<uint64_t> call_bytes_;  // the size of recent results; never 0
   uint64_t next_number_ = 0;
+  uint32_t cluster_level_ = 0;  // as of the last step
   uint64_t overlay_end_ =
       0;  // the number after the worker's last result; 0: its overlay is outdated
   // How many calls may be running or proposed. It grows with each accepted transaction and restarts

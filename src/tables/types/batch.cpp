@@ -10,6 +10,9 @@
 namespace raftcs::tables {
 namespace {
 
+// An earlier node takes any bit for a use of the time, which is safe.
+constexpr uint8_t kUsesTime = 1, kUsesSession = 2;
+
 constexpr size_t kItemHeadBytes = 32;  // usually enough; only for reserving
 
 template <class Item, class Read>
@@ -136,7 +139,9 @@ Bytes encode(const std::vector<CallResult>& results, uint32_t cluster_level) {
     out.blob(result.reads);
   }
   if (cluster_level >= kLevelTimeUse)
-    for (const CallResult& result : results) out.u8(result.depends_on_time ? 1 : 0);
+    for (const CallResult& result : results)
+      out.u8((result.depends_on_time ? kUsesTime : 0) |
+             (result.relies_on_session ? kUsesSession : 0));
   return out.take_bytes();
 }
 
@@ -162,7 +167,11 @@ bool decode(const Bytes& message, std::vector<CallResult>* results, uint32_t pro
     return result;
   });
   const bool reports_time = !in.at_end();
-  for (CallResult& result : *results) result.depends_on_time = !reports_time || in.u8() != 0;
+  for (CallResult& result : *results) {
+    const uint8_t uses = reports_time ? in.u8() : kUsesTime;
+    result.depends_on_time = (uses & kUsesTime) != 0;
+    result.relies_on_session = (uses & kUsesSession) != 0;
+  }
   return is_valid && in.at_end();
 }
 

@@ -103,9 +103,10 @@ struct CallResult {
   Bytes note{};  // for the node's log only: the traceback of a failure, or else a warning
   bool awaits_index = false;  // it failed only because an index is not ready, and has no writes
   bool depends_on_caller = true;
-  Bytes reads{};                 // of a watched query; see read_set.hpp
-  bool depends_on_time = false;  // a method has run, and may have read `now_ms`
-  DurationNs run_ns = 0;         // not part of a worker's reply; see BatchResult::is_timed
+  Bytes reads{};                   // of a watched query; see read_set.hpp
+  bool depends_on_time = false;    // a method has run, and may have read `now_ms`
+  DurationNs run_ns = 0;           // not part of a worker's reply; see BatchResult::is_timed
+  bool relies_on_session = false;  // see raftcs_rely_on_session
 
   uint64_t bytes() const;
   bool is_duplicate() const { return has_failed && app_code == rsm::kFailedAsDuplicate; }

@@ -90,6 +90,7 @@ CallResult MethodRun::run(raftcs_txn_t txn, raftcs_status_t (*function)(raftcs_t
   result.awaits_index = awaits_index_;
   result.depends_on_caller = txn.ignores_caller == 0;
   result.depends_on_time = txn.ignores_time == 0;
+  result.relies_on_session = txn.relies_on_session != 0 && !result.has_failed;
   if (!note_.empty()) result.note = Bytes::adopt(message_of(note_, kNoteBytesMax));
   return result;
 }

@@ -17,6 +17,7 @@ final class Main {
                     case "jobs_1" -> ServiceType.ofTables(Jobs.First.class, Jobs.FirstCode::new);
                     case "jobs_2" -> ServiceType.ofTables(Jobs.Second.class, Jobs.SecondCode::new);
                     case "ordinary" -> ServiceType.ofTables(Ordinary.class, Ordinary.Code::new);
+                    case "owners" -> ServiceType.ofTables(Owners.class, Owners.Code::new);
                     case "tasks" -> ServiceType.ofTables(Tasks.class, Tasks.Code::new);
                     default -> ServiceType.ofTables(Values.class, Values.Code::new);
                 };

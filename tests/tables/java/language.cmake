@@ -15,14 +15,14 @@ add_custom_target(tables_java ALL DEPENDS ${java_out}.stamp)
 set(java_command ${RAFTCS_JDK}/bin/java -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:-UsePerfData
   -XX:+SuppressFatalErrorMessage -XX:-CreateCoredumpOnCrash -cp ${RAFTCS_JAR}:${java_out})
 list(JOIN java_command "' '" java_line)
-foreach(name bank_1 bank_2 jobs_1 jobs_2 ordinary tasks values)
+foreach(name bank_1 bank_2 jobs_1 jobs_2 ordinary owners tasks values)
   rcs_tables_program(java_${name} "'${java_line}' Main ${name}")
 endforeach()
 rcs_tables_program(java_jobs_client "'${java_line}' JobsClient")
 
 find_program(RAFTCS_MAVEN mvn)
 set(java_tests languages/bank programs/compiled_programs languages/jobs languages/tasks
-  languages/values languages/subscriptions programs/project)
+  languages/values languages/subscriptions languages/session_reads programs/project)
 foreach(package plugins/maven-compiler-plugin plugins/maven-resources-plugin
                 plugins/maven-jar-plugin plugins/maven-assembly-plugin surefire/surefire-junit4)
   if(NOT RAFTCS_MAVEN OR NOT EXISTS /usr/share/maven-repo/org/apache/maven/${package})

@@ -50,6 +50,26 @@ TEST(Snapshots, T_M16_RestoreGivesTheSameState) {
   EXPECT_EQ(bytes_of(copy.machine), bytes_of(rig.machine));
 }
 
+TEST(Snapshots, ASessionThatACommandHasReadStaysReliedOn) {
+  Rig rig, copy;
+  rig.apply({RaiseLevel{kLevelSessionReads},
+             CreateService{.name = "t", .type = "org.test.t", .tables = true}, new_session(1),
+             new_session(2)});
+  for (const uint64_t session : {1u, 2u}) {
+    Transaction done{
+        .service = ServiceNum(1), .number = session, .relies_on_session = session == 2};
+    done.set_command(cmd(session, 1, "a"));
+    EXPECT_EQ(rig.apply({done}).sessions_relied_on.size(), session - 1);
+  }
+  const std::string bytes = bytes_of(rig.machine);
+  ASSERT_TRUE(copy.machine.restore(reader_of(bytes)).is_ok());
+  const std::vector<SessionInfo> sessions = copy.machine.sessions();
+  ASSERT_EQ(sessions.size(), 2u);
+  EXPECT_FALSE(sessions[0].is_relied_on);
+  EXPECT_TRUE(sessions[1].is_relied_on);
+  EXPECT_EQ(sessions[1].table_services, std::set{ServiceNum(1)});
+}
+
 // Any id may be asked for, also the last one there is: what the log allows can be read again.
 TEST(Snapshots, TheLastIdOfAllIsReadAgain) {
   for (uint64_t id : {UINT64_MAX, UINT64_MAX - 1}) {

@@ -39,6 +39,7 @@ public final class TableContext {
     private volatile boolean isMisused;
     private volatile boolean hasSeenCaller;
     private volatile boolean hasSeenTime;
+    private volatile boolean hasSeenSession;
 
     TableContext(
             long txn,
@@ -141,8 +142,14 @@ public final class TableContext {
         return arrays.computeIfAbsent(table, absent -> create.get());
     }
 
-    /** Has bit 0 if the method has not asked for its caller, and bit 1 if not for the time. */
-    int ignored() {
+    /**
+     * In a query, bit 0 is set if the method has not asked for its caller, and bit 1 if not for the
+     * time. Otherwise bit 2 is set if it has read the session.
+     */
+    int uses() {
+        if (rows != null) {
+            return hasSeenSession ? 4 : 0;
+        }
         return (hasSeenCaller ? 0 : 1) | (hasSeenTime ? 0 : 2);
     }
 
@@ -167,9 +174,8 @@ public final class TableContext {
     }
 
     /**
-     * The session of the caller, or the one that starts or ends; 0 in a timer. A service that
-     * stores it must declare {@link TableService#onSessionEnd}. Otherwise a client may silently
-     * renew a lost session under a new number.
+     * The session of the caller, or the one that starts or ends; 0 in a timer. Once a command
+     * has read it, the caller's client does not replace that session silently.
      *
      * @throws IllegalStateException if a gateway vouches for the user, and the service has no
      *     session hook: use {@link #user}
@@ -179,6 +185,7 @@ public final class TableContext {
         if (sessionError != null) {
             throw new IllegalStateException(ServerNative.text(sessionError));
         }
+        hasSeenSession = true;
         return session;
     }
 

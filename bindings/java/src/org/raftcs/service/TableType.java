@@ -168,7 +168,7 @@ final class TableType {
         return sharedHandle;
     }
 
-    /** Called from C. Returns what a query has ignored, as in TableContext. */
+    /** Called from C. Returns the bits of TableContext.uses. */
     private int run(
             long txn,
             int method,
@@ -199,7 +199,7 @@ final class TableType {
                 idle.add(service);
             }
         }
-        return entry.isQuery ? context.ignored() : 0;
+        return context.uses();
     }
 
     private static void invoke(Entry entry, TableService service, List<?> given)

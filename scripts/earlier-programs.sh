@@ -123,7 +123,7 @@ test_cpp() {
   check cpp_examples cpp_examples
   # From 0.6 on, the tests declare mistakes that were warnings then, and no longer compile.
   [ "$release" = 4376bf4c ] ||
-    sed -i -e 's/RAFTCS_FIELDS(first, listed)$/& static constexpr bool kHasUnstoredMembers = true;/' \
+    sed -i -e 's/RAFTCS_FIELDS(first, listed)$/& static const bool kHasUnstoredMembers = true;/' \
       -e 's/{{"owner", "holder"}}/{{"holder", "owner"}}/' -e 's/, "misspelt"}/}/' \
       "$(path_of cpp row_idioms.hpp)" "$(path_of cpp harness_test.cpp)"
   for file in {harness,proxy}_test.cpp; do check "$file" run_cpp "$(path_of cpp "$file")"; done

@@ -513,10 +513,6 @@ export interface ServiceClass<S = object> {
 /** Valid during one command or hook. */
 export interface Context {
   readonly index: number;
-  /**
-   * A service that stores this number must declare onSessionEnd. Otherwise the client library may
-   * silently renew a lost session under a new number.
-   */
   readonly session: number;
   /** Cluster time, not the time of day. */
   readonly nowMs: number;

@@ -201,10 +201,7 @@ export interface QueryContext {
   readonly caller: string;
   /** The user for whom a gateway vouches; otherwise the caller. */
   readonly user: string;
-  /**
-   * A service that stores this number must declare onSessionEnd. Otherwise the client library may
-   * silently renew a lost session under a new number.
-   */
+  /** Once a command has read this, the caller's client does not replace the session silently. */
   readonly session: number;
   /** Rises with each transaction, also across restores; 0 in a query. */
   readonly index: number;

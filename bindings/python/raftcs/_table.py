@@ -67,6 +67,7 @@ class Call:
         self.held: Tuple[HeldRows, ...] = ()  # of the tables that have one
         self.saw_caller = False  # or its session or user
         self.saw_time = False
+        self.saw_session = False
         # 0 between calls. Any other thread could outlive the call, and write into the next.
         self.thread = 0
         self.row = RowBatch(sizeof(RowBatch), FETCH_ONE | FETCH_ROWS | FETCH_PICKLE, 1)

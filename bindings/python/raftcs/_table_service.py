@@ -103,7 +103,7 @@ class TableContext(Context):
 
     @property
     def session(self) -> int:
-        self._call.saw_caller = True
+        self._call.saw_caller = self._call.saw_session = True
         if self._session_error:
             raise RuntimeError(self._session_error.decode())
         session: int = self._session
@@ -299,12 +299,15 @@ class TableType:
                 instance, call = self._new_instance()
             try:
                 call.address, call.saw_caller, call.saw_time = pointer, False, False
+                call.saw_session = False
                 self._invoke(instance, call, txn)
             finally:
                 if call.tracked is None:  # a query, however it has ended
                     txn.ignores_caller = not call.saw_caller
                     if txn.struct_size > _table_ffi.TXN_BYTES_MIN:
                         txn.ignores_time = not call.saw_time
+                elif call.saw_session and txn.struct_size > _table_ffi.SESSION_ERROR_OFFSET:
+                    txn.relies_on_session = 1
                 call.end()
                 self._idle.append((instance, call))
         except Refused as refusal:

@@ -12,6 +12,8 @@ endforeach()
 rcs_tables_program(node_jobs_client "'${RAFTCS_NODE}' '${node_here}/jobs_client.js'")
 rcs_tables_program(node_tasks "'${RAFTCS_NODE}' '${node_here}/tasks.js'")
 rcs_tables_program(node_values "'${RAFTCS_NODE}' '${node_here}/values.js'")
+rcs_tables_program(node_owners "'${RAFTCS_NODE}' '${node_here}/owners.js'")
+rcs_tables_test(languages/session_reads node)
 rcs_tables_test(languages/bank node)
 rcs_tables_test(languages/jobs node)
 rcs_tables_test(languages/tasks node)
@@ -29,7 +31,7 @@ set(node_tests tables_harness_node tables_contract_node tables_embedded_node tab
 set_tests_properties(${node_tests} PROPERTIES TIMEOUT 600 LABELS process ENVIRONMENT
   "RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR};RAFTCS_LIBRARY=$<TARGET_FILE:raftcs>;PYTHONDONTWRITEBYTECODE=1")
 list(APPEND node_tests tables_bank_node tables_jobs_node tables_values_node
-  tables_subscriptions_node tables_tasks_node)
+  tables_subscriptions_node tables_tasks_node tables_session_reads_node)
 
 find_program(RAFTCS_TSC tsc)
 find_program(RAFTCS_NPM npm)

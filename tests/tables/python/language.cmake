@@ -52,3 +52,4 @@ add_test(NAME tables_python_extension_asan COMMAND ${CMAKE_COMMAND} -E env ${env
          PYTHONMALLOC=malloc SEEDS=12 ${Python3_EXECUTABLE}
          ${CMAKE_CURRENT_LIST_DIR}/test_python_extension.py $<TARGET_FILE:tables_python_asan>)
 set_tests_properties(tables_python_extension_asan PROPERTIES TIMEOUT 600)
+rcs_tables_test(languages/session_reads python)

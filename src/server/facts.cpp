@@ -20,6 +20,7 @@ Facts Node::Impl::facts(Mono now) {
   f.has_failed = node_.has(Trouble::failed);
   f.is_caught_up = caught_up_;
   f.has_loaded_files = services_.plugin_advice.has_loaded_files();
+  f.has_awaited_replay = services_.plugin_advice.has_awaited_replay();
   f.lease_ns = node_.raft.membership().lease_ns;
   f.holds_lease = node_.can_take_part() && node_.raft.lease().is_held;
   f.commit = s.commit;

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "tables/admin/tool_reader.hpp"
+#include "tables/deploy/declarations.hpp"
 #include "tables/deploy/review.hpp"
 #include "tables/rows/deferred_hooks.hpp"
 #include "tables/rows/hook_upkeep.hpp"
@@ -108,7 +109,7 @@ Status Harness::add_to_schema(Definition definition) {
   Definition bound = definition;
   RCS_ASSIGN(schema, tables::bind(stored, &bound));
   RCS_TRY(build_indexes(bound));
-  const Review review = review_deployment(stored, interface_, std::move(definition));
+  const Review review = review_deployment(stored, interface_, definition);
   const bool was_protected = !std::exchange(loads_files_, bound.loads_files);
   if (was_protected && loads_files_ && !interface_.empty())
     add_message({.text = Bytes::copy(kUnprotectedWarning)});
@@ -116,10 +117,11 @@ Status Harness::add_to_schema(Definition definition) {
   interface_ = review.interface;
   hazards_ = review.hazards();
   for (const std::string& warning : review.warnings) add_message({.text = Bytes::copy(warning)});
+  if (!hazards_.empty())
+    hazards_.back() += ". To deploy it all the same, run: raftcs deployment accept SERVICE " +
+                       declarations_id(definition);
   for (std::string& hazard : hazards_) {
-    hazard.insert(0, was_protected
-                         ? "a cluster holds this deployment: "
-                         : "the service is unprotected, so a cluster only warns of this: ");
+    hazard.insert(0, "a cluster holds this deployment: ");
     add_message({.text = Bytes::copy(hazard)});
   }
   return tables_->put(store::kSchemaKey, schema);

@@ -1,5 +1,6 @@
 // sim_deployments.cpp: the operator who deploys code, and the members' files and copies of it.
 #include "sim/sim_world.hpp"
+#include "tables/deploy/declarations.hpp"
 
 namespace raftcs::sim {
 
@@ -101,7 +102,11 @@ void SimTables::roll_out(SimNode& n) {
     if (id != n.id && random.chance(0.4)) install(cluster_.node(id), wanted_);
   SimNode* const leader = cluster_.serving_leader();
   if (leader == nullptr || !random.chance(0.3)) return;
-  const std::string digest = build(*leader, machine_of(*leader).release.value_or(wanted_))->digest;
+  const size_t release = machine_of(*leader).release.value_or(wanted_);
+  const std::shared_ptr<tables::Code> code = build(*leader, release);
+  const bool accepts_declarations = packaging_ != Packaging::one_file && release % 2 == 1;
+  const std::string digest =
+      accepts_declarations ? tables::declarations_id(code->definition) : code->digest;
   oracle_.accepted(digest);
   cluster_.ask(*leader, "deployment_accept",
                R"({"name":")" + chain_name(0) + R"(","digest":")" + digest + "\"}");

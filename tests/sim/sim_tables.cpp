@@ -40,7 +40,6 @@ SimTables::SimTables(Cluster& cluster)
       return member != nullptr && member->role == raft::MemberRole::voter;
     });
   };
-  oracle_.set_holds(packaging_ == Packaging::one_file);
 }
 
 ChainIndexes SimTables::draw_indexes() {

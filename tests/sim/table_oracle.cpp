@@ -9,6 +9,7 @@
 #include "table_store/feed.hpp"
 #include "table_store/layout.hpp"
 #include "tables/admin/timers.hpp"
+#include "tables/deploy/declarations.hpp"
 #include "tables/rows/tasks.hpp"
 
 namespace raftcs::sim {
@@ -227,7 +228,7 @@ void TableOracle::check_deployment(Service& service, const rsm::Transaction& op)
   });
   if (is_rollback && !deployed_.contains(after.active) && !is_unanimous)
     fail_("superseded code became active without being deployed again");
-  if (holds_ && before.may_hold && before.protection == tables::Protection::enforced &&
+  if (!tables::is_declarations_id(before.accepted) &&
       op.writes.view().find("moves from position") != std::string_view::npos)
     fail_("a deployment that moves an argument was not held");
 }

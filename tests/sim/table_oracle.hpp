@@ -45,7 +45,6 @@ class TableOracle final : public TransactionObserver {
 
   // What the operator has done.
   void sent_tool_call(const Bytes& payload) { tool_calls_.insert(payload.str()); }
-  void set_holds(bool holds) { holds_ = holds; }
   void deployed(const std::string& digest) { deployed_.insert(digest); }  // over another file
   void accepted(const std::string& digest) { accepted_.insert(digest); }
   std::string active_code(ServiceNum service) { return services_[service].record.active; }
@@ -95,7 +94,6 @@ class TableOracle final : public TransactionObserver {
   ChainWorld& world_;
   const SessionModel& model_;
   const Fail fail_, hit_;
-  bool holds_ = false;
   std::set<std::string> deployed_, accepted_, tool_calls_;
   std::map<ServiceNum, Service> services_;
   std::set<uint64_t> committed_;

@@ -45,6 +45,7 @@ struct Facts : MembersFacts, SessionFacts {
   bool is_draining = false;  // draining or stopping
   bool has_failed = false;   // does not participate until it is restarted
   bool has_loaded_files = false;
+  bool has_awaited_replay = false;  // see PluginAdvice
   bool is_caught_up = false;
   DurationNs lease_ns = 0;
   bool holds_lease = false;

@@ -20,8 +20,17 @@ Probe is_live(Phase phase, const Facts& f, Mono now) {
 
 Probe has_started(Phase phase, const Facts& f, Mono now) {
   if (phase != Phase::running) return {false, is_live(phase, f, now).reason};
-  if (f.has_loaded_files) return {true, "has loaded its plugin files"};
-  return {false, "a plugin file has not loaded; see the log, or run 'raftcs plugin list'"};
+  if (!f.has_loaded_files)
+    return {false, "a plugin file has not loaded; see the log, or run 'raftcs plugin list'"};
+  if (!f.has_awaited_replay) return {false, "starting: the log is being replayed"};
+  for (const ServiceFacts& service : f.services) {
+    if (!service.code || !service.code->running.empty()) continue;
+    const std::string_view state = service.code->state;
+    if (state == "loading") return {false, "service '" + service.name + "' is loading its code"};
+    if (state == "held" && service.fault && !service.fault->is_warning())
+      return {false, "the code of service '" + service.name + "' is held; run 'raftcs status'"};
+  }
+  return {true, "has loaded its plugin files"};
 }
 
 Probe is_ready(Phase phase, const Facts& f, Mono now) {

@@ -1,12 +1,14 @@
 // plugin_advice.cpp: see plugin_advice.hpp.
 #include "server/services/plugin_advice.hpp"
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 
 namespace raftcs::server {
 namespace {
 
 constexpr DurationNs kAdvicePauseNs = kNsPerSecond;
+constexpr DurationNs kLeaderAwaitedNs = 10 * kNsPerSecond;
 
 }  // namespace
 
@@ -14,6 +16,8 @@ PluginAdvice::PluginAdvice(NodeState& node, const Services& catalog, const Table
     : node_(node),
       catalog_(catalog),
       tables_(tables),
+      log_at_start_(node.raft.last_index()),
+      started_at_(node.now),
       has_loaded_files_(!node.environment.list_new_plugins),
       look_at_(node.environment.list_new_plugins ? node.now : Mono::never()) {}
 
@@ -28,6 +32,12 @@ std::vector<UnusedPlugin> PluginAdvice::reported() const {
   std::vector<UnusedPlugin> unused = unused_plugins(node_);
   std::erase_if(unused, [](const UnusedPlugin& plugin) { return plugin.is_shipped; });
   return unused;
+}
+
+bool PluginAdvice::has_awaited_replay() const {
+  return node_.identity.witness ||
+         node_.applied >= std::min(log_at_start_, node_.raft.last_index()) ||
+         (!first_commit_ && !node_.view.leader && node_.now - started_at_ >= kLeaderAwaitedNs);
 }
 
 void PluginAdvice::check_first_files() {

@@ -22,6 +22,9 @@ class PluginAdvice {
   Mono next() const { return look_at_; }
   nlohmann::json to_json() const;
   bool has_loaded_files() const { return has_loaded_files_; }  // once true, it stays so
+  // Only the stored schemas show whether code is held. False while the log of the last process is
+  // replayed, and for a while if that lacks a leader.
+  bool has_awaited_replay() const;
 
  private:
   void check_first_files();
@@ -30,6 +33,8 @@ class PluginAdvice {
   NodeState& node_;
   const Services& catalog_;
   const TableServices& tables_;
+  const Index log_at_start_;
+  const Mono started_at_;
   std::set<std::string> logged_;  // the advice that still holds
   bool has_loaded_files_;
   Mono look_at_;

@@ -13,6 +13,7 @@
 #include "server/table_workers/embedded_worker.hpp"
 #include "server/table_workers/sibling_files.hpp"
 #include "sys/memory_file.hpp"
+#include "tables/deploy/declarations.hpp"
 #include "tables/deploy/review.hpp"
 #include "tables/types/index_fields.hpp"
 #include "tables/worker/caller_code.hpp"
@@ -102,7 +103,8 @@ class FileCode final : public LoadedCode {
     host_ = std::move(host);
     RCS_TRY(load(file()));
     digest = sha256_hex(bytes);
-    is_identified = is_self_contained(bytes);
+    loads_modules_ = definition.loads_files || is_launcher(bytes);
+    is_identified = !loads_modules_ && is_self_contained(bytes);
     return Status::ok();
   }
 
@@ -112,7 +114,6 @@ class FileCode final : public LoadedCode {
  private:
   // Code that cannot run from a copy needs files beside it. A script's binding checks its source.
   bool is_self_contained(std::string_view bytes) {
-    if (definition.loads_files || is_launcher(bytes)) return false;
     if (bytes.starts_with("#!") && (definition.has_old_binding || definition.has_old_library))
       return false;
     if (prefers_copy_ || bytes.find('\0') == std::string_view::npos) return true;
@@ -141,6 +142,10 @@ class FileCode final : public LoadedCode {
   }
   Result<std::unique_ptr<StartingWorker>> spawn() override {
     if (!prefers_copy_ && !is_replaced()) return spawn_from(*file_);
+    if (loads_modules_ && is_replaced() && digest_of_file(path_) != digest)
+      return Status(RAFTCS_ERR_PLUGIN_LOAD,
+                    "its file was replaced, and the old file must not run with new modules. "
+                    "Deploy usable code, or restore the old files");
     if (can_run_copy_) return spawn_from(copy_);
     if (file_ != nullptr) {  // a rename leaves the open file intact
       RCS_ASSIGN(bytes, read_code(*file_));
@@ -160,7 +165,7 @@ class FileCode final : public LoadedCode {
   const uint64_t memory_bytes_;
   const bool prefers_copy_;
   sys::Descriptor copy_{-1};
-  bool can_run_copy_ = false;
+  bool can_run_copy_ = false, loads_modules_ = false;
   std::unique_ptr<sys::Descriptor> file_;  // null if the code came from the data directory
   std::optional<FileStamp> stamp_;
   std::string host_;
@@ -232,7 +237,7 @@ Result<std::unique_ptr<tables::Worker>> LoadedCode::start_worker() {
   if (!was_replaced && is_replaced()) return start_worker();  // it may have read the new file
   if (!hello) return hello.status().with_context("a worker of " + label + " did not start");
   RCS_ASSIGN(parsed, tables::parse_definition(hello->definition));
-  if (table_types(parsed) == table_types(definition))
+  if (tables::declarations_id(parsed) == tables::declarations_id(definition))
     return std::unique_ptr<tables::Worker>(std::move(*worker));
   is_outdated_ = true;
   return {RAFTCS_ERR_PLUGIN_LOAD, "a file that " + label + " imports has changed; it is reloading"};

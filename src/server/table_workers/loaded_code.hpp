@@ -21,11 +21,11 @@ Result<std::string> read_code_file(const std::string& path);
 std::string digest_of_file(const std::string& path);  // empty if it cannot be read
 
 // Its first workers, one for each role, are running by the time that it is returned. Later ones
-// run the same bytes, whatever has happened to the file.
+// run the same bytes and declare the same, or do not start.
 class LoadedCode : public tables::Code {
  public:
   Result<std::unique_ptr<tables::Worker>> start_worker() final;
-  // A new worker declared other tables, so a file that the plugin imports has changed.
+  // A new worker declared other tables or methods, so a file that the plugin imports has changed.
   bool is_outdated() const { return is_outdated_; }
 
   Status load(const std::string& name);

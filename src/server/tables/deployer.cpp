@@ -6,6 +6,8 @@
 #include <set>
 #include <utility>
 
+#include "tables/deploy/declarations.hpp"
+
 namespace raftcs::server {
 namespace {
 
@@ -206,10 +208,25 @@ void Deployer::find_last_resorts(const std::vector<tables::MemberView>& members)
 }
 
 Result<std::string> Deployer::accept(const std::string& digest_prefix) {
+  if (tables::is_declarations_id(digest_prefix)) {
+    term_.accepted = digest_prefix;
+    code_changed();
+    return digest_prefix;
+  }
+  if (digest_prefix.starts_with(tables::kDeclarationsPrefix))
+    return Status(RAFTCS_ERR_INVALID_ARGUMENT,
+                  "give all 16 digits of the declarations, as 'raftcs-plugin-check' prints them");
   if (digest_prefix.size() < kDigestPrefixMin)
     return Status(RAFTCS_ERR_INVALID_ARGUMENT,
                   "give at least the first 8 digits of a digest from 'raftcs deployment list'");
   if (const std::string& active = code_.record().active; active.starts_with(digest_prefix)) {
+    for (const tables::MemberView& member : survey())
+      if (member.report && member.report->digest == active &&
+          !member.report->declarations.empty() && !code_.is_revived())
+        return Status(RAFTCS_ERR_BAD_STATE,
+                      "that digest is active, but member " + to_string(member.id) +
+                          " holds other declarations under it. To deploy those, accept " +
+                          member.report->declarations);
     if (code_.is_revived()) term_.accepted = active;
     code_changed();
     return active;
@@ -264,6 +281,7 @@ nlohmann::json Deployer::to_json() {
                        {"code", report.label},
                        {"running", report.running},
                        {"reason", report.reason},
+                       {"declarations", report.declarations},
                        {"other_files", report.other_files},
                        {"voter", member.is_voter},
                        {"leads", member.id == node_.identity.node},
@@ -282,7 +300,7 @@ nlohmann::json Deployer::to_json() {
            {"protected", record.protection == tables::Protection::enforced},
            {"accepted", record.accepted},
            {"shared", record.was_copied},
-           {"holds", record.may_hold && node_.options.holds_deployments},
+           {"holds", node_.options.holds_deployments},
            {"next", plan_for(survey()).next},
            {"history", std::move(history)},
            {"members", std::move(members)}};

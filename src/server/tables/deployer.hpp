@@ -45,7 +45,8 @@ class Deployer {
   // These require: this node leads.
   const Bytes& writes() const { return term_.plan.writes; }  // valid after step()
   const std::vector<Successor>& successors() const { return term_.successors; }
-  Result<std::string> accept(const std::string& digest_prefix);  // returns the whole digest
+  // Also takes the id of declarations. Returns that, or the whole digest.
+  Result<std::string> accept(const std::string& digest_prefix);
   bool is_accepting() const { return !term_.accepted.empty(); }
   std::optional<bool> is_file_everywhere();  // see LoadConditions
   void begin_check();

@@ -5,6 +5,7 @@
 
 #include "base/check.hpp"
 #include "base/mutant.hpp"
+#include "tables/deploy/declarations.hpp"
 #include "tables/deploy/deployment_outlook.hpp"
 #include "tables/scheduler/evaluator.hpp"
 
@@ -28,7 +29,8 @@ std::string code_name(const std::string& label, const std::string& digest) {
 }
 
 std::string accept_command(const std::string& service, const std::string& digest) {
-  return "raftcs deployment accept " + service + " " + tables::short_digest(digest);
+  return "raftcs deployment accept " + service + " " +
+         (tables::is_declarations_id(digest) ? digest : tables::short_digest(digest));
 }
 
 std::string missing_index_text(const std::string& index) {
@@ -43,7 +45,8 @@ MemberCode::MemberCode(NodeState& node, ServiceNum service, const tables::Pinned
       service_(service),
       applied_(applied),
       limits_(limits),
-      cluster_(node.identity.cluster.hex()) {}
+      cluster_(node.identity.cluster.hex()),
+      log_end_(node.raft.last_index()) {}
 
 // --- events -------------------------------------------------------------------------------------
 
@@ -69,6 +72,7 @@ void MemberCode::take(CodeEvent&& event) {
   if (auto* kept = std::get_if<CodeKept>(&event)) return copy_done(std::move(*kept));
   if (auto* loaded = std::get_if<CodeLoaded>(&event)) {
     stage_ = FileStage::tried;
+    hold_ = Hold::none;
     file_ = std::move(*loaded);
   } else if (auto* files = std::get_if<CodeFiles>(&event)) {
     file_name_ = std::move(files->watched);
@@ -88,6 +92,13 @@ void MemberCode::copy_done(CodeKept&& done) {
   copy_.retry_at = done.status.is_ok() ? Mono::never() : node_.now + kCodeCopyRetryNs;
   copy_.failure = std::move(done.status);
   choose(done.code);
+}
+
+bool MemberCode::note_start_failure(bool has_failed) {
+  has_start_failed_ = has_failed && running_ != nullptr;
+  if (!has_failed || hold_ != Hold::keeps_old) return false;
+  choose();
+  return hold_ != Hold::keeps_old;
 }
 
 void MemberCode::retry_copy() {
@@ -130,10 +141,8 @@ MemberCode::Assessment MemberCode::assess(const tables::Code& code) const {
     return {Verdict::refused, code.label + " does not fit the stored schema: " + fit.text()};
   if (const std::string refusal = index_refusal(code); !refusal.empty())
     return {Verdict::refused, code.label + ": " + refusal};
-  if (!record_.may_hold || record_.protection != tables::Protection::enforced ||
-      !node_.options.holds_deployments || code.is_embedded || code.digest == record_.active ||
-      code.digest == record_.accepted)
-    return {};
+  // Below this level, nothing can be accepted.
+  if (!node_.options.holds_deployments || level_ < rsm::kLevelDeployments) return {};
   const tables::Review review = tables::review_code(tree, code);
   // A restored cluster without a copy has no older code to fall back on. Its rows still have the
   // old layout, but its old clients are gone, so only hazards to rows hold the deployment.
@@ -142,14 +151,36 @@ MemberCode::Assessment MemberCode::assess(const tables::Code& code) const {
   std::string reason;
   for (const std::string& hazard : is_restored ? review.row_hazards : review.hazards())
     reason.append(reason.empty() ? "" : "; ").append(hazard);
-  return {reason.empty() ? Verdict::fits : Verdict::held, reason};
+  if (reason.empty()) return {};
+  const std::string declarations = tables::declarations_id(code.definition);
+  if (record_.accepted == declarations || record_.accepted == code.digest)
+    return {.declarations = declarations};
+  return {Verdict::held, reason, declarations};
+}
+
+// Whether accepting this digest deploys exactly this code, on every member.
+bool MemberCode::is_digest_enough(const tables::Code& code) const {
+  return record_.protection == tables::Protection::enforced && code.is_identified &&
+         !code.is_embedded && code.digest != record_.active;
+}
+
+// A replay passes through older deployments, so a rollback may seem to have run during it.
+MemberCode::Hold MemberCode::next_hold(const Assessment& file, const Code& chosen) const {
+  if (file.verdict != Verdict::held) return file.declarations.empty() ? Hold::none : Hold::accepted;
+  if (chosen != nullptr) return Hold::keeps_old;
+  const bool was_running = hold_ == Hold::none && running_ == file_.code && has_replayed_;
+  return was_running || hold_ == Hold::outdated ? Hold::outdated : Hold::stopped;
 }
 
 void MemberCode::choose(const Code& kept) {
   Assessment file_assessment{Verdict::refused, file_.status.text()};
   if (file_.code != nullptr) file_assessment = assess(*file_.code);
+  // Old code whose modules have changed lasts only as long as its workers.
+  const bool has_lost_old_code =
+      file_assessment.verdict == Verdict::held && has_start_failed_ &&
+      (!running_->is_identified || running_->digest == file_.code->digest);
   const auto is_usable = [&](const Code& code) {
-    return code != nullptr &&
+    return code != nullptr && !(has_lost_old_code && code == running_) &&
            (code == file_.code ? file_assessment : assess(*code)).verdict == Verdict::fits;
   };
   Code chosen;
@@ -161,20 +192,25 @@ void MemberCode::choose(const Code& kept) {
     chosen = running_;
   request_copy(chosen, is_usable(file_.code));
   if ((copy_.is_loading() && running_ == nullptr) || may_watch_wrong_file()) chosen = nullptr;
+  hold_ = next_hold(file_assessment, chosen);
+  if (chosen != running_) has_start_failed_ = false;
   running_ = std::move(chosen);
   missing_index_ = find_missing_index();
 
   const bool ignores_record = level_ < rsm::kLevelDeployments || RCS_MUTANT("T14");
   for_commands_ = ignores_record || (is_recorded() && is_active(running_)) ? running_ : nullptr;
   may_await_index_ =
-      leaves_calls_to_others() &&
+      leaves_calls_to_others() && (!is_stopped() || is_loading()) &&
       (running_ == nullptr || indexes_.delays(tables::bound_to(applied_->tree(), *running_)));
+  const bool is_held_by_declarations =
+      file_assessment.verdict == Verdict::held && !is_digest_enough(*file_.code);
   if (stage_ != FileStage::tried || is_loading()) file_assessment.verdict = Verdict::loading;
   report_ = {.revision = record_.revision,
              .verdict = file_assessment.verdict,
              .digest = file_.code ? file_.code->digest : file_.digest,
              .label = file_.code ? file_.code->label : file_name_,
              .reason = std::move(file_assessment.reason),
+             .declarations = is_held_by_declarations ? file_assessment.declarations : "",
              .running = running_ ? running_->digest : "",
              .can_run_commands =
                  running_ && (!is_recorded() ||
@@ -241,8 +277,9 @@ bool MemberCode::is_loading() const {
 }
 
 // A member without the active code redirects calls. Embedded code is exempt: its callers are in the
-// same program and expect that version.
+// same program and expect that version, unless it is held.
 bool MemberCode::leaves_calls_to_others() const {
+  if (is_stopped()) return true;
   if (!is_enforced() || for_commands_ != nullptr) return false;
   return running_ != nullptr ? !running_->is_embedded : is_loading();
 }
@@ -253,10 +290,14 @@ bool MemberCode::survives_restart() const {
           record_.protection != tables::Protection::unidentified);
 }
 
+std::string MemberCode::accept_file_command(const std::string& name) const {
+  return accept_command(name, report_.declarations.empty() ? report_.digest : report_.declarations);
+}
+
 std::string MemberCode::held_text(const std::string& name) const {
   return "the deployment of " + code_name(report_.label, report_.digest) +
          " is held: " + report_.reason +
-         ". To deploy it all the same, run: " + accept_command(name, report_.digest);
+         ". To deploy it all the same, run: " + accept_file_command(name);
 }
 
 std::string MemberCode::remedy(const std::string& name) const {
@@ -286,9 +327,19 @@ ServiceFault MemberCode::why_no_commands(const std::string& name) const {
       tables::state_of_file(applied_->tree(), record_, node_.identity.node, before_reload) ==
       tables::FileState::superseded;
   if (!is_file_superseded && !report_.reason.empty()) {
+    // Only a warning, so that the rollout of accepted code can continue with this member.
+    if (hold_ == Hold::outdated)
+      return code_fault(FaultCode::code_superseded,
+                        "runs no commands or queries" + on_node +
+                            ", because other code has become active, after which its own has a "
+                            "hazard: " +
+                            report_.reason +
+                            ". Deploy the same code on every member, or roll back with: " +
+                            accept_file_command(name));
     if (is_held)
-      return code_fault(FaultCode::plugin_unavailable,
-                        "lacks " + active + on_node + ", and " + held_text(name));
+      return code_fault(
+          FaultCode::plugin_unavailable,
+          "lacks " + active + on_node + " until you deploy that again, and " + held_text(name));
     std::string text = "has no code that it can run" + on_node + ": " + report_.reason;
     if (!copy_.failure.is_ok() && copy_.failure.code() != RAFTCS_ERR_NOT_FOUND)
       text += "; " + copy_.failure.text();
@@ -310,7 +361,7 @@ ServiceFault MemberCode::why_no_commands(const std::string& name) const {
   text += ". Deploy the same code on every member";
   if (running_ || is_held)
     text += std::string(is_digest_superseded ? ", or roll the cluster back to" : ", or activate") +
-            " this code with: " + accept_command(name, report_.digest);
+            " this code with: " + accept_file_command(name);
   return code_fault(code, text);
 }
 

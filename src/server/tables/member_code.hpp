@@ -6,6 +6,14 @@
 // names it as active. The copy is loaded only if the file is not usable, because the copy may no
 // longer suit this machine, or may be the code that an operator wants to stop.
 //
+// Code with a hazard is held, and runs neither commands nor queries. The file's Hold changes so:
+//
+//   none, accepted ──▶ keeps_old ──▶ stopped    the old code cannot start a worker, or is held too
+//   none, accepted ──▶ stopped                  there is no old code, as after a restart
+//   none ──▶ outdated                           the cluster has moved on while the file ran
+//
+// Any state becomes `accepted` by an admin's command, and `none` once there is no hazard.
+//
 // Threads: none. Loading and keeping code are effects of the node.
 #pragma once
 
@@ -30,6 +38,9 @@ class MemberCode {
   // Returns whether the schema, the indexes, the record or the feature level have changed.
   bool follow_tables();
   void take(CodeEvent&& event);
+  // The running code cannot start a worker. Returns whether that has stopped the service here.
+  bool note_start_failure(bool has_failed);
+  void note_applied() { has_replayed_ = has_replayed_ || node_.applied >= log_end_; }
   void retry_copy();  // requires: its time has come
   Mono retry_at() const { return copy_.retry_at; }
 
@@ -61,9 +72,11 @@ class MemberCode {
  private:
   using Verdict = tables::CodeReport::Verdict;
   enum class FileStage : uint8_t { first_load, reload, tried };
+  enum class Hold : uint8_t { none, accepted, keeps_old, stopped, outdated };
   struct Assessment {
     Verdict verdict = Verdict::fits;
     std::string reason{};
+    std::string declarations{};  // their id, if the code has hazards, whether accepted or not
   };
   // The last request to the thread that stores and loads the copy of the active code.
   struct CopyRequest {
@@ -88,10 +101,14 @@ class MemberCode {
   bool waits_for_indexes(const tables::Code& code) const;
   std::string remedy(const std::string& name) const;
   void choose(const Code& kept = nullptr);
+  Hold next_hold(const Assessment& file, const Code& chosen) const;
+  bool is_stopped() const { return hold_ == Hold::stopped || hold_ == Hold::outdated; }
+  bool is_digest_enough(const tables::Code& code) const;
   void request_copy(const Code& chosen, bool is_file_usable);
   std::string find_missing_index() const;
   std::string same_files_advice() const;
   void copy_done(CodeKept&& done);
+  std::string accept_file_command(const std::string& name) const;
   std::string held_text(const std::string& name) const;
 
   NodeState& node_;
@@ -99,6 +116,8 @@ class MemberCode {
   const tables::Pinned& applied_;
   const tables::Limits limits_;
   const std::string cluster_;
+  const Index log_end_;        // when the service was opened
+  bool has_replayed_ = false;  // that far
 
   std::string schema_, record_bytes_;  // as in `applied_`
   uint32_t level_ = 0;
@@ -113,7 +132,9 @@ class MemberCode {
   std::vector<std::string> duplicate_files_;
   CopyRequest copy_;
 
+  Hold hold_ = Hold::none;
   Code running_, for_commands_;
+  bool has_start_failed_ = false;  // of a worker of `running_`
   tables::CodeReport report_;
   std::string missing_index_;
   bool may_await_index_ = false;

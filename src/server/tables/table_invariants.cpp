@@ -60,6 +60,8 @@ void MemberCode::check_invariants() const {
   RCS_CHECK(for_commands_ == nullptr || for_commands_ == running_);
   RCS_CHECK(report_.running == (running_ != nullptr ? running_->digest : ""));
   RCS_CHECK(running_ != nullptr || !report_.can_run_commands);
+  RCS_CHECK(hold_ != Hold::keeps_old || (running_ != nullptr && running_ != file_.code));
+  RCS_CHECK(!is_stopped() || running_ == nullptr);
   // TS-08: the file is tried first, and only a failed request for the copy is repeated.
   RCS_CHECK(stage_ != FileStage::first_load ||
             (running_ == nullptr && copy_.stage == CopyRequest::Stage::unwanted));

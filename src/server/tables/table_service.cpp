@@ -409,6 +409,7 @@ void TableService::note_start_failure() {
                                    : command_worker_.start_failure();
   if (failure == start_failure_) return;
   start_failure_ = failure;
+  if (member_code_.note_start_failure(!failure.empty())) return code_changed();
   publish_health();
 }
 
@@ -456,6 +457,7 @@ void TableService::looked_up(const LookedUp& done) {
 void TableService::step_commands(std::span<const std::string> deployed_digests, bool is_feed_stale,
                                  uint64_t proposed_bytes_max) {
   next_ = Mono::never();
+  member_code_.note_applied();
   if (member_code_.is_level_outdated() && member_code_.follow_tables()) code_changed();
   if (node_.now >= member_code_.retry_at()) member_code_.retry_copy();
   if (node_.now >= health_at_) publish_health();

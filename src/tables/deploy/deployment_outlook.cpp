@@ -18,7 +18,7 @@ std::string describe_outlook(const store::Tree& applied, const DeploymentRecord&
     const CodeReport& report = *member.report;
     const FileState state = state_of_file(applied, record, member.id, report);
     if (report.verdict == Verdict::held)
-      held.insert(short_digest(report.digest));
+      held.insert(report.declarations.empty() ? short_digest(report.digest) : report.declarations);
     else if (state == FileState::refused)
       refused.insert(name);
     else if (state == FileState::pending)

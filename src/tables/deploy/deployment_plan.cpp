@@ -6,6 +6,7 @@
 #include <set>
 
 #include "tables/deploy/argument_order.hpp"
+#include "tables/deploy/declarations.hpp"
 #include "tables/deploy/deployment_outlook.hpp"
 #include "tables/deploy/deployment_writes.hpp"
 #include "tables/rows/index_catalog.hpp"
@@ -34,6 +35,7 @@ class DeploymentPlanner {
       store::append_write(&writes_, superseded_key(record_.active), std::nullopt);
     if (record_.cluster == view_.cluster) {
       note_files();
+      if (are_accepted_declarations_stored()) record_.accepted.clear();
       if (is_pending_code_gone()) indexes_.cancel_pending();
       choose();
       if (record_.protection != Protection::unidentified)
@@ -107,11 +109,24 @@ class DeploymentPlanner {
       file.had_active = file.had_active || runs_active || digest == record_.active;
       file.digest = digest;
     }
-    if (holders_of(record_.accepted) == 0) record_.accepted.clear();
+    if (holders_of(record_.accepted) == 0) forget_accepted_digest();
     const auto has_shared = [this](const MemberView& member) {
       return file_of(member) != nullptr && file_of(member)->had_active;
     };
     if (count_voters(has_shared) > 1) record_.was_copied = true;
+  }
+
+  // Declarations may be accepted before any member has them, so they outlast other activations.
+  void forget_accepted_digest() {
+    if (!is_declarations_id(record_.accepted)) record_.accepted.clear();
+  }
+
+  bool are_accepted_declarations_stored() const {
+    const Code* code = view_.running;
+    return is_declarations_id(record_.accepted) && view_.accepted.empty() && code != nullptr &&
+           code->digest == record_.active &&
+           declarations_id(code->definition) == record_.accepted &&
+           review_code(applied_, *code).hazards().empty();
   }
 
   // A member that has lost the new code could not run it after a failover.
@@ -284,7 +299,7 @@ class DeploymentPlanner {
     if (was_unidentified) record_.was_copied = false;
     if (cause != Activation::reloaded) {
       for (auto& [id, file] : record_.members) file.had_active = file.digest == code.digest;
-      record_.accepted.clear();
+      forget_accepted_digest();
     }
     record_.active = code.digest;
     record_.protection = code.is_identified ? Protection::enforced : Protection::unidentified;
@@ -294,11 +309,13 @@ class DeploymentPlanner {
     const Limits small{.transaction_bytes = kSchemaWithActivationBytesMax};
     // A new leader of an unprotected service records its old code, and must continue the build.
     const bool is_stand_in = view_.file != nullptr && view_.file != &code;
+    const Review review = review_code(applied_, code);
     if (const auto schema =
             deployment_writes(applied_, code.definition, small, rsm::kLevelMax,
                               is_stand_in ? Occasion::running : Occasion::activation))
       writes_.raw(schema->data(), schema->size());
-    const Review review = review_code(applied_, code);
+    else if (!review.row_hazards.empty())  // they remain until the schema follows
+      record_.accepted = declarations_id(code.definition);
     store::append_write(&writes_, kInterfaceKey, review.interface);
     store::append_write(&writes_, layout_key(code.digest), review.layout);
     append_argument_orders(applied_, code.definition, review, &writes_);
@@ -414,12 +431,14 @@ Definition bound_to(const store::Tree& applied, const Code& code) {
   return bound;
 }
 
-// The schema alone cannot tell code from before a drop from code that reuses the name.
+// The schema alone cannot tell code from before a drop from code that reuses the name. The active
+// digest is exempt, because its layout changes only with its declarations.
 Review review_code(const store::Tree& applied, const Code& code) {
   const std::string_view schema = applied.get(store::kSchemaKey).value_or("");
   Review review =
       review_deployment(schema, applied.get(kInterfaceKey).value_or(""), code.definition);
   if (code.is_identified && review.row_hazards.empty() && is_extended_schema(schema) &&
+      code.digest != read_record(applied).active &&
       applied.get(layout_key(code.digest)).value_or(review.layout) != review.layout)
     review.row_hazards.emplace_back(
         "a table or a field of this code was dropped or displaced after the code last ran, so it "

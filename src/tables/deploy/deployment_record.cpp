@@ -5,6 +5,7 @@
 #include <array>
 
 #include "table_store/store.hpp"
+#include "tables/deploy/declarations.hpp"
 #include "tables/types/batch.hpp"
 
 namespace raftcs::tables {
@@ -150,7 +151,9 @@ std::string encode_report(const CodeReport& report) {
   out.u8(static_cast<uint8_t>(report.verdict));
   out.text(report.digest);
   out.text(message_of(report.label, kHistoryLineBytesMax));
-  out.text(message_of(report.reason, kReportReasonBytesMax));
+  // The last field means that the member is drained, so no field can follow it.
+  out.text((report.declarations.empty() ? "" : report.declarations + " ") +
+           message_of(report.reason, kReportReasonBytesMax));
   out.text(report.running);
   out.u8(report.can_run_commands ? 1 : 0);
   out.varint(report.unserved);
@@ -177,6 +180,11 @@ std::optional<CodeReport> decode_report(std::string_view bytes) {
   if (in.failed() || report.verdict > CodeReport::Verdict::fits ||
       report.digest.size() > kDigestBytesMax)
     return std::nullopt;
+  if (const std::string id = report.reason.substr(0, kDeclarationsIdBytes);
+      report.verdict == CodeReport::Verdict::held && is_declarations_id(id)) {
+    report.declarations = id;
+    report.reason.erase(0, id.size() + 1);
+  }
   return report;
 }
 

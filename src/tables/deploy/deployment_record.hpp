@@ -39,8 +39,9 @@ struct DeploymentRecord {
   uint64_t number = 0;    // of the active deployment
   std::string active{};
   Protection protection = Protection::enforced;
-  bool may_hold = false;   // false for a service that is older than its record
-  std::string accepted{};  // the digest that an admin has accepted, until it is active
+  bool may_hold = false;  // only releases before 0.10 read it
+  // The digest or the declarations (declarations.hpp) that an admin has accepted, until active.
+  std::string accepted{};
   std::map<NodeId, MemberFile> members{};
   bool was_copied = false;  // two voters have had the same active file
   bool operator==(const DeploymentRecord&) const = default;
@@ -68,7 +69,8 @@ struct CodeReport {
   Verdict verdict = Verdict::loading;
   std::string digest{}, label{};  // of its file; empty if that cannot be read
   std::string reason{};           // why that is refused or held
-  std::string running{};          // the digest of the code in its workers
+  std::string declarations{};  // their id, if the file is held and its digest does not cover them
+  std::string running{};       // the digest of the code in its workers
   bool can_run_commands = false;
   uint64_t unserved = 0;      // the number of services that it could not serve as leader
   std::string other_files{};  // in its plugins directory; the digest does not cover them

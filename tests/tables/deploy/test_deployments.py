@@ -127,7 +127,7 @@ class OneMember(Case):
             for name, content in (('a', app(1)), ('b', app(1) + b'__file__\n'), ('c', MOVED)):
                 cluster.install(1, f'{name}.run', content)
             for old, new, text in (('a', 'b', 'makes the service unprotected'),
-                                   ('b', 'c', 'FAIL.*only warns')):
+                                   ('b', 'c', 'FAIL.*accept SERVICE decl-')):
                 check = subprocess.run(
                     ['raftcs-plugin-check', f'./{new}.run', '--against', f'./{old}.run'],
                     cwd=cluster.folder_of(1), capture_output=True, text=True, check=False)

@@ -247,14 +247,17 @@ class MixedRelease(unittest.TestCase):
             self.deploy_a_moved_argument()
 
     def deploy_a_moved_argument(self):
-        """The raised level has adopted the code. A service of release 0.5 only warns."""
+        """The raised level has adopted the code. A service of release 0.5 is held too."""
         cluster = self.cluster
         moved = python_bank(self.release).replace(
             b'name: str, cents: int', b'cents: int, name: str')
         for node in NODES:
             cluster.install(node, 'pybank.run', moved)
-        cluster.must('deployment', 'wait', 'pybank', cluster.folder_of(1) / 'pybank.run',
-                     timeout_ms=60_000)
+        wait = ('deployment', 'wait', 'pybank', cluster.folder_of(1) / 'pybank.run')
+        advice = cluster.cli(*wait, timeout_ms=60_000).stderr
+        self.assertIn('which is held', advice)
+        cluster.must('deployment', 'accept', 'pybank', advice.split()[-1])
+        cluster.wait('the deployment', lambda: cluster.cli(*wait).returncode == 0)
         self.assertRegex(cluster.must('deployment', 'list', 'pybank').stdout,
                          "(?s)adopted.*warning: command open: 'cents' moves.*unprotected")
         self.assertNotIn('unprotected', cluster.must('deployment', 'list', 'bank').stdout)

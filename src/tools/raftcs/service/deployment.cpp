@@ -26,7 +26,10 @@ struct DeploymentArguments {
   bool is_active_enough = false;
 };
 
+bool names_declarations(const Json& id) { return id.get<std::string>().starts_with("decl-"); }
+
 std::string shown_digest(const Json& digest) {
+  if (names_declarations(digest)) return escape_controls(digest.get<std::string>());
   return digest.get<std::string>().substr(0, kShownDigestDigits);
 }
 
@@ -128,12 +131,12 @@ bool is_serving(const Json& all, const std::string& digest) {
   return false;
 }
 
-// The digest of unprotected code omits its modules, so the leader may still run their old versions.
+// A digest omits modules and packages, so the leader may still run their old versions.
 bool may_serve_old_modules(const Json& all, const std::string& digest) {
-  if (!all.contains("unprotected")) return false;
   for (const Json& member : all.at("members"))
     if (member.value("leads", false) && member.at("digest") == digest)
-      return member.at("state") != "active";
+      return all.contains("unprotected") ? member.at("state") != "active"
+                                         : member.at("state") == "held";
   return false;
 }
 
@@ -203,6 +206,7 @@ class DeploymentClient {
 
   int accept(const std::string& prefix) {
     const Json digest = ask("deployment_accept", {{"digest", prefix}}).at("digest");
+    if (names_declarations(digest)) return print_accepted(digest);
     bool is_building = false;
     do {
       const Json all = ask("deployments");
@@ -242,10 +246,13 @@ class DeploymentClient {
 
   void check_members(const Json& all, const std::string& digest, const Json& status) {
     for (const Json& member : all.at("members"))
-      if (member.at("digest") == digest && member.at("state") == "held")
+      if (member.at("digest") == digest && member.at("state") == "held") {
+        const std::string declarations = member.value("declarations", "");
         throw Failure(kFailed, describe_member_code(member) +
                                    ". To deploy it all the same, run: raftcs deployment accept " +
-                                   service_ + " " + shown_digest(digest));
+                                   service_ + " " +
+                                   shown_digest(declarations.empty() ? digest : declarations));
+      }
     check_refusals(all, digest, status);
   }
 
@@ -297,6 +304,15 @@ class DeploymentClient {
           reply.status() == RAFTCS_ERR_BUSY || reply.status() == RAFTCS_ERR_DROPPED;
       if (!is_transient || !pause()) return parse_reply(reply, verb);
     }
+  }
+
+  // No member needs to have these declarations yet, so there is nothing to wait for.
+  int print_accepted(const Json& declarations) const {
+    if (context_.json())
+      print_json({{"accepted", declarations}}, After::kDoing);
+    else
+      write_out("accepted: " + shown_digest(declarations) + "\n", After::kDoing);
+    return kDone;
   }
 
   int print_active(const Json& all, After after) const {
@@ -359,7 +375,8 @@ void add_deployment_commands(CLI::App& app, Context& context) {
       [&context, given] { return retry_indexes(context, given->service); });
   add("accept", "activate code that is held or lacks its majority",
       [&context, given] { return DeploymentClient(context, given->service).accept(given->digest); })
-      ->add_option("DIGEST", given->digest, "at least its first 8 digits")
+      ->add_option("DIGEST", given->digest,
+                   "at least its first 8 digits; or decl-..., which also works before the rollout")
       ->required();
 }
 

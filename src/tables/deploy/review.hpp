@@ -13,9 +13,9 @@
 namespace raftcs::tables {
 
 constexpr const char* kUnprotectedWarning =
-    "this deployment makes the service unprotected: later ones are never held, and a failover can "
-    "bring old code back. A common cause is code that uses its own path, such as __file__; see "
-    "docs/extend/deployments.md";
+    "this deployment makes the service unprotected: members keep no copy of its code, and a "
+    "failover can bring old code back. A common cause is code that uses its own path, such as "
+    "__file__; see docs/extend/deployments.md";
 
 struct Review {
   struct Move {

@@ -23,7 +23,6 @@ type untypedTable struct {
 	keys, rows        *values.Codec
 	// The decimals 1.5 and 1.50 are one key, so only the library knows which keys are equal.
 	hasDecimalKey bool
-	mayPoint      bool // a row can point into another
 }
 
 // NewTable adds a table. It panics if K or V is not supported.
@@ -34,7 +33,7 @@ func NewTable[K, V any](s *TableService, name string) *Table[K, V] {
 	s.warn(values.Warnings(typeOf[V](), false))
 	table := &untypedTable{owner: s, name: name, declaration: declaration, number: len(s.tables),
 		keys: values.NewCodec(typeOf[K]()), rows: values.NewCodec(typeOf[V]()),
-		hasDecimalKey: strings.Contains(key, "decimal"), mayPoint: values.MayPoint(typeOf[V]())}
+		hasDecimalKey: strings.Contains(key, "decimal")}
 	s.tables = append(s.tables, table)
 	return &Table[K, V]{table}
 }
@@ -69,8 +68,8 @@ func (t *Table[K, V]) Get(tx *Tx, key K) *V {
 // Has reports whether there is such a row, without reading it.
 func (t *Table[K, V]) Has(tx *Tx, key K) bool { return tx.has(t.number, t.encodeKey(tx, key)) }
 
-// Put adds or replaces a row. An earlier pointer from Get or Scan keeps the old row if the service
-// sets PointersKeepOldRow. Otherwise see TableService.PointersFollowPut.
+// Put adds or replaces a row. An earlier pointer from Get or Scan keeps the old row, so call Get
+// again to read or change the new one.
 func (t *Table[K, V]) Put(tx *Tx, key K, row V) {
 	tx.store(t.untypedTable, t.encodeKey(tx, key), reflect.ValueOf(&row).Elem())
 }
@@ -124,11 +123,9 @@ func (t *Table[K, V]) read(tx *Tx, key []byte, in *msgpack.Reader, by *cursor) *
 	} else {
 		in.Parsed() // skips the stored row
 	}
-	if !kept.isHeld || kept.isReplaced {
-		kept.isHeld, kept.isReplaced, kept.unusedReads = true, false, 0
-		kept.heldAt, tx.held = len(tx.held), append(tx.held, kept)
+	if !kept.isHeld {
+		kept.isHeld, tx.held = true, append(tx.held, kept)
 	}
-	kept.unusedReads++
 	tx.useIndexed(kept, by)
 	return kept.value.Addr().Interface().(*V)
 }

@@ -169,10 +169,6 @@ func newOffer(s *TableService) (*offer, error) {
 	if C.library_passes_context() == 0 {
 		return nil, errOldLibrary
 	}
-	if s.PointersKeepOldRow && s.PointersFollowPut {
-		return nil, errors.New("raftcs: the service " + s.ID + " sets both PointersKeepOldRow " +
-			"and PointersFollowPut, which exclude each other: remove one")
-	}
 	o := &offer{service: s, methods: s.methodsAndHooks()}
 	o.handle = cgo.NewHandle(o)
 	tables := allocate[*C.char](o, len(s.tables)+len(s.indexes)+1)

@@ -29,13 +29,8 @@ type TableService struct {
 	Doc string
 	// Timeout is the deadline of each command, query and hook: 2 seconds by default.
 	Timeout time.Duration
-	// PointersKeepOldRow makes pointers from Get and Scan always keep the old row after Put. Set it
-	// in new services. It excludes PointersFollowPut.
+	// PointersKeepOldRow has no effect: pointers from Get and Scan always keep the old row after Put.
 	PointersKeepOldRow bool
-	// PointersFollowPut makes pointers from Get and Scan always show the new row after Put, so a
-	// swap needs Table.Swap or copies. With neither option, they keep the old row only if the new
-	// one equals another row that the command has read, with a warning.
-	PointersFollowPut bool
 
 	OnTimer        func(tx *Tx, name string) error
 	OnSessionStart func(tx *Tx) error

@@ -19,21 +19,9 @@ type rowID struct {
 // trackedRow is a row that a command may change in place.
 type trackedRow struct {
 	rowID
-	value       reflect.Value
-	stored      []byte // what the library has
-	isHeld      bool   // the method has got a pointer to value
-	heldAt      int    // its latest position in commandRows.held
-	unusedReads int    // how often it has got that pointer, less the calls of Put
-	isReplaced  bool   // since it was last read
-
-	links         rowLinks
-	linkedFrom    []*trackedRow // the rows whose links may have this one as a target
-	isOverwritten bool          // Put has changed what its pointers show
-}
-
-type rowContent struct {
-	rowType reflect.Type
-	encoded string
+	value  reflect.Value
+	stored []byte // what the library has
+	isHeld bool   // the method has got a pointer to value
 }
 
 // detachedRow is a replaced row that pointers still show.
@@ -44,18 +32,12 @@ type detachedRow struct {
 
 // commandRows is empty in a query.
 type commandRows struct {
-	rows         map[rowID]*trackedRow
-	held         []*trackedRow              // in the order of reading
-	byContent    map[rowContent]*trackedRow // the first indexedCount of held
-	indexedCount int
-	followed     map[rowContent]int // what pointers have followed, and len(held) at that time
-	detached     []detachedRow
-	putSince     map[string]bool // the rows that Put has stored since the first detached one
-	indexed      []*indexedRows
-	writeCounts  map[int]int // by table; a scan discards its batch when the count changes
-
-	heldMemory     heldMemory
-	hasOverwritten bool
+	rows        map[rowID]*trackedRow
+	held        []*trackedRow // in the order of reading
+	detached    []detachedRow
+	putSince    map[string]bool // the rows that Put has stored since the first detached one
+	indexed     []*indexedRows
+	writeCounts map[int]int // by table; a scan discards its batch when the count changes
 }
 
 func (tx *Tx) beginCommand() {
@@ -84,71 +66,30 @@ func (r *trackedRow) writeBack(tx *Tx) {
 	if !bytes.Equal(encoded, r.table.encodeRow(tx, original)) {
 		tx.put(r.table.number, []byte(r.key), encoded, originUnknown)
 		r.stored = encoded
-		tx.warnOfUnseenLinks(r)
 		tx.storedIndexed(r)
 	}
 }
 
-// store by default lets earlier pointers show the new row, unless this may be a part of a swap.
+// store leaves the old row to the pointers that the method has got.
 func (tx *Tx) store(t *untypedTable, key []byte, value reflect.Value) {
 	encoded := t.encodeRow(tx, value)
 	tx.put(t.number, key, encoded, originUnknown)
 	id := t.identify(tx, key)
-	row, next := tx.rows[id], rowContent{value.Type(), view(encoded)}
-	if row != nil && row.isHeld && tx.service.PointersKeepOldRow {
-		old := row
+	row := tx.rows[id]
+	if row == nil {
+		row = &trackedRow{rowID: id, value: value}
+	} else if old := row; old.isHeld {
 		row = &trackedRow{rowID: id, value: value}
 		tx.detach(old)
 		tx.replacedIndexed(old, row)
-	} else if row == nil || row.isHeld && tx.detaches(row, next) {
-		row = &trackedRow{rowID: id, value: value}
 	}
 	if tx.putSince != nil {
 		tx.putSince[view(encoded)] = true
-	}
-	if !tx.service.PointersKeepOldRow && !tx.service.PointersFollowPut {
-		tx.noteLinks(row, value)
-		if row.isReplaced && (row.linkedFrom == nil || !bytes.Equal(row.peek(tx), encoded)) {
-			tx.beforeOverwrite(row, value)
-		}
 	}
 	row.value.Set(value)
 	row.stored, tx.rows[id] = encoded, row
 	tx.storedIndexed(row)
 	tx.useIndexed(row, nil)
-}
-
-// detaches notes a Put over a held row, and reports whether its pointers keep the old value. That
-// decides the results of commands, so it must not change between releases.
-func (tx *Tx) detaches(row *trackedRow, next rowContent) bool {
-	if tx.service.PointersFollowPut {
-		return false
-	}
-	current := rowContent{next.rowType, view(row.peek(tx))}
-	if !row.isReplaced && row.heldAt < tx.followed[current] { // it may be the rest of a swap
-		tx.warnOfEqualRow(row.table, "show the new row")
-	}
-	if current == next {
-		if row.unusedReads > 0 {
-			row.unusedReads--
-		}
-		return false
-	}
-	row.isReplaced, row.unusedReads = true, row.unusedReads-1
-	if len(tx.held) == 1 {
-		return false
-	}
-	if tx.byContent == nil {
-		tx.byContent, tx.followed = map[rowContent]*trackedRow{}, map[rowContent]int{}
-	}
-	// Get, Get, Put, Put is a transfer to the same account: the second Put builds on the first.
-	if row.unusedReads > 0 || !tx.holds(next) {
-		tx.followed[next] = len(tx.held)
-		return false
-	}
-	tx.warnOfEqualRow(row.table, "keep the old row")
-	tx.detach(row)
-	return true
 }
 
 func (tx *Tx) detach(row *trackedRow) {
@@ -165,32 +106,10 @@ func (tx *Tx) checkDetached() {
 	for _, old := range tx.detached {
 		unchanged, _ := old.table.rows.Append(nil, old.snapshot, nil)
 		if now := old.peek(tx); !bytes.Equal(now, unchanged) && !tx.putSince[string(now)] {
-			if tx.service.PointersKeepOldRow {
-				tx.abort(fmt.Errorf("it changes a row of table '%s' that Put has replaced, so the "+
-					"change would be lost. Call Get again after Put, or change a copy",
-					old.table.name))
-			}
-			tx.abort(fmt.Errorf("it changes a row of table '%s' that Put has replaced, as in a swap, "+
-				"so the change would be lost. Call Get again after Put, or set PointersFollowPut "+
-				"in the TableService", old.table.name))
+			tx.abort(fmt.Errorf("it changes a row of table '%s' that Put has replaced, so the "+
+				"change would be lost. Call Get again after Put, or change a copy", old.table.name))
 		}
 	}
-}
-
-// holds indexes each held row only once, so that a loop of Put stays linear.
-func (tx *Tx) holds(content rowContent) bool {
-	for _, row := range tx.held[tx.indexedCount:] {
-		tx.byContent[rowContent{row.value.Type(), string(row.peek(tx))}] = row
-	}
-	tx.indexedCount = len(tx.held)
-	source := tx.byContent[content]
-	return source != nil && string(source.peek(tx)) == content.encoded
-}
-
-func (tx *Tx) warnOfEqualRow(t *untypedTable, effect string) {
-	tx.warn(fmt.Sprintf("it puts a value into table '%s' that equals another row which it has read, "+
-		"as in a swap, and earlier pointers %s. Use Swap, change the row in place, or set "+
-		"PointersKeepOldRow or PointersFollowPut in the TableService", t.name, effect))
 }
 
 func (tx *Tx) trackDelete(id rowID) {

@@ -119,7 +119,7 @@ func TestRowsChangedInPlaceAreWrittenBack(t *testing.T) {
 	s.do(func(tx tx) {
 		early := s.notes.Get(tx, key)
 		s.notes.Put(tx, key, note{"second", early.Marks})
-		early.Text += "!"
+		s.notes.Get(tx, key).Text += "!"
 		for rows := s.notes.Scan(tx, service.Range{}); rows.Next(); {
 			rows.Row.Marks["in scan"] = 2
 		}

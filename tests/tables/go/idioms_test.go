@@ -125,14 +125,13 @@ var idioms = map[string]func(t *testing.T){
 		})
 		f.holds("1:111")
 	},
-	// A pointer shows the new row after Put, so the method must copy the old one.
 	"keep_old_row": func(t *testing.T) {
 		f := newFixture(t, 10, 20)
 		f.do(func(tx tx) {
-			replaced, deleted := *f.a.Get(tx, 1), f.a.Get(tx, 2)
+			replaced, deleted := f.a.Get(tx, 1), f.a.Get(tx, 2)
 			f.a.Put(tx, 1, 11)
 			f.a.Delete(tx, 2)
-			equal(t, []int{replaced, *deleted}, []int{10, 20})
+			equal(t, []int{*replaced, *deleted}, []int{10, 20})
 		})
 		f.holds("1:11")
 	},
@@ -143,7 +142,6 @@ var idioms = map[string]func(t *testing.T){
 			f.a.Put(tx, 1, *second)
 			f.a.Put(tx, 2, *first)
 		})
-		f.logged("keep the old row")
 		f.fails("no such row", func(tx tx) { f.a.Swap(tx, 1, 3) })
 		f.holds("1:20 2:10")
 	},
@@ -289,7 +287,7 @@ var idioms = map[string]func(t *testing.T){
 			first, second := f.a.Get(tx, 1), f.a.Get(tx, 2)
 			f.a.Put(tx, 1, *second)
 			f.a.Put(tx, 2, *first)
-		}).logged("Use Swap")
+		}).logged("by copying values")
 	},
 	"rollback_new_row": func(t *testing.T) {
 		afterRollback(t, "1:{cy 0} 2:{bob 2}", func(f *fixture[job], tx tx) {

@@ -130,19 +130,30 @@ func (t *token) UnmarshalText([]byte) error {
 	return nil
 }
 
-func TestMisleadingTagsAreWarnedAbout(t *testing.T) {
+func TestAnOmittedFieldOfAKeyWarns(t *testing.T) {
 	type key struct {
 		ID   int
 		Zone string `raftcs:"-"`
 	}
-	type row struct {
-		Limit  int                  `default:"1,000"`
-		Seat   struct{ SeatID int } `default:"{\"seat_id\": 1}"`
-		Holder string               `default:"",was:"owner"`
-		Token  token                `default:"\"new\""`
-		Keys   map[key]struct{}
-	}
-	newFixture[row](t).logged("field Limit", "field Seat", "field Holder", "field Zone", "field Token")
+	newFixture[map[key]struct{}](t).logged("field Zone")
+}
+
+func TestMisleadingTagsAreRefused(t *testing.T) {
+	refusesType[struct {
+		Limit int `default:"1,000"`
+	}](t, `the default "1,000" is not a valid int`)
+	refusesType[struct {
+		Seat struct{ SeatID int } `default:"{\"seat_id\": 1}"`
+	}](t, `unknown field "seat_id"`)
+	refusesType[[]struct {
+		Holder string `default:"",was:"owner"`
+	}](t, "the tag 'was' is malformed")
+	refusesType[struct {
+		Limit int `default:5`
+	}](t, "the tag 'default' is malformed")
+	refusesType[struct {
+		Token token `default:"\"new\""`
+	}](t, "varies")
 	newFixture[extended](t)
 	newFixture[struct {
 		Cents int `doc:"It was: euros." gorm:"default:1"`
@@ -172,10 +183,7 @@ func (m *model) step(tx tx, depth int) {
 	switch choice := m.random.Intn(9); {
 	case choice < 3:
 		m.a.Put(tx, key, []int{m.serial})
-		if row == nil || m.PointersKeepOldRow {
-			m.rows[key] = new([]int)
-		}
-		*m.rows[key] = []int{m.serial}
+		m.rows[key] = &[]int{m.serial}
 	case choice == 3:
 		equal(m.T, m.a.Delete(tx, key), row != nil)
 		delete(m.rows, key)
@@ -230,7 +238,7 @@ func TestRandomProgramsMatchAMap(t *testing.T) {
 	for seed := int64(0); seed < 30; seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			m := &model{fixture: newFixture[[]int](t), rows: map[int]*[]int{}}
-			m.PointersFollowPut, m.PointersKeepOldRow = seed < 20 && seed%2 == 0, seed >= 20
+			m.PointersKeepOldRow = seed%2 == 0 // it has no effect
 			for i := int64(0); i < 15 && !t.Failed(); i++ {
 				m.random = rand.New(rand.NewSource(seed*100 + i))
 				m.do(m.runCommand)

@@ -3,6 +3,7 @@
 package values
 
 import (
+	"bytes"
 	"fmt"
 	"reflect"
 	"strings"
@@ -91,6 +92,7 @@ func (open declarer) fields(t reflect.Type, isRecord bool) string {
 	for _, field := range Fields(t) {
 		func() {
 			defer nameField(field, t)
+			checkTag(field)
 			text := open.declare(formatOf(field.Type), field.Type)
 			if isRecord {
 				text = strings.Join(field.names(), " was ") + ": " + text + declareDefault(field) +
@@ -115,26 +117,34 @@ func declareDefault(field Field) string {
 	if !found {
 		return ""
 	}
-	value := reflect.New(field.Type).Elem()
-	var data []byte
-	err := readDefault(text, value, readJSON)
-	if err == nil {
-		data, err = EncodeTyped(value)
-	}
-	if err != nil {
-		panic(fmt.Sprintf("raftcs: the default %q is not a valid %v: %v", text, field.Type, err))
+	data := encodeDefault(text, field.Type)
+	if !bytes.Equal(data, encodeDefault(text, field.Type)) { // its own UnmarshalJSON computes it
+		panic(fmt.Sprintf("raftcs: the default %q varies, but would be computed only once: use a "+
+			"constant, and fill in the field in commands", text))
 	}
 	return fmt.Sprintf(" = #%x", data)
 }
 
+func encodeDefault(text string, t reflect.Type) (data []byte) {
+	value := reflect.New(t).Elem()
+	err := readDefault(text, value)
+	if err == nil {
+		data, err = EncodeTyped(value)
+	}
+	if err != nil {
+		panic(fmt.Sprintf("raftcs: the default %q is not a valid %v: %v", text, t, err))
+	}
+	return data
+}
+
 // readDefault reads types that have a usual text from that text, and all others from JSON.
-func readDefault(text string, out reflect.Value, fromJSON func([]byte, reflect.Value) error) error {
+func readDefault(text string, out reflect.Value) error {
 	switch format := formatOf(out.Type()); {
 	case text == "":
 		return nil
 	case out.Kind() == reflect.Pointer:
 		out.Set(reflect.New(out.Type().Elem()))
-		return readDefault(text, out.Elem(), fromJSON)
+		return readDefault(text, out.Elem())
 	case format == "duration":
 		span, err := time.ParseDuration(text)
 		out.SetInt(int64(span))
@@ -142,5 +152,5 @@ func readDefault(text string, out reflect.Value, fromJSON func([]byte, reflect.V
 	case out.Kind() == reflect.String, format == "timestamp", format == "date", format == "uuid":
 		return DecodeTyped([]byte(text), out)
 	}
-	return fromJSON([]byte(text), out)
+	return readAllJSON([]byte(text), out)
 }

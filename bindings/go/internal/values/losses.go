@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"encoding"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"log"
 	"reflect"
@@ -99,8 +98,7 @@ func marshalsItself(v reflect.Value) bool {
 	return false
 }
 
-// Warnings describes the tags in a declared type that do not mean what they appear to. Release 0.5
-// accepted them, so they are not errors.
+// Warnings lists the omitted fields of the keys in a declared type. Such a field may be a cache.
 func Warnings(t reflect.Type, isKey bool) (lines []string) {
 	switch kind := t.Kind(); {
 	case kind == reflect.Pointer || kind == reflect.Slice:
@@ -111,40 +109,25 @@ func Warnings(t reflect.Type, isKey bool) (lines []string) {
 		return nil
 	}
 	for i := 0; i < t.NumField(); i++ {
-		field := t.Field(i)
-		var err error
-		if field.Tag.Get("raftcs") != "-" {
+		if field := t.Field(i); !isOmitted(field) {
 			lines = append(lines, Warnings(field.Type, isKey)...)
-			err = checkTag(field)
 		} else if isKey {
-			err = errors.New("it is omitted, so keys that differ only in it are one key: remove it")
-		}
-		if err != nil {
-			lines = append(lines, fmt.Sprintf("the field %s of %v: %v", field.Name, t, err))
+			lines = append(lines, fmt.Sprintf("the field %s of %v: it is omitted, so keys that "+
+				"differ only in it are one key: remove it", field.Name, t))
 		}
 	}
 	return lines
 }
 
-func checkTag(field reflect.StructField) error {
+// checkTag panics if reflect cannot see one of this package's tags, which would have no effect.
+func checkTag(field Field) {
 	unquoted := quotedText.ReplaceAllString(string(field.Tag), "")
 	for _, match := range tagName.FindAllStringSubmatch(unquoted, -1) {
 		if _, found := field.Tag.Lookup(match[1]); !found {
-			return fmt.Errorf(`its tag '%s' is malformed and has no effect: write name:"value", `+
-				"with spaces between tags", match[1])
+			panic(fmt.Sprintf(`raftcs: the tag '%s' is malformed: write name:"value", with spaces `+
+				"between tags", match[1]))
 		}
 	}
-	text := field.Tag.Get("default")
-	first, second := reflect.New(field.Type).Elem(), reflect.New(field.Type).Elem()
-	if err := readDefault(text, first, readAllJSON); err != nil {
-		return fmt.Errorf("a part of its default %q is ignored (%w): correct the JSON", text, err)
-	}
-	err := readDefault(text, second, readAllJSON) // the type's own UnmarshalJSON may compute it
-	if err != nil || !reflect.DeepEqual(first.Interface(), second.Interface()) {
-		return fmt.Errorf("its default %q varies, but is computed only once: use a constant, and "+
-			"fill in the field in commands", text)
-	}
-	return nil
 }
 
 // readAllJSON refuses what readJSON ignores, such as the end of "1,000" and "0x10".

@@ -157,7 +157,21 @@ test_node() {
 }
 
 go_seats() { cd "$examples/seats/go" || exit; go build -o seats ./plugin; seats "$PWD/seats"; }
-go_tests() { cd go || exit; go test -c -vet=off -o tests; limited ./tests; }
+
+go_tests() {
+  local name code=0
+  cd go || exit
+  # PointersFollowPut is gone, and the model of random programs must keep the old row too.
+  sed -i -e 's/\.PointersFollowPut/.PointersKeepOldRow/' \
+    -e 's/if row == nil\( || m.PointersKeepOldRow\)\? {/if true {/' ./*_test.go
+  # One test of 0.6 waits forever for a pointer to show the new row.
+  [ "$release" != 27b97d5a ] || sed -i 's/; row.Cents > 0; {/; false; {/' pointers_test.go
+  go test -c -vet=off -o tests
+  # A panic ends the program, so an outdated test would hide those after it.
+  for name in $(./tests -test.list .); do limited ./tests -test.run "^$name\$" || code=1; done
+  return $code
+}
+
 test_go() { check go_seats go_seats; check go_tests go_tests; }
 
 test_java() {

@@ -584,9 +584,8 @@ export function readPush(request: Request): [name: string, ...values: unknown[]]
 export function startServing<C extends ServiceClass[]>(
   ...classes: C & { [I in keyof C]: Checked<C[I]> }): void;
 
-/** Like startServing(), but it never returns, and it can discard queued promise callbacks. */
-export function serve<C extends ServiceClass[]>(...classes: C & { [I in keyof C]: Checked<C[I]> }):
-  never;
+/** Another name for startServing(). */
+export const serve: typeof startServing;
 
 export interface ServerOptions {
   /** By default, warnings and errors go to console.error. */

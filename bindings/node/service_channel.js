@@ -1,10 +1,8 @@
 // service_channel.js: the loop that serves one instance, in a plugin process or a worker thread.
 'use strict';
 
-const { executionAsyncId } = require('node:async_hooks');
 const { createHash } = require('node:crypto');
 const { isAsyncFunction } = require('node:util').types;
-const { isMainThread } = require('node:worker_threads');
 const { server: native, tables } = require('./library.js');
 const { RaftcsError } = require('./errors.js');
 const { writeOutputDirectly } = require('./service_output.js');
@@ -119,25 +117,6 @@ function exitIfEnded(result) {
   process.exit(1);
 }
 
-/** Node.js exits if a callback's async context is never left. The top level has the ID 0 or 1. */
-function canUnwind() {
-  return isMainThread && executionAsyncId() <= 1;
-}
-
-/** It warns at the first call, because only that shows that this process is a worker. */
-function withBlockedWarning(run) {
-  let hasWarned = false;
-  return (...call) => {
-    if (!hasWarned) {
-      console.error('raftcs: timers and I/O callbacks never run in this worker, because serve() ' +
-        'was called from a callback, from a thread or with async hooks enabled. Call ' +
-        'startServing() instead');
-    }
-    hasWarned = true;
-    return run(...call);
-  };
-}
-
 /** Checks the services of this plugin, and prepares the process for them. */
 function preparePlugin(classes) {
   recordPluginSource(classes);
@@ -147,17 +126,15 @@ function preparePlugin(classes) {
     ...(services.tabled.length > 0 && inspectPlugin(classes)) };
 }
 
-/**
- * Returns false if the node has not started this process for tables. Otherwise the event loop runs
- * the calls or, with `blocks`, this function does and never returns.
- */
-function serveTables({ address, tabled, version, loadsFiles }, run, blocks) {
+/** Returns false if the node has not started this process for tables. */
+function serveTables({ address, tabled, version, loadsFiles }) {
   if (tabled.length === 0) return false;
-  const declarations = tabled.map((each) => [...each.declarations, loadsFiles]);
-  const worker = tables.openWorker(address, declarations, version, run, Number(blocks));
+  const run = runnerOf(tabled);
+  const declarations =
+    tabled.map((each) => [...each.declarations, loadsFiles, each.findings.join('\n')]);
+  const worker = tables.openWorker(address, declarations, version);
   if (worker[0] === UNSUPPORTED) return false;
   unwrap(worker);
-  if (blocks) process.exit(0);
   tables.onBatch(worker, () => exitIfEnded(tables.step(worker, run)));
   surviveLateErrors(() => tables.reportLateError(worker));
   return true;
@@ -166,28 +143,16 @@ function serveTables({ address, tabled, version, loadsFiles }, run, blocks) {
 const connect = ({ address, all, version }) =>
   unwrap(native.connect(address, helloOf(all, version)));
 
-/** Runs this program as the plugin NAME.run. The node ends the process. */
-function serve(...classes) {
-  const plugin = preparePlugin(classes);
-  const run = runnerOf(plugin.tabled);
-  const blocks = !tables.canStep() || !tables.canUnwind() || !canUnwind();
-  if (serveTables(plugin, canUnwind() ? run : withBlockedWarning(run), blocks)) {
-    tables.unwind();
-    for (;;); // V8 leaves this loop for the event loop
-  }
-  serveChannel(connect(plugin), plugin.deterministic);
-}
-
-/** Like serve(), but it returns, and the event loop runs the calls. */
+/** Runs this program as the plugin NAME.run, from the event loop. The node ends the process. */
 function startServing(...classes) {
   if (hasStarted) throw new Error('startServing() was called twice. Pass all classes to one call');
   if (!tables.canStep()) {
-    throw new Error('startServing() needs raftcs 0.7 or later. Upgrade the node, or call serve()');
+    throw new Error('startServing() needs raftcs 0.7 or later. Upgrade the node');
   }
   const plugin = preparePlugin(classes);
   hasStarted = true;
-  if (serveTables(plugin, runnerOf(plugin.tabled), false)) return;
+  if (serveTables(plugin)) return;
   setImmediate(serveChannel, connect(plugin), plugin.deterministic);
 }
 
-module.exports = { helloOf, serve, serveChannel, servicesOf, startServing, unwrap, versionOf };
+module.exports = { helloOf, serveChannel, servicesOf, startServing, unwrap, versionOf };

@@ -22,9 +22,7 @@ class Call {
   #tasks;
   #rows = []; // by the number of their table
   #origins; // by row; absent unless the code lacks stored fields
-  #read; // a Set of the records that wasRead() has taken from `decoded`
   #computed = []; // the computed defaults that were added to the method's objects
-  decoded = []; // records that a command has read; an array is cheaper to fill than a Set
   heldFields; // absent until a command reads an index
   hasSeenCaller = false; // whether a query has used its session, caller or user
   hasSeenTime = false;
@@ -65,12 +63,6 @@ class Call {
   setOrigin(row, origin) {
     this.#origins ??= new Map();
     this.#origins.set(row, origin);
-  }
-
-  wasRead(record) {
-    this.#read ??= new Set();
-    for (const each of this.decoded.splice(0)) this.#read.add(each);
-    return this.#read.has(record);
   }
 
   /** Adds the omitted fields to the objects of a row that was stored. */

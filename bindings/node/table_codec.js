@@ -10,7 +10,7 @@ const { canOmit, checkContainer, defaultOf, fieldOf, fieldsOf, isStrayNull, plac
 
 /**
  * A function from a parsed value, which the library has checked, to the program's form. It appends
- * the records that it builds to the array `made`, if it gets one.
+ * each record that it builds, and that record's fields, to the array `made`, if it gets one.
  */
 function decoderOf(type) {
   if (isBasicScalar(type) && type !== 'bytes') return (parsed) => parsed;
@@ -35,18 +35,18 @@ function recordDecoderOf(fields) {
   return (parsed, made) => {
     const record = { ...blank };
     for (let i = 0; i < fields.length; i++) record[fields[i].name] = decoders[i](parsed[i], made);
-    made?.push(record);
+    made?.push(record, fields);
     return record;
   };
 }
 
 /** An encoded value, and how it differs from the value that the program gave. */
 class Encoding extends Writer {
-  defaults = []; // { record, member, item, isNull } for each omitted field
+  defaults = []; // { record, member, item } for each omitted field
 
-  constructor(isRow, strictFields) {
+  constructor(isRow) {
     super(true, isRow ? 256 : 32);
-    this.strictFields = strictFields;
+    this.isRow = isRow;
   }
 }
 
@@ -64,7 +64,7 @@ function namedEncoderOf(type) {
   };
 }
 
-/** With strictFields, a required field gets its default only if the record lacks the property. */
+/** In a row, a required field gets its default only if the record lacks the property. */
 function checkOmitted(record, { name, type }) {
   if (type[0] === 'optional' || !(name in record) || (record[name] ?? null) !== null) return;
   throw new TypeError(`${name}: a required field cannot be ${record[name]}. Assign a value, ` +
@@ -81,10 +81,9 @@ function recordEncoderOf(type) {
       const member = fields[i];
       let item = fieldOf(record, member.name);
       if ((item === undefined || isStrayNull(member, item)) && canOmit(member)) {
-        if (out.strictFields) checkOmitted(record, member);
-        const isNull = item === null;
+        if (out.isRow) checkOmitted(record, member);
         item = defaultOf(member);
-        out.defaults.push({ record, member, item, isNull });
+        out.defaults.push({ record, member, item });
       }
       try {
         encoders[i](out, item);
@@ -122,20 +121,18 @@ function encoderOf(type) {
 class Codec {
   #encoder;
   #isRow;
-  #strictFields;
 
   /** `place` begins each error message. */
-  constructor(type, place, { isRow = false, strictFields = false } = {}) {
+  constructor(type, place, { isRow = false } = {}) {
     this.type = type;
     this.place = place;
     this.decode = decoderOf(type);
     this.#encoder = encoderOf(type);
     this.#isRow = isRow;
-    this.#strictFields = strictFields;
   }
 
   encode(value) {
-    const out = new Encoding(this.#isRow, this.#strictFields);
+    const out = new Encoding(this.#isRow);
     try {
       this.#encoder(out, value);
     } catch (error) {

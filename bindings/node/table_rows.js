@@ -5,6 +5,7 @@ const { txn } = require('./library.js');
 const { Reader, STATE_DEPTH_MAX, encode, parse } = require('./msgpack.js');
 const { ChangedRows, HeldFields } = require('./table_changes.js');
 const { Codec } = require('./table_codec.js');
+const { isConstant } = require('./table_constants.js');
 const { spell, within, write } = require('./table_values.js');
 
 const FETCH = { KEYS: 1, ROWS: 2, BOTH: 3, ONE: 8 };
@@ -16,11 +17,11 @@ const isObject = (value) => typeof value === 'object' && value !== null;
 const note = (text) => txn.note(Buffer.from(text));
 
 /** What all calls share about a table. */
-function layoutOf(name, number, { key, row }, strictFields) {
+function layoutOf(name, number, { key, row }) {
   return { name, number,
     indexes: new Map(), // Index -> IndexLayout
     key: new Codec(key, `a key of table '${name}'`),
-    row: new Codec(row, `a row of table '${name}'`, { isRow: true, strictFields }),
+    row: new Codec(row, `a row of table '${name}'`, { isRow: true }),
     // The library encodes some values, such as JSON numerals, differently.
     hasOtherForms: /\b(json|set)\b/.test(spell(row)),
     // Two different values may be the same key.
@@ -31,6 +32,8 @@ class Rows {
   #call;
   #tracked = new Map(); // by key: { key, row, stored, isConstant } of rows that may change in place
   #changes = null; // a ChangedRows, once a command has read an index of this table
+  #decoded = []; // as decode() fills it, which is cheaper than filling a Map
+  #fieldsRead; // by record; what #wasRead() has taken from #decoded
   #writes = 0; // a change outdates the batches of scans
 
   constructor(call, layout) {
@@ -62,20 +65,22 @@ class Rows {
     return txn.has(number, key) && txn.fetch(number, FETCH.KEYS, 1, key).values.toString('latin1');
   }
 
-  /** These fields will not read back as the method has left them. */
-  #warnOfDefaults(defaults) {
-    for (const { record, member, item, isNull } of defaults) {
-      if (!isNull && (item === null || !this.#call.wasRead(record))) continue;
-      note(`${this.layout.row.place}: ${member.name}: ${isNull ? 'null' : 'a deleted value'} is ` +
-        'stored as the default. Assign the value that you mean');
-    }
+  #wasRead(record, { name }) {
+    this.#fieldsRead ??= new Map();
+    const decoded = this.#decoded.splice(0);
+    for (let i = 0; i < decoded.length; i += 2) this.#fieldsRead.set(decoded[i], decoded[i + 1]);
+    return this.#fieldsRead.get(record)?.some((member) => member.name === name);
   }
 
   #put(key, encoding, origin) {
-    this.#warnOfDefaults(encoding.defaults);
+    for (const { record, member, item } of encoding.defaults) {
+      if (item === null || !this.#wasRead(record, member)) continue;
+      throw new TypeError(`${this.layout.row.place}: ${member.name}: a deleted value would be ` +
+        'stored as the default. Assign the value that you mean');
+    }
     txn.put(this.layout.number, key, encoding.take(), origin);
     this.#writes++;
-    this.#call.fillIn(encoding.defaults);
+    this.#call.fillIn(encoding.defaults.filter(({ record }) => !isConstant(record)));
   }
 
   #storeIfChanged(entry) {
@@ -116,12 +121,12 @@ class Rows {
   #track(id, key, stored, parsed, origin) {
     const known = this.#tracked.get(id);
     if (known?.isConstant) {
-      // A frozen constant is read as a copy that can change. Its parts may have changed already.
+      // A constant is read as a copy that can change. Its parts may have changed already.
       this.#storeIfChanged(known);
       this.#release(id);
       return this.#find(key);
     }
-    const row = known ? known.row : this.layout.row.decode(parsed, this.#call.decoded);
+    const row = known ? known.row : this.layout.row.decode(parsed, this.#decoded);
     if (!isObject(row)) return row;
     if (known) this.#changes?.use(known);
     else this.#hold(id, { key, row, stored, isConstant: false });
@@ -154,8 +159,8 @@ class Rows {
     const encoding = this.layout.row.encode(row);
     this.#put(key, encoding, this.#call.originOf(row) ?? ORIGIN_UNKNOWN);
     if (isObject(row)) {
-      this.#hold(this.#identify(key),
-        { key, row, stored: encoding.take(), isConstant: Object.isFrozen(row) });
+      this.#hold(this.#identify(key), { key, row, stored: encoding.take(),
+        isConstant: Object.isFrozen(row) || isConstant(row) });
     } else {
       this.#forget(key);
     }

@@ -11,6 +11,7 @@ const { Refused, checkName, definitionOf, isSubscription } = require('./service_
 const { STATE_DEPTH_MAX, parse } = require('./msgpack.js');
 const { Call, TableContext, tableTypes } = require('./table.js');
 const { Codec } = require('./table_codec.js');
+const { Constants, findingsOf } = require('./table_constants.js');
 const { runToCompletion } = require('./table_deferred.js');
 const { addIndexLayouts, declareIndexes } = require('./table_index.js');
 const { layoutOf, note } = require('./table_rows.js');
@@ -113,7 +114,7 @@ function tasksOf(instance) {
 }
 
 function tableDefinitionOf(Class, instance) {
-  const { id, timeoutMs = 0, doc = '', strictFields = false, ...unknown } = Class.service;
+  const { id, timeoutMs = 0, doc = '', strictFields = true, ...unknown } = Class.service;
   if (Object.keys(unknown).length > 0 || timeoutMs !== timeoutMs >>> 0 ||
       typeof strictFields !== 'boolean') {
     throw new TypeError(`${id}: a table service takes static service = { id, timeoutMs, doc, ` +
@@ -133,8 +134,11 @@ function tableDefinitionOf(Class, instance) {
     [...tablesOf(instance).map(declareTable), ...declareIndexes(instance)],
     [...methodTexts, ...hooksOf(instance).map((name) => HOOKS[name])]];
   const codeId = codeIdOf(Class, declarations);
+  const findings = findingsOf(instance);
+  // It is no error, because an upgrade must not refuse the code that is running.
+  if (!strictFields) findings.push('strictFields is false, but rows are always strict. Remove it');
   return { methods: new Map(methods.map((method) => [method.name, method])), tasks, codeId,
-    strictFields, declarations: [...declarations, codeId] };
+    findings, declarations: [...declarations, codeId] };
 }
 
 /** The definition of either kind of service. Only a table service has `declarations`. */
@@ -154,9 +158,13 @@ function refuseAssignment(name) {
     'its tables. Anything else would be lost at the next deployment or failover');
 }
 
-function lock(instance) {
+function lock(instance, constants) {
   for (const [name, value] of Object.entries(instance)) {
-    Object.defineProperty(instance, name, { get: () => value, set: () => refuseAssignment(name) });
+    const get = () => {
+      constants.noteRead(name);
+      return value;
+    };
+    Object.defineProperty(instance, name, { get, set: () => refuseAssignment(name) });
   }
   const above = Object.create(Object.getPrototypeOf(instance));
   Object.setPrototypeOf(instance, new Proxy(above, { set: (_, name) => refuseAssignment(name) }));
@@ -192,14 +200,17 @@ function mayUseContext(method) {
 /** One instance of a table service. */
 class Runner {
   #instance;
+  #constants;
   #layouts;
   #tasks; // by what task() has returned
   #methods; // in the order of the declarations
 
-  constructor({ Class, methods, tasks, strictFields }) {
-    this.#instance = lock(new Class());
+  constructor({ Class, methods, tasks }) {
+    this.#instance = new Class();
+    this.#constants = new Constants(this.#instance);
+    lock(this.#instance, this.#constants);
     this.#layouts = new Map(tablesOf(this.#instance).map(([name, table], number) =>
-      [table, layoutOf(name, number, tableTypes.get(table), strictFields)]));
+      [table, layoutOf(name, number, tableTypes.get(table))]));
     addIndexLayouts(this.#instance, this.#layouts, tablesOf(this.#instance).length);
     this.#tasks = new Map(tasks.map((each) => [this.#instance[each.name], each]));
     this.#methods = [...methods.values(), ...tasks]
@@ -224,7 +235,7 @@ class Runner {
     const method = this.#methods[number];
     const call = new Call(this.#layouts, this.#tasks, method.kind === 'query');
     try {
-      this.#invoke(call, method, raw, circumstances);
+      this.#constants.guard(() => this.#invoke(call, method, raw, circumstances));
       return undefined;
     } catch (error) {
       if (error instanceof Refused) {

@@ -317,7 +317,7 @@ export interface TableServiceClass<S> {
     id: string;
     timeoutMs?: number;
     doc?: string;
-    /** `null` or `undefined` in a required field of a row fails the call, despite a default. */
+    /** It has no effect: `null` or `undefined` in a required field of a row always fails. */
     strictFields?: boolean;
   };
 }

@@ -96,7 +96,6 @@
 // An older library lacks them, and does all but table services.
 #define TABLE_FUNCTIONS(X)          \
   X(raftcs_server_register_sm_with) \
-  X(raftcs_tables_serve)            \
   X(raftcs_harness_open)            \
   X(raftcs_harness_close)           \
   X(raftcs_harness_deploy)          \
@@ -116,7 +115,7 @@
   X(raftcs_client_unwatch)         \
   X(raftcs_harness_watch_next)
 
-// Release 0.6 lacks them, so its workers block the event loop.
+// Release 0.6 lacks them, and cannot run a plugin.
 #define WORKER_FUNCTIONS(X)          \
   X(raftcs_worker_open)              \
   X(raftcs_worker_fd)                \

@@ -3,7 +3,6 @@
 
 #include "exports.h"
 #include "library.h"
-#include "table_method.h"
 #include "table_type.h"
 #include "values.h"
 
@@ -16,8 +15,7 @@ static table_type_t* new_served_type(napi_env env, napi_value all, uint32_t i, p
   return self;
 }
 
-// openWorker(address, declarations, version, run, blocks): the worker for table_worker.c. With
-// `blocks`, it serves until the node closes the connection, and then returns 0n.
+// openWorker(address, declarations, version): the worker for table_worker.c.
 static napi_value tables_open_worker(napi_env env, napi_value* in) {
   const uint32_t count = length_of(env, in[1]);
   const raftcs_sm_type_t** types = calloc((size_t)count + 1, sizeof *types);
@@ -34,12 +32,8 @@ static napi_value tables_open_worker(napi_env env, napi_value* in) {
   char* version = copy_text(env, in[2]);
   raftcs_error_t* error = NULL;
   raftcs_worker_t* worker = NULL;
-  here.env = env;
-  here.run = in[3];
   const raftcs_status_t status =
-      uint_of(env, in[4]) != 0
-          ? api.raftcs_tables_serve(address, types, count, version, &error)
-          : api.raftcs_worker_open(address, types, count, version, &worker, &error);
+      api.raftcs_worker_open(address, types, count, version, &worker, &error);
   free(types);
   free(address);
   free(version);

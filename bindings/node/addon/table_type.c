@@ -57,6 +57,8 @@ table_type_t* new_type(napi_env env, napi_value declared) {
   bool loads_files = false;
   napi_get_value_bool(env, element(env, declared, 6), &loads_files);
   if (loads_files) self->service.flags |= RAFTCS_TABLES_LOADS_FILES;
+  if (length_of(env, declared) > 7)
+    self->service.warnings = copy_text(env, element(env, declared, 7));
   self->code_id = double_of(env, element(env, declared, 5));
   bool is_complete = tables && methods && self->type.id && self->service.doc;
   for (uint32_t i = 0; is_complete && i < table_count; ++i) {
@@ -83,6 +85,7 @@ void free_type(table_type_t* self) {
   free((void*)service->tables);
   free((void*)service->methods);
   free((void*)service->doc);
+  free((void*)service->warnings);
   free((void*)self->type.id);
   free(self);
 }

@@ -14,7 +14,8 @@ typedef struct {
   pool_t* pool;     // NULL unless it is embedded
 } table_type_t;
 
-// From [id, timeoutMs, doc, tables, methods, codeId, loadsFiles?]. Returns NULL after throwing.
+// From [id, timeoutMs, doc, tables, methods, codeId, loadsFiles?, warnings?]. Returns NULL
+// after throwing.
 table_type_t* new_type(napi_env env, napi_value declared);
 
 void free_type(table_type_t* self);

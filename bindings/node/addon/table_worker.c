@@ -1,7 +1,6 @@
 // table_worker.c: runs the batches of a plugin's worker process from the event loop.
 //
 // A net.Socket would read the descriptor, so libuv watches it directly.
-#include <dlfcn.h>
 #include <stdlib.h>
 #include <uv.h>
 
@@ -74,54 +73,8 @@ static napi_value worker_can_step(napi_env env, napi_value* in) {
   return number(env, api.raftcs_worker_open != NULL);
 }
 
-// Public methods of v8::Isolate, for which Node-API has no equivalent.
-static struct {
-  void* (*current)(void);
-  void (*terminate)(void* isolate);
-  void (*resume)(void* isolate);
-  void (*after_microtasks)(void* isolate, void (*callback)(void*, void*), void* data);
-} v8;
-
-// canUnwind(): 1 if the runtime supports unwind(), which only serve() needs.
-static napi_value worker_can_unwind(napi_env env, napi_value* in) {
-  (void)in;
-  void* program = dlopen(NULL, RTLD_NOW);
-  *(void**)&v8.current = dlsym(program, "_ZN2v87Isolate10GetCurrentEv");
-  *(void**)&v8.terminate = dlsym(program, "_ZN2v87Isolate18TerminateExecutionEv");
-  *(void**)&v8.resume = dlsym(program, "_ZN2v87Isolate24CancelTerminateExecutionEv");
-  *(void**)&v8.after_microtasks =
-      dlsym(program, "_ZN2v87Isolate30AddMicrotasksCompletedCallbackEPFvPS0_PvES2_");
-  return number(env, v8.current && v8.terminate && v8.resume && v8.after_microtasks);
-}
-
-// Unwinding ends at the microtask queue, so the code of Node.js that ran the queue continues.
-static void stop_unwinding(void* isolate, void* prepare) {
-  if (!uv_is_active(prepare)) return;
-  uv_prepare_stop(prepare);
-  v8.resume(isolate);
-}
-
-// The top level of a CommonJS program is not a microtask.
-static void on_unwound(uv_prepare_t* prepare) { stop_unwinding(v8.current(), prepare); }
-
-// unwind(): at its next interrupt check, V8 drops the stack without running catch or finally.
-// A nested uv_run is no alternative: it cannot run the promises of an ES module.
-static napi_value worker_unwind(napi_env env, napi_value* in) {
-  (void)in;
-  static uv_prepare_t prepare;
-  uv_loop_t* loop = NULL;
-  napi_get_uv_event_loop(env, &loop);
-  uv_prepare_init(loop, &prepare);
-  uv_prepare_start(&prepare, on_unwound);
-  v8.after_microtasks(v8.current(), stop_unwinding, &prepare);
-  v8.terminate(v8.current());
-  return NULL;
-}
-
 const export_t table_worker_exports[] = {
     {.name = "canStep", .run = worker_can_step},
-    {.name = "canUnwind", .run = worker_can_unwind},
-    {.name = "unwind", .run = worker_unwind},
     {.name = "onBatch", .run = worker_on_batch},
     {.name = "step", .run = worker_step},
     {.name = "reportLateError", .run = worker_report_late_error},

@@ -38,7 +38,7 @@ function usingWith(options, type, ...rows) {
     static service = { id: 'org.test.contract', ...options };
     t = table('int', row);
     u = table('int', row);
-    seen = [];
+    seenCache = [];
     change = command({}, () => { result = action(this.t, this.u, this); });
   };
   const harness = new Harness(build(type));
@@ -60,7 +60,6 @@ function usingWith(options, type, ...rows) {
 }
 
 const using = (...given) => usingWith({}, ...given);
-const strictly = (...given) => usingWith({ strictFields: true }, ...given);
 const bank = () => using(Row, { name: 'ann', n: 500 }, { name: 'bob', n: 7 });
 const upTo = (count) => [...Array(count).keys()];
 
@@ -255,7 +254,7 @@ test('a failed command does not cancel the timer of a library', () => new Promis
 }));
 
 test('caches, counters and constant defaults get no warning', () => {
-  bank()((t, u, self) => self.seen.push(1));
+  bank()((t, u, self) => self.seenCache.push(1));
   let calls = 0;
   const { service } = new Harness(class {
     static service = { id: 'org.test.counters' };
@@ -302,22 +301,9 @@ test('a property is not a row or an item', () => {
   assert.deepEqual(run.column('map'), [new Map([['c', 3]])]);
 });
 
-test('a blank field stores its default, however it is assigned', () => {
-  for (const reset of [(t) => { t.at(0).n = null; }, (t) => { t.at(0).n = undefined; },
-    (t) => Object.assign(t.at(0), { n: null }), (t) => t.set(0, { ...t.at(0), n: null })]) {
-    warns(() => assert.deepEqual(columnAfter('n', reset), [0, 7]), /table 't': n: .*the default/);
-  }
-  bank().fails((t) => { t.at(0).name = null; }, /name: expected/);
-  assert.deepEqual(columnAfter('n', (t) => t.set(0, { ...t.at(0), n: undefined })), [0, 7]);
-  assert.deepEqual(columnAfter('n', (t) => t.set(2, { name: '', n: undefined })), [500, 7, 0]);
-  const run = using({ note: ['optional', 'str'] }, { note: 'x' });
-  run((t) => { t.at(0).note = undefined; });
-  assert.deepEqual(run.column('note'), [null]);
-});
-
-test('with strictFields, a blank required field fails the call, however it is assigned', () => {
-  const run = strictly(Row, { name: 'ann', n: 500 }, { name: 'bob' });
-  const nested = strictly({ id: ID, rows: ['map', 'str', ['list', Row]] },
+test('a blank required field fails the call, however it is assigned', () => {
+  const run = using(Row, { name: 'ann', n: 500 }, { name: 'bob' });
+  const nested = using({ id: ID, rows: ['map', 'str', ['list', Row]] },
     { rows: { a: [{ name: 'ann' }] } });
   for (const n of [null, undefined]) {
     const message = new RegExp(`table 't': .*n: a required field cannot be ${n}`);
@@ -331,35 +317,41 @@ test('with strictFields, a blank required field fails the call, however it is as
   }
 });
 
-test('strictFields accepts omitted fields, blank optional ones and the null of JSON', () => {
-  const run = strictly({ n: Row.n, valueOf: Row.n, note: ['optional', 'str'],
+test('a row accepts omitted fields, blank optional ones and the null of JSON', () => {
+  const run = using({ n: Row.n, valueOf: Row.n, note: ['optional', 'str'],
     json: field('json', { default: 1 }) }, { note: undefined }, { note: null, json: null });
   assert.deepEqual(run.rows(), [1, null].map((json) => ({ n: 0, valueOf: 0, note: null, json })));
-  assert.throws(() => usingWith({ strictFields: 'no' }, Row), /a boolean for strictFields/);
 });
 
-test('null stands for the default in a new row', () => {
-  const run = bank();
-  warns(() => run((t) => t.set(2, { name: 'eve', n: null })), /table 't': n: null/);
-  assert.deepEqual(run.column('n'), [500, 7, 0]);
+test('strictFields stays valid, and has no effect', () => {
+  for (const strictFields of [true, false]) {
+    usingWith({ strictFields }, Row).fails((t) => t.set(0, { name: '', n: null }), /required/);
+  }
+  assert.throws(() => usingWith({ strictFields: 'no' }, Row), /a boolean for strictFields/);
 });
 
 test('a new item of a list is not a patch of the item that had its index', () => {
   const run = using(['list', Row], [{ name: 'ann', n: 5 }]);
   run((t) => {
     t.at(0).shift();
-    t.at(0).push({ name: 'bob', n: undefined });
+    t.at(0).push({ name: 'bob' });
   });
   assert.deepEqual(run.rows(), [[{ name: 'bob', n: 0, tags: [] }]]);
 });
 
-test('deleting a field that has a default warns', () => {
-  warns(() => bank()((t) => delete t.at(0).n), /table 't': n: .*deleted/);
+test('deleting a field that has a default fails', () => {
+  bank().fails((t) => delete t.at(0).n, /table 't': n: .*deleted/);
   const run = using({ note: ['optional', 'str'], rows: ['map', 'str', ['list', Row]] },
     { note: 'x', rows: { a: [{ name: 'ann', n: 5 }] } });
-  warns(() => run(([[, row]]) => delete row.rows.get('a')[0].n), /n: .*deleted/);
+  run.fails(([[, row]]) => delete row.rows.get('a')[0].n, /n: .*deleted/);
   run((t) => { delete t.at(0).note; t.at(0).rows.set('a', [{ name: 'bob' }]); });
   assert.deepEqual(run.column('note'), [null]);
+});
+
+test('a record that was read as a narrower type gets its defaults', () => {
+  const run = using({ old: ['optional', Row], now: ['optional', Wider] }, { old: { name: 'a' } });
+  run((t) => t.set(0, { now: t.at(0).old }));
+  assert.deepEqual(run.column('now'), [{ name: 'a', n: 0, tags: [], extra: '' }]);
 });
 
 test('getters, inherited fields and parts of frozen rows are stored', () => {

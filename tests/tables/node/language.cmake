@@ -22,12 +22,13 @@ rcs_tables_test(languages/subscriptions node)
 add_test(NAME tables_harness_node COMMAND ${RAFTCS_NODE} ${node_here}/harness.test.js)
 add_test(NAME tables_call_codec_node COMMAND ${RAFTCS_NODE} ${node_here}/call_codec.test.js)
 add_test(NAME tables_contract_node COMMAND ${RAFTCS_NODE} ${node_here}/contract.test.js)
+add_test(NAME tables_constants_node COMMAND ${RAFTCS_NODE} ${node_here}/constants.test.js)
 add_test(NAME tables_embedded_node COMMAND ${RAFTCS_NODE} ${node_here}/embedded.test.js)
 add_test(NAME tables_indexes_node COMMAND ${RAFTCS_NODE} ${node_here}/indexes.test.js)
 add_test(NAME tables_watches_node COMMAND ${RAFTCS_NODE} --expose-gc ${node_here}/watches.test.js)
 add_test(NAME tables_plugins_node COMMAND Python3::Interpreter ${node_here}/test_plugins.py)
 set(node_tests tables_harness_node tables_contract_node tables_embedded_node tables_plugins_node
-  tables_indexes_node tables_watches_node tables_call_codec_node)
+  tables_indexes_node tables_watches_node tables_call_codec_node tables_constants_node)
 set_tests_properties(${node_tests} PROPERTIES TIMEOUT 600 LABELS process ENVIRONMENT
   "RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR};RAFTCS_LIBRARY=$<TARGET_FILE:raftcs>;PYTHONDONTWRITEBYTECODE=1")
 list(APPEND node_tests tables_bank_node tables_jobs_node tables_values_node

@@ -1,5 +1,6 @@
 """Node.js plugins of both kinds: ES modules, replaced files, late errors and output."""
 import re
+import subprocess
 import tempfile
 import unittest
 from pathlib import Path
@@ -42,30 +43,7 @@ serve(class {
   });
 });
 '''
-CALLER = '''
-let turns = 0;
-setInterval(async () => { await 0; setImmediate(() => turns++); }, 20);
-function main() {
-  try {
-    raftcs.serve(class {
-      static service = { id: 'org.test.NAME' };
-      turns = raftcs.command({ result: 'int' }, () => turns);
-    });
-  } finally {
-    process.exit(3);
-  }
-}
-'''
 REQUIRE = "const raftcs = require('raftcs');"
-CALLERS = {
-    'top': REQUIRE + CALLER + 'main();',
-    'module': "import * as raftcs from 'raftcs';" + CALLER + 'main();',
-    'awaited': REQUIRE + CALLER + '''(async () => {
-      await new Promise((resolve) => { setTimeout(resolve); setTimeout(() => {}); });
-      main();
-    })().catch(() => process.exit(4));''',
-    'callback': REQUIRE + CALLER + 'setImmediate(main);',
-}
 STARTER = '''
 const steps = [];
 async function load() {
@@ -85,12 +63,22 @@ function main() {
 STARTERS = {
     'top': REQUIRE + STARTER + 'main();',
     'module': "import * as raftcs from 'raftcs';" + STARTER + 'main();',
+    'serve': REQUIRE + STARTER.replace('raftcs.startServing', 'raftcs.serve') + 'main();',
     'hooked': REQUIRE + STARTER + '''
       new (require('async_hooks').AsyncLocalStorage)().run(1, () => setImmediate(main));''',
     'deterministic': REQUIRE + CLASSES['deterministic'] + '''
       raftcs.startServing(Service);
       const say = () => 'returned';''',
 }
+CONSTANTS = '''#!/usr/bin/env node
+const { query, serve } = require('raftcs');
+serve(class {
+  static service = { id: 'org.test.constants', strictFields: false };
+  rates = { eur: 2 };
+  seenCache = new Set();
+  rate = query({ result: 'int' }, () => this.rates.eur);
+});
+'''
 OLDER = '''#!/usr/bin/env node
 process.env.RAFTCS_LIBRARY = 'BUILD/libraftcs.so';
 const { Harness, query, serve } = require('raftcs');
@@ -141,24 +129,6 @@ class Plugins(unittest.TestCase):
             for kind in CLASSES:
                 self.assertEqual(client.service(kind).run(0), 'beside')
 
-    def test_serve_never_returns(self) -> None:
-        with TableCluster(1) as cluster:
-            for name, code in CALLERS.items():
-                cluster.install(1, f'{name}.run',
-                                f'#!/usr/bin/env node\n{code}'.replace('NAME', name).encode())
-            client = start(cluster, 'module', ())
-            support.wait_until(lambda: set(CALLERS) <= {
-                each['name'] for each in cluster.status(1).get('services', [])}, 'the services')
-            for _ in range(2):
-                self.assertEqual(client.service('callback').turns(), 0)
-            log, warning = cluster.servers[1].text, 'serve() was called from a callback'
-            support.wait_until(lambda: warning in log(), 'the warning')
-            for name in ('top', 'module', 'awaited'):
-                support.wait_until(client.service(name).turns, f'the event loop of {name}')
-                self.assertIsNone(cluster.fault(1, name))
-            lines = [line for line in log().splitlines() if warning in line]
-            self.assertEqual(len(lines), 1, lines)
-
     def test_start_serving_returns_and_background_work_finishes(self) -> None:
         with TableCluster(1) as cluster:
             for name, code in STARTERS.items():
@@ -168,7 +138,7 @@ class Plugins(unittest.TestCase):
             support.wait_until(lambda: set(STARTERS) <= {
                 each['name'] for each in cluster.status(1).get('services', [])}, 'the services')
             self.assertEqual(client.service('deterministic').run(0), 'returned')
-            for name in ('top', 'module', 'hooked'):
+            for name in ('top', 'module', 'serve', 'hooked'):
                 steps = client.service(name).steps
                 support.wait_until(lambda steps=steps: 'loaded' in steps(), f'the load of {name}')
                 self.assertEqual(steps(), ['startServing() was called twice', 'loaded'])
@@ -223,6 +193,19 @@ class Plugins(unittest.TestCase):
             self.assertEqual(hello.loads_files, loads_files, line)
         (folder / 'part.mjs').write_text("export const word = 'changed';")
         self.assertNotEqual(hello_of(file, 'org.test.tables').version, hello.version)
+
+    def test_plugin_check_lists_constants_and_accepts_them(self) -> None:
+        folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (folder / 'node_modules').mkdir()
+        (folder / 'node_modules/raftcs').symlink_to(ROOT)
+        file = folder / 'constants.run'
+        file.write_text(CONSTANTS)
+        file.chmod(0o755)
+        checker = Path(support.BUILD, 'bin/raftcs-plugin-check')
+        output = subprocess.check_output([checker, '--count', '5', file], text=True, timeout=120)
+        self.assertIn("the field 'rates' is a constant", output)
+        self.assertIn('strictFields is false', output)
+        self.assertNotIn('seenCache', output)
 
     def test_output_continues_after_a_burst(self) -> None:
         with TableCluster(1) as cluster:

@@ -13,7 +13,6 @@ import importlib.util
 import os
 import re
 import select
-import shlex
 import shutil
 import signal
 import sqlite3
@@ -34,12 +33,12 @@ WERROR = os.environ.get('RAFTCS_WERROR_FLAG', '-Werror')
 class SeatsPage(Page):
     def run_with_seats(self, commands: str) -> str:
         """Starts the README's service as the README does, and then runs the commands."""
-        self.write('seats.py', blocks('README.md', 'raftcs', 'python')[0])
+        self.write('seats.py', blocks('README.md', 'A service', 'python')[0])
         free = set(cluster.free_ports(100))
         first = min(port for port in free if free.issuperset(range(port, port + 10)))
         ports = {'7001': first, '7080': first + 9}  # the gateway follows three ports of each node
         script = re.sub(r'\b(7001|7080)\b', lambda found: str(ports[found[0]]),
-                        blocks('README.md', 'raftcs', 'sh')[1] + commands)
+                        blocks('README.md', 'A service', 'sh')[0] + commands)
         path = tool('') + os.pathsep + os.environ['PATH']
         return run(['bash', '-ec', "trap 'kill $!; wait' EXIT\n" + script], cwd=self.folder,
                    env={**self.environment(), 'PATH': path, 'PYTHONDONTWRITEBYTECODE': '1'})
@@ -56,14 +55,11 @@ class Http(SeatsPage):
 
 class Readme(SeatsPage):
     def test_seats(self) -> None:
-        client = blocks('README.md', 'From Python', 'python')[0]
-        out = self.run_with_seats(shlex.join([sys.executable, '-c', client]))
-        self.assertIn('"ann"\n', out)
-        self.assertIn('\ndee\n', out)
+        self.assertIn('"ann"\n', self.run_with_seats(''))
 
     def test_shell(self):
         """A cluster of one, by hand: the daemon and the command line."""
-        block = blocks('README.md', 'A single node', 'sh')[0]
+        block = blocks('docs/operate/run-a-cluster.md', 'A single node', 'sh')[0]
         client, peer = cluster.free_ports(2)
         self.assertIn('--id 1', block)
         script = (block.replace('build/release', BUILD)
@@ -76,12 +72,12 @@ class Readme(SeatsPage):
         self.assertIn('leader', out)
 
     def test_c(self):
-        service = self.write('services/seats.run', blocks('README.md', 'raftcs', 'python')[0])
+        service = self.write('services/seats.run', blocks('README.md', 'A service', 'python')[0])
         os.chmod(service, 0o755)
         self.enterContext(mock.patch.dict(os.environ, self.environment(),
                                           PYTHONDONTWRITEBYTECODE='1'))
         endpoint = self.start(os.path.dirname(service))
-        source = blocks('README.md', 'From C', 'c')[0]
+        source = blocks('README.md', 'Its C client', 'c')[0]
         self.assertIn('127.0.0.1:7001', source)
         source = self.write('main.c', source.replace('127.0.0.1:7001', endpoint))
         program = os.path.join(self.folder, 'main')

@@ -149,7 +149,7 @@ class SecuredCluster(Procedures):
         raise_level = Section('restart-and-upgrade', 'Cluster feature level').quote(
             'raftcs level raise')
         self.site.shell(raise_level + ' --yes')
-        self.site.shell(Section('restart-and-upgrade', 'Upgrade from 0.6').blocks[0])
+        self.site.shell(Section('table-quota', 'Check a quota before you set it').blocks[0])
         self.assertTrue(self.ask('table quota')['shared'])
 
     def drain(self):
